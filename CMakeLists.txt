@@ -45,7 +45,7 @@ include(cmake/install.cmake)
 
 # These modules are not on the path of a client request. Optimising them for size saves compile time and memory.
 if(CMAKE_BUILD_TYPE STREQUAL "Release")
-  foreach(module admin cli config importer managed_etcd pki server)
+  foreach(module net_pki cluster_managed_etcd host_admin host_config extensions_migrate_importer app_server app_cli)
     target_compile_options(hansa_${module} PRIVATE -Oz)
   endforeach()
 endif()

@@ -1,5 +1,5 @@
 # Builds one static library per module of tools/modules.txt and links it against the imports that the list allows.
-# The module "blob/disk" becomes the target hansa_blob_disk. A module owns every file below its directory, except
+# The module "store/blob/disk" becomes the target hansa_store_blob_disk. A module owns every file below its directory, except
 # subdirectories that are modules themselves.
 
 function(hansa_add_modules list_file)

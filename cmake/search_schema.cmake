@@ -1,12 +1,12 @@
 # Embeds the GraphQL schema in the module `api/search`. The generated source changes only if the schema does.
-set(schema_file ${CMAKE_SOURCE_DIR}/src/api/search/schema.graphql)
+set(schema_file ${CMAKE_SOURCE_DIR}/src/extensions/search/api/schema.graphql)
 set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${schema_file})
 file(READ ${schema_file} schema)
 file(CONFIGURE OUTPUT generated/search_schema.cc @ONLY CONTENT [[
-#include "api/search/schema_text.h"
+#include "extensions/search/api/schema_text.h"
 
 std::string_view hansa::api::search::schema_text() {
   return R"schema(@schema@)schema";
 }
 ]])
-target_sources(hansa_api_search PRIVATE ${CMAKE_BINARY_DIR}/generated/search_schema.cc)
+target_sources(hansa_extensions_search_api PRIVATE ${CMAKE_BINARY_DIR}/generated/search_schema.cc)

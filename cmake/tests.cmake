@@ -15,7 +15,7 @@ target_link_libraries(hansa_test_headers PRIVATE hansa_testing)
 function(hansa_add_test_program name files)
   string(REPLACE "/" "_" target "${name}_test")
   add_executable(${target} ${files})
-  target_link_libraries(${target} PRIVATE ${ARGN} hansa_sim_ports hansa_io_asio hansa_testing)
+  target_link_libraries(${target} PRIVATE ${ARGN} hansa_sim_ports hansa_base_io_asio hansa_testing)
   target_precompile_headers(${target} REUSE_FROM hansa_test_headers)
   gtest_discover_tests(${target} TEST_PREFIX "${name}: " DISCOVERY_MODE PRE_TEST DISCOVERY_TIMEOUT 60
                        PROPERTIES TIMEOUT 300 LABELS fast)
@@ -26,23 +26,23 @@ foreach(module IN LISTS HANSA_MODULES)
   hansa_module_files(${module} "*_test.cc" files)
   if(files)
     hansa_module_target(${module} libraries)
-    if(module MATCHES "^(registry|search|maintenance|managed_etcd)$")
-      list(APPEND libraries hansa_node)  # These tests run whole nodes.
+    if(module MATCHES "^(registry|extensions/search|registry/maintenance|cluster/managed_etcd)$")
+      list(APPEND libraries hansa_host_node)  # These tests run whole nodes.
     endif()
-    if(module MATCHES "^(cloud|jose|bearer|aws|object_store/.*|upstream/.*|meta/dynamodb)$")
-      list(APPEND libraries hansa_http_curl)  # These tests call real servers.
+    if(module MATCHES "^(net/(cloud|jose|aws|upstream/.*)|store/object_store/.*|store/meta/dynamodb|extensions/bearer)$")
+      list(APPEND libraries hansa_net_http_curl)  # These tests call real servers.
     endif()
-    if(module STREQUAL "meta/dynamodb")
-      list(APPEND libraries hansa_object_store_s3)  # A store on a table keeps its checkpoints in a bucket.
+    if(module STREQUAL "store/meta/dynamodb")
+      list(APPEND libraries hansa_store_object_store_s3)  # A store on a table keeps its checkpoints in a bucket.
     endif()
     hansa_add_test_program(${module} "${files}" ${libraries})
   endif()
 endforeach()
-target_compile_definitions(cel_test PRIVATE HANSA_SOURCE_DIRECTORY="${CMAKE_SOURCE_DIR}")
-target_compile_definitions(importer_zot_test PRIVATE HANSA_SOURCE_DIRECTORY="${CMAKE_SOURCE_DIR}")
+target_compile_definitions(registry_cel_test PRIVATE HANSA_SOURCE_DIRECTORY="${CMAKE_SOURCE_DIR}")
+target_compile_definitions(extensions_migrate_zot_test PRIVATE HANSA_SOURCE_DIRECTORY="${CMAKE_SOURCE_DIR}")
 
 file(GLOB_RECURSE files CONFIGURE_DEPENDS ${CMAKE_SOURCE_DIR}/tests/inprocess/*_test.cc)
-hansa_add_test_program(inprocess "${files}" hansa_node)
+hansa_add_test_program(inprocess "${files}" hansa_host_node)
 
 function(hansa_add_simulation name labels)
   add_test(NAME "sim: ${name}" COMMAND hansa_sim ${ARGN})

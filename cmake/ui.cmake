@@ -9,4 +9,4 @@ add_custom_command(
   DEPENDS ${CMAKE_SOURCE_DIR}/tools/build_ui.py ${ui_files} ${ui}/index.html ${ui}/package-lock.json
           ${ui}/tsconfig.json ${ui}/vite.config.ts
   COMMENT "Building the web UI" VERBATIM)
-target_sources(hansa_api_ui PRIVATE ${ui_source})
+target_sources(hansa_extensions_ui PRIVATE ${ui_source})

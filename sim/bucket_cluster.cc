@@ -7,7 +7,7 @@
 #include <utility>
 
 #include "catalog/records/object_records.h"
-#include "meta/log/bucket_log.h"
+#include "store/meta/log/bucket_log.h"
 
 namespace hansa::sim {
 namespace {

@@ -14,9 +14,9 @@
 #include <string_view>
 #include <vector>
 
-#include "meta/log/restore.h"
 #include "sim/ports/bucket_model.h"
 #include "sim/sim_members.h"
+#include "store/meta/log/restore.h"
 
 namespace hansa::sim {
 

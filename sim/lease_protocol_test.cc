@@ -6,7 +6,7 @@
 #include <string>
 #include <vector>
 
-#include "accounts/accounts.h"
+#include "extensions/accounts/accounts.h"
 #include "sim/bucket_cluster.h"
 #include "sim/sim_cluster.h"
 #include "sim/workloads/image.h"

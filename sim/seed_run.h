@@ -14,7 +14,7 @@
 #include <string_view>
 #include <vector>
 
-#include "io/time.h"
+#include "base/io/time.h"
 
 namespace hansa::sim {
 

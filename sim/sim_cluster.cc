@@ -3,9 +3,9 @@
 #include <algorithm>
 
 #include "base/assert.h"
-#include "blob/disk/blob_paths.h"
-#include "node/identity.h"
+#include "host/node/identity.h"
 #include "sim/ports/disk_tree.h"
+#include "store/blob/disk/blob_paths.h"
 
 namespace hansa::sim {
 

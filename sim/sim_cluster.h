@@ -17,7 +17,7 @@
 #include <string>
 #include <vector>
 
-#include "oci/digest.h"
+#include "base/oci/digest.h"
 #include "sim/ports/etcd_model.h"
 #include "sim/sim_members.h"
 #include "sim/workloads/mixed_versions.h"

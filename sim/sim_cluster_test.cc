@@ -7,7 +7,7 @@
 #include <ranges>
 #include <set>
 
-#include "node/identity.h"
+#include "host/node/identity.h"
 #include "sim/ports/disk_tree.h"
 #include "sim/workloads/image.h"
 

@@ -14,9 +14,9 @@
 #include <string>
 #include <utility>
 
-#include "io/wait.h"
-#include "node/node.h"
-#include "read_lease/settings.h"
+#include "base/io/wait.h"
+#include "cluster/read_lease/settings.h"
+#include "host/node/node.h"
 #include "sim/ports/clock.h"
 #include "sim/ports/disk.h"
 #include "sim/ports/disk_tree.h"

@@ -7,7 +7,7 @@
 #include <memory>
 #include <string>
 
-#include "node/node.h"
+#include "host/node/node.h"
 #include "sim/ports/clock.h"
 #include "sim/ports/disk.h"
 #include "sim/ports/world.h"

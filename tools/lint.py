@@ -21,13 +21,13 @@ LARGE_CLASSES = {'blob::disk::Store': 69, 'catalog::Snapshot': 69, 'managed_etcd
 BANNED = [
     (r'\bstd::regex\b|#include <regex>', (), 'RE2 or a hand-written parser, because std::regex overflows the stack'),
     (r'\basio::detached\b', (), 'TaskScope::spawn'),
-    (r'\b(system|steady|high_resolution)_clock::now\b', ('src/io/asio/',), 'io::Clock'),
+    (r'\b(system|steady|high_resolution)_clock::now\b', ('src/base/io/asio/',), 'io::Clock'),
     (r'\brandom_device\b|\bmt19937|#include <random>', (), 'io::Random'),
-    (r'\bthis_thread::sleep|\busleep\(', ('src/io/asio/',), 'io::sleep_for, or wait for the event itself'),
+    (r'\bthis_thread::sleep|\busleep\(', ('src/base/io/asio/',), 'io::sleep_for, or wait for the event itself'),
     (r'\bvolatile\b', (), 'std::atomic'),
-    (r'catch \(\.\.\.\)(?!.*throw)', ('src/io/', 'src/http/'), 'a handler for the exception that you expect'),
-    (r'std::filesystem::', ('src/io/asio/', 'src/server/', 'src/cli/', 'src/admin/', 'src/config/', 'src/importer/',
-                           'tests/replay_main.cc'), 'io::Disk'),
+    (r'catch \(\.\.\.\)(?!.*throw)', ('src/base/io/', 'src/net/http/'), 'a handler for the exception that you expect'),
+    (r'std::filesystem::', ('src/base/io/asio/', 'src/app/server/', 'src/app/cli/', 'src/host/admin/', 'src/host/config/',
+                           'src/extensions/migrate/', 'tests/replay_main.cc'), 'io::Disk'),
     (r'co_await[^;]*\?[^;]*co_await', (), 'one co_await per statement'),
     (r'\bstd::mutex\b', ('src/base/mutex.h',), 'hansa::Mutex, which -Wthread-safety can check'),
 ]

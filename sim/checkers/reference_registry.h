@@ -9,7 +9,7 @@
 #include <vector>
 
 #include "base/error.h"
-#include "oci/name.h"
+#include "base/oci/name.h"
 #include "sim/workloads/image.h"
 
 namespace hansa::sim {

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <memory>
 
-#include "io/wait.h"
+#include "base/io/wait.h"
 
 namespace hansa::sim {
 namespace {

@@ -21,9 +21,9 @@
 #include <utility>
 #include <vector>
 
-#include "io/executor.h"
-#include "object_store/object_store.h"
+#include "base/io/executor.h"
 #include "sim/ports/random.h"
+#include "store/object_store/object_store.h"
 
 namespace hansa::sim {
 

@@ -3,8 +3,8 @@
 #include <memory>
 #include <string>
 
-#include "object_store/testing/object_store_contract.h"
 #include "sim/ports/world.h"
+#include "store/object_store/testing/object_store_contract.h"
 
 namespace hansa::object_store::testing {
 namespace {

@@ -3,7 +3,7 @@
 // time and are not affected.
 #pragma once
 
-#include "io/clock.h"
+#include "base/io/clock.h"
 #include "sim/ports/world.h"
 
 namespace hansa::sim {

@@ -1,4 +1,4 @@
-// Contract tests for io/clock.h and io/random.h, run against the real and the simulated implementations.
+// Contract tests for base/io/clock.h and base/io/random.h, run against the real and the simulated implementations.
 #include <gtest/gtest.h>
 
 #include <array>

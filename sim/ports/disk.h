@@ -1,5 +1,5 @@
 // SimDisk is an in-memory file system that loses data in a crash as a real one does. Writes are visible immediately,
-// but only synced data is sure to survive. File contents and directory entries are synced separately (see io/disk.h).
+// but only synced data is sure to survive. File contents and directory entries are synced separately (see base/io/disk.h).
 //
 //   SimDisk disk(world, "node-1");
 //   disk.crash();                                    // power failure and immediate restart
@@ -33,8 +33,8 @@
 #include <utility>
 #include <vector>
 
+#include "base/io/disk.h"
 #include "base/mutex.h"
-#include "io/disk.h"
 #include "sim/ports/random.h"
 #include "sim/ports/world.h"
 

@@ -1,4 +1,4 @@
-// Contract tests for io/disk.h without crashes, run against the real and the simulated disk.
+// Contract tests for base/io/disk.h without crashes, run against the real and the simulated disk.
 #include <gtest/gtest.h>
 
 #include <sys/stat.h>

@@ -1,4 +1,4 @@
-// Tests that SimDisk keeps what io/disk.h guarantees and can lose everything else. A fake that never loses data would
+// Tests that SimDisk keeps what base/io/disk.h guarantees and can lose everything else. A fake that never loses data would
 // hide bugs, so each permitted loss must occur for some seed.
 #include <gtest/gtest.h>
 
@@ -7,7 +7,7 @@
 #include <map>
 #include <set>
 
-#include "io/wait.h"
+#include "base/io/wait.h"
 #include "sim/ports/disk.h"
 #include "sim/ports/disk_tree.h"
 

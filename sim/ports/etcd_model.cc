@@ -3,7 +3,7 @@
 
 #include <algorithm>
 
-#include "meta/etcd/rules.h"
+#include "store/meta/etcd/rules.h"
 
 namespace hansa::sim {
 

@@ -1,5 +1,5 @@
 // EtcdModel simulates an etcd cluster with any number of endpoints, including the faults of real ones: those listed in
-// docs/design/hazards.md (H2, H3, H8, H15) and those in etcd's change log. It implements meta/etcd/channel.h, so the
+// docs/design/hazards.md (H2, H3, H8, H15) and those in etcd's change log. It implements store/meta/etcd/channel.h, so the
 // real etcd store, and with it a whole node, runs on it unchanged.
 //
 //   EtcdModel etcd(world);
@@ -24,10 +24,10 @@
 #include <utility>
 #include <vector>
 
-#include "io/wait.h"
-#include "meta/etcd/channel.h"
+#include "base/io/wait.h"
 #include "sim/ports/etcd_state.h"
 #include "sim/ports/world.h"
+#include "store/meta/etcd/channel.h"
 
 namespace hansa::sim {
 

@@ -7,7 +7,7 @@
 #include <string_view>
 #include <vector>
 
-#include "meta/etcd/channel.h"
+#include "store/meta/etcd/channel.h"
 
 namespace hansa::sim {
 

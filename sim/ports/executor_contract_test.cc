@@ -1,4 +1,4 @@
-// Contract tests for io/executor.h, run against the real and the simulated event loop.
+// Contract tests for base/io/executor.h, run against the real and the simulated event loop.
 #include <gtest/gtest.h>
 #include <pthread.h>
 

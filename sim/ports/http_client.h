@@ -15,7 +15,7 @@
 #include <utility>
 #include <vector>
 
-#include "io/http_client.h"
+#include "base/io/http_client.h"
 
 namespace hansa::sim {
 

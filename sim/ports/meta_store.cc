@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "io/wait.h"
+#include "base/io/wait.h"
 
 namespace hansa::sim {
 

@@ -22,9 +22,9 @@
 #include <string_view>
 #include <vector>
 
-#include "io/scope.h"
-#include "meta/store.h"
+#include "base/io/scope.h"
 #include "sim/ports/world.h"
+#include "store/meta/store.h"
 
 namespace hansa::sim {
 

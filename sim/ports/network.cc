@@ -13,7 +13,7 @@ struct BodyInTransit {
 namespace {
 
 constexpr io::Duration poll_interval = std::chrono::milliseconds(1);
-// The real transport sends a result in a header, and refuses a larger one (peer/serve.cc).
+// The real transport sends a result in a header, and refuses a larger one (net/peer/serve.cc).
 constexpr std::size_t max_result_bytes = 32 * 1024 / 3;
 
 }  // namespace

@@ -24,9 +24,9 @@
 #include <utility>
 #include <vector>
 
-#include "io/peer_network.h"
-#include "io/scope.h"
-#include "io/wait.h"
+#include "base/io/peer_network.h"
+#include "base/io/scope.h"
+#include "base/io/wait.h"
 #include "sim/ports/world.h"
 
 namespace hansa::sim {

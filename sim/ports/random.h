@@ -8,8 +8,8 @@
 #include <iterator>
 #include <string_view>
 
+#include "base/io/random.h"
 #include "base/mutex.h"
-#include "io/random.h"
 
 namespace hansa::sim {
 

@@ -29,9 +29,9 @@
 #include <utility>
 
 #include "base/assert.h"
-#include "io/executor.h"
-#include "io/scope.h"
-#include "io/task.h"
+#include "base/io/executor.h"
+#include "base/io/scope.h"
+#include "base/io/task.h"
 #include "sim/ports/random.h"
 
 namespace hansa::sim {
@@ -39,7 +39,7 @@ namespace hansa::sim {
 // Selects how the next event is chosen among those that are ready.
 enum class Order : std::uint8_t {
   posted,             // In the order of posting.
-  between_executors,  // Randomly, but in order within each executor, which is all that io/executor.h guarantees.
+  between_executors,  // Randomly, but in order within each executor, which is all that base/io/executor.h guarantees.
   any,                // Randomly, including orders that only several threads could produce.
 };
 

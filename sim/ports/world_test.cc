@@ -3,7 +3,7 @@
 
 #include <set>
 
-#include "io/wait.h"
+#include "base/io/wait.h"
 #include "sim/ports/world.h"
 
 namespace hansa::sim {

@@ -3,7 +3,7 @@
 //
 // A "not found" response is not recorded. It is also correct for a blob that was garbage-collected, and a client with
 // push permission gets it for a blob whose bytes are temporarily unavailable, so that it uploads them again.
-#include "io/scope.h"
+#include "base/io/scope.h"
 #include "sim/workloads/cluster_clients.h"
 
 namespace hansa::sim {

@@ -1,7 +1,7 @@
 // Membership churn (members that join, are drained, stay down, lose their disk or have it rolled back), blob
 // corruption, and the simulated operator.
-#include "blob/disk/blob_paths.h"
 #include "sim/workloads/cluster_push_pull.h"
+#include "store/blob/disk/blob_paths.h"
 
 namespace hansa::sim {
 namespace {

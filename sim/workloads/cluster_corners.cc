@@ -1,6 +1,6 @@
 // Less common client operations of ClusterClients: indexes of untagged manifests, conditional pushes, mounts, reads
 // from the wrong repository, repeated uploads and retried PUTs.
-#include "io/wait.h"
+#include "base/io/wait.h"
 #include "sim/workloads/cluster_clients.h"
 
 namespace hansa::sim {

@@ -2,7 +2,7 @@
 // if its reader lags, so random reads and random faults would rarely find a mistake (P3).
 #include <chrono>
 
-#include "io/wait.h"
+#include "base/io/wait.h"
 #include "sim/workloads/cluster_clients.h"
 
 namespace hansa::sim {

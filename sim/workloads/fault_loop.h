@@ -3,8 +3,8 @@
 
 #include <utility>
 
-#include "auth/access.h"
-#include "io/scope.h"
+#include "base/io/scope.h"
+#include "registry/auth/access.h"
 #include "sim/ports/clock.h"
 #include "sim/ports/random.h"
 #include "sim/ports/world.h"

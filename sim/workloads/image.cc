@@ -1,6 +1,6 @@
 #include "sim/workloads/image.h"
 
-#include "blob/store.h"
+#include "store/blob/store.h"
 
 namespace hansa::sim {
 namespace {

@@ -7,8 +7,8 @@
 #include <string_view>
 #include <vector>
 
-#include "oci/digest.h"
-#include "oci/manifest.h"
+#include "base/oci/digest.h"
+#include "base/oci/manifest.h"
 #include "sim/ports/random.h"
 
 namespace hansa::sim {

@@ -13,8 +13,8 @@
 #include <string>
 #include <string_view>
 
-#include "meta/etcd/channel.h"
 #include "sim/ports/etcd_state.h"
+#include "store/meta/etcd/channel.h"
 
 namespace hansa::sim {
 

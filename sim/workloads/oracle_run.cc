@@ -1,6 +1,6 @@
 #include "sim/workloads/oracle_run.h"
 
-#include "io/wait.h"
+#include "base/io/wait.h"
 #include "sim/workloads/fault_loop.h"
 
 namespace hansa::sim {

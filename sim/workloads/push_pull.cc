@@ -1,6 +1,6 @@
 #include "sim/workloads/push_pull.h"
 
-#include "io/wait.h"
+#include "base/io/wait.h"
 
 namespace hansa::sim {
 namespace {

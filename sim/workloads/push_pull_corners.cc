@@ -1,7 +1,7 @@
 // Less common client operations of PushPull: resuming uploads after a restart, deleting a manifest with more tags than
 // one commit can remove, racing pushes and deletes, deleting blobs of a deleted manifest, and reading ranges of a
 // corrupt file.
-#include "io/wait.h"
+#include "base/io/wait.h"
 #include "sim/workloads/push_pull.h"
 
 namespace hansa::sim {

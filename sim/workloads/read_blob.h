@@ -3,7 +3,7 @@
 
 #include <string>
 
-#include "io/task.h"
+#include "base/io/task.h"
 #include "registry/registry.h"
 
 namespace hansa::sim {

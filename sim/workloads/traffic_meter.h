@@ -10,7 +10,7 @@
 #include <memory>
 #include <utility>
 
-#include "node/node.h"
+#include "host/node/node.h"
 
 namespace hansa::sim {
 

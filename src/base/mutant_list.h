@@ -41,7 +41,7 @@ HANSA_MUTANT(lost_event_undetected, "sim --cluster", 1000,
              "from a view forever.")
 HANSA_MUTANT(rollback_undetected, "sim --oracle", 1000,
              "P1, P3 (H2): The views do not detect that the metadata store was rolled back to an earlier state.")
-HANSA_MUTANT(wiped_voter_stays, "managed_etcd_test --gtest_filter=VoterPlan.*", 1000,
+HANSA_MUTANT(wiped_voter_stays, "cluster_managed_etcd_test --gtest_filter=VoterPlan.*", 1000,
              "P1 (H3): A voter of a managed etcd that lost its data stays a member and votes without the entries it "
              "had acknowledged.")
 HANSA_MUTANT(restored_disk_trusted, "sim_test --gtest_filter=SimClusterTest.*", 1000,
@@ -92,9 +92,9 @@ HANSA_MUTANT(push_guard_not_compared, "sim", 1000,
 HANSA_MUTANT(unbounded_staleness, "inprocess_test --gtest_filter=ClusterOutage.*", 1000,
              "P6 (H10): A member that cannot reach the metadata store answers from its view regardless of how old "
              "the view is.")
-HANSA_MUTANT(full_store_rejects_deletes, "meta_etcd_test --gtest_filter=EtcdStoreTest.*", 1000,
+HANSA_MUTANT(full_store_rejects_deletes, "store_meta_etcd_test --gtest_filter=EtcdStoreTest.*", 1000,
              "P11 (H15): Deletes are also rejected when etcd is near its quota, so nothing can free space.")
-HANSA_MUTANT(retention_by_wall_clock, "maintenance_test --gtest_filter=Expire.*", 1000,
+HANSA_MUTANT(retention_by_wall_clock, "registry_maintenance_test --gtest_filter=Expire.*", 1000,
              "P10 (H17): Retention takes the age of a tag from the wall clock, so a clock jump expires everything.")
 HANSA_MUTANT(referrers_without_barrier, "sim --oracle", 1000,
              "P3 (H2): A referrers listing does not pass a barrier, so it misses a referrer that was just pushed "
@@ -129,18 +129,18 @@ HANSA_MUTANT(replica_dropped_early, "sim --placement", 1000,
 HANSA_MUTANT(watermark_of_old_layout, "sim --placement", 1000,
              "P1: A watermark that was published for an earlier layout counts for the newest one, so it claims blobs "
              "that its member never fetched.")
-HANSA_MUTANT(signature_unchecked, "jose_test --gtest_filter=Signature.*", 1000,
+HANSA_MUTANT(signature_unchecked, "net_jose_test --gtest_filter=Signature.*", 1000,
              "A token is accepted if it names a known key, whatever its signature is.")
-HANSA_MUTANT(own_signature_unchecked, "auth_test --gtest_filter=TokenFormat.*", 1000,
+HANSA_MUTANT(own_signature_unchecked, "registry_auth_test --gtest_filter=TokenFormat.*", 1000,
              "One of Hansa's own tokens is accepted whatever its signature is.")
-HANSA_MUTANT(audience_unchecked, "jose_test --gtest_filter=Claims.*", 1000,
+HANSA_MUTANT(audience_unchecked, "net_jose_test --gtest_filter=Claims.*", 1000,
              "A token that was issued for another service is accepted.")
-HANSA_MUTANT(expiry_unchecked, "jose_test --gtest_filter=Claims.*", 1000, "An expired token is accepted.")
-HANSA_MUTANT(scope_unchecked, "auth_test --gtest_filter=OwnTokenTest.*", 1000,
+HANSA_MUTANT(expiry_unchecked, "net_jose_test --gtest_filter=Claims.*", 1000, "An expired token is accepted.")
+HANSA_MUTANT(scope_unchecked, "registry_auth_test --gtest_filter=OwnTokenTest.*", 1000,
              "A token or an API key with scopes has all rights of its user.")
-HANSA_MUTANT(owner_unchecked, "api_accounts_test --gtest_filter=KeyOwners.*", 1000,
+HANSA_MUTANT(owner_unchecked, "extensions_accounts_api_test --gtest_filter=KeyOwners.*", 1000,
              "A session or an API key works although the directory has given its owner's name to another entry.")
-HANSA_MUTANT(address_unchecked, "http_curl_test --gtest_filter=*ForbiddenAddress*", 1000,
+HANSA_MUTANT(address_unchecked, "net_http_curl_test --gtest_filter=*ForbiddenAddress*", 1000,
              "A request goes to an internal address that another server has named.")
 HANSA_MUTANT(nemesis_control, "nemesis control", 1000,
              "Commits compare neither the conflict keys between pushes and deletes nor the tag that they write. The "

@@ -2,11 +2,11 @@
 
 #include <algorithm>
 
+#include "base/io/wait.h"
 #include "base/mutant.h"
 #include "catalog/records/backup_records.h"
 #include "catalog/records/record_kinds.h"
-#include "io/wait.h"
-#include "meta/inherited_view.h"
+#include "store/meta/inherited_view.h"
 
 namespace hansa::catalog {
 

@@ -13,16 +13,16 @@
 #include <memory>
 #include <string_view>
 
+#include "base/io/clock.h"
+#include "base/io/random.h"
+#include "base/io/task.h"
 #include "base/log.h"
 #include "catalog/plan/plan.h"
 #include "catalog/plan/speculation.h"
 #include "catalog/query/snapshot.h"
 #include "catalog/read_leases.h"
 #include "catalog/view/view.h"
-#include "io/clock.h"
-#include "io/random.h"
-#include "io/task.h"
-#include "meta/sqlite/store.h"
+#include "store/meta/sqlite/store.h"
 
 namespace hansa::catalog {
 
@@ -67,7 +67,7 @@ class Catalog {
   // Waits for the view to catch up. A snapshot taken afterwards includes every commit acknowledged before the call.
   io::Task<Result<meta::BarrierResult>> barrier();
   // Like barrier(), but returns at once if this node has a read lease. The view may then lack what no client has seen
-  // yet, and also new blobs, new repositories and the records of background work (read_lease/rules.cc). It is meant for
+  // yet, and also new blobs, new repositories and the records of background work (cluster/read_lease/rules.cc). It is meant for
   // answers about the content or the credential that `scope` names, and for nothing else. See read_leases.h.
   io::Task<Result<meta::BarrierResult>> begin_read(std::string_view scope) {
     ReadLeases* const leases = leases_;

@@ -4,7 +4,7 @@
 
 #include <string_view>
 
-#include "oci/name.h"
+#include "base/oci/name.h"
 
 namespace hansa::catalog {
 

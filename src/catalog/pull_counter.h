@@ -5,8 +5,8 @@
 // allocate for a reference that they have already seen.
 #pragma once
 
-#include "oci/digest.h"
-#include "oci/name.h"
+#include "base/oci/digest.h"
+#include "base/oci/name.h"
 
 namespace hansa::catalog {
 

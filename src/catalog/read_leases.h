@@ -10,9 +10,9 @@
 #include <cstdint>
 #include <string_view>
 
+#include "base/io/task.h"
 #include "base/result.h"
-#include "io/task.h"
-#include "meta/store.h"
+#include "store/meta/store.h"
 
 namespace hansa::catalog {
 

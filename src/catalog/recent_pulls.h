@@ -1,5 +1,5 @@
 // RecentPulls is the set of manifests that clients have pulled by digest from this node and whose records may still
-// need a renewal. The registry adds to it, and maintenance empties it (maintenance/gc/pull_renewer.h).
+// need a renewal. The registry adds to it, and maintenance empties it (registry/maintenance/gc/pull_renewer.h).
 //
 // Thread safety: all methods may be called from any thread. note() does no I/O and does not allocate for a manifest
 // that is already in the set.
@@ -12,8 +12,8 @@
 #include <vector>
 
 #include "base/mutex.h"
-#include "oci/digest.h"
-#include "oci/name.h"
+#include "base/oci/digest.h"
+#include "base/oci/name.h"
 
 namespace hansa::catalog {
 

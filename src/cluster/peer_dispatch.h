@@ -34,7 +34,7 @@
 //                   The peer becomes the owner of an upload of a draining node (registry/upload/session_handover.h).
 //   view.copy       {} -> {revision} + a SQLite file
 //   view.part       {after, to, head, revision, sums} -> {head, revision, sums}
-//                   See node/view_exchange.h.
+//                   See host/node/view_exchange.h.
 //
 // Thread safety: call on() only while the node is being set up. After that, handle() may be called from any thread.
 #pragma once
@@ -42,7 +42,7 @@
 #include <map>
 #include <string>
 
-#include "io/peer_network.h"
+#include "base/io/peer_network.h"
 
 namespace hansa::cluster {
 

@@ -4,8 +4,8 @@
 // Thread safety: all methods may be called concurrently. The dependencies must outlive the service.
 #pragma once
 
+#include "base/io/random.h"
 #include "base/key_ring.h"
-#include "io/random.h"
 #include "registry/consistent_reader.h"
 #include "registry/deleter.h"
 #include "registry/hooks.h"

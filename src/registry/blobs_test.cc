@@ -1,5 +1,5 @@
 // Tests blob pulls, mounts, deletions and permissions on a complete single node.
-#include "node/testing/fixture.h"
+#include "host/node/testing/fixture.h"
 
 namespace hansa::node::testing {
 namespace {

@@ -14,9 +14,9 @@
 
 #include "base/bytes.h"
 #include "base/mutex.h"
+#include "base/oci/digest.h"
 #include "base/per_client_quota.h"
 #include "base/result.h"
-#include "oci/digest.h"
 
 namespace hansa::registry {
 

@@ -13,12 +13,12 @@
 #include <string>
 #include <vector>
 
-#include "auth/access.h"
+#include "base/io/task.h"
 #include "base/mutex.h"
+#include "base/oci/manifest.h"
+#include "base/oci/name.h"
 #include "catalog/catalog.h"
-#include "io/task.h"
-#include "oci/manifest.h"
-#include "oci/name.h"
+#include "registry/auth/access.h"
 
 namespace hansa::registry {
 

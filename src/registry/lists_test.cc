@@ -1,5 +1,5 @@
 // Tests the listing of tags, repositories and referrers, with pagination and permissions, on a complete single node.
-#include "node/testing/fixture.h"
+#include "host/node/testing/fixture.h"
 
 namespace hansa::node::testing {
 namespace {

@@ -17,8 +17,8 @@
 
 #include "base/mutant.h"
 #include "base/mutex.h"
+#include "base/oci/name.h"
 #include "catalog/query/changes.h"
-#include "oci/name.h"
 
 namespace hansa::registry {
 

@@ -8,8 +8,8 @@
 #include <string>
 #include <type_traits>
 
+#include "base/io/wait.h"
 #include "catalog/catalog.h"
-#include "io/wait.h"
 #include "registry/body_cache.h"
 #include "registry/plane/blob_plane.h"
 

@@ -2,10 +2,10 @@
 
 #include <nlohmann/json.hpp>
 
+#include "base/io/scope.h"
+#include "base/io/wait.h"
 #include "cluster/json_fields.h"
 #include "cluster/membership/scaling.h"
-#include "io/scope.h"
-#include "io/wait.h"
 
 namespace hansa::registry {
 namespace {

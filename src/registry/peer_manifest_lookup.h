@@ -10,9 +10,9 @@
 #include <limits>
 #include <optional>
 
+#include "base/io/peer_network.h"
 #include "cluster/membership/membership.h"
 #include "cluster/peer_dispatch.h"
-#include "io/peer_network.h"
 #include "registry/consistent_reader.h"
 
 namespace hansa::registry {

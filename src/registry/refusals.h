@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "base/error.h"
-#include "oci/digest.h"
+#include "base/oci/digest.h"
 
 namespace hansa::registry {
 

@@ -21,12 +21,12 @@
 #include <string>
 #include <vector>
 
-#include "auth/access.h"
-#include "blob/store.h"
-#include "io/byte_source.h"
-#include "io/task.h"
-#include "oci/manifest.h"
-#include "oci/name.h"
+#include "base/io/byte_source.h"
+#include "base/io/task.h"
+#include "base/oci/manifest.h"
+#include "base/oci/name.h"
+#include "registry/auth/access.h"
+#include "store/blob/store.h"
 
 namespace hansa::registry {
 

@@ -12,6 +12,7 @@
 #include <set>
 #include <string>
 
+#include "base/io/random.h"
 #include "base/key_ring.h"
 #include "base/log.h"
 #include "base/per_client_quota.h"
@@ -21,7 +22,6 @@
 #include "cluster/membership/heartbeat_monitor.h"
 #include "cluster/membership/membership.h"
 #include "cluster/peer_dispatch.h"
-#include "io/random.h"
 #include "registry/plane/blob_plane.h"
 #include "registry/registry.h"
 

@@ -2,7 +2,7 @@
 
 #include <charconv>
 
-#include "crypto/mac.h"
+#include "base/crypto/mac.h"
 
 namespace hansa::registry {
 namespace {

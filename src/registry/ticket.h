@@ -12,10 +12,10 @@
 #include <string>
 #include <string_view>
 
+#include "base/io/time.h"
+#include "base/oci/digest.h"
+#include "base/oci/name.h"
 #include "base/result.h"
-#include "io/time.h"
-#include "oci/digest.h"
-#include "oci/name.h"
 
 namespace hansa::registry {
 

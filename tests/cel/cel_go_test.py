@@ -38,4 +38,4 @@ def test_hansa_agrees_with_cel_go_on_generated_expressions(cel_go, tmp_path):
     assert min(outcomes.count(outcome) for outcome in ('true', 'false', 'error')) > 1000
     table = tmp_path / 'cases.txt'
     table.write_text(f'claims {CLAIMS}\n' + ''.join(f'{a} {b}\n' for a, b in zip(outcomes, sources, strict=True)))
-    ht.run(ht.BINARY.with_name('cel_test'), '--gtest_filter=*Table*', env=os.environ | {'HANSA_CEL_CASES': str(table)})
+    ht.run(ht.BINARY.with_name('registry_cel_test'), '--gtest_filter=*Table*', env=os.environ | {'HANSA_CEL_CASES': str(table)})

@@ -3,8 +3,8 @@
 #include <cstdlib>
 #include <list>
 
-#include "blob/disk/sidecar.h"
 #include "registry/testing/test_cluster.h"
+#include "store/blob/disk/sidecar.h"
 
 namespace hansa::registry::testing {
 namespace {

@@ -110,7 +110,7 @@ class Matrix(ht.TestCase):
 
     def test_gitea_cve_2025_68941_every_route_checks_its_permission(self):
         """Gitea repeatedly missed the token scope check on a route. This test covers every route in the source code."""
-        source = (ht.ROOT / 'src/api/distribution/distribution.cc').read_text()
+        source = (ht.ROOT / 'src/host/api/distribution/distribution.cc').read_text()
         names = dict(re.findall(r'const std::string (\w+) = "([^"]+)";', source))
         methods = {'get': 'GET', 'head': 'HEAD', 'put': 'PUT', 'post': 'POST', 'patch': 'PATCH', 'del': 'DELETE'}
         served = {(methods[method], literal or names[name])

@@ -156,7 +156,7 @@ class Reference(ht.TestCase):
         server = self.server(config=sc.ENABLED)
         requests = [(document, {}) for document in DOCUMENTS] + [(WITH_VARIABLES, values) for values in VARIABLES]
         question = {'introspection': sc.post(server, ht.run('node', '-e', INTROSPECTION, cwd=PACKAGES).stdout).json['data'],
-                    'source': (ht.ROOT / 'src/api/search/schema.graphql').read_text(), 'requests': requests}
+                    'source': (ht.ROOT / 'src/extensions/search/api/schema.graphql').read_text(), 'requests': requests}
         judged = json.loads(ht.run('node', '-e', JUDGE, cwd=PACKAGES, stdin=json.dumps(question)).stdout)
         self.assertEqual(judged['problems'], [])
         self.assertEqual(judged['served'], judged['written'])

@@ -1,4 +1,4 @@
-"""Tests http.ratelimit. The arithmetic is tested on a simulated clock in src/http/server/rate_limiter_test.cc."""
+"""Tests http.ratelimit. The arithmetic is tested on a simulated clock in src/net/http/server/rate_limiter_test.cc."""
 import json
 
 import hansa_testing as ht

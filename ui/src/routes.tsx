@@ -1,4 +1,4 @@
-// Maps paths to pages. The server answers the same first segments with index.html (src/api/ui/pages.cc).
+// Maps paths to pages. The server answers the same first segments with index.html (src/extensions/ui/pages.cc).
 import { Redirect } from './components/Link';
 import { paths } from './lib/paths';
 import { parseReference, parseZotReference } from './model/reference';

@@ -7,9 +7,9 @@
 #include <string>
 
 #include "base/assert.h"
-#include "io/asio/event_loops.h"
-#include "io/asio/posix_disk.h"
-#include "io/wait.h"
+#include "base/io/asio/event_loops.h"
+#include "base/io/asio/posix_disk.h"
+#include "base/io/wait.h"
 #include "sim/ports/clock.h"
 #include "sim/ports/disk.h"
 #include "sim/ports/world.h"

@@ -19,11 +19,11 @@
 #include <string>
 #include <vector>
 
+#include "base/io/time.h"
 #include "catalog/query/snapshot.h"
 #include "catalog/records/object_records.h"
 #include "catalog/records/records.h"
-#include "io/time.h"
-#include "meta/store.h"
+#include "store/meta/store.h"
 
 namespace hansa::catalog {
 

@@ -17,7 +17,7 @@
 
 #include "base/mutex.h"
 #include "catalog/plan/plan.h"
-#include "meta/sqlite/database.h"
+#include "store/meta/sqlite/database.h"
 
 namespace hansa::catalog {
 

@@ -14,7 +14,7 @@
 #include <string_view>
 
 #include "base/mutant.h"
-#include "meta/store.h"
+#include "store/meta/store.h"
 
 namespace hansa::catalog {
 

@@ -24,7 +24,7 @@
 #include "catalog/query/decode_cache.h"
 #include "catalog/records/member_records.h"
 #include "catalog/records/records.h"
-#include "meta/sqlite/database.h"
+#include "store/meta/sqlite/database.h"
 
 namespace hansa::catalog {
 

@@ -24,8 +24,8 @@ struct AliveRecord : RecordBase {
   std::uint64_t missing_bytes = 0;            // Their total size, as far as the catalog knows it.
   std::uint64_t filled_bytes = 0;             // Bytes backfilled during this run.
   std::optional<std::uint64_t> seconds_left;  // Estimated time until backfill completes, if known.
-  std::uint64_t sent = 0;                     // Payload bytes sent to clients and peers during this run (io/traffic.h).
-  std::uint64_t received = 0;                 // Payload bytes received from them.
+  std::uint64_t sent = 0;      // Payload bytes sent to clients and peers during this run (base/io/traffic.h).
+  std::uint64_t received = 0;  // Payload bytes received from them.
   // The revision of the node record for whose drain the node no longer serves clients that depend on it, or 0. A drain
   // ends only when this matches. Older versions do not publish it, and their drain does not wait.
   std::optional<Revision> may_leave_at;
@@ -42,7 +42,7 @@ inline constexpr std::size_t max_exceptions = 500;
 // node, is fsynced on `disk`, apart from `exceptions`. Stored at holds/<id>. See docs/design/replication.md.
 struct ReplicationWatermark : RecordBase {
   std::string disk;
-  // Sequence number of this disk's watermarks. It is saved on the disk first (node/identity.h).
+  // Sequence number of this disk's watermarks. It is saved on the disk first (host/node/identity.h).
   std::uint64_t number = 0;
   std::map<std::uint64_t, Revision> at;  // The revision covered, by layout number.
   std::vector<oci::Digest> exceptions;   // In ascending order.

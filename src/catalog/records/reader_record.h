@@ -5,8 +5,8 @@
 #include <string>
 #include <string_view>
 
+#include "base/io/time.h"
 #include "catalog/records/records.h"
-#include "io/time.h"
 
 namespace hansa::catalog {
 

@@ -16,11 +16,11 @@
 #include <string_view>
 #include <vector>
 
+#include "base/oci/digest.h"
+#include "base/oci/manifest.h"
+#include "base/oci/name.h"
 #include "base/result.h"
-#include "meta/store.h"
-#include "oci/digest.h"
-#include "oci/manifest.h"
-#include "oci/name.h"
+#include "store/meta/store.h"
 
 namespace hansa::catalog {
 

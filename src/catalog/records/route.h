@@ -3,8 +3,8 @@
 
 #include <string>
 
+#include "base/oci/name.h"
 #include "catalog/records/object_records.h"
-#include "oci/name.h"
 
 namespace hansa::catalog {
 

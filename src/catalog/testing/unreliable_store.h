@@ -5,7 +5,7 @@
 #include <memory>
 #include <utility>
 
-#include "meta/store.h"
+#include "store/meta/store.h"
 
 namespace hansa::catalog::testing {
 

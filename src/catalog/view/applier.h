@@ -11,7 +11,7 @@
 #include <string>
 
 #include "catalog/records/records.h"
-#include "meta/sqlite/database.h"
+#include "store/meta/sqlite/database.h"
 
 namespace hansa::catalog {
 

@@ -5,8 +5,8 @@
 #include <string>
 
 #include "base/bytes.h"
+#include "base/oci/digest.h"
 #include "base/result.h"
-#include "oci/digest.h"
 
 namespace hansa::catalog {
 

@@ -1,5 +1,5 @@
 // Compares the tables of a reloaded replica with those of a replica that applied every change.
-#include "meta/sqlite/replica.h"
+#include "store/meta/sqlite/replica.h"
 
 #include <gtest/gtest.h>
 

@@ -34,7 +34,7 @@
 #include "base/mutex.h"
 #include "catalog/query/changes.h"
 #include "catalog/records/records.h"
-#include "meta/sqlite/database.h"
+#include "store/meta/sqlite/database.h"
 
 namespace hansa::catalog {
 

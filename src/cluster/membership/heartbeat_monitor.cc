@@ -5,10 +5,10 @@
 #include <nlohmann/json.hpp>
 #include <utility>
 
+#include "base/io/wait.h"
 #include "cluster/json_fields.h"
 #include "cluster/membership/scaling.h"
 #include "cluster/status/condition.h"
-#include "io/wait.h"
 
 namespace hansa::cluster {
 namespace {

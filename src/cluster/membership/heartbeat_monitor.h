@@ -20,12 +20,12 @@
 #include <string>
 #include <vector>
 
+#include "base/io/clock.h"
+#include "base/io/scope.h"
 #include "base/mutex.h"
 #include "cluster/membership/membership.h"
 #include "cluster/membership/ping_schedule.h"
 #include "cluster/peer_dispatch.h"
-#include "io/clock.h"
-#include "io/scope.h"
 
 namespace hansa::cluster {
 

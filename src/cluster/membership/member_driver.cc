@@ -1,8 +1,8 @@
 #include "cluster/membership/member_driver.h"
 
+#include "base/io/wait.h"
 #include "catalog/plan/addresses.h"
 #include "cluster/membership/scaling.h"
-#include "io/wait.h"
 
 namespace hansa::cluster {
 namespace {

@@ -18,11 +18,11 @@
 #include <string>
 #include <vector>
 
+#include "base/io/scope.h"
 #include "base/log.h"
 #include "catalog/catalog.h"
 #include "catalog/plan/member_plan.h"
 #include "cluster/membership/own_record.h"
-#include "io/scope.h"
 
 namespace hansa::cluster {
 

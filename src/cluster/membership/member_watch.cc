@@ -1,7 +1,7 @@
 #include "cluster/membership/member_watch.h"
 
+#include "base/io/wait.h"
 #include "cluster/membership/member_names.h"
-#include "io/wait.h"
 
 namespace hansa::cluster {
 

@@ -8,11 +8,11 @@
 
 #include <map>
 
+#include "base/io/scope.h"
 #include "base/log.h"
 #include "base/mutex.h"
 #include "cluster/membership/heartbeat_monitor.h"
 #include "cluster/membership/membership.h"
-#include "io/scope.h"
 
 namespace hansa::cluster {
 

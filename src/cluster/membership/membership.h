@@ -12,9 +12,9 @@
 #include <utility>
 #include <vector>
 
+#include "base/io/peer_network.h"
 #include "catalog/records/member_records.h"
 #include "catalog/records/records.h"
-#include "io/peer_network.h"
 
 namespace hansa::cluster {
 

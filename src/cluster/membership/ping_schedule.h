@@ -6,7 +6,7 @@
 #include <cstdint>
 #include <vector>
 
-#include "io/peer_network.h"
+#include "base/io/peer_network.h"
 
 namespace hansa::cluster {
 

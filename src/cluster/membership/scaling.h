@@ -7,8 +7,8 @@
 #include <cstdint>
 #include <vector>
 
+#include "base/io/time.h"
 #include "cluster/membership/membership.h"
-#include "io/time.h"
 
 namespace hansa::cluster {
 

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "io/wait.h"
+#include "base/io/wait.h"
 
 namespace hansa::cluster {
 

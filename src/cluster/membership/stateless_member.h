@@ -16,14 +16,14 @@
 #include <string>
 #include <vector>
 
+#include "base/io/log_rate_limiter.h"
+#include "base/io/scope.h"
 #include "base/log.h"
 #include "catalog/catalog.h"
 #include "catalog/plan/stateless_plan.h"
 #include "cluster/membership/heartbeat_monitor.h"
 #include "cluster/membership/membership.h"
 #include "cluster/membership/own_record.h"
-#include "io/log_rate_limiter.h"
-#include "io/scope.h"
 
 namespace hansa::cluster {
 

@@ -9,7 +9,7 @@
 #include <string>
 #include <utility>
 
-#include "io/disk.h"
+#include "base/io/disk.h"
 
 namespace hansa::cluster {
 

@@ -9,14 +9,14 @@
 #include <map>
 #include <vector>
 
+#include "base/io/semaphore.h"
 #include "cluster/peer_dispatch.h"
 #include "cluster/replication/peer_selector.h"
 #include "cluster/replication/replication_options.h"
-#include "io/semaphore.h"
 
 namespace hansa::cluster {
 
-// Per request. The answer takes up to 220 bytes for each, and a peer's result may have only 10 KiB (peer/serve.cc).
+// Per request. The answer takes up to 220 bytes for each, and a peer's result may have only 10 KiB (net/peer/serve.cc).
 inline constexpr std::size_t max_confirmed_blobs = 32;
 
 class ReplicaConfirmer {

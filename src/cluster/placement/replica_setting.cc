@@ -3,10 +3,10 @@
 #include <chrono>
 #include <utility>
 
+#include "base/io/wait.h"
 #include "catalog/placement/placement.h"
 #include "catalog/plan/placement_plan.h"
 #include "cluster/placement/replicas_text.h"
-#include "io/wait.h"
 
 namespace hansa::cluster {
 namespace {

@@ -13,10 +13,10 @@
 #include <string>
 #include <vector>
 
+#include "base/io/scope.h"
 #include "base/log.h"
 #include "base/mutex.h"
 #include "catalog/catalog.h"
-#include "io/scope.h"
 
 namespace hansa::cluster {
 

@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <map>
 
+#include "base/io/wait.h"
 #include "cluster/placement/drop_rule.h"
-#include "io/wait.h"
 
 namespace hansa::cluster {
 namespace {

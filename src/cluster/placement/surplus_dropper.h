@@ -15,10 +15,10 @@
 #include <utility>
 #include <vector>
 
+#include "base/io/scope.h"
 #include "base/mutex.h"
 #include "cluster/placement/replica_confirmer.h"
 #include "cluster/placement/surplus_replicas.h"
-#include "io/scope.h"
 
 namespace hansa::cluster {
 

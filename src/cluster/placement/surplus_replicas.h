@@ -10,9 +10,9 @@
 #include <map>
 #include <vector>
 
+#include "base/io/time.h"
 #include "base/mutex.h"
-#include "blob/store.h"
-#include "io/time.h"
+#include "store/blob/store.h"
 
 namespace hansa::cluster {
 

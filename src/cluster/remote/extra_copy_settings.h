@@ -5,7 +5,7 @@
 #include <cstdint>
 
 #include "base/bytes.h"
-#include "io/time.h"
+#include "base/io/time.h"
 
 namespace hansa::cluster {
 

@@ -4,9 +4,9 @@
 #include <chrono>
 #include <utility>
 
-#include "blob/reader_body.h"
+#include "base/io/wait.h"
 #include "cluster/replication/blob_transfer.h"
-#include "io/wait.h"
+#include "store/blob/reader_body.h"
 
 namespace hansa::cluster {
 namespace {

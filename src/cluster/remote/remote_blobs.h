@@ -13,13 +13,13 @@
 #include <memory>
 #include <string>
 
-#include "blob/cache/cache.h"
-#include "blob/fetch/fetcher.h"
+#include "base/io/scope.h"
+#include "base/io/semaphore.h"
 #include "cluster/remote/extra_copy_settings.h"
 #include "cluster/remote/replica_reader.h"
 #include "cluster/routing/pull_demand.h"
-#include "io/scope.h"
-#include "io/semaphore.h"
+#include "store/blob/cache/cache.h"
+#include "store/blob/fetch/fetcher.h"
 
 namespace hansa::cluster {
 

@@ -3,9 +3,9 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/io/wait.h"
 #include "cluster/replication/blob_transfer.h"
 #include "cluster/replication/blob_wire.h"
-#include "io/wait.h"
 
 namespace hansa::cluster {
 

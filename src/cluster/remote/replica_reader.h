@@ -17,9 +17,9 @@
 #include <string>
 #include <vector>
 
-#include "blob/store.h"
+#include "base/io/byte_source.h"
 #include "cluster/replication/peer_selector.h"
-#include "io/byte_source.h"
+#include "store/blob/store.h"
 
 namespace hansa::cluster {
 

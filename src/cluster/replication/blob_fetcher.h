@@ -18,16 +18,16 @@
 #include <cstdint>
 #include <memory>
 
-#include "blob/fetch/fetcher.h"
+#include "base/io/rate_limiter.h"
+#include "base/io/scope.h"
+#include "base/io/semaphore.h"
 #include "cluster/replication/pass_through_fetcher.h"
 #include "cluster/replication/peer_selector.h"
 #include "cluster/replication/replication_options.h"
 #include "cluster/replication/small_blob_client.h"
 #include "cluster/replication/staging_fetch_store.h"
 #include "cluster/replication/staging_registry.h"
-#include "io/rate_limiter.h"
-#include "io/scope.h"
-#include "io/semaphore.h"
+#include "store/blob/fetch/fetcher.h"
 
 namespace hansa::cluster {
 

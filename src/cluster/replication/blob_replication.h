@@ -13,6 +13,7 @@
 
 #include <string>
 
+#include "base/io/scope.h"
 #include "cluster/peer_dispatch.h"
 #include "cluster/replication/blob_fetcher.h"
 #include "cluster/replication/peer_blob_server.h"
@@ -22,7 +23,6 @@
 #include "cluster/replication/small_blob_client.h"
 #include "cluster/replication/small_blob_server.h"
 #include "cluster/replication/staging_registry.h"
-#include "io/scope.h"
 
 namespace hansa::cluster {
 

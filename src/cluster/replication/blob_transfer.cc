@@ -4,9 +4,9 @@
 #include <span>
 #include <utility>
 
+#include "base/io/wait.h"
 #include "base/memory.h"
-#include "blob/append_pipeline.h"
-#include "io/wait.h"
+#include "store/blob/append_pipeline.h"
 
 namespace hansa::cluster {
 namespace {

@@ -6,10 +6,10 @@
 #include <optional>
 #include <string>
 
-#include "blob/fetch/transfer.h"
+#include "base/io/byte_source.h"
+#include "base/io/semaphore.h"
 #include "cluster/replication/replication_options.h"
-#include "io/byte_source.h"
-#include "io/semaphore.h"
+#include "store/blob/fetch/transfer.h"
 
 namespace hansa::cluster {
 

@@ -6,9 +6,9 @@
 #include <string>
 #include <string_view>
 
-#include "blob/store.h"
+#include "base/oci/digest.h"
 #include "catalog/records/records.h"
-#include "oci/digest.h"
+#include "store/blob/store.h"
 
 namespace hansa::cluster::wire {
 

@@ -21,9 +21,9 @@
 #include <tuple>
 #include <vector>
 
+#include "base/io/time.h"
+#include "base/oci/digest.h"
 #include "catalog/records/member_records.h"
-#include "io/time.h"
-#include "oci/digest.h"
 
 namespace hansa::cluster {
 

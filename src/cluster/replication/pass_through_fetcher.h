@@ -8,9 +8,9 @@
 #include <cstdint>
 #include <memory>
 
-#include "blob/fetch/pass_through.h"
 #include "cluster/replication/peer_selector.h"
 #include "cluster/replication/replication_options.h"
+#include "store/blob/fetch/pass_through.h"
 
 namespace hansa::cluster {
 

@@ -11,12 +11,12 @@
 #include <cstdint>
 #include <memory>
 
-#include "blob/fetch/in_flight_fetches.h"
+#include "base/io/semaphore.h"
 #include "cluster/peer_dispatch.h"
 #include "cluster/replication/blob_wire.h"
 #include "cluster/replication/replication_options.h"
 #include "cluster/replication/staging_registry.h"
-#include "io/semaphore.h"
+#include "store/blob/fetch/in_flight_fetches.h"
 
 namespace hansa::cluster {
 

@@ -13,10 +13,10 @@
 #include <string>
 #include <vector>
 
-#include "blob/fetch/partial_blob.h"
-#include "blob/store.h"
-#include "io/byte_source.h"
-#include "io/wait.h"
+#include "base/io/byte_source.h"
+#include "base/io/wait.h"
+#include "store/blob/fetch/partial_blob.h"
+#include "store/blob/store.h"
 
 namespace hansa::cluster {
 

@@ -5,9 +5,9 @@
 #include <string>
 #include <utility>
 
+#include "base/io/stall_timeout.h"
 #include "cluster/replication/blob_transfer.h"
 #include "cluster/replication/blob_wire.h"
-#include "io/stall_timeout.h"
 
 namespace hansa::cluster {
 

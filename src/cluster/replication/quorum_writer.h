@@ -10,10 +10,10 @@
 #include <optional>
 #include <vector>
 
+#include "base/io/semaphore.h"
 #include "cluster/replication/peer_selector.h"
 #include "cluster/replication/replication_options.h"
 #include "cluster/replication/small_blob_client.h"
-#include "io/semaphore.h"
 
 namespace hansa::cluster {
 

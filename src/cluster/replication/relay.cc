@@ -5,8 +5,8 @@
 #include <functional>
 #include <nlohmann/json.hpp>
 
+#include "base/io/stall_timeout.h"
 #include "cluster/replication/blob_wire.h"
-#include "io/stall_timeout.h"
 
 namespace hansa::cluster {
 

@@ -29,18 +29,18 @@
 #include <string>
 #include <vector>
 
+#include "base/io/clock.h"
+#include "base/io/random.h"
+#include "base/io/scope.h"
+#include "base/io/wait.h"
 #include "base/log.h"
 #include "base/mutex.h"
-#include "blob/store.h"
 #include "catalog/records/records.h"
 #include "cluster/membership/heartbeat_monitor.h"
 #include "cluster/peer_dispatch.h"
 #include "cluster/replication/blob_replication.h"
 #include "cluster/replication/pipe.h"
-#include "io/clock.h"
-#include "io/random.h"
-#include "io/scope.h"
-#include "io/wait.h"
+#include "store/blob/store.h"
 
 namespace hansa::cluster {
 

@@ -3,11 +3,11 @@
 #include <cstring>
 #include <nlohmann/json.hpp>
 
+#include "base/io/stall_timeout.h"
 #include "cluster/json_fields.h"
 #include "cluster/replication/blob_transfer.h"
 #include "cluster/replication/blob_wire.h"
 #include "cluster/replication/relay.h"
-#include "io/stall_timeout.h"
 
 namespace hansa::cluster {
 namespace {

@@ -5,14 +5,14 @@
 #include <cstddef>
 #include <cstdint>
 
+#include "base/io/clock.h"
+#include "base/io/peer_network.h"
+#include "base/io/random.h"
+#include "base/io/time.h"
 #include "base/log.h"
-#include "blob/store.h"
 #include "catalog/catalog.h"
 #include "cluster/membership/membership.h"
-#include "io/clock.h"
-#include "io/peer_network.h"
-#include "io/random.h"
-#include "io/time.h"
+#include "store/blob/store.h"
 
 namespace hansa::cluster {
 

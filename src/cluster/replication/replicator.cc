@@ -2,8 +2,8 @@
 
 #include <algorithm>
 
+#include "base/io/wait.h"
 #include "base/mutant.h"
-#include "io/wait.h"
 
 namespace hansa::cluster {
 

@@ -35,17 +35,17 @@
 #include <string>
 #include <vector>
 
+#include "base/io/clock.h"
+#include "base/io/log_rate_limiter.h"
+#include "base/io/scope.h"
 #include "base/log.h"
 #include "base/mutex.h"
-#include "blob/store.h"
 #include "catalog/catalog.h"
 #include "catalog/placement/placement.h"
 #include "catalog/plan/member_plan.h"
 #include "cluster/replication/missing_blobs.h"
-#include "io/clock.h"
-#include "io/log_rate_limiter.h"
-#include "io/scope.h"
-#include "meta/store.h"
+#include "store/blob/store.h"
+#include "store/meta/store.h"
 
 namespace hansa::cluster {
 

@@ -6,9 +6,9 @@
 #include <utility>
 #include <vector>
 
+#include "base/io/batcher.h"
 #include "cluster/replication/blob_transfer.h"
 #include "cluster/replication/small_blob_wire.h"
-#include "io/batcher.h"
 
 namespace hansa::cluster {
 namespace {

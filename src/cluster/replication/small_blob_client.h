@@ -1,5 +1,5 @@
 // SmallBlobClient sends small blobs to peers and fetches them from peers. Concurrent transfers with one peer share a
-// request (io/batcher.h), because a request costs more than the bytes of a small blob.
+// request (base/io/batcher.h), because a request costs more than the bytes of a small blob.
 //
 // It is only an optimization. After any failure the caller uses the verbs for single blobs, which have the longer
 // timeouts and report the reason. A peer that fails a whole request, as one of an earlier version does, receives no

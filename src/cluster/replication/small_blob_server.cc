@@ -5,9 +5,9 @@
 #include <utility>
 #include <vector>
 
+#include "base/io/scope.h"
 #include "cluster/replication/blob_transfer.h"
 #include "cluster/replication/small_blob_wire.h"
-#include "io/scope.h"
 
 namespace hansa::cluster {
 namespace {

@@ -4,9 +4,9 @@
 // Thread safety: may be used from the thread of any executor. Must outlive the handlers that serve() registers.
 #pragma once
 
+#include "base/io/semaphore.h"
 #include "cluster/peer_dispatch.h"
 #include "cluster/replication/replication_options.h"
-#include "io/semaphore.h"
 
 namespace hansa::cluster {
 

@@ -11,10 +11,10 @@
 #include <string_view>
 #include <vector>
 
-#include "blob/store.h"
+#include "base/io/byte_source.h"
+#include "base/oci/digest.h"
 #include "catalog/records/records.h"
-#include "io/byte_source.h"
-#include "oci/digest.h"
+#include "store/blob/store.h"
 
 namespace hansa::cluster::wire {
 

@@ -6,9 +6,9 @@
 #include <string>
 #include <utility>
 
-#include "blob/fetch/fetcher.h"
 #include "cluster/replication/blob_transfer.h"
 #include "cluster/replication/staging_registry.h"
+#include "store/blob/fetch/fetcher.h"
 
 namespace hansa::cluster {
 

@@ -8,8 +8,8 @@
 #include <set>
 #include <string>
 
+#include "base/io/random.h"
 #include "base/mutex.h"
-#include "io/random.h"
 
 namespace hansa::cluster {
 

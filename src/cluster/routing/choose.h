@@ -12,8 +12,8 @@
 #include <string_view>
 #include <vector>
 
-#include "io/peer_network.h"
-#include "oci/digest.h"
+#include "base/io/peer_network.h"
+#include "base/oci/digest.h"
 
 namespace hansa::cluster {
 

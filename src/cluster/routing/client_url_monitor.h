@@ -13,11 +13,11 @@
 #include <string>
 #include <vector>
 
+#include "base/io/wait.h"
 #include "base/log.h"
 #include "base/mutex.h"
 #include "cluster/membership/heartbeat_monitor.h"
 #include "cluster/routing/url_prober.h"
-#include "io/wait.h"
 
 namespace hansa::cluster {
 

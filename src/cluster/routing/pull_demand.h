@@ -6,9 +6,9 @@
 #include <cstdint>
 #include <unordered_map>
 
+#include "base/io/time.h"
 #include "base/mutex.h"
-#include "io/time.h"
-#include "oci/digest.h"
+#include "base/oci/digest.h"
 
 namespace hansa::cluster {
 

@@ -6,8 +6,8 @@
 #include <cstdint>
 #include <string>
 
+#include "base/io/task.h"
 #include "base/result.h"
-#include "io/task.h"
 
 namespace hansa::cluster {
 

@@ -9,8 +9,8 @@
 #include <optional>
 #include <string>
 
+#include "base/io/outcome_counter.h"
 #include "cluster/status/condition.h"
-#include "io/outcome_counter.h"
 
 namespace hansa::cluster {
 

@@ -4,7 +4,7 @@
 #include <memory>
 #include <utility>
 
-#include "io/wait.h"
+#include "base/io/wait.h"
 
 namespace hansa::cluster {
 namespace {

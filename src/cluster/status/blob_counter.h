@@ -11,12 +11,12 @@
 #include <set>
 #include <string>
 
+#include "base/io/clock.h"
+#include "base/io/scope.h"
 #include "base/mutex.h"
 #include "catalog/catalog.h"
 #include "catalog/placement/placement.h"
 #include "cluster/status/blob_count.h"
-#include "io/clock.h"
-#include "io/scope.h"
 
 namespace hansa::cluster {
 

@@ -8,7 +8,7 @@
 #include <string>
 #include <string_view>
 
-#include "io/time.h"
+#include "base/io/time.h"
 
 namespace hansa::cluster {
 

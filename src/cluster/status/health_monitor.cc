@@ -2,8 +2,8 @@
 
 #include <utility>
 
+#include "base/io/wait.h"
 #include "base/redact.h"
-#include "io/wait.h"
 
 namespace hansa::cluster {
 namespace {

@@ -16,8 +16,8 @@
 #include <string>
 #include <vector>
 
+#include "base/io/time.h"
 #include "cluster/membership/scaling.h"
-#include "io/time.h"
 
 namespace hansa::cluster {
 

@@ -5,11 +5,11 @@
 
 #include <set>
 
+#include "base/io/wait.h"
 #include "catalog/testing/fixture.h"
 #include "cluster/membership/member_driver.h"
 #include "cluster/membership/members.h"
 #include "cluster/replication/replicator.h"
-#include "io/wait.h"
 
 namespace hansa::cluster::testing {
 

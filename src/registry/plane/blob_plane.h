@@ -19,9 +19,9 @@
 #include <variant>
 #include <vector>
 
-#include "blob/store.h"
 #include "catalog/catalog.h"
 #include "registry/registry.h"
+#include "store/blob/store.h"
 
 namespace hansa::blob {
 class FetchStore;

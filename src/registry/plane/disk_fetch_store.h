@@ -10,7 +10,7 @@
 #include <utility>
 
 #include "base/mutex.h"
-#include "blob/fetch/fetcher.h"
+#include "store/blob/fetch/fetcher.h"
 
 namespace hansa::registry {
 

@@ -4,7 +4,7 @@
 #include <limits>
 #include <utility>
 
-#include "io/wait.h"
+#include "base/io/wait.h"
 
 namespace hansa::registry {
 namespace {

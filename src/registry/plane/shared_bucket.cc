@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "bucket/records.h"
+#include "catalog/bucket/records.h"
 #include "catalog/object_use.h"
 #include "catalog/query/objects.h"
 #include "catalog/records/route.h"

@@ -10,11 +10,11 @@
 #include <string>
 #include <vector>
 
+#include "base/io/log_rate_limiter.h"
 #include "base/log.h"
 #include "base/mutex.h"
-#include "bucket/storage.h"
+#include "catalog/bucket/storage.h"
 #include "catalog/query/objects.h"
-#include "io/log_rate_limiter.h"
 #include "registry/plane/blob_plane.h"
 
 namespace hansa::registry {

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "blob/append_pipeline.h"
+#include "store/blob/append_pipeline.h"
 
 namespace hansa::registry {
 

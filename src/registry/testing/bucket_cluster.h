@@ -12,10 +12,10 @@
 #include <string_view>
 #include <utility>
 
-#include "bucket/records.h"
-#include "object_store/testing/memory_store.h"
+#include "catalog/bucket/records.h"
 #include "registry/plane/shared_bucket.h"
 #include "registry/testing/test_cluster.h"
+#include "store/object_store/testing/memory_store.h"
 
 namespace hansa::registry::testing {
 

@@ -7,8 +7,8 @@
 #include <string>
 #include <utility>
 
-#include "io/byte_source.h"
-#include "io/wait.h"
+#include "base/io/byte_source.h"
+#include "base/io/wait.h"
 
 namespace hansa::registry::testing {
 

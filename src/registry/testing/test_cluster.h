@@ -10,14 +10,14 @@
 // All members use the same SQLite file as their view, so views never lag. The tests of meta/etcd cover lagging views.
 #pragma once
 
-#include "blob/disk/disk_store.h"
 #include "catalog/plan/member_plan.h"
 #include "catalog/testing/fixture.h"
 #include "cluster/membership/members.h"
-#include "node/testing/fixture.h"
+#include "host/node/testing/fixture.h"
 #include "registry/plane/replicated_disks.h"
 #include "registry/service.h"
 #include "sim/ports/network.h"
+#include "store/blob/disk/disk_store.h"
 
 namespace hansa::registry::testing {
 

@@ -11,8 +11,8 @@
 #include <utility>
 #include <vector>
 
-#include "io/byte_source.h"
-#include "io/wait.h"
+#include "base/io/byte_source.h"
+#include "base/io/wait.h"
 
 namespace hansa::registry {
 

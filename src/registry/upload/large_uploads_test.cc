@@ -1,5 +1,5 @@
 // Tests uploads on a single node that are larger than their buffer, which is written in halves (ADR 48).
-#include "node/testing/fixture.h"
+#include "host/node/testing/fixture.h"
 #include "registry/plane/upload_buffers.h"
 
 namespace hansa::node::testing {

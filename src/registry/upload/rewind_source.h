@@ -7,7 +7,7 @@
 #include <algorithm>
 #include <vector>
 
-#include "io/byte_source.h"
+#include "base/io/byte_source.h"
 
 namespace hansa::registry {
 

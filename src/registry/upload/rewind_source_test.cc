@@ -2,8 +2,8 @@
 
 #include <gtest/gtest.h>
 
-#include "io/byte_source.h"
-#include "io/wait.h"
+#include "base/io/byte_source.h"
+#include "base/io/wait.h"
 #include "sim/ports/world.h"
 
 namespace hansa::registry {

@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <nlohmann/json.hpp>
 
+#include "base/io/wait.h"
 #include "cluster/json_fields.h"
-#include "io/wait.h"
 
 namespace hansa::registry {
 namespace {

@@ -1,6 +1,6 @@
 #include "registry/upload/session_ids.h"
 
-#include "crypto/mac.h"
+#include "base/crypto/mac.h"
 
 namespace hansa::registry {
 namespace {

@@ -11,8 +11,8 @@
 #include <string>
 #include <string_view>
 
+#include "base/io/random.h"
 #include "base/key_ring.h"
-#include "io/random.h"
 #include "registry/registry.h"
 
 namespace hansa::registry {

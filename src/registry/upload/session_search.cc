@@ -4,8 +4,8 @@
 #include <nlohmann/json.hpp>
 #include <tuple>
 
+#include "base/io/scope.h"
 #include "cluster/json_fields.h"
-#include "io/scope.h"
 #include "registry/permissions.h"
 
 namespace hansa::registry {

@@ -4,9 +4,9 @@
 #include <utility>
 #include <vector>
 
+#include "base/io/scope.h"
+#include "base/io/wait.h"
 #include "base/mutant.h"
-#include "io/scope.h"
-#include "io/wait.h"
 #include "registry/permissions.h"
 #include "registry/plane/staged_file.h"
 

@@ -21,10 +21,10 @@
 #include <string>
 #include <vector>
 
+#include "base/io/log_rate_limiter.h"
 #include "base/key_ring.h"
 #include "base/mutex.h"
 #include "base/per_client_quota.h"
-#include "io/log_rate_limiter.h"
 #include "registry/upload/session_ids.h"
 #include "registry/upload/upload_session.h"
 

@@ -10,9 +10,9 @@
 #include <utility>
 #include <vector>
 
+#include "base/io/scope.h"
 #include "catalog/catalog.h"
 #include "cluster/replication/relay.h"
-#include "io/scope.h"
 
 namespace hansa::registry {
 

@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <nlohmann/json.hpp>
 
+#include "base/io/stall_timeout.h"
 #include "cluster/json_fields.h"
-#include "io/stall_timeout.h"
 #include "registry/permissions.h"
 #include "registry/upload/borrowed_source.h"
 #include "registry/upload/rewind_source.h"

@@ -9,8 +9,8 @@
 #include <optional>
 #include <string>
 
+#include "base/io/random.h"
 #include "base/log.h"
-#include "io/random.h"
 #include "registry/plane/blob_plane.h"
 #include "registry/registry.h"
 #include "registry/upload/upload_replica.h"

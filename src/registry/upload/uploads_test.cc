@@ -1,5 +1,5 @@
 // Tests upload sessions from the client's point of view on a complete single node.
-#include "node/testing/fixture.h"
+#include "host/node/testing/fixture.h"
 #include "registry/service.h"
 
 namespace hansa::node::testing {

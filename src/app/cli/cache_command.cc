@@ -1,0 +1,107 @@
+#include "app/cli/cache_command.h"
+
+#include <CLI/CLI.hpp>
+#include <cstdint>
+#include <cstdio>
+#include <nlohmann/json.hpp>
+
+#include "app/cli/command_parts.h"
+#include "app/cli/json_answers.h"
+#include "app/cli/quantities.h"
+#include "app/server/data_directory.h"
+
+namespace hansa::cli {
+namespace {
+
+constexpr const char* cache_help =
+    R"(Run these commands on any store node. Cache nodes with credentials for the same site share one cache.
+`hansa cluster status` lists the cache nodes that are running.
+
+Examples:
+  hansa cache create --site berlin config.json   Print a join URL
+  hansa serve --join URL                         On each cache node
+  hansa cache list config.json
+  hansa cache revoke --id 3f9c0a51d2e7 config.json)";
+
+Result<void> run_cache_verb(const config::Config& config, const std::string& verb, const CacheArguments& arguments) {
+  const nlohmann::json request = {{"verb", verb},
+                                  {"site", arguments.site},
+                                  {"trusted", arguments.trust_clients},
+                                  {"urls", arguments.urls},
+                                  {"id", arguments.id}};
+  HANSA_TRY(nlohmann::json answer, ask_in_json(server::node_directory(config), "cache", request));
+  if (arguments.json) {
+    std::puts(answer.dump().c_str());
+  } else if (verb == "list") {
+    print_table(answer["credentials"], {{"ID", "id"},
+                                        {"SITE", "site"},
+                                        {"TRUSTS CLIENTS", "trusted"},
+                                        {"SUSPENDED", "suspended"},
+                                        {"CREATED", "createdAt"}});
+  } else if (verb == "enable") {
+    std::printf("enabled %s\n", answer.value("id", "").c_str());
+  } else if (verb == "revoke") {
+    std::printf("revoked %s; its cache nodes serve no further request\n", answer.value("id", "").c_str());
+  } else {
+    std::puts(answer.value("join", "").c_str());
+    std::fflush(stdout);  // Keeps the URL first if both streams go to one pipe.
+    std::fprintf(stderr,
+                 "Created the credential %s. Keep the URL secret; it cannot be shown again.\nStart any number of cache "
+                 "nodes with: hansa serve --join URL\n",
+                 answer.value("id", "").c_str());
+  }
+  return {};
+}
+
+}  // namespace
+
+void add_cache_command(CLI::App& app, CacheArguments& arguments) {
+  arguments.command = app.add_subcommand("cache", "Create, list or revoke the credentials of cache nodes");
+  arguments.command->footer(cache_help)->require_subcommand(1);
+  const auto add_verb = [&arguments](const char* name, const char* description) {
+    CLI::App* const command = arguments.command->add_subcommand(name, description);
+    command->add_option("CONFIG", arguments.config, "Configuration file of the running server");
+    command->add_flag("--json", arguments.json, "Print JSON");
+    return command;
+  };
+  CLI::App* const create = add_verb("create", "Create a credential and print its join URL");
+  create->add_option("--site", arguments.site, "Name of the site whose nodes share one cache")->required();
+  create
+      ->add_option(
+          "--url", arguments.urls,
+          "URL at which the site reaches the registry; may be repeated (default: http.externalUrl, or members)")
+      ->allow_extra_args(false);
+  create->add_flag("--trust-clients", arguments.trust_clients,
+                   "Let the nodes vouch for the certificates and addresses of their clients");
+  add_verb("list", "List the credentials");
+  for (CLI::App* change : {add_verb("revoke", "Revoke a credential"),
+                           add_verb("enable", "Enable a credential that a restore suspended")}) {
+    change->add_option("--id", arguments.id, "Its id, as `hansa cache list` shows it")->required();
+  }
+}
+
+int run_cache_command(const CacheArguments& arguments) {
+  const auto config = load_or_default(arguments.config);
+  if (!config) return fail(config.error());
+  const auto done = run_cache_verb(*config, arguments.command->get_subcommands().front()->get_name(), arguments);
+  return done ? 0 : fail(done.error());
+}
+
+void print_cache_nodes(const nlohmann::json& status) {
+  nlohmann::json nodes = status.value("cache_nodes", nlohmann::json::array());
+  if (nodes.empty()) return;
+  for (nlohmann::json& node : nodes) {
+    node["used"] = format_size(node.value("cache_bytes", std::uint64_t{0})) + " of " +
+                   format_size(node.value("cache_limit", std::uint64_t{0}));
+  }
+  std::printf("\n");
+  print_table(nodes, {{"CACHE NODE", "url"},
+                      {"SITE", "site"},
+                      {"CACHED", "used"},
+                      {"HITS", "hits"},
+                      {"MISSES", "misses"},
+                      {"CREDENTIAL", "credential"},
+                      {"VERSION", "version"}});
+}
+
+}  // namespace hansa::cli

@@ -1,0 +1,28 @@
+// A member records in its directory when it last confirmed its view. With that record it can start during an outage of
+// the bucket or of etcd, and serve pulls for the rest of cluster.maxStaleness.
+//
+// Thread safety: the functions keep no state. They block.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+
+#include "base/io/disk.h"
+#include "base/io/time.h"
+#include "base/result.h"
+
+namespace hansa::server {
+
+struct LastContact {
+  std::string cluster;
+  std::string places;  // The locations of the buckets and of the metadata. The record is void for other ones.
+  io::WallTime at;
+  std::uint64_t revision = 0;  // Of the view at that time. A power failure can leave the view with an earlier one.
+};
+
+// Returns nullopt if the directory has no sound record.
+std::optional<LastContact> read_last_contact(io::Disk& disk, const std::string& directory);
+Result<void> write_last_contact(io::Disk& disk, const std::string& directory, const LastContact& contact);
+
+}  // namespace hansa::server

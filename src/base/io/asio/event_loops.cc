@@ -1,0 +1,152 @@
+#include "base/io/asio/event_loops.h"
+
+#include <pthread.h>
+
+#include <array>
+#include <coroutine>
+#include <exception>
+#include <future>
+#include <string>
+#include <thread>
+#include <utility>
+#include <vector>
+
+#include "base/assert.h"
+#include "base/io/asio/native.h"
+#include "base/io/asio/scheduling.h"
+#include "base/io/asio/worker_pool.h"
+
+namespace hansa::io::asio {
+
+struct EventLoops::Impl {
+  explicit Impl(const PoolSizes& sizes)
+      : disk("disk", sizes.disk),
+        sync("sync", sizes.sync),
+        metadata("metadata", sizes.metadata),
+        auth("auth", sizes.auth),
+        maintenance("maintenance", sizes.maintenance),
+        names("names", sizes.names),
+        programs("programs", sizes.programs) {}
+
+  WorkerPool& pool(Pool kind) {
+    switch (kind) {
+      case Pool::disk: return disk;
+      case Pool::sync: return sync;
+      case Pool::metadata: return metadata;
+      case Pool::auth: return auth;
+      case Pool::maintenance: return maintenance;
+      case Pool::names: return names;
+      case Pool::programs: return programs;
+    }
+    HANSA_ASSERT(false, "every Pool value has a worker pool");
+  }
+
+  // The pools must outlive the loops, because work that a loop discards on destruction may still refer to a pool.
+  WorkerPool disk;
+  WorkerPool sync;
+  WorkerPool metadata;
+  WorkerPool auth;
+  WorkerPool maintenance;
+  WorkerPool names;
+  WorkerPool programs;
+  std::vector<std::unique_ptr<Loop>> loops;
+  std::vector<std::thread> threads;
+};
+
+EventLoops::EventLoops(std::size_t threads, PoolSizes pools) : impl_(std::make_unique<Impl>(pools)) {
+  const std::size_t count = threads != 0 ? threads : usable_cores();
+  for (std::size_t i = 0; i < count; ++i) {
+    impl_->loops.push_back(std::make_unique<Loop>(
+        [impl = impl_.get()](Pool pool, Work work) { impl->pool(pool).submit(std::move(work)); }));
+  }
+  for (std::size_t i = 0; i < count; ++i) {
+    impl_->threads.emplace_back([&loop = *impl_->loops[i]] { loop.run(); });
+    pthread_setname_np(impl_->threads.back().native_handle(), ("loop-" + std::to_string(i)).c_str());
+  }
+}
+
+EventLoops::~EventLoops() {
+  stop();
+}
+
+std::size_t EventLoops::size() const {
+  return impl_->loops.size();
+}
+
+Loop& EventLoops::loop(std::size_t index) {
+  return *impl_->loops.at(index);
+}
+
+Executor& EventLoops::executor(std::size_t index) {
+  return loop(index);
+}
+
+void EventLoops::prioritize_pulls() {
+  for (WorkerPool* pool : {&impl_->sync, &impl_->metadata, &impl_->maintenance}) pool->lower_priority();
+}
+
+void EventLoops::stop() {
+  // Stop the pools first, so that the loops still run the completions that the pools post.
+  for (WorkerPool* pool : {&impl_->disk, &impl_->sync, &impl_->metadata, &impl_->auth, &impl_->maintenance,
+                           &impl_->names, &impl_->programs}) {
+    pool->stop();
+  }
+  if (impl_->threads.empty()) return;
+  for (auto& loop : impl_->loops) loop->stop_soon();
+  for (auto& thread : impl_->threads) thread.join();
+  impl_->threads.clear();
+}
+
+namespace {
+
+// The root coroutine of a task tree that a non-loop thread waits for. Its frame is destroyed when it completes.
+struct WaitedRoot {
+  struct promise_type {
+    TaskContext* context = nullptr;
+    WaitedRoot get_return_object() { return {std::coroutine_handle<promise_type>::from_promise(*this)}; }
+    std::suspend_always initial_suspend() const noexcept { return {}; }
+    std::suspend_never final_suspend() const noexcept { return {}; }
+    void return_void() const noexcept {}
+    void unhandled_exception() const noexcept { std::terminate(); }
+  };
+  std::coroutine_handle<promise_type> handle;
+};
+
+WaitedRoot run_then_notify(Task<void> task, std::promise<void> ended) {
+  {
+    Task<void> body = std::move(task);
+    co_await std::move(body);
+  }
+  ended.set_value();
+}
+
+}  // namespace
+
+void run_and_wait(Executor& executor, Task<void> task) {
+  run_until_stopped(executor, std::move(task), nullptr);
+}
+
+void run_until_stopped(Executor& executor, Task<void> task, const std::function<bool()>& stop) {
+  HANSA_ASSERT(!executor.on_this_thread(), "a loop that waits for itself would deadlock");
+  constexpr auto poll_interval = std::chrono::milliseconds(100);
+  std::promise<void> ended;
+  std::future<void> end = ended.get_future();
+  TaskContext context(executor);
+  WaitedRoot root = run_then_notify(std::move(task), std::move(ended));
+  root.handle.promise().context = &context;
+  executor.post([handle = root.handle] { handle.resume(); });
+  while (stop && end.wait_for(poll_interval) != std::future_status::ready) {
+    if (!stop()) continue;
+    // Wait for the posted cancellation, because it uses `context` even if the task ends first.
+    std::promise<void> cancelled;
+    executor.post([&context, &cancelled] {
+      context.cancel();
+      cancelled.set_value();
+    });
+    cancelled.get_future().wait();
+    break;
+  }
+  end.wait();
+}
+
+}  // namespace hansa::io::asio

@@ -1,0 +1,57 @@
+// The production executors: one Boost.Asio io_context and thread per core, plus the thread pools for blocking work.
+// Only `http` and this module's .cc files may access the io_context, through base/io/asio/native.h.
+#pragma once
+
+#include <cstddef>
+#include <functional>
+#include <memory>
+
+#include "base/io/clock.h"
+#include "base/io/executor.h"
+#include "base/io/random.h"
+#include "base/io/task.h"
+
+namespace hansa::io::asio {
+
+// The maximum number of threads in each io::Pool.
+struct PoolSizes {
+  std::size_t disk = 8;
+  std::size_t sync = 4;
+  std::size_t metadata = 2;
+  std::size_t auth = 2;
+  std::size_t maintenance = 1;
+  std::size_t names = 4;
+  std::size_t programs = 1;
+};
+
+class Loop;  // Defined in native.h.
+
+class EventLoops {
+ public:
+  // Starts `threads` loops. If `threads` is 0, starts one per core that this process may use.
+  explicit EventLoops(std::size_t threads = 0, PoolSizes pools = {});
+  ~EventLoops();  // Calls stop().
+  std::size_t size() const;
+  Loop& loop(std::size_t index);
+  Executor& executor(std::size_t index);
+  // Lowers the CPU priority of the pools that pulls never wait for: sync, metadata and maintenance.
+  void prioritize_pulls();
+  // Runs the work that is already queued and joins all threads. REQUIRES: every TaskScope on these loops is closed.
+  void stop();
+
+ private:
+  struct Impl;
+  std::unique_ptr<Impl> impl_;
+};
+
+std::unique_ptr<Clock> real_clock();
+std::unique_ptr<Random> real_random();
+
+// Runs `task` on `executor` and blocks until it ends. Used during startup and shutdown. Must not be called on a loop.
+void run_and_wait(Executor& executor, Task<void> task);
+
+// Like run_and_wait(), but polls `stop` on the calling thread every 100 ms and cancels the task when it returns true.
+// Still waits for the task to end.
+void run_until_stopped(Executor& executor, Task<void> task, const std::function<bool()>& stop);
+
+}  // namespace hansa::io::asio

@@ -1,0 +1,24 @@
+#include "base/io/buffered_source.h"
+
+#include <algorithm>
+
+namespace hansa::io {
+
+Task<Result<std::string>> read_to_end(std::shared_ptr<ByteSource> source, std::size_t limit) {
+  constexpr std::size_t first_size = 4 * KiB;
+  std::string text;
+  std::size_t size = 0;
+  while (true) {
+    if (size == text.size()) text.resize(size + std::min(std::max(size, first_size) - 1, limit - size) + 1);
+    HANSA_CO_TRY(const std::size_t count, co_await source->read(std::as_writable_bytes(std::span(text)).subspan(size)));
+    if (count == 0) break;
+    size += count;
+    if (size > limit) {
+      co_return make_error(ErrorCode::too_large, "the body has more than " + std::to_string(limit) + " bytes");
+    }
+  }
+  text.resize(size);
+  co_return text;
+}
+
+}  // namespace hansa::io

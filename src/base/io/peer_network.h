@@ -1,0 +1,42 @@
+// The interface for requests between cluster members. It carries blob data, forwarded upload requests and the entries
+// of a commit log. The production implementation uses HTTP/1.1 and authenticates everything but the bodies. The
+// simulated one delays, drops, duplicates and reorders messages.
+//
+// Each call is delivered at most once. If the response is lost, the call fails with ErrorCode::ambiguous.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <string>
+
+#include "base/io/byte_source.h"
+#include "base/io/task.h"
+#include "base/result.h"
+#include "base/strong.h"
+
+namespace hansa::io {
+
+using NodeId = Strong<struct NodeIdTag, std::string>;
+
+struct PeerRequest {
+  std::string verb;                  // A verb of the peer protocol, such as "blob.get".
+  std::string arguments;             // Compact JSON.
+  std::shared_ptr<ByteSource> body;  // Null if there is no body.
+};
+
+struct PeerResponse {
+  std::string result;                // Compact JSON.
+  std::shared_ptr<ByteSource> body;  // Null if there is no body.
+};
+
+class PeerNetwork {
+ public:
+  using Handler = std::function<Task<Result<PeerResponse>>(NodeId from, PeerRequest request)>;
+  virtual ~PeerNetwork() = default;
+  virtual Task<Result<PeerResponse>> call(NodeId to, PeerRequest request) = 0;
+  // Sets the handler for incoming calls. Call it once, before the node registers with the cluster.
+  virtual void serve(Handler handler) = 0;
+};
+
+}  // namespace hansa::io

@@ -1,0 +1,57 @@
+#include "base/io/semaphore.h"
+
+namespace hansa::io {
+
+bool Semaphore::try_take() {
+  const MutexLock guard(mutex_);
+  if (free_ == 0) return false;
+  --free_;
+  return true;
+}
+
+void Semaphore::release() {
+  const MutexLock guard(mutex_);
+  while (!waiting_.empty()) {
+    const auto next = std::move(waiting_.front());
+    waiting_.pop_front();
+    if (std::exchange(next->settled, true)) continue;
+    next->completion.complete(true);
+    return;
+  }
+  ++free_;
+}
+
+// Checks free_ again, because a permit may have been released since try_take().
+Work Semaphore::queue(Completion<bool> completion) {
+  auto waiter = std::make_shared<Waiter>(Waiter{.completion = std::move(completion)});
+  const MutexLock guard(mutex_);
+  if (free_ > 0) {
+    --free_;
+    waiter->settled = true;
+    waiter->completion.complete(true);
+    return nullptr;
+  }
+  waiting_.push_back(waiter);
+  return [this, waiter] {
+    const MutexLock lock(mutex_);
+    if (!std::exchange(waiter->settled, true)) waiter->completion.complete(false);
+  };
+}
+
+Task<Result<void>> Semaphore::wait() {
+  auto turn = wait_for<bool>([this](Completion<bool> completion) { return queue(std::move(completion)); });
+  const bool acquired = co_await turn;
+  if (!acquired) co_return make_error(ErrorCode::cancelled, "cancelled while waiting for a permit");
+  co_return Result<void>{};
+}
+
+Task<Result<Semaphore::Permit>> Semaphore::take(Duration timeout) {
+  if (try_take()) co_return Permit(*this);
+  auto waited = co_await with_deadline(timeout, wait());
+  if (waited) co_return Permit(*this);
+  if (waited.error().code != ErrorCode::timeout) co_return waited.error();
+  co_return make_error(ErrorCode::too_many,
+                       "too many concurrent operations: " + std::string(what_) + "; try again later");
+}
+
+}  // namespace hansa::io

@@ -1,0 +1,57 @@
+// An asynchronous counting semaphore with a FIFO queue and a wait timeout. Each kind of work has its own semaphore, so
+// that one kind cannot block another (T8). A semaphore must outlive its permits.
+//
+// Thread safety: may be used from any executor. A waiter resumes on its own executor.
+#pragma once
+
+#include <deque>
+#include <memory>
+#include <string_view>
+#include <utility>
+
+#include "base/io/wait.h"
+#include "base/mutex.h"
+
+namespace hansa::io {
+
+class Semaphore {
+ public:
+  // `what` names the work in error messages and must be a string literal.
+  Semaphore(std::string_view what, std::size_t count) : what_(what), free_(count) {}
+  Semaphore(const Semaphore&) = delete;
+  Semaphore& operator=(const Semaphore&) = delete;
+
+  // Releases its permit on destruction.
+  class Permit {
+   public:
+    explicit Permit(Semaphore& owner) : owner_(&owner) {}
+    Permit(Permit&& other) noexcept : owner_(std::exchange(other.owner_, nullptr)) {}
+    Permit& operator=(Permit&&) = delete;
+    ~Permit() {
+      if (owner_ != nullptr) owner_->release();
+    }
+
+   private:
+    Semaphore* owner_;
+  };
+
+  // Acquires a permit. Fails with too_many if none becomes available within `timeout`, or with cancelled.
+  Task<Result<Permit>> take(Duration timeout);
+
+ private:
+  struct Waiter {
+    Completion<bool> completion;
+    bool settled = false;  // The waiter received a permit or was cancelled. Guarded by mutex_.
+  };
+  void release();
+  bool try_take();
+  Work queue(Completion<bool> completion);
+  Task<Result<void>> wait();
+
+  const std::string_view what_;
+  Mutex mutex_;
+  std::size_t free_ HANSA_GUARDED_BY(mutex_);
+  std::deque<std::shared_ptr<Waiter>> waiting_ HANSA_GUARDED_BY(mutex_);
+};
+
+}  // namespace hansa::io

@@ -1,0 +1,91 @@
+#include "base/io/semaphore.h"
+
+#include <gtest/gtest.h>
+
+#include <vector>
+
+#include "base/io/stall_timeout.h"
+#include "sim/ports/world.h"
+
+namespace hansa::io {
+namespace {
+
+class SemaphoreTest : public ::testing::Test {
+ protected:
+  // Holds a permit for `span` and records the outcome.
+  Task<void> work(int id, Duration span, Duration timeout) {
+    auto permit = co_await semaphore.take(timeout);
+    if (!permit) {
+      refused.emplace_back(id, permit.error().code);
+      co_return;
+    }
+    max_running = std::max(max_running, ++running);
+    order.push_back(id);
+    auto slept = co_await sleep_for(span);
+    --running;
+  }
+
+  sim::World world{{.seed = 5}};
+  sim::SimExecutor executor{world, "n"};
+  Semaphore semaphore{"tests", 2};
+  std::vector<int> order;
+  std::vector<std::pair<int, ErrorCode>> refused;
+  int running = 0;
+  int max_running = 0;
+};
+
+TEST_F(SemaphoreTest, LimitsConcurrencyAndServesWaitersInOrder) {
+  TaskScope scope(executor);
+  for (int i = 0; i < 6; ++i) scope.spawn("work", work(i, std::chrono::seconds(1), std::chrono::minutes(1)));
+  sim::run(world, executor, scope.join());
+  EXPECT_EQ(max_running, 2);
+  EXPECT_EQ(order, (std::vector<int>{0, 1, 2, 3, 4, 5}));
+}
+
+TEST_F(SemaphoreTest, WaiterFailsAfterTimeout) {
+  TaskScope scope(executor);
+  for (int i = 0; i < 2; ++i) scope.spawn("work", work(i, std::chrono::seconds(5), std::chrono::seconds(1)));
+  scope.spawn("late", work(2, std::chrono::seconds(5), std::chrono::seconds(1)));
+  sim::run(world, executor, scope.join());
+  EXPECT_EQ(refused, (std::vector<std::pair<int, ErrorCode>>{{2, ErrorCode::too_many}}));
+}
+
+// A permit that is granted while its waiter is being cancelled must not leak, in either order of events.
+TEST_F(SemaphoreTest, CancelledWaitersLeakNoPermit) {
+  for (int step = 0; step < 40; ++step) {
+    TaskScope first(executor);
+    TaskScope second(executor);
+    for (int i = 0; i < 2; ++i) first.spawn("work", work(i, std::chrono::milliseconds(10), std::chrono::minutes(1)));
+    for (int i = 2; i < 6; ++i) second.spawn("wait", work(i, std::chrono::milliseconds(3), std::chrono::minutes(1)));
+    world.run_for(std::chrono::milliseconds(step / 2));
+    sim::run(world, executor, second.close());
+    sim::run(world, executor, first.join());
+    max_running = 0;
+    TaskScope all(executor);
+    for (int i = 0; i < 2; ++i) all.spawn("work", work(i, std::chrono::seconds(1), std::chrono::milliseconds(1)));
+    sim::run(world, executor, all.join());
+    EXPECT_EQ(max_running, 2) << step;
+  }
+}
+
+TEST_F(SemaphoreTest, StallTimeoutAllowsSlowTransferAndCancelsStalledOne) {
+  std::uint64_t moved = 0;
+  auto task = [&](int steps, Duration stop) -> Task<Result<int>> {
+    for (int i = 0; i < steps; ++i) {
+      HANSA_CO_CHECK(co_await sleep_for(std::chrono::milliseconds(900)));
+      ++moved;
+    }
+    HANSA_CO_CHECK(co_await sleep_for(stop));
+    co_return 1;
+  };
+  const auto limited = [&](int steps, Duration stop) {
+    return sim::run(
+        world, executor,
+        with_stall_timeout([] { return Duration(std::chrono::seconds(1)); }, [&] { return moved; }, task(steps, stop)));
+  };
+  EXPECT_TRUE(limited(100, {}));
+  EXPECT_EQ(limited(3, std::chrono::seconds(10)).error().code, ErrorCode::timeout);
+}
+
+}  // namespace
+}  // namespace hansa::io

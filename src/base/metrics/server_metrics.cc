@@ -1,0 +1,287 @@
+#include "base/metrics/server_metrics.h"
+
+#include <algorithm>
+
+namespace hansa::metrics {
+namespace {
+
+// "OTHER" covers all remaining methods, so that clients cannot create labels.
+constexpr std::array<std::string_view, 8> method_names = {"GET",   "HEAD",   "POST",    "PUT",
+                                                          "PATCH", "DELETE", "OPTIONS", "OTHER"};
+// Seconds. zot has only 0.05, 0.5, 1, 5, 30, 60 and 600, which are too far apart for percentiles.
+const std::vector<double> method_buckets = {0.001, 0.005, 0.02, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10, 30, 60, 600};
+
+std::size_t index_of(std::string_view method) {
+  const auto found = std::ranges::find(method_names, method);
+  return found == method_names.end() ? method_names.size() - 1 : static_cast<std::size_t>(found - method_names.begin());
+}
+
+}  // namespace
+
+ServerMetrics::ServerMetrics(const BuildInfo& build)
+    : repository_latency_([this](const Labels& labels) {
+        return registry_.summary("zot_http_repo_latency_seconds", "Request latency in seconds, by repository", labels);
+      }),
+      downloads_([this](const Labels& labels) {
+        return registry_.counter("zot_repo_downloads_total", "Manifests pulled, by repository", labels);
+      }),
+      uploads_([this](const Labels& labels) {
+        return registry_.counter("zot_repo_uploads_total", "Manifests pushed, by repository", labels);
+      }),
+      sent_(registry_.counter("hansa_blob_sent_bytes_total", "Blob bytes sent to clients")),
+      received_(registry_.counter("hansa_body_received_bytes_total", "Request body bytes received from clients")),
+      stale_answers_(registry_.counter(
+          "hansa_stale_answers_total",
+          "Responses served from possibly outdated local metadata because its store was unreachable")) {
+  registry_.gauge("zot_up", "Always 1 while the server runs").set(1);
+  registry_
+      .gauge("zot_info", "Build information in the labels; the value is always 0",
+             {{"commit", build.commit}, {"binaryType", "hansa"}, {"goVersion", ""}, {"version", build.spec_version}})
+      .set(0);
+  registry_
+      .gauge("hansa_info", "Build information in the labels; the value is always 1",
+             {{"version", build.version}, {"commit", build.commit}})
+      .set(1);
+  for (const auto name : method_names) {
+    latencies_.push_back(registry_.histogram("zot_http_method_latency_seconds",
+                                             "Request latency in seconds, by HTTP method",
+                                             {{"method", std::string(name)}}, method_buckets));
+  }
+}
+
+Counter ServerMetrics::requests_of(std::size_t method, int status) {
+  auto& slot = requests_[method][static_cast<std::size_t>(status)];
+  if (const Counter* known = slot.load(std::memory_order_acquire)) return *known;
+  const MutexLock lock(mutex_);
+  if (const Counter* known = slot.load(std::memory_order_acquire)) return *known;
+  request_counters_.push_back(std::make_unique<Counter>(
+      registry_.counter("zot_http_requests_total", "HTTP requests completed, by method and status code",
+                        {{"method", std::string(method_names[method])}, {"code", std::to_string(status)}})));
+  slot.store(request_counters_.back().get(), std::memory_order_release);
+  return *request_counters_.back();
+}
+
+void ServerMetrics::request(std::string_view method, int status, double seconds, const std::string& repository) {
+  const std::size_t index = index_of(method);
+  requests_of(index, std::clamp(status, 0, static_cast<int>(max_status) - 1)).add();
+  latencies_[index].observe(seconds);
+  static const std::string no_repository = "N/A";
+  repository_latency_.of(repository.empty() ? no_repository : repository).observe(seconds);
+}
+
+void ServerMetrics::download(const std::string& repository) {
+  downloads_.of(repository).add();
+}
+
+void ServerMetrics::upload(const std::string& repository) {
+  uploads_.of(repository).add();
+}
+
+void ServerMetrics::set_gauge(const std::string& name, std::uint64_t value, const std::string& help) {
+  registry_.gauge(name, help).set(static_cast<double>(value));
+}
+
+void ServerMetrics::set_counter(const std::string& name, std::uint64_t total, const std::string& help) {
+  registry_.counter(name, help).advance_to(static_cast<double>(total));
+}
+
+void ServerMetrics::export_node(const NodeNumbers& now) {
+  set_gauge("hansa_ready", now.ready ? 1 : 0, "1 if the node is ready to serve requests, otherwise 0");
+  set_gauge("hansa_degraded", now.degraded ? 1 : 0,
+            "1 if the cluster status on this node is degraded or down, otherwise 0");
+  set_gauge("hansa_down", now.down ? 1 : 0,
+            "1 if the cluster status on this node is down, so that pushes fail, otherwise 0");
+  for (const auto& [check, failing] : now.faults) {
+    registry_
+        .gauge("hansa_health_check_failing", "1 if this node fails the health check, otherwise 0", {{"check", check}})
+        .set(failing ? 1 : 0);
+  }
+  for (const auto& [use, expiry] : now.certificate_expiries) {
+    registry_
+        .gauge("hansa_certificate_expiry_timestamp_seconds",
+               "Unix time at which a loaded certificate, or the first of a chain or bundle, expires, by use",
+               {{"certificate", use}})
+        .set(static_cast<double>(expiry));
+  }
+  set_gauge("hansa_uploads", now.uploads, "Open upload sessions");
+  set_counter("hansa_uploads_refused_total", now.uploads_refused, "Uploads refused because a limit was reached");
+  set_counter("hansa_uploads_refused_per_client_total", now.uploads_refused_clients,
+              "Uploads refused because a user or address reached its per-client limit");
+  set_gauge("hansa_repositories", now.repositories, "Repositories in the registry");
+  set_gauge("hansa_manifests", now.manifests, "Manifests in the registry");
+  set_counter("hansa_swept_blobs_total", now.swept_blobs, "Blobs removed by garbage collection");
+  set_counter("hansa_expired_tags_total", now.expired_tags, "Tags removed by retention policies");
+  set_counter("hansa_corrupt_blobs_total", now.corrupt_blobs, "Blobs found to be corrupt or unreadable");
+  set_counter("hansa_scrubbed_bytes_total", now.scrubbed_bytes, "Blob bytes verified by scrubs");
+  set_gauge("hansa_seconds_since_scrub", now.since_scrub,
+            "Seconds since the last complete scrub, or since startup if there was none");
+  set_gauge("hansa_disk_total_bytes", now.disk_total, "Size of the data directory's file system in bytes");
+  set_gauge("hansa_disk_available_bytes", now.disk_available, "Free bytes on the data directory's file system");
+  set_gauge("hansa_connections", now.connections, "Open client connections");
+  set_counter("hansa_connections_accepted_total", now.connections_accepted, "Client connections accepted");
+  set_counter("hansa_connections_refused_total", now.connections_refused,
+              "Client connections refused because a limit was reached");
+  set_counter("hansa_connections_refused_per_client_total", now.connections_refused_clients,
+              "Client connections refused because an address reached its per-client limit");
+  set_gauge("hansa_members", now.members, "Members of the cluster; 1 on a single node");
+  set_gauge("hansa_members_alive", now.members_alive,
+            "Members that respond to heartbeats and, while the metadata store is reachable, hold their liveness lease");
+  set_gauge("hansa_missing_blobs", now.replication.missing,
+            "Referenced blobs that this node does not have; on a single node, as of the last scrub");
+  for (const auto& [name, upstream] : now.upstreams) export_upstream(name, upstream);
+  for (const auto& [outcome, count] : now.bearer_tokens) {
+    registry_
+        .counter("hansa_bearer_tokens_total", "Requests with the token of a token server or a workload, by outcome",
+                 {{"outcome", outcome}})
+        .advance_to(static_cast<double>(count));
+  }
+  if (now.metadata) export_metadata(*now.metadata);
+  if (now.metadata && !now.bucket) export_replication(now);
+  if (now.bucket) export_bucket(*now.bucket);
+  if (now.log) export_log(*now.log);
+  if (now.read_leases) export_read_leases(*now.read_leases);
+}
+
+void ServerMetrics::export_replication(const NodeNumbers& now) {
+  set_counter("hansa_redirects_total", now.redirects, "Blob requests redirected to another member");
+  set_gauge("hansa_under_replicated_blobs", now.under_replicated_blobs,
+            "Blobs that lack a replica: those of members that are down, otherwise the most that one is missing");
+  if (now.voters) {
+    set_gauge("hansa_voters", now.voters->present, "Voters of the managed etcd");
+    set_gauge("hansa_voters_responding", now.voters->responding,
+              "Voters of the managed etcd that respond to this node");
+    set_gauge("hansa_voters_wanted", now.voters->wanted, "Configured number of voters of the managed etcd");
+  }
+  if (now.snapshot_age) {
+    set_gauge("hansa_metadata_snapshot_age_seconds", *now.snapshot_age,
+              "Age of this member's newest periodic etcd snapshot, or the time since startup if it has none");
+  }
+  const ReplicationNumbers& blobs = now.replication;
+  set_gauge("hansa_missing_bytes", blobs.missing_bytes,
+            "Size in bytes of the referenced blobs that this member does not have");
+  set_gauge("hansa_watermark_exceptions", blobs.exceptions,
+            "Referenced blobs that this member lacks and no other member could supply yet");
+  set_counter("hansa_backfilled_blobs_total", blobs.backfilled,
+              "Blobs fetched from other members by background replication");
+  set_counter("hansa_backfilled_bytes_total", blobs.backfilled_bytes,
+              "Bytes fetched from other members by background replication");
+  set_counter("hansa_fetched_blobs_total", blobs.fetched, "Blobs fetched from other members for any reason");
+  set_counter("hansa_fetched_bytes_total", blobs.fetched_bytes, "Blob bytes fetched from other members for any reason");
+  const PlacementNumbers& placement = now.placement;
+  set_gauge("hansa_replicas", placement.replicas, "Members that store each blob; 0 means all");
+  set_gauge("hansa_unavailable_blobs", placement.unavailable_blobs, "Blobs that only members which are down store");
+  set_gauge("hansa_assigned_bytes", placement.assigned_bytes, "This member's share of the blobs; 0 if all store all");
+  set_gauge("hansa_surplus_bytes", placement.surplus_bytes, "Replicas that this member has yet to hand over or drop");
+  set_counter("hansa_dropped_bytes_total", placement.dropped_bytes, "Bytes of replicas dropped after their handover");
+  set_gauge("hansa_member_full", placement.full ? 1 : 0, "1 if this member takes no new replicas for lack of space");
+  set_counter("hansa_remote_read_bytes_total", placement.remote_bytes,
+              "Bytes read from other members for blobs that are not assigned to this one");
+  set_gauge("hansa_extra_copy_bytes", placement.extra_copy_bytes, "Size of the temporary copies of such blobs");
+}
+
+void ServerMetrics::export_metadata(const MetadataNumbers& store) {
+  set_gauge("hansa_metadata_reachable", store.reachable ? 1 : 0,
+            "1 if the metadata store responded to the latest request, otherwise 0");
+  set_gauge("hansa_metadata_alarm", store.alarm ? 1 : 0,
+            "1 if the metadata appears to have been rolled back or modified by another writer, otherwise 0");
+  set_gauge("hansa_metadata_size_bytes", store.size, "Size of the etcd database in bytes; 0 with a commit log");
+  set_counter("hansa_metadata_barriers_total", store.barriers,
+              "Barriers requested; a barrier waits until the local copy of the metadata is current");
+  set_counter("hansa_metadata_barrier_reads_total", store.engine_reads,
+              "Requests sent to the metadata store for barriers; concurrent barriers share one request");
+  set_counter("hansa_metadata_commits_total", store.commits, "Metadata commits attempted");
+  set_counter("hansa_metadata_unknown_commits_total", store.unknown_commits,
+              "Metadata commits whose outcome the store did not report");
+  set_gauge("hansa_view_lag_revisions", store.view_lag,
+            "Revisions that the local copy of the metadata has not applied yet");
+  set_counter("hansa_view_resyncs_total", store.resyncs, "Full reloads of the local copy of the metadata");
+  set_counter("hansa_view_differences_total", store.view_differences,
+              "Mismatches found between the members' local copies of the metadata");
+}
+
+void ServerMetrics::export_read_leases(const ReadLeaseNumbers& leases) {
+  set_gauge("hansa_read_lease_held", leases.held ? 1 : 0, "1 if this node has a read lease, otherwise 0");
+  set_gauge("hansa_read_lease_readers", leases.readers, "Nodes that are registered to take read leases");
+  set_counter("hansa_read_lease_reads_total", leases.reads, "Reads that began under a lease instead of a barrier");
+  set_counter("hansa_read_lease_waits_total", leases.waits, "Writes and answers that waited for nodes with leases");
+  registry_.counter("hansa_read_lease_wait_seconds_total", "Total duration of those waits", {})
+      .advance_to(leases.wait_seconds);
+  set_counter("hansa_read_lease_expired_waits_total", leases.expired_waits,
+              "Waits that lasted until the lease of a silent node had run out");
+  set_counter("hansa_read_lease_revocations_total", leases.revocations, "Leases of other nodes that this node revoked");
+}
+
+void ServerMetrics::export_bucket(const BucketNumbers& bucket) {
+  for (const auto& one : bucket.requests) {
+    registry_
+        .counter("hansa_bucket_requests_total", "Requests to buckets without retries, by store, operation and outcome",
+                 {{"store", one.store}, {"operation", one.operation}, {"outcome", one.outcome}})
+        .advance_to(static_cast<double>(one.count));
+  }
+  set_counter("hansa_bucket_downloaded_bytes_total", bucket.downloaded_bytes, "Blob bytes read from buckets for pulls");
+  set_counter("hansa_bucket_uploaded_bytes_total", bucket.uploaded_bytes, "Blob bytes written to buckets");
+  set_counter("hansa_cache_hits_total", bucket.cache_hits, "Blob reads served from the local cache");
+  set_counter("hansa_cache_misses_total", bucket.cache_misses, "Blob reads that needed the bucket");
+  set_counter("hansa_cache_evictions_total", bucket.cache_evictions, "Blobs evicted from the local cache");
+  set_counter("hansa_cache_errors_total", bucket.cache_errors, "Disk errors and corrupt files in the local cache");
+  set_gauge("hansa_cache_bytes", bucket.cache_bytes, "Size of the local cache in bytes");
+  set_gauge("hansa_cache_limit_bytes", bucket.cache_limit, "Configured limit of the local cache in bytes");
+}
+
+void ServerMetrics::export_log(const LogNumbers& log) {
+  set_counter("hansa_log_reads_total", log.reads, "Requests that read an item of the commit log");
+  set_counter("hansa_log_appends_total", log.appends, "Requests that tried to create an item of the commit log");
+  set_counter("hansa_log_deletes_total", log.deletes, "Requests that deleted an item of the commit log");
+  set_gauge("hansa_log_entries_since_checkpoint", log.entries_since_checkpoint,
+            "Entries of the commit log that a new node must read after the newest checkpoint");
+}
+
+void ServerMetrics::export_upstream(const std::string& name, const UpstreamNumbers& upstream) {
+  const auto counter = [&](const std::string& metric, const std::string& help, std::uint64_t total,
+                           Labels labels = {}) {
+    labels.emplace("upstream", name);
+    registry_.counter(metric, help, labels).advance_to(static_cast<double>(total));
+  };
+  const auto gauge = [&](const std::string& metric, const std::string& help, auto value) {
+    registry_.gauge(metric, help, {{"upstream", name}}).set(static_cast<double>(value));
+  };
+  for (const auto& [request, count] : upstream.requests) {
+    counter("hansa_mirror_upstream_requests_total",
+            "HTTP requests for the upstream, including tokens, redirects and retries, by method and status code", count,
+            {{"method", request.first}, {"code", request.second}});
+  }
+  const std::string hits_help = "Requests for mirrored content that was stored already, by kind";
+  counter("hansa_mirror_hits_total", hits_help, upstream.manifest_hits, {{"kind", "manifest"}});
+  counter("hansa_mirror_hits_total", hits_help, upstream.blob_hits, {{"kind", "blob"}});
+  const std::string misses_help = "Requests for mirrored content that was not stored yet, by kind";
+  counter("hansa_mirror_misses_total", misses_help, upstream.manifest_misses, {{"kind", "manifest"}});
+  counter("hansa_mirror_misses_total", misses_help, upstream.blob_misses, {{"kind", "blob"}});
+  counter("hansa_mirror_saved_bytes_total", "Bytes served to clients without a download of their own",
+          upstream.saved_bytes);
+  counter("hansa_mirror_fallbacks_total", "Tags served without a check because the upstream failed",
+          upstream.fallbacks);
+  counter("hansa_mirror_upstream_bytes_total", "Bytes of content received from the upstream", upstream.fetched_bytes);
+  counter("hansa_mirror_upstream_failures_total", "Operations that the upstream did not answer usably",
+          upstream.failures);
+  counter("hansa_mirror_evicted_manifests_total", "Manifests evicted because of the size limit",
+          upstream.evicted_manifests);
+  counter("hansa_mirror_evicted_bytes_total", "Bytes evicted because of the size limit", upstream.evicted_bytes);
+  gauge("hansa_mirror_size_bytes", "Size of the cluster's mirrored content; measured only while there is a size limit",
+        upstream.size);
+  gauge("hansa_mirror_size_limit_bytes", "Configured size limit; 0 means none", upstream.size_limit);
+  const std::string tags_help = "Tags that periodic sync examined, by result";
+  counter("hansa_sync_tags_total", tags_help, upstream.copied_tags, {{"result", "copied"}});
+  counter("hansa_sync_tags_total", tags_help, upstream.unchanged_tags, {{"result", "unchanged"}});
+  counter("hansa_sync_tags_total", tags_help, upstream.skipped_tags, {{"result", "skipped"}});
+  counter("hansa_sync_failures_total", "Tags and lists that periodic sync failed to fetch", upstream.sync_failures);
+  gauge("hansa_sync_last_round_timestamp_seconds",
+        "Unix time at which the cluster last finished a round of periodic sync, or 0", upstream.last_round);
+  gauge("hansa_sync_last_round_failures", "Tags and lists that failed in the last finished round",
+        upstream.last_round_failures);
+}
+
+void ServerMetrics::set_source(std::function<NodeNumbers()> source) {
+  registry_.before_scrape([this, source = std::move(source)] { export_node(source()); });
+}
+
+}  // namespace hansa::metrics

@@ -1,0 +1,57 @@
+#include "catalog/bucket/checksums.h"
+
+#include <algorithm>
+#include <array>
+#include <charconv>
+#include <utility>
+
+namespace hansa::bucket {
+namespace {
+
+constexpr std::string_view inline_prefix = "crc:";
+constexpr std::size_t digits_per_sum = 8;
+static_assert(inline_prefix.size() + max_inline_checksums * digits_per_sum <= max_checksums_length);
+
+std::optional<ChunkSums> parse_inline(std::string_view text, std::uint64_t size) {
+  if (!text.starts_with(inline_prefix)) return std::nullopt;
+  text.remove_prefix(inline_prefix.size());
+  if (text.size() != blob::disk::chunk_count(size) * digits_per_sum) return std::nullopt;
+  ChunkSums sums;
+  for (; !text.empty(); text.remove_prefix(digits_per_sum)) {
+    const char* const end = text.data() + digits_per_sum;
+    if (std::from_chars(text.data(), end, sums.emplace_back(), 16).ptr != end) return std::nullopt;
+  }
+  return sums;
+}
+
+}  // namespace
+
+std::string describe_checksums(std::uint64_t size, const ChunkSums& sums) {
+  if (size <= max_small_size) return "";
+  if (sums.size() > max_inline_checksums) return std::string(checksums_in_object);
+  std::string text(inline_prefix);
+  for (const std::uint32_t sum : sums) {
+    text += hex_encode(std::array{std::byte(sum >> 24), std::byte(sum >> 16), std::byte(sum >> 8), std::byte(sum)});
+  }
+  return text;
+}
+
+io::Task<Result<void>> write_checksums(object_store::ObjectStore& store, Object object, ChunkSums sums) {
+  if (!has_checksums_object(object.checksums)) co_return Result<void>{};
+  auto body = io::share_bytes(blob::disk::encode_sidecar(object.digest, object.size, sums));
+  auto written = co_await store.put(checksums_key(object.key), std::move(body), object_store::ObjectKind::content);
+  if (!written) co_return object_store::as_outage(std::move(written).error());
+  co_return written;
+}
+
+io::Task<Result<std::optional<ChunkSums>>> read_checksums(object_store::ObjectStore& store, Object object) {
+  if (!has_checksums_object(object.checksums)) co_return parse_inline(object.checksums, object.size);
+  auto body =
+      co_await object_store::read_object(store, checksums_key(object.key), blob::disk::sidecar_size(object.size));
+  if (body) co_return blob::disk::decode_sidecar(as_bytes(*body), object.digest, object.size);
+  const ErrorCode code = body.error().code;
+  if (code == ErrorCode::not_found || code == ErrorCode::too_large) co_return std::optional<ChunkSums>();
+  co_return object_store::as_outage(std::move(body).error());
+}
+
+}  // namespace hansa::bucket

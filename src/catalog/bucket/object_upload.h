@@ -1,0 +1,79 @@
+// The implementation of Upload. Private to this module.
+#pragma once
+
+#include <chrono>
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "catalog/bucket/checksums.h"
+#include "catalog/bucket/environment.h"
+#include "catalog/bucket/pending_part.h"
+#include "catalog/bucket/upload.h"
+#include "store/blob/cache/cache.h"
+
+namespace hansa::bucket {
+
+// The limit on requests that only clean up. Garbage collection removes what they leave behind.
+inline constexpr io::Duration cleanup_timeout = std::chrono::seconds(10);
+
+struct UploadTarget {
+  Environment& environment;
+  blob::Cache& cache;
+  std::string store_name;
+  object_store::ObjectStore& store;
+};
+
+// Stores `content`, all of which `hasher` has seen, under a new key with a single request, and adds it to the cache.
+io::Task<Result<Object>> put_object(UploadTarget target, io::SharedBytes content, const ContentHasher& hasher);
+
+class ObjectUpload final : public Upload {
+ public:
+  ObjectUpload(UploadTarget target, PartMemory& memory, oci::Algorithm algorithm);
+
+  std::uint64_t size() const override { return sent_size_ + pending_.size(); }
+  oci::Algorithm algorithm() const override { return algorithm_; }
+  bool usable() const override { return !failure_; }
+  io::Task<Result<void>> append(io::ByteSource& body, std::optional<oci::Digest> final_digest) override;
+  io::Task<Result<bool>> matches(oci::Digest expected) override;
+  io::Task<Result<Object>> finish(oci::Digest expected) override;
+  io::Task<void> abort() override;
+
+ private:
+  struct Pipeline;
+
+  std::uint64_t pending_capacity() const;
+  void use_algorithm(oci::Algorithm algorithm);
+  // Makes the upload unusable, and returns the error for the client.
+  Error fail(Error error);
+
+  io::Task<Result<void>> receive(io::ByteSource& body, Pipeline& pipeline);
+  io::Task<Result<void>> keep(ConstBytes data, Pipeline& pipeline);
+  io::Task<Result<std::shared_ptr<PartBuffer>>> load_pending();
+  io::Task<Result<void>> hash_pending();
+  io::Task<Result<void>> send_pending(Pipeline& pipeline);
+  io::Task<Result<void>> send_last_part(oci::Digest expected, Pipeline& pipeline);
+  io::Task<void> hash_part(std::shared_ptr<PartBuffer> part, std::size_t skip);
+  io::Task<void> send_part(std::shared_ptr<PartBuffer> part, std::uint32_t number, io::Semaphore::Permit permit);
+
+  io::Task<Result<Object>> create_object(oci::Digest expected);
+  io::Task<Result<void>> complete();
+  io::Task<Result<void>> read_back(Object object);
+
+  const UploadTarget target_;
+  const oci::Algorithm algorithm_;
+  // Has seen all parts that were sent, and possibly the start of the pending one.
+  ContentHasher hasher_;
+  PendingPart pending_;
+  std::optional<object_store::MultipartUpload> multipart_;  // Set when the first part is sent.
+  std::vector<object_store::UploadedPart> parts_;           // Includes those in flight.
+  std::uint64_t sent_size_ = 0;
+  bool sealed_ = false;     // No more bytes can follow.
+  bool completed_ = false;  // The multipart upload has become an object.
+  std::optional<Object> object_;
+  std::optional<Error> failure_;
+};
+
+}  // namespace hansa::bucket

@@ -1,0 +1,60 @@
+#include "catalog/jobs/task_leader.h"
+
+namespace hansa::jobs {
+namespace {
+
+constexpr io::Duration lease_ttl = std::chrono::seconds(10);
+
+// Returns a planner that creates task/<name> with the lease, unless the record exists.
+catalog::Planner plan_acquire(std::string key, meta::LeaseId lease) {
+  return [key = std::move(key), lease](const catalog::Planning& planning) -> Result<catalog::Plan> {
+    HANSA_TRY(const auto present, planning.view.mod_of(key));
+    if (present != 0) return make_error(ErrorCode::exists, "another node leads " + key);
+    meta::Commit commit{.operation = planning.operation, .compares = {}, .puts = {}, .deletes = {}};
+    commit.compares.push_back({.key = key, .equals = 0});
+    commit.puts.push_back({.key = key, .value = catalog::encode_operation_id(planning.operation), .lease = lease});
+    return catalog::Plan{.commit = std::move(commit), .supply = std::nullopt};
+  };
+}
+
+}  // namespace
+
+bool TaskLeader::view_confirms_hold() const {
+  auto view = catalog_.snapshot();
+  if (!view) return true;  // Without a view, assume that nothing has changed.
+  const auto record = view->get(key_);
+  return !record || (*record != nullptr && (*record)->create == held_->create);
+}
+
+io::Task<Result<std::optional<catalog::TaskLeadership>>> TaskLeader::hold() {
+  if (held_ && lease_->alive()) {
+    if (view_confirms_hold()) co_return held_;
+    // The view may be behind, so check again after a barrier. A restored store may lack the record even though the
+    // lease is alive.
+    HANSA_CO_CHECK(co_await catalog_.barrier());
+    if (view_confirms_hold()) co_return held_;
+  }
+  release();
+  HANSA_CO_TRY(lease_, co_await store_.lease(lease_ttl));
+  auto acquired = co_await catalog_.submit(plan_acquire(key_, lease_->id()));
+  if (!acquired) {
+    lease_.reset();
+    // If the outcome is unknown, ending the lease ensures that the record does not persist.
+    const bool not_leader = acquired.error().code == ErrorCode::exists || acquired.error().code == ErrorCode::ambiguous;
+    if (not_leader) co_return std::optional<catalog::TaskLeadership>{};
+    co_return acquired.error();
+  }
+  HANSA_CO_TRY(auto view, catalog_.snapshot());
+  HANSA_CO_TRY(const auto record, view.get(key_));
+  // If the view lags and does not show the record yet, its create revision is that of the commit.
+  const bool visible = record != nullptr && catalog::written_by(record->value, acquired->operation);
+  held_ = catalog::TaskLeadership{.key = key_, .create = visible ? record->create : acquired->revision};
+  co_return held_;
+}
+
+void TaskLeader::release() {
+  held_.reset();
+  lease_.reset();
+}
+
+}  // namespace hansa::jobs

@@ -1,0 +1,40 @@
+// TaskLeader elects one node of a cluster to run a background task. The leader holds a lease on the record task/<name>.
+//
+// A lease can expire unnoticed, so leadership alone does not guarantee exclusion. Every commit of the task must also
+// compare the create revision of the record, which hold() returns.
+//
+// Thread safety: use it from one coroutine at a time. The store and the catalog must outlive it. Destroying it ends the
+// lease.
+#pragma once
+
+#include <memory>
+#include <optional>
+#include <string>
+
+#include "catalog/catalog.h"
+#include "store/meta/store.h"
+
+namespace hansa::jobs {
+
+class TaskLeader {
+ public:
+  TaskLeader(meta::MetadataStore& store, catalog::Catalog& catalog, std::string name)
+      : store_(store), catalog_(catalog), key_(catalog::keys::task(name)) {}
+
+  // Returns the leadership, acquiring it if it is free. Returns std::nullopt while another node is the leader.
+  io::Task<Result<std::optional<catalog::TaskLeadership>>> hold();
+  // Gives up the leadership so that another node can acquire it. Must not be called while hold() is running.
+  void release();
+
+ private:
+  // Returns false if the local view shows that the record of `held_` is gone or was replaced.
+  bool view_confirms_hold() const;
+
+  meta::MetadataStore& store_;
+  catalog::Catalog& catalog_;
+  std::string key_;
+  std::unique_ptr<meta::Lease> lease_;
+  std::optional<catalog::TaskLeadership> held_;
+};
+
+}  // namespace hansa::jobs

@@ -1,0 +1,202 @@
+#include "cluster/managed_etcd/backup.h"
+
+#include <algorithm>
+#include <nlohmann/json.hpp>
+
+#include "base/crypto/sha256.h"
+#include "base/io/wait.h"
+#include "cluster/managed_etcd/program.h"
+#include "cluster/managed_etcd/renew_cluster.h"
+#include "net/pki/cluster_directory.h"
+#include "net/pki/files.h"
+
+namespace hansa::managed_etcd {
+namespace {
+
+constexpr int backup_format = 1;
+constexpr io::Duration backup_call_deadline = std::chrono::seconds(5);
+constexpr std::size_t checksum_chunk_bytes = 1 * MiB;
+// Views and clients of the old cluster must never see a revision number reused. etcd 3.6 and later support this.
+constexpr const char* revision_bump = "1000000000";
+
+Error invalid_backup_info(const std::string& detail) {
+  return make_error(ErrorCode::corrupt, Subject::file,
+                    "failed to parse the .json file that describes the snapshot (" + detail + "); take another backup");
+}
+
+std::string directory_of(const std::string& path) {
+  return path.substr(0, path.rfind('/'));
+}
+
+}  // namespace
+
+std::string encode(const BackupInfo& info) {
+  return nlohmann::json({{"format", backup_format},
+                         {"cluster", info.cluster},
+                         {"revision", info.revision},
+                         {"head", info.head},
+                         {"size", info.size},
+                         {"etcd", info.version},
+                         {"wall_ms", info.wall_ms}})
+             .dump(1) +
+         "\n";
+}
+
+Result<BackupInfo> decode_backup(std::string_view text) {
+  const auto json = nlohmann::json::parse(text, nullptr, false);
+  if (!json.is_object()) return invalid_backup_info("it is not a JSON object");
+  const auto has = [&json](const char* name, bool (nlohmann::json::*is)() const noexcept) {
+    const auto field = json.find(name);
+    return field != json.end() && ((*field).*is)();
+  };
+  if (!has("format", &nlohmann::json::is_number) || json["format"] != backup_format) {
+    return invalid_backup_info("its format is unknown");
+  }
+  for (const char* name : {"cluster", "head", "etcd"}) {
+    if (!has(name, &nlohmann::json::is_string)) return invalid_backup_info(std::string("missing field ") + name);
+  }
+  for (const char* name : {"revision", "size"}) {
+    if (!has(name, &nlohmann::json::is_number_unsigned))
+      return invalid_backup_info(std::string("missing field ") + name);
+  }
+  BackupInfo out{.cluster = json["cluster"],
+                 .revision = json["revision"],
+                 .head = json["head"],
+                 .size = json["size"],
+                 .version = json["etcd"]};
+  if (has("wall_ms", &nlohmann::json::is_number_integer)) out.wall_ms = json["wall_ms"];
+  return out;
+}
+
+Result<void> check_snapshot(io::Disk& disk, const std::string& file) {
+  const auto damaged = [&file](const std::string& detail) {
+    return make_error(ErrorCode::corrupt, Subject::file,
+                      file + " is not a complete etcd snapshot (" + detail + "); take another backup");
+  };
+  HANSA_TRY(auto open, disk.open(file, io::OpenMode::read));
+  HANSA_TRY(const std::uint64_t size, open->size());
+  if (size <= crypto::sha256_bytes) return damaged("it is too short");
+  crypto::Sha256 hash;
+  std::vector<std::byte> chunk(checksum_chunk_bytes);
+  const std::uint64_t body = size - crypto::sha256_bytes;
+  for (std::uint64_t at = 0; at < body;) {
+    const Bytes want(chunk.data(), std::min<std::uint64_t>(chunk.size(), body - at));
+    HANSA_TRY(const std::size_t got, open->read(at, want));
+    if (got == 0) return damaged("it was truncated while being read");
+    hash.add(want.first(got));
+    at += got;
+  }
+  const Bytes end(chunk.data(), crypto::sha256_bytes);
+  HANSA_TRY(const std::size_t got, open->read(body, end));
+  if (got != end.size() || as_text(end) != hash.finish()) return damaged("its checksum does not match");
+  return {};
+}
+
+namespace {
+
+io::Task<Result<BackupInfo>> take_backup(io::Disk& disk, io::Clock& clock, BackupSource source, std::string file,
+                                         std::string temporary) {
+  BackupInfo info;
+  info.cluster = source.cluster;
+  meta::etcd::RangeRequest request;
+  request.key = source.prefix + std::string(meta::head_key);
+  HANSA_CO_TRY(const auto head, co_await source.channel->range(request, backup_call_deadline));
+  info.revision = head.header.revision;
+  if (!head.values.empty()) info.head = head.values.front().value;
+  HANSA_CO_TRY(const auto status, co_await source.maintenance->status(backup_call_deadline));
+  info.version = status.version;
+  HANSA_CO_TRY(auto opened, disk.open(temporary, io::OpenMode::create_private));
+  HANSA_CO_CHECK(opened->truncate(0));
+  const std::shared_ptr<io::File> out = std::move(opened);
+  const auto written = std::make_shared<std::uint64_t>(0);
+  const auto append = [out, written](std::string_view chunk) -> Result<void> {
+    HANSA_CHECK(out->write(*written, as_bytes(chunk)));
+    *written += chunk.size();
+    return {};
+  };
+  HANSA_CO_CHECK(co_await source.maintenance->snapshot(append, snapshot_deadline));
+  info.size = *written;
+  info.wall_ms = std::chrono::duration_cast<std::chrono::milliseconds>(clock.wall().time_since_epoch()).count();
+  const auto finalize = [&]() -> Result<void> {
+    HANSA_CHECK(out->sync());
+    HANSA_CHECK(check_snapshot(disk, temporary));
+    HANSA_CHECK(disk.rename(temporary, file));
+    HANSA_CHECK(disk.sync_directory(directory_of(file)));
+    return pki::replace_file(disk, file + ".json", encode(info), io::OpenMode::create);
+  };
+  HANSA_CO_CHECK(co_await io::blocking(io::Pool::sync, finalize));
+  co_return info;
+}
+
+}  // namespace
+
+// Removes the temporary file on failure, because an incomplete snapshot only wastes space.
+io::Task<Result<BackupInfo>> backup(io::Disk& disk, io::Clock& clock, BackupSource source, std::string file) {
+  const std::string temporary = file + ".new";
+  auto taken = co_await take_backup(disk, clock, std::move(source), std::move(file), temporary);
+  if (!taken) {
+    auto drop = [&disk, &temporary] { return disk.remove(temporary); };
+    const auto dropped = co_await io::blocking(io::Pool::sync, std::move(drop));
+    static_cast<void>(dropped.has_value());  // The file may never have been created.
+  }
+  co_return taken;
+}
+
+Result<BackupInfo> check_restore(io::Disk& disk, io::Clock& clock, const std::string& root,
+                                 const EtcdSettings& settings, const std::string& file) {
+  HANSA_TRY(const auto directory, pki::read_cluster_directory(disk, root));
+  EtcdProcess process(disk, clock, settings);
+  HANSA_TRY(const bool data, process.has_data());
+  if (directory || data || process.running()) {
+    return make_error(ErrorCode::exists, Subject::file,
+                      (directory ? root + "/cluster" : settings.data_dir) +
+                          " already belongs to a cluster; restore onto an empty machine, or move the directory away");
+  }
+  HANSA_TRY(const std::string text, pki::read_file(disk, file + ".json"));
+  HANSA_TRY(BackupInfo info, decode_backup(text));
+  HANSA_CHECK(check_snapshot(disk, file));
+  return info;
+}
+
+Result<NewCluster> restore(io::Disk& disk, io::Clock& clock, io::Random& random, ClusterPlace place,
+                           EtcdSettings settings, std::string tool, std::string file,
+                           const std::function<Result<void>()>& begin) {
+  HANSA_TRY(const BackupInfo info, check_restore(disk, clock, place.root, settings, file));
+  const std::string nonce = random.hex(nonce_bytes);
+  // Leftovers of an interrupted restore are ignored.
+  const std::string temporary = settings.data_dir + "/restoring-" + nonce;
+  HANSA_CHECK(disk.make_directories(settings.data_dir));
+  std::vector<std::string> arguments{tool,
+                                     "snapshot",
+                                     "restore",
+                                     file,
+                                     "--name=" + settings.name,
+                                     "--initial-cluster=" + settings.name + "=" + peer_url(settings),
+                                     "--initial-advertise-peer-urls=" + peer_url(settings),
+                                     "--initial-cluster-token=" + nonce,
+                                     "--data-dir=" + temporary};
+  if (tool.ends_with("etcdutl")) {
+    arguments.insert(arguments.end(), {"--bump-revision", revision_bump, "--mark-compacted"});
+  }
+  HANSA_CHECK(run_program(std::move(arguments)));
+  if (begin) HANSA_CHECK(begin());
+  // This directory may be left over from an etcd that tried to join and never did.
+  const std::string member = settings.data_dir + "/member";
+  if (disk.info(member)) HANSA_CHECK(disk.rename(member, member + ".before-" + nonce));
+  HANSA_CHECK(write_marker(disk, settings.data_dir, {.member = {}, .disk = place.disk, .cluster = nonce}));
+  HANSA_CHECK(write_new_cluster(disk, clock, random, place, settings, nonce));
+  HANSA_CHECK(disk.rename(temporary, member));
+  HANSA_CHECK(disk.sync_directory(settings.data_dir));
+  return NewCluster{.cluster = nonce,
+                    .notes = {"Restored the metadata at revision " + std::to_string(info.revision) + " of cluster " +
+                                  info.cluster + "; changes that were acknowledged later are lost.",
+                              "A backup does not contain blobs. Copy the blobs directory of a former member to this "
+                              "node, or let former members join with theirs. With a number of replicas, each has only "
+                              "a share of the blobs, so keep the directories of all of them.",
+                              "Members of the old cluster are now rejected. On each of them, move <root>/cluster away "
+                              "and join with a new token. Run `hansa cluster forget` for those that will not return. "
+                              "Members that rejoin raise the alarm `rewound`, because their view comes from the old "
+                              "cluster; run `hansa cluster clear-alarm` once you have checked the metadata."}};
+}
+
+}  // namespace hansa::managed_etcd

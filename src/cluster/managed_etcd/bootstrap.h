@@ -1,0 +1,35 @@
+// Copies the metadata of a single node into the etcd of a newly bootstrapped cluster.
+#pragma once
+
+#include <cstdint>
+#include <string>
+
+#include "base/io/task.h"
+#include "base/log.h"
+#include "store/meta/etcd/channel.h"
+#include "store/meta/store.h"
+
+namespace hansa::managed_etcd {
+
+// The number of newest tags per repository whose exact push order is preserved.
+inline constexpr std::size_t ranked_tags = 1000;
+
+// Copies the records of `from` into an empty etcd under `prefix` and returns their number. `from` must not change
+// during the call. Each batch also writes the key `head`.
+//
+//  - Tags are copied last, because a tag is visible only if its manifest is not newer than the tag.
+//  - Tags are copied in push order, and each of the newest `ranked_tags` of a repository gets its own revision, because
+//    retention ranks tags by revision.
+//  - Tags of a deleted manifest that was later pushed again, leased keys and the old `head` are not copied.
+//  - The history of the GC clock is cleared, because it refers to revisions of the old store. All content then appears
+//    recent, which is safe.
+//  - If `from` is a complete restore, its catalog::RestoreRecord is in etcd until the last batch, so that no member
+//    starts on a part of the records. An incomplete restore is refused.
+//
+// Fails like check_copy_target(), and replaces the records of an unfinished restore.
+io::Task<Result<std::uint64_t>> copy_records(meta::MetadataStore& from, meta::etcd::Channel& to, std::string prefix);
+
+// Fails with ErrorCode::exists if etcd has records under `prefix`, unless they are those of an unfinished restore.
+io::Task<Result<void>> check_copy_target(meta::etcd::Channel& to, std::string prefix);
+
+}  // namespace hansa::managed_etcd

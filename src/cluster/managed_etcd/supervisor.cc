@@ -1,0 +1,375 @@
+// Supervision of this machine's voter. Cluster-wide changes are in supervisor_leader.cc.
+#include "cluster/managed_etcd/supervisor.h"
+
+#include <algorithm>
+
+#include "base/io/wait.h"
+
+namespace hansa::managed_etcd {
+namespace {
+
+constexpr io::Duration restart_pause = std::chrono::seconds(2);  // The delay between attempts to start etcd.
+
+}  // namespace
+
+ManagedEtcd::ManagedEtcd(Ports ports, SupervisorOptions options)
+    : ports_(std::move(ports)), options_(std::move(options)), process_(ports_.disk, ports_.clock, options_.etcd) {
+  known_urls_ = options_.endpoints;
+}
+
+// ---- this machine's voter ---------------------------------------------------------------------------------------
+
+Result<bool> ManagedEtcd::owns_marker() {
+  HANSA_TRY(const auto marker, read_marker(ports_.disk, options_.etcd.data_dir));
+  return marker && marker->disk == options_.disk && marker->cluster == options_.cluster;
+}
+
+Result<bool> ManagedEtcd::owns_data() {
+  HANSA_TRY(const bool data, process_.has_data());
+  if (!data) return false;
+  return owns_marker();
+}
+
+bool ManagedEtcd::knows_only_itself() const {
+  return known_urls() == std::vector<std::string>{client_url(options_.etcd)};
+}
+
+// Adopts data of this cluster that carries an earlier nonce of this disk. The nonce changes if the disk was restored or
+// the catalog is older than the disk. Such data is unsafe if there are other voters (H3), but the only voter has no
+// other copy.
+Result<bool> ManagedEtcd::adopt_data_if_only_voter() {
+  HANSA_TRY(const bool data, process_.has_data());
+  if (!data || !knows_only_itself()) return false;
+  HANSA_TRY(auto marker, read_marker(ports_.disk, options_.etcd.data_dir));
+  if (!marker || marker->cluster != options_.cluster) return false;
+  marker->disk = options_.disk;
+  HANSA_CHECK(write_marker(ports_.disk, options_.etcd.data_dir, *marker));
+  ports_.log.warn(
+      "the disk id changed after its etcd data was created; keeping the data because this node is the only voter");
+  return true;
+}
+
+Result<bool> ManagedEtcd::needs_stale_data_check() {
+  HANSA_TRY(const bool ours, owns_data());
+  return ours && !process_.running();
+}
+
+io::Task<Result<void>> ManagedEtcd::check_stale_data(LocalIdentity own, std::string prefix) {
+  std::vector<std::shared_ptr<meta::etcd::Channel>> others;
+  for (const auto& settings : endpoints()) {
+    if (settings.endpoint == client_url(options_.etcd)) continue;
+    HANSA_CO_TRY(others.emplace_back(), ports_.channels(settings));
+  }
+  HANSA_CO_TRY(const DataVerdict verdict,
+               co_await check_with_voters(std::move(others), std::move(prefix), std::move(own)));
+  if (verdict == DataVerdict::in_use) {
+    co_return make_error(ErrorCode::conflict,
+                         "another process is alive as node " + options_.node +
+                             " (its liveness lease has not expired). If this node was killed moments ago, start it "
+                             "again. Otherwise this data directory is a copy of one that is in use; start a new "
+                             "machine with an empty directory and `hansa serve --join URL`");
+  }
+  old_copy_ = verdict == DataVerdict::old_copy;
+  if (old_copy_)
+    ports_.log.warn(
+        "not starting etcd because this data directory is an old copy; the node will register as a new voter");
+  co_return Result<void>{};
+}
+
+Result<void> ManagedEtcd::open() {
+  // The local voter is enough to start with, even if all other known voters are down.
+  HANSA_TRY(bool ours, owns_data());
+  if (!ours) {
+    HANSA_TRY(ours, adopt_data_if_only_voter());
+  }
+  const std::string own = client_url(options_.etcd);
+  if (ours) {
+    const MutexLock guard(mutex_);
+    if (std::ranges::find(known_urls_, own) == known_urls_.end()) known_urls_.push_back(own);
+  }
+  if (const auto pid = process_.running()) {
+    if (ours && process_.matches_settings()) {
+      ports_.log.info("adopted the etcd process that is already running", {{"pid", *pid}});
+      return {};
+    }
+    if (ours) {
+      ports_.log.info("restarting etcd to apply the configured addresses and quota", {{"pid", *pid}});
+    } else {
+      // This etcd has no data that belongs to this disk and cluster, so it must not vote.
+      ports_.log.warn(
+          "stopping an etcd process left over from an earlier setup of this node; the node will register as a new "
+          "voter",
+          {{"pid", *pid}});
+    }
+    HANSA_CHECK(process_.stop(std::chrono::seconds(5)));
+  }
+  if (!ours || old_copy_) return {};
+  auto started = probe_and_start();
+  const bool others = std::ranges::any_of(known_urls(), [&own](const auto& url) { return url != own; });
+  if (started || !others) return started;
+  ports_.log.error("failed to start the local etcd; using the other voters and retrying",
+                   {{"error", started.error().message}});
+  return {};
+}
+
+Result<void> ManagedEtcd::probe_and_start() {
+  HANSA_TRY(const io::Duration probe, process_.probe_disk());
+  if (probe > slow_fsync) {
+    ports_.log.warn("fsync on etcd's disk is slow; consider a dedicated disk for cluster.metadata.managed.dataDir",
+                    {{"duration_us", std::chrono::duration_cast<std::chrono::microseconds>(probe).count()}});
+  }
+  return restart_etcd();
+}
+
+// Starts etcd with this node's own data. The stale-data check cannot detect a very recent copy, but etcd panics on such
+// data when it hears from the other voters.
+Result<void> ManagedEtcd::restart_etcd() {
+  if (!process_.lost_raft_entries()) {
+    auto started = process_.start(EtcdStart::restart, {});
+    if (started || !process_.lost_raft_entries()) return started;
+  }
+  ports_.log.error(
+      "etcd's data lacks entries that this voter has acknowledged (was the disk restored from a copy?); archiving the "
+      "data and registering as a new voter");
+  return process_.archive_data();
+}
+
+meta::etcd::ChannelSettings ManagedEtcd::settings_of(const std::string& url) const {
+  meta::etcd::ChannelSettings settings;
+  settings.endpoint = url;
+  settings.tls = meta::etcd::ClientTls{.ca = options_.etcd.ca,
+                                       .certificate = options_.etcd.certificate,
+                                       .key = options_.etcd.key,
+                                       .issue = certificate_generation_};
+  return settings;
+}
+
+std::vector<std::string> ManagedEtcd::known_urls() const {
+  const MutexLock guard(mutex_);
+  return known_urls_;
+}
+
+std::vector<meta::etcd::ChannelSettings> ManagedEtcd::endpoints() const {
+  auto urls = known_urls();
+  const std::string own = client_url(options_.etcd);
+  const auto at = std::ranges::find(urls, own);
+  if (at != urls.end()) std::rotate(urls.begin(), at, at + 1);
+  std::vector<meta::etcd::ChannelSettings> out;
+  for (const auto& url : urls) out.push_back(settings_of(url));
+  return out;
+}
+
+void ManagedEtcd::run(io::TaskScope& scope, meta::MetadataStore& store, catalog::Catalog& catalog,
+                      EndpointsListener listener) {
+  catalog_ = &catalog;
+  endpoints_listener_ = std::move(listener);
+  task_ = std::make_unique<jobs::TaskLeader>(store, catalog, "etcd");
+  scope.spawn("local voter", local_voter_loop());
+  scope.spawn("voters", lead_loop());
+  if (options_.snapshot_interval > io::Duration::zero()) scope.spawn("snapshots", snapshot_loop());
+}
+
+io::Task<void> ManagedEtcd::start_loop() {
+  while (!old_copy_) {
+    const auto slept = co_await io::sleep_for(restart_pause);
+    if (!slept) co_return;
+    auto inspect_local = [this] { return inspect(); };
+    const auto state = co_await io::blocking(io::Pool::programs, std::move(inspect_local));
+    if (!state || !state->ours || state->running) continue;
+    const auto restarted = co_await restart_or_archive(*state->marker);
+    const bool failed = !restarted && restarted.error().code != ErrorCode::cancelled;
+    if (failed) ports_.log.warn("failed to restart the local etcd; retrying", {{"error", restarted.error().message}});
+  }
+}
+
+io::Task<void> ManagedEtcd::local_voter_loop() {
+  while (true) {
+    auto reconciled = co_await reconcile_local_voter();
+    if (!reconciled && reconciled.error().code == ErrorCode::cancelled) co_return;
+    if (!reconciled)
+      ports_.log.warn("failed to check or update the local etcd voter; retrying",
+                      {{"error", reconciled.error().message}});
+    auto slept = co_await io::sleep_for(reconciled ? supervisor_interval : restart_pause);
+    if (!slept) co_return;
+  }
+}
+
+Result<ManagedEtcd::LocalVoter> ManagedEtcd::inspect() {
+  LocalVoter own;
+  own.running = process_.running().has_value();
+  if (own.running) process_.bound_log();
+  HANSA_TRY(own.ours, owns_data());
+  HANSA_TRY(own.marker, read_marker(ports_.disk, options_.etcd.data_dir));
+  HANSA_TRY(const bool data, process_.has_data());
+  HANSA_TRY(const bool marker_matches, owns_marker());
+  own.joining = own.running && marker_matches && !data;
+  return own;
+}
+
+io::Task<Result<void>> ManagedEtcd::reconcile_local_voter() {
+  auto inspect_local = [this] { return inspect(); };
+  HANSA_CO_TRY(const LocalVoter state, co_await io::blocking(io::Pool::programs, std::move(inspect_local)));
+  process_running_ = state.ours && state.running;
+  // Do this before reading the catalog, which may be loading its view and waiting for this etcd.
+  if (state.ours && !state.running) co_return co_await restart_or_archive(*state.marker);
+  std::optional<RegistrationEntry> registration;
+  {
+    HANSA_CO_TRY(auto view, catalog_->snapshot());
+    HANSA_CO_TRY(registration, read_registration(view, options_.node));
+  }
+  const bool granted = registration && registration->record.state == RegistrationState::granted &&
+                       registration->record.disk == options_.disk;
+  const bool same = granted && state.marker && registration->record.member == state.marker->member;
+  if (state.joining && same) co_return Result<void>{};
+  if (state.ours) {
+    // Record that the granted member has started. The leader promotes it only after that.
+    if (same) {
+      VoterRegistration started = registration->record;
+      started.state = RegistrationState::started;
+      HANSA_CO_CHECK(co_await put_registration(options_.node, std::move(started), registration->mod));
+      co_return Result<void>{};
+    }
+    co_return co_await update_peer_url(*state.marker, std::move(registration));
+  }
+  if (state.running) {
+    HANSA_CO_TRY(const bool stays, co_await stays_only_voter());
+    if (stays) co_return Result<void>{};
+    // The data was removed while etcd was running, and etcd must not vote from memory.
+    auto stop = [this] { return process_.stop(std::chrono::seconds(5)); };
+    HANSA_CO_CHECK(co_await io::blocking(io::Pool::programs, std::move(stop)));
+  }
+  // A corrected address needs a new registration. etcd would otherwise spend 30 s trying to resolve the wrong one.
+  if (granted && registration->record.peer_url == peer_url(options_.etcd)) {
+    co_return co_await join_as_learner(*std::move(registration));
+  }
+  co_return co_await request_registration(registration);
+}
+
+// Restarts etcd with this node's data. If the cluster has removed this voter, archives the data instead, so that the
+// next round requests a new registration.
+io::Task<Result<void>> ManagedEtcd::restart_or_archive(EtcdMarker marker) {
+  HANSA_CO_TRY(const bool removed, co_await was_removed(marker));
+  if (removed) {
+    ports_.log.info(
+        "this node is no longer an etcd voter, which is expected after a drain or a replacement; archiving its etcd "
+        "data",
+        {{"voter", marker.member}});
+    auto archive = [this] { return process_.archive_data(); };
+    co_return co_await io::blocking(io::Pool::programs, std::move(archive));
+  }
+  auto start = [this] {
+    ports_.log.warn("the local etcd is not running; restarting it",
+                    {{"error", process_.last_exit()}, {"path", options_.etcd.data_dir + "/etcd.log"}});
+    return restart_etcd();
+  };
+  co_return co_await io::blocking(io::Pool::programs, std::move(start));
+}
+
+// Queries etcd only if no other voter is known. Otherwise the local etcd must be stopped whether or not the others
+// respond.
+io::Task<Result<bool>> ManagedEtcd::stays_only_voter() {
+  if (!knows_only_itself()) co_return false;
+  HANSA_CO_CHECK(co_await members());
+  auto keep = [this] { return adopt_data_if_only_voter(); };
+  co_return co_await io::blocking(io::Pool::programs, std::move(keep));
+}
+
+// A stale member list may lack a member that was just added. That node then registers again, which costs time but loses
+// no data.
+io::Task<Result<bool>> ManagedEtcd::was_removed(EtcdMarker marker) {
+  const auto reply = co_await members();
+  if (!reply && reply.error().code == ErrorCode::cancelled) co_return reply.error();
+  if (!reply) co_return false;  // No voter responded, so there is no evidence of a removal.
+  const auto own = [&](const meta::etcd::Member& member) {
+    return member.name == options_.node || member_text(member.id) == marker.member;
+  };
+  co_return std::ranges::none_of(reply->members, own);
+}
+
+// Updates this voter's peer URL once per start, because the address may have changed. etcd publishes the client URL
+// itself.
+io::Task<Result<void>> ManagedEtcd::update_peer_url(EtcdMarker marker, std::optional<RegistrationEntry> registration) {
+  if (peer_url_checked_) co_return Result<void>{};
+  HANSA_CO_TRY(const auto reply, co_await members());
+  const std::string url = peer_url(options_.etcd);
+  for (const auto& member : reply.members) {
+    if (member.name != options_.node && member_text(member.id) != marker.member) continue;
+    if (std::ranges::find(member.peer_urls, url) == member.peer_urls.end()) {
+      // In etcd 3.4, an update makes a learner appear as a voter although Raft has not promoted it. The learner is
+      // replaced instead, and its etcd exits when the leader removes it.
+      if (member.learner) {
+        if (!registration || registration->record.member != member_text(member.id)) co_return Result<void>{};
+        co_return co_await request_registration(registration);
+      }
+      ports_.log.info("updating the peer address of the local etcd voter", {{"url", url}});
+      const auto channel = last_responder_;
+      if (!channel) co_return make_error(ErrorCode::unavailable, "no etcd voter is responding");
+      HANSA_CO_CHECK(co_await channel->member_update(member.id, url, change_deadline));
+    }
+    peer_url_checked_ = true;
+  }
+  co_return Result<void>{};
+}
+
+io::Task<Result<void>> ManagedEtcd::request_registration(const std::optional<RegistrationEntry>& registration) {
+  const std::optional<RegistrationEntry> before = registration;
+  if (before && before->record.state == RegistrationState::requested && before->record.disk == options_.disk &&
+      before->record.peer_url == peer_url(options_.etcd)) {
+    co_return Result<void>{};
+  }
+  VoterRegistration record;
+  record.state = RegistrationState::requested;
+  record.disk = options_.disk;
+  record.peer_url = peer_url(options_.etcd);
+  record.client_url = client_url(options_.etcd);
+  co_return co_await put_registration(options_.node, std::move(record), before ? before->mod : 0);
+}
+
+// Returns the value of --initial-cluster for the current membership, because etcd refuses to start with any other.
+// Returns an empty string if the granted member has been removed.
+io::Task<Result<std::string>> ManagedEtcd::initial_cluster(RegistrationEntry registration) {
+  const auto reply = co_await members();
+  if (!reply) co_return reply.error();
+  std::string initial;
+  bool is_member = false;
+  for (const auto& member : reply->members) {
+    const bool own = member_text(member.id) == registration.record.member;
+    is_member = is_member || own;
+    const std::string& name = own ? options_.node : member.name;
+    if (name.empty() || member.peer_urls.empty()) continue;
+    initial += (initial.empty() ? "" : ",") + name + "=" + member.peer_urls.front();
+  }
+  if (!is_member) initial.clear();
+  co_return initial;
+}
+
+io::Task<Result<void>> ManagedEtcd::join_as_learner(RegistrationEntry registration) {
+  HANSA_CO_TRY(registration.record.initial, co_await initial_cluster(registration));
+  if (registration.record.initial.empty()) {
+    ports_.log.info("the cluster removed this node's etcd learner before it started; registering again",
+                    {{"voter", registration.record.member}});
+    co_return co_await request_registration(registration);
+  }
+  auto start = [this, &registration]() -> Result<void> {
+    HANSA_CHECK(ports_.disk.make_directories(options_.etcd.data_dir));
+    HANSA_CHECK(process_.archive_data());
+    HANSA_CHECK(
+        write_marker(ports_.disk, options_.etcd.data_dir,
+                     {.member = registration.record.member, .disk = options_.disk, .cluster = options_.cluster}));
+    return process_.start(EtcdStart::join, registration.record.initial);
+  };
+  ports_.log.info("starting etcd as a learner; it becomes a voter once it has caught up",
+                  {{"voter", registration.record.member}});
+  co_return co_await io::blocking(io::Pool::programs, std::move(start));
+}
+
+io::Task<Result<void>> ManagedEtcd::put_registration(std::string node, VoterRegistration record,
+                                                     catalog::Revision mod) {
+  catalog::Planner plan = [node, record, mod](const catalog::Planning& planning) {
+    return plan_registration(planning, node, record, mod);
+  };
+  HANSA_CO_CHECK(co_await catalog_->submit(std::move(plan)));
+  co_return Result<void>{};
+}
+
+}  // namespace hansa::managed_etcd

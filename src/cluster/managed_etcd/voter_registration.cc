@@ -1,0 +1,103 @@
+#include "cluster/managed_etcd/voter_registration.h"
+
+#include <nlohmann/json.hpp>
+
+namespace hansa::managed_etcd {
+namespace {
+
+constexpr std::string_view registration_prefix = "seat/";
+constexpr std::size_t max_registrations = 1000;
+
+// The stored name of each state.
+constexpr std::pair<RegistrationState, std::string_view> state_names[] = {{RegistrationState::requested, "asked"},
+                                                                          {RegistrationState::granted, "granted"},
+                                                                          {RegistrationState::started, "taken"}};
+
+std::string_view stored_name(RegistrationState state) {
+  for (const auto& [value, name] : state_names) {
+    if (value == state) return name;
+  }
+  return {};
+}
+
+RegistrationState parse_state(std::string_view text) {
+  for (const auto& [value, name] : state_names) {
+    if (name == text) return value;
+  }
+  return RegistrationState::unknown;
+}
+
+Result<RegistrationEntry> parse_entry(const meta::KeyValue& record) {
+  RegistrationEntry registration{
+      .node = record.key.substr(registration_prefix.size()), .record = {}, .mod = record.mod};
+  HANSA_TRY(registration.record, decode_registration(record.value));
+  return registration;
+}
+
+}  // namespace
+
+std::string registration_key(const std::string& node) {
+  return std::string(registration_prefix) + node;
+}
+
+std::string member_text(std::uint64_t id) {
+  constexpr std::string_view digits = "0123456789abcdef";
+  std::string out;
+  for (; id != 0; id /= 16) out.insert(out.begin(), digits[id % 16]);
+  return out;
+}
+
+std::string encode(const VoterRegistration& record) {
+  return nlohmann::json{{"f", catalog::record_format}, {"op", record.operation},   {"state", stored_name(record.state)},
+                        {"disk", record.disk},         {"peer", record.peer_url},  {"client", record.client_url},
+                        {"member", record.member},     {"initial", record.initial}}
+      .dump();
+}
+
+Result<VoterRegistration> decode_registration(std::string_view value) {
+  const auto json = nlohmann::json::parse(value, nullptr, false);
+  VoterRegistration out;
+  std::string state;
+  const std::pair<const char*, std::string*> fields[] = {
+      {"op", &out.operation},      {"state", &state},       {"disk", &out.disk},      {"peer", &out.peer_url},
+      {"client", &out.client_url}, {"member", &out.member}, {"initial", &out.initial}};
+  for (const auto& [name, field] : fields) {
+    if (!json.is_object() || !json.contains(name) || !json[name].is_string()) {
+      return make_error(ErrorCode::corrupt, "failed to parse a stored voter registration");
+    }
+    *field = json[name].get<std::string>();
+  }
+  out.state = parse_state(state);
+  return out;
+}
+
+Result<std::vector<RegistrationEntry>> read_registrations(catalog::Snapshot& view) {
+  HANSA_TRY(const auto records, view.range(registration_prefix, {}, max_registrations));
+  std::vector<RegistrationEntry> out;
+  for (const auto& record : records) {
+    HANSA_TRY(auto registration, parse_entry(record));
+    out.push_back(std::move(registration));
+  }
+  return out;
+}
+
+Result<std::optional<RegistrationEntry>> read_registration(catalog::Snapshot& view, const std::string& node) {
+  HANSA_TRY(const auto record, view.get(registration_key(node)));
+  if (record == nullptr) return std::optional<RegistrationEntry>{};
+  HANSA_TRY(auto registration, parse_entry(*record));
+  return std::optional<RegistrationEntry>(std::move(registration));
+}
+
+Result<catalog::Plan> plan_registration(const catalog::Planning& planning, const std::string& node,
+                                        VoterRegistration record, catalog::Revision mod) {
+  HANSA_TRY(const auto now, planning.view.mod_of(registration_key(node)));
+  if (now != mod)
+    return make_error(ErrorCode::conflict, "the voter registration of node " + node + " changed concurrently");
+  record.operation = planning.operation;
+  meta::Commit commit{.operation = planning.operation, .compares = {}, .puts = {}, .deletes = {}};
+  commit.compares.push_back({.key = registration_key(node), .equals = mod});
+  commit.puts.push_back({.key = registration_key(node), .value = encode(record), .lease = 0});
+  return catalog::Plan{.commit = std::move(commit), .supply = std::nullopt};
+}
+
+}  // namespace hansa::managed_etcd

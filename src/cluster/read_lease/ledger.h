@@ -1,0 +1,67 @@
+// Ledger decides which revisions are stable. It lists the other readers and the changes that one of them may lack. A
+// change is stable once each reader has confirmed it, registered after it, or has no lease from before it any more.
+//
+// The ledger performs no I/O and reads no clock. It is not thread-safe. Private to this module.
+#pragma once
+
+#include <deque>
+#include <map>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "cluster/read_lease/rules.h"
+
+namespace hansa::read_lease {
+
+struct Reader {
+  std::string boot;
+  std::string node;
+  io::Duration span{};
+  Revision create = 0;  // The revisions of its record.
+  Revision mod = 0;
+  std::optional<io::MonotonicTime> revoked_at = std::nullopt;  // When this node learned that it is revoked.
+  Revision confirmed = 0;                                      // It answers from no view older than this.
+};
+
+class Ledger {
+ public:
+  // Adds a reader or replaces its record. Call it and remove_reader() in the order of the revisions.
+  void put_reader(Reader reader);
+  void remove_reader(const std::string& boot) { readers_.erase(boot); }
+  const std::map<std::string, Reader>& readers() const { return readers_; }
+
+  // Records that the view has reached `revision`, which changed a scope if `scoped`. `now` must follow its commit.
+  void apply(Revision revision, bool scoped, io::MonotonicTime now);
+  // Begins with a view at `revision`, of whose history nothing is known to be stable. Call it once, before apply().
+  void restart_at(Revision revision, io::MonotonicTime now);
+  void confirm(const std::string& boot, Revision revision);
+  // Records that another node has found `revision` stable.
+  void accept_stable(Revision revision);
+
+  // Returns the revision up to which all changes are stable.
+  Revision stable(io::MonotonicTime now);
+  // Returns the readers that keep a change up to `revision` from being stable.
+  std::vector<Reader> blockers(Revision revision, io::MonotonicTime now) const;
+  bool blocks(const Reader& reader, Revision revision, io::MonotonicTime now) const;
+  // Returns the revision that the readers must confirm so that `revision` becomes stable, or 0 if it is stable.
+  Revision to_confirm(Revision revision) const;
+  // Returns the time after which `revision` is stable even if no reader confirms it.
+  io::Duration time_left(Revision revision, io::MonotonicTime now) const;
+
+ private:
+  struct Unstable {
+    Revision first = 0;  // The entry stands for all changes from `first` to `revision`.
+    Revision revision = 0;
+    io::MonotonicTime seen;
+  };
+  // Returns how long `reader` may still answer without `change`. Not positive if it cannot.
+  static io::Duration time_left(const Reader& reader, const Unstable& change, io::MonotonicTime now);
+  const Unstable* newest_up_to(Revision revision) const;
+
+  std::map<std::string, Reader> readers_;  // By boot nonce.
+  std::deque<Unstable> unstable_;          // Ascending. It spans at most the longest lease.
+  Revision applied_ = 0;
+};
+
+}  // namespace hansa::read_lease

@@ -1,0 +1,64 @@
+#include "cluster/read_lease/plans.h"
+
+#include <cstdint>
+#include <utility>
+
+#include "catalog/plan/format_plan.h"
+#include "catalog/plan/plan_parts.h"
+#include "catalog/records/reader_record.h"
+
+namespace hansa::read_lease {
+
+std::string reader_key(const std::string& boot) {
+  return std::string(catalog::reader_prefix).append(boot);
+}
+
+Result<catalog::Plan> plan_enroll(const catalog::Planning& planning, const std::string& boot, const std::string& node,
+                                  io::Duration span) {
+  HANSA_TRY(const std::uint32_t format, catalog::format_of(planning.view));
+  if (format < catalog::scale_out_format) {
+    return make_error(ErrorCode::unsupported, "read leases need a newer format; run `hansa cluster raise-format`");
+  }
+  const std::string key = reader_key(boot);
+  HANSA_TRY(const Revision mod, planning.view.mod_of(key));
+  if (mod != 0) return catalog::Plan{};
+  catalog::ReaderRecord record;
+  record.operation = planning.operation;
+  record.node = node;
+  record.span = span;
+  catalog::Draft draft(planning.operation);
+  draft.same(key, 0).put(key, encode(record));
+  return std::move(draft).plan();
+}
+
+Result<catalog::Plan> plan_revoke(const catalog::Planning& planning, const Reader& reader) {
+  const std::string key = reader_key(reader.boot);
+  HANSA_TRY(const auto stored, planning.view.get(key));
+  if (stored == nullptr || stored->create != reader.create) return catalog::Plan{};
+  catalog::ReaderRecord record = catalog::decode_reader(stored->value).value_or(catalog::ReaderRecord());
+  if (record.revoked) return catalog::Plan{};
+  record.operation = planning.operation;
+  record.span = reader.span;
+  record.revoked = true;
+  catalog::Draft draft(planning.operation);
+  draft.same(key, stored->mod).put(key, encode(record));
+  return std::move(draft).plan();
+}
+
+Result<catalog::Plan> plan_remove(const catalog::Planning& planning, const Reader& reader) {
+  const std::string key = reader_key(reader.boot);
+  HANSA_TRY(const auto stored, planning.view.get(key));
+  if (stored == nullptr || stored->create != reader.create) return catalog::Plan{};
+  catalog::Draft draft(planning.operation);
+  draft.same(key, stored->mod).remove(key);
+  return std::move(draft).plan();
+}
+
+io::Task<Result<bool>> submit_for(catalog::Catalog& catalog, Reader reader, decltype(&plan_remove) plan) {
+  const std::string key = reader_key(reader.boot);
+  catalog::Planner planner = [&reader, plan](const catalog::Planning& planning) { return plan(planning, reader); };
+  HANSA_CO_TRY(const auto done, co_await catalog.submit(std::move(planner), catalog::Weight::light, key));
+  co_return done.changed;
+}
+
+}  // namespace hansa::read_lease

@@ -1,0 +1,149 @@
+#include "cluster/read_lease/stabilizer.h"
+
+#include <algorithm>
+#include <chrono>
+#include <optional>
+#include <utility>
+#include <vector>
+
+#include "cluster/read_lease/peer_calls.h"
+
+namespace hansa::read_lease {
+namespace {
+
+constexpr io::Duration max_wait_for_feed = std::chrono::milliseconds(50);
+constexpr io::Duration max_wait_for_one_reader = std::chrono::milliseconds(100);
+constexpr io::Duration confirm_retry_pause = std::chrono::milliseconds(50);
+constexpr io::Duration stability_check_interval = std::chrono::milliseconds(100);
+constexpr int max_failed_confirmations = 3;
+constexpr io::Duration idle_stabilizer_interval = std::chrono::hours(1);
+
+}  // namespace
+
+io::Task<Result<void>> Stabilizer::await_snapshot(std::string_view scope, Revision revision) {
+  return wait(tracker_.applied(), scope, revision, Route::through_one_reader);
+}
+
+io::Task<Result<void>> Stabilizer::await_commit(Revision revision) {
+  return wait(tracker_.verified(), catalog::all_records, revision, Route::direct);
+}
+
+// The tracker knows the readers and the changes up to `revision` once `position` has reached it.
+io::Task<Result<void>> Stabilizer::wait(Level& position, std::string_view scope, Revision revision, Route route) {
+  // After this time no reader can have a lease from before the revision, even one that this node does not know.
+  const io::MonotonicTime limit = ports_.clock.monotonic() + with_margin(catalog::max_read_lease);
+  while (ports_.clock.monotonic() < limit) {
+    if (position.value() >= revision) {
+      if (tracker_.is_stable(scope, revision)) break;
+      HANSA_CO_CHECK(co_await wait_for_readers(tracker_.last_change(scope, revision), route));
+      continue;
+    }
+    if (position.value() == 0) tracker_.catch_up();
+    HANSA_CO_TRY(const bool reached, co_await position.wait(revision, max_wait_for_feed));
+    if (!reached) tracker_.catch_up();
+  }
+  co_return Result<void>{};
+}
+
+io::Task<Result<void>> Stabilizer::wait_for_readers(Revision revision, Route route) {
+  const io::MonotonicTime began = ports_.clock.monotonic();
+  const io::Duration left = tracker_.time_left(revision);
+  if (left == io::Duration::zero()) co_return Result<void>{};
+  bool stable = false;
+  if (route == Route::through_one_reader && tracker_.reader_count() > max_readers_asked_by_all) {
+    request(revision, route);
+    HANSA_CO_TRY(stable, co_await tracker_.stable().wait(revision, std::min(left, max_wait_for_one_reader)));
+  }
+  if (!stable) {
+    request(revision, Route::direct);
+    const std::uint64_t epoch = tracker_.epoch();
+    // A revocation shortens the wait, and a restart of the tracker voids the confirmations.
+    for (io::Duration now_left = left; !stable && now_left > io::Duration::zero() && epoch == tracker_.epoch();) {
+      HANSA_CO_TRY(stable, co_await tracker_.stable().wait(revision, std::min(now_left, stability_check_interval)));
+      if (!stable) now_left = tracker_.time_left(revision);
+    }
+  }
+  const io::Duration waited = ports_.clock.monotonic() - began;
+  ++waits_;
+  waited_ += waited.count();
+  if (!stable || waited >= left) ++expired_waits_;
+  co_return Result<void>{};
+}
+
+void Stabilizer::request(Revision revision, Route route) {
+  const MutexLock guard(mutex_);
+  Demand& known = route == Route::direct ? direct_ : indirect_;
+  if (known.epoch == tracker_.epoch() && known.revision >= revision) return;
+  known = {.revision = revision, .epoch = tracker_.epoch()};
+  requests_.increment();
+}
+
+Stabilizer::Demand Stabilizer::demand(Route route) {
+  const MutexLock guard(mutex_);
+  const std::uint64_t epoch = tracker_.epoch();
+  return {.revision = tracker_.to_confirm((route == Route::direct ? direct_ : indirect_).revision), .epoch = epoch};
+}
+
+io::Task<void> Stabilizer::run(io::TaskScope& scope) {
+  std::uint64_t served = 0;
+  Revision asked_one_for = 0;
+  while (co_await requests_.wait(served + 1, idle_stabilizer_interval)) {
+    served = requests_.value();
+    for (Reader& reader : tracker_.blockers(demand(Route::direct).revision)) {
+      if (asking_.insert(reader.boot).second) scope.spawn("ask a reader to confirm", ask(std::move(reader.boot)));
+    }
+    const Revision indirect = demand(Route::through_one_reader).revision;
+    if (std::exchange(asked_one_for, indirect) != indirect && !std::exchange(asking_one_, true)) {
+      scope.spawn("ask a reader for stability", ask_through_one_reader());
+    }
+  }
+}
+
+// Runs until the reader blocks nothing that a task waits for.
+io::Task<void> Stabilizer::ask(std::string boot) {
+  int failures = 0;
+  while (true) {
+    const Demand wanted = demand(Route::direct);
+    const std::optional<Reader> reader = tracker_.blocker(boot, wanted.revision);
+    if (!reader) break;
+    auto responder = co_await call_peer(ports_, reader->node, confirm_verb, wanted.revision, reader->span / 2);
+    if (responder && *responder == boot) {
+      tracker_.confirm(boot, wanted.revision, wanted.epoch);
+      failures = 0;
+      continue;
+    }
+    const Error error = responder ? make_error(ErrorCode::conflict, "another process responds under its node id")
+                                  : std::move(responder).error();
+    if (error.code == ErrorCode::cancelled) break;
+    const bool missed = error.code == ErrorCode::timeout || ++failures >= max_failed_confirmations;
+    if (missed && !reader->revoked_at) co_await evictor_.revoke(*reader, error.message);
+    if (!co_await io::sleep_for(missed ? reader->span / 4 : confirm_retry_pause)) break;
+  }
+  asking_.erase(boot);
+}
+
+// All nodes choose the same reader. If that fails, the waiting tasks soon ask all readers themselves.
+io::Task<void> Stabilizer::ask_through_one_reader() {
+  while (true) {
+    const Demand wanted = demand(Route::through_one_reader);
+    if (tracker_.stable().value() >= wanted.revision) break;
+    const std::vector<Reader> readers = tracker_.other_readers();
+    const auto first = std::ranges::find_if(readers, [](const Reader& reader) { return !reader.revoked_at; });
+    if (first == readers.end() || (tracker_.own_record() && ports_.boot < first->boot)) {
+      request(wanted.revision, Route::direct);
+      break;
+    }
+    if (!co_await call_peer(ports_, first->node, await_verb, wanted.revision, max_wait_for_one_reader)) break;
+    tracker_.accept_stable(wanted.revision, wanted.epoch);
+    if (tracker_.stable().value() < wanted.revision) break;
+  }
+  asking_one_ = false;
+}
+
+void Stabilizer::add_statistics(Statistics& statistics) const {
+  statistics.waits = waits_;
+  statistics.waited = io::Duration(waited_.load());
+  statistics.expired_waits = expired_waits_;
+}
+
+}  // namespace hansa::read_lease

@@ -1,0 +1,67 @@
+// Stabilizer makes revisions stable for the writes and answers that wait for them. It asks the readers for
+// confirmations, with at most one call in progress per reader, however many tasks wait. Private to this module.
+//
+// Thread safety: call run() on the node's executor. The other methods may be called from any executor.
+#pragma once
+
+#include <atomic>
+#include <cstddef>
+#include <cstdint>
+#include <set>
+#include <string>
+#include <string_view>
+
+#include "base/io/scope.h"
+#include "base/mutex.h"
+#include "cluster/read_lease/evictor.h"
+#include "cluster/read_lease/settings.h"
+#include "cluster/read_lease/tracker.h"
+
+namespace hansa::read_lease {
+
+// With more readers than this, nodes that only read ask one reader whether a revision is stable. Otherwise a push to a
+// popular repository would make every node call every other.
+inline constexpr std::size_t max_readers_asked_by_all = 8;
+
+class Stabilizer {
+ public:
+  Stabilizer(const Ports& ports, Tracker& tracker, Evictor& evictor)
+      : ports_(ports), tracker_(tracker), evictor_(evictor) {}
+
+  // These wait until the changes of `scope` in a snapshot at `revision`, or all changes up to a commit, are stable. The
+  // waits end even if run() has. They fail only with ErrorCode::cancelled.
+  io::Task<Result<void>> await_snapshot(std::string_view scope, Revision revision);
+  io::Task<Result<void>> await_commit(Revision revision);
+  io::Task<void> run(io::TaskScope& scope);
+  void add_statistics(Statistics& statistics) const;
+
+ private:
+  enum class Route : std::uint8_t { direct, through_one_reader };
+  // A revision that tasks wait for, and the epoch of the tracker in which it has that meaning.
+  struct Demand {
+    Revision revision = 0;
+    std::uint64_t epoch = 0;
+  };
+  io::Task<Result<void>> wait(Level& position, std::string_view scope, Revision revision, Route route);
+  io::Task<Result<void>> wait_for_readers(Revision revision, Route route);
+  void request(Revision revision, Route route);
+  Demand demand(Route route);
+  io::Task<void> ask(std::string boot);
+  io::Task<void> ask_through_one_reader();
+
+  const Ports& ports_;
+  Tracker& tracker_;
+  Evictor& evictor_;
+  Level requests_;
+  Mutex mutex_;
+  Demand direct_ HANSA_GUARDED_BY(mutex_);
+  Demand indirect_ HANSA_GUARDED_BY(mutex_);
+  std::atomic<std::uint64_t> waits_ = 0;
+  std::atomic<std::uint64_t> expired_waits_ = 0;
+  std::atomic<io::Duration::rep> waited_ = 0;
+  // These belong to the node's executor.
+  std::set<std::string> asking_;  // The readers for which ask() is running.
+  bool asking_one_ = false;
+};
+
+}  // namespace hansa::read_lease

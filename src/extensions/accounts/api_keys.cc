@@ -1,0 +1,269 @@
+#include "extensions/accounts/api_keys.h"
+
+#include <algorithm>
+#include <set>
+#include <span>
+#include <utility>
+
+#include "base/bytes.h"
+#include "base/crypto/digest.h"
+#include "base/io/wait.h"
+#include "extensions/accounts/account_edit.h"
+#include "extensions/accounts/batches.h"
+#include "extensions/accounts/bindings.h"
+#include "extensions/accounts/stored.h"
+#include "extensions/accounts/times.h"
+
+namespace hansa::accounts {
+namespace {
+
+constexpr std::string_view secret_prefix = "zak_";
+constexpr std::size_t key_secret_bytes = 16;
+
+// Returns a version 4 UUID (RFC 9562, section 5.4).
+std::string random_uuid(io::Random& random) {
+  const std::string digits = random.hex(16);
+  return digits.substr(0, 8) + "-" + digits.substr(8, 4) + "-4" + digits.substr(13, 3) + "-" + "89ab"[random.below(4)] +
+         digits.substr(17, 3) + "-" + digits.substr(20);
+}
+
+Error refuse_key(ErrorCode code, std::string message) {
+  return make_error(code, Subject::request, std::move(message));
+}
+
+Result<void> check_key_request(const KeyRequest& request, std::int64_t now_ms) {
+  if (request.label.size() > max_label_bytes) {
+    return refuse_key(ErrorCode::invalid, "a label may have at most " + std::to_string(max_label_bytes) + " bytes");
+  }
+  if (request.expires_ms != 0 && request.expires_ms <= now_ms) {
+    return refuse_key(ErrorCode::invalid, "the expiration date has already passed");
+  }
+  return ScopePolicy::check(request.scopes);
+}
+
+Error creator_revoked() {
+  return refuse_key(ErrorCode::unauthenticated, "the credential of this request has been revoked");
+}
+
+Result<void> inherit_from_key(catalog::Snapshot& view, const std::string& parent_id, ApiKeyRecord& key) {
+  HANSA_TRY(const auto parent, find_record<ApiKeyRecord>(view, keys::api_key(parent_id)));
+  if (!parent) return creator_revoked();
+  if (!parent->scopes.empty()) return refuse_key(ErrorCode::denied, "a key with scopes cannot create keys");
+  if (key.expires_ms == 0) key.expires_ms = parent->expires_ms;
+  if (parent->expires_ms != 0 && key.expires_ms > parent->expires_ms) {
+    return refuse_key(ErrorCode::denied, "a key cannot create a key that expires later than itself");
+  }
+  key.parent = parent->id;
+  key.origin = parent->origin;
+  return {};
+}
+
+// Gives `key` the origin of its creator. The creator's session or key is read again, because the commit then conflicts
+// with a concurrent revocation.
+Result<void> inherit_from_creator(catalog::Snapshot& view, const KeyRequest& request, AccountEdit& edit,
+                                  ApiKeyRecord& key) {
+  const auth::Identity& creator = request.creator;
+  if (creator.method == auth::Method::api_key) return inherit_from_key(view, creator.credential, key);
+  if (creator.method == auth::Method::session) {
+    HANSA_TRY(const auto session, find_record<SessionRecord>(view, keys::session(creator.credential)));
+    if (!session) return creator_revoked();
+    key.origin = session->origin;
+    return {};
+  }
+  if (creator.method != auth::Method::htpasswd && creator.method != auth::Method::ldap) {
+    return refuse_key(ErrorCode::denied,
+                      "a certificate or a token cannot create a key, which would outlive it; log in with a password");
+  }
+  key.origin = creator.method == auth::Method::ldap ? ldap_origin : htpasswd_origin;
+  HANSA_CHECK(edit.check_subject(key.origin, request.subject));
+  return edit.set_groups(key.origin, creator.groups);
+}
+
+Result<catalog::Plan> plan_import_keys(const catalog::Planning& planning, const std::string& user,
+                                       const std::vector<std::string>& groups, std::span<const ApiKeyRecord> records,
+                                       std::size_t& added) {
+  added = 0;
+  HANSA_TRY(auto edit, AccountEdit::begin(planning, user));
+  if (!edit.has_groups(std::string(zot_origin))) HANSA_CHECK(edit.set_groups(std::string(zot_origin), groups));
+  std::set<std::string> ids;
+  for (ApiKeyRecord key : records) {
+    HANSA_TRY(const meta::Revision same_hash, planning.view.mod_of(keys::key_hash(key.hash)));
+    HANSA_TRY(const meta::Revision same_id, planning.view.mod_of(keys::api_key(key.id)));
+    if (same_hash != 0 || same_id != 0 || !ids.insert(key.id).second) continue;
+    if (edit.api_key_count() >= max_imported_keys_per_user) {
+      return refuse_key(ErrorCode::too_many,
+                        "the user has more than " + std::to_string(max_imported_keys_per_user) + " API keys");
+    }
+    key.user = user;
+    if (key.origin.empty()) key.origin = zot_origin;
+    key.imported = true;
+    if (key.origin == zot_origin) edit.set_unbound_since(unix_ms(planning.wall));
+    HANSA_CHECK(edit.add(std::move(key)));
+    ++added;
+  }
+  return std::move(edit).finish();
+}
+
+// `all` is oldest first, so a parent precedes its children.
+std::vector<ApiKeyRecord> key_with_descendants(std::vector<ApiKeyRecord> all, const std::string& root) {
+  std::set<std::string> ids = {root};
+  std::vector<ApiKeyRecord> tree;
+  for (ApiKeyRecord& key : all) {
+    if (key.id != root && !ids.contains(key.parent)) continue;
+    ids.insert(key.id);
+    tree.push_back(std::move(key));
+  }
+  return tree;
+}
+
+}  // namespace
+
+bool is_api_key(std::string_view text) {
+  return text.size() == secret_prefix.size() + 2 * key_secret_bytes && text.starts_with(secret_prefix) &&
+         text.find_first_not_of("0123456789abcdef", secret_prefix.size()) == std::string_view::npos;
+}
+
+std::string hash_of_api_key(std::string_view key) {
+  return hex_encode(as_bytes(crypto::sha256(key.substr(secret_prefix.size()))));
+}
+
+std::int64_t ApiKeys::expiry_of(const ApiKeyRecord& key) const {
+  const std::int64_t limit_ms = milliseconds_in(max_lifetime_.load());
+  if (limit_ms == 0) return key.expires_ms;
+  return key.expires_ms == 0 ? key.created_ms + limit_ms : std::min(key.expires_ms, key.created_ms + limit_ms);
+}
+
+io::Task<Result<CreatedKey>> ApiKeys::create(KeyRequest request) {
+  ApiKeyRecord draft;
+  draft.created_ms = unix_ms(catalog_.wall_time());
+  HANSA_CO_CHECK(check_key_request(request, draft.created_ms));
+  CreatedKey created{.record = {}, .secret = std::string(secret_prefix) + random_.hex(key_secret_bytes)};
+  draft.id = random_uuid(random_);
+  draft.hash = hash_of_api_key(created.secret);
+  draft.user = request.creator.user;
+  draft.label = request.label;
+  draft.user_agent = request.user_agent.substr(0, max_user_agent_bytes);
+  draft.scopes = request.scopes;
+  draft.expires_ms = request.expires_ms;
+  if (const std::int64_t latest_ms = expiry_of(draft); request.expires_ms > latest_ms) {
+    co_return refuse_key(ErrorCode::invalid, "a key of this registry must expire by " + format_time(latest_ms));
+  }
+  catalog::Planner planner = [&](const catalog::Planning& planning) -> Result<catalog::Plan> {
+    created.record = draft;
+    HANSA_TRY(auto edit, AccountEdit::begin(planning, draft.user));
+    HANSA_CHECK(inherit_from_creator(planning.view, request, edit, created.record));
+    created.record.expires_ms = expiry_of(created.record);
+    if (edit.api_key_count() >= max_api_keys_per_user) {
+      return refuse_key(ErrorCode::too_many, "a user may have at most " + std::to_string(max_api_keys_per_user) +
+                                                 " API keys; revoke one first");
+    }
+    HANSA_CHECK(edit.add(created.record));
+    return std::move(edit).finish();
+  };
+  HANSA_CO_CHECK(co_await catalog_.submit(std::move(planner)));
+  co_return created;
+}
+
+io::Task<Result<std::size_t>> ApiKeys::add_imported(std::string user, std::vector<std::string> groups,
+                                                    std::vector<ApiKeyRecord> records) {
+  const auto plan = [&](const catalog::Planning& planning, std::span<const ApiKeyRecord> batch, std::size_t& added) {
+    return plan_import_keys(planning, user, groups, batch, added);
+  };
+  co_return co_await add_in_batches<ApiKeyRecord>(catalog_, records, max_keys_per_edit, plan);
+}
+
+io::Task<Result<Credential<ApiKeyRecord>>> ApiKeys::read_key(const ReadPoint& point, std::string id) {
+  using Found = Credential<ApiKeyRecord>;
+  HANSA_CO_TRY(auto key, co_await reader_.read<ApiKeyRecord>(point, keys::api_key(id)));
+  if (key == nullptr) co_return Found{};
+  if (key->suspended) co_return Found{.refusal = "a restore has suspended it; see hansa auth enable"};
+  if (const std::int64_t end_ms = expiry_of(*key); end_ms != 0 && unix_ms(catalog_.wall_time()) >= end_ms) {
+    co_return Found{.refusal = "it has expired"};
+  }
+  HANSA_CO_TRY(auto owner, co_await reader_.read<UserRecord>(point, keys::user(key->user)));
+  co_return owner == nullptr ? Found{} : Found{std::move(key), std::move(owner), point.passed()};
+}
+
+io::Task<Result<Credential<ApiKeyRecord>>> ApiKeys::find_by_secret(std::string_view secret, std::string client) {
+  const std::string hash = hash_of_api_key(secret);
+  const std::string link_key = keys::key_hash(hash);
+  HANSA_CO_TRY(const ReadPoint point, co_await reader_.begin(link_key, std::move(client)));
+  HANSA_CO_TRY(const auto link, co_await reader_.read<KeyHashRecord>(point, link_key));
+  if (link == nullptr) co_return Credential<ApiKeyRecord>{};
+  HANSA_CO_TRY(auto found, co_await read_key(point, link->id));
+  // The link of a revoked key may lead to a key that was imported later with the same id.
+  if (found && found.record->hash != hash) co_return Credential<ApiKeyRecord>{};
+  co_return found;
+}
+
+io::Task<Result<Credential<ApiKeyRecord>>> ApiKeys::find(std::string id, std::string client) {
+  const std::string key = keys::api_key(id);
+  HANSA_CO_TRY(const ReadPoint point, co_await reader_.begin(key, std::move(client)));
+  co_return co_await read_key(point, std::move(id));
+}
+
+void ApiKeys::note_use(const ApiKeyRecord& key) {
+  usage_.note(key, unix_ms(catalog_.wall_time()));
+}
+
+io::Task<Result<Page<ApiKeyRecord>>> ApiKeys::list(ListQuery query) {
+  HANSA_CO_CHECK(co_await catalog_.barrier());
+  HANSA_CO_TRY(auto page, co_await list_records<ApiKeyRecord>(catalog_, std::move(query)));
+  HANSA_CO_CHECK(co_await catalog_.await_stable());
+  auto complete = [&]() -> Result<void> {
+    HANSA_TRY(auto view, catalog_.snapshot());
+    for (ApiKeyRecord& key : page.records) {
+      HANSA_TRY(const auto owner, find_record<UserRecord>(view, keys::user(key.user)));
+      key.suspends_ms = owner ? suspension_time(*owner, key.origin) : 0;
+      key.expires_ms = expiry_of(key);
+      key.last_used_ms = usage_.last_use(key);
+    }
+    return {};
+  };
+  HANSA_CO_CHECK(co_await io::blocking(io::Pool::metadata, std::move(complete)));
+  co_return page;
+}
+
+io::Task<Result<std::vector<ApiKeyRecord>>> ApiKeys::revoke(std::string id, std::string user) {
+  HANSA_CO_CHECK(co_await catalog_.barrier());
+  std::optional<std::string> owner;
+  {
+    HANSA_CO_TRY(auto view, catalog_.snapshot());
+    HANSA_CO_TRY(const auto key, find_record<ApiKeyRecord>(view, keys::api_key(id)));
+    if (key && (user.empty() || key->user == user)) owner = key->user;
+  }
+  if (owner) co_return co_await revoke_tree(*std::move(owner), std::move(id));
+  // The caller may conclude that the key no longer works, so its revocation must have reached every node.
+  HANSA_CO_CHECK(co_await catalog_.await_stable());
+  co_return refuse_key(ErrorCode::not_found, "there is no API key with this id");
+}
+
+io::Task<Result<std::vector<ApiKeyRecord>>> ApiKeys::revoke_all(std::string user) {
+  HANSA_CO_CHECK(co_await catalog_.barrier());
+  co_return co_await revoke_tree(std::move(user), "");
+}
+
+// The newest keys go first, so that an interrupted revocation leaves no key without its parent and can be repeated.
+io::Task<Result<std::vector<ApiKeyRecord>>> ApiKeys::revoke_tree(std::string user, std::string root) {
+  std::vector<ApiKeyRecord> revoked;
+  std::vector<ApiKeyRecord> batch;
+  bool more = true;
+  const catalog::Planner planner = [&](const catalog::Planning& planning) -> Result<catalog::Plan> {
+    HANSA_TRY(auto edit, AccountEdit::begin(planning, user));
+    HANSA_TRY(batch, edit.api_keys());
+    if (!root.empty()) batch = key_with_descendants(std::move(batch), root);
+    more = batch.size() > max_keys_per_edit;
+    if (more) batch.erase(batch.begin(), batch.end() - static_cast<std::ptrdiff_t>(max_keys_per_edit));
+    for (const ApiKeyRecord& key : batch) edit.remove(key);
+    return std::move(edit).finish();
+  };
+  // The bound ends the loop if a key creates new keys as fast as they are revoked.
+  for (std::size_t round = 0; more && round < max_imported_keys_per_user; ++round) {
+    HANSA_CO_CHECK(co_await catalog_.submit(planner, catalog::Weight::heavy));
+    revoked.insert(revoked.end(), batch.begin(), batch.end());
+  }
+  if (more) co_return refuse_key(ErrorCode::conflict, "new keys were created during the revocation; try again");
+  co_return revoked;
+}
+
+}  // namespace hansa::accounts

@@ -1,0 +1,148 @@
+#include "extensions/accounts/cache_credentials.h"
+
+#include <string_view>
+#include <utility>
+
+#include "base/bytes.h"
+#include "base/crypto/digest.h"
+#include "base/crypto/mac.h"
+#include "base/io/wait.h"
+#include "catalog/plan/format_plan.h"
+#include "catalog/records/format_record.h"
+#include "extensions/accounts/stored.h"
+#include "extensions/accounts/suspension.h"
+#include "extensions/accounts/times.h"
+
+namespace hansa::accounts {
+namespace {
+
+constexpr std::size_t cache_id_bytes = 6;
+constexpr std::size_t cache_secret_bytes = 24;
+
+std::string cache_key(std::string_view id) {
+  return std::string(keys::cache_credential_prefix).append(id);
+}
+
+// The secret is random, so a fast hash suffices.
+std::string hash_of_cache_secret(std::string_view secret) {
+  return hex_encode(as_bytes(crypto::sha256(secret)));
+}
+
+bool is_site_name(std::string_view site) {
+  return !site.empty() && site.size() <= max_site_name &&
+         site.find_first_not_of("abcdefghijklmnopqrstuvwxyz0123456789-_.") == std::string_view::npos;
+}
+
+Result<catalog::Plan> plan_cache_credential(const catalog::Planning& planning, const CacheCredentialRecord& record) {
+  HANSA_TRY(const auto format, catalog::format_of(planning.view));
+  if (format < catalog::scale_out_format) {
+    return make_error(ErrorCode::unsupported, Subject::request,
+                      "cache nodes need format " + std::to_string(catalog::scale_out_format) +
+                          " of the registry; upgrade all nodes and run hansa cluster raise-format");
+  }
+  HANSA_TRY(const auto existing, planning.view.range(keys::cache_credential_prefix, "", max_cache_credentials));
+  if (existing.size() >= max_cache_credentials) {
+    return make_error(ErrorCode::too_many, Subject::request,
+                      "there are " + std::to_string(max_cache_credentials) + " cache credentials; revoke unused ones");
+  }
+  meta::Commit commit = empty_commit(planning);
+  commit.compares.push_back({.key = cache_key(record.id), .equals = 0});
+  put_record(commit, cache_key(record.id), record);
+  return plan_of(std::move(commit));
+}
+
+Result<catalog::Plan> plan_cache_revocation(const catalog::Planning& planning, const std::string& id) {
+  const std::string key = cache_key(id);
+  meta::Commit commit = empty_commit(planning);
+  HANSA_TRY(const auto stored, find_for_update<CacheCredentialRecord>(planning.view, key, commit));
+  if (!stored) {
+    return make_error(ErrorCode::not_found, Subject::request, "no cache credential has this id; see hansa cache list");
+  }
+  commit.deletes.push_back(key);
+  return plan_of(std::move(commit));
+}
+
+}  // namespace
+
+io::Task<Result<CacheCredentials::Created>> CacheCredentials::create(std::string site, bool trusted) {
+  if (!is_site_name(site)) {
+    co_return make_error(
+        ErrorCode::invalid, Subject::request,
+        "the name of a site must have 1 to " + std::to_string(max_site_name) + " lower-case letters, digits and -_.");
+  }
+  const std::string secret = random_.hex(cache_secret_bytes);
+  CacheCredentialRecord record;
+  record.id = random_.hex(cache_id_bytes);
+  record.hash = hash_of_cache_secret(secret);
+  record.site = std::move(site);
+  record.trusted = trusted;
+  record.created_ms = unix_ms(catalog_.wall_time());
+  catalog::Planner planner = [&](const catalog::Planning& planning) { return plan_cache_credential(planning, record); };
+  HANSA_CO_CHECK(co_await catalog_.submit(std::move(planner), catalog::Weight::heavy));
+  co_return Created{.record = record, .credential = record.id + "." + secret};
+}
+
+io::Task<Result<std::vector<CacheCredentialRecord>>> CacheCredentials::list() {
+  HANSA_CO_CHECK(co_await catalog_.barrier());
+  auto read = [this]() -> Result<std::vector<CacheCredentialRecord>> {
+    HANSA_TRY(auto view, catalog_.snapshot());
+    // Concurrent creations can exceed the limit slightly.
+    HANSA_TRY(const auto stored, view.range(keys::cache_credential_prefix, "", 2 * max_cache_credentials));
+    std::vector<CacheCredentialRecord> records;
+    for (const auto& entry : stored) {
+      HANSA_TRY(records.emplace_back(), decode<CacheCredentialRecord>(entry.value));
+    }
+    return records;
+  };
+  co_return co_await io::blocking(io::Pool::metadata, std::move(read));
+}
+
+Result<bool> CacheCredentials::any() {
+  HANSA_TRY(auto view, catalog_.snapshot());
+  HANSA_TRY(const auto first, view.range(keys::cache_credential_prefix, "", 1));
+  return !first.empty();
+}
+
+io::Task<Result<void>> CacheCredentials::revoke(std::string id) {
+  catalog::Planner planner = [&](const catalog::Planning& planning) { return plan_cache_revocation(planning, id); };
+  HANSA_CO_CHECK(co_await catalog_.submit(std::move(planner)));
+  co_return Result<void>{};
+}
+
+io::Task<Result<void>> CacheCredentials::enable(std::string id) {
+  if (!id.empty()) {
+    HANSA_CO_TRY(const auto enabled, co_await enable_cache_credentials(catalog_, std::move(id)));
+    if (!enabled.empty()) co_return Result<void>{};
+  }
+  co_return make_error(ErrorCode::not_found, Subject::request,
+                       "no suspended cache credential has this id; see hansa cache list");
+}
+
+CacheCredentials::Checked CacheCredentials::find(std::string credential, std::string client, bool recent) {
+  const auto refusal = [] {
+    return make_error(ErrorCode::denied, Subject::request,
+                      "the credential of the cache node is wrong or has been revoked; see hansa cache create");
+  };
+  const std::string id = credential.substr(0, 2 * cache_id_bytes);
+  if (credential.find_first_not_of("0123456789abcdef") != 2 * cache_id_bytes || credential[id.size()] != '.') {
+    co_return refusal();
+  }
+  const std::string key = cache_key(id);
+  std::shared_ptr<const CacheCredentialRecord> record;
+  if (recent) {
+    HANSA_CO_TRY(record, co_await reader_.read_recent<CacheCredentialRecord>(key));
+  }
+  if (record == nullptr) {
+    HANSA_CO_TRY(const ReadPoint point, co_await reader_.begin(key, std::move(client)));
+    HANSA_CO_TRY(record, co_await reader_.read<CacheCredentialRecord>(point, key));
+  }
+  const std::string hash = hash_of_cache_secret(credential.substr(id.size() + 1));
+  if (record == nullptr || !crypto::equal_in_constant_time(record->hash, hash)) co_return refusal();
+  if (record->suspended) {
+    co_return make_error(ErrorCode::denied, Subject::request,
+                         "a restore has suspended the credential of the cache node; see hansa cache enable");
+  }
+  co_return record;
+}
+
+}  // namespace hansa::accounts

@@ -1,0 +1,61 @@
+// The credentials of cache nodes (docs/design/cache-nodes.md). A credential has the form "<id>.<secret>", and only a
+// hash of the secret is stored.
+//
+// Thread safety: all methods may be called concurrently. The constructor's arguments must outlive the object.
+#pragma once
+
+#include <cstddef>
+#include <memory>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "base/io/random.h"
+#include "extensions/accounts/record_reader.h"
+
+namespace hansa::accounts {
+
+inline constexpr std::size_t max_cache_credentials = 1000;
+inline constexpr std::size_t max_site_name = 63;  // In bytes.
+
+class CacheCredentials {
+ public:
+  CacheCredentials(catalog::Catalog& catalog, RecordReader& reader, io::Random& random)
+      : catalog_(catalog), reader_(reader), random_(random) {}
+
+  struct Created {
+    CacheCredentialRecord record;
+    std::string credential;  // It cannot be recovered later.
+  };
+  // Fails with ErrorCode::invalid for a bad site name, with too_many, and with unsupported if the registry has a format
+  // that admits members which know no cache nodes.
+  io::Task<Result<Created>> create(std::string site, bool trusted);
+  // Returns all credentials in the order of their ids.
+  io::Task<Result<std::vector<CacheCredentialRecord>>> list();
+  // Returns true if the local view has a credential.
+  Result<bool> any();
+  // Fails with ErrorCode::not_found.
+  io::Task<Result<void>> revoke(std::string id);
+  // Enables a suspended credential. Fails with ErrorCode::not_found.
+  io::Task<Result<void>> enable(std::string id);
+
+  using Checked = io::Task<Result<std::shared_ptr<const CacheCredentialRecord>>>;
+  // Returns the record of a credential that `client` presents. An acknowledged revocation holds as it does for API keys
+  // (record_reader.h). Fails with ErrorCode::denied if the credential is malformed, wrong or revoked.
+  Checked check(std::string credential, std::string client) {
+    return find(std::move(credential), std::move(client), false);
+  }
+  // Like check(), but passes no barrier if the local view has the credential, and so may miss a recent revocation.
+  Checked check_recent(std::string credential, std::string client) {
+    return find(std::move(credential), std::move(client), true);
+  }
+
+ private:
+  Checked find(std::string credential, std::string client, bool recent);
+
+  catalog::Catalog& catalog_;
+  RecordReader& reader_;
+  io::Random& random_;
+};
+
+}  // namespace hansa::accounts

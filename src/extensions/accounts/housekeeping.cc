@@ -1,0 +1,86 @@
+#include "extensions/accounts/housekeeping.h"
+
+#include <set>
+#include <string>
+#include <utility>
+
+#include "base/io/wait.h"
+#include "catalog/jobs/task_leader.h"
+#include "extensions/accounts/account_edit.h"
+#include "extensions/accounts/times.h"
+
+namespace hansa::accounts {
+namespace {
+
+bool is_obsolete(const SessionRecord& session, std::int64_t now_ms) {
+  return now_ms >= session.expires_ms;
+}
+
+bool is_obsolete(const ApiKeyRecord& key, std::int64_t now_ms) {
+  return key.expired_at(now_ms - milliseconds_in(expired_key_retention));
+}
+
+template <class Record>
+io::Task<Result<void>> find_owners_of_obsolete(catalog::Catalog& catalog, std::set<std::string>& owners) {
+  ListQuery query;
+  do {
+    HANSA_CO_TRY(const auto page, co_await list_records<Record>(catalog, query));
+    for (const Record& record : page.records) {
+      if (is_obsolete(record, unix_ms(catalog.wall_time()))) owners.insert(record.user);
+    }
+    query.after = page.next;
+  } while (!query.after.empty());
+  co_return Result<void>{};
+}
+
+// The plan is safe without leadership, which only keeps the nodes from repeating each other's work.
+Result<catalog::Plan> plan_remove_obsolete(const catalog::Planning& planning, const std::string& user) {
+  const std::int64_t now_ms = unix_ms(planning.wall);
+  HANSA_TRY(auto edit, AccountEdit::begin(planning, user));
+  HANSA_TRY(const auto sessions, edit.sessions());
+  HANSA_TRY(const auto api_keys, edit.api_keys());
+  for (const SessionRecord& session : sessions) {
+    if (is_obsolete(session, now_ms)) edit.remove(session);
+  }
+  std::size_t removed_keys = 0;
+  for (const ApiKeyRecord& key : api_keys) {
+    if (is_obsolete(key, now_ms) && ++removed_keys <= max_keys_per_edit) edit.remove(key);
+  }
+  return std::move(edit).finish();
+}
+
+}  // namespace
+
+io::Task<void> Housekeeping::run() {
+  while (true) {
+    const auto slept = co_await io::sleep_for(housekeeping_interval);
+    if (!slept) co_return;
+    const auto done = co_await run_once();
+    if (!done && done.error().code != ErrorCode::cancelled) {
+      log_.warn("failed to maintain sessions and keys", {{"error", done.error().message}});
+    }
+  }
+}
+
+io::Task<Result<void>> Housekeeping::run_once() {
+  catalog::Catalog& catalog = accounts_.catalog();
+  HANSA_CO_CHECK(co_await accounts_.key_usage().flush());
+  std::set<std::string> owners;
+  HANSA_CO_CHECK(co_await find_owners_of_obsolete<SessionRecord>(catalog, owners));
+  HANSA_CO_CHECK(co_await find_owners_of_obsolete<ApiKeyRecord>(catalog, owners));
+  HANSA_CO_TRY(const bool rotation_due, co_await accounts_.signing_keys().is_due());
+  if (owners.empty() && !rotation_due) co_return Result<void>{};
+
+  jobs::TaskLeader leader(store_, catalog, "accounts");
+  HANSA_CO_TRY(const auto leadership, co_await leader.hold());
+  if (!leadership) co_return Result<void>{};
+  HANSA_CO_TRY(const std::string new_key, co_await accounts_.signing_keys().rotate(Rotation::if_due));
+  if (!new_key.empty()) audit_.record({.action = "signing_key_rotated", .object = new_key, .detail = "periodic"});
+  for (const std::string& user : owners) {
+    catalog::Planner planner = [&](const catalog::Planning& planning) { return plan_remove_obsolete(planning, user); };
+    HANSA_CO_CHECK(co_await catalog.submit(std::move(planner), catalog::Weight::heavy));
+  }
+  co_return Result<void>{};
+}
+
+}  // namespace hansa::accounts

@@ -1,0 +1,44 @@
+#include "extensions/accounts/login_requirement.h"
+
+#include <string>
+#include <utility>
+
+#include "extensions/accounts/stored.h"
+#include "extensions/accounts/times.h"
+
+namespace hansa::accounts {
+namespace {
+
+io::Task<Result<void>> store_requirement(catalog::Catalog& catalog, bool waive) {
+  catalog::Planner planner = [waive](const catalog::Planning& planning) -> Result<catalog::Plan> {
+    const std::string key(keys::login_requirement);
+    meta::Commit commit = empty_commit(planning);
+    HANSA_TRY(const auto stored, find_for_update<LoginRequirementRecord>(planning.view, key, commit));
+    const std::int64_t now_ms = unix_ms(planning.wall);
+    if (!waive && stored && (stored->waived_until_ms == 0 || now_ms < stored->waived_until_ms)) return catalog::Plan{};
+    LoginRequirementRecord record = stored.value_or(LoginRequirementRecord{});
+    record.waived_until_ms = waive ? now_ms + milliseconds_in(login_waiver_time) : 0;
+    put_record(commit, key, std::move(record));
+    return plan_of(std::move(commit));
+  };
+  HANSA_CO_CHECK(co_await catalog.submit(std::move(planner)));
+  co_return Result<void>{};
+}
+
+}  // namespace
+
+Result<bool> are_logins_required(catalog::Catalog& catalog) {
+  HANSA_TRY(auto view, catalog.snapshot());
+  HANSA_TRY(const auto record, find_record<LoginRequirementRecord>(view, keys::login_requirement));
+  return record && record->waived_until_ms == 0;
+}
+
+io::Task<Result<void>> require_logins(catalog::Catalog& catalog) {
+  return store_requirement(catalog, false);
+}
+
+io::Task<Result<void>> waive_logins(catalog::Catalog& catalog) {
+  return store_requirement(catalog, true);
+}
+
+}  // namespace hansa::accounts

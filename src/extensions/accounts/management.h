@@ -1,0 +1,61 @@
+// Management lists and changes sessions and keys on behalf of a user or an administrator, for the HTTP API and the
+// admin socket alike. It records each change in the audit log and answers in JSON (docs/reference/api.md). The caller
+// decides who may do what. The methods fail like those of Sessions, ApiKeys and StoredSigningKeys.
+//
+// Thread safety: all methods may be called concurrently. `accounts` must outlive the object.
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <string_view>
+
+#include "extensions/accounts/accounts.h"
+#include "registry/auth/audit.h"
+
+namespace hansa::accounts {
+
+enum class CredentialKind : std::uint8_t { session, api_key };
+
+// Who asks, for the audit log.
+struct Actor {
+  auth::Identity identity;
+  std::string address = {};
+};
+
+// Selects the credential `id`, which must belong to `user` if that is set; or all credentials of `user` if `id` is
+// empty.
+struct Selection {
+  std::string id = {};
+  std::string user = {};
+};
+
+class Management {
+ public:
+  Management(Accounts& accounts, auth::Audit audit) : accounts_(accounts), audit_(audit) {}
+
+  // Returns {"sessions": [...]} or {"apiKeys": [...]}, with "next" if there is another page. The session with the id
+  // `current` is marked.
+  io::Task<Result<std::string>> list(CredentialKind kind, ListQuery query, std::string current = {});
+  // Returns {"revoked": number}. Fails with invalid if the selection is empty.
+  io::Task<Result<std::string>> revoke(CredentialKind kind, Selection selection, Actor actor);
+  // Revokes all of a user's credentials and frees the name for any source. Returns {"released": [origins]}.
+  io::Task<Result<std::string>> release_name(std::string user, Actor actor);
+  // Lets members without logins serve (login_requirement.h). Returns {}.
+  io::Task<Result<std::string>> allow_anonymous(Actor actor);
+  // Enables the suspended API keys of the selection, or all if it is empty. Returns {"enabled": number}.
+  io::Task<Result<std::string>> enable_keys(Selection selection, Actor actor);
+  // Returns the key's description, and its secret as "apiKey".
+  io::Task<Result<std::string>> create_api_key(KeyRequest request, std::string address);
+
+  // Both return {"signingKeys": [...]}.
+  io::Task<Result<std::string>> list_signing_keys();
+  io::Task<Result<std::string>> rotate_signing_key(bool revoke_old, Actor actor);
+
+ private:
+  void record(std::string_view action, const Actor& actor, std::string object, std::string detail) const;
+
+  Accounts& accounts_;
+  auth::Audit audit_;
+};
+
+}  // namespace hansa::accounts

@@ -1,0 +1,218 @@
+#include "extensions/accounts/records.h"
+
+#include <type_traits>
+#include <utility>
+
+#include "base/bytes.h"
+#include "base/crypto/digest.h"
+#include "catalog/records/record_json.h"
+
+namespace hansa::accounts {
+namespace {
+
+constexpr std::size_t max_user_name = 1024;  // In bytes.
+
+std::string user_id(std::string_view name) {
+  return hex_encode(as_bytes(crypto::sha256(name)));
+}
+
+// Each of these calls `field(stored name, member)` for the members of a record, which may be const.
+template <class R, class Record>
+concept Is = std::is_same_v<std::remove_const_t<R>, Record>;
+
+void for_fields(Is<UserRecord> auto& record, auto field) {
+  field("groups", record.groups);
+  field("sessions", record.sessions);
+  field("keys", record.api_keys);
+  field("bindings", record.bindings);
+  field("importedOrigin", record.imported_origin);
+  field("unboundSince", record.unbound_since_ms);
+}
+
+void for_fields(Is<Binding> auto& binding, auto field) {
+  field("subject", binding.subject);
+  field("confirmed", binding.confirmed_ms);
+  field("withdrawn", binding.withdrawn);
+  field("refresh", binding.refresh_token);
+  field("refreshExpires", binding.refresh_expires_ms);
+  field("offline", binding.offline);
+  field("busyUntil", binding.busy_until_ms);
+}
+
+void for_fields(Is<LoginRequirementRecord> auto& record, auto field) {
+  field("waivedUntil", record.waived_until_ms);
+}
+
+void for_fields(Is<TotalsRecord> auto& record, auto field) {
+  field("bindings", record.bindings);
+  field("sessions", record.sessions);
+  field("keys", record.api_keys);
+}
+
+void for_fields(Is<SessionRecord> auto& record, auto field) {
+  field("id", record.id);
+  field("user", record.user);
+  field("origin", record.origin);
+  field("password", record.password_fingerprint);
+  field("subject", record.subject);
+  field("sid", record.provider_session);
+  field("agent", record.user_agent);
+  field("address", record.address);
+  field("created", record.created_ms);
+  field("expires", record.expires_ms);
+}
+
+void for_fields(Is<ApiKeyRecord> auto& record, auto field) {
+  field("id", record.id);
+  field("hash", record.hash);
+  field("user", record.user);
+  field("origin", record.origin);
+  field("parent", record.parent);
+  field("label", record.label);
+  field("agent", record.user_agent);
+  field("scopes", record.scopes);
+  field("zotScopes", record.zot_scopes);
+  field("imported", record.imported);
+  field("suspended", record.suspended);
+  field("created", record.created_ms);
+  field("expires", record.expires_ms);
+  field("used", record.last_used_ms);
+}
+
+void for_fields(Is<KeyHashRecord> auto& record, auto field) {
+  field("id", record.id);
+}
+
+void for_fields(Is<SigningKeysRecord> auto& record, auto field) {
+  field("keys", record.keys);
+}
+
+void for_fields(Is<CacheCredentialRecord> auto& record, auto field) {
+  field("id", record.id);
+  field("hash", record.hash);
+  field("site", record.site);
+  field("trusted", record.trusted);
+  field("suspended", record.suspended);
+  field("created", record.created_ms);
+}
+
+void for_fields(Is<MarksRecord> auto& record, auto field) {
+  field("stars", record.stars);
+  field("bookmarks", record.bookmarks);
+}
+
+void for_fields(Is<StarCountRecord> auto& record, auto field) {
+  field("n", record.count);
+}
+
+struct FieldWriter {
+  nlohmann::json& json;
+  void operator()(const char* name, const auto& value) const { json[name] = value; }
+  void operator()(const char* name, const std::map<std::string, Binding>& bindings) const {
+    for (const auto& [origin, binding] : bindings) for_fields(binding, FieldWriter{json[name][origin]});
+  }
+  void operator()(const char* name, const std::vector<SigningKeysRecord::Key>& list) const {
+    for (const auto& key : list) {
+      json[name].push_back(
+          {{"id", key.id}, {"salt", key.salt}, {"created", key.created_ms}, {"retired", key.retired_ms}});
+    }
+  }
+};
+
+struct FieldReader {
+  catalog::json::Fields& fields;
+  void operator()(const char* name, auto& value) const { fields.take(name, value); }
+  void operator()(const char* name, std::map<std::string, Binding>& bindings) const {
+    const nlohmann::json stored = fields.take_json(name);
+    for (const auto& entry : stored.items()) {
+      catalog::json::Fields own(entry.value());
+      for_fields(bindings[entry.key()], FieldReader{own});
+    }
+  }
+  void operator()(const char* name, std::vector<SigningKeysRecord::Key>& list) const {
+    for (const nlohmann::json& key : fields.take_json(name)) {
+      list.push_back({.id = key.at("id").get<std::string>(),
+                      .salt = key.at("salt").get<std::string>(),
+                      .created_ms = key.at("created").get<std::int64_t>(),
+                      .retired_ms = key.at("retired").get<std::int64_t>()});
+    }
+  }
+};
+
+}  // namespace
+
+std::string keys::session(std::string_view id) {
+  return std::string(session_prefix).append(id);
+}
+std::string keys::api_key(std::string_view id) {
+  return std::string(api_key_prefix).append(id);
+}
+std::string keys::key_hash(std::string_view hash) {
+  return std::string("account/key-hash/").append(hash);
+}
+std::string keys::import_marker(std::string_view source) {
+  return std::string("account/imported/").append(source);
+}
+std::string keys::user(std::string_view name) {
+  return "account/user/" + user_id(name);
+}
+std::string keys::marks(std::string_view name) {
+  return "account/marks/" + user_id(name);
+}
+std::string keys::totals(std::string_view name) {
+  static_assert(totals_shards == 16, "the shard is one hexadecimal digit");
+  return "account/totals/" + user_id(name).substr(0, 1);
+}
+
+template <class Record>
+std::string encode(const Record& record) {
+  nlohmann::json json = catalog::json::begin(record);
+  for_fields(record, FieldWriter{json});
+  return catalog::json::text_of(json);
+}
+
+template <class Record>
+Result<Record> decode(std::string_view value) {
+  const auto read_fields = [](catalog::json::Fields& fields, Record& record) -> Result<void> {
+    for_fields(record, FieldReader{fields});
+    if constexpr (std::is_same_v<Record, ApiKeyRecord>) record.policy = ScopePolicy::of_stored(record.scopes);
+    if constexpr (std::is_same_v<Record, SigningKeysRecord>) {
+      if (record.keys.empty()) return catalog::json::damaged("account", "it lists no signing key");
+    }
+    return {};
+  };
+  return catalog::json::decoded<Record>("account", value, read_fields);
+}
+
+template std::string encode(const UserRecord&);
+template Result<UserRecord> decode(std::string_view);
+template std::string encode(const TotalsRecord&);
+template Result<TotalsRecord> decode(std::string_view);
+template std::string encode(const SessionRecord&);
+template Result<SessionRecord> decode(std::string_view);
+template std::string encode(const ApiKeyRecord&);
+template Result<ApiKeyRecord> decode(std::string_view);
+template std::string encode(const KeyHashRecord&);
+template Result<KeyHashRecord> decode(std::string_view);
+template std::string encode(const SigningKeysRecord&);
+template Result<SigningKeysRecord> decode(std::string_view);
+template std::string encode(const CacheCredentialRecord&);
+template Result<CacheCredentialRecord> decode(std::string_view);
+template std::string encode(const LoginRequirementRecord&);
+template Result<LoginRequirementRecord> decode(std::string_view);
+template std::string encode(const MarksRecord&);
+template Result<MarksRecord> decode(std::string_view);
+template std::string encode(const StarCountRecord&);
+template Result<StarCountRecord> decode(std::string_view);
+
+Result<void> check_user_name(std::string_view name) {
+  // The encoder replaces invalid UTF-8, which would turn the name into that of another user.
+  if (!name.empty() && name.size() <= max_user_name &&
+      nlohmann::json::parse(catalog::json::text_of(std::string(name))).get<std::string>() == name) {
+    return {};
+  }
+  return make_error(ErrorCode::invalid, Subject::request,
+                    "a user name must be UTF-8 text of at most " + std::to_string(max_user_name) + " bytes");
+}
+
+}  // namespace hansa::accounts

@@ -1,0 +1,170 @@
+// Keys and values of the account records in the metadata store (docs/design/accounts.md). The values have the format of
+// the catalog's records, and the decode functions fail like theirs. Times are wall-clock milliseconds since 1970.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "base/result.h"
+#include "catalog/records/records.h"
+#include "extensions/accounts/scopes.h"
+
+namespace hansa::accounts {
+
+namespace keys {
+inline constexpr std::string_view session_prefix = "account/session/";
+inline constexpr std::string_view api_key_prefix = "account/key/";
+inline constexpr std::string_view cache_credential_prefix = "account/cache/";
+inline constexpr std::string_view signing_keys = "account/signing-keys";
+inline constexpr std::string_view login_requirement = "account/logins-required";
+std::string session(std::string_view id);
+std::string api_key(std::string_view id);
+std::string key_hash(std::string_view hash);
+std::string import_marker(std::string_view source);
+// These take a user's name, which the key contains only as a hash.
+std::string user(std::string_view name);
+std::string marks(std::string_view name);
+std::string totals(std::string_view name);
+}  // namespace keys
+
+// Users are spread over this many TotalsRecords, so that concurrent logins rarely conflict.
+inline constexpr std::size_t totals_shards = 16;
+
+// An origin names the source that vouched for a user.
+inline constexpr std::string_view htpasswd_origin = "htpasswd";
+inline constexpr std::string_view ldap_origin = "ldap";
+inline constexpr std::string_view certificate_origin = "certificate";
+inline constexpr std::string_view workload_origin = "workload";
+inline constexpr std::string_view zot_origin = "zot";  // zot does not record where the owner of a key came from.
+inline constexpr std::string_view openid_origin_prefix = "openid:";
+inline std::string openid_origin(std::string_view provider) {
+  return std::string(openid_origin_prefix).append(provider);
+}
+
+// Says which subject of one source has a name. The htpasswd file needs none, because its names are reserved.
+struct Binding {
+  // The id of the directory's entry, or the issuer and "sub" of a provider. Empty if the name is the subject.
+  std::string subject = {};
+  // The remaining fields are used only for identity providers.
+  std::int64_t confirmed_ms = 0;        // When the provider last vouched for the subject.
+  bool withdrawn = false;               // It has since stopped doing so.
+  std::string refresh_token = {};       // See Bindings::seal(). May be empty.
+  std::int64_t refresh_expires_ms = 0;  // 0 if unknown.
+  bool offline = false;                 // See auth::RefreshToken.
+  // Until then a node is using the token. A provider may end a token that is used twice.
+  std::int64_t busy_until_ms = 0;
+};
+
+// Exists while the name has a binding, a session or a key. Every commit that adds or removes one compares and writes
+// this record.
+struct UserRecord : catalog::RecordBase {
+  std::map<std::string, std::vector<std::string>> groups;  // By origin, as of the latest login.
+  std::vector<std::string> sessions;                       // Ids, oldest first.
+  std::vector<std::string> api_keys;                       // Ids, oldest first.
+  std::map<std::string, Binding> bindings;                 // By origin.
+  std::string imported_origin;                             // Takes the place of zot_origin from the first login on.
+  std::int64_t unbound_since_ms = 0;                       // Counts as the confirmation of keys without a binding.
+
+  // Returns null if there is none.
+  const Binding* binding_of(const std::string& origin) const {
+    const auto found = bindings.find(origin);
+    return found == bindings.end() ? nullptr : &found->second;
+  }
+  // Returns the source that answers for a key of this origin.
+  const std::string& source_of(const std::string& origin) const {
+    return origin == zot_origin && !imported_origin.empty() ? imported_origin : origin;
+  }
+};
+
+struct TotalsRecord : catalog::RecordBase {
+  std::uint64_t sessions = 0;
+  std::uint64_t api_keys = 0;
+  std::uint64_t bindings = 0;
+};
+
+struct SessionRecord : catalog::RecordBase {
+  std::string id;  // A hash of the secret in the cookie.
+  std::string user;
+  std::string origin;
+  std::string password_fingerprint;  // Of the htpasswd entry. Empty for other origins.
+  std::string subject;               // See Binding.
+  std::string provider_session;      // The claim "sid" of an identity provider, or empty.
+  std::string user_agent;
+  std::string address;
+  std::int64_t created_ms = 0;
+  std::int64_t expires_ms = 0;
+};
+
+struct ApiKeyRecord : catalog::RecordBase {
+  std::string id;    // A UUID.
+  std::string hash;  // See hash_of_api_key().
+  std::string user;
+  std::string origin;
+  std::string parent;  // The id of the key that created this one, or empty.
+  std::string label;
+  std::string user_agent;
+  std::vector<std::string> scopes;
+  std::shared_ptr<const ScopePolicy> policy;  // Compiled from `scopes` by the decoder. Null if there are none.
+  std::vector<std::string> zot_scopes;        // Free text from zot, which is only shown.
+  bool imported = false;
+  bool suspended = false;  // See suspension.h.
+  std::int64_t created_ms = 0;
+  std::int64_t expires_ms = 0;    // 0 means never.
+  std::int64_t last_used_ms = 0;  // 0 means never.
+  std::int64_t suspends_ms = 0;   // See suspension_time(). Lists fill it in, and it is not stored.
+
+  bool expired_at(std::int64_t now_ms) const { return expires_ms != 0 && now_ms >= expires_ms; }
+};
+
+// Leads from the hash of a key to its id. That of an imported key outlives the key, so that no import restores it.
+struct KeyHashRecord : catalog::RecordBase {
+  std::string id;
+};
+
+struct SigningKeysRecord : catalog::RecordBase {
+  struct Key {
+    std::string id;
+    std::string salt;  // The key is derived from it and the node's secret.
+    std::int64_t created_ms = 0;
+    std::int64_t retired_ms = 0;  // 0 for the current key.
+  };
+  std::vector<Key> keys;  // Oldest first. The last one is current. Never empty.
+};
+
+struct CacheCredentialRecord : catalog::RecordBase {
+  std::string id;
+  std::string hash;  // The SHA-256 of the secret, in hexadecimal.
+  std::string site;
+  bool trusted = false;    // The cache nodes may vouch for the addresses and certificates of their clients.
+  bool suspended = false;  // See suspension.h.
+  std::int64_t created_ms = 0;
+};
+
+// See login_requirement.h.
+struct LoginRequirementRecord : catalog::RecordBase {
+  std::int64_t waived_until_ms = 0;  // 0 while logins are required.
+};
+
+struct MarksRecord : catalog::RecordBase {
+  std::vector<std::string> stars;
+  std::vector<std::string> bookmarks;
+};
+
+struct StarCountRecord : catalog::RecordBase {
+  std::uint64_t count = 0;
+};
+
+// Both are defined for each of the records above.
+template <class Record>
+std::string encode(const Record& record);
+template <class Record>
+Result<Record> decode(std::string_view value);
+
+// Fails with ErrorCode::invalid if a record cannot hold the name unchanged.
+Result<void> check_user_name(std::string_view name);
+
+}  // namespace hansa::accounts

@@ -1,0 +1,26 @@
+// Conversions for the times in account records, which are milliseconds since 1970. 0 means never.
+#pragma once
+
+#include <chrono>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "base/io/time.h"
+
+namespace hansa::accounts {
+
+constexpr std::int64_t milliseconds_in(io::Duration duration) {
+  return std::chrono::duration_cast<std::chrono::milliseconds>(duration).count();
+}
+constexpr std::int64_t unix_ms(io::WallTime time) {
+  return milliseconds_in(time.time_since_epoch());
+}
+
+// Returns RFC 3339 text in whole seconds. For 0 it returns Go's zero time, as zot does.
+std::string format_time(std::int64_t ms);
+// The reverse of format_time(). Other times before 1970 become 1, and those after 2196 move to that year.
+std::optional<std::int64_t> parse_time(std::string_view text);
+
+}  // namespace hansa::accounts

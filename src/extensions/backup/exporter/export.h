@@ -1,0 +1,48 @@
+// Exports a registry at one point in time as OCI image layouts, one directory per repository, which is the form of
+// zot's root directory.
+//
+// Every blob is verified and appears whole or not at all, and index.json is written last. A later export to the same
+// directory therefore copies only what is missing. Repositories share their blobs through hard links where possible.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <string>
+#include <vector>
+
+#include "base/io/disk.h"
+#include "base/io/random.h"
+#include "base/oci/glob.h"
+#include "extensions/backup/progress.h"
+#include "extensions/backup/source.h"
+
+namespace hansa::exporter {
+
+// The references must outlive the export.
+struct ExportPorts {
+  backup::Source& source;
+  io::Disk& disk;
+  io::Random& random;
+  backup::ProgressMeter& progress;
+};
+
+struct ExportOptions {
+  std::string directory;            // An absolute path.
+  std::vector<oci::Glob> patterns;  // Of the repositories. Empty selects all.
+};
+
+struct ExportReport {
+  std::size_t repositories = 0;
+  std::size_t manifests = 0;
+  std::size_t docker_manifests = 0;  // Those of `manifests` that have a media type of Docker.
+  std::size_t tags = 0;
+  std::size_t copied_blobs = 0;  // Including manifests. Blobs that were present or linked do not count.
+  std::uint64_t copied_bytes = 0;
+  std::vector<std::string> problems;  // Each names a manifest or a repository that was omitted.
+};
+
+// Fails with ErrorCode::exists unless the directory is absent, empty or an earlier export that no registry has used.
+// Fails if the directory cannot be written or the source is gone. Content that the registry has lost is only a problem.
+io::Task<Result<ExportReport>> export_layouts(ExportPorts ports, ExportOptions options);
+
+}  // namespace hansa::exporter

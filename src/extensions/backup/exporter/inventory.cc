@@ -1,0 +1,121 @@
+#include "extensions/backup/exporter/inventory.h"
+
+#include <algorithm>
+#include <nlohmann/json.hpp>
+#include <optional>
+#include <string_view>
+#include <utility>
+#include <variant>
+
+#include "catalog/internal_repository.h"
+#include "catalog/records/records.h"
+#include "extensions/backup/entry.h"
+#include "extensions/backup/streams.h"
+
+namespace hansa::exporter {
+namespace {
+
+class InventoryBuilder {
+ public:
+  explicit InventoryBuilder(std::vector<oci::Glob> patterns) : patterns_(std::move(patterns)) {}
+
+  io::Task<Result<void>> add_text(std::string text) {
+    text.insert(0, unparsed_);
+    std::string_view rest = text;
+    while (true) {
+      HANSA_CO_TRY(const auto entry, backup::take_entry(rest));
+      if (!entry) break;
+      HANSA_CO_CHECK(std::visit([this](const auto& one) { return add(one); }, *entry));
+    }
+    unparsed_ = rest;
+    co_return Result<void>{};
+  }
+
+  Result<Inventory> finish() && {
+    if (!unparsed_.empty() || records_ != expected_records_) {
+      return make_error(ErrorCode::corrupt, "the snapshot of the metadata ended early; run the command again");
+    }
+    std::erase_if(inventory_, [](const auto& listed) { return listed.second.manifests.empty(); });
+    for (const oci::Glob& pattern : patterns_) {
+      const auto matches = [&pattern](const auto& listed) { return pattern.matches(listed.first.text()); };
+      if (std::ranges::any_of(inventory_, matches)) continue;
+      return make_error(ErrorCode::not_found, "no repository with manifests matches \"" + pattern.text() + "\"");
+    }
+    return std::move(inventory_);
+  }
+
+ private:
+  bool is_selected(const oci::RepositoryName& name) const {
+    const auto matches = [&name](const oci::Glob& pattern) { return pattern.matches(name.text()); };
+    return !catalog::is_internal(name) && (patterns_.empty() || std::ranges::any_of(patterns_, matches));
+  }
+
+  Result<void> add(const backup::Contents& contents) {
+    expected_records_ = contents.records;
+    return {};
+  }
+
+  Result<void> add(const backup::BlobEntry& blob) {
+    if (is_selected(blob.repository)) inventory_[blob.repository].sizes[blob.digest] = blob.size;
+    return {};
+  }
+
+  // The snapshot has only visible tags, so the manifest of each is in it too.
+  Result<void> add(const backup::RecordEntry& record) {
+    ++records_;
+    const catalog::KeyParts key = catalog::split_key(record.key);
+    if (key.kind != catalog::KeyKind::tag && key.kind != catalog::KeyKind::manifest) return {};
+    HANSA_TRY(const auto name, oci::RepositoryName::parse(key.repository));
+    if (!is_selected(name)) return {};
+    if (key.kind == catalog::KeyKind::tag) {
+      HANSA_TRY(const auto tag, catalog::decode_tag(record.value));
+      inventory_[name].manifests[tag.digest].tags.emplace_back(key.rest);
+      return {};
+    }
+    HANSA_TRY(const auto digest, oci::Digest::parse(key.rest));
+    HANSA_TRY(auto stored, catalog::decode_manifest(record.value));
+    ListedManifest& manifest = inventory_[name].manifests[digest];
+    manifest.media_type = std::move(stored.media_type);
+    manifest.artifact_type = std::move(stored.artifact_type);
+    manifest.size = stored.size;
+    manifest.pushed_ms = stored.pushed_ms;
+    return {};
+  }
+
+  const std::vector<oci::Glob> patterns_;
+  Inventory inventory_;
+  std::string unparsed_;
+  std::uint64_t records_ = 0;
+  std::optional<std::uint64_t> expected_records_;
+};
+
+}  // namespace
+
+io::Task<Result<Inventory>> read_inventory(io::ByteSource& snapshot, std::vector<oci::Glob> patterns) {
+  InventoryBuilder builder(std::move(patterns));
+  backup::ConsumeChunk consume = [&builder](std::string chunk) { return builder.add_text(std::move(chunk)); };
+  HANSA_CO_CHECK(co_await backup::for_each_chunk(snapshot, backup::stream_chunk, std::move(consume)));
+  co_return std::move(builder).finish();
+}
+
+std::string format_layout_index(const ListedRepository& repository, const std::set<oci::Digest>& complete) {
+  std::vector<oci::Digest> order(complete.begin(), complete.end());
+  std::ranges::sort(order, {},
+                    [&](const oci::Digest& one) { return std::pair(repository.manifests.at(one).pushed_ms, one); });
+  nlohmann::json rows = nlohmann::json::array();
+  for (const oci::Digest& digest : order) {
+    const ListedManifest& manifest = repository.manifests.at(digest);
+    nlohmann::json row = {{"mediaType", manifest.media_type}, {"digest", digest.text()}, {"size", manifest.size}};
+    if (!manifest.artifact_type.empty()) row["artifactType"] = manifest.artifact_type;
+    if (manifest.tags.empty()) rows.push_back(row);
+    for (const std::string& tag : manifest.tags) {
+      row["annotations"]["org.opencontainers.image.ref.name"] = tag;
+      rows.push_back(row);
+    }
+  }
+  const nlohmann::json index = {
+      {"schemaVersion", 2}, {"mediaType", std::string(oci::media_type::image_index)}, {"manifests", std::move(rows)}};
+  return index.dump();
+}
+
+}  // namespace hansa::exporter

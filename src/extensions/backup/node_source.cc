@@ -1,0 +1,142 @@
+#include <atomic>
+#include <optional>
+#include <utility>
+#include <vector>
+
+#include "base/io/buffered_source.h"
+#include "base/io/wait.h"
+#include "catalog/jobs/task_leader.h"
+#include "catalog/records/backup_records.h"
+#include "extensions/backup/snapshot_writer.h"
+#include "extensions/backup/source.h"
+#include "host/node/components.h"
+#include "host/node/node.h"
+#include "registry/plane/whole_blob.h"
+#include "store/blob/reader_body.h"
+
+namespace hansa::backup {
+namespace {
+
+constexpr std::size_t snapshot_id_bytes = 8;
+constexpr std::size_t max_unloaded_manifests = 1'000'000;
+
+// Blocks. Returns the blobs without a link that the manifest with this body references.
+Result<std::vector<BlobEntry>> unlinked_blobs_of(catalog::Catalog& catalog, const catalog::Snapshot::Unloaded& manifest,
+                                                 const std::string& body) {
+  std::vector<BlobEntry> unlinked;
+  const auto parsed = oci::parse_manifest(manifest.media_type, as_bytes(body));
+  if (!parsed) return unlinked;
+  HANSA_TRY(auto view, catalog.snapshot());
+  for (const catalog::ReferenceItem& item : catalog::references_of(*parsed)) {
+    if (!catalog::is_required(item.kind)) continue;
+    HANSA_TRY(const auto blob, view.blob(manifest.repository, item.descriptor.digest));
+    if (!blob || !blob->linked) unlinked.push_back({manifest.repository, item.descriptor.digest, item.descriptor.size});
+  }
+  return unlinked;
+}
+
+// Reads the bodies of the large manifests whose references the view lacks. The node of a command never loads them. A
+// body that is lost or damaged is skipped here, because its copy reports it as missing.
+io::Task<Result<UnlinkedBlobs>> find_unlinked_blobs(node::Node& node) {
+  std::vector<catalog::Snapshot::Unloaded> manifests;
+  {
+    HANSA_CO_TRY(auto view, node.catalog().snapshot());
+    HANSA_CO_TRY(manifests, view.unloaded(max_unloaded_manifests));
+  }
+  UnlinkedBlobs found;
+  for (const catalog::Snapshot::Unloaded& manifest : manifests) {
+    const auto body = co_await registry::read_whole_blob(node.components().plane, manifest.repository, manifest.digest,
+                                                         oci::max_manifest_size);
+    if (!body && body.error().code == ErrorCode::cancelled) co_return body.error();
+    if (!body) continue;
+    auto examine = [&node, &manifest, &body] { return unlinked_blobs_of(node.catalog(), manifest, *body); };
+    HANSA_CO_TRY(auto blobs, co_await io::blocking(io::Pool::maintenance, std::move(examine)));
+    if (!blobs.empty()) found[catalog::keys::manifest(manifest.repository, manifest.digest)] = std::move(blobs);
+  }
+  co_return found;
+}
+
+// Yields the Contents and then the file, and owns the task that pauses the sweep of blobs.
+class SnapshotStream final : public io::ByteSource {
+ public:
+  SnapshotStream(std::unique_ptr<jobs::TaskLeader> task, const Contents& contents, std::unique_ptr<io::File> file)
+      : task_(std::move(task)), head_(std::in_place, encode_entry(contents)), file_(std::move(file)) {}
+
+  io::Task<Result<std::size_t>> read(Bytes out) override {
+    if (head_) {
+      HANSA_CO_TRY(const std::size_t got, co_await head_->read(out));
+      if (got != 0) co_return got;
+      head_.reset();
+    }
+    co_return co_await file_.read(out);
+  }
+
+ private:
+  std::unique_ptr<jobs::TaskLeader> task_;
+  std::optional<io::BufferedSource> head_;
+  FileStream file_;
+};
+
+class NodeSource final : public Source {
+ public:
+  NodeSource(node::Node& node, io::Disk& disk, io::Random& random, std::string directory)
+      : node_(node), disk_(disk), random_(random), directory_(std::move(directory)) {}
+
+  io::Task<Result<Stream>> open_snapshot() override {
+    const std::string id = random_.hex(snapshot_id_bytes);
+    auto task = std::make_unique<jobs::TaskLeader>(node_.metadata(), node_.catalog(),
+                                                   std::string(catalog::backup_task_prefix) + id);
+    // A store that refuses writes can still be backed up, because the caller notices a blob that has been swept.
+    const auto held = co_await task->hold();
+    if (!held && held.error().code == ErrorCode::cancelled) co_return held.error();
+    HANSA_CO_CHECK(co_await node_.catalog().barrier());
+    std::unique_ptr<io::File> file;
+    HANSA_CO_TRY(const Contents contents, co_await buffer_snapshot(directory_ + "/backup-" + id, file));
+    co_return Stream(std::make_shared<SnapshotStream>(std::move(task), contents, std::move(file)));
+  }
+
+  io::Task<Result<Stream>> open_blob(BlobEntry blob) override {
+    if (blob.size == 0) co_return Stream(std::make_shared<io::BufferedSource>(std::string()));
+    const registry::BlobRead whole{
+        .repository = blob.repository, .digest = blob.digest, .size = blob.size, .length = blob.size};
+    HANSA_CO_TRY(auto reader, co_await node_.components().plane.open_range(whole));
+    co_return Stream(std::make_shared<blob::ReaderBody>(std::move(reader), 0));
+  }
+
+  io::Task<Result<std::uint64_t>> stored_size(BlobEntry blob) override {
+    HANSA_CO_TRY(const auto reader, co_await node_.components().plane.open(blob.repository, blob.digest));
+    co_return reader->size();
+  }
+
+ private:
+  // The file lets the read transaction end long before the reader has copied all blobs (T7).
+  io::Task<Result<Contents>> buffer_snapshot(std::string path, std::unique_ptr<io::File>& file) {
+    HANSA_CO_TRY(const UnlinkedBlobs unlinked, co_await find_unlinked_blobs(node_));
+    std::atomic<bool> cancelled = false;
+    const auto write = [&]() -> Result<Contents> {
+      HANSA_TRY(file, disk_.open(path, io::OpenMode::create_private));
+      HANSA_CHECK(disk_.remove(path));
+      HANSA_TRY(auto view, node_.catalog().snapshot());
+      return write_snapshot(view, unlinked, *file, cancelled);
+    };
+    io::TaskContext& context = co_await io::current_context();
+    auto written = io::wait_for<Result<Contents>>([&](io::Completion<Result<Contents>> done) -> io::Work {
+      context.executor().run_blocking(io::Pool::maintenance, [&write, done] { done.complete(write()); });
+      return [&cancelled] { cancelled = true; };
+    });
+    co_return co_await written;
+  }
+
+  node::Node& node_;
+  io::Disk& disk_;
+  io::Random& random_;
+  const std::string directory_;
+};
+
+}  // namespace
+
+std::unique_ptr<Source> make_node_source(node::Node& node, io::Disk& disk, io::Random& random, std::string directory) {
+  return std::make_unique<NodeSource>(node, disk, random, std::move(directory));
+}
+
+}  // namespace hansa::backup

@@ -1,0 +1,89 @@
+#include "extensions/backup/record_rules.h"
+
+#include <utility>
+
+#include "catalog/records/backup_records.h"
+#include "catalog/records/format_record.h"
+#include "catalog/records/record_kinds.h"
+#include "extensions/accounts/records.h"
+#include "extensions/accounts/suspension.h"
+
+namespace hansa::backup {
+namespace {
+
+template <class Record>
+Result<RestoredRecord> with_rank(Result<Record> record, std::uint64_t revision, std::uint64_t rank_base) {
+  if (!record) return std::move(record).error();
+  const std::uint64_t earlier = catalog::restored_rank(*record);
+  const catalog::Revision pushed = record->pushed_at(revision);
+  catalog::set_restored_rank(*record, pushed == catalog::restored_revision ? earlier : rank_base + pushed);
+  record->pushed_mod = catalog::restored_revision;
+  return RestoredRecord{.value = catalog::encode(*record), .earlier_rank = earlier};
+}
+
+Result<RestoredRecord> without_sessions(const RecordEntry& record) {
+  if (record.key.starts_with("account/user/")) {
+    HANSA_TRY(auto user, accounts::decode<accounts::UserRecord>(record.value));
+    if (user.api_keys.empty() && user.bindings.empty()) return RestoredRecord{};
+    user.sessions.clear();
+    return RestoredRecord{.value = accounts::encode(user)};
+  }
+  if (record.key.starts_with("account/totals/")) {
+    HANSA_TRY(auto totals, accounts::decode<accounts::TotalsRecord>(record.value));
+    totals.sessions = 0;
+    return RestoredRecord{.value = accounts::encode(totals)};
+  }
+  return RestoredRecord{.value = record.value};
+}
+
+Result<RestoredRecord> restored_credential(const RecordEntry& record, Credentials credentials) {
+  if (credentials == Credentials::keep) return RestoredRecord{.value = record.value};
+  HANSA_TRY(auto suspended, accounts::suspended_credential(record.key, record.value));
+  return RestoredRecord{.value = std::move(suspended)};
+}
+
+Result<RestoredRecord> settings_of_layout(const RecordEntry& record) {
+  HANSA_TRY(const auto layout, catalog::decode_layout(record.value));
+  if (layout.replicas == catalog::all_replicas) return RestoredRecord{};
+  return RestoredRecord{.replicas = layout.replicas};
+}
+
+catalog::InBackup rule_of(std::string_view key) {
+  return catalog::backup_rule_of(key).value_or(catalog::InBackup::data);
+}
+
+}  // namespace
+
+bool is_backed_up(std::string_view key) {
+  return rule_of(key) != catalog::InBackup::omitted;
+}
+
+bool is_restored(std::string_view key) {
+  return is_backed_up(key) && rule_of(key) != catalog::InBackup::settings;
+}
+
+Result<RestoredRecord> restored_record(const RecordEntry& record, std::uint64_t rank_base, Credentials credentials) {
+  switch (rule_of(record.key)) {
+    case catalog::InBackup::omitted: return RestoredRecord{};
+    case catalog::InBackup::settings: return settings_of_layout(record);
+    case catalog::InBackup::credential: return restored_credential(record, credentials);
+    case catalog::InBackup::data: break;
+  }
+  if (record.key == catalog::format_key) {
+    HANSA_TRY(const auto format, catalog::decode_format(record.value));
+    HANSA_CHECK(catalog::check_format("the registry in the backup", format.number));
+  }
+  switch (catalog::split_key(record.key).kind) {
+    case catalog::KeyKind::tag: return with_rank(catalog::decode_tag(record.value), record.revision, rank_base);
+    case catalog::KeyKind::manifest:
+      return with_rank(catalog::decode_manifest(record.value), record.revision, rank_base);
+    case catalog::KeyKind::link: {
+      HANSA_TRY(auto link, catalog::decode_link(record.value));
+      link.on.clear();
+      return RestoredRecord{.value = catalog::encode(link)};
+    }
+    default: return without_sessions(record);
+  }
+}
+
+}  // namespace hansa::backup

@@ -1,0 +1,108 @@
+#include "extensions/backup/snapshot_writer.h"
+
+#include <string>
+#include <utility>
+
+#include "extensions/backup/record_rules.h"
+
+namespace hansa::backup {
+namespace {
+
+constexpr std::size_t snapshot_page = 100;  // Records that are read and written at a time.
+
+// Turns records into entries.
+class EntryEncoder {
+ public:
+  EntryEncoder(catalog::Snapshot& view, const UnlinkedBlobs& unlinked) : view_(view), unlinked_(unlinked) {}
+
+  Result<void> add(const meta::KeyValue& record) {
+    if (!is_backed_up(record.key)) return {};
+    HANSA_TRY(const bool live, add_content_of(record));
+    if (!live) return {};
+    ++contents_.records;
+    text_ += encode_entry(RecordEntry{record.key, record.value, record.mod});
+    return {};
+  }
+  std::string take_text() { return std::exchange(text_, {}); }
+  const Contents& contents() const { return contents_; }
+
+ private:
+  // Returns false if the record is a remnant of deleted content.
+  Result<bool> add_content_of(const meta::KeyValue& record) {
+    const catalog::KeyParts key = catalog::split_key(record.key);
+    if (key.rest.empty() || key.repository.empty()) return true;
+    HANSA_TRY(const auto name, oci::RepositoryName::parse(key.repository));
+    if (key.kind == catalog::KeyKind::tag) {
+      HANSA_CHECK(catalog::decode_tag(record.value));  // The view would hide an unreadable tag.
+      HANSA_TRY(const auto tag, oci::Tag::parse(key.rest));
+      HANSA_TRY(const auto visible, view_.tag(name, tag));
+      if (visible) ++contents_.tags;
+      return visible.has_value();
+    }
+    HANSA_TRY(const auto digest, oci::Digest::parse(key.rest));
+    if (key.kind == catalog::KeyKind::link) {
+      HANSA_TRY(const auto link, catalog::decode_link(record.value));
+      if (!link.gone) add_blob({name, digest, link.size});
+      return !link.gone;
+    }
+    HANSA_TRY(const auto manifest, catalog::decode_manifest(record.value));
+    add_blob({name, digest, manifest.size});
+    HANSA_CHECK(add_unlinked_blobs(name, digest));
+    return true;
+  }
+
+  // A layer has no link if it was pushed as a manifest, and it outlives that manifest.
+  Result<void> add_unlinked_blobs(const oci::RepositoryName& name, const oci::Digest& manifest) {
+    HANSA_TRY(const auto references, view_.references(name, manifest));
+    if (!references) {
+      const auto found = unlinked_.find(catalog::keys::manifest(name, manifest));
+      if (found == unlinked_.end()) return {};
+      for (const BlobEntry& blob : found->second) add_blob(blob);
+      return {};
+    }
+    for (const oci::Digest& digest : references->blobs) {
+      HANSA_TRY(const auto blob, view_.blob(name, digest));
+      if (blob && !blob->linked) add_blob({name, digest, blob->size});
+    }
+    return {};
+  }
+
+  void add_blob(const BlobEntry& blob) {
+    ++contents_.blobs;
+    contents_.bytes += blob.size;
+    text_ += encode_entry(blob);
+  }
+
+  catalog::Snapshot& view_;
+  const UnlinkedBlobs& unlinked_;
+  std::string text_;
+  Contents contents_;
+};
+
+}  // namespace
+
+Result<Contents> write_snapshot(catalog::Snapshot& view, const UnlinkedBlobs& unlinked, io::File& file,
+                                const std::atomic<bool>& cancelled) {
+  EntryEncoder encoder(view, unlinked);
+  std::uint64_t offset = 0;
+  for (std::string after;;) {
+    if (cancelled) return make_error(ErrorCode::cancelled, "interrupted");
+    HANSA_TRY(const auto page, view.range("", after, snapshot_page));
+    if (page.empty()) break;
+    for (const meta::KeyValue& record : page) {
+      if (auto added = encoder.add(record); !added) return std::move(added).error().with_context(record.key);
+    }
+    after = page.back().key;
+    const std::string text = encoder.take_text();
+    if (!text.empty()) HANSA_CHECK(file.write(offset, as_bytes(text)));
+    offset += text.size();
+  }
+  Contents contents = encoder.contents();
+  HANSA_TRY(const auto totals, view.totals());
+  contents.repositories = totals.repositories;
+  HANSA_TRY(const auto tick, view.tick());
+  if (tick) contents.gc_clock_ms = static_cast<std::uint64_t>(tick->record.measured_ms + tick->record.length_ms);
+  return contents;
+}
+
+}  // namespace hansa::backup

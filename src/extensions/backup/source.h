@@ -1,0 +1,37 @@
+// Source gives the records and blobs of a registry, in any deployment and while it serves requests.
+//
+// Thread safety: use a source and its streams on one executor.
+#pragma once
+
+#include <memory>
+#include <string>
+
+#include "base/io/random.h"
+#include "extensions/backup/entry.h"
+#include "extensions/backup/streams.h"
+
+namespace hansa::node {
+class Node;
+}
+
+namespace hansa::backup {
+
+class Source {
+ public:
+  virtual ~Source() = default;
+  // Returns the encoded entries of one revision, which includes every commit that was acknowledged before the call.
+  // Contents come first, and the records are in key order. While the stream exists, garbage collection is asked to keep
+  // the data of all blobs. That is no guarantee: the request can expire, and earlier versions ignore it.
+  virtual io::Task<Result<Stream>> open_snapshot() = 0;
+  // Here and in the stream, ErrorCode::disconnected means that the source is gone. Other errors concern only the blob.
+  virtual io::Task<Result<Stream>> open_blob(BlobEntry blob) = 0;
+  // Returns the number of bytes that the registry has stored for the blob. The size in the entry can differ if it is
+  // what a manifest declares. Fails like open_blob().
+  virtual io::Task<Result<std::uint64_t>> stored_size(BlobEntry blob) = 0;
+};
+
+// Reads from a node of this process. A snapshot is buffered in a file without a name in `directory`. All references
+// must outlive the source and its streams.
+std::unique_ptr<Source> make_node_source(node::Node& node, io::Disk& disk, io::Random& random, std::string directory);
+
+}  // namespace hansa::backup

@@ -1,0 +1,70 @@
+#include "extensions/bearer/token_method.h"
+
+#include <optional>
+
+#include "base/crypto/digest.h"
+#include "base/io/wait.h"
+#include "registry/auth/basic.h"
+
+namespace hansa::bearer {
+
+io::Task<auth::Verdict> TokenMethod::authenticate(const auth::Credentials& credentials) {
+  const auto compact =
+      credentials.authorization ? auth::after_scheme(*credentials.authorization, "bearer") : std::nullopt;
+  if (!compact) co_return std::nullopt;
+  std::string hash = crypto::sha256(*compact);
+  Entry entry = cache_.find(hash);
+  if (entry != nullptr && still_holds(*entry)) {
+    ++counts_.cached;
+  } else {
+    Result<Entry> fresh = co_await io::with_deadline(verification_timeout, ask_issuers(*compact));
+    if (!fresh) co_return count_failure(std::move(fresh).error());
+    entry = std::move(*fresh);
+    cache_.add(std::move(hash), compact->size(), entry);
+    ++counts_.verified;
+  }
+  auth::Login login = entry->verified.login;
+  if (credentials.target.kind == auth::Target::Kind::catalog && entry->verified.catalog_policy) {
+    login.policy = entry->verified.catalog_policy;
+  }
+  co_return login;
+}
+
+bool TokenMethod::still_holds(const CachedToken& entry) const {
+  return clock_.wall() < entry.verified.valid_until && entry.issuer->key_version() == entry.verified.keys;
+}
+
+io::Task<Result<TokenMethod::Entry>> TokenMethod::ask_issuers(std::string_view compact) {
+  HANSA_CO_TRY(const jose::Token token, jose::parse_token(compact));
+  std::optional<Error> outage;
+  std::string reasons;
+  for (const auto& issuer : issuers_) {
+    if (!issuer->may_have_issued(token.claims)) continue;
+    Result<VerifiedToken> verified = co_await issuer->verify(token);
+    if (verified) {
+      if (verified->login.identity.user.size() > max_token_user_bytes) {
+        co_return auth::unauthenticated_error("the token's user name is too long");
+      }
+      co_return std::make_shared<const CachedToken>(CachedToken{std::move(*verified), issuer.get()});
+    }
+    if (verified.error().code == ErrorCode::cancelled) co_return std::move(verified).error();
+    if (verified.error().code != ErrorCode::unauthenticated) outage = verified.error();
+    reasons += (reasons.empty() ? "" : "; ") + verified.error().message;
+  }
+  if (outage) co_return *outage;
+  co_return auth::unauthenticated_error(reasons.empty() ? "the token is not from a configured issuer" : reasons);
+}
+
+Error TokenMethod::count_failure(Error error) {
+  if (error.code == ErrorCode::cancelled) return error;
+  if (error.code == ErrorCode::unauthenticated) {
+    ++counts_.refused;
+    return error;
+  }
+  ++counts_.unavailable;
+  // The client sees this message. The cause, which names internal addresses, has been logged by the fetch.
+  return make_error(ErrorCode::unavailable, Subject::request,
+                    "the keys of the token's issuer are not available; try again later");
+}
+
+}  // namespace hansa::bearer

@@ -1,0 +1,44 @@
+#include "extensions/cache/gateway/roster.h"
+
+#include <algorithm>
+
+namespace hansa::cache {
+
+// Runs at most once a second, so that a heartbeat does not cost a pass over all nodes.
+void Roster::expire(io::MonotonicTime now) {
+  if (now < next_expiry_) return;
+  next_expiry_ = now + std::chrono::seconds(1);
+  for (auto& [name, site] : sites_) {
+    count_ -= std::erase_if(site.nodes, [now](const auto& node) { return now - node.second.seen >= report_lifetime; });
+  }
+  std::erase_if(sites_, [](const auto& site) { return site.second.nodes.empty(); });
+}
+
+SiteView Roster::record(const Report& report, io::MonotonicTime now) {
+  const MutexLock guard(mutex_);
+  expire(now);
+  Site& site = sites_.try_emplace(report.site, Site{.since = now}).first->second;
+  // After a pause, another member has received the reports in between.
+  const auto is_recent = [now](const auto& node) { return now - node.second.seen <= roster_settle_time; };
+  if (std::ranges::none_of(site.nodes, is_recent)) site.since = now;
+  count_ -= site.nodes.erase(report.url);
+  if (!report.leaving && site.nodes.size() < max_site_nodes && count_ < max_cache_nodes) {
+    site.nodes.emplace(report.url, Entry{.report = report, .seen = now});
+    ++count_;
+  }
+  SiteView view{.site = report.site, .nodes = {}, .complete = now - site.since >= roster_settle_time};
+  for (const auto& [url, entry] : site.nodes) view.nodes.push_back(url);
+  return view;
+}
+
+std::vector<Report> Roster::list(io::MonotonicTime now) {
+  const MutexLock guard(mutex_);
+  expire(now);
+  std::vector<Report> reports;
+  for (const auto& [name, site] : sites_) {
+    for (const auto& [url, entry] : site.nodes) reports.push_back(entry.report);
+  }
+  return reports;
+}
+
+}  // namespace hansa::cache

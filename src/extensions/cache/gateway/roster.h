@@ -1,0 +1,47 @@
+// Roster lists the cache nodes that have reported recently. It exists only in memory, and heartbeats rebuild it.
+//
+// Thread safety: all methods are thread-safe.
+#pragma once
+
+#include <chrono>
+#include <cstddef>
+#include <map>
+#include <string>
+#include <vector>
+
+#include "base/mutex.h"
+#include "extensions/cache/protocol.h"
+
+namespace hansa::cache {
+
+inline constexpr io::Duration report_lifetime = std::chrono::seconds(10);
+// How long after the first report of a site all its nodes have reported.
+inline constexpr io::Duration roster_settle_time = 2 * heartbeat_interval;
+inline constexpr std::size_t max_cache_nodes = 4096;
+
+class Roster {
+ public:
+  // Records the report, or removes the node if it is leaving, and returns its site. A node beyond max_site_nodes or
+  // max_cache_nodes is not recorded. It then owns no blobs, but can still use the other nodes.
+  SiteView record(const Report& report, io::MonotonicTime now);
+  // Returns the reports in the order of their sites and URLs.
+  std::vector<Report> list(io::MonotonicTime now);
+
+ private:
+  struct Entry {
+    Report report;
+    io::MonotonicTime seen;
+  };
+  struct Site {
+    io::MonotonicTime since;
+    std::map<std::string, Entry> nodes = {};  // By URL.
+  };
+  void expire(io::MonotonicTime now) HANSA_REQUIRES(mutex_);
+
+  Mutex mutex_;
+  std::map<std::string, Site> sites_ HANSA_GUARDED_BY(mutex_);
+  std::size_t count_ HANSA_GUARDED_BY(mutex_) = 0;
+  io::MonotonicTime next_expiry_ HANSA_GUARDED_BY(mutex_);
+};
+
+}  // namespace hansa::cache

@@ -1,0 +1,144 @@
+#include "extensions/cache/node/blob_source.h"
+
+#include "base/io/wait.h"
+
+namespace hansa::cache {
+namespace {
+
+constexpr io::Duration fill_queue_timeout = std::chrono::seconds(10);
+// An owner answers when the first bytes have arrived, and may have to fail over between store nodes for that.
+constexpr io::Duration owner_timeout = 2 * store_attempt_timeout;
+constexpr io::Duration peer_suspension = std::chrono::seconds(5);
+// Every attempt at a hung peer costs a client owner_timeout.
+constexpr io::Duration hung_peer_suspension = std::chrono::minutes(1);
+constexpr io::Duration wrong_bytes_suspension = std::chrono::minutes(10);
+constexpr std::size_t max_store_transfers = 3;  // Per blob.
+// Covers a stall and the attempts that follow it.
+constexpr io::Duration pass_through_timeout = std::chrono::minutes(3);
+
+io::Duration suspension_after(ErrorCode failure) {
+  if (failure == ErrorCode::invalid) return wrong_bytes_suspension;
+  return failure == ErrorCode::timeout ? hung_peer_suspension : peer_suspension;
+}
+
+// Joins the transfers of an origin into one stream.
+class ResumingBody final : public io::ByteSource {
+ public:
+  explicit ResumingBody(std::unique_ptr<blob::BlobOrigin> origin) : origin_(std::move(origin)) {}
+
+  // Returns the size of the blob.
+  io::Task<Result<std::uint64_t>> connect() {
+    while (true) {
+      auto transfer = co_await origin_->open(status());
+      if (transfer) {
+        body_ = std::move(transfer->body);
+        co_return transfer->size;
+      }
+      HANSA_CO_CHECK(co_await recover(std::move(transfer).error()));
+    }
+  }
+
+  io::Task<Result<std::size_t>> read(Bytes out) override {
+    while (true) {
+      auto count = co_await io::with_deadline(transfer_stall_timeout, body_->read(out));
+      if (count) {
+        offset_ += *count;
+        co_return count;
+      }
+      HANSA_CO_CHECK(co_await recover(std::move(count).error()));
+      HANSA_CO_CHECK(co_await connect());
+    }
+  }
+
+  io::Task<Result<void>> recover(Error error) { return origin_->recover(std::move(error), status()); }
+
+ private:
+  blob::FetchStatus status() const { return {.offset = offset_, .distance = 0, .is_urgent = nullptr}; }
+
+  const std::unique_ptr<blob::BlobOrigin> origin_;
+  std::shared_ptr<io::ByteSource> body_;
+  std::uint64_t offset_ = 0;
+};
+
+// Tells the origin about wrong bytes, so that the client's next attempt gets another source.
+class ReportingReader final : public blob::BlobReader {
+ public:
+  ReportingReader(const oci::Digest& digest, std::uint64_t size, std::shared_ptr<ResumingBody> body,
+                  blob::MemoryBudget::Reservation reservation)
+      : body_(std::move(body)), reader_(digest, size, body_, pass_through_timeout, std::move(reservation)) {}
+
+  std::uint64_t size() const override { return reader_.size(); }
+  io::Task<Result<void>> verify(std::uint64_t offset, std::uint64_t length) override {
+    return reader_.verify(offset, length);
+  }
+  bool is_verified(std::uint64_t, std::uint64_t) const override { return false; }
+  int descriptor() const override { return -1; }
+  bool is_partial() const override { return true; }
+  io::Task<Result<std::size_t>> read(std::uint64_t offset, Bytes out) override {
+    auto count = co_await reader_.read(offset, out);
+    if (!count && count.error().code == ErrorCode::invalid) HANSA_CO_CHECK(co_await body_->recover(count.error()));
+    co_return count;
+  }
+
+ private:
+  const std::shared_ptr<ResumingBody> body_;
+  blob::PassThroughReader reader_;
+};
+
+}  // namespace
+
+io::Task<Result<io::Semaphore::Permit>> BlobSource::admit() {
+  return permits_.take(fill_queue_timeout);
+}
+
+io::Task<Result<http::ClientResponse>> BlobSource::send(std::uint64_t offset) {
+  http::ClientRequest request;
+  request.target = std::string(blob_path) + "?offset=" + std::to_string(offset);
+  request.headers.add(std::string(grant_header), blob_.field);
+  if (!at_owner()) {
+    // Another key leads to another store node after a failed transfer.
+    const std::string key = blob_.grant.digest.text() + std::string(failures_ - owners_.size(), '+');
+    co_return co_await ports_.stores.send(key, std::move(request));
+  }
+  const Server& owner = owners_[failures_];
+  request.target.insert(0, owner.prefix);
+  request.idempotent = true;
+  request.identity = ports_.peer_name;
+  co_return co_await io::with_deadline(owner_timeout, ports_.peers.send(owner.address, std::move(request)));
+}
+
+io::Task<Result<blob::Transfer>> BlobSource::open(blob::FetchStatus status) {
+  const std::uint64_t size = blob_.grant.size;
+  HANSA_CO_TRY(auto response, co_await send(status.offset));
+  if (response.status != 200 || response.content_length != size - status.offset) {
+    // This code tells recover() that the source works, but does not deliver this blob.
+    co_return make_error(ErrorCode::precondition, Subject::blob,
+                         "the source answered with status " + std::to_string(response.status) +
+                             (response.status == 200 ? " and a wrong size" : ""));
+  }
+  (at_owner() ? ports_.counters.peer_bytes : ports_.counters.store_bytes) += size - status.offset;
+  co_return blob::Transfer{.size = size, .body = std::move(response.body)};
+}
+
+io::Task<Result<void>> BlobSource::recover(Error error, blob::FetchStatus) {
+  if (error.code == ErrorCode::cancelled) co_return error;
+  const bool refused = error.code == ErrorCode::precondition || error.code == ErrorCode::unauthenticated;
+  if (at_owner()) {
+    ++ports_.counters.peer_failures;
+    if (!refused) ports_.site.suspend(owners_[failures_], ports_.clock.monotonic() + suspension_after(error.code));
+  } else if (refused || error.code == ErrorCode::unavailable || failures_ + 1 >= owners_.size() + max_store_transfers) {
+    co_return error;  // StoreClient has already tried the other store nodes.
+  }
+  ++failures_;
+  co_return Result<void>{};
+}
+
+io::Task<Result<std::shared_ptr<blob::BlobReader>>> pass_through(std::unique_ptr<blob::BlobOrigin> origin,
+                                                                 oci::Digest digest,
+                                                                 blob::MemoryBudget::Reservation reservation) {
+  const auto body = std::make_shared<ResumingBody>(std::move(origin));
+  HANSA_CO_TRY(const std::uint64_t size, co_await body->connect());
+  co_return std::make_shared<ReportingReader>(digest, size, body, std::move(reservation));
+}
+
+}  // namespace hansa::cache

@@ -1,0 +1,68 @@
+// BlobSource obtains one blob for a cache node: from the given owners in turn, and then from the store nodes. A
+// transfer that fails is continued by the next source. See blob::BlobOrigin for the contract.
+#pragma once
+
+#include <chrono>
+#include <cstddef>
+#include <cstdint>
+#include <memory>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "base/io/clock.h"
+#include "extensions/cache/node/counters.h"
+#include "extensions/cache/node/site.h"
+#include "extensions/cache/node/store_client.h"
+#include "store/blob/fetch/origin.h"
+#include "store/blob/fetch/pass_through.h"
+
+namespace hansa::cache {
+
+inline constexpr io::Duration transfer_stall_timeout = std::chrono::seconds(20);
+
+// A blob to which a store node has just admitted a caller.
+struct GrantedBlob {
+  std::string field;  // The signed form of `grant`.
+  Grant grant;
+  bool arriving = false;  // See api::distribution::blob_arriving.
+};
+
+// The referenced objects must outlive all sources and their readers.
+struct SourcePorts {
+  StoreClient& stores;
+  http::Client& peers;
+  std::string peer_name;  // The name in the certificates of other cache nodes. Empty means the host of their URL.
+  Site& site;
+  io::Clock& clock;
+  Counters& counters;
+};
+
+class BlobSource final : public blob::BlobOrigin {
+ public:
+  // `permits` limits the concurrent downloads into the cache.
+  BlobSource(const SourcePorts& ports, io::Semaphore& permits, GrantedBlob blob, std::vector<Server> owners)
+      : ports_(ports), permits_(permits), blob_(std::move(blob)), owners_(std::move(owners)) {}
+
+  io::Task<Result<io::Semaphore::Permit>> admit() override;
+  io::Task<Result<blob::Transfer>> open(blob::FetchStatus status) override;
+  io::Task<Result<void>> recover(Error error, blob::FetchStatus status) override;
+
+ private:
+  bool at_owner() const { return failures_ < owners_.size(); }
+  io::Task<Result<http::ClientResponse>> send(std::uint64_t offset);
+
+  const SourcePorts& ports_;
+  io::Semaphore& permits_;
+  const GrantedBlob blob_;
+  const std::vector<Server> owners_;
+  std::size_t failures_ = 0;
+};
+
+// Returns a reader that passes the blob from `origin` to one caller without storing it, as a blob::PassThroughReader
+// does. Fails if no source begins a transfer.
+io::Task<Result<std::shared_ptr<blob::BlobReader>>> pass_through(std::unique_ptr<blob::BlobOrigin> origin,
+                                                                 oci::Digest digest,
+                                                                 blob::MemoryBudget::Reservation reservation);
+
+}  // namespace hansa::cache

@@ -1,0 +1,131 @@
+#include "extensions/cache/node/cache_node.h"
+
+#include <chrono>
+#include <cstdint>
+#include <string_view>
+
+#include "base/io/wait.h"
+#include "base/version.h"
+#include "host/api/access_log.h"
+#include "host/api/spec_error.h"
+
+namespace hansa::cache {
+namespace {
+
+constexpr io::Duration farewell_timeout = std::chrono::seconds(2);
+
+http::Response plain_response(int status, std::string_view type, std::string text) {
+  http::Response response;
+  response.status = status;
+  response.headers.add("Content-Type", std::string(type));
+  response.headers.add("Cache-Control", "no-store");
+  response.body = std::move(text);
+  return response;
+}
+
+http::Response health_response(bool good, const http::Request& request) {
+  constexpr std::string_view type = "text/plain; charset=utf-8";
+  if (good) return plain_response(200, type, "ok");
+  // See the same parameter in host/api/operations.cc.
+  return plain_response(request.query.get("unready") == "404" ? 404 : 503, type, "not ready\n");
+}
+
+// The client must not take the refusal of this node's credential for that of its own.
+http::Response failure_response(Error error) {
+  if (error.code == ErrorCode::unauthenticated) error.code = ErrorCode::unavailable;
+  return api::error_response(error);
+}
+
+}  // namespace
+
+CacheNode::CacheNode(Ports ports, Options options)
+    : ports_(ports),
+      options_(std::move(options)),
+      disk_(ports.system, options_.directory, options_.cache),
+      stores_(options_.join.servers),
+      client_(ports.to_stores, stores_, options_.join.credential),
+      site_(options_.self),
+      cache_({client_, ports.to_peers, options_.peer_name, site_, ports.system.clock, counters_}, disk_),
+      proxy_(client_, cache_, counters_, ports.system.log),
+      heartbeats_({client_, stores_, site_, ports.system.log, [this] { return report(); }}, options_.learn_stores),
+      scope_(ports.executor) {
+  cache_.run(scope_);
+  metrics_.before_scrape([this] { refresh_metrics(); });
+}
+
+io::Task<Result<void>> CacheNode::start() {
+  co_await disk_.load();
+  const auto joined = co_await heartbeats_.beat();
+  if (!joined && joined.error().code == ErrorCode::unauthenticated) co_return joined;
+  scope_.spawn("heartbeats", heartbeats_.keep_beating());
+  scope_.spawn("probe the store nodes", heartbeats_.keep_probing());
+  co_return Result<void>{};
+}
+
+io::Task<void> CacheNode::leave() {
+  heartbeats_.begin_leaving();
+  // If this fails, the report of this node expires.
+  [[maybe_unused]] const auto left = co_await io::with_deadline(farewell_timeout, heartbeats_.beat());
+}
+
+io::Task<http::Response> CacheNode::handle(http::Request& request) {
+  const std::string_view path = request.path();
+  if (path == "/livez" || path == "/startupz") co_return health_response(true, request);
+  if (path == "/readyz") co_return health_response(heartbeats_.ready(), request);
+  if (!options_.metrics_path.empty() && path == options_.metrics_path) {
+    co_return plain_response(200, metrics::text_format, metrics_.render());
+  }
+  io::Clock& clock = ports_.system.clock;
+  const io::MonotonicTime began = clock.monotonic();
+  const bool from_peer = request.method == http::Method::get && path.ends_with(blob_path);
+  auto serve = from_peer ? proxy_.serve_peer(request) : proxy_.serve_client(request);
+  auto served = co_await std::move(serve);
+  http::Response response = served ? *std::move(served) : failure_response(std::move(served).error());
+  response.status = api::final_status(response.status, (co_await io::current_context()).cancelled());
+  // The access log would show the grant of a peer.
+  if (from_peer) co_return response;
+  metrics_
+      .counter("hansa_cache_node_requests_total", "Requests of clients, by status",
+               {{"code", std::to_string(response.status)}})
+      .add();
+  api::log_access(ports_.system.log, request, response, {}, clock.monotonic() - began);
+  co_return response;
+}
+
+Report CacheNode::report() const {
+  return {.url = options_.self.url(),
+          .version = std::string(program_version),
+          .cache_bytes = disk_.index().bytes(),
+          .cache_limit = options_.cache.max_bytes,
+          .hits = counters_.hits,
+          .misses = counters_.misses};
+}
+
+void CacheNode::refresh_metrics() {
+  const auto gauge = [this](const char* name, const char* help, std::uint64_t value) {
+    metrics_.gauge(name, help).set(static_cast<double>(value));
+  };
+  const auto total = [this](const char* name, const char* help, std::uint64_t value, metrics::Labels labels = {}) {
+    metrics_.counter(name, help, labels).advance_to(static_cast<double>(value));
+  };
+  gauge("hansa_cache_node_ready", "1 if the last heartbeat was accepted and the node is not stopping",
+        heartbeats_.ready() ? 1 : 0);
+  gauge("hansa_cache_node_site_nodes", "Cache nodes that share the cache, including this one", site_.size());
+  gauge("hansa_cache_node_store_nodes", "Store nodes that answered their last request", stores_.count_reachable());
+  gauge("hansa_cache_node_bytes", "Disk space of the cached blobs", disk_.index().bytes());
+  gauge("hansa_cache_node_limit_bytes", "The value of storage.cacheSize", options_.cache.max_bytes);
+  total("hansa_cache_node_evictions_total", "Blobs that were removed to make space", disk_.evictions());
+  total("hansa_cache_node_disk_errors_total", "Errors of the cache's disk, and corrupt files", disk_.errors());
+  total("hansa_cache_node_peer_failures_total", "Failed transfers from other cache nodes", counters_.peer_failures);
+  for (const auto& [result, count] :
+       {std::pair{"hit", &counters_.hits}, std::pair{"miss", &counters_.misses},
+        std::pair{"peer", &counters_.from_peers}, std::pair{"bypass", &counters_.bypasses}}) {
+    total("hansa_cache_node_reads_total", "Reads of blobs, by where the bytes came from", *count, {{"result", result}});
+  }
+  for (const auto& [source, bytes] :
+       {std::pair{"store", &counters_.store_bytes}, std::pair{"peer", &counters_.peer_bytes}}) {
+    total("hansa_cache_node_fetched_bytes_total", "Bytes of blobs requested with grants", *bytes, {{"source", source}});
+  }
+}
+
+}  // namespace hansa::cache

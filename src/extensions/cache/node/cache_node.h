@@ -1,0 +1,66 @@
+// CacheNode is one cache node, assembled from its parts (docs/design/cache-nodes.md). The server provides the listener.
+//
+// Thread safety: await start(), leave() and stop() on Ports::executor. The other methods are thread-safe.
+#pragma once
+
+#include <string>
+#include <utility>
+
+#include "base/io/scope.h"
+#include "base/metrics/metrics.h"
+#include "extensions/cache/node/heartbeats.h"
+#include "extensions/cache/node/proxy.h"
+#include "store/blob/cache/cache.h"
+
+namespace hansa::cache {
+
+class CacheNode {
+ public:
+  // The referenced objects must outlive the node.
+  struct Ports {
+    blob::CachePorts system;
+    io::Executor& executor;
+    http::Client& to_stores;
+    http::Client& to_peers;
+  };
+  struct Options {
+    JoinUrl join;
+    Server self;            // Where the other cache nodes reach this one.
+    std::string peer_name;  // See SourcePorts.
+    bool learn_stores = true;
+    std::string directory;  // An absolute path, which only this node uses.
+    blob::CacheOptions cache;
+    std::string metrics_path;  // Empty disables the metrics.
+  };
+  CacheNode(Ports ports, Options options);
+
+  // Loads the cache and joins the site. Fails with ErrorCode::unauthenticated if the registry refuses the credential.
+  // If no store node can be reached, it succeeds and the node becomes ready later.
+  io::Task<Result<void>> start();
+  // Leaves the site and stops being ready. The node still serves requests.
+  io::Task<void> leave();
+  // Call it once, also if start() has failed. No request may be in progress.
+  io::Task<void> stop() { return scope_.close(); }
+
+  io::Task<http::Response> handle(http::Request& request);
+  void set_client_authority(std::string fingerprint) { proxy_.set_client_authority(std::move(fingerprint)); }
+
+ private:
+  Report report() const;
+  void refresh_metrics();
+
+  const Ports ports_;
+  const Options options_;
+  Counters counters_;
+  blob::Cache disk_;
+  StoreList stores_;
+  StoreClient client_;
+  Site site_;
+  SiteCache cache_;
+  Proxy proxy_;
+  Heartbeats heartbeats_;
+  metrics::Registry metrics_;
+  io::TaskScope scope_;
+};
+
+}  // namespace hansa::cache

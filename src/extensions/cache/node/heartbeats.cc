@@ -1,0 +1,73 @@
+#include "extensions/cache/node/heartbeats.h"
+
+#include <chrono>
+#include <cstddef>
+
+#include "base/io/buffered_source.h"
+#include "base/io/scope.h"
+#include "base/io/wait.h"
+
+namespace hansa::cache {
+namespace {
+
+// The first is short enough that a failover does not outlast the previous report.
+constexpr io::Duration heartbeat_attempt_timeout = std::chrono::seconds(4);
+constexpr io::Duration heartbeat_timeout = std::chrono::seconds(15);
+constexpr io::Duration probe_interval = std::chrono::seconds(1);
+constexpr std::size_t max_running_probes = 256;
+constexpr std::size_t max_view_bytes = (max_site_nodes + max_known_stores) * max_url_bytes;
+
+}  // namespace
+
+io::Task<Result<SiteView>> Heartbeats::exchange() {
+  Report report = ports_.report();
+  report.leaving = leaving_;
+  http::ClientRequest request;
+  request.target = heartbeat_path;
+  request.headers.add(std::string(report_header), encode(report));
+  HANSA_CO_TRY(auto response, co_await ports_.client.send(report.url, std::move(request), heartbeat_attempt_timeout));
+  if (response.status != 200) {
+    co_return make_error(ErrorCode::unavailable, "the store node answered with " + std::to_string(response.status) +
+                                                     "; check that the join URL has the registry's client port");
+  }
+  HANSA_CO_TRY(const std::string text, co_await io::read_to_end(std::move(response.body), max_view_bytes));
+  co_return decode_site_view(text);
+}
+
+io::Task<Result<void>> Heartbeats::beat() {
+  auto view = co_await io::with_deadline(heartbeat_timeout, exchange());
+  if (!view) {
+    const Error& error = view.error();
+    const State state = error.code == ErrorCode::unauthenticated ? State::refused : State::unreachable;
+    if (error.code != ErrorCode::cancelled && state_.exchange(state) != state) {
+      ports_.log.error("failed to report to the store nodes", {{"error", error.message}});
+    }
+    co_return error;
+  }
+  ports_.site.update(*view);
+  if (learn_stores_) ports_.stores.learn(view->stores);
+  if (state_.exchange(State::joined) != State::joined) {
+    ports_.log.info("joined the site", {{"site", view->site}, {"url", ports_.site.self().url()}});
+  }
+  co_return Result<void>{};
+}
+
+io::Task<void> Heartbeats::keep_beating() {
+  while (co_await io::sleep_for(heartbeat_interval)) {
+    [[maybe_unused]] const auto logged = co_await beat();
+  }
+}
+
+// The probes overlap, so that a hung store node does not delay those of the others.
+io::Task<void> Heartbeats::keep_probing() {
+  io::TaskScope probes((co_await io::current_context()).executor());
+  while (co_await io::sleep_for(probe_interval)) {
+    for (Server& store : ports_.stores.next_to_probe()) {
+      if (probes.running() < max_running_probes)
+        probes.spawn("probe a store node", ports_.client.probe(std::move(store)));
+    }
+  }
+  co_await probes.close();
+}
+
+}  // namespace hansa::cache

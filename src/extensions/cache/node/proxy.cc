@@ -1,0 +1,121 @@
+#include "extensions/cache/node/proxy.h"
+
+#include <algorithm>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <utility>
+
+#include "extensions/cache/node/forwarding.h"
+#include "host/api/distribution/blob_content.h"
+#include "net/http/protocol/text.h"
+
+namespace hansa::cache {
+namespace {
+
+namespace distribution = api::distribution;
+
+// `decision` has the fields of the response in which a store node has issued or confirmed the grant.
+Result<GrantedBlob> granted_blob_of(std::string_view field, const http::Headers& decision) {
+  HANSA_TRY(Grant grant, decode_grant(field));
+  return GrantedBlob{.field = std::string(field),
+                     .grant = std::move(grant),
+                     .arriving = decision.get(distribution::blob_header) != distribution::blob_stored};
+}
+
+// Returns nullopt if the response has no bytes of the blob.
+std::optional<Use> use_of(const http::Ranges& ranges, std::uint64_t size) {
+  if (size == 0) return std::nullopt;
+  if (ranges.outcome == http::RangeOutcome::none) return Use::to_end;
+  if (ranges.outcome != http::RangeOutcome::ranges) return std::nullopt;
+  // For a later offset, a stream would carry all the bytes before it each time.
+  return ranges.list.size() == 1 && ranges.list.front().length == size ? Use::to_end : Use::ranges;
+}
+
+// A proxy before the store nodes would resolve "..", and could pass the request, with the credential of this node, to
+// another application on the same host. Some proxies also do that after an encoded slash.
+bool leads_upwards(const std::string& segment) {
+  return segment.starts_with("..") || segment.contains("/..") || segment.contains("\\..");
+}
+
+}  // namespace
+
+void Proxy::set_client_authority(std::string fingerprint) {
+  const MutexLock guard(mutex_);
+  client_authority_ = std::move(fingerprint);
+}
+
+io::Task<Result<http::ClientResponse>> Proxy::ask_store(const http::Request& request, std::string_view blob_mode) {
+  std::string authority;
+  if (request.connection.certificate) {
+    const MutexLock guard(mutex_);
+    authority = client_authority_;
+  }
+  http::ClientRequest forwarded = forwarded_request(request, std::move(authority));
+  forwarded.headers.add(std::string(distribution::blob_header), std::string(blob_mode));
+  // The requests of one client go to one store node, which then has its uploads and its verified password.
+  return stores_.send(request.connection.client, std::move(forwarded));
+}
+
+io::Task<Result<http::Response>> Proxy::serve_client(http::Request& request) {
+  if (request.method == http::Method::other || !request.target.starts_with('/')) {
+    co_return make_error(ErrorCode::unsupported, Subject::request, "a cache node does not forward this request");
+  }
+  if (std::ranges::any_of(request.segments, leads_upwards)) {
+    co_return make_error(ErrorCode::invalid, Subject::request, "a cache node does not forward a path with \"..\"");
+  }
+  // The store node knows which paths are blobs. A request with a body could not be sent a second time.
+  const bool has_body = request.chunked || request.content_length.value_or(0) > 0;
+  HANSA_CO_TRY(auto answer,
+               co_await ask_store(request, has_body ? distribution::blob_inline : distribution::blob_check));
+  if (answer.status == 204 && answer.headers.get(grant_header)) {
+    auto served = co_await serve_granted(request, answer.headers);
+    if (served || served.error().code == ErrorCode::cancelled) co_return served;
+    ++counters_.bypasses;
+    log_.debug("left a blob to a store node", {{"path", request.path()}, {"error", served.error().message}});
+    HANSA_CO_TRY(answer, co_await ask_store(request, distribution::blob_inline));
+  }
+  co_return forwarded_response(std::move(answer), request.method);
+}
+
+io::Task<Result<http::Response>> Proxy::serve_granted(const http::Request& request, const http::Headers& decision) {
+  HANSA_CO_TRY(GrantedBlob blob, granted_blob_of(*decision.get(grant_header), decision));
+  registry::BlobContent content;
+  content.head = {.digest = blob.grant.digest,
+                  .size = blob.grant.size,
+                  .media_type = std::string(decision.get("Content-Type").value_or(""))};
+  const auto use = use_of(distribution::ranges_of(request.headers, content.head), content.head.size);
+  if (!use) co_return make_error(ErrorCode::range, Subject::blob, "the request asks for no bytes");
+  HANSA_CO_TRY(content.reader, co_await cache_.open(std::move(blob), *use));
+  http::Response response;
+  for (const http::Headers kept = end_to_end_fields(decision); const auto& [name, value] : kept.fields()) {
+    if (!http::same_name(name, "Vary")) response.headers.add(name, value);  // It describes only the decision.
+  }
+  co_return distribution::with_content(std::move(response), request.headers, content);
+}
+
+io::Task<Result<http::Response>> Proxy::serve_peer(http::Request& request) {
+  const std::string field(request.headers.get(grant_header).value_or(""));
+  const auto refusal = [] { return make_error(ErrorCode::denied, Subject::blob, "the registry refuses this grant"); };
+  const auto unverified = decode_grant(field);
+  if (!unverified) co_return refusal();
+  http::ClientRequest check;
+  check.method = http::Method::head;
+  check.target = blob_path;
+  check.headers.add(std::string(grant_header), field);
+  HANSA_CO_TRY(const auto decision, co_await stores_.send(unverified->digest.text(), std::move(check)));
+  if (decision.status != 200) co_return refusal();
+  if (request.exempt_from_client_limits) request.exempt_from_client_limits();
+
+  HANSA_CO_TRY(GrantedBlob blob, granted_blob_of(field, decision.headers));
+  const std::uint64_t size = blob.grant.size;
+  const std::uint64_t offset = http::parse_decimal(request.query.get("offset").value_or("")).value_or(0);
+  if (offset > size) co_return make_error(ErrorCode::range, Subject::blob, "the offset is too large");
+  HANSA_CO_TRY(const auto reader, co_await cache_.open(std::move(blob), Use::for_peer));
+  http::Response response;
+  response.headers.add("Cache-Control", "no-store");
+  response.body = distribution::body_of(reader, offset, size - offset);
+  co_return response;
+}
+
+}  // namespace hansa::cache

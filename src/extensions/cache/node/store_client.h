@@ -1,0 +1,48 @@
+// StoreClient sends requests to the store nodes with the credential of this cache node, and fails over between them.
+//
+// Thread safety: all methods may be called concurrently on the loops of the HTTP client.
+#pragma once
+
+#include <chrono>
+#include <string>
+#include <utility>
+
+#include "extensions/cache/node/store_list.h"
+#include "net/http/client/client.h"
+
+namespace hansa::cache {
+
+// How long a read waits for one store node while another could be asked.
+inline constexpr io::Duration store_attempt_timeout = std::chrono::seconds(10);
+// A request may take minutes, as when a mirror fetches a blob. It fails once its store node has answered nothing, not
+// even a probe, for between one and two times this long.
+inline constexpr io::Duration store_silence_timeout = std::chrono::seconds(5);
+
+class StoreClient {
+ public:
+  // `http` and `stores` must outlive this object.
+  StoreClient(http::Client& http, StoreList& stores, std::string credential)
+      : http_(http), stores_(stores), credential_(std::move(credential)) {}
+
+  // Sends `request` to the first store node in the order of `key`. After a failure, a read goes to the next one. A
+  // write does so only if it cannot have taken effect.
+  //
+  // A status below 400 always comes from a store node that has accepted the credential. Fails with
+  // ErrorCode::unauthenticated if the credential is refused, and otherwise with unavailable, cancelled or the error of
+  // the request's body.
+  io::Task<Result<http::ClientResponse>> send(std::string key, http::ClientRequest request,
+                                              io::Duration attempt_timeout = store_attempt_timeout);
+  // Tests whether `store` accepts this node, and notes the result in the list.
+  io::Task<void> probe(Server store);
+
+ private:
+  io::Task<Result<http::ClientResponse>> send_to(Server store, http::ClientRequest request);
+  // Like send_to(), but fails with ErrorCode::timeout if the store node is silent.
+  io::Task<Result<http::ClientResponse>> send_watched(Server store, http::ClientRequest request);
+
+  http::Client& http_;
+  StoreList& stores_;
+  const std::string credential_;
+};
+
+}  // namespace hansa::cache

@@ -1,0 +1,109 @@
+#include "extensions/cache/node/store_list.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "extensions/cache/rendezvous.h"
+
+namespace hansa::cache {
+
+StoreList::StoreList(const std::vector<Server>& configured) : configured_(configured.size()) {
+  for (const Server& server : configured) stores_.push_back({.server = server, .state = State::reachable});
+}
+
+StoreList::Order StoreList::order(std::string_view key) const {
+  std::vector<Server> reachable;
+  std::vector<Server> others;
+  {
+    const MutexLock guard(mutex_);
+    for (const Store& store : stores_) {
+      if (store.state == State::reachable) {
+        reachable.push_back(store.server);
+      } else if (store.state == State::failing && others.size() < max_unreachable_attempts) {
+        others.push_back(store.server);
+      }
+    }
+  }
+  Order order{.servers = ranked(std::move(reachable), key, &Server::address)};
+  order.reachable = std::min(order.servers.size(), max_reachable_attempts);
+  order.servers.resize(order.reachable);
+  order.servers.insert(order.servers.end(), others.begin(), others.end());
+  return order;
+}
+
+StoreList::Store* StoreList::find(const Server& server) {
+  const auto found = std::ranges::find(stores_, server, &Store::server);
+  return found == stores_.end() ? nullptr : &*found;
+}
+
+void StoreList::set_state(const Server& server, State state) {
+  const MutexLock guard(mutex_);
+  if (Store* store = find(server)) store->state = state;
+}
+
+void StoreList::end_silence(const Server& server) {
+  const MutexLock guard(mutex_);
+  if (Store* store = find(server); store != nullptr && store->state == State::silent) store->state = State::failing;
+}
+
+std::shared_ptr<const void> StoreList::await(const Server& server) {
+  const MutexLock guard(mutex_);
+  if (Store* store = find(server)) ++store->waiting;
+  const auto end = [this, server](const void*) {
+    const MutexLock end_guard(mutex_);
+    // The node may have been forgotten before this request began, and learned again since.
+    if (Store* store = find(server); store != nullptr && store->waiting > 0) --store->waiting;
+  };
+  return {this, end};
+}
+
+void StoreList::note_response(const Server& server) {
+  const MutexLock guard(mutex_);
+  if (Store* store = find(server)) ++store->responses;
+}
+
+std::uint64_t StoreList::responses(const Server& server) const {
+  const MutexLock guard(mutex_);
+  const auto found = std::ranges::find(stores_, server, &Store::server);
+  return found == stores_.end() ? 0 : found->responses;
+}
+
+void StoreList::learn(const std::vector<std::string>& urls) {
+  const MutexLock guard(mutex_);
+  std::vector<Store> next(stores_.begin(), stores_.begin() + static_cast<std::ptrdiff_t>(configured_));
+  for (const std::string& url : urls) {
+    const auto server = parse_server(url);
+    if (!server || server->tls != next.front().server.tls || next.size() >= max_known_stores) continue;
+    if (std::ranges::find(next, *server, &Store::server) != next.end()) continue;
+    const Store* known = find(*server);
+    next.push_back(known != nullptr ? *known : Store{.server = *server});
+  }
+  // A node that is no longer listed stays while requests wait for it, because they depend on its probes.
+  for (const Store& store : stores_) {
+    if (store.waiting > 0 && std::ranges::find(next, store.server, &Store::server) == next.end()) next.push_back(store);
+  }
+  stores_ = std::move(next);
+}
+
+std::vector<Server> StoreList::next_to_probe() {
+  const MutexLock guard(mutex_);
+  std::vector<Server> due;
+  for (Store& store : stores_) {
+    const bool quiet = std::exchange(store.responses_at_last_round, store.responses) == store.responses;
+    if (store.state == State::silent || (quiet && store.waiting > 0)) due.push_back(store.server);
+  }
+  for (std::size_t tried = 0; tried < stores_.size(); ++tried) {
+    last_probed_ = (last_probed_ + 1) % stores_.size();
+    if (stores_[last_probed_].state != State::failing) continue;
+    due.push_back(stores_[last_probed_].server);
+    break;
+  }
+  return due;
+}
+
+std::size_t StoreList::count_reachable() const {
+  const MutexLock guard(mutex_);
+  return static_cast<std::size_t>(std::ranges::count(stores_, State::reachable, &Store::state));
+}
+
+}  // namespace hansa::cache

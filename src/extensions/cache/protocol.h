@@ -1,0 +1,101 @@
+// The messages between cache nodes and store nodes (docs/design/cache-nodes.md). They travel over the client listeners.
+//
+// Every request of a cache node has its credential in cache_header, and the response has a verdict on it in the same
+// field. With client_header, the request is that of a client and goes to the API. Otherwise it is one of these:
+//
+//   GET heartbeat_path   With report_header, returns a SiteView. Without, it only tests the connection.
+//   GET blob_path        With grant_header, returns the blob from the query parameter `offset` on.
+//   HEAD blob_path       Tests the grant, and says in api::distribution::blob_header whether the blob is stored.
+//
+// Cache nodes serve GET blob_path to each other. All functions are pure. Decoders fail with ErrorCode::invalid, and
+// ignore fields that they do not know.
+#pragma once
+
+#include <chrono>
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "base/client_certificate.h"
+#include "base/io/time.h"
+#include "base/oci/digest.h"
+#include "base/oci/name.h"
+#include "base/result.h"
+
+namespace hansa::cache {
+
+inline constexpr std::string_view cache_header = "Hansa-Cache";
+inline constexpr std::string_view credential_accepted = "accepted";
+inline constexpr std::string_view credential_refused = "refused";
+inline constexpr std::string_view client_header = "Hansa-Client";
+inline constexpr std::string_view report_header = "Hansa-Report";
+inline constexpr std::string_view grant_header = "Hansa-Grant";
+inline constexpr std::string_view heartbeat_path = "/v2/_hansa/cache/heartbeat";
+inline constexpr std::string_view blob_path = "/v2/_hansa/cache/blob";
+
+inline constexpr io::Duration heartbeat_interval = std::chrono::seconds(2);
+inline constexpr io::Duration grant_lifetime = std::chrono::minutes(5);
+inline constexpr std::size_t max_site_nodes = 256;
+
+// What a cache node knows about the connection of its client.
+struct Client {
+  std::string address;      // The IP address.
+  std::string host;         // The Host field of the request. May be empty.
+  std::string tls_version;  // "1.2", "1.3" or empty.
+  bool secure = false;      // The client uses TLS to the cache node, or to a proxy before it.
+  std::optional<ClientCertificate> certificate = std::nullopt;
+  std::string authority = {};  // The authority_fingerprint() of the file that verified `certificate`.
+};
+std::string encode(const Client& client);  // Returns the value of client_header.
+Result<Client> decode_client(std::string_view field);
+// Returns a hash of the content of http.tls.cacert.
+std::string authority_fingerprint(std::string_view content);
+
+// Says that a store node has admitted a client to a blob. With it, the cache nodes of one site can fetch that blob.
+struct Grant {
+  std::string site;
+  oci::RepositoryName repository;
+  oci::Digest digest;
+  std::uint64_t size = 0;
+  std::string registry = {};  // These two are the client's auth::MirrorHints.
+  std::string via = {};
+  std::uint64_t expires = 0;  // In seconds since 1970.
+};
+// Returns the value of grant_header. `secret` is known only to the store nodes.
+std::string sign_grant(const Grant& grant, std::string_view secret);
+// Does not verify the grant.
+Result<Grant> decode_grant(std::string_view field);
+// Fails with ErrorCode::denied if the grant is forged, has expired or belongs to another site.
+Result<Grant> verify_grant(std::string_view field, std::string_view secret, std::string_view site, io::WallTime now);
+
+// What a cache node says about itself. Sizes are in bytes, and counts are totals since it started.
+struct Report {
+  std::string url;  // Identifies the node within its site.
+  std::string version;
+  std::uint64_t cache_bytes = 0;
+  std::uint64_t cache_limit = 0;
+  std::uint64_t hits = 0;
+  std::uint64_t misses = 0;
+  bool leaving = false;
+  std::string site = {};  // The store node sets these two from the credential.
+  std::string credential_id = {};
+};
+std::string encode(const Report& report);  // Returns the value of report_header.
+Result<Report> decode_report(std::string_view field);
+// Returns a JSON array for the cluster status.
+std::string reports_json(const std::vector<Report>& reports);
+
+// The response to a heartbeat.
+struct SiteView {
+  std::string site;
+  std::vector<std::string> nodes;  // The URLs of the site's cache nodes.
+  bool complete = false;           // Every live node has had the time to report, so one that is not listed is gone.
+  std::vector<std::string> stores = {};  // The URLs of the live store nodes.
+};
+std::string encode(const SiteView& view);  // Returns JSON.
+Result<SiteView> decode_site_view(std::string_view json);
+
+}  // namespace hansa::cache

@@ -1,0 +1,64 @@
+#include "extensions/cache/protocol.h"
+
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include <chrono>
+#include <functional>
+#include <map>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "extensions/cache/join_url.h"
+#include "extensions/cache/rendezvous.h"
+
+namespace hansa::cache {
+namespace {
+
+using testing::HasSubstr;
+using testing::Not;
+
+TEST(JoinUrl, NamesSeveralServersWithDefaultPortsAndPaths) {
+  const auto url = parse_join_url("hansa-cache://Registry.example/hub,[::1]:5000/#0a.1b");
+  ASSERT_TRUE(url);
+  EXPECT_EQ(url->servers, (std::vector<Server>{{true, "registry.example:443", "/hub"}, {true, "[::1]:5000", ""}}));
+  EXPECT_EQ(*parse_join_url(to_string(*url)), *url);
+  EXPECT_EQ(parse_join_url("hansa-cache+http://a/#0a.1b")->servers.front().url(), "http://a:80");
+  EXPECT_FALSE(parse_join_servers({"https://a", "http://b"}));
+}
+
+TEST(JoinUrl, ErrorsDoNotRepeatTheCredential) {
+  for (const char* url : {"hansa://a:1/#c0ffee", "hansa-cache://#c0ffee", "hansa-cache://a:0/#c0ffee",
+                          "hansa-cache://a/c0ffee", "hansa-cache://a/#c0ffee\r\n"}) {
+    const auto parsed = parse_join_url(url);
+    ASSERT_FALSE(parsed) << url;
+    EXPECT_THAT(parsed.error().message, Not(HasSubstr("c0ffee")));
+  }
+}
+
+TEST(Grant, HoldsOnlyForItsRegistryItsSiteAndItsLifetime) {
+  const auto at = [](int seconds) { return io::WallTime(std::chrono::seconds(seconds)); };
+  const std::string field = sign_grant(
+      {.site = "here", .repository = *oci::RepositoryName::parse("a/b"), .digest = {}, .size = 7, .expires = 100}, "s");
+  EXPECT_EQ(verify_grant(field, "s", "here", at(99))->size, 7U);
+  EXPECT_FALSE(verify_grant(field, "s", "here", at(100)));
+  EXPECT_FALSE(verify_grant(field, "s", "there", at(99)));
+  EXPECT_FALSE(verify_grant(field, "other", "here", at(99)));
+}
+
+TEST(Rendezvous, SpreadsKeysEvenlyAndANewNodeMovesOnlyItsOwn) {
+  std::map<std::string, int> owned;
+  for (int key = 0; key < 2000; ++key) {
+    const auto owner = [key](std::vector<std::string> nodes) {
+      return ranked(std::move(nodes), std::to_string(key), std::identity()).front();
+    };
+    const std::string after = owner({"d", "c", "b", "a"});
+    EXPECT_TRUE(after == "d" || after == owner({"a", "b", "c"}));
+    ++owned[after];
+  }
+  for (const char* node : {"a", "b", "c", "d"}) EXPECT_NEAR(owned[node], 500, 75);
+}
+
+}  // namespace
+}  // namespace hansa::cache

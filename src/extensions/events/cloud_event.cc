@@ -1,0 +1,63 @@
+#include "extensions/events/cloud_event.h"
+
+#include <chrono>
+
+#include "base/bytes.h"
+#include "base/crypto/digest.h"
+#include "extensions/events/event_json.h"
+#include "net/cloud/json_fields.h"
+#include "net/cloud/timestamp.h"
+
+namespace hansa::events {
+namespace {
+
+// Operation ids are random, so the result is a random UUID (RFC 9562, section 5.4) that every node can compute.
+std::string event_id(const std::string& operation, std::size_t index) {
+  const std::string hash = crypto::sha256(operation + "/" + std::to_string(index));
+  const std::string hex = hex_encode(as_bytes(hash));
+  return hex.substr(0, 8) + "-" + hex.substr(8, 4) + "-4" + hex.substr(13, 3) + "-8" + hex.substr(17, 3) + "-" +
+         hex.substr(20, 12);
+}
+
+// Like Go's RFC3339Nano, this omits the trailing zeros of the fraction.
+std::string event_time(io::WallTime time) {
+  const io::Duration fraction = time - std::chrono::floor<std::chrono::seconds>(time);
+  std::string digits = std::to_string((fraction + std::chrono::seconds(1)).count()).substr(1);
+  digits.erase(digits.find_last_not_of('0') + 1);
+  std::string text = cloud::format_rfc3339(time);
+  if (!digits.empty()) text.insert(text.size() - 1, "." + digits);
+  return text;
+}
+
+}  // namespace
+
+CloudEvent make_event(const Record& record, std::size_t index, const Producer& producer) {
+  const bool is_creation = record.created && index == 0;
+  nlohmann::json data = {{"name", record.repository}};
+  add_cause(data, record.cause);
+  if (!is_creation) {
+    data["reference"] = record.references.at(record.created ? index - 1 : index);
+    data["digest"] = record.digest;
+    data["mediaType"] = record.media_type;
+    if (record.kind == Kind::updated || record.kind == Kind::lint_failed) data["manifest"] = record.manifest;
+    if (record.kind == Kind::scanned) data["summary"] = summary_json(record.summary);
+  }
+  return {.id = event_id(record.operation, index),
+          .source = producer.source,
+          .type = producer.type_prefix + "." + std::string(is_creation ? "repository.created" : to_string(record.kind)),
+          .time = event_time(record.time),
+          .data = cloud::format_json(data)};
+}
+
+std::string format_structured(const CloudEvent& event) {
+  std::string text = cloud::format_json({{"specversion", std::string(cloud_events_version)},
+                                         {"id", event.id},
+                                         {"source", event.source},
+                                         {"type", event.type},
+                                         {"datacontenttype", std::string(data_content_type)},
+                                         {"time", event.time}});
+  text.insert(text.size() - 1, ",\"data\":" + event.data);  // Parsing the data again could take milliseconds.
+  return text;
+}
+
+}  // namespace hansa::events

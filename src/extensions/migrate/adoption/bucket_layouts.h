@@ -1,0 +1,63 @@
+// BucketLayouts reads zot's repositories from a bucket, and commits records that name the existing objects.
+//
+// It reads and verifies every manifest. It reads a blob only if no copy has the size that the manifest declares; all
+// other blobs are verified when a client pulls them or a scrub runs.
+#pragma once
+
+#include <optional>
+#include <string>
+#include <utility>
+
+#include "catalog/plan/plan.h"
+#include "extensions/migrate/adoption/inventory.h"
+#include "extensions/migrate/layout/layout_access.h"
+
+namespace hansa::adoption {
+
+// The work of the leader on one store. The references must outlive every use.
+struct StoreWork {
+  const Ports& ports;
+  std::string store;
+  const Inventory& inventory;
+  catalog::TaskLeadership task;
+
+  object_store::ObjectStore& objects() const { return *ports.stores.at(store).objects; }
+  // Returns the location of a key that is relative to zot's prefix.
+  std::string location(const std::string& key) const {
+    return objects().location(ports.stores.at(store).zot_prefix + key);
+  }
+};
+
+class BucketLayouts final : public importer::LayoutAccess {
+ public:
+  explicit BucketLayouts(const StoreWork& work) : work_(work) {}
+
+  // Returns the first failure of the bucket or the metadata store. All reads fail immediately after it.
+  const std::optional<Error>& outage() const { return outage_; }
+
+  io::Task<Result<std::string>> read_index(importer::OciLayout layout) override;
+  Entries in_order_of_push(const importer::LayoutIndex& index, const importer::OciLayout& layout) override;
+  io::Task<Result<std::string>> read_manifest(importer::OciLayout layout, oci::Digest digest) override;
+  io::Task<bool> is_absent(importer::OciLayout layout, oci::Digest digest) override;
+  io::Task<Result<void>> import_blobs(importer::OciLayout layout, std::vector<oci::Descriptor> blobs,
+                                      std::size_t& added) override;
+  io::Task<Result<void>> confirm_manifest(oci::RepositoryName repository, oci::Digest digest) override;
+  io::Task<Result<std::optional<oci::Digest>>> fixed_target(oci::RepositoryName repository, oci::Tag tag) override;
+  std::size_t max_tags_per_put() const override { return catalog::max_tags_per_commit; }
+  io::Task<Result<void>> put_manifest(oci::RepositoryName repository, oci::Digest digest, std::string media_type,
+                                      std::string body, std::vector<oci::Tag> tags) override;
+
+ private:
+  // Returns an error that concerns only one item unchanged, and records any other as the outage.
+  Error classify(Error error);
+  Error no_copy(const oci::RepositoryName& repository, const oci::Digest& digest, bool any_damaged) const;
+  io::Task<Result<std::string>> read(std::string key, std::size_t limit);
+  io::Task<Result<catalog::BucketObject>> choose_copy(oci::RepositoryName repository, oci::Descriptor blob);
+  io::Task<Result<void>> submit(catalog::Planner planner);
+
+  const StoreWork& work_;
+  std::map<oci::Digest, catalog::BucketObject> manifests_;  // The copies that read_manifest() has verified.
+  std::optional<Error> outage_;
+};
+
+}  // namespace hansa::adoption

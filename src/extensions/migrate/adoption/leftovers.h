@@ -1,0 +1,12 @@
+// Deletes what zot has left in a store and Hansa does not need. See remove_originals() in adoption.h.
+#pragma once
+
+#include "extensions/migrate/adoption/bucket_layouts.h"
+
+namespace hansa::adoption {
+
+// Adds what it deleted and kept to `outcome`. REQUIRES: the store is released, so that no record can begin to name one
+// of zot's keys, and the view is at least as new as the release.
+io::Task<Result<void>> delete_leftovers(const StoreWork& work, Outcome& outcome);
+
+}  // namespace hansa::adoption

@@ -1,0 +1,190 @@
+#include "extensions/migrate/importer/distribution.h"
+
+#include <algorithm>
+#include <cstdint>
+#include <filesystem>
+#include <map>
+#include <nlohmann/json.hpp>
+#include <optional>
+#include <set>
+#include <string_view>
+#include <system_error>
+#include <utility>
+#include <vector>
+
+#include "extensions/migrate/importer/registry_writer.h"
+#include "extensions/migrate/importer/source_files.h"
+#include "extensions/migrate/layout/importer.h"
+
+namespace hansa::importer {
+namespace {
+
+constexpr std::string_view repositories_directory = "docker/registry/v2/repositories/";
+constexpr std::size_t max_link_file = 1024;  // Bytes.
+
+std::string data_path(const oci::Digest& digest) {
+  const std::string hex = digest.hex();
+  return "docker/registry/v2/blobs/" + std::string(to_string(digest.algorithm())) + "/" + hex.substr(0, 2) + "/" + hex +
+         "/data";
+}
+
+// Returns the part of `path` between `prefix` and `suffix`, or nullopt if it lacks one of them.
+std::optional<std::string> between(std::string_view path, std::string_view prefix, std::string_view suffix) {
+  if (path.size() <= prefix.size() + suffix.size() || !path.starts_with(prefix) || !path.ends_with(suffix)) return {};
+  return std::string(path.substr(prefix.size(), path.size() - prefix.size() - suffix.size()));
+}
+
+// Parses "ALGORITHM/HEX".
+Result<oci::Digest> digest_in_path(std::string text) {
+  std::ranges::replace(text, '/', ':');
+  return oci::Digest::parse(text);
+}
+
+// Presents one repository after the other as an OCI layout.
+class DistributionLayouts final : public RegistryWriter {
+ public:
+  DistributionLayouts(SourceTree& source, registry::Registry& registry, bool overwrite)
+      : RegistryWriter(registry, overwrite), source_(source) {}
+
+  // Receives the entries that are skipped.
+  void report_to(std::vector<std::string>& problems) { problems_ = &problems; }
+
+  io::Task<Result<std::string>> read_index(OciLayout layout) override;
+  Entries in_order_of_push(const LayoutIndex& index, const OciLayout& /*layout*/) override {
+    Entries entries(index.entries.begin(), index.entries.end());
+    std::ranges::sort(entries, {},
+                      [this](const auto& one) { return std::pair(pushed_.at(one.first), one.second.row); });
+    return entries;
+  }
+  io::Task<Result<std::string>> read_manifest(OciLayout layout, oci::Digest digest) override;
+  io::Task<bool> is_absent(OciLayout /*layout*/, oci::Digest digest) override {
+    co_return !pushed_.contains(digest) && !layers_.contains(digest);
+  }
+  io::Task<Result<void>> import_blobs(OciLayout layout, std::vector<oci::Descriptor> blobs,
+                                      std::size_t& added) override;
+
+ private:
+  using TagLinks = std::map<std::string, SourceTree::File>;  // By the name of the tag.
+  io::Task<Result<TagLinks>> list_links(std::string directory);
+  io::Task<Result<oci::Digest>> resolve_tag(std::string name, std::string link);
+  io::Task<Result<void>> transfer_blob(registry::Registry& registry, OciLayout layout, oci::Digest digest) override {
+    return source_.import_blob(registry, std::move(layout.repository), digest, data_path(digest));
+  }
+
+  SourceTree& source_;
+  std::vector<std::string>* problems_ = nullptr;
+  // Of the current repository: its manifests, with the time of their last push, and its blobs.
+  std::map<oci::Digest, std::int64_t> pushed_;
+  std::set<oci::Digest> layers_;
+};
+
+io::Task<Result<DistributionLayouts::TagLinks>> DistributionLayouts::list_links(std::string directory) {
+  pushed_.clear();
+  layers_.clear();
+  TagLinks tags;
+  const std::string layers = directory + "_layers/";
+  const std::string manifests = directory + "_manifests/";
+  const SourceTree::Visit visit = [&](const SourceTree::File& file) {
+    if (const auto tag = between(file.path, manifests + "tags/", "/current/link")) tags[*tag] = file;
+    if (const auto layer = between(file.path, layers, "/link")) {
+      if (const auto digest = digest_in_path(*layer)) layers_.insert(*digest);
+    }
+    const auto revision = between(file.path, manifests + "revisions/", "/link");
+    if (!revision || revision->contains("/signatures/")) return;  // Versions before 2.3 stored those of schema 1.
+    const auto digest = digest_in_path(*revision);
+    if (digest) pushed_[*digest] = file.modified;
+    if (!digest) problems_->push_back(source_.location(file.path) + ": " + digest.error().message);
+  };
+  HANSA_CO_CHECK(co_await source_.list(layers, visit));
+  HANSA_CO_CHECK(co_await source_.list(manifests, visit));
+  co_return tags;
+}
+
+io::Task<Result<oci::Digest>> DistributionLayouts::resolve_tag(std::string name, std::string link) {
+  HANSA_CO_CHECK(oci::Tag::parse(name));
+  HANSA_CO_TRY(const std::string text, co_await source_.read(link, max_link_file));
+  const auto digest = oci::Digest::parse(text);
+  if (!digest) co_return make_error(ErrorCode::corrupt, source_.location(link) + " does not contain a digest");
+  if (pushed_.contains(*digest)) co_return digest;
+  co_return make_error(ErrorCode::not_found, "it points to " + digest->text() + ", which the repository does not have");
+}
+
+io::Task<Result<std::string>> DistributionLayouts::read_index(OciLayout layout) {
+  HANSA_CO_TRY(const TagLinks tags,
+               co_await list_links(std::string(repositories_directory) + layout.repository.text() + "/"));
+  nlohmann::json rows = nlohmann::json::array();
+  for (const auto& [name, link] : tags) {
+    const auto digest = co_await resolve_tag(name, link.path);
+    if (!digest) {
+      problems_->push_back(layout.path + ": the tag " + name + ": " + digest.error().message);
+      continue;
+    }
+    pushed_[*digest] = std::max(pushed_[*digest], link.modified);
+    rows.push_back({{"digest", digest->text()}, {"annotations", {{"org.opencontainers.image.ref.name", name}}}});
+  }
+  for (const auto& [digest, time] : pushed_) rows.push_back({{"digest", digest.text()}});
+  co_return nlohmann::json{{"manifests", std::move(rows)}}.dump();
+}
+
+io::Task<Result<std::string>> DistributionLayouts::read_manifest(OciLayout /*layout*/, oci::Digest digest) {
+  HANSA_CO_TRY(auto body, co_await source_.read(data_path(digest), oci::max_manifest_size));
+  if (body.contains("\"fsLayers\"") && nlohmann::json::parse(body, nullptr, false).contains("fsLayers")) {
+    co_return make_error(ErrorCode::unsupported, Subject::manifest,
+                         "it has Docker's obsolete schema 1; convert the image with `skopeo copy --format v2s2`");
+  }
+  co_return co_await verified_manifest(std::move(body), digest, source_.location(data_path(digest)));
+}
+
+io::Task<Result<void>> DistributionLayouts::import_blobs(OciLayout layout, std::vector<oci::Descriptor> blobs,
+                                                         std::size_t& added) {
+  for (const oci::Descriptor& blob : blobs) {
+    if (layers_.contains(blob.digest) || pushed_.contains(blob.digest)) continue;
+    co_return make_error(ErrorCode::not_found, Subject::blob,
+                         "its blob " + blob.digest.text() + " was deleted from the repository");
+  }
+  co_return co_await RegistryWriter::import_blobs(std::move(layout), std::move(blobs), added);
+}
+
+// Returns the names of the repositories that have manifests. No component of a name starts with '_'.
+io::Task<Result<std::set<std::string>>> list_distribution_repositories(SourceTree& source,
+                                                                       std::vector<std::string>& problems) {
+  std::set<std::string> names;
+  const SourceTree::Visit visit = [&](const SourceTree::File& file) {
+    if (!file.regular) problems.push_back(source.location(file.path) + ": not a regular file; links are not followed");
+    const std::string path = file.path.substr(repositories_directory.size());
+    if (const std::size_t end = path.find("/_manifests/"); end != std::string::npos) names.insert(path.substr(0, end));
+  };
+  HANSA_CO_CHECK(co_await source.list(std::string(repositories_directory), visit));
+  co_return names;
+}
+
+}  // namespace
+
+bool is_distribution_root(const std::string& directory) {
+  std::error_code ignored;
+  return std::filesystem::is_directory(directory + "/" + std::string(repositories_directory), ignored);
+}
+
+io::Task<Result<ImportReport>> import_distribution(SourceTree& source, registry::Registry& registry,
+                                                   DistributionOptions options, Logger& log) {
+  DistributionLayouts access(source, registry, options.overwrite);
+  Importer importer(access, log);
+  std::vector<std::string>& problems = importer.report().problems;
+  access.report_to(problems);
+  HANSA_CO_TRY(const auto names, co_await list_distribution_repositories(source, problems));
+  if (names.empty() && problems.empty()) {
+    co_return make_error(ErrorCode::not_found, source.location(std::string(repositories_directory)) +
+                                                   ": no repository found; name the rootdirectory of docker-registry");
+  }
+  std::vector<OciLayout> layouts;
+  for (const std::string& name : names) {
+    const std::string path = source.location(std::string(repositories_directory) + name);
+    const auto repository = oci::RepositoryName::parse(name);
+    if (repository) layouts.push_back({path, *repository, options.collect_untagged});
+    if (!repository) problems.push_back(path + ": " + repository.error().message);
+  }
+  co_await importer.run(std::move(layouts));
+  co_return std::move(importer.report());
+}
+
+}  // namespace hansa::importer

@@ -1,0 +1,33 @@
+// Imports the storage of docker-registry (CNCF distribution 2 and 3), which has this layout below docker/registry/v2/:
+//
+//   blobs/ALGORITHM/XX/HEX/data                                       All blobs and manifests.
+//   repositories/NAME/_layers/ALGORITHM/HEX/link                      The repository has this blob.
+//   repositories/NAME/_manifests/revisions/ALGORITHM/HEX/link         The repository has this manifest.
+//   repositories/NAME/_manifests/tags/TAG/current/link                The digest of the tag.
+//
+// A deletion removes only the link, so the import takes nothing that the repository has no link to.
+#pragma once
+
+#include <string>
+
+#include "base/log.h"
+#include "extensions/migrate/importer/source_tree.h"
+#include "extensions/migrate/layout/report.h"
+
+namespace hansa::importer {
+
+struct DistributionOptions {
+  bool overwrite = false;  // See ImportOptions.
+  // docker-registry keeps untagged manifests, so by default they get an import tag (base/oci/import_tag.h).
+  bool collect_untagged = false;
+};
+
+// Returns true if `directory` is the rootdirectory of docker-registry. Blocks.
+bool is_distribution_root(const std::string& directory);
+
+// `source` is the rootdirectory. Fails if it cannot be listed or has no repositories. Damaged and dangling entries are
+// problems of the report, and the import continues without them. The references must outlive the task.
+io::Task<Result<ImportReport>> import_distribution(SourceTree& source, registry::Registry& registry,
+                                                   DistributionOptions options, Logger& log);
+
+}  // namespace hansa::importer

@@ -1,0 +1,347 @@
+#include "extensions/migrate/importer/import.h"
+
+#include <fcntl.h>
+#include <sys/file.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <cerrno>
+#include <filesystem>
+#include <fstream>
+#include <set>
+#include <sstream>
+
+#include "base/io/asio/event_loops.h"
+#include "base/io/asio/posix_disk.h"
+#include "base/io/asio/user_name.h"
+#include "extensions/migrate/importer/disk_layouts.h"
+#include "extensions/migrate/layout/importer.h"
+#include "net/pki/files.h"
+
+namespace hansa::importer {
+namespace {
+
+namespace fs = std::filesystem;
+
+bool is_layout(const fs::path& directory) {
+  std::error_code ignored;
+  return fs::is_regular_file(directory / "oci-layout", ignored) &&
+         fs::is_regular_file(directory / "index.json", ignored);
+}
+
+void report_unreadable(const fs::path& directory, const std::error_code& error, ImportReport& report) {
+  report.problems.push_back(directory.string() + ": cannot be read: " + error.message());
+  if (report.inaccessible.empty()) report.inaccessible = report.problems.back();
+  ++report.transient_problems;
+}
+
+void check_symlink(const fs::path& source, const fs::path& link, std::size_t depth, ImportReport& report);
+
+// Appends the layouts in and below `directory` in byte order of their paths. Reports symbolic links but does not follow
+// them.
+void find_layouts(const fs::path& source, const fs::path& directory, std::size_t depth, std::vector<fs::path>& out,
+                  ImportReport& report) {
+  if (is_layout(directory)) out.push_back(directory);
+  if (depth == 0) {
+    report.problems.push_back(directory.string() + ": directories are nested too deeply; skipped");
+    return;
+  }
+  std::error_code error;
+  std::vector<fs::path> below;
+  std::vector<fs::path> linked;
+  for (fs::directory_iterator entry(directory, error), end; !error && entry != end; entry.increment(error)) {
+    const std::string name = entry->path().filename().string();
+    std::error_code ignored;
+    // Skip only blobs/<algorithm>, because "blobs" may also be part of the name of a nested repository.
+    const bool bytes = directory.filename() == "blobs" && oci::parse_algorithm(name);
+    if (bytes || name.starts_with('.') || !entry->is_directory(ignored)) continue;
+    (entry->is_symlink(ignored) ? linked : below).push_back(entry->path());
+  }
+  // Ignore unreadable directories that cannot be repositories, such as lost+found.
+  if (error && (directory == source || oci::RepositoryName::parse(directory.lexically_relative(source).string()))) {
+    report_unreadable(directory, error, report);
+  }
+  std::ranges::sort(below);
+  for (const auto& path : below) find_layouts(source, path, depth - 1, out, report);
+  for (const auto& path : linked) check_symlink(source, path, depth - 1, report);
+}
+
+// Reports a symbolic link that leads to layouts. zot follows links, so it may have served these images.
+void check_symlink(const fs::path& source, const fs::path& link, std::size_t depth, ImportReport& report) {
+  constexpr std::size_t deep_enough = 3;
+  std::vector<fs::path> found;
+  ImportReport ignored;
+  find_layouts(source, link, std::min(depth, deep_enough), found, ignored);
+  // zot served nothing from a path that is not a valid repository name.
+  if (found.empty() || !oci::RepositoryName::parse(link.lexically_relative(source).string())) return;
+  report.problems.push_back(link.string() + ": a symbolic link, which is not followed");
+  // A target inside the source is imported under its real path.
+  std::error_code error;
+  const fs::path target = fs::canonical(link, error).lexically_relative(fs::canonical(source, error));
+  const bool inside = !error && !target.empty() && *target.begin() != "..";
+  if (inside || !report.inaccessible.empty()) return;
+  report.inaccessible = report.problems.back();
+  report.behind_link = true;
+  ++report.transient_problems;
+}
+
+std::vector<fs::path> layouts_of(const ImportOptions& options, ImportReport& report) {
+  std::vector<fs::path> found;
+  find_layouts(options.source, options.source, max_layout_depth, found, report);
+  for (const std::string& directory : options.excluded) {
+    std::erase_if(found, [&](const fs::path& layout) { return layout.string().starts_with(directory + "/"); });
+  }
+  return found;
+}
+
+io::Task<void> run_importer(Importer* importer, std::vector<OciLayout> layouts) {
+  co_await importer->run(std::move(layouts));
+}
+
+std::string repository_name(const fs::path& layout, const ImportOptions& options) {
+  const fs::path source(options.source);
+  if (layout != source) return layout.lexically_relative(source).string();
+  return options.repository.empty() ? source.filename().string() : options.repository;
+}
+
+// Returns the first blob file that this user cannot link, with the reason, or an empty string. This check runs before
+// anything is imported, because an import that repeatedly fails halfway would bring back images deleted in between.
+std::string find_inaccessible_file(const std::vector<fs::path>& layouts, const std::function<bool()>& stop) {
+  for (const auto& layout : layouts) {
+    const fs::path blobs = layout / "blobs";
+    std::error_code error;
+    std::error_code ignored;
+    for (fs::recursive_directory_iterator file(blobs, error), end; !error && file != end; file.increment(error)) {
+      if (stop && stop()) return {};
+      if (!file->is_regular_file(ignored) || ::access(file->path().c_str(), R_OK | W_OK) == 0) continue;
+      return file->path().string() + ": this user may not read and write it";
+    }
+    if (error && error != std::errc::no_such_file_or_directory) return blobs.string() + ": " + error.message();
+  }
+  return {};
+}
+
+// Returns whether zot has used `root`. Its database files show this even if its directories are unreadable.
+bool is_zot_root(const std::string& root) {
+  std::error_code ignored;
+  return fs::exists(fs::path(root) / "cache.db", ignored) || fs::exists(fs::path(root) / "meta.db", ignored);
+}
+
+bool is_registry_storage(const fs::path& layout, const std::string& source) {
+  std::error_code ignored;
+  return is_zot_root(source) || fs::is_directory(layout / ".uploads", ignored);
+}
+
+// Fails with advice if `source` is an export in a form that the importer does not read.
+Result<void> require_readable_format(const std::string& source) {
+  std::error_code ignored;
+  if (!fs::is_directory(source, ignored)) {
+    return make_error(ErrorCode::not_found, Subject::file,
+                      source + ": the directory or archive to import does not exist");
+  }
+  if (is_layout(source) || is_zot_root(source) || !fs::is_regular_file(source + "/manifest.json", ignored)) return {};
+  return make_error(ErrorCode::unsupported, Subject::file,
+                    source +
+                        ": this is a docker-archive or a skopeo dir, not an OCI layout; export the image with "
+                        "`podman save --format oci-dir`, or convert it with `skopeo copy SOURCE oci:DIR:TAG`");
+}
+
+// Fails if zot is running on `root`, because later pushes to it would be lost. zot locks its databases while it runs.
+Result<void> require_idle(const std::string& root) {
+  for (const char* name : {"cache.db", "meta.db"}) {
+    const std::string path = root + "/" + name;
+    const int file = ::open(path.c_str(), O_RDONLY | O_CLOEXEC | O_NOFOLLOW | O_NONBLOCK);
+    if (file < 0) continue;
+    const bool locked = ::flock(file, LOCK_EX | LOCK_NB) != 0 && errno == EWOULDBLOCK;
+    ::close(file);
+    if (!locked) continue;
+    return make_error(ErrorCode::conflict, Subject::file,
+                      path +
+                          ": another registry is running on this directory; stop it first, because images pushed to it "
+                          "would not be imported");
+  }
+  return {};
+}
+
+std::set<std::string> imported_layouts(const std::string& root) {
+  std::set<std::string> layouts;
+  std::ifstream marker(root + "/" + std::string(import_marker));
+  for (std::string line; std::getline(marker, line);) {
+    if (line.starts_with(complete_layout_prefix))
+      layouts.insert(root + "/" + line.substr(complete_layout_prefix.size()));
+  }
+  return layouts;
+}
+
+// Writes atomically, because a truncated marker would bring back deleted images.
+Result<void> write_marker(const std::string& root, std::string_view name, const std::string& text) {
+  return pki::replace_file(*io::asio::posix_disk(), root + "/" + std::string(name), text, io::OpenMode::create);
+}
+
+void log_changed_layouts(const ImportOptions& options, Logger& log) {
+  const std::string& root = options.source;
+  ImportReport seen;
+  for (const auto& layout : layouts_of(options, seen)) {
+    if (!changed_since_import(root, layout.string())) continue;
+    log.warn(
+        "another registry changed an OCI layout after the import; its new images are missing until you import again",
+        {{"path", layout.string()}, {"command", "hansa import " + root + " CONFIG"}});
+  }
+}
+
+Error inaccessible_error(const std::string& source, const ImportReport& report) {
+  if (report.behind_link) {
+    return make_error(
+        ErrorCode::denied, Subject::file,
+        "failed to import all OCI layouts in " + source + ": " + report.inaccessible +
+            ". Replace the link by mounting or moving the directory, or remove the link if its images are not needed. "
+            "Then start again");
+  }
+  std::string advice =
+      "copy the files that are readable but cannot be linked: hansa import --copy " + source + " CONFIG";
+  if (::geteuid() != 0) {
+    std::string user = io::asio::user_name(::geteuid());
+    if (user.starts_with('#')) user.erase(0, 1);
+    advice = "make this process's user the owner (as root: chown -R " + user + " " + source + "), or " + advice;
+  }
+  return make_error(ErrorCode::denied, Subject::file,
+                    "failed to import all OCI layouts in " + source + ": " + report.inaccessible + ". To fix this, " +
+                        advice +
+                        "; or move the path away if it contains no images. Then start again. Imported images and the "
+                        "originals are kept");
+}
+
+}  // namespace
+
+bool changed_since_import(const std::string& root, const std::string& layout) {
+  std::error_code error;
+  const auto imported = fs::last_write_time(fs::path(root) / import_marker, error);
+  if (error) return false;
+  const auto changed = fs::last_write_time(fs::path(layout) / "index.json", error);
+  return !error && changed > imported;
+}
+
+Result<ImportReport> import_layouts(registry::Registry& registry, io::Executor& executor, const ImportOptions& options,
+                                    Logger& log) {
+  if (!options.in_place) HANSA_CHECK(require_readable_format(options.source));
+  HANSA_CHECK(require_idle(options.source));
+  DiskLayouts access(registry, options);
+  Importer importer(access, log);
+  const std::vector<fs::path> found = layouts_of(options, importer.report());
+  std::vector<OciLayout> layouts;
+  // Skip unchanged layouts, because importing them again would undo later deletes and tag moves.
+  const std::set<std::string> before = options.in_place ? imported_layouts(options.source) : std::set<std::string>();
+  for (const auto& path : found) {
+    if (before.contains(path.string()) && !changed_since_import(options.source, path.string())) {
+      importer.report().complete.push_back(path.string());
+      ++importer.report().unchanged;
+      continue;
+    }
+    const auto name = oci::RepositoryName::parse(repository_name(path, options));
+    if (name && options.serves && !options.serves(*name)) {
+      importer.report().problems.push_back(path.string() + ": storage.subPaths assigns " + name->text() +
+                                           " to another directory, so zot did not serve it from here");
+    } else if (name) {
+      layouts.push_back(
+          {.path = path.string(), .repository = *name, .from_registry = is_registry_storage(path, options.source)});
+    } else {
+      importer.report().problems.push_back(path.string() + ": " + name.error().message);
+    }
+  }
+  io::asio::run_until_stopped(executor, run_importer(&importer, std::move(layouts)), options.stop);
+  return std::move(importer.report());
+}
+
+Result<void> import_at_start(registry::Registry& registry, io::Executor& executor, const ImportOptions& options,
+                             Logger& log) {
+  const fs::path marker = fs::path(options.source) / import_marker;
+  std::error_code ignored;
+  HANSA_CHECK(require_idle(options.source));
+  if (fs::is_regular_file(marker, ignored)) {
+    log_changed_layouts(options, log);
+    return {};
+  }
+  ImportReport seen;
+  const std::vector<fs::path> found = layouts_of(options, seen);
+  if (seen.inaccessible.empty()) seen.inaccessible = find_inaccessible_file(found, options.stop);
+  if (options.stop && options.stop()) {
+    return make_error(ErrorCode::cancelled, Subject::file, options.source + ": stopped before the import began");
+  }
+  // Inaccessible layouts stop the start, unless they merely appeared next to a registry that is already in use.
+  const bool begun = fs::exists(fs::path(options.source) / import_begun, ignored) || is_zot_root(options.source);
+  const bool unrelated = options.in_use && !begun;
+  const bool is_wanted = !found.empty() || begun;
+  if (!seen.inaccessible.empty() && is_wanted && !unrelated) return inaccessible_error(options.source, seen);
+  if (seen.inaccessible.empty() && found.empty()) fs::remove(fs::path(options.source) / import_begun, ignored);
+  if (!seen.inaccessible.empty() || found.empty()) {
+    // Stray files must not stop a registry that is in use.
+    if (!seen.inaccessible.empty())
+      log.warn("skipped the import of OCI layouts in the data directory", {{"error", seen.inaccessible}});
+    return {};
+  }
+  log.info("importing the OCI layouts in the data directory; the originals are kept",
+           {{"path", options.source}, {"layouts", found.size()}});
+  ImportOptions in_place = options;
+  in_place.in_place = true;
+  HANSA_TRY(const bool was_empty, begin_import(options.source, options.in_use));
+  in_place.overwrite = was_empty && !options.shared;
+  HANSA_TRY(const auto report, import_layouts(registry, executor, in_place, log));
+  if (report.stopped) {
+    return make_error(ErrorCode::cancelled, Subject::file,
+                      options.source + ": stopped before all OCI layouts were imported; the next start continues");
+  }
+  for (const auto& problem : report.problems) log.warn("failed to import an item", {{"error", problem}});
+  for (const auto& tag : report.import_tags)
+    log.warn("tagged an imported image that had no usable name", {{"tag", tag}});
+  log.info("finished the import", {{"repositories", report.repositories},
+                                   {"manifests", report.manifests},
+                                   {"tags", report.tags},
+                                   {"blobs", report.blobs},
+                                   {"problems", report.problems.size()}});
+  if (!report.inaccessible.empty()) return inaccessible_error(options.source, report);
+  if (report.transient_problems > 0) {
+    return make_error(ErrorCode::unavailable, Subject::file,
+                      options.source + ": " + std::to_string(report.transient_problems) +
+                          " manifests could not be imported because the disk is full or the cluster is unavailable; "
+                          "the log lists them. Fix the cause and start again. Imported images are kept");
+  }
+  return write_import_marker(options.source, report);
+}
+
+Result<bool> begin_import(const std::string& root, bool in_use) {
+  const std::string was_empty_text = "into an empty registry";
+  HANSA_CHECK(require_idle(root));
+  if (std::ifstream file(root + "/" + std::string(import_begun)); file.is_open()) {
+    std::string before;
+    std::getline(file, before);
+    std::error_code ignored;  // This attempt covers all pushes to zot since the previous one.
+    fs::last_write_time(fs::path(root) / import_begun, fs::file_time_type::clock::now(), ignored);
+    return before == was_empty_text;
+  }
+  HANSA_CHECK(write_marker(root, import_begun, in_use ? "beside images\n" : was_empty_text + "\n"));
+  return !in_use;
+}
+
+Result<void> write_import_marker(const std::string& root, const ImportReport& report) {
+  std::ostringstream file;
+  file << "The OCI layouts in this directory have been imported. Without this file they are imported again, including "
+          "images that were deleted since.\n";
+  for (const auto& layout : report.complete) {
+    file << complete_layout_prefix << fs::path(layout).lexically_relative(root).string() << '\n';
+  }
+  if (report.problems.empty()) {
+    file << "They may be removed: hansa import --remove-originals CONFIG\n";
+  } else {
+    file << "Keep the other layouts until you have reviewed what was not imported:\n";
+  }
+  for (const auto& problem : report.problems) file << problem << '\n';
+  HANSA_CHECK(write_marker(root, import_marker, file.str()));
+  std::error_code ignored;  // A leftover file is harmless, because the marker takes precedence.
+  // Backdate the marker to the start of the import, so that pushes to zot during the import count as later changes.
+  const auto began = fs::last_write_time(fs::path(root) / import_begun, ignored);
+  if (!ignored) fs::last_write_time(fs::path(root) / import_marker, began, ignored);
+  fs::remove(fs::path(root) / import_begun, ignored);
+  return {};
+}
+
+}  // namespace hansa::importer

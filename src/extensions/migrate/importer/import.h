@@ -1,0 +1,80 @@
+// Imports OCI image layouts into a registry: either a single layout, or all layouts at any depth of a zot root
+// directory.
+//
+// Blobs are hard-linked, so nothing is copied and the originals are unchanged. Every blob is verified against its
+// digest, and metadata is written through the same code as for a push. Symbolic links, pipes and devices in place of a
+// layout's files are rejected.
+//
+// The import includes tags (org.opencontainers.image.ref.name), untagged manifests, nested and sparse indexes, and
+// referrers. If a layout cannot be imported completely, it is reported and the import continues with the others. A
+// manifest that is left without a name gets an import tag (base/oci/import_tag.h), unless a registry stored it untagged.
+#pragma once
+
+#include <functional>
+#include <string>
+#include <vector>
+
+#include "base/io/executor.h"
+#include "base/log.h"
+#include "base/result.h"
+#include "extensions/migrate/layout/report.h"
+#include "registry/registry.h"
+
+namespace hansa::importer {
+
+// This file in the data directory marks the import as done.
+inline constexpr std::string_view import_marker = "imported";
+// This file in the data directory marks the import as unfinished.
+inline constexpr std::string_view import_begun = ".importing";
+// From its second line on, the import marker lists each completely imported layout after this prefix.
+inline constexpr std::string_view complete_layout_prefix = "taken whole: ";
+
+struct ImportOptions {
+  std::string source;      // Absolute path.
+  std::string repository;  // For a layout at `source` itself. Empty means the directory's name.
+  bool copy = false;       // Copy blobs instead of linking them, as needed across file systems.
+  // Replace tags that point to another image. Otherwise they are kept and reported as problems.
+  bool overwrite = false;
+  bool in_place =
+      false;            // `source` is a rootDirectory of the registry. Layouts that were imported earlier are skipped.
+  bool in_use = false;  // For import_at_start(): the registry already has images.
+  // For import_at_start(): other cluster members accept pushes meanwhile, and their tags must be kept.
+  bool shared = false;
+  // Optional, and polled a few times per second. Returning true stops the import and keeps what has been imported.
+  std::function<bool()> stop = nullptr;
+  bool copy_across_file_systems = false;   // Copy the blobs that the file system cannot link.
+  std::vector<std::string> excluded = {};  // Directories below `source` that have an import of their own.
+  // Optional. Returns false for a repository that storage.subPaths assigns to another directory. It is reported.
+  std::function<bool(const oci::RepositoryName&)> serves = nullptr;
+};
+
+// Runs the import on `executor` and blocks the caller, which must not be one of its threads. Fails only if the import
+// cannot start, for example with ErrorCode::conflict if another registry still uses the source. In a data directory
+// that was imported earlier, it imports only the layouts that have changed.
+Result<ImportReport> import_layouts(registry::Registry& registry, io::Executor& executor, const ImportOptions& options,
+                                    Logger& log);
+
+// Imports the layouts in a data directory on its first use, which migrates a zot root directory. Logs all problems. On
+// later starts it only logs the layouts that have changed since.
+//
+// Errors:
+// - ErrorCode::unavailable after transient problems. The next start retries before clients can connect, so that a retry
+//   never brings back a deleted image (P8).
+// - ErrorCode::denied if this user cannot read or link all files. Starting anyway would look like data loss.
+// - ErrorCode::cancelled if it was stopped. The next start continues.
+Result<void> import_at_start(registry::Registry& registry, io::Executor& executor, const ImportOptions& options,
+                             Logger& log);
+
+// Returns whether the layout's index.json was modified after `root` was imported.
+bool changed_since_import(const std::string& root, const std::string& layout);
+
+// Marks the import of `root` as unfinished, so that no start serves a partial import. See ImportOptions for `in_use`.
+// Returns whether the registry was empty when the first attempt began. In that case all its tags came from the layouts
+// and may be overwritten. Fails with ErrorCode::conflict if another registry still uses the directory.
+Result<bool> begin_import(const std::string& root, bool in_use);
+
+// Marks the import of `root` as done, so that images deleted later stay deleted (P8), and records the problems. The
+// report must not have transient problems.
+Result<void> write_import_marker(const std::string& root, const ImportReport& report);
+
+}  // namespace hansa::importer

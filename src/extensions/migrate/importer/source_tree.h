@@ -1,0 +1,43 @@
+// SourceTree reads a tree of files that lies in a directory or in a bucket, and never changes it. Paths are relative to
+// its root.
+//
+// Thread safety: use it from one coroutine at a time.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <string>
+
+#include "registry/registry.h"
+#include "store/object_store/object_store.h"
+
+namespace hansa::importer {
+
+class SourceTree {
+ public:
+  struct File {
+    std::string path;
+    std::int64_t modified = 0;  // Orders the files by the time of their last change. It is 0 in a bucket.
+    bool regular = true;        // False for a symbolic link, which is not followed, and for a pipe or a device.
+  };
+  using Visit = std::function<void(const File&)>;
+
+  virtual ~SourceTree() = default;
+  virtual std::string location(const std::string& path) const = 0;  // For messages.
+  // Visits all files at any depth of `directory`, which ends with '/' and need not exist. `visit` may run on a pool.
+  virtual io::Task<Result<void>> list(std::string directory, Visit visit) = 0;
+  // Fails with ErrorCode::too_large if the file has more than `limit` bytes.
+  virtual io::Task<Result<std::string>> read(std::string path, std::size_t limit) = 0;
+  // Verifies the file and adds it to the repository.
+  virtual io::Task<Result<void>> import_blob(registry::Registry& registry, oci::RepositoryName repository,
+                                             oci::Digest digest, std::string path) = 0;
+};
+
+// Imports blobs as hard links unless `copy` is set.
+std::unique_ptr<SourceTree> make_directory_tree(std::string root, bool copy);
+// `store` must outlive the result.
+std::unique_ptr<SourceTree> make_bucket_tree(object_store::ObjectStore& store);
+
+}  // namespace hansa::importer

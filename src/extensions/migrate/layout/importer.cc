@@ -1,0 +1,204 @@
+#include "extensions/migrate/layout/importer.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "base/oci/import_tag.h"
+
+namespace hansa::importer {
+namespace {
+
+// ErrorCode::denied counts as transient because the operator can fix file permissions.
+bool is_transient(ErrorCode code) {
+  using enum ErrorCode;
+  return code == out_of_space || code == unavailable || code == too_many || code == timeout || code == conflict ||
+         code == ambiguous || code == cancelled || code == denied;
+}
+
+constexpr std::size_t progress_log_interval = 1000;  // Manifests between two progress log lines.
+
+std::string with_tags(const std::vector<oci::Tag>& tags) {
+  std::string text;
+  for (const auto& tag : tags) text += (text.empty() ? " (" : ", ") + tag.text();
+  return text.empty() ? text : text + ")";
+}
+
+}  // namespace
+
+io::Task<void> Importer::run(std::vector<OciLayout> layouts) {
+  const io::TaskContext& context = co_await io::current_context();
+  for (const OciLayout& layout : layouts) {
+    progress_ = {};
+    const std::size_t problems = report_.problems.size();
+    auto imported = co_await import_layout(layout);
+    report_.stopped = context.cancelled();
+    if (report_.stopped) co_return;
+    if (imported) {
+      ++report_.repositories;
+      if (report_.problems.size() == problems) report_.complete.push_back(layout.path);
+      log_.info("imported a repository", {{"repository", layout.repository.text()}, {"path", layout.path}});
+    } else {
+      report_problem(layout.path, imported.error());
+    }
+  }
+}
+
+void Importer::report_problem(const std::string& what, const Error& error) {
+  report_.problems.push_back(what + ": " + error.message);
+  if (is_transient(error.code)) ++report_.transient_problems;
+  if (error.code == ErrorCode::denied && report_.inaccessible.empty()) report_.inaccessible = report_.problems.back();
+}
+
+io::Task<Result<void>> Importer::import_layout(OciLayout layout) {
+  HANSA_CO_TRY(const std::string text, co_await access_.read_index(layout));
+  auto index = parse_layout_index(text);
+  if (!index) co_return std::move(index).error().with_context("index.json");
+  for (const auto& problem : index->problems) report_.problems.push_back(layout.path + "/index.json: " + problem);
+  const io::TaskContext& context = co_await io::current_context();
+  for (const auto& [digest, entry] : access_.in_order_of_push(*index, layout)) {
+    if (context.cancelled()) break;
+    auto imported = co_await import_manifest(layout, digest, entry.media_type, entry.tags, max_layout_depth);
+    if (imported) continue;
+    report_problem(layout.path + ": the manifest " + digest.text() + with_tags(entry.tags), imported.error());
+    // After a transient problem the import is repeated, and then finds the proper names.
+    if (!is_transient(imported.error().code)) progress_.failed = true;
+  }
+  co_await tag_unnamed(layout, *index);
+  co_return Result<void>{};
+}
+
+bool Importer::needs_import_tag(const OciLayout& layout, const LayoutIndex& index, const oci::Digest& digest) const {
+  const ImportedManifest& manifest = progress_.manifests.at(digest);
+  if (manifest.tagged) return false;
+  const auto entry = index.entries.find(digest);
+  if (entry != index.entries.end() && entry->second.named) return true;
+  if (progress_.children.contains(digest)) return false;
+  if (manifest.subject && progress_.manifests.contains(*manifest.subject)) return false;
+  // It may be a child or a referrer of a manifest that could not be imported.
+  return !layout.from_registry || progress_.failed || !index.problems.empty();
+}
+
+io::Task<void> Importer::tag_unnamed(OciLayout layout, const LayoutIndex& index) {
+  std::map<oci::Digest, std::string> media_types;
+  for (const auto& [digest, manifest] : progress_.manifests) {
+    if (needs_import_tag(layout, index, digest)) media_types.emplace(digest, manifest.media_type);
+  }
+  progress_.blobs.clear();  // Garbage collection may have removed some of them since.
+  const io::TaskContext& context = co_await io::current_context();
+  for (const auto& [digest, media_type] : media_types) {
+    if (context.cancelled()) co_return;
+    const std::vector<oci::Tag> tags{oci::import_tag(digest)};
+    auto tagged = co_await import_manifest(layout, digest, media_type, tags, max_layout_depth);
+    if (!tagged) {
+      report_problem(layout.path + ": the manifest " + digest.text() + with_tags(tags), tagged.error());
+    } else if (progress_.manifests.at(digest).tagged) {
+      report_.import_tags.push_back(layout.repository.text() + ":" + tags.front().text());
+    }
+  }
+}
+
+io::Task<Result<void>> Importer::import_manifest(OciLayout layout, oci::Digest digest, std::string media_type,
+                                                 std::vector<oci::Tag> tags, std::size_t depth) {
+  if (depth == 0) co_return make_error(ErrorCode::invalid, Subject::manifest, "indexes are nested too deeply");
+  if (progress_.manifests.contains(digest) && tags.empty()) co_return Result<void>{};
+  HANSA_CO_TRY(std::string body, co_await access_.read_manifest(layout, digest));
+  if (media_type.empty()) media_type = guess_media_type(body);
+  HANSA_CO_TRY(auto manifest, oci::parse_manifest(media_type, as_bytes(body)));
+  HANSA_CO_CHECK(co_await import_references(layout, manifest, depth));
+  HANSA_CO_TRY(tags, co_await free_tags(layout.repository, digest, std::move(tags)));
+  HANSA_CO_CHECK(co_await put(layout.repository, digest, media_type, std::move(body), tags));
+  for (const auto& child : manifest.children) progress_.children.insert(child.digest);
+  const auto [imported, is_new] = progress_.manifests.try_emplace(digest);
+  imported->second.media_type = std::move(media_type);
+  if (manifest.subject) imported->second.subject = manifest.subject->digest;
+  if (!tags.empty()) imported->second.tagged = true;
+  if (is_new && ++report_.manifests % progress_log_interval == 0) {
+    log_.info("import in progress", {{"manifests", report_.manifests}, {"repository", layout.repository.text()}});
+  }
+  co_return Result<void>{};
+}
+
+io::Task<Result<void>> Importer::import_references(OciLayout layout, oci::Manifest manifest, std::size_t depth) {
+  HANSA_CO_CHECK(co_await import_blobs(layout, manifest.blobs));
+  for (const auto& child : manifest.children) {
+    HANSA_CO_CHECK(co_await import_child(layout, child, depth - 1));
+  }
+  HANSA_CO_CHECK(co_await confirm_children(layout, manifest.children, depth - 1));
+  // A non-distributable layer need not be in the layout. Import it if it is.
+  for (const auto& layer : manifest.foreign) {
+    const bool absent = co_await access_.is_absent(layout, layer.digest);
+    if (absent) continue;
+    auto imported = co_await import_blobs(layout, std::vector(1, layer));
+    if (!imported) report_problem(layout.path + ": the layer " + layer.digest.text(), imported.error());
+  }
+  co_return Result<void>{};
+}
+
+io::Task<Result<void>> Importer::import_child(OciLayout layout, oci::Descriptor child, std::size_t depth) {
+  if (progress_.skipped.contains(child.digest)) co_return Result<void>{};
+  const bool absent = co_await access_.is_absent(layout, child.digest);
+  if (absent) {
+    ++report_.absent_children;
+  } else {
+    auto imported = co_await import_manifest(layout, child.digest, child.media_type, {}, depth);
+    if (imported || is_transient(imported.error().code)) co_return imported;
+    report_problem(layout.path + ": the manifest " + child.digest.text() + " of an index", imported.error());
+    progress_.failed = true;
+  }
+  progress_.skipped.insert(child.digest);
+  co_return Result<void>{};
+}
+
+// The registry accepts an index whose children are missing.
+io::Task<Result<void>> Importer::confirm_children(OciLayout layout, std::vector<oci::Descriptor> children,
+                                                  std::size_t depth) {
+  for (const auto& child : children) {
+    if (!progress_.manifests.contains(child.digest)) continue;
+    const auto present = co_await access_.confirm_manifest(layout.repository, child.digest);
+    if (present) continue;
+    if (present.error().code != ErrorCode::not_found) co_return present.error();
+    progress_.manifests.erase(child.digest);
+    --report_.manifests;
+    progress_.blobs.clear();
+    HANSA_CO_CHECK(co_await import_child(layout, child, depth));
+  }
+  co_return Result<void>{};
+}
+
+io::Task<Result<void>> Importer::import_blobs(OciLayout layout, std::vector<oci::Descriptor> blobs) {
+  std::erase_if(blobs, [this](const oci::Descriptor& blob) { return progress_.blobs.contains(blob.digest); });
+  HANSA_CO_CHECK(co_await access_.import_blobs(std::move(layout), blobs, report_.blobs));
+  for (const oci::Descriptor& blob : blobs) progress_.blobs.insert(blob.digest);
+  co_return Result<void>{};
+}
+
+io::Task<Result<std::vector<oci::Tag>>> Importer::free_tags(oci::RepositoryName repository, oci::Digest digest,
+                                                            std::vector<oci::Tag> tags) {
+  std::vector<oci::Tag> free;
+  for (oci::Tag& tag : tags) {
+    HANSA_CO_TRY(const auto there, co_await access_.fixed_target(repository, tag));
+    if (!there || *there == digest) {
+      free.push_back(std::move(tag));
+    } else {
+      report_.problems.push_back(repository.text() + ":" + tag.text() + " already exists and was not changed to " +
+                                 digest.text() + "; --overwrite would replace it");
+    }
+  }
+  co_return free;
+}
+
+io::Task<Result<void>> Importer::put(oci::RepositoryName repository, oci::Digest digest, std::string media_type,
+                                     std::string body, std::vector<oci::Tag> tags) {
+  std::size_t done = 0;
+  do {
+    const std::size_t count = std::min(tags.size() - done, access_.max_tags_per_put());
+    const auto first = tags.begin() + static_cast<std::ptrdiff_t>(done);
+    std::vector<oci::Tag> some(first, first + static_cast<std::ptrdiff_t>(count));
+    HANSA_CO_CHECK(co_await access_.put_manifest(repository, digest, media_type, body, std::move(some)));
+    done += count;
+    report_.tags += count;
+  } while (done < tags.size());
+  co_return Result<void>{};
+}
+
+}  // namespace hansa::importer

@@ -1,0 +1,65 @@
+// Importer imports OCI image layouts, wherever they are stored. It imports one repository at a time, blobs before the
+// manifests that reference them, and child manifests before their index.
+#pragma once
+
+#include <map>
+#include <optional>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "base/log.h"
+#include "extensions/migrate/layout/layout_access.h"
+#include "extensions/migrate/layout/report.h"
+
+namespace hansa::importer {
+
+class Importer {
+ public:
+  // `access` and `log` must outlive this object.
+  Importer(LayoutAccess& access, Logger& log) : access_(access), log_(log) {}
+
+  io::Task<void> run(std::vector<OciLayout> layouts);
+  ImportReport& report() { return report_; }
+
+ private:
+  struct ImportedManifest {
+    std::string media_type;
+    std::optional<oci::Digest> subject;
+    bool tagged = false;
+  };
+  struct LayoutProgress {  // What has been imported from the current layout.
+    std::set<oci::Digest> blobs;
+    std::map<oci::Digest, ImportedManifest> manifests;
+    std::set<oci::Digest> children;  // Those that an imported index lists.
+    std::set<oci::Digest> skipped;   // Manifests that are absent, or whose failure has been reported.
+    bool failed = false;             // A manifest could not be imported.
+  };
+
+  io::Task<Result<void>> import_layout(OciLayout layout);
+  // Gives an import tag to each imported manifest that garbage collection would otherwise take against the user's wish.
+  io::Task<void> tag_unnamed(OciLayout layout, const LayoutIndex& index);
+  bool needs_import_tag(const OciLayout& layout, const LayoutIndex& index, const oci::Digest& digest) const;
+  // Imports a manifest and everything that it references, unless that has been done already.
+  io::Task<Result<void>> import_manifest(OciLayout layout, oci::Digest digest, std::string media_type,
+                                         std::vector<oci::Tag> tags, std::size_t depth);
+  io::Task<Result<void>> import_references(OciLayout layout, oci::Manifest manifest, std::size_t depth);
+  // Fails only if a retry may succeed. An index is imported without the children that are absent or damaged.
+  io::Task<Result<void>> import_child(OciLayout layout, oci::Descriptor child, std::size_t depth);
+  // Imports those children again that garbage collection has removed during a long import.
+  io::Task<Result<void>> confirm_children(OciLayout layout, std::vector<oci::Descriptor> children, std::size_t depth);
+  io::Task<Result<void>> import_blobs(OciLayout layout, std::vector<oci::Descriptor> blobs);
+  io::Task<Result<void>> put(oci::RepositoryName repository, oci::Digest digest, std::string media_type,
+                             std::string body, std::vector<oci::Tag> tags);
+  // Returns `tags` without those that already point to another image.
+  io::Task<Result<std::vector<oci::Tag>>> free_tags(oci::RepositoryName repository, oci::Digest digest,
+                                                    std::vector<oci::Tag> tags);
+  void report_problem(const std::string& what, const Error& error);
+
+  LayoutAccess& access_;
+  Logger& log_;
+  ImportReport report_;
+  LayoutProgress progress_;
+};
+
+}  // namespace hansa::importer

@@ -1,0 +1,88 @@
+#include "extensions/migrate/layout/layout_index.h"
+
+#include <nlohmann/json.hpp>
+
+#include "base/oci/manifest.h"
+
+namespace hansa::importer {
+namespace {
+
+// Returns a discarded value instead of throwing if `text` is not JSON.
+nlohmann::json parse_text(std::string_view text) {
+  return nlohmann::json::parse(text, nullptr, false);
+}
+
+std::string text_of(const nlohmann::json& object, const char* key) {
+  const auto found = object.find(key);
+  return found != object.end() && found->is_string() ? found->get<std::string>() : std::string();
+}
+
+// Returns the name of an entry, or an empty string.
+std::string name_of(const nlohmann::json& row) {
+  const auto annotations = row.find("annotations");
+  if (annotations == row.end() || !annotations->is_object()) return {};
+  const std::string name = text_of(*annotations, "org.opencontainers.image.ref.name");
+  return name.empty() ? text_of(*annotations, "io.containerd.image.name") : name;
+}
+
+}  // namespace
+
+Result<std::optional<oci::Tag>> tag_in_name(std::string_view name) {
+  constexpr auto none = std::string_view::npos;
+  const std::size_t at = name.find('@');
+  const bool has_digest = at != none && oci::Digest::parse(name.substr(at + 1)).has_value();
+  if (has_digest) name = name.substr(0, at);
+  const std::size_t slash = name.rfind('/');
+  if (slash != none) name.remove_prefix(slash + 1);  // A colon before the last slash belongs to a port.
+  if (const std::size_t colon = name.find(':'); colon != none) {
+    if (oci::Digest::parse(name)) return std::optional<oci::Tag>();
+    name.remove_prefix(colon + 1);
+  } else if (has_digest && (slash != none || name.empty())) {
+    return std::optional<oci::Tag>();
+  } else if (slash != none) {
+    name = "latest";
+  }
+  HANSA_TRY(oci::Tag tag, oci::Tag::parse(name));
+  return std::optional(std::move(tag));
+}
+
+Result<LayoutIndex> parse_layout_index(std::string_view text) {
+  const auto json = parse_text(text);
+  if (!json.is_object()) return make_error(ErrorCode::invalid, Subject::file, "is not a JSON object");
+  LayoutIndex index;
+  const auto rows = json.find("manifests");
+  if (rows == json.end() || rows->is_null()) return index;
+  if (!rows->is_array()) return make_error(ErrorCode::invalid, Subject::file, "\"manifests\" is not an array");
+  std::map<oci::Tag, oci::Digest> taken;
+  for (const auto& row : *rows) {
+    const auto digest = row.is_object()
+                            ? oci::Digest::parse(text_of(row, "digest"))
+                            : Result<oci::Digest>(make_error(ErrorCode::invalid, "the entry is not an object"));
+    if (!digest) {
+      index.problems.push_back("skipped an entry of \"manifests\": " + digest.error().message);
+      continue;
+    }
+    LayoutEntry& entry = index.entries.try_emplace(*digest, LayoutEntry{.row = index.entries.size()}).first->second;
+    entry.media_type = text_of(row, "mediaType");
+    const std::string name = name_of(row);
+    if (name.empty()) continue;
+    entry.named = true;
+    const auto tag = tag_in_name(name);
+    const std::string what = "the name \"" + name + "\" of " + digest->text();
+    if (!tag) index.problems.push_back(what + " has no valid tag");
+    if (!tag || !*tag) continue;
+    const auto [first, is_new] = taken.emplace(**tag, *digest);
+    if (is_new) entry.tags.push_back(**tag);
+    if (first->second != *digest) index.problems.push_back(what + " has the same tag as " + first->second.text());
+  }
+  return index;
+}
+
+std::string guess_media_type(std::string_view body) {
+  const auto json = parse_text(body);
+  if (!json.is_object()) return {};
+  if (auto type = text_of(json, "mediaType"); !type.empty()) return type;
+  return std::string(json.contains("manifests") ? oci::media_type::image_index : oci::media_type::image_manifest);
+}
+
+}  // namespace hansa::importer

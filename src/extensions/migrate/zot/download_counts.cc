@@ -1,0 +1,64 @@
+#include "extensions/migrate/zot/download_counts.h"
+
+#include <memory>
+#include <utility>
+
+#include "catalog/plan/counter_plan.h"
+#include "extensions/migrate/zot/repo_meta.h"
+
+namespace hansa::importer::zot {
+namespace {
+
+constexpr std::uint64_t records_per_progress_line = 1000;
+
+io::Task<Result<void>> import_record(catalog::Catalog& catalog, Record record, DownloadCountReport& report,
+                                     Logger& log) {
+  const auto name = oci::RepositoryName::parse(record.key);
+  auto counts = decode_download_counts(record.value);
+  if (!name || !counts) {
+    ++report.malformed;
+    log.warn("skipped a malformed record of zot's download counts",
+             {{"repository", record.key}, {"error", name ? counts.error().message : name.error().message}});
+    co_return Result<void>{};
+  }
+  if (counts->empty()) co_return Result<void>{};
+  const auto shared = std::make_shared<const catalog::PullCounts>(*std::move(counts));
+  catalog::Planner plan = [name = *name, shared](const catalog::Planning& planning) {
+    return catalog::plan_import_pulls(planning, name, *shared);
+  };
+  HANSA_CO_TRY(const auto submitted, co_await catalog.submit(std::move(plan), catalog::Weight::heavy));
+  if (!submitted.changed) co_return Result<void>{};
+  ++report.repositories;
+  for (const auto& [reference, count] : *shared) report.downloads += reference.starts_with(':') ? 0 : count.pulls;
+  co_return Result<void>{};
+}
+
+}  // namespace
+
+io::Task<Result<DownloadCountReport>> import_download_counts(catalog::Catalog& catalog, RecordSource& source,
+                                                             std::string source_id, Logger& log) {
+  DownloadCountReport report;
+  {
+    HANSA_CO_TRY(auto view, catalog.snapshot());
+    HANSA_CO_TRY(report.imported_earlier, catalog::pulls_were_imported(view, source_id));
+    if (report.imported_earlier) co_return report;
+  }
+  std::uint64_t seen = 0;
+  while (true) {
+    HANSA_CO_TRY(auto records, co_await source.next());
+    if (records.empty()) break;
+    for (Record& record : records) {
+      HANSA_CO_CHECK(co_await import_record(catalog, std::move(record), report, log));
+      if (++seen % records_per_progress_line == 0) {
+        log.info("importing zot's download counts", {{"source", source.location()}, {"repositories", seen}});
+      }
+    }
+  }
+  catalog::Planner finish = [source_id](const catalog::Planning& planning) {
+    return catalog::plan_finish_pull_import(planning, source_id);
+  };
+  HANSA_CO_CHECK(co_await catalog.submit(std::move(finish)));
+  co_return report;
+}
+
+}  // namespace hansa::importer::zot

@@ -1,0 +1,171 @@
+#include "extensions/migrate/zot/redis_hash.h"
+
+#include <hiredis/hiredis.h>
+
+#include <charconv>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "base/io/wait.h"
+
+namespace hansa::importer::zot {
+namespace {
+
+constexpr int max_cluster_redirects = 4;
+constexpr std::string_view fields_per_scan = "100";
+
+using RedisReply = std::unique_ptr<redisReply, decltype(&freeReplyObject)>;
+
+std::string text_of(const redisReply& reply) {
+  return reply.str == nullptr ? std::string() : std::string(reply.str, reply.len);
+}
+
+// A blocking connection to one server.
+class RedisConnection {
+ public:
+  static Result<RedisConnection> open(const std::string& address, const std::string& user,
+                                      const std::string& password) {
+    RedisConnection connection(address);
+    const timeval limit{.tv_sec = redis_timeout.count(), .tv_usec = 0};
+    if (address.starts_with('/')) {
+      connection.context_.reset(redisConnectUnixWithTimeout(address.c_str(), limit));
+    } else {
+      const std::size_t colon = address.rfind(':');
+      std::string host = address.substr(0, colon);
+      if (host.starts_with('[') && host.ends_with(']')) host = host.substr(1, host.size() - 2);
+      int port = 6379;
+      if (colon != std::string::npos) std::from_chars(&address[colon + 1], address.data() + address.size(), port);
+      connection.context_.reset(redisConnectWithTimeout(host.empty() ? "localhost" : host.c_str(), port, limit));
+    }
+    if (!connection.context_) return connection.failure("out of memory");
+    if (connection.context_->err != 0 || redisSetTimeout(connection.context_.get(), limit) != REDIS_OK) {
+      return connection.failure(connection.context_->errstr);
+    }
+    if (password.empty()) return connection;
+    using Arguments = std::vector<std::string>;
+    HANSA_CHECK(connection.require(user.empty() ? Arguments{"AUTH", password} : Arguments{"AUTH", user, password}));
+    return connection;
+  }
+
+  // Returns the reply, which may be an error reply.
+  Result<RedisReply> send(const std::vector<std::string>& arguments) {
+    std::vector<const char*> pointers;
+    std::vector<std::size_t> sizes;
+    for (const std::string& argument : arguments) {
+      pointers.push_back(argument.data());
+      sizes.push_back(argument.size());
+    }
+    void* reply = redisCommandArgv(context_.get(), static_cast<int>(pointers.size()), pointers.data(), sizes.data());
+    if (reply == nullptr) return failure(context_->errstr);
+    return RedisReply(static_cast<redisReply*>(reply), freeReplyObject);
+  }
+
+  // Like send(), but fails on an error reply.
+  Result<RedisReply> require(const std::vector<std::string>& arguments) {
+    HANSA_TRY(RedisReply reply, send(arguments));
+    if (reply->type == REDIS_REPLY_ERROR) return failure(arguments.front() + " failed: " + text_of(*reply));
+    return reply;
+  }
+
+  Error failure(const std::string& what) const {
+    return make_error(ErrorCode::unavailable, "Redis at " + address_ + ": " + what);
+  }
+
+ private:
+  explicit RedisConnection(std::string address) : address_(std::move(address)) {}
+
+  std::string address_;
+  std::unique_ptr<redisContext, decltype(&redisFree)> context_{nullptr, redisFree};
+};
+
+class RedisHash final : public RecordSource {
+ public:
+  RedisHash(RedisSettings settings, const std::string& table)
+      : settings_(std::move(settings)), key_(settings_.key_prefix + ":" + table) {}
+
+  std::string location() const override { return "the Redis hash " + key_; }
+
+  io::Task<Result<std::vector<Record>>> next() override {
+    // This pool is meant for calls that can hang on the network.
+    return io::blocking(io::Pool::names, [this] { return next_fields(); });
+  }
+
+ private:
+  Result<std::vector<Record>> next_fields() {
+    if (!connection_) HANSA_CHECK(connect_to_any());
+    std::vector<Record> records;
+    while (records.empty() && !finished_) {
+      HANSA_TRY(const RedisReply reply, scan());
+      if (reply->type != REDIS_REPLY_ARRAY || reply->elements != 2 || reply->element[1]->type != REDIS_REPLY_ARRAY) {
+        return connection_->failure("the reply to HSCAN is malformed");
+      }
+      cursor_ = text_of(*reply->element[0]);
+      finished_ = cursor_ == "0";
+      const redisReply& fields = *reply->element[1];
+      for (std::size_t i = 0; i + 1 < fields.elements; i += 2) {
+        records.push_back({text_of(*fields.element[i]), text_of(*fields.element[i + 1])});
+      }
+    }
+    return records;
+  }
+
+  // A member of a Redis Cluster that does not own the key answers "MOVED <slot> <address>".
+  Result<RedisReply> scan() {
+    for (int redirects = 0;; ++redirects) {
+      HANSA_TRY(RedisReply reply, connection_->send({"HSCAN", key_, cursor_, "COUNT", std::string(fields_per_scan)}));
+      if (reply->type != REDIS_REPLY_ERROR) return reply;
+      const std::string error = text_of(*reply);
+      if (!error.starts_with("MOVED ") || redirects == max_cluster_redirects) {
+        return connection_->failure("HSCAN failed: " + error);
+      }
+      HANSA_CHECK(connect(error.substr(error.rfind(' ') + 1)));
+      cursor_ = "0";  // A cursor is valid on one server only.
+    }
+  }
+
+  Result<void> connect_to_any() {
+    if (settings_.tls) {
+      return make_error(
+          ErrorCode::unsupported,
+          "Hansa cannot connect to Redis over TLS; point the setting at a local TLS tunnel for one start");
+    }
+    Result<void> connected = make_error(ErrorCode::invalid, "no address of Redis is configured");
+    for (const std::string& address : settings_.addresses) {
+      connected = settings_.master_name.empty() ? connect(address) : connect_to_master(address);
+      if (connected) break;
+    }
+    return connected;
+  }
+
+  Result<void> connect_to_master(const std::string& address) {
+    HANSA_TRY(auto sentinel, RedisConnection::open(address, settings_.sentinel_username, settings_.sentinel_password));
+    HANSA_TRY(const RedisReply master,
+              sentinel.require({"SENTINEL", "get-master-addr-by-name", settings_.master_name}));
+    if (master->type != REDIS_REPLY_ARRAY || master->elements != 2) {
+      return sentinel.failure("the sentinel knows no master named " + settings_.master_name);
+    }
+    return connect(text_of(*master->element[0]) + ":" + text_of(*master->element[1]));
+  }
+
+  Result<void> connect(const std::string& address) {
+    HANSA_TRY(auto connection, RedisConnection::open(address, settings_.username, settings_.password));
+    if (settings_.database != 0) HANSA_CHECK(connection.require({"SELECT", std::to_string(settings_.database)}));
+    connection_ = std::make_unique<RedisConnection>(std::move(connection));
+    return {};
+  }
+
+  const RedisSettings settings_;
+  const std::string key_;
+  std::unique_ptr<RedisConnection> connection_;
+  std::string cursor_ = "0";
+  bool finished_ = false;
+};
+
+}  // namespace
+
+std::unique_ptr<RecordSource> redis_hash(RedisSettings settings, const std::string& table) {
+  return std::make_unique<RedisHash>(std::move(settings), table);
+}
+
+}  // namespace hansa::importer::zot

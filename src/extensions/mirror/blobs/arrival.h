@@ -1,0 +1,86 @@
+// Arrival is the state of one blob on its way into one repository, for any number of waiting callers. It advances to a
+// stage only when that repository is entitled to the bytes.
+//
+// Thread safety: all methods are thread-safe. A waiter resumes on its own executor.
+#pragma once
+
+#include <atomic>
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <utility>
+#include <vector>
+
+#include "base/io/wait.h"
+#include "base/mutex.h"
+#include "store/blob/fetch/partial_blob.h"
+
+namespace hansa::mirror {
+
+class Arrival {
+ public:
+  // Any stage but the last may be skipped.
+  enum class Stage : std::uint8_t {
+    starting,
+    arriving,  // `partial` can be read.
+    verified,  // The local store has the whole blob.
+    ended,     // The repository contains the blob, unless `error` is set.
+  };
+  struct State {
+    Stage stage = Stage::starting;
+    std::shared_ptr<blob::PartialBlob> partial;
+    bool verified = false;  // That stage was not skipped.
+    std::optional<Error> error;
+  };
+
+  std::atomic<bool> urgent = false;   // A client is waiting.
+  std::atomic<bool> claimed = false;  // A client of this node has been counted as the cause of the download.
+
+  State state() const {
+    const MutexLock guard(mutex_);
+    return state_;
+  }
+
+  void set_arriving(std::shared_ptr<blob::PartialBlob> partial) {
+    const MutexLock guard(mutex_);
+    state_.partial = std::move(partial);
+    advance(Stage::arriving);
+  }
+  void set_verified() {
+    const MutexLock guard(mutex_);
+    state_.verified = true;
+    advance(Stage::verified);
+  }
+  void set_ended(const Result<void>& result) {
+    const MutexLock guard(mutex_);
+    if (!result) state_.error = result.error();
+    advance(Stage::ended);
+  }
+
+  // Waits for `stage` or a later one. Fails only with ErrorCode::cancelled.
+  io::Task<Result<State>> wait(Stage stage) {
+    auto reached = io::wait_for<bool>([this, stage](io::Completion<bool> done) -> io::Work {
+      const MutexLock guard(mutex_);
+      waiters_.emplace_back(stage, done);
+      advance(state_.stage);
+      return [done] { done.complete(false); };
+    });
+    if (!co_await reached) co_return make_error(ErrorCode::cancelled, "cancelled while a blob was being mirrored");
+    co_return state();
+  }
+
+ private:
+  void advance(Stage stage) HANSA_REQUIRES(mutex_) {
+    state_.stage = stage;
+    std::erase_if(waiters_, [stage](const auto& waiter) {
+      if (waiter.first <= stage) waiter.second.complete(true);
+      return waiter.second.is_done();
+    });
+  }
+
+  mutable Mutex mutex_;
+  State state_ HANSA_GUARDED_BY(mutex_);
+  std::vector<std::pair<Stage, io::Completion<bool>>> waiters_ HANSA_GUARDED_BY(mutex_);
+};
+
+}  // namespace hansa::mirror

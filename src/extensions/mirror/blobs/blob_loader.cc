@@ -1,0 +1,216 @@
+#include "extensions/mirror/blobs/blob_loader.h"
+
+#include <algorithm>
+#include <optional>
+#include <string>
+#include <utility>
+
+#include "catalog/internal_repository.h"
+#include "store/blob/fetch/transfer.h"
+#include "store/blob/reader_body.h"
+
+namespace hansa::mirror {
+namespace {
+
+constexpr std::size_t max_downloads = 256;  // Per upstream and pool. Each has a buffer of blob::transfer_buffer_size.
+// A node holds its permit while it waits for an earlier member, which needs a permit too. To rule out a cycle, the
+// owner, its successor and the other members take theirs from separate pools.
+constexpr std::size_t download_pools = 3;
+constexpr io::Duration download_stall_timeout = std::chrono::seconds(45);
+constexpr std::size_t staged_id_bytes = 16;
+
+// Returns the mount that would give the repository a stored copy to which it may be entitled.
+Result<std::optional<catalog::Mount>> find_reusable(const Ports& ports, const BlobRequest& request) {
+  const Target& target = request.target;
+  HANSA_TRY(auto view, ports.catalog.snapshot());
+  HANSA_TRY(const auto sources, view.repositories_with_blob(request.digest, registry::max_mount_candidates));
+  for (const oci::RepositoryName& source : sources) {
+    if (catalog::is_internal(source)) continue;
+    if (source == target.local || !ports.plane.shares_store(source, target.local)) continue;
+    HANSA_TRY(const auto link, view.link(source, request.digest));
+    if (!link || link->record.gone || request.size.value_or(link->record.size) != link->record.size) continue;
+    const bool same_upstream = link->record.upstream == target.client().identity();
+    if (!same_upstream && !(ports.is_public && ports.is_public(source))) continue;
+    return std::optional(catalog::Mount{.repository = target.local,
+                                        .from = source,
+                                        .digest = request.digest,
+                                        .upstream = same_upstream ? link->record.upstream : std::string()});
+  }
+  return std::optional<catalog::Mount>();
+}
+
+io::Task<Result<bool>> is_stored(const Ports& ports, const BlobRequest& request) {
+  {
+    HANSA_CO_TRY(auto view, ports.catalog.snapshot());
+    HANSA_CO_TRY(const auto state, view.blob(request.target.local, request.digest));
+    if (!state) co_return false;
+  }
+  co_return co_await ports.plane.is_available(request.target.local, request.digest);
+}
+
+// Succeeds if the upstream repository says that it has the blob.
+io::Task<Result<void>> confirm_at_upstream(const BlobRequest& request) {
+  upstream::Source source = request.target.source;
+  source.background = false;  // A client may join at any time.
+  HANSA_CO_CHECK(co_await request.target.client().head_blob(std::move(source), request.digest));
+  co_return Result<void>{};
+}
+
+// Supplies a blob from the local cache to BlobLoader::store_from(), which does not call admit().
+class CachedOrigin final : public blob::BlobOrigin {
+ public:
+  explicit CachedOrigin(std::shared_ptr<blob::BlobReader> reader) : reader_(std::move(reader)) {}
+  io::Task<Result<io::Semaphore::Permit>> admit() override { co_return make_error(ErrorCode::internal, "not a fetch"); }
+  io::Task<Result<blob::Transfer>> open(blob::FetchStatus status) override {
+    co_return blob::Transfer{.size = reader_->size(),
+                             .body = std::make_shared<blob::ReaderBody>(reader_, status.offset)};
+  }
+  io::Task<Result<void>> recover(Error error, blob::FetchStatus) override { co_return error; }
+
+ private:
+  const std::shared_ptr<blob::BlobReader> reader_;
+};
+
+io::Task<Result<registry::StoredBlob>> fill_staged(registry::BlobPlane& plane, registry::StagedContent& staged,
+                                                   const oci::Digest& digest, blob::BlobOrigin& origin) {
+  const auto status = [&staged] { return blob::FetchStatus{.offset = staged.size(), .is_urgent = nullptr}; };
+  while (true) {
+    auto transfer = co_await origin.open(status());
+    Result<void> appended = transfer ? Result<void>{} : transfer.error();
+    if (transfer && transfer->body) {
+      const auto body = std::move(transfer->body);
+      appended = co_await staged.append(*body, {});
+    }
+    if (appended) break;
+    if (!staged.usable()) co_return appended.error();
+    HANSA_CO_CHECK(co_await origin.recover(appended.error(), status()));
+  }
+  auto stored = co_await plane.store(staged, digest);
+  if (!stored && stored.error().code == ErrorCode::invalid) HANSA_CO_CHECK(co_await origin.recover(stored.error(), {}));
+  co_return stored;
+}
+
+}  // namespace
+
+BlobLoader::BlobLoader(Context& context, const Owners& owners)
+    : context_(context), owners_(owners), fetcher_(context.ports.plane.fetch_store(), download_stall_timeout) {}
+
+std::unique_ptr<UpstreamOrigin> BlobLoader::make_origin(const Attempt& attempt, std::vector<io::NodeId> owners) {
+  std::shared_ptr<const std::atomic<bool>> urgent(attempt.arrival, &attempt.arrival->urgent);
+  const std::pair pool(attempt.request.target.name(), std::min(owners.size(), download_pools - 1));
+  io::Semaphore& permits =
+      downloads_.try_emplace(pool, "downloading blobs from an upstream", max_downloads).first->second;
+  return std::make_unique<UpstreamOrigin>(UpstreamOrigin::Dependencies{context_, owners_, permits}, attempt.request,
+                                          std::move(owners), std::move(urgent), attempt.report);
+}
+
+io::Task<Result<void>> BlobLoader::load(BlobRequest request, std::shared_ptr<Arrival> arrival) {
+  HANSA_CO_TRY(const bool reused, co_await reuse_stored(request));
+  if (reused) co_return Result<void>{};
+  const Attempt attempt{.request = request, .arrival = arrival};
+  const blob::FetchKey key{
+      request.digest, request.target.client().identity() + (request.separate ? joined(request.target.source.via) : "")};
+  const bool just_arrived = unlinked_.contains(key) && (co_await confirm_at_upstream(request)).has_value();
+  if (!just_arrived) {
+    const auto downloaded = co_await download(attempt, key, true);
+    const bool cache_failed = !downloaded && !context_.ports.plane.traits().keeps_fetched &&
+                              downloaded.error().code != ErrorCode::cancelled &&
+                              blob::is_local_error(downloaded.error().code);
+    if (cache_failed) co_return co_await load_past_cache(attempt);
+    if (!downloaded) co_return downloaded;
+  }
+  arrival->set_verified();
+  ++unlinked_[key];
+  const auto linked = co_await link_downloaded(attempt);
+  if (--unlinked_[key] == 0) unlinked_.erase(key);
+  co_return linked;
+}
+
+io::Task<Result<bool>> BlobLoader::reuse_stored(const BlobRequest& request) {
+  const Ports& ports = context_.ports;
+  HANSA_CO_CHECK(co_await ports.catalog.barrier());
+  HANSA_CO_TRY(const bool stored, co_await is_stored(ports, request));
+  if (stored) co_return true;
+  HANSA_CO_TRY(const auto mount, find_reusable(ports, request));
+  if (!mount) co_return false;
+  HANSA_CO_TRY(const bool available, co_await ports.plane.is_available(mount->from, request.digest));
+  if (!available || !co_await confirm_at_upstream(request)) co_return false;
+  catalog::Planner plan = [change = *mount](const catalog::Planning& planning) { return plan_mount(planning, change); };
+  const auto mounted = co_await ports.catalog.submit(std::move(plan));
+  if (!mounted && mounted.error().code != ErrorCode::not_found) co_return mounted.error();
+  co_return mounted.has_value();
+}
+
+// Fetcher::stream() and background fetches are not used, because they accept any file that the local store has.
+io::Task<Result<void>> BlobLoader::download(const Attempt& attempt, blob::FetchKey key, bool may_follow) {
+  const auto led = std::make_shared<bool>(false);
+  const blob::FetchRequest fetch{.key = key, .make_origin = [this, attempt, led] {
+                                   *led = true;
+                                   return make_origin(attempt, owners_.before_self(attempt.request.digest));
+                                 }};
+  const auto first = co_await fetcher_.join(fetch, blob::WaitUntil::first_bytes);
+  if (!first && first.error().code == ErrorCode::cancelled) co_return first.error();
+  if (!*led && may_follow) {
+    // The download may be that of another repository, whose upstream repository has other content.
+    const bool fits =
+        first && (!first->partial || attempt.request.size.value_or(first->partial->size()) == first->partial->size());
+    if (!fits || !co_await confirm_at_upstream(attempt.request)) {
+      key.domain += " for " + attempt.request.target.local.text();
+      co_return co_await download(attempt, std::move(key), false);
+    }
+  }
+  if (!first) co_return first.error();
+  if (!first->partial) co_return Result<void>{};
+  attempt.arrival->set_arriving(first->partial);
+  // The fetch runs on this executor, so it cannot end between this check and the join.
+  if (fetcher_.in_flight().find_partial(key).blob == first->partial) {
+    HANSA_CO_CHECK(co_await fetcher_.join(fetch, blob::WaitUntil::finished));
+  }
+  if (first->partial->is_verified()) co_return Result<void>{};
+  co_return attempt.report->error.value_or(
+      make_error(ErrorCode::unavailable, Subject::blob,
+                 "the download of " + key.digest.text() + " from " + attempt.request.target.name() + " failed"));
+}
+
+io::Task<Result<void>> BlobLoader::link_downloaded(const Attempt& attempt) {
+  const BlobRequest& request = attempt.request;
+  registry::BlobPlane& plane = context_.ports.plane;
+  // An open file stays readable if the cache evicts it.
+  auto reader = co_await plane.fetch_store().open(request.digest);
+  // The owner commits the link. If it dies first, the verified copy here saves a second download.
+  if (attempt.report->from_owner && (co_await owners_.store(request)).value_or(false)) co_return Result<void>{};
+  if (!reader) {
+    co_return make_error(ErrorCode::unavailable, Subject::blob,
+                         "cannot read the download of " + request.digest.text() + ": " + reader.error().message);
+  }
+  if (!plane.traits().keeps_fetched) {
+    CachedOrigin origin(*std::move(reader));
+    co_return co_await store_from(request, origin);
+  }
+  registry::StoredBlob local{.digest = request.digest, .size = (*reader)->size(), .where = {}};
+  HANSA_CO_TRY(auto stored, co_await plane.renew(std::move(local)));
+  co_return co_await plane.link(request.target.local, std::move(stored), request.target.client().identity());
+}
+
+// The blob goes straight to the bucket, and clients read it from there afterwards.
+io::Task<Result<void>> BlobLoader::load_past_cache(const Attempt& attempt) {
+  HANSA_CO_TRY(const bool elsewhere, co_await owners_.store(attempt.request));
+  if (elsewhere) co_return Result<void>{};
+  const auto origin = make_origin(attempt, {});
+  HANSA_CO_TRY(const auto permit, co_await origin->admit());
+  co_return co_await store_from(attempt.request, *origin);
+}
+
+io::Task<Result<void>> BlobLoader::store_from(const BlobRequest& request, blob::BlobOrigin& origin) {
+  registry::BlobPlane& plane = context_.ports.plane;
+  const Target& target = request.target;
+  const std::string id = "mirror-" + context_.ports.random.hex(staged_id_bytes);
+  HANSA_CO_TRY(const auto staged, co_await plane.stage(id, target.local, request.digest.algorithm()));
+  auto stored = co_await fill_staged(plane, *staged, request.digest, origin);
+  Result<void> linked = stored ? Result<void>{} : stored.error();
+  if (stored) linked = co_await plane.link(target.local, *std::move(stored), target.client().identity());
+  if (!linked) HANSA_CO_CHECK(co_await plane.discard_staged(id));
+  co_return linked;
+}
+
+}  // namespace hansa::mirror

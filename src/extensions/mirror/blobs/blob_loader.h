@@ -1,0 +1,53 @@
+// BlobLoader brings one blob into one repository: it reuses a stored copy or downloads the blob, and commits the link.
+//
+// A digest alone entitles a repository to nothing. The repository gets bytes that were downloaded for another one only
+// if they came from the same upstream with the same credentials, or if everyone may read the other repository, and in
+// both cases only if its own upstream repository has the blob too.
+//
+// Thread safety: load() must run on the executor of the scope that was given to run().
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <string>
+#include <utility>
+
+#include "extensions/mirror/blobs/arrival.h"
+#include "extensions/mirror/blobs/upstream_origin.h"
+#include "store/blob/fetch/fetcher.h"
+
+namespace hansa::mirror {
+
+class BlobLoader {
+ public:
+  BlobLoader(Context& context, const Owners& owners);
+  void run(io::TaskScope& scope) { fetcher_.run(scope); }
+
+  // Reports every stage but the last to `arrival`.
+  io::Task<Result<void>> load(BlobRequest request, std::shared_ptr<Arrival> arrival);
+
+ private:
+  struct Attempt {
+    BlobRequest request;
+    std::shared_ptr<Arrival> arrival;
+    std::shared_ptr<OriginReport> report = std::make_shared<OriginReport>();
+  };
+
+  io::Task<Result<bool>> reuse_stored(const BlobRequest& request);
+  io::Task<Result<void>> download(const Attempt& attempt, blob::FetchKey key, bool may_follow);
+  io::Task<Result<void>> link_downloaded(const Attempt& attempt);
+  io::Task<Result<void>> load_past_cache(const Attempt& attempt);
+  // Stages the bytes of `origin` through the plane and links them.
+  io::Task<Result<void>> store_from(const BlobRequest& request, blob::BlobOrigin& origin);
+  std::unique_ptr<UpstreamOrigin> make_origin(const Attempt& attempt, std::vector<io::NodeId> owners);
+
+  Context& context_;
+  const Owners& owners_;
+  blob::Fetcher fetcher_;
+  std::map<std::pair<std::string, std::size_t>, io::Semaphore> downloads_;  // By upstream name and pool.
+  std::map<blob::FetchKey, int> unlinked_;  // Verified downloads whose link is being committed, with their number.
+};
+
+}  // namespace hansa::mirror

@@ -1,0 +1,146 @@
+#include "extensions/mirror/blobs/mirrored_blobs.h"
+
+#include <utility>
+
+#include "registry/auth/access.h"
+#include "store/blob/fetch/transfer.h"
+#include "store/blob/reader_body.h"
+
+namespace hansa::mirror {
+namespace {
+
+constexpr std::size_t max_arrivals = 4096;  // Per upstream.
+// A download that another mirror joins may itself be waiting for that mirror. After this time without a first byte, the
+// request gets a download of its own, whose Via reveals the loop.
+constexpr io::Duration loop_suspicion = std::chrono::seconds(15);
+// A peer gets an answer after this time at the latest, so that its connection does not time out.
+constexpr io::Duration peer_poll_interval = std::chrono::seconds(25);
+
+std::string arrival_key(const BlobRequest& request) {
+  const Target& target = request.target;
+  return target.local.text() + "@" + request.digest.text() + " " + target.client().identity() +
+         (request.separate ? joined(target.source.via) : "");
+}
+
+}  // namespace
+
+Result<std::shared_ptr<Arrival>> MirroredBlobs::join(const BlobRequest& request) {
+  const std::string key = arrival_key(request);
+  const MutexLock guard(mutex_);
+  std::size_t& count = counts_[request.target.name()];
+  if (count >= max_arrivals && !arrivals_.contains(key)) {
+    return make_error(ErrorCode::too_many, Subject::blob, "too many blobs are being mirrored; try again later");
+  }
+  std::shared_ptr<Arrival>& arrival = arrivals_[key];
+  const bool is_new = arrival == nullptr;
+  if (is_new) {
+    arrival = std::make_shared<Arrival>();
+    ++count;
+  }
+  if (!request.target.source.background) arrival->urgent = true;
+  if (is_new) context_.spawn("mirror blob", [this, request, arrival] { return load(request, arrival); });
+  return arrival;
+}
+
+bool MirroredBlobs::is_running(const BlobRequest& request) const {
+  const MutexLock guard(mutex_);
+  return arrivals_.contains(arrival_key(request));
+}
+
+io::Task<void> MirroredBlobs::load(BlobRequest request, std::shared_ptr<Arrival> arrival) {
+  const Result<void> result = co_await loader_.load(request, arrival);
+  const MutexLock guard(mutex_);
+  arrivals_.erase(arrival_key(request));
+  --counts_[request.target.name()];
+  arrival->set_ended(result);
+}
+
+io::Task<Result<std::shared_ptr<Arrival>>> MirroredBlobs::begin(BlobRequest request) {
+  HANSA_CO_TRY(auto arrival, join(request));
+  if (request.target.source.via.size() > 1 && !request.separate) {
+    const auto state = co_await io::with_deadline(loop_suspicion, arrival->wait(Arrival::Stage::arriving));
+    if (state || state.error().code != ErrorCode::timeout) co_return arrival;
+    request.separate = true;
+    HANSA_CO_TRY(arrival, join(request));
+  }
+  HANSA_CO_CHECK(co_await arrival->wait(Arrival::Stage::arriving));
+  co_return arrival;
+}
+
+io::Task<Result<MirroredBlobs::Opened>> MirroredBlobs::open(BlobRequest request, bool to_end) {
+  blob::FetchStore& local = context_.ports.plane.fetch_store();
+  HANSA_CO_TRY(const auto arrival, co_await begin(request));
+  Arrival::State state = arrival->state();
+  const bool downloading = state.partial != nullptr || state.verified;
+  Opened opened{.reader = nullptr, .shared = arrival->claimed.exchange(true) || !downloading};
+  // The caller took the end from the declared size, but may have joined a download of another size.
+  if (state.partial && request.size && *request.size != state.partial->size()) to_end = false;
+  // If all of a blob would be withheld, waiting costs nothing and lets a failure become a status code.
+  if (to_end && state.stage == Arrival::Stage::arriving && state.partial->size() > blob::withheld_tail) {
+    if (auto staged = co_await local.read_staged(state.partial->staged_id())) {
+      opened.reader = std::make_shared<blob::PartialBlobReader>(state.partial, *std::move(staged));
+      co_return opened;
+    }
+  }
+  HANSA_CO_TRY(state, co_await arrival->wait(Arrival::Stage::verified));
+  if (state.verified) opened.reader = (co_await local.open(request.digest)).value_or(nullptr);
+  if (opened.reader) co_return opened;
+  HANSA_CO_TRY(state, co_await arrival->wait(Arrival::Stage::ended));
+  if (state.error) co_return *state.error;
+  co_return opened;
+}
+
+io::Task<Result<void>> MirroredBlobs::store(BlobRequest request) {
+  if (!is_running(request)) {
+    HANSA_CO_TRY(const bool elsewhere, co_await owners_.store(request));
+    if (elsewhere) co_return Result<void>{};
+  }
+  HANSA_CO_TRY(const auto arrival, co_await begin(std::move(request)));
+  HANSA_CO_TRY(const auto state, co_await arrival->wait(Arrival::Stage::ended));
+  if (state.error) co_return *state.error;
+  co_return Result<void>{};
+}
+
+// ---- Requests of other members --------------------------------------------------------------------------------------
+
+void MirroredBlobs::serve(cluster::PeerDispatch& dispatch) {
+  for (const std::string_view verb : {blob_verb, store_verb}) {
+    dispatch.on(std::string(verb), [this](io::NodeId, io::PeerRequest call) { return answer_peer(std::move(call)); });
+  }
+}
+
+io::Task<Result<io::PeerResponse>> MirroredBlobs::answer_peer(io::PeerRequest call) {
+  if (stopped_) co_return make_error(ErrorCode::unavailable, "this member is stopping");
+  HANSA_CO_TRY(auto request, decode_owner_request(call.arguments, *context_.upstreams()));
+  auto done = co_await io::with_deadline(peer_poll_interval, work_for_peer(std::move(request), call.verb == blob_verb));
+  if (done) co_return done;
+  const Error& error = done.error();
+  if (error.code == ErrorCode::timeout) co_return io::PeerResponse{.result = encode_owner_wait(), .body = nullptr};
+  // If this node is the problem, the caller should go on to the next member.
+  if (blob::is_local_error(error.code) || error.code == ErrorCode::too_many) {
+    co_return make_error(ErrorCode::unavailable, Subject::blob, error.message);
+  }
+  co_return io::PeerResponse{.result = encode_owner_error(error), .body = nullptr};
+}
+
+io::Task<Result<io::PeerResponse>> MirroredBlobs::work_for_peer(OwnerRequest request, bool wants_bytes) {
+  const BlobRequest& wanted = request.blob;
+  if (!wants_bytes) {
+    HANSA_CO_CHECK(co_await store(wanted));
+    co_return io::PeerResponse{.result = "{}", .body = nullptr};
+  }
+  HANSA_CO_TRY(auto opened, co_await open(wanted, true));
+  if (!opened.reader) {
+    registry::BlobPull pull;
+    pull.offset = request.offset;
+    const auth::Access member({}, auth::allow_everything());
+    HANSA_CO_TRY(auto stored,
+                 co_await context_.ports.registry.get_blob(member, wanted.target.local, wanted.digest, pull));
+    opened.reader = std::move(stored.reader);
+  }
+  const std::uint64_t size = opened.reader->size();
+  co_return io::PeerResponse{.result = encode_owner_size(size),
+                             .body = std::make_shared<blob::ReaderBody>(std::move(opened.reader), request.offset)};
+}
+
+}  // namespace hansa::mirror

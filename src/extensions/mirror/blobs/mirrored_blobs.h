@@ -1,0 +1,58 @@
+// MirroredBlobs lets all clients, peers and background jobs that need a blob in a repository share one BlobLoader call,
+// which continues if they are cancelled. It checks no permissions.
+//
+// The methods fail with ErrorCode::not_found or denied if the upstream says so, with ErrorCode::unavailable for other
+// failures of the upstream, and with the errors of a push.
+//
+// Thread safety: may be used from any executor.
+#pragma once
+
+#include <atomic>
+#include <cstddef>
+#include <map>
+#include <memory>
+#include <string>
+
+#include "extensions/mirror/blobs/blob_loader.h"
+
+namespace hansa::mirror {
+
+class MirroredBlobs {
+ public:
+  struct Opened {
+    std::shared_ptr<blob::BlobReader> reader;  // Null if the repository contains the blob now.
+    bool shared = false;                       // The caller did not cause a download.
+  };
+
+  MirroredBlobs(Context& context, const Owners& owners)
+      : context_(context), owners_(owners), loader_(context, owners) {}
+  void run(io::TaskScope& scope) { loader_.run(scope); }
+  void serve(cluster::PeerDispatch& dispatch);
+  // Makes later requests of peers fail, so that they turn to the next member. Call it when the scope is cancelled.
+  void stop_serving() { stopped_ = true; }
+
+  // If the caller reads `to_end`, returns when the first bytes have arrived, and the reader withholds the last ones
+  // until the digest has matched (H11). Otherwise returns when it has matched.
+  io::Task<Result<Opened>> open(BlobRequest request, bool to_end);
+  // Returns when the repository contains the blob. The bytes need not pass through this node.
+  io::Task<Result<void>> store(BlobRequest request);
+
+ private:
+  // Starts or joins the arrival, and waits until it has left Stage::starting.
+  io::Task<Result<std::shared_ptr<Arrival>>> begin(BlobRequest request);
+  Result<std::shared_ptr<Arrival>> join(const BlobRequest& request);
+  bool is_running(const BlobRequest& request) const;
+  io::Task<void> load(BlobRequest request, std::shared_ptr<Arrival> arrival);
+  io::Task<Result<io::PeerResponse>> answer_peer(io::PeerRequest call);
+  io::Task<Result<io::PeerResponse>> work_for_peer(OwnerRequest request, bool wants_bytes);
+
+  Context& context_;
+  const Owners& owners_;
+  BlobLoader loader_;
+  std::atomic<bool> stopped_ = false;
+  mutable Mutex mutex_;
+  std::map<std::string, std::shared_ptr<Arrival>> arrivals_ HANSA_GUARDED_BY(mutex_);
+  std::map<std::string, std::size_t> counts_ HANSA_GUARDED_BY(mutex_);  // Of arrivals, by upstream name.
+};
+
+}  // namespace hansa::mirror

@@ -1,0 +1,159 @@
+#include "extensions/mirror/blobs/upstream_origin.h"
+
+#include <string>
+
+#include "base/io/stall_timeout.h"
+#include "base/io/wait.h"
+
+namespace hansa::mirror {
+namespace {
+
+constexpr io::Duration download_queue_timeout = std::chrono::minutes(10);
+constexpr int max_owner_failures = 2;     // In a row without progress, before the next member is asked.
+constexpr int max_upstream_failures = 4;  // In a row without progress.
+constexpr io::Duration resume_delay = std::chrono::milliseconds(250);  // Grows with each failure.
+// A background request may be waiting for a slot or for a retryDelay of minutes. After a client has joined, it has
+// between one and two of these intervals to get its answer, and is then repeated in the foreground.
+constexpr io::Duration urgency_check_interval = std::chrono::milliseconds(500);
+
+// Counts the bytes of a download, and enforces its size and its deadline.
+class UpstreamBody final : public io::ByteSource {
+ public:
+  UpstreamBody(Context& context, std::shared_ptr<const Upstream> upstream, std::shared_ptr<io::ByteSource> body,
+               std::uint64_t expected, io::MonotonicTime deadline)
+      : context_(context),
+        upstream_(std::move(upstream)),
+        body_(std::move(body)),
+        left_(expected),
+        deadline_(deadline) {}
+
+  io::Task<Result<std::size_t>> read(Bytes out) override {
+    if (context_.ports.clock.monotonic() > deadline_)
+      co_return make_error(ErrorCode::timeout, "syncTimeout has passed");
+    HANSA_CO_TRY(const std::size_t count, co_await body_->read(out));
+    context_.count(upstream_->client->name(), &Counters::fetched_bytes, count);
+    if (count > left_) co_return make_error(ErrorCode::invalid, "more bytes arrived than the size of the blob");
+    if (count == 0 && left_ > 0) co_return make_error(ErrorCode::disconnected, "the download ended early");
+    left_ -= count;
+    co_return count;
+  }
+
+ private:
+  Context& context_;
+  const std::shared_ptr<const Upstream> upstream_;  // Must outlive body_.
+  const std::shared_ptr<io::ByteSource> body_;
+  std::uint64_t left_;
+  const io::MonotonicTime deadline_;
+};
+
+}  // namespace
+
+UpstreamOrigin::UpstreamOrigin(Dependencies deps, BlobRequest request, std::vector<io::NodeId> owners,
+                               std::shared_ptr<const std::atomic<bool>> urgent, std::shared_ptr<OriginReport> report)
+    : deps_(deps),
+      request_(std::move(request)),
+      owners_(std::move(owners)),
+      urgent_(std::move(urgent)),
+      report_(std::move(report)),
+      deadline_(deps.context.ports.clock.monotonic() + request_.target.upstream->settings.sync_timeout) {}
+
+io::Task<Result<io::Semaphore::Permit>> UpstreamOrigin::admit() {
+  return deps_.downloads.take(download_queue_timeout);
+}
+
+Result<void> UpstreamOrigin::accept_size(std::uint64_t size) {
+  if (request_.size.value_or(size) != size) {
+    return make_error(ErrorCode::invalid,
+                      "it has " + std::to_string(size) + " bytes, not the expected " + std::to_string(*request_.size));
+  }
+  request_.size = size;
+  began_ = true;
+  return {};
+}
+
+io::Task<Result<blob::Transfer>> UpstreamOrigin::open(blob::FetchStatus status) {
+  if (began_ && status.offset == request_.size) co_return blob::Transfer{.size = status.offset, .body = nullptr};
+  if (!*urgent_) {
+    request_.target.source.background = true;
+    auto opened = co_await open_until_urgent(status.offset);
+    if (opened || opened.error().code != ErrorCode::timeout || !*urgent_) co_return opened;
+  }
+  request_.target.source.background = false;
+  co_return co_await open_first_source(status.offset);
+}
+
+io::Task<Result<blob::Transfer>> UpstreamOrigin::open_until_urgent(std::uint64_t offset) {
+  std::uint64_t checks = 0;
+  bool was_urgent = false;
+  io::StallLimit limit = [] { return urgency_check_interval; };
+  io::ProgressCounter progress = [&] { return std::exchange(was_urgent, urgent_->load()) ? checks : ++checks; };
+  co_return co_await io::with_stall_timeout(std::move(limit), std::move(progress), open_first_source(offset));
+}
+
+io::Task<Result<blob::Transfer>> UpstreamOrigin::open_first_source(std::uint64_t offset) {
+  for (; !owners_.empty(); owners_.erase(owners_.begin())) {
+    auto answer = co_await deps_.owners.open(owners_.front(), request_, offset);
+    if (!answer && answer.error().code == ErrorCode::cancelled) co_return answer.error();
+    if (!answer) {
+      deps_.context.ports.log.warn(
+          "failed to stream a mirrored blob from a peer",
+          {{"node", owners_.front().value()}, {"digest", request_.digest.text()}, {"error", answer.error().message}});
+      continue;
+    }
+    report_->from_owner = true;
+    final_ = !*answer;
+    if (*answer) HANSA_CO_CHECK(accept_size((*answer)->size));
+    co_return *std::move(answer);
+  }
+  report_->from_owner = false;
+  co_return co_await open_upstream(offset);
+}
+
+io::Task<Result<blob::Transfer>> UpstreamOrigin::open_upstream(std::uint64_t offset) {
+  const Target& target = request_.target;
+  HANSA_CO_TRY(auto download, co_await target.client().open_blob(target.source, request_.digest, offset));
+  if (!download.size) download.size = request_.size;
+  if (!download.size) {
+    // The open download may hold the last request that the client allows at a time.
+    download.body.reset();
+    HANSA_CO_TRY(request_.size, co_await target.client().head_blob(target.source, request_.digest));
+    co_return co_await open_upstream(offset);
+  }
+  HANSA_CO_CHECK(accept_size(*download.size));
+  co_return blob::Transfer{
+      .size = *download.size,
+      .body = std::make_shared<UpstreamBody>(deps_.context, target.upstream, std::move(download.body),
+                                             *download.size - offset, deadline_)};
+}
+
+Error UpstreamOrigin::give_up(Error error) {
+  if (!final_ && error.code != ErrorCode::not_found && error.code != ErrorCode::denied) {
+    error = make_error(ErrorCode::unavailable, Subject::blob,
+                       "cannot fetch blob " + request_.digest.text() + " from the upstream " + request_.target.name() +
+                           ": " + error.message);
+  }
+  if (!final_) deps_.context.note_failure(request_.target, error);
+  report_->error = error;
+  return error;
+}
+
+io::Task<Result<void>> UpstreamOrigin::recover(Error error, blob::FetchStatus status) {
+  if (error.code == ErrorCode::cancelled) co_return error;
+  const bool definite = final_ || error.code == ErrorCode::invalid || error.code == ErrorCode::not_found ||
+                        error.code == ErrorCode::denied;
+  // The upstream's client has already repeated a request that got no answer.
+  if (definite || !began_ || deps_.context.ports.clock.monotonic() > deadline_) co_return give_up(std::move(error));
+  if (status.offset > std::exchange(reached_, status.offset)) failures_ = 0;
+  ++failures_;
+  if (owners_.empty()) {
+    if (failures_ >= max_upstream_failures) co_return give_up(std::move(error));
+    co_return co_await io::sleep_for((failures_ - 1) * resume_delay);
+  }
+  if (failures_ >= max_owner_failures) {
+    owners_.erase(owners_.begin());
+    failures_ = 0;
+  }
+  co_return Result<void>{};
+}
+
+}  // namespace hansa::mirror

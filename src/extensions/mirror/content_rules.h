@@ -1,0 +1,82 @@
+// The rules that select what is mirrored from one upstream, and under which names (zot's `content` and `platforms`).
+//
+// Thread safety: all classes are immutable, cheap to copy and thread-safe.
+#pragma once
+
+#include <memory>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "base/oci/name.h"
+#include "base/result.h"
+
+namespace hansa::mirror {
+
+// The platform of an entry in an index. All fields are empty if the entry has none.
+struct Platform {
+  std::string os;
+  std::string architecture;
+  std::string variant = {};
+  std::string os_version = {};
+  bool operator==(const Platform&) const = default;
+};
+
+// Selects children of an index. The default value selects all of them.
+class PlatformFilter {
+ public:
+  // An entry is "os/arch", "os/arch/variant", a bare architecture of Linux, a bare operating system, or "" for children
+  // without a platform. The suffix ",osver=10.0.20348" selects one build of Windows. An empty list selects everything.
+  // Fails with invalid(config).
+  static Result<PlatformFilter> parse(const std::vector<std::string>& entries);
+  // Compares after resolving aliases, such as "aarch64" and "arm64/v8" for "arm64". A child that is itself an index and
+  // has no platform should be followed without asking.
+  bool selects(const Platform& platform) const;
+
+ private:
+  std::vector<Platform> wanted_;
+};
+
+// One entry of `content`, as it is configured.
+struct ContentSettings {
+  std::string prefix;  // A glob pattern for the upstream's repository names.
+  std::optional<std::string> tag_regex = std::nullopt;
+  std::optional<std::string> tag_exclude_regex = std::nullopt;
+  std::optional<bool> semver = std::nullopt;
+  std::string destination = {};
+  bool strip_prefix = false;
+  std::optional<std::vector<std::string>> platforms = std::nullopt;  // Unset selects the upstream's `platforms`.
+  bool operator==(const ContentSettings&) const = default;
+};
+
+// The first matching entry decides. Without entries, as in the default value, every name maps to itself and every tag
+// is selected.
+class ContentRules {
+ public:
+  // Fails with invalid(config), and names the entry and the key.
+  static Result<ContentRules> compile(const std::vector<ContentSettings>& content,
+                                      const std::vector<std::string>& platforms);
+
+  // Map a name in either direction, and return nullopt if no entry matches. upstream_name() runs for every request.
+  std::optional<oci::RepositoryName> local_name(const oci::RepositoryName& upstream) const;
+  std::optional<oci::RepositoryName> upstream_name(const oci::RepositoryName& local) const;
+
+  // These two take the name at the upstream. As in zot, they apply only to periodic sync.
+  bool selects_tag(const oci::RepositoryName& upstream, const oci::Tag& tag) const;
+  PlatformFilter platforms(const oci::RepositoryName& upstream) const;
+
+  // Returns true if periodic sync would copy some tag of the upstream to this local tag.
+  bool selects_local_tag(const oci::RepositoryName& local, const oci::Tag& tag) const;
+  // Returns true if an entry matches the name, even if that entry maps it to no valid local name.
+  bool selects_repository(const oci::RepositoryName& upstream) const;
+  // Returns the upstream's names that the prefixes spell out, such as "alpine" or "library/{redis,nginx}", sorted.
+  std::vector<oci::RepositoryName> literal_names() const;
+  // Returns true if other names than literal_names() can match, so that only the upstream's catalog reveals them.
+  bool needs_catalog() const;
+
+ private:
+  struct Compiled;
+  std::shared_ptr<const Compiled> compiled_;  // Null in the default value.
+};
+
+}  // namespace hansa::mirror

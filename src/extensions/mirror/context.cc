@@ -1,0 +1,63 @@
+#include "extensions/mirror/context.h"
+
+#include "base/crypto/mac.h"
+
+namespace hansa::mirror {
+namespace {
+
+constexpr std::size_t via_id_digits = 16;
+
+// Keeps the function, and so its captures, alive while its task runs.
+io::Task<void> run_owned(std::function<io::Task<void>()> make_task) {
+  co_await make_task();
+}
+
+}  // namespace
+
+Context::Context(Ports given, const std::string& secret)
+    : ports(std::move(given)), id(crypto::hmac_sha256_hex(secret, "mirror id").substr(0, via_id_digits)) {}
+
+void Context::set_upstreams(Upstreams upstreams) {
+  auto replacement = std::make_shared<const Upstreams>(std::move(upstreams));
+  const MutexLock guard(mutex_);
+  upstreams_.swap(replacement);
+  has_upstreams_ = !upstreams_->empty();
+  for (const auto& upstream : *upstreams_) counters_.try_emplace(upstream->client->name());
+}
+
+std::shared_ptr<const Upstreams> Context::upstreams() const {
+  const MutexLock guard(mutex_);
+  return upstreams_;
+}
+
+void Context::spawn(std::string_view name, std::function<io::Task<void>()> make_task) {
+  HANSA_ASSERT(scope_ != nullptr, "Mirror::start() must be called before the first request");
+  scope_->executor().post([scope = scope_, name, make_task = std::move(make_task)]() mutable {
+    scope->spawn(name, run_owned(std::move(make_task)));
+  });
+}
+
+void Context::count(const std::string& upstream, std::uint64_t Counters::* counter, std::uint64_t amount) {
+  const MutexLock guard(mutex_);
+  counters_[upstream].*counter += amount;
+}
+
+void Context::note_failure(const Target& target, const Error& error) {
+  if (error.code == ErrorCode::not_found || error.code == ErrorCode::cancelled) return;
+  count(target.name(), &Counters::failures);
+  ports.log.warn("failed to fetch from an upstream",
+                 {{"endpoint", target.name()}, {"repository", target.local.text()}, {"error", error.message}});
+}
+
+std::map<std::string, Counters> Context::counters() const {
+  const MutexLock guard(mutex_);
+  return counters_;
+}
+
+std::string joined(const upstream::Via& via) {
+  std::string text;
+  for (const std::string& id : via) text += " " + id;
+  return text;
+}
+
+}  // namespace hansa::mirror

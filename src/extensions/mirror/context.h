@@ -1,0 +1,62 @@
+// What the parts of a mirror share. Private to this module.
+//
+// Thread safety: all methods are thread-safe.
+#pragma once
+
+#include <atomic>
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <memory>
+#include <string>
+#include <string_view>
+#include <utility>
+
+#include "base/mutex.h"
+#include "extensions/mirror/mirror.h"
+
+namespace hansa::mirror {
+
+// A repository at an upstream, and the local repository that mirrors it.
+struct Target {
+  std::shared_ptr<const Upstream> upstream;
+  oci::RepositoryName local;
+  upstream::Source source;
+
+  upstream::Client& client() const { return *upstream->client; }
+  const std::string& name() const { return upstream->client->name(); }
+};
+
+class Context {
+ public:
+  Context(Ports given, const std::string& secret);
+
+  const Ports ports;
+  const std::string id;  // Of this registry in upstream::Via. All members have the same.
+
+  void set_upstreams(Upstreams upstreams);
+  std::shared_ptr<const Upstreams> upstreams() const;
+  bool has_upstreams() const { return has_upstreams_.load(std::memory_order_relaxed); }  // Takes no lock.
+
+  // Call it once, before anything is spawned.
+  void set_scope(io::TaskScope& scope) { scope_ = &scope; }
+  // Runs a task that outlives the request that needs it. `name` must be a string literal.
+  void spawn(std::string_view name, std::function<io::Task<void>()> make_task);
+
+  void count(const std::string& upstream, std::uint64_t Counters::* counter, std::uint64_t amount = 1);
+  // Counts and logs a failure of an upstream. Ignores ErrorCode::not_found and cancellation.
+  void note_failure(const Target& target, const Error& error);
+  std::map<std::string, Counters> counters() const;
+
+ private:
+  io::TaskScope* scope_ = nullptr;
+  std::atomic<bool> has_upstreams_ = false;
+  mutable Mutex mutex_;
+  std::shared_ptr<const Upstreams> upstreams_ HANSA_GUARDED_BY(mutex_) = std::make_shared<const Upstreams>();
+  std::map<std::string, Counters> counters_ HANSA_GUARDED_BY(mutex_);
+};
+
+// Returns the ids as one string, for use in keys.
+std::string joined(const upstream::Via& via);
+
+}  // namespace hansa::mirror

@@ -1,0 +1,62 @@
+// Copier copies one image from an upstream, completely. Periodic sync decides what to copy and calls it.
+//
+// Thread safety: may be called concurrently from any executor.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <vector>
+
+#include "base/io/task.h"
+#include "base/oci/name.h"
+#include "extensions/mirror/settings.h"
+
+namespace hansa::mirror {
+
+// Amounts to add to a running total. They cover the blobs that the repository lacked.
+struct CopyProgress {
+  std::uint64_t found_bytes = 0;  // Newly known to be needed.
+  std::uint64_t done_bytes = 0;   // Newly arrived.
+};
+
+struct CopyRequest {
+  std::shared_ptr<const Upstream> upstream;  // Its settings decide about signatures and the time limit.
+  oci::RepositoryName remote;
+  oci::RepositoryName local;
+  oci::Reference reference;
+  PlatformFilter platforms = {};
+  bool referrers = true;  // Also copy referrers, recursively, and legacy cosign tags if the settings ask for them.
+  std::function<void(CopyProgress)> on_progress = nullptr;  // Is called on the caller's executor.
+  // All tags of `remote`, sorted, if the caller has just listed them. Absent cosign tags then cost no request.
+  std::shared_ptr<const std::vector<oci::Tag>> listed_tags = nullptr;
+};
+
+enum class CopyResult : std::uint8_t {
+  copied,      // Something was stored, or the tag was moved.
+  unchanged,   // Everything was here already, and nothing was committed.
+  pushed_tag,  // A client pushed the tag here, or changed it during the copy. It was left alone.
+  not_signed,  // Skipped because of UpstreamSettings::only_signed.
+};
+
+struct CopyOutcome {
+  CopyResult result = CopyResult::unchanged;
+  oci::Digest digest = {};          // Unset for `pushed_tag`.
+  std::uint64_t manifests = 0;      // The number of manifests that were stored.
+  std::uint64_t fetched_bytes = 0;  // The size of the blobs that the repository lacked.
+};
+
+class Copier {
+ public:
+  virtual ~Copier() = default;
+  // Copies the manifest, its selected children and their blobs, and then sets the tag. A second call continues after a
+  // failure, and concurrent copies and pulls share their downloads. Fails with the errors of upstream::Client, with
+  // ErrorCode::timeout after UpstreamSettings::sync_timeout, and with the errors of a push.
+  virtual io::Task<Result<CopyOutcome>> copy(CopyRequest request) = 0;
+};
+
+// Returns true for the tags that belong to another manifest and are copied with it: "sha256-<hex>", and the same with
+// a suffix such as ".sig".
+bool is_attachment_tag(const oci::Tag& tag);
+
+}  // namespace hansa::mirror

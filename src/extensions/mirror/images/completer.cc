@@ -1,0 +1,116 @@
+#include "extensions/mirror/images/completer.h"
+
+#include <algorithm>
+#include <optional>
+#include <utility>
+#include <vector>
+
+namespace hansa::mirror {
+namespace {
+
+constexpr std::size_t incomplete_page = 64;
+constexpr io::Duration max_completion_backoff = std::chrono::minutes(30);
+
+std::string key_of(const catalog::IncompleteId& id) {
+  return catalog::keys::incomplete(id.repository, id.digest);
+}
+
+}  // namespace
+
+io::Task<void> Completer::run() {
+  do {
+    const auto scanned = co_await scan();
+    if (!scanned) context_.ports.log.debug("failed to list incomplete manifests", {{"error", scanned.error().message}});
+  } while (co_await io::sleep_for(interval_));
+}
+
+io::Task<Result<void>> Completer::scan() {
+  {
+    const io::MonotonicTime now = context_.ports.clock.monotonic();
+    const MutexLock guard(mutex_);
+    std::erase_if(backoffs_, [now](const auto& entry) { return now - entry.second.until > max_completion_backoff; });
+  }
+  std::optional<catalog::IncompleteId> after;
+  while (true) {
+    std::vector<catalog::IncompleteId> ids;
+    {
+      HANSA_CO_TRY(auto view, context_.ports.catalog.snapshot());
+      HANSA_CO_TRY(ids, catalog::list_incomplete(view, after, incomplete_page));
+    }
+    for (const catalog::IncompleteId& id : ids) {
+      if (!is_due(key_of(id)) || !owners_.before_self(id.digest).empty()) continue;
+      HANSA_CO_TRY(auto view, context_.ports.catalog.snapshot());
+      const auto stored = catalog::incomplete_manifest(view, id.repository, id.digest);
+      // The attempt reports a record that cannot be read.
+      request(stored && *stored ? (*stored)->record.upstream : std::string(), id);
+    }
+    if (ids.size() < incomplete_page) co_return Result<void>{};
+    after = ids.back();
+    co_await io::yield();
+  }
+}
+
+bool Completer::is_due(const std::string& key) {
+  const MutexLock guard(mutex_);
+  const auto entry = backoffs_.find(key);
+  return entry == backoffs_.end() || entry->second.until <= context_.ports.clock.monotonic();
+}
+
+void Completer::request(const std::string& upstream, catalog::IncompleteId id) {
+  queue_.add(upstream, key_of(id), [this, id] { return attempt(id); });
+}
+
+io::Task<void> Completer::attempt(catalog::IncompleteId id) {
+  const auto done = co_await complete(id);
+  const MutexLock guard(mutex_);
+  if (done || done.error().code == ErrorCode::precondition || done.error().code == ErrorCode::cancelled) {
+    backoffs_.erase(key_of(id));
+    co_return;
+  }
+  Backoff& backoff = backoffs_[key_of(id)];
+  backoff.until = context_.ports.clock.monotonic() + backoff.delay;
+  backoff.delay = std::min(max_completion_backoff, std::max(interval_, 2 * backoff.delay));
+  context_.ports.log.warn(
+      "failed to complete a mirrored manifest",
+      {{"repository", id.repository.text()}, {"digest", id.digest.text()}, {"error", done.error().message}});
+}
+
+io::Task<Result<void>> Completer::complete(catalog::IncompleteId id) {
+  HANSA_CO_CHECK(co_await context_.ports.catalog.barrier());
+  catalog::IncompleteManifest record;
+  bool expired = false;
+  {
+    HANSA_CO_TRY(auto view, context_.ports.catalog.snapshot());
+    HANSA_CO_TRY(auto stored, catalog::incomplete_manifest(view, id.repository, id.digest));
+    if (!stored) co_return Result<void>{};
+    HANSA_CO_TRY(expired, catalog::has_expired(view, *stored));
+    record = std::move(stored->record);
+  }
+  if (expired) co_return co_await remove(id, "its blobs did not arrive in time");
+  HANSA_CO_TRY(const Document document, co_await parse_document(id.digest, record.media_type, record.body));
+  Result<void> done =
+      make_error(ErrorCode::unavailable, "the upstream " + record.upstream + " is no longer configured");
+  const auto upstreams = context_.upstreams();
+  for (const auto& upstream : *upstreams) {
+    const auto remote = upstream->rules.upstream_name(id.repository);
+    if (!remote || upstream->client->name() != record.upstream) continue;
+    const Target target{upstream, id.repository, {.repository = *remote, .via = {context_.id}, .background = true}};
+    done = co_await io::with_deadline(upstream->settings.sync_timeout, manifests_.complete(target, document));
+    if (done || done.error().code == ErrorCode::precondition || done.error().code == ErrorCode::cancelled) break;
+    // The checks of a push have rejected the manifest, and always will.
+    if (done.error().code == ErrorCode::invalid) co_return co_await remove(id, done.error().message);
+  }
+  co_return done;
+}
+
+io::Task<Result<void>> Completer::remove(catalog::IncompleteId id, std::string reason) {
+  catalog::Planner plan = [id](const catalog::Planning& planning) {
+    return plan_remove_incomplete(planning, id.repository, id.digest);
+  };
+  HANSA_CO_CHECK(co_await context_.ports.catalog.submit(std::move(plan)));
+  context_.ports.log.warn("removed a mirrored manifest that cannot be completed",
+                          {{"repository", id.repository.text()}, {"digest", id.digest.text()}, {"error", reason}});
+  co_return Result<void>{};
+}
+
+}  // namespace hansa::mirror

@@ -1,0 +1,184 @@
+#include "extensions/mirror/images/image_copy.h"
+
+#include <algorithm>
+
+#include "extensions/mirror/images/attachments.h"
+
+namespace hansa::mirror {
+namespace {
+
+Result<std::optional<catalog::ManifestState>> stored_manifest(Context& context, const Target& target,
+                                                              const oci::Digest& digest) {
+  HANSA_TRY(auto view, context.ports.catalog.snapshot());
+  return view.manifest(target.local, digest);
+}
+
+Result<bool> belongs_to_local_manifest(Context& context, const Target& target, const Document& document) {
+  HANSA_TRY(auto view, context.ports.catalog.snapshot());
+  HANSA_TRY(const bool child, view.is_child(target.local, document.digest));
+  if (child || !document.manifest->subject) return child;
+  const oci::Digest& subject = document.manifest->subject->digest;
+  HANSA_TRY(const auto complete, view.manifest(target.local, subject));
+  HANSA_TRY(const auto incomplete, view.mod_of(catalog::keys::incomplete(target.local, subject)));
+  return complete.has_value() || incomplete != 0;
+}
+
+// Returns true if the upstream named `other` mirrors the same repository as `target`, and is configured before it.
+bool is_earlier_upstream(const Upstreams& upstreams, const std::string& other, const Target& target) {
+  for (const auto& upstream : upstreams) {
+    if (!upstream->rules.upstream_name(target.local)) continue;
+    if (upstream->client->name() == target.name()) return false;
+    if (upstream->client->name() == other) return true;
+  }
+  return false;
+}
+
+}  // namespace
+
+io::Task<Result<bool>> is_allowed_by_digest(Context& context, Target target, Document document) {
+  if (!target.upstream->settings.only_signed) co_return true;
+  HANSA_CO_TRY(const bool belongs, belongs_to_local_manifest(context, target, document));
+  if (belongs) co_return true;
+  co_return co_await is_signed(std::move(target), document.digest);
+}
+
+io::Task<Result<CopyOutcome>> ImageCopy::copy_image(oci::Reference reference, PlatformFilter platforms, bool referrers,
+                                                    std::optional<oci::Tag> local_tag) {
+  HANSA_CO_CHECK(co_await context_.ports.catalog.barrier());
+  oci::Digest digest;
+  HANSA_CO_TRY(outcome_.result, co_await copy_root(std::move(reference), std::move(local_tag), platforms, digest));
+  if (outcome_.result != CopyResult::pushed_tag) outcome_.digest = digest;
+  if (outcome_.result != CopyResult::unchanged) co_return outcome_;
+  if (referrers) HANSA_CO_CHECK(co_await copy_attachments());
+  if (tag_moved_ || outcome_.manifests > 0) outcome_.result = CopyResult::copied;
+  co_return outcome_;
+}
+
+// Returns CopyResult::unchanged unless the manifest was skipped.
+io::Task<Result<CopyResult>> ImageCopy::copy_root(oci::Reference reference, std::optional<oci::Tag> local_tag,
+                                                  const PlatformFilter& platforms, oci::Digest& digest) {
+  const bool only_signed = target_.upstream->settings.only_signed;
+  const auto* tag = std::get_if<oci::Tag>(&reference);
+  if (tag == nullptr) {
+    digest = std::get<oci::Digest>(reference);
+    if (only_signed) {
+      HANSA_CO_TRY(auto document, co_await manifests_.fetch(target_, digest));
+      HANSA_CO_TRY(const bool allowed, co_await is_allowed_by_digest(context_, target_, std::move(document)));
+      if (!allowed) co_return CopyResult::not_signed;
+    }
+    HANSA_CO_CHECK(co_await copy_tree(digest, platforms, 0));
+    co_return CopyResult::unchanged;
+  }
+  catalog::TagClaim claim{local_tag.value_or(*tag), {}};
+  catalog::MirrorTag before;
+  {
+    HANSA_CO_TRY(auto view, context_.ports.catalog.snapshot());
+    HANSA_CO_TRY(before, catalog::mirror_tag(view, target_.local, claim.tag));
+  }
+  if (before.pushed || is_earlier_upstream(*context_.upstreams(), before.upstream, target_)) {
+    co_return CopyResult::pushed_tag;
+  }
+  claim.seen = before.version;
+  HANSA_CO_TRY(digest, co_await target_.client().resolve(target_.source, reference));
+  if (only_signed && before.digest != digest && !is_attachment_tag(*tag)) {
+    HANSA_CO_TRY(const bool allowed, co_await is_signed(target_, digest));
+    if (!allowed) co_return CopyResult::not_signed;
+  }
+  HANSA_CO_CHECK(co_await copy_tree(digest, platforms, 0));
+  const auto moved = co_await manifests_.set_tag(target_, digest, claim);
+  if (!moved && moved.error().code == ErrorCode::precondition) co_return CopyResult::pushed_tag;
+  if (!moved) co_return moved.error();
+  tag_moved_ = tag_moved_ || *moved;
+  co_return CopyResult::unchanged;
+}
+
+io::Task<Result<void>> ImageCopy::copy_tree(oci::Digest digest, const PlatformFilter& platforms, std::size_t depth,
+                                            std::optional<oci::Digest> subject) {
+  if (!visited_.insert(digest).second) co_return Result<void>{};
+  if (visited_.size() > max_copied_manifests || depth > max_index_depth) {
+    co_return make_error(ErrorCode::too_large, Subject::manifest,
+                         "an image of " + target_.name() + " has more than " + std::to_string(max_copied_manifests) +
+                             " manifests or more than " + std::to_string(max_index_depth) + " nested indexes");
+  }
+  HANSA_CO_TRY(const auto stored, stored_manifest(context_, target_, digest));
+  if (stored && stored->kind == oci::ManifestKind::image) {
+    present_.push_back(digest);
+    co_return Result<void>{};
+  }
+  HANSA_CO_TRY(auto document, co_await manifests_.find_incomplete(target_.local, digest));
+  if (!document) {
+    auto loaded = co_await (stored ? manifests_.read(target_.local, *stored) : manifests_.fetch(target_, digest));
+    // The upstream's index may be sparse, and its list of referrers may be outdated.
+    if (!loaded && loaded.error().code == ErrorCode::not_found && (depth > 0 || subject)) co_return Result<void>{};
+    HANSA_CO_TRY(document, std::move(loaded));
+  }
+  const auto& stated = document->manifest->subject;
+  if (subject && (!stated || stated->digest != *subject)) {
+    visited_.erase(digest);
+    co_return Result<void>{};
+  }
+  std::vector<oci::Digest> children;
+  if (!document->manifest->children.empty()) children = selected_children(*document, platforms);
+  for (const oci::Digest& child : children) HANSA_CO_CHECK(co_await copy_tree(child, platforms, depth + 1));
+  if (!stored) {
+    MirroredManifests::Progress on_progress = [this](CopyProgress progress) {
+      outcome_.fetched_bytes += progress.done_bytes;
+      if (on_progress_) on_progress_(progress);
+    };
+    HANSA_CO_CHECK(co_await manifests_.copy(target_, *document, std::move(on_progress)));
+    ++outcome_.manifests;
+    // Nothing retained the children until now, so a long copy may have lost the first ones to garbage collection.
+    for (const oci::Digest& child : children) {
+      HANSA_CO_TRY(const auto kept, stored_manifest(context_, target_, child));
+      if (kept || std::erase(present_, child) == 0) continue;
+      visited_.erase(child);
+      HANSA_CO_CHECK(co_await copy_tree(child, platforms, depth + 1));
+    }
+  }
+  present_.push_back(digest);
+  co_return Result<void>{};
+}
+
+io::Task<Result<std::size_t>> ImageCopy::copy_referrers(oci::Digest subject, std::vector<std::string> types) {
+  const auto listed = co_await target_.client().list_referrers(target_.source, subject);
+  if (!listed && listed.error().code == ErrorCode::not_found) co_return std::size_t{0};
+  if (!listed) co_return listed.error();
+  const PlatformFilter all;
+  for (const upstream::ListedReferrer& referrer : *listed) {
+    const std::string& type = referrer.artifact_type;
+    const bool wanted = types.empty() || type.empty() || std::ranges::find(types, type) != types.end();
+    if (!wanted || !oci::manifest_kind(referrer.descriptor.media_type)) continue;
+    HANSA_CO_CHECK(co_await copy_tree(referrer.descriptor.digest, all, 0, subject));
+  }
+  co_return listed->size();
+}
+
+io::Task<Result<void>> ImageCopy::copy_attachments() {
+  if (target_.upstream->settings.legacy_cosign_tags) {
+    // cosign signs the children of an index only together with the index, so they are rarely worth three requests each.
+    std::vector<oci::Digest> children = present_;
+    children.pop_back();
+    HANSA_CO_TRY(const bool any, co_await copy_cosign_tags(outcome_.digest));
+    if (!any && !listed_tags) children.clear();
+    for (const oci::Digest& child : children) HANSA_CO_CHECK(co_await copy_cosign_tags(child));
+  }
+  // Referrers are appended, so their own referrers are copied too.
+  for (std::size_t i = 0; i < present_.size(); ++i) HANSA_CO_CHECK(co_await copy_referrers(present_[i], {}));
+  co_return Result<void>{};
+}
+
+io::Task<Result<bool>> ImageCopy::copy_cosign_tags(oci::Digest subject) {
+  const PlatformFilter all;
+  bool any = false;
+  for (const std::string_view suffix : cosign_suffixes) {
+    const auto tag = cosign_tag(subject, suffix);
+    if (!tag || (listed_tags && !std::ranges::binary_search(*listed_tags, *tag))) continue;
+    oci::Digest digest;
+    const auto copied = co_await copy_root(*tag, std::nullopt, all, digest);
+    if (!copied && copied.error().code != ErrorCode::not_found) co_return copied.error();
+    any = any || copied.has_value();
+  }
+  co_return any;
+}
+
+}  // namespace hansa::mirror

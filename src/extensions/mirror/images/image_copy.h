@@ -1,0 +1,59 @@
+// ImageCopy is one complete copy of an image, or of the referrers of one manifest. It implements Copier::copy().
+//
+// Thread safety: an object serves one call.
+#pragma once
+
+#include <cstddef>
+#include <memory>
+#include <optional>
+#include <set>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "extensions/mirror/images/mirrored_manifests.h"
+
+namespace hansa::mirror {
+
+inline constexpr std::size_t max_copied_manifests = 4096;  // Per copy, including those that are here already.
+inline constexpr std::size_t max_index_depth = 8;
+
+class ImageCopy {
+ public:
+  ImageCopy(Context& context, MirroredManifests& manifests, Target target,
+            MirroredManifests::Progress on_progress = nullptr)
+      : context_(context), manifests_(manifests), target_(std::move(target)), on_progress_(std::move(on_progress)) {}
+
+  std::shared_ptr<const std::vector<oci::Tag>> listed_tags;  // As in CopyRequest.
+
+  // `local_tag` replaces the tag in `reference` as the tag to set.
+  io::Task<Result<CopyOutcome>> copy_image(oci::Reference reference, PlatformFilter platforms, bool referrers,
+                                           std::optional<oci::Tag> local_tag = std::nullopt);
+  // Copies the direct referrers with one of `types`, or with any type if that is empty. Returns how many the upstream
+  // listed.
+  io::Task<Result<std::size_t>> copy_referrers(oci::Digest subject, std::vector<std::string> types);
+
+ private:
+  io::Task<Result<CopyResult>> copy_root(oci::Reference reference, std::optional<oci::Tag> local_tag,
+                                         const PlatformFilter& platforms, oci::Digest& digest);
+  // Does nothing if `subject` is set and is not the subject of the manifest.
+  io::Task<Result<void>> copy_tree(oci::Digest digest, const PlatformFilter& platforms, std::size_t depth,
+                                   std::optional<oci::Digest> subject = std::nullopt);
+  io::Task<Result<void>> copy_attachments();
+  io::Task<Result<bool>> copy_cosign_tags(oci::Digest subject);  // Returns true if there is any.
+
+  Context& context_;
+  MirroredManifests& manifests_;
+  const Target target_;
+  const MirroredManifests::Progress on_progress_;
+  std::set<oci::Digest> visited_;
+  std::vector<oci::Digest> present_;  // The visited manifests that the repository contains, children first.
+  CopyOutcome outcome_;
+  bool tag_moved_ = false;
+};
+
+// Returns true if `only_signed` allows a manifest that a client asks for by its digest: one that is signed, is the
+// child of an index in the repository, or refers to a manifest in it.
+io::Task<Result<bool>> is_allowed_by_digest(Context& context, Target target, Document document);
+
+}  // namespace hansa::mirror

@@ -1,0 +1,199 @@
+#include "extensions/mirror/images/mirrored_manifests.h"
+
+#include <algorithm>
+#include <set>
+#include <utility>
+
+#include "registry/hooks.h"
+#include "registry/manifest_loader.h"
+
+namespace hansa::mirror {
+namespace {
+
+constexpr std::size_t parallel_blobs = 3;  // Per manifest.
+
+// The state of the tasks that fetch the blobs of one manifest, all on one executor.
+struct BlobBatch {
+  std::vector<oci::Descriptor> wanted;
+  std::size_t next = 0;
+  std::optional<Error> error = std::nullopt;
+};
+
+io::Task<void> work_on_batch(MirroredBlobs& blobs, const Target& target, BlobBatch& batch,
+                             const MirroredManifests::Progress& on_progress) {
+  while (!batch.error && batch.next < batch.wanted.size()) {
+    const oci::Descriptor& wanted = batch.wanted[batch.next++];
+    const auto stored = co_await blobs.store({.target = target, .digest = wanted.digest, .size = wanted.size});
+    if (stored && on_progress) on_progress({.done_bytes = wanted.size});
+    if (!stored && !batch.error) batch.error = stored.error();
+  }
+}
+
+catalog::Planner with_mirror_hook(const Ports& ports, registry::MirroredWrite write, catalog::Planner planner) {
+  if (ports.hooks == nullptr) return planner;
+  return registry::amended(std::move(planner), ports.hooks->before_mirroring(std::move(write)));
+}
+
+Result<void> require_incomplete(const catalog::Planning& planning, const catalog::MirrorChange& change) {
+  HANSA_TRY(const auto mod, planning.view.mod_of(catalog::keys::incomplete(change.repository, change.digest)));
+  if (mod != 0) return {};
+  return make_error(ErrorCode::precondition, Subject::manifest, "the manifest has been completed or deleted");
+}
+
+Result<void> require_record_space(const catalog::Planning& planning, const catalog::MirrorChange& change) {
+  HANSA_TRY(const auto mod, planning.view.mod_of(catalog::keys::incomplete(change.repository, change.digest)));
+  if (mod != 0) return {};
+  HANSA_TRY(const auto rows, planning.view.range(catalog::keys::incomplete_prefix, {}, max_incomplete_in_total));
+  if (rows.size() < max_incomplete_in_total) return {};
+  return make_error(ErrorCode::too_many, Subject::manifest, "too many manifests are waiting for their blobs");
+}
+
+}  // namespace
+
+io::Task<Result<Document>> parse_document(oci::Digest digest, std::string media_type, std::string body) {
+  Document document{
+      .digest = digest, .body = std::make_shared<const std::string>(std::move(body)), .manifest = nullptr};
+  auto parse = [&]() -> Result<oci::Manifest> {
+    if (oci::Digest::compute(digest.algorithm(), as_bytes(*document.body)) != digest) {
+      return make_error(ErrorCode::invalid, Subject::manifest, "the manifest does not match " + digest.text());
+    }
+    return oci::parse_manifest(media_type, as_bytes(*document.body));
+  };
+  HANSA_CO_TRY(auto manifest, co_await registry::offload_if_large(document.body->size(), std::move(parse)));
+  document.manifest = std::make_shared<const oci::Manifest>(std::move(manifest));
+  co_return document;
+}
+
+io::Task<Result<Document>> MirroredManifests::fetch(Target target, oci::Reference reference) {
+  HANSA_CO_TRY(auto fetched, co_await target.client().get_manifest(target.source, reference));
+  context_.count(target.name(), &Counters::fetched_bytes, fetched.body.size());
+  ByteBudget::Reservation reservation;
+  if (fetched.body.size() > catalog::max_incomplete_body) {
+    reservation = held_.reserve(target.name(), fetched.body.size());
+    if (!reservation) {
+      co_return make_error(ErrorCode::too_many, Subject::manifest,
+                           "too many large manifests of " + target.name() + " are being mirrored; try again later");
+    }
+  }
+  const auto* wanted = std::get_if<oci::Digest>(&reference);
+  HANSA_CO_TRY(auto document, co_await parse_document(wanted != nullptr ? *wanted : fetched.digest,
+                                                      std::move(fetched.media_type), std::move(fetched.body)));
+  document.reservation = std::move(reservation);
+  co_return document;
+}
+
+io::Task<Result<std::optional<Document>>> MirroredManifests::find_incomplete(oci::RepositoryName repository,
+                                                                             oci::Digest digest) {
+  catalog::IncompleteManifest record;
+  {
+    HANSA_CO_TRY(auto view, context_.ports.catalog.snapshot());
+    HANSA_CO_TRY(auto stored, catalog::incomplete_manifest(view, repository, digest));
+    if (!stored) co_return std::optional<Document>();
+    record = std::move(stored->record);
+  }
+  HANSA_CO_TRY(auto document, co_await parse_document(digest, std::move(record.media_type), std::move(record.body)));
+  co_return std::optional(std::move(document));
+}
+
+io::Task<Result<Document>> MirroredManifests::read(oci::RepositoryName repository, catalog::ManifestState state) {
+  registry::ManifestLoader loader(context_.ports.plane, 0);
+  HANSA_CO_TRY(const auto body, co_await loader.load(repository, state.digest, state.size));
+  co_return co_await parse_document(state.digest, std::move(state.media_type), *body);
+}
+
+Result<std::vector<oci::Descriptor>> MirroredManifests::missing_blobs(const Target& target, const Document& document) {
+  HANSA_TRY(auto view, context_.ports.catalog.snapshot());
+  std::vector<oci::Descriptor> missing;
+  std::set<oci::Digest> seen;
+  for (const oci::Descriptor& descriptor : document.manifest->blobs) {
+    HANSA_TRY(const auto present, view.blob(target.local, descriptor.digest));
+    if (!present && seen.insert(descriptor.digest).second) missing.push_back(descriptor);
+  }
+  return missing;
+}
+
+// Returns false if no blob is missing, or if the catalog refuses the record because of a limit.
+io::Task<Result<bool>> MirroredManifests::add_incomplete(const Target& target, const Document& document,
+                                                         const Claim& claim) {
+  HANSA_CO_TRY(const auto missing, missing_blobs(target, document));
+  if (missing.empty()) co_return false;
+  const catalog::MirrorChange change{target.local, document.digest, target.name(), claim};
+  catalog::Planner plan = [change, document](const catalog::Planning& planning) -> Result<catalog::Plan> {
+    HANSA_CHECK(require_record_space(planning, change));
+    return plan_add_incomplete(planning, change, document.manifest->media_type, *document.body);
+  };
+  plan = with_mirror_hook(context_.ports, {target.local, document.digest}, std::move(plan));
+  const auto added = co_await context_.ports.catalog.submit(std::move(plan));
+  if (!added && added.error().code != ErrorCode::too_many) co_return added.error();
+  co_return added.has_value();
+}
+
+io::Task<Result<void>> MirroredManifests::fetch_blobs(const Target& target, const Document& document,
+                                                      const Progress& on_progress) {
+  HANSA_CO_TRY(auto missing, missing_blobs(target, document));
+  BlobBatch batch{.wanted = std::move(missing)};
+  for (const oci::Descriptor& descriptor : batch.wanted) {
+    if (on_progress) on_progress({.found_bytes = descriptor.size});
+  }
+  io::TaskScope workers((co_await io::current_context()).executor());
+  for (std::size_t i = 0; i < std::min(parallel_blobs, batch.wanted.size()); ++i) {
+    workers.spawn("mirror blobs", work_on_batch(blobs_, target, batch, on_progress));
+  }
+  co_await workers.join();
+  if (batch.error) co_return *batch.error;
+  co_return Result<void>{};
+}
+
+io::Task<Result<void>> MirroredManifests::store(const Target& target, const Document& document, const Claim& claim,
+                                                bool if_incomplete) {
+  registry::BlobPlane& plane = context_.ports.plane;
+  HANSA_CO_TRY(auto stored, co_await plane.put(target.local, document.digest, *document.body));
+  const catalog::MirrorChange change{target.local, document.digest, target.name(), claim};
+  registry::PlannerFactory make_planner = [&](const registry::Durability& durability) -> catalog::Planner {
+    catalog::ManifestPut put;
+    put.repository = target.local;
+    put.digest = document.digest;
+    put.manifest = document.manifest;
+    put.receipts = durability.receipts;
+    put.object = durability.object;
+    auto plan = [change, put = std::move(put),
+                 if_incomplete](const catalog::Planning& planning) -> Result<catalog::Plan> {
+      if (if_incomplete) HANSA_CHECK(require_incomplete(planning, change));
+      return plan_mirror_manifest(planning, change, put);
+    };
+    return with_mirror_hook(context_.ports, {target.local, document.digest, document.manifest, document.body},
+                            std::move(plan));
+  };
+  const catalog::Weight weight = registry::planning_weight(*document.manifest);
+  co_return co_await plane.commit(std::move(stored), std::move(make_planner), weight);
+}
+
+io::Task<Result<bool>> MirroredManifests::admit(Target target, Document document, Claim claim) {
+  HANSA_CO_TRY(const bool incomplete, co_await add_incomplete(target, document, claim));
+  if (incomplete) co_return true;
+  HANSA_CO_CHECK(co_await fetch_blobs(target, document, nullptr));
+  HANSA_CO_CHECK(co_await store(target, document, claim, false));
+  co_return false;
+}
+
+io::Task<Result<void>> MirroredManifests::copy(Target target, Document document, Progress on_progress) {
+  // The record protects the blobs that have arrived, however long the others take.
+  HANSA_CO_CHECK(co_await add_incomplete(target, document, std::nullopt));
+  HANSA_CO_CHECK(co_await fetch_blobs(target, document, on_progress));
+  co_return co_await store(target, document, std::nullopt, false);
+}
+
+io::Task<Result<void>> MirroredManifests::complete(Target target, Document document) {
+  HANSA_CO_CHECK(co_await fetch_blobs(target, document, nullptr));
+  co_return co_await store(target, document, std::nullopt, true);
+}
+
+io::Task<Result<bool>> MirroredManifests::set_tag(Target target, oci::Digest digest, Claim claim) {
+  const catalog::MirrorChange change{target.local, digest, target.name(), std::move(claim)};
+  catalog::Planner plan = [change](const catalog::Planning& planning) { return plan_mirror_tag(planning, change); };
+  plan = with_mirror_hook(context_.ports, {target.local, digest}, std::move(plan));
+  HANSA_CO_TRY(const auto submitted, co_await context_.ports.catalog.submit(std::move(plan)));
+  co_return submitted.changed;
+}
+
+}  // namespace hansa::mirror

@@ -1,0 +1,71 @@
+// MirroredManifests fetches single manifests and commits them. It checks no permissions.
+//
+// The methods fail with the errors of upstream::Client and of a push, and with ErrorCode::precondition if a claim to a
+// tag is lost (catalog::TagClaim).
+//
+// Thread safety: may be used from any executor.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "catalog/plan/plan_mirror.h"
+#include "extensions/mirror/blobs/mirrored_blobs.h"
+#include "extensions/mirror/images/byte_budget.h"
+
+namespace hansa::mirror {
+
+// Per upstream, for fetched manifests that are too large for an incomplete record and so wait in memory.
+inline constexpr std::size_t max_held_manifest_bytes = 16 * MiB;
+// In all repositories. Concurrent commits may exceed it slightly.
+inline constexpr std::size_t max_incomplete_in_total = 1024;
+
+// A manifest whose body matches its digest.
+struct Document {
+  oci::Digest digest;
+  std::shared_ptr<const std::string> body;
+  std::shared_ptr<const oci::Manifest> manifest;
+  ByteBudget::Reservation reservation = nullptr;
+};
+io::Task<Result<Document>> parse_document(oci::Digest digest, std::string media_type, std::string body);
+
+class MirroredManifests {
+ public:
+  using Claim = std::optional<catalog::TagClaim>;
+  using Progress = std::function<void(CopyProgress)>;
+
+  MirroredManifests(Context& context, MirroredBlobs& blobs) : context_(context), blobs_(blobs) {}
+
+  // Fails with ErrorCode::too_many if the documents of the upstream would exceed max_held_manifest_bytes.
+  io::Task<Result<Document>> fetch(Target target, oci::Reference reference);
+  // Returns the manifest from the repository's incomplete record, or nullopt if there is none.
+  io::Task<Result<std::optional<Document>>> find_incomplete(oci::RepositoryName repository, oci::Digest digest);
+  // Returns a manifest that the repository contains.
+  io::Task<Result<Document>> read(oci::RepositoryName repository, catalog::ManifestState state);
+
+  // Makes the manifest available to clients as early as possible. Returns true if it is incomplete.
+  io::Task<Result<bool>> admit(Target target, Document document, Claim claim);
+  // Fetches the missing blobs and stores the manifest. `on_progress` may be null.
+  io::Task<Result<void>> copy(Target target, Document document, Progress on_progress);
+  // Works like copy(), but fails with ErrorCode::precondition if the incomplete manifest is deleted in the meantime.
+  io::Task<Result<void>> complete(Target target, Document document);
+  // Points a tag at a manifest that the repository contains, and returns true if that changed anything.
+  io::Task<Result<bool>> set_tag(Target target, oci::Digest digest, Claim claim);
+
+ private:
+  Result<std::vector<oci::Descriptor>> missing_blobs(const Target& target, const Document& document);
+  io::Task<Result<bool>> add_incomplete(const Target& target, const Document& document, const Claim& claim);
+  io::Task<Result<void>> fetch_blobs(const Target& target, const Document& document, const Progress& on_progress);
+  io::Task<Result<void>> store(const Target& target, const Document& document, const Claim& claim, bool if_incomplete);
+
+  Context& context_;
+  MirroredBlobs& blobs_;
+  ByteBudget held_{max_held_manifest_bytes};
+};
+
+}  // namespace hansa::mirror

@@ -1,0 +1,64 @@
+#include "extensions/mirror/mirror.h"
+
+#include <utility>
+
+#include "extensions/mirror/images/image_copy.h"
+#include "extensions/mirror/on_demand/mirrored_registry.h"
+
+namespace hansa::mirror {
+namespace {
+
+class AssembledMirror final : public Mirror {
+ public:
+  AssembledMirror(Ports ports, const Options& options)
+      : context_(std::move(ports), options.secret),
+        completer_(context_, owners_, manifests_, options.completion_interval) {}
+
+  registry::Registry& registry() override { return registry_; }
+  void set_upstreams(Upstreams upstreams) override { context_.set_upstreams(std::move(upstreams)); }
+  std::shared_ptr<const Upstreams> upstreams() const override { return context_.upstreams(); }
+  upstream::Via via() const override { return {context_.id}; }
+  void serve(cluster::PeerDispatch& dispatch) override { blobs_.serve(dispatch); }
+  std::map<std::string, Counters> counters() const override { return context_.counters(); }
+
+  void start(io::TaskScope& scope) override {
+    context_.set_scope(scope);
+    blobs_.run(scope);
+    scope.spawn("mirror completion", run());
+  }
+
+  io::Task<Result<CopyOutcome>> copy(CopyRequest request) override {
+    const Target target{
+        request.upstream, request.local, {.repository = request.remote, .via = via(), .background = true}};
+    ImageCopy image(context_, manifests_, target, request.on_progress);
+    image.listed_tags = request.listed_tags;
+    auto task = image.copy_image(request.reference, request.platforms, request.referrers);
+    co_return co_await io::with_deadline(request.upstream->settings.sync_timeout, std::move(task));
+  }
+
+ private:
+  // A node may still receive requests of peers after it has closed the scope.
+  io::Task<void> run() {
+    co_await completer_.run();
+    blobs_.stop_serving();
+  }
+
+  Context context_;
+  Owners owners_{context_};
+  MirroredBlobs blobs_{context_, owners_};
+  MirroredManifests manifests_{context_, blobs_};
+  Completer completer_;
+  ManifestRefresher refresher_{context_, manifests_, completer_};
+  ManifestPulls manifest_pulls_{context_, refresher_};
+  BlobPulls blob_pulls_{context_, blobs_};
+  Lists lists_{context_, manifests_};
+  MirroredRegistry registry_{context_, manifest_pulls_, blob_pulls_, lists_};
+};
+
+}  // namespace
+
+std::unique_ptr<Mirror> make_mirror(Ports ports, Options options) {
+  return std::make_unique<AssembledMirror>(std::move(ports), options);
+}
+
+}  // namespace hansa::mirror

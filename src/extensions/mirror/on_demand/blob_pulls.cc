@@ -1,0 +1,143 @@
+#include "extensions/mirror/on_demand/blob_pulls.h"
+
+#include <algorithm>
+#include <limits>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "store/blob/fetch/transfer.h"
+
+namespace hansa::mirror {
+namespace {
+
+// Where a missing blob may come from.
+struct BlobSources {
+  std::optional<catalog::AwaitedBlob> awaited;
+  bool present = false;  // The repository contains the blob, so its data is lost or it has just arrived.
+  std::vector<BlobRequest> requests = {};
+
+  registry::BlobHead head(const oci::Digest& digest, std::uint64_t size) const {
+    return {digest, size, awaited ? awaited->media_type : std::string(oci::media_type::octet_stream)};
+  }
+};
+
+Result<BlobSources> find_blob_sources(Context& context, const Route& route, const oci::Digest& digest) {
+  HANSA_TRY(auto view, context.ports.catalog.snapshot());
+  HANSA_TRY(auto awaited, catalog::find_awaited_blob(view, route.local, digest));
+  HANSA_TRY(const auto present, view.blob(route.local, digest));
+  BlobSources sources{.awaited = std::move(awaited), .present = present.has_value()};
+  const bool one_upstream = sources.awaited && std::ranges::find(route.targets, sources.awaited->upstream,
+                                                                 &Target::name) != route.targets.end();
+  for (const Target& target : route.targets) {
+    if (one_upstream && target.name() != sources.awaited->upstream) continue;
+    // containerd asks for a manifest as a blob after a 404, which must not get around onlySigned.
+    const bool restricted = route.background || target.upstream->settings.only_signed;
+    if (restricted && !one_upstream && !sources.present) continue;
+    sources.requests.push_back(
+        {.target = target, .digest = digest, .size = one_upstream ? sources.awaited->size : std::nullopt});
+  }
+  return sources;
+}
+
+std::string blob_text(const Route& route, const oci::Digest& digest) {
+  return "the blob " + digest.text() + " of " + route.local.text();
+}
+
+io::Task<Result<void>> store_from_any(MirroredBlobs& blobs, const BlobSources& sources, std::string what) {
+  Failures failures;
+  for (const BlobRequest& request : sources.requests) {
+    const auto stored = co_await blobs.store(request);
+    if (stored || stored.error().code == ErrorCode::cancelled) co_return stored;
+    failures.add(request.target, stored.error());
+  }
+  co_return failures.for_client(Subject::blob, what);
+}
+
+std::uint64_t requested_bytes(const registry::BlobPull& pull, std::uint64_t size) {
+  return std::min(pull.suffix != 0 ? pull.suffix : pull.length, size - std::min(size, pull.offset));
+}
+
+}  // namespace
+
+io::Task<Result<registry::BlobHead>> BlobPulls::head(auth::Access who, Route route, oci::Digest digest) {
+  registry::Registry& registry = context_.ports.registry;
+  const auto stored = co_await registry.head_blob(who, route.local, digest);
+  if (stored || stored.error().code != ErrorCode::not_found) co_return stored;
+  HANSA_CO_TRY(const BlobSources sources, find_blob_sources(context_, route, digest));
+  if (!who.mirror_hints().via.empty()) {
+    HANSA_CO_CHECK(co_await store_from_any(blobs_, sources, blob_text(route, digest)));
+    co_return co_await registry.head_blob(who, route.local, digest);
+  }
+  if (may_be_pushing(who, route)) {
+    if (!sources.awaited && !sources.present) co_return stored;
+    for (const BlobRequest& request : sources.requests) {
+      if (!sources.awaited || co_await blobs_.store(request)) break;
+    }
+    co_return co_await registry.head_blob(who, route.local, digest);
+  }
+  if (sources.awaited && sources.awaited->size) co_return sources.head(digest, *sources.awaited->size);
+  Failures failures;
+  for (const BlobRequest& request : sources.requests) {
+    const auto size = co_await request.target.client().head_blob(request.target.source, digest);
+    if (size) co_return sources.head(digest, *size);
+    if (size.error().code == ErrorCode::cancelled) co_return size.error();
+    context_.note_failure(request.target, size.error());
+    failures.add(request.target, size.error());
+  }
+  co_return failures.for_client(Subject::blob, blob_text(route, digest));
+}
+
+io::Task<Result<registry::BlobContent>> BlobPulls::get(auth::Access who, Route route, oci::Digest digest,
+                                                       registry::BlobPull pull) {
+  auto stored = co_await context_.ports.registry.get_blob(who, route.local, digest, pull);
+  if (stored && !route.targets.empty()) {
+    context_.count(route.targets.front().name(), &Counters::blob_hits);
+    context_.count(route.targets.front().name(), &Counters::saved_bytes, requested_bytes(pull, stored->head.size));
+  }
+  if (stored) co_return stored;
+  const Error& error = stored.error();
+  if (error.code == ErrorCode::not_found) co_return co_await get_missing(who, route, digest, pull);
+  if (error.subject != Subject::blob || (error.code != ErrorCode::unavailable && error.code != ErrorCode::corrupt)) {
+    co_return stored;
+  }
+  // The data may be lost, and the upstream can replace it.
+  auto repaired = co_await get_missing(who, route, digest, pull);
+  co_return repaired ? std::move(repaired) : std::move(stored);
+}
+
+io::Task<Result<registry::BlobContent>> BlobPulls::get_missing(const auth::Access& who, const Route& route,
+                                                               const oci::Digest& digest,
+                                                               const registry::BlobPull& pull) {
+  HANSA_CO_TRY(const BlobSources sources, find_blob_sources(context_, route, digest));
+  Failures failures;
+  for (const BlobRequest& request : sources.requests) {
+    // Only the withheld end of a blob protects a client from wrong bytes, so other ranges wait for the digest.
+    const std::uint64_t size = request.size.value_or(0);
+    const bool to_end = pull.length == std::numeric_limits<std::uint64_t>::max() ||
+                        (pull.offset < size && pull.length >= size - pull.offset);
+    auto opened = co_await blobs_.open(request, to_end && pull.suffix == 0);
+    if (!opened && (blob::is_local_error(opened.error().code) || opened.error().code == ErrorCode::too_many)) {
+      co_return opened.error();
+    }
+    if (!opened) {
+      failures.add(request.target, opened.error());
+      continue;
+    }
+    registry::BlobContent content{.head = {}, .reader = opened->reader, .elsewhere = std::nullopt};
+    if (content.reader) {
+      content.head = sources.head(digest, content.reader->size());
+    } else {
+      HANSA_CO_TRY(content, co_await context_.ports.registry.get_blob(who, route.local, digest, pull));
+    }
+    context_.count(request.target.name(), &Counters::blob_misses);
+    if (opened->shared) {
+      context_.count(request.target.name(), &Counters::saved_bytes, requested_bytes(pull, content.head.size));
+    }
+    co_return content;
+  }
+  co_return failures.for_client(Subject::blob, blob_text(route, digest));
+}
+
+}  // namespace hansa::mirror

@@ -1,0 +1,32 @@
+// BlobPulls serves HEAD and GET of blobs in mirrored repositories, as registry::Registry describes.
+//
+// Each method first asks the registry, which checks the permission. Only a miss leads to an upstream.
+//
+// Thread safety: may be used from any executor.
+#pragma once
+
+#include "extensions/mirror/blobs/mirrored_blobs.h"
+#include "extensions/mirror/on_demand/route.h"
+
+namespace hansa::mirror {
+
+class BlobPulls {
+ public:
+  BlobPulls(Context& context, MirroredBlobs& blobs) : context_(context), blobs_(blobs) {}
+
+  // A caller that may be pushing gets an answer only for stored bytes, because it will skip the upload. If an
+  // incomplete manifest needs the blob, the call waits for them. Another mirror always waits for them, because it takes
+  // the answer as permission to share its own copy.
+  io::Task<Result<registry::BlobHead>> head(auth::Access who, Route route, oci::Digest digest);
+  io::Task<Result<registry::BlobContent>> get(auth::Access who, Route route, oci::Digest digest,
+                                              registry::BlobPull pull);
+
+ private:
+  io::Task<Result<registry::BlobContent>> get_missing(const auth::Access& who, const Route& route,
+                                                      const oci::Digest& digest, const registry::BlobPull& pull);
+
+  Context& context_;
+  MirroredBlobs& blobs_;
+};
+
+}  // namespace hansa::mirror

@@ -1,0 +1,174 @@
+#include "extensions/mirror/on_demand/lists.h"
+
+#include <algorithm>
+#include <iterator>
+#include <set>
+#include <utility>
+
+#include "catalog/plan/plan_adoption.h"
+#include "extensions/mirror/images/image_copy.h"
+#include "registry/permissions.h"
+
+namespace hansa::mirror {
+namespace {
+
+constexpr std::size_t max_merged_tags = 100'000;  // Per page, as in the registry.
+constexpr std::size_t max_listings = 64;
+constexpr std::size_t max_remembered_tags = 2 * upstream::max_listed_names;  // In all listings but the newest.
+constexpr io::Duration listing_lifetime = std::chrono::minutes(1);
+constexpr io::Duration max_list_wait = std::chrono::seconds(30);  // If there is local content to serve instead.
+
+// Adds the names of `remote` that belong on the page.
+void merge_page(registry::NameList& list, const std::vector<std::string>& remote, const registry::Page& page) {
+  const std::size_t limit = *page.limit;
+  const auto first = std::ranges::upper_bound(remote, page.after);
+  const auto count = std::min<std::ptrdiff_t>(remote.end() - first, static_cast<std::ptrdiff_t>(limit) + 1);
+  std::vector<std::string> merged;
+  std::set_union(list.names.begin(), list.names.end(), first, first + count, std::back_inserter(merged));
+  list.more = limit > 0 && (list.more || merged.size() > limit);
+  merged.resize(std::min(merged.size(), limit));
+  list.names = std::move(merged);
+}
+
+enum class SubjectState : std::uint8_t { absent, mirrored, pushed };
+
+Result<SubjectState> subject_state(Context& context, const Route& route, const oci::Digest& subject) {
+  HANSA_TRY(auto view, context.ports.catalog.snapshot());
+  HANSA_TRY(const auto stored, view.manifest_record(route.local, subject));
+  if (!stored) return SubjectState::absent;
+  const bool pushed = stored->record.upstream.empty() && stored->record.pushed_by != catalog::adoption_user;
+  return pushed ? SubjectState::pushed : SubjectState::mirrored;
+}
+
+}  // namespace
+
+// Returns a full page unless the list ends, although scoped tags are omitted.
+io::Task<Result<registry::NameList>> Lists::local_tags(const auth::Access& who, const Route& route,
+                                                       registry::Page page) {
+  registry::Registry& registry = context_.ports.registry;
+  HANSA_CO_TRY(auto list, co_await registry.list_tags(who, route.local, page));
+  const auto is_scoped = [](const std::string& name) { return name.starts_with(scoped_tag_prefix); };
+  const auto scoped = std::ranges::find_if(list.names, is_scoped);
+  if (scoped == list.names.end()) co_return list;
+  list.names.erase(scoped, list.names.end());
+  page = {.limit = *page.limit - list.names.size(), .after = std::string(scoped_tag_prefix) + "~"};
+  HANSA_CO_TRY(auto rest, co_await registry.list_tags(who, route.local, std::move(page)));
+  std::ranges::move(rest.names, std::back_inserter(list.names));
+  list.more = rest.more;
+  co_return list;
+}
+
+io::Task<Result<registry::NameList>> Lists::tags(auth::Access who, Route route, registry::Page page) {
+  page.limit = std::min(page.limit.value_or(max_merged_tags), max_merged_tags);
+  auto local = co_await local_tags(who, route, page);  // It checks the permission.
+  if ((!local && local.error().code != ErrorCode::not_found) || route.background) co_return local;
+  Names remote = page.after.empty() ? nullptr : remembered_tags(route);
+  if (!remote) {
+    auto fetch = calls_.run(route.group(), "tags " + route.key(), [this, route] { return fetch_tags(route); });
+    const auto fetched = co_await (local ? io::with_deadline(max_list_wait, std::move(fetch)) : std::move(fetch));
+    if (!fetched && (!local || fetched.error().code == ErrorCode::cancelled)) co_return fetched.error();
+    if (fetched) remote = remembered_tags(route);
+    if (!remote) co_return local;
+  }
+  registry::NameList list = std::move(local).value_or(registry::NameList{});
+  merge_page(list, *remote, page);
+  co_return list;
+}
+
+io::Task<Result<void>> Lists::fetch_tags(Route route) {
+  Failures failures;
+  std::set<std::string> names;
+  bool answered = false;
+  for (const Target& target : route.targets) {
+    const auto listed = co_await target.client().list_tags(target.source);
+    if (!listed && listed.error().code == ErrorCode::cancelled) co_return listed.error();
+    if (!listed) {
+      context_.note_failure(target, listed.error());
+      failures.add(target, listed.error());
+      continue;
+    }
+    answered = true;
+    for (const oci::Tag& tag : *listed) {
+      if (!tag.text().starts_with(scoped_tag_prefix)) names.insert(tag.text());
+    }
+  }
+  if (!answered) co_return failures.for_client(Subject::repository, "the repository " + route.local.text());
+  Listing listing{route.key(), context_.ports.clock.monotonic(),
+                  std::make_shared<const std::vector<std::string>>(names.begin(), names.end())};
+  const MutexLock guard(mutex_);
+  std::size_t kept = 0;
+  std::erase_if(listings_, [&](const Listing& old) {
+    return old.key == listing.key || (kept += old.names->size()) > max_remembered_tags;
+  });
+  listings_.push_front(std::move(listing));
+  if (listings_.size() > max_listings) listings_.pop_back();
+  co_return Result<void>{};
+}
+
+Lists::Names Lists::remembered_tags(const Route& route) {
+  const MutexLock guard(mutex_);
+  const auto found = std::ranges::find(listings_, route.key(), &Listing::key);
+  if (found == listings_.end() || context_.ports.clock.monotonic() - found->at > listing_lifetime) return nullptr;
+  return found->names;
+}
+
+io::Task<Result<registry::ReferrerList>> Lists::referrers(auth::Access who, Route route, oci::Digest subject,
+                                                          std::vector<std::string> types, registry::Page page) {
+  HANSA_CO_CHECK(registry::require(who, auth::Action::read, route.local));
+  HANSA_CO_TRY(const SubjectState state, subject_state(context_, route, subject));
+  std::string key = "referrers " + subject.text() + " " + route.key();
+  if (!route.background) {
+    for (const std::string& type : types) key += " " + type;
+  }
+  // The key is hashed, because the client chooses its length.
+  key = oci::Digest::compute(oci::Algorithm::sha256, as_bytes(key)).hex();
+  const bool ask = state != SubjectState::pushed && page.after.empty() && !checks_.contains(key);
+  Result<void> copied;
+  if (ask && route.background) {
+    copies_.add(route.group(), key,
+                [this, route, subject, key] { return copy_referrers_unawaited(route, subject, key); });
+  } else if (ask) {
+    auto copy = calls_.run(route.group(), key,
+                           [this, route, subject, types, key] { return copy_referrers(route, subject, types, key); });
+    copied = co_await io::with_deadline(max_list_wait, std::move(copy));
+  }
+  HANSA_CO_TRY(auto list, co_await context_.ports.registry.list_referrers(who, route.local, subject, types, page));
+  if (copied || copied.error().code == ErrorCode::not_found) co_return list;
+  // A list that is still being copied would make a signed image look unsigned.
+  if (copied.error().code == ErrorCode::timeout && list.referrers.empty()) {
+    co_return make_error(ErrorCode::unavailable, Subject::manifest,
+                         "the referrers are still being fetched from " + route.targets.front().name() + "; try again");
+  }
+  if (state == SubjectState::absent && list.referrers.empty()) co_return copied.error();
+  co_return list;
+}
+
+io::Task<Result<void>> Lists::copy_referrers(Route route, oci::Digest subject, std::vector<std::string> types,
+                                             std::string key) {
+  Failures failures;
+  const Target* answered = nullptr;
+  for (const Target& target : route.targets) {
+    ImageCopy copy(context_, manifests_, target);
+    const auto listed =
+        co_await io::with_deadline(target.upstream->settings.sync_timeout, copy.copy_referrers(subject, types));
+    if (!listed && listed.error().code == ErrorCode::cancelled) co_return listed.error();
+    if (!listed) {
+      context_.note_failure(target, listed.error());
+      failures.add(target, listed.error());
+      continue;
+    }
+    answered = &target;
+    if (*listed > 0) break;
+  }
+  if (answered == nullptr)
+    co_return failures.for_client(Subject::manifest, "the list of referrers of " + subject.text());
+  checks_.add(key, answered->upstream->settings.manifest_check_interval);
+  co_return Result<void>{};
+}
+
+io::Task<void> Lists::copy_referrers_unawaited(Route route, oci::Digest subject, std::string key) {
+  for (Target& target : route.targets) target.source.background = true;
+  [[maybe_unused]] const auto logged = co_await copy_referrers(std::move(route), subject, {}, std::move(key));
+}
+
+}  // namespace hansa::mirror

@@ -1,0 +1,198 @@
+#include "extensions/mirror/on_demand/manifest_pulls.h"
+
+#include <memory>
+#include <string>
+#include <utility>
+
+#include "registry/consistent_reader.h"
+#include "registry/hooks.h"
+#include "registry/permissions.h"
+
+namespace hansa::mirror {
+namespace {
+
+// A cached tag is served if its check takes longer than this. The check continues.
+constexpr io::Duration max_check_wait = std::chrono::seconds(5);
+// How often a lookup is repeated because this node's view changed under it.
+constexpr int max_lookups = 3;
+
+bool is_absent(const Result<registry::ManifestContent>& found) {
+  return !found && found.error().code == ErrorCode::not_found;
+}
+
+}  // namespace
+
+void ManifestPulls::count(const Route& route, const std::string& upstream, std::uint64_t Counters::* counter) {
+  if (!upstream.empty() || !route.targets.empty()) {
+    context_.count(upstream.empty() ? route.targets.front().name() : upstream, counter);
+  }
+}
+
+io::Task<Result<registry::ManifestContent>> ManifestPulls::find(Pull pull, oci::Reference reference) {
+  HANSA_CO_CHECK(registry::require(pull.who, auth::Action::read, pull.route.local));
+  const auto* tag = std::get_if<oci::Tag>(&reference);
+  if (tag == nullptr) {
+    const oci::Digest& digest = std::get<oci::Digest>(reference);
+    // A pusher skips a child of its index, and the child's layers, if this HEAD succeeds. `?ns=` marks a pull.
+    const bool may_skip = !pull.with_body && may_be_pushing(pull.who, pull.route);
+    if (may_skip && pull.who.mirror_hints().registry.empty()) co_return co_await complete_by_digest(pull, digest);
+    co_return co_await by_digest(pull, digest);
+  }
+  if (tag->text().starts_with(scoped_tag_prefix)) co_return co_await stored(pull, *tag);
+  co_return co_await by_tag(pull, *tag);
+}
+
+io::Task<ManifestPulls::Found> ManifestPulls::by_tag(const Pull& pull, const oci::Tag& tag) {
+  const Route& route = pull.route;
+  for (int lookup = 1;; ++lookup) {
+    HANSA_CO_TRY(const LocalTag before, current_tag(context_, route, tag));
+    const bool cached = before.state.digest.has_value();
+    const bool trusted = before.state.pushed || (cached && refresher_.was_checked_recently(route, tag));
+    Result<void> refreshed;
+    if (!trusted && !route.background) {
+      auto refresh = refresher_.refresh(route, tag);
+      refreshed = co_await (cached ? io::with_deadline(max_check_wait, std::move(refresh)) : std::move(refresh));
+      if (!refreshed && refreshed.error().code == ErrorCode::cancelled) co_return refreshed.error();
+    }
+    // The answer always comes from the catalog, so a push that ended before this request wins over a shared check.
+    Found found = co_await local_by_tag(pull, tag);
+    if (found && !before.state.pushed) {
+      const bool hit = found->head.digest == before.state.digest;
+      count(route, before.state.upstream, hit ? &Counters::manifest_hits : &Counters::manifest_misses);
+      if (!refreshed && refreshed.error().code != ErrorCode::not_found) {
+        count(route, before.state.upstream, &Counters::fallbacks);
+      }
+    }
+    if (!is_absent(found)) co_return found;
+    if (!refreshed && !cached) co_return refreshed.error();
+    if (route.background) {
+      count(route, {}, &Counters::manifest_misses);
+      refresher_.copy_in_background(route, tag);
+    }
+    if (route.background || lookup == max_lookups) co_return found;
+  }
+}
+
+io::Task<ManifestPulls::Found> ManifestPulls::by_digest(const Pull& pull, const oci::Digest& digest) {
+  Found found = co_await local_by_digest(pull, digest);
+  if (found) count(pull.route, {}, &Counters::manifest_hits);
+  if (!is_absent(found)) co_return found;
+  count(pull.route, {}, &Counters::manifest_misses);
+  if (pull.route.background) {
+    refresher_.copy_in_background(pull.route, digest);
+    co_return found;
+  }
+  HANSA_CO_CHECK(co_await refresher_.refresh(pull.route, digest));
+  co_return co_await local_by_digest(pull, digest);
+}
+
+io::Task<ManifestPulls::Found> ManifestPulls::complete_by_digest(const Pull& pull, const oci::Digest& digest) {
+  Found found = co_await by_digest(pull, digest);
+  if (!found) co_return found;
+  {
+    HANSA_CO_TRY(auto view, context_.ports.catalog.snapshot());
+    HANSA_CO_TRY(const auto complete, view.manifest(pull.route.local, digest));
+    if (complete) co_return found;
+  }
+  const catalog::IncompleteId id{pull.route.local, digest};
+  const auto completed = co_await refresher_.complete(id);
+  if (!completed && completed.error().code == ErrorCode::cancelled) co_return completed.error();
+  co_return co_await stored(pull, digest);
+}
+
+io::Task<ManifestPulls::Found> ManifestPulls::stored(const Pull& pull, oci::Reference reference) {
+  registry::Registry& registry = context_.ports.registry;
+  auth::Access who = pull.who;
+  who.set_barrier(std::nullopt);  // The manifest may have been fetched since.
+  if (pull.with_body) co_return co_await registry.get_manifest(std::move(who), pull.route.local, std::move(reference));
+  HANSA_CO_TRY(auto head, co_await registry.head_manifest(std::move(who), pull.route.local, std::move(reference)));
+  co_return registry::ManifestContent{.head = std::move(head), .body = nullptr};
+}
+
+io::Task<ManifestPulls::Found> ManifestPulls::incomplete(const Pull& pull, const oci::Digest& digest,
+                                                         const oci::Tag* tag) {
+  std::optional<catalog::Stored<catalog::IncompleteManifest>> found;
+  {
+    HANSA_CO_TRY(auto view, context_.ports.catalog.snapshot());
+    HANSA_CO_TRY(found, catalog::incomplete_manifest(view, pull.route.local, digest));
+  }
+  HANSA_CO_CHECK(co_await context_.ports.catalog.await_stable(pull.route.local.text()));
+  if (!found) co_return registry::no_manifest(pull.route.local, digest);
+  const registry::Hooks* hooks = context_.ports.hooks;
+  if (pull.with_body && hooks != nullptr && hooks->pull_hook(pull.route.local) != nullptr) {
+    const catalog::IncompleteId id{pull.route.local, digest};
+    const auto completed = co_await refresher_.complete(id);
+    if (!completed && completed.error().code == ErrorCode::cancelled) co_return completed.error();
+    Found judged = co_await stored(pull, digest);
+    if (!is_absent(judged)) co_return judged;
+    co_return make_error(ErrorCode::unavailable, Subject::manifest,
+                         "the policy of " + pull.route.local.text() + " needs all blobs of " + digest.text() +
+                             ", which have not arrived from the upstream; try again");
+  }
+  catalog::IncompleteManifest& record = found->record;
+  if (pull.with_body && context_.ports.pulls != nullptr)
+    context_.ports.pulls->count_pull(pull.route.local, digest, tag);
+  registry::ManifestHead head{.digest = digest, .media_type = std::move(record.media_type), .size = record.body.size()};
+  co_return registry::ManifestContent{std::move(head), std::make_shared<const std::string>(std::move(record.body))};
+}
+
+io::Task<ManifestPulls::Found> ManifestPulls::local_by_digest(const Pull& pull, const oci::Digest& digest) {
+  Found found = co_await stored(pull, digest);
+  if (!is_absent(found)) co_return found;
+  Found early = co_await incomplete(pull, digest, nullptr);
+  if (!is_absent(early)) co_return early;
+  {
+    // The manifest may have been completed between the two lookups.
+    HANSA_CO_TRY(auto view, context_.ports.catalog.snapshot());
+    HANSA_CO_TRY(const auto completed, view.manifest(pull.route.local, digest));
+    if (!completed) co_return found;
+  }
+  co_return co_await stored(pull, digest);
+}
+
+// Which record answers depends on the view, so the choice is checked again after the barrier of the lookup.
+io::Task<ManifestPulls::Found> ManifestPulls::local_by_tag(const Pull& pull, const oci::Tag& tag) {
+  HANSA_CO_TRY(LocalTag guess, current_tag(context_, pull.route, tag));
+  for (int lookup = 1;; ++lookup) {
+    Found found = registry::no_manifest(pull.route.local, tag);
+    // The tag in the catalog may belong to an upstream that the route excludes.
+    const bool hidden = !guess.state.digest && pull.route.narrowed;
+    if (guess.state.pending || hidden) {
+      const auto passed = co_await context_.ports.catalog.barrier();
+      if (!passed && hidden) co_return passed.error();
+      // During an outage, only the registry knows whether it may answer from a stale view (P6).
+      if (!passed) co_return co_await stored(pull, pull.route.narrowed ? oci::Reference(*guess.state.digest) : tag);
+    } else {
+      found = co_await stored(pull, guess.name);
+    }
+    HANSA_CO_TRY(LocalTag now, current_tag(context_, pull.route, tag));
+    if (hidden) HANSA_CO_CHECK(co_await context_.ports.catalog.await_stable(pull.route.local.text()));
+    if (now.state.pending) {
+      found = co_await incomplete(pull, *now.state.digest, &now.name);
+      if (!is_absent(found)) co_return found;
+    } else if (now.name == guess.name && now.state.version == guess.state.version) {
+      co_return found;
+    }
+    if (lookup == max_lookups) {
+      if (now.state.digest) co_return co_await local_by_digest(pull, *now.state.digest);
+      co_return registry::no_manifest(pull.route.local, tag);
+    }
+    guess = std::move(now);
+  }
+}
+
+io::Task<Result<void>> ManifestPulls::remove(auth::Access who, oci::RepositoryName repository,
+                                             oci::Reference reference) {
+  HANSA_CO_CHECK(registry::require(who, auth::Action::remove, repository));
+  HANSA_CO_CHECK(co_await context_.ports.catalog.barrier());
+  catalog::Planner plan = [repository, reference](const catalog::Planning& planning) {
+    if (const auto* tag = std::get_if<oci::Tag>(&reference)) return plan_remove_pending_tag(planning, repository, *tag);
+    return plan_remove_incomplete(planning, repository, std::get<oci::Digest>(reference));
+  };
+  HANSA_CO_TRY(const auto evicted, co_await context_.ports.catalog.submit(std::move(plan)));
+  const auto deleted = co_await context_.ports.registry.delete_manifest(who, repository, reference);
+  if (evicted.changed && !deleted && deleted.error().code == ErrorCode::not_found) co_return Result<void>{};
+  co_return deleted;
+}
+
+}  // namespace hansa::mirror

@@ -1,0 +1,44 @@
+// ManifestPulls serves HEAD, GET and DELETE of manifests in mirrored repositories, as registry::Registry describes.
+//
+// Thread safety: may be used from any executor.
+#pragma once
+
+#include <optional>
+
+#include "extensions/mirror/on_demand/manifest_refresher.h"
+
+namespace hansa::mirror {
+
+class ManifestPulls {
+ public:
+  struct Pull {
+    auth::Access who;
+    Route route;
+    bool with_body = false;
+  };
+
+  ManifestPulls(Context& context, ManifestRefresher& refresher) : context_(context), refresher_(refresher) {}
+
+  io::Task<Result<registry::ManifestContent>> find(Pull pull, oci::Reference reference);
+  io::Task<Result<void>> remove(auth::Access who, oci::RepositoryName repository, oci::Reference reference);
+
+ private:
+  using Found = Result<registry::ManifestContent>;
+
+  io::Task<Found> by_tag(const Pull& pull, const oci::Tag& tag);
+  io::Task<Found> by_digest(const Pull& pull, const oci::Digest& digest);
+  // Works like by_digest(), but waits for the blobs of an incomplete manifest, and finds nothing if they do not arrive.
+  io::Task<Found> complete_by_digest(const Pull& pull, const oci::Digest& digest);
+  // These three never ask an upstream.
+  io::Task<Found> local_by_tag(const Pull& pull, const oci::Tag& tag);
+  io::Task<Found> local_by_digest(const Pull& pull, const oci::Digest& digest);
+  io::Task<Found> stored(const Pull& pull, oci::Reference reference);
+  // Waits for the blobs first if a pull hook applies, because the hook judges only stored manifests.
+  io::Task<Found> incomplete(const Pull& pull, const oci::Digest& digest, const oci::Tag* tag);
+  void count(const Route& route, const std::string& upstream, std::uint64_t Counters::* counter);
+
+  Context& context_;
+  ManifestRefresher& refresher_;
+};
+
+}  // namespace hansa::mirror

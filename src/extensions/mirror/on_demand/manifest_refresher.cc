@@ -1,0 +1,186 @@
+#include "extensions/mirror/on_demand/manifest_refresher.h"
+
+#include <algorithm>
+#include <span>
+#include <string>
+#include <utility>
+
+#include "extensions/mirror/images/attachments.h"
+#include "extensions/mirror/images/image_copy.h"
+
+namespace hansa::mirror {
+namespace {
+
+constexpr int max_tag_checks = 2;  // For one request, if the first check meets a conflict.
+
+std::string refresh_key(const Route& route, const oci::Reference& reference) {
+  return oci::to_string(reference) + " " + route.key();
+}
+
+std::string manifest_text(const Route& route, const oci::Reference& reference) {
+  return "the manifest " + oci::to_string(reference) + " of " + route.local.text();
+}
+
+Error not_signed_error(const oci::Digest& digest) {
+  return make_error(ErrorCode::not_found, Subject::manifest, digest.text() + " has no signature (onlySigned)");
+}
+
+// Returns true if the upstreams in `later` must not be asked after `failed`. A tag never passes to a later upstream,
+// where the same name may belong to someone else.
+bool ends_search(const catalog::MirrorTag& tag, const Target& failed, const Error& error,
+                 std::span<const Target> later) {
+  if (is_outage(error)) return true;
+  return tag.digest && tag.upstream == failed.name() &&
+         std::ranges::find(later, tag.upstream, &Target::name) == later.end();
+}
+
+// The client's request is not at fault if the upstream's content cannot be stored.
+Error as_storing_error(const Target& target, Error error) {
+  if (error.code == ErrorCode::cancelled || error.code == ErrorCode::out_of_space) return error;
+  return make_error(ErrorCode::unavailable, Subject::manifest,
+                    "cannot store a manifest of the upstream " + target.name() + ": " + error.message);
+}
+
+}  // namespace
+
+Result<LocalTag> current_tag(Context& context, const Route& route, const oci::Tag& tag) {
+  HANSA_TRY(auto view, context.ports.catalog.snapshot());
+  return locate_tag(view, route, tag);
+}
+
+bool ManifestRefresher::was_checked_recently(const Route& route, const oci::Tag& tag) const {
+  return checks_.contains(refresh_key(route, tag));
+}
+
+io::Task<Result<void>> ManifestRefresher::refresh(Route route, oci::Reference reference) {
+  std::string key = refresh_key(route, reference);
+  std::string group = route.group();
+  return calls_.run(
+      std::move(group), std::move(key), [this, route = std::move(route), reference = std::move(reference)] {
+        const auto* tag = std::get_if<oci::Tag>(&reference);
+        return tag != nullptr ? refresh_tag(route, *tag) : fetch_digest(route, std::get<oci::Digest>(reference));
+      });
+}
+
+// A conflict does not show that the tag is current: the view may have been outdated, or the previous image may just
+// have been completed. The answer is dropped all the same, because it may be older than the change.
+io::Task<Result<void>> ManifestRefresher::refresh_tag(Route route, oci::Tag tag) {
+  for (int check = 0; check < max_tag_checks; ++check) {
+    const auto checked = co_await check_tag(route, tag);
+    if (checked || checked.error().code != ErrorCode::precondition) co_return checked;
+  }
+  co_return Result<void>{};
+}
+
+// Fails with ErrorCode::precondition if the tag has changed here since this node's view of it.
+io::Task<Result<void>> ManifestRefresher::check_tag(const Route& route, const oci::Tag& tag) {
+  HANSA_CO_TRY(const LocalTag before, current_tag(context_, route, tag));
+  if (before.state.pushed) co_return Result<void>{};
+  Failures failures;
+  for (std::size_t i = 0; i < route.targets.size(); ++i) {
+    const Target& target = route.targets[i];
+    const io::Duration interval = target.upstream->settings.manifest_check_interval;
+    auto answer = co_await ask_for_tag(target, tag, before.state);
+    if (answer) {
+      const auto recorded = co_await record_tag(target, *std::move(answer), before);
+      if (recorded) checks_.add(refresh_key(route, tag), interval);
+      if (recorded || recorded.error().code == ErrorCode::precondition) co_return recorded;
+      co_return as_storing_error(target, recorded.error());
+    }
+    if (answer.error().code == ErrorCode::cancelled) co_return answer.error();
+    context_.note_failure(target, answer.error());
+    failures.add(target, answer.error());
+    if (!ends_search(before.state, target, answer.error(), std::span(route.targets).subspan(i + 1))) continue;
+    if (answer.error().code == ErrorCode::not_found) checks_.add(refresh_key(route, tag), interval);
+    break;
+  }
+  co_return failures.for_client(Subject::manifest, manifest_text(route, tag));
+}
+
+io::Task<Result<ManifestRefresher::Answer>> ManifestRefresher::ask_for_tag(const Target& target, const oci::Tag& tag,
+                                                                           const catalog::MirrorTag& before) {
+  Answer answer;
+  oci::Reference wanted = tag;
+  bool needs_body = true;
+  if (before.digest) {
+    HANSA_CO_TRY(answer.digest, co_await target.client().resolve(target.source, tag));
+    if (answer.digest == before.digest) co_return answer;
+    wanted = answer.digest;
+    HANSA_CO_TRY(auto view, context_.ports.catalog.snapshot());
+    HANSA_CO_TRY(const auto stored, view.manifest(target.local, answer.digest));
+    needs_body = !stored;
+  }
+  if (needs_body) {
+    HANSA_CO_TRY(answer.document, co_await manifests_.fetch(target, wanted));
+    answer.digest = answer.document->digest;
+  }
+  if (!target.upstream->settings.only_signed || is_attachment_tag(tag)) co_return answer;
+  HANSA_CO_TRY(const bool allowed, co_await is_signed(target, answer.digest));
+  if (!allowed) co_return not_signed_error(answer.digest);
+  co_return answer;
+}
+
+io::Task<Result<void>> ManifestRefresher::record_tag(const Target& target, Answer answer, const LocalTag& before) {
+  if (answer.digest == before.state.digest) co_return Result<void>{};
+  const catalog::TagClaim claim{before.name, before.state.version};
+  if (answer.document) co_return co_await admit(target, *std::move(answer.document), claim);
+  HANSA_CO_CHECK(co_await manifests_.set_tag(target, answer.digest, claim));
+  co_return Result<void>{};
+}
+
+io::Task<Result<void>> ManifestRefresher::admit(const Target& target, Document document,
+                                                MirroredManifests::Claim claim) {
+  const catalog::IncompleteId id{target.local, document.digest};
+  auto admission = manifests_.admit(target, std::move(document), std::move(claim));
+  HANSA_CO_TRY(const bool incomplete,
+               co_await io::with_deadline(target.upstream->settings.sync_timeout, std::move(admission)));
+  if (incomplete) completer_.request(target.name(), id);
+  co_return Result<void>{};
+}
+
+io::Task<Result<void>> ManifestRefresher::fetch_digest(Route route, oci::Digest digest) {
+  Failures failures;
+  for (const Target& target : route.targets) {
+    auto document = co_await manifests_.fetch(target, digest);
+    if (document) {
+      const auto allowed = co_await is_allowed_by_digest(context_, target, *document);
+      if (!allowed.value_or(false)) document = allowed ? not_signed_error(digest) : allowed.error();
+    }
+    if (document) {
+      const auto admitted = co_await admit(target, *std::move(document), std::nullopt);
+      co_return admitted ? admitted : as_storing_error(target, admitted.error());
+    }
+    if (document.error().code == ErrorCode::cancelled) co_return document.error();
+    context_.note_failure(target, document.error());
+    failures.add(target, document.error());
+  }
+  co_return failures.for_client(Subject::manifest, manifest_text(route, digest));
+}
+
+void ManifestRefresher::copy_in_background(Route route, oci::Reference reference) {
+  std::string key = refresh_key(route, reference);
+  const std::string group = route.group();
+  copies_.add(group, std::move(key), [this, route = std::move(route), reference] { return copy(route, reference); });
+}
+
+io::Task<void> ManifestRefresher::copy(Route route, oci::Reference reference) {
+  std::optional<oci::Tag> local_tag;
+  if (const auto* tag = std::get_if<oci::Tag>(&reference)) {
+    const auto local = current_tag(context_, route, *tag);
+    if (!local || local->state.digest) co_return;
+    local_tag = local->name;
+  }
+  for (Target& target : route.targets) {
+    target.source.background = true;
+    ImageCopy image(context_, manifests_, target);
+    auto task =
+        image.copy_image(reference, target.upstream->rules.platforms(target.source.repository), true, local_tag);
+    const auto outcome = co_await io::with_deadline(target.upstream->settings.sync_timeout, std::move(task));
+    if (outcome ? outcome->result != CopyResult::not_signed : outcome.error().code == ErrorCode::cancelled) co_return;
+    if (outcome) continue;
+    context_.note_failure(target, outcome.error());
+    if (local_tag && is_outage(outcome.error())) co_return;
+  }
+}
+
+}  // namespace hansa::mirror

@@ -1,0 +1,59 @@
+// ManifestRefresher asks the upstreams of a route for a manifest, and records the answer in the catalog. Concurrent
+// callers share one request. It checks no permissions, and its errors are meant for the client.
+//
+// Thread safety: may be used from any executor.
+#pragma once
+
+#include <optional>
+#include <utility>
+
+#include "extensions/mirror/images/completer.h"
+#include "extensions/mirror/on_demand/recent_checks.h"
+#include "extensions/mirror/on_demand/route.h"
+#include "extensions/mirror/shared_calls.h"
+
+namespace hansa::mirror {
+
+class ManifestRefresher {
+ public:
+  ManifestRefresher(Context& context, MirroredManifests& manifests, Completer& completer)
+      : context_(context),
+        manifests_(manifests),
+        completer_(completer),
+        calls_(context),
+        copies_(context),
+        checks_(context.ports.clock) {}
+
+  bool was_checked_recently(const Route& route, const oci::Tag& tag) const;
+  // Also succeeds if a client changed the tag in the meantime.
+  io::Task<Result<void>> refresh(Route route, oci::Reference reference);
+  io::Task<Result<void>> complete(catalog::IncompleteId id) { return completer_.complete(std::move(id)); }
+  // Queues a complete copy of the image, and does not wait for it.
+  void copy_in_background(Route route, oci::Reference reference);
+
+ private:
+  struct Answer {
+    oci::Digest digest;
+    std::optional<Document> document;  // Unset if the repository has the manifest, complete or not.
+  };
+
+  io::Task<Result<void>> refresh_tag(Route route, oci::Tag tag);
+  io::Task<Result<void>> check_tag(const Route& route, const oci::Tag& tag);
+  io::Task<Result<Answer>> ask_for_tag(const Target& target, const oci::Tag& tag, const catalog::MirrorTag& before);
+  io::Task<Result<void>> record_tag(const Target& target, Answer answer, const LocalTag& before);
+  io::Task<Result<void>> fetch_digest(Route route, oci::Digest digest);
+  io::Task<Result<void>> admit(const Target& target, Document document, MirroredManifests::Claim claim);
+  io::Task<void> copy(Route route, oci::Reference reference);
+
+  Context& context_;
+  MirroredManifests& manifests_;
+  Completer& completer_;
+  SharedCalls calls_;
+  WorkQueue copies_;
+  RecentChecks checks_;
+};
+
+// Returns the local tag according to this node's view, without a barrier.
+Result<LocalTag> current_tag(Context& context, const Route& route, const oci::Tag& tag);
+
+}  // namespace hansa::mirror

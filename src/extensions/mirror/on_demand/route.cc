@@ -1,0 +1,155 @@
+#include "extensions/mirror/on_demand/route.h"
+
+#include <algorithm>
+#include <array>
+#include <ranges>
+#include <utility>
+
+#include "net/upstream/docker_hub.h"
+
+namespace hansa::mirror {
+namespace {
+
+constexpr std::size_t max_via_id_size = 64;
+// Anyone can register a name at these, and none is a proxy. Asking one for the image of another registry would let a
+// stranger supply it.
+constexpr std::array<std::string_view, 8> public_registries = {
+    "docker.io", "quay.io", "ghcr.io", "gcr.io", "registry.k8s.io", "public.ecr.aws", "registry.gitlab.com", "nvcr.io"};
+
+// Returns the ids of the header followed by `self`, or nullopt if the request must not be passed on.
+std::optional<upstream::Via> extend_via(std::string_view header, const std::string& self) {
+  upstream::Via via;
+  for (const auto part : std::views::split(header, ',')) {
+    std::string id(part.begin(), part.end());
+    std::erase(id, ' ');
+    const bool plain = id.find_first_not_of("0123456789abcdefghijklmnopqrstuvwxyz") == std::string::npos;
+    if (id == self || !plain || id.size() > max_via_id_size || via.size() + 1 >= max_via_ids) return std::nullopt;
+    if (!id.empty()) via.push_back(std::move(id));
+  }
+  via.push_back(self);
+  return via;
+}
+
+std::string canonical_registry(std::string name) {
+  for (char& c : name) c = c >= 'A' && c <= 'Z' ? static_cast<char>(c - 'A' + 'a') : c;
+  if (name.ends_with(":443")) name.resize(name.rfind(':'));
+  return upstream::is_docker_hub(name) ? std::string(upstream::docker_hub_name) : name;
+}
+
+bool stands_for(const Upstream& upstream, const std::string& registry) {
+  const auto same = [&registry](const std::string& name) { return canonical_registry(name) == registry; };
+  return same(upstream.client->name()) || std::ranges::any_of(upstream.settings.namespaces, same);
+}
+
+bool may_be_any_proxy(const Upstream& upstream) {
+  return upstream.settings.namespaces.empty() &&
+         std::ranges::find(public_registries, upstream.client->name()) == public_registries.end();
+}
+
+// What `?ns=` says about a request.
+struct Selection {
+  oci::RepositoryName local;
+  bool known = false;    // Some upstream stands for the registry.
+  bool matched = false;  // Such an upstream mirrors `local`.
+};
+
+Selection select_by_registry(const Upstreams& upstreams, const oci::RepositoryName& requested,
+                             const std::string& registry) {
+  Selection selection{.local = requested};
+  for (const auto& upstream : upstreams) {
+    if (registry.empty() || !stands_for(*upstream, registry)) continue;
+    if (upstream->rules.upstream_name(requested)) return {.local = requested, .known = true, .matched = true};
+    selection.known = true;
+    // containerd sends the upstream's own name unless it is configured with the destination.
+    const auto renamed = upstream->rules.local_name(requested);
+    if (renamed && !selection.matched) selection = {.local = *renamed, .known = true, .matched = true};
+  }
+  return selection;
+}
+
+oci::Tag scoped_tag(const std::string& upstream, const oci::Tag& tag) {
+  constexpr std::size_t digits = 16;
+  constexpr std::size_t kept = 100;
+  const std::string hash = oci::Digest::compute(oci::Algorithm::sha256, as_bytes(upstream + " " + tag.text())).hex();
+  return *oci::Tag::parse(std::string(scoped_tag_prefix) + hash.substr(0, digits) + "." + tag.text().substr(0, kept));
+}
+
+}  // namespace
+
+std::string Route::key() const {
+  std::string text = local.text();
+  for (const Target& target : targets) text += " " + target.client().identity();
+  return targets.empty() ? text : text + joined(targets.front().source.via);
+}
+
+std::string Route::group() const {
+  std::string names;
+  for (const Target& target : targets) names += target.name() + " ";
+  return names;
+}
+
+std::optional<Route> find_route(const Upstreams& upstreams, const oci::RepositoryName& requested,
+                                const auth::MirrorHints& hints, const std::string& self) {
+  const std::string registry = canonical_registry(hints.registry);
+  Selection selection = select_by_registry(upstreams, requested, registry);
+  Route route{.local = std::move(selection.local), .targets = {}};
+  bool on_demand = false;
+  for (const auto& upstream : upstreams) {
+    auto remote = upstream->rules.upstream_name(route.local);
+    if (!remote) continue;
+    on_demand = on_demand || upstream->settings.on_demand;
+    // A name with a destination selects its upstream by itself.
+    const bool by_default =
+        registry.empty() || *remote != route.local || (!selection.known && may_be_any_proxy(*upstream));
+    if (!(selection.matched ? stands_for(*upstream, registry) : by_default)) {
+      route.narrowed = true;
+      if (route.selected.empty()) route.selects_first = false;
+      continue;
+    }
+    route.selected.insert(upstream->client->name());
+    if (!upstream->settings.on_demand) continue;
+    route.background = route.background || upstream->settings.on_demand_in_background;
+    route.targets.push_back({upstream, route.local, {.repository = *std::move(remote)}});
+  }
+  if (!on_demand && route.local == requested) return std::nullopt;
+  const auto via = extend_via(hints.via, self);
+  if (!via) return std::nullopt;
+  for (Target& target : route.targets) target.source.via = *via;
+  return route;
+}
+
+// Some clients send their credentials only when they are challenged. Another mirror never pushes.
+bool may_be_pushing(const auth::Access& who, const Route& route) {
+  return (who.may_push(route.local) || who.identity().anonymous()) && who.mirror_hints().via.empty();
+}
+
+Result<LocalTag> locate_tag(catalog::Snapshot& view, const Route& route, const oci::Tag& tag) {
+  HANSA_TRY(catalog::MirrorTag plain, catalog::mirror_tag(view, route.local, tag));
+  const bool ours = plain.upstream.empty() ? route.selects_first : route.selected.contains(plain.upstream);
+  if (!route.narrowed || plain.pushed || ours) return LocalTag{tag, std::move(plain)};
+  LocalTag scoped{scoped_tag(route.selected.empty() ? "" : *route.selected.begin(), tag), {}};
+  HANSA_TRY(scoped.state, catalog::mirror_tag(view, route.local, scoped.name));
+  // Another upstream may have a tag of this very name.
+  if (!scoped.state.pushed && !route.selected.contains(scoped.state.upstream)) {
+    scoped.state.digest.reset();
+    scoped.state.pending = false;
+  }
+  return scoped;
+}
+
+bool is_outage(const Error& error) {
+  return error.code != ErrorCode::not_found && error.code != ErrorCode::denied;
+}
+
+void Failures::add(const Target& target, const Error& error) {
+  outage_ = outage_ || is_outage(error);
+  details_ += (details_.empty() ? ": " : "; ") + (error.message.contains(target.name()) ? "" : target.name() + ": ") +
+              error.message;
+}
+
+Error Failures::for_client(Subject subject, const std::string& what) const {
+  if (!outage_) return make_error(ErrorCode::not_found, subject, what + " was not found" + details_);
+  return make_error(ErrorCode::unavailable, subject, what + " is not cached and cannot be fetched" + details_);
+}
+
+}  // namespace hansa::mirror

@@ -1,0 +1,38 @@
+// Chooses the mirrored images to evict, as a pure function. See docs/design/periodic-sync.md.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <vector>
+
+#include "catalog/query/mirrored.h"
+#include "extensions/mirror/periodic/report.h"
+
+namespace hansa::mirror::periodic {
+
+// One mirrored manifest of an upstream.
+struct Candidate {
+  oci::RepositoryName repository;
+  catalog::MirroredManifest manifest;
+  std::int64_t used_ms = 0;  // When it was last pulled or, if that is later, stored.
+  bool kept = false;         // It has a pushed tag or referrer, or periodic sync would copy it again.
+  bool is_child = false;     // Some index lists it, which may be a pushed one.
+};
+
+struct Victim {
+  std::size_t index = 0;          // In the candidates.
+  std::uint64_t freed_bytes = 0;  // What no other candidate needs once the earlier victims are gone.
+};
+
+struct EvictionPlan {
+  Usage usage;  // Before the eviction.
+  // In the order of deletion: the least recently used image first, and each manifest before its children, referrers
+  // and signatures.
+  std::vector<Victim> victims;
+};
+
+// Takes victims until the bytes are within `limit`, unless that is 0, or until only kept manifests and what belongs to
+// them are left. An image counts as used when any of its parts is used.
+EvictionPlan choose_victims(const std::vector<Candidate>& candidates, std::uint64_t limit);
+
+}  // namespace hansa::mirror::periodic

@@ -1,0 +1,45 @@
+// Evictor keeps the mirrored content of each upstream within its size limit. Every node measures, and the leader of the
+// task "evict" deletes. The leadership is taken only when there is something to delete.
+//
+// Thread safety: use it from one coroutine. The ports and counters must outlive it.
+#pragma once
+
+#include <cstddef>
+#include <memory>
+#include <set>
+#include <string>
+
+#include "catalog/jobs/task_leader.h"
+#include "extensions/mirror/periodic/counter_table.h"
+#include "extensions/mirror/periodic/inventory.h"
+#include "extensions/mirror/periodic/periodic.h"
+
+namespace hansa::mirror::periodic {
+
+inline constexpr std::size_t max_evictions_per_round = 1000;  // Manifests per upstream. Each takes one commit.
+
+class Evictor {
+ public:
+  Evictor(const Ports& ports, CounterTable& counters);
+  io::Task<void> run(io::Duration interval);  // Ends when it is cancelled.
+
+ private:
+  io::Task<Result<void>> pause(io::Duration duration);
+  io::Task<Result<void>> round();
+  // Returns true if some upstream has victims.
+  io::Task<Result<bool>> measure(const Upstreams& upstreams, Inventories& inventories);
+  Result<bool> another_node_leads();
+  io::Task<Result<void>> evict(const std::string& upstream, const Inventory& inventory, catalog::TaskLeadership task);
+
+  const Ports& ports_;
+  CounterTable& counters_;
+  jobs::TaskLeader leader_;
+  meta::Revision led_ = 0;  // The create revision of this node's latest leadership.
+  // What the latest round saw, if it found nothing to evict.
+  std::shared_ptr<const Upstreams> settled_upstreams_;
+  meta::Revision settled_revision_ = 0;
+  io::Duration scan_time_{};      // Of the latest round.
+  std::set<std::string> warned_;  // The upstreams whose limit cannot be met.
+};
+
+}  // namespace hansa::mirror::periodic

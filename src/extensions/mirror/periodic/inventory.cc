@@ -1,0 +1,131 @@
+#include "extensions/mirror/periodic/inventory.h"
+
+#include <algorithm>
+#include <cstdint>
+#include <optional>
+#include <set>
+#include <utility>
+
+#include "base/io/wait.h"
+#include "extensions/mirror/copier.h"
+#include "extensions/mirror/periodic/rounds.h"
+
+namespace hansa::mirror::periodic {
+namespace {
+
+constexpr std::size_t manifests_per_page = 200;
+constexpr std::size_t max_pull_batches = 200;
+// A manifest with more referrers is treated as if one of them had been pushed.
+constexpr std::size_t max_examined_referrers = 2 * upstream::max_listed_referrers;
+constexpr std::size_t max_referrer_bytes = 16 * MiB;
+
+class InventoryScan {
+ public:
+  InventoryScan(catalog::Catalog& catalog, const Upstreams& upstreams) : catalog_(catalog), upstreams_(upstreams) {
+    for (const auto& upstream : upstreams) limits_[upstream->client->name()] += upstream->settings.max_bytes;
+  }
+
+  // Reads one page. Returns true after the last one.
+  Result<bool> step() {
+    HANSA_TRY(auto view, catalog_.snapshot());
+    if (!repository_) {
+      HANSA_TRY(batches_, view.pull_batches(max_pull_batches));
+    }
+    if (!after_) {
+      HANSA_TRY(const auto next, view.all_repositories(repository_ ? repository_->text() : "", 1));
+      if (next.names.empty()) return true;
+      HANSA_TRY(repository_, oci::RepositoryName::parse(next.names.front()));
+    }
+    HANSA_TRY(auto page, catalog::list_mirrored(view, *repository_, after_, manifests_per_page));
+    after_ = page.next;
+    if (page.manifests.empty()) return false;
+    HANSA_TRY(const auto pulls, last_pulls(view));
+    for (catalog::MirroredManifest& manifest : page.manifests) HANSA_CHECK(add(view, pulls, std::move(manifest)));
+    return false;
+  }
+
+  Inventories finish() {
+    for (const auto& [name, limit] : limits_) {
+      Inventory& inventory = inventories_[name];
+      inventory.plan = choose_victims(inventory.candidates, limit);
+      inventory.plan.usage.partial = partial_.contains(name);
+    }
+    return std::move(inventories_);
+  }
+
+ private:
+  // Includes the pulls that are committed but not yet folded into the statistics.
+  Result<catalog::PullCounts> last_pulls(catalog::Snapshot& view) const {
+    HANSA_TRY(auto stats, view.stats(*repository_));
+    catalog::PullCounts pulls;
+    if (stats) pulls = std::move(stats->record.entries);
+    for (const catalog::PullBatch& batch : batches_) {
+      const auto found = batch.record.repositories.find(repository_->text());
+      if (found == batch.record.repositories.end()) continue;
+      for (const auto& [reference, count] : found->second) {
+        pulls[reference].last_ms = std::max(pulls[reference].last_ms, count.last_ms);
+      }
+    }
+    return pulls;
+  }
+
+  bool is_synced(const std::string& name, const oci::Tag& tag) const {
+    return !is_attachment_tag(tag) && std::ranges::any_of(upstreams_, [&](const auto& upstream) {
+      return is_periodic(*upstream) && upstream->client->name() == name &&
+             upstream->rules.selects_local_tag(*repository_, tag);
+    });
+  }
+
+  Result<void> add(catalog::Snapshot& view, const catalog::PullCounts& pulls, catalog::MirroredManifest manifest) {
+    const std::string name = manifest.upstream;
+    if (!limits_.contains(name)) return {};
+    std::vector<Candidate>& candidates = inventories_[name].candidates;
+    if (candidates.size() == max_inventory_manifests) {
+      // Without the rest of this repository, the signatures of a kept image could pass for images of their own.
+      if (!partial_.insert(name).second) return {};
+      for (Candidate& candidate : candidates) candidate.kept = candidate.kept || candidate.repository == *repository_;
+      return {};
+    }
+    Candidate candidate{.repository = *repository_, .manifest = {}, .used_ms = manifest.stored_ms};
+    const auto pulled = pulls.find(manifest.digest.text());
+    if (pulled != pulls.end()) candidate.used_ms = std::max(candidate.used_ms, pulled->second.last_ms);
+    HANSA_TRY(candidate.is_child, view.is_child(*repository_, manifest.digest));
+    HANSA_TRY(const bool referred, has_pushed_referrer(view, *repository_, manifest.digest));
+    candidate.kept = referred || manifest.has_pushed_tag ||
+                     std::ranges::any_of(manifest.tags, [&](const oci::Tag& tag) { return is_synced(name, tag); });
+    candidate.manifest = std::move(manifest);
+    candidates.push_back(std::move(candidate));
+    return {};
+  }
+
+  catalog::Catalog& catalog_;
+  const Upstreams& upstreams_;
+  std::map<std::string, std::uint64_t> limits_;
+  std::vector<catalog::PullBatch> batches_;
+  std::optional<oci::RepositoryName> repository_;
+  std::optional<oci::Digest> after_;  // Unset between repositories.
+  std::set<std::string> partial_;
+  Inventories inventories_;
+};
+
+}  // namespace
+
+Result<bool> has_pushed_referrer(catalog::Snapshot& view, const oci::RepositoryName& name, const oci::Digest& digest) {
+  HANSA_TRY(const auto page,
+            view.list_referrers(name, digest, {}, std::nullopt, max_examined_referrers, max_referrer_bytes));
+  for (const catalog::ReferrerState& referrer : page.referrers) {
+    HANSA_TRY(const auto stored, view.manifest_record(name, referrer.manifest.digest));
+    if (stored && stored->record.upstream.empty()) return true;
+  }
+  return page.more;
+}
+
+io::Task<Result<Inventories>> take_inventory(catalog::Catalog& catalog, const Upstreams& upstreams) {
+  InventoryScan scan(catalog, upstreams);
+  auto step = [&scan] { return scan.step(); };
+  HANSA_CO_CHECK(co_await io::until_done(io::Pool::maintenance, std::move(step)));
+  auto finish = [&scan] { return scan.finish(); };
+  co_return co_await io::blocking(io::Pool::maintenance, std::move(finish));
+}
+
+}  // namespace hansa::mirror::periodic

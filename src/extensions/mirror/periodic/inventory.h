@@ -1,0 +1,30 @@
+// Reads the mirrored manifests of the whole registry from the view, and plans their eviction.
+#pragma once
+
+#include <cstddef>
+#include <map>
+#include <string>
+#include <vector>
+
+#include "catalog/catalog.h"
+#include "extensions/mirror/periodic/eviction_plan.h"
+#include "extensions/mirror/settings.h"
+
+namespace hansa::mirror::periodic {
+
+// Per upstream. It bounds the memory of a scan to about 2 KB for each of them.
+inline constexpr std::size_t max_inventory_manifests = 200'000;
+
+struct Inventory {
+  std::vector<Candidate> candidates;
+  EvictionPlan plan;
+};
+using Inventories = std::map<std::string, Inventory>;  // By upstream::Client::name(), for every configured upstream.
+
+// Scans on a pool thread, with a short snapshot for each page. Upstreams with one name share the sum of their limits.
+io::Task<Result<Inventories>> take_inventory(catalog::Catalog& catalog, const Upstreams& upstreams);
+
+// Returns true if a client pushed a referrer of the manifest, which garbage collection would remove after it.
+Result<bool> has_pushed_referrer(catalog::Snapshot& view, const oci::RepositoryName& name, const oci::Digest& digest);
+
+}  // namespace hansa::mirror::periodic

@@ -1,0 +1,190 @@
+#include "extensions/mirror/periodic/repository_sync.h"
+
+#include <algorithm>
+#include <cstdint>
+#include <string_view>
+
+#include "base/io/wait.h"
+
+namespace hansa::mirror::periodic {
+namespace {
+
+// After this many temporary failures in a row, the tags are listed again to see whether the upstream is away.
+constexpr int failures_before_probe = 3;
+// The bytes of an image stand for at most this part of its progress, because more of them may still be found.
+constexpr double byte_progress_share = 0.9;
+
+bool may_be_temporary(ErrorCode code) {
+  return code != ErrorCode::not_found && code != ErrorCode::denied && code != ErrorCode::invalid &&
+         code != ErrorCode::too_large && code != ErrorCode::unsupported;
+}
+
+// An upstream's text must not add lines to the admin protocol or control an operator's terminal.
+std::string printable_line(std::string_view text) {
+  std::string line(text.substr(0, max_failure_bytes));
+  std::ranges::replace_if(line, [](char c) { return c < ' ' || c > '~'; }, '?');
+  return line;
+}
+
+}  // namespace
+
+io::Task<Result<Listing>> RepositorySync::list_repositories() {
+  const ContentRules& rules = upstream_->rules;
+  Listing listing{.names = rules.literal_names(), .failure = {}};
+  if (!rules.needs_catalog()) co_return listing;
+  auto all = co_await upstream_->client->list_repositories(ports_.via);
+  if (!all) {
+    const std::string what = "the catalog of " + upstream_->client->name() + ", which a prefix with wildcards needs";
+    HANSA_CO_TRY(listing.failure, failure(what, all.error()));
+    co_return listing;
+  }
+  auto select = [&rules, &all, &names = listing.names] {
+    for (oci::RepositoryName& name : *all) {
+      if (rules.selects_repository(name)) names.push_back(std::move(name));
+    }
+    std::ranges::sort(names);
+    names.erase(std::ranges::unique(names).begin(), names.end());
+  };
+  co_await io::blocking(io::Pool::metadata, std::move(select));
+  co_return listing;
+}
+
+io::Task<Result<std::vector<oci::Tag>>> RepositorySync::list_tags(oci::RepositoryName remote) {
+  return upstream_->client->list_tags({.repository = std::move(remote), .via = ports_.via, .background = true});
+}
+
+io::Task<Result<Tally>> RepositorySync::sync(oci::RepositoryName remote) {
+  const std::optional<oci::RepositoryName> local = upstream_->rules.local_name(remote);
+  Result<std::vector<oci::Tag>> listed =
+      make_error(ErrorCode::invalid, "it has no valid local name; check destination and stripPrefix");
+  if (local) listed = co_await list_tags(remote);
+  if (listed) co_return co_await sync_listed(std::move(remote), *local, std::move(*listed));
+  advance(watch_ != nullptr ? watch_->repository_weight : 0, 0);
+  co_return failure(upstream_->client->name() + "/" + remote.text(), listed.error());
+}
+
+io::Task<Result<Tally>> RepositorySync::sync_listed(oci::RepositoryName remote, oci::RepositoryName local,
+                                                    std::vector<oci::Tag> listed) {
+  std::vector<oci::Tag> tags;
+  for (const oci::Tag& tag : listed) {
+    if (!is_attachment_tag(tag) && upstream_->rules.selects_tag(remote, tag)) tags.push_back(tag);
+  }
+  const auto all = std::make_shared<const std::vector<oci::Tag>>(std::move(listed));
+  const double weight = watch_ != nullptr ? watch_->repository_weight : 0;
+  if (tags.empty()) advance(weight, 0);
+  Tally total;
+  total.repositories = 1;
+  int failures = 0;
+  for (const oci::Tag& tag : tags) {
+    if (failures == failures_before_probe) {
+      failures = 0;
+      const auto probe = co_await list_tags(remote);
+      if (!probe) {
+        HANSA_CO_TRY(const Tally rest, failure(local.text() + ", from tag " + tag.text() + " on", probe.error()));
+        total.add(rest);
+        break;
+      }
+    }
+    HANSA_CO_TRY(const Tally one,
+                 co_await sync_tag(remote, local, tag, all, weight / static_cast<double>(tags.size())));
+    total.add(one);
+    failures = one.retry ? failures + 1 : 0;
+  }
+  co_return total;
+}
+
+io::Task<Result<Tally>> RepositorySync::sync_tag(oci::RepositoryName remote, oci::RepositoryName local, oci::Tag tag,
+                                                 std::shared_ptr<const std::vector<oci::Tag>> listed, double weight) {
+  const io::TaskContext& context = co_await io::current_context();
+  if (context.cancelled()) co_return make_error(ErrorCode::cancelled, "the sync was cancelled");
+  const std::string what = local.text() + ":" + tag.text();
+  CopyRequest request{.upstream = upstream_,
+                      .remote = remote,
+                      .local = std::move(local),
+                      .reference = std::move(tag),
+                      .platforms = upstream_->rules.platforms(remote)};
+  request.listed_tags = std::move(listed);
+  CopyProgress bytes;
+  double credited = 0;
+  if (watch_ != nullptr) {
+    watch_->progress.current = what;
+    advance(0, 0);
+    request.on_progress = [&](CopyProgress more) {
+      bytes.found_bytes += more.found_bytes;
+      bytes.done_bytes += more.done_bytes;
+      const auto whole = static_cast<double>(std::max({bytes.found_bytes, bytes.done_bytes, std::uint64_t{1}}));
+      const double part = std::max(credited, byte_progress_share * static_cast<double>(bytes.done_bytes) / whole);
+      advance((part - std::exchange(credited, part)) * weight, more.done_bytes);
+    };
+  }
+  auto outcome = co_await ports_.copier.copy(std::move(request));
+  if (!outcome && outcome.error().code == ErrorCode::cancelled && !context.cancelled()) {
+    outcome.error().code = ErrorCode::unavailable;  // A shared download ended with the node that ran it.
+  }
+  if (watch_ != nullptr) ++watch_->progress.tags;
+  advance((1 - credited) * weight, 0);
+  if (!outcome && outcome.error().code == ErrorCode::unsupported && outcome.error().subject == Subject::media_type) {
+    co_return unsupported(what, outcome.error());
+  }
+  if (!outcome) co_return failure(what, outcome.error());
+  co_return success(what, *outcome);
+}
+
+Tally RepositorySync::success(const std::string& what, const CopyOutcome& outcome) {
+  Tally tally;
+  tally.fetched_bytes = outcome.fetched_bytes;
+  if (outcome.result == CopyResult::copied) {
+    tally.copied = 1;
+    announce("copied " + what);
+  } else if (outcome.result == CopyResult::unchanged) {
+    tally.unchanged = 1;
+  } else {
+    tally.skipped = 1;
+    const bool pushed = outcome.result == CopyResult::pushed_tag;
+    announce("skipped " + what +
+             (pushed ? ": a client pushed this tag here, or an earlier upstream has it" : ": it is not signed"));
+  }
+  counters_.update(upstream_->client->name(), [&](Counters& counters) {
+    counters.copied_tags += tally.copied;
+    counters.unchanged_tags += tally.unchanged;
+    counters.skipped_tags += tally.skipped;
+  });
+  return tally;
+}
+
+// Old repositories keep their tags of Docker's schema 1 for ever, so these must not make every round fail.
+Tally RepositorySync::unsupported(const std::string& what, const Error& error) {
+  const std::string line = printable_line(what + ": " + error.message);
+  ports_.log.info("skipped a tag with an unsupported manifest",
+                  {{"upstream", upstream_->client->name()}, {"error", line}});
+  announce("skipped " + line);
+  counters_.update(upstream_->client->name(), [](Counters& counters) { ++counters.skipped_tags; });
+  Tally tally;
+  tally.skipped = 1;
+  return tally;
+}
+
+Result<Tally> RepositorySync::failure(const std::string& what, const Error& error) {
+  if (error.code == ErrorCode::cancelled) return error;
+  Tally tally;
+  tally.failed = 1;
+  tally.retry = may_be_temporary(error.code);
+  tally.errors.push_back(printable_line(what + ": " + error.message));
+  ports_.log.warn("failed to sync content", {{"upstream", upstream_->client->name()}, {"error", tally.errors[0]}});
+  announce("failed " + tally.errors[0]);
+  counters_.update(upstream_->client->name(), [](Counters& counters) { ++counters.failures; });
+  return tally;
+}
+
+void RepositorySync::advance(double fraction, std::uint64_t bytes) {
+  if (watch_ == nullptr) return;
+  watch_->progress.fraction = std::min(1.0, watch_->progress.fraction + fraction);
+  watch_->progress.fetched_bytes += bytes;
+  if (watch_->observer.on_progress) watch_->observer.on_progress(watch_->progress);
+}
+
+void RepositorySync::announce(const std::string& line) {
+  if (watch_ != nullptr && watch_->observer.on_event) watch_->observer.on_event(line);
+}
+
+}  // namespace hansa::mirror::periodic

@@ -1,0 +1,155 @@
+#include "extensions/mirror/periodic/rounds.h"
+
+#include <algorithm>
+#include <string_view>
+#include <utility>
+
+#include "catalog/plan/plan_parts.h"
+#include "extensions/mirror/periodic/report_json.h"
+
+namespace hansa::mirror::periodic {
+namespace {
+
+constexpr std::string_view round_prefix = "sync/";
+constexpr std::size_t round_id_digits = 32;
+constexpr io::Duration unused_record_lifetime = std::chrono::days(7);
+constexpr std::size_t max_records_examined = 100;  // For expiry, in one commit.
+constexpr io::Duration max_clock_difference = std::chrono::minutes(5);
+
+oci::Digest sha256_of(std::string_view text) {
+  return oci::Digest::compute(oci::Algorithm::sha256, as_bytes(text));
+}
+
+// Unlike std::hash, it is the same on all nodes.
+std::uint64_t stable_hash(std::string_view text) {
+  const oci::Digest digest = sha256_of(text);
+  std::uint64_t value = 0;
+  for (const std::byte byte : digest.hash().first(sizeof value))
+    value = (value << 8U) | std::to_integer<unsigned>(byte);
+  return value;
+}
+
+template <class T>
+Json value_or_null(const std::optional<T>& value) {
+  return value ? Json(*value) : Json();
+}
+
+RoundRecord decode_round(std::string_view value) {
+  try {
+    const Json json = Json::parse(value);
+    return {.number = json.at("number").get<std::uint64_t>(),
+            .done = Shards(json.at("done").get<std::uint64_t>()),
+            .running = round_from_json(json.at("running")),
+            .last = round_from_json(json.at("last")),
+            .retries = json.at("retries").get<std::uint64_t>(),
+            .expires_ms = json.at("expiresMs").get<std::int64_t>()};
+  } catch (const Json::exception&) {
+    return {};
+  }
+}
+
+std::string encode_round(const RoundRecord& record, const std::string& operation) {
+  return json_line({{"op", operation},
+                    {"number", record.number},
+                    {"done", record.done.to_ullong()},
+                    {"running", round_to_json(record.running)},
+                    {"last", round_to_json(record.last)},
+                    {"retries", record.retries},
+                    {"expiresMs", record.expires_ms}});
+}
+
+}  // namespace
+
+bool is_periodic(const Upstream& upstream) {
+  return upstream.settings.poll_interval > io::Duration::zero() && !upstream.settings.content.empty();
+}
+
+std::string round_key(const Upstream& upstream) {
+  const UpstreamSettings& settings = upstream.settings;
+  Json all =
+      Json::array({upstream.client->identity(), settings.platforms, settings.only_signed, settings.legacy_cosign_tags});
+  for (const ContentSettings& entry : settings.content) {
+    all.push_back(Json::array({entry.prefix, value_or_null(entry.tag_regex), value_or_null(entry.tag_exclude_regex),
+                               value_or_null(entry.semver), entry.destination, entry.strip_prefix,
+                               value_or_null(entry.platforms)}));
+  }
+  return std::string(round_prefix) + sha256_of(json_line(all)).hex().substr(0, round_id_digits);
+}
+
+std::size_t shard_of(const oci::RepositoryName& remote) {
+  return stable_hash(remote.text()) % shard_count;
+}
+
+Shards shards_of_node(const std::string& key, const std::string& self, const std::vector<std::string>& peers) {
+  Shards own;
+  for (std::size_t shard = 0; shard < shard_count; ++shard) {
+    const std::string prefix = key + "/" + std::to_string(shard) + "/";
+    const std::uint64_t score = stable_hash(prefix + self);
+    own[shard] =
+        std::ranges::none_of(peers, [&](const std::string& peer) { return stable_hash(prefix + peer) > score; });
+  }
+  return own;
+}
+
+io::Duration round_delay(const RoundRecord& record, io::Duration interval) {
+  if (record.retries == 0) return interval;
+  io::Duration delay = first_retry_delay;
+  for (std::uint64_t i = 1; i < record.retries && delay < interval; ++i) delay += std::min(delay, interval - delay);
+  return std::min(delay, interval);
+}
+
+bool is_due(const RoundRecord& record, io::Duration interval, std::int64_t now_ms) {
+  if (record.running || !record.last) return true;
+  const std::int64_t age = now_ms - record.last->finished_ms;
+  // A clock that was far ahead must not stop the sync until its time has come.
+  return age >= to_ms(round_delay(record, interval)) || -age > to_ms(max_clock_difference);
+}
+
+std::optional<RoundRecord> merge_report(RoundRecord record, const RoundReport& report, std::int64_t now_ms) {
+  if (report.number && *report.number != record.number) return std::nullopt;
+  RoundSummary round{.started_ms = report.started_ms, .finished_ms = now_ms, .tally = report.common};
+  const Shards before = record.done;
+  for (const auto& [shard, tally] : report.shards) {
+    if (!record.done[shard]) round.tally.add(tally);
+    record.done.set(shard);
+  }
+  if (!report.number) {
+    record.done.set();
+  } else if (record.done == before) {
+    return std::nullopt;
+  } else if (record.running) {
+    round.started_ms = std::min(round.started_ms, record.running->started_ms);
+    round.tally.add(record.running->tally);
+  }
+  if (!record.done.all()) {
+    record.running = std::move(round);
+    return record;
+  }
+  const std::uint64_t retries = round.tally.retry ? record.retries + 1 : 0;
+  return RoundRecord{
+      .number = record.number + 1, .done = {}, .running = {}, .last = std::move(round), .retries = retries};
+}
+
+Result<RoundRecord> read_round(catalog::Snapshot& view, const std::string& key) {
+  HANSA_TRY(const auto row, view.get(key));
+  return row ? decode_round(row->value) : RoundRecord{};
+}
+
+Result<catalog::Plan> plan_report(const catalog::Planning& planning, const std::string& key, io::Duration interval,
+                                  const RoundReport& report) {
+  const std::int64_t now_ms = catalog::wall_ms(planning);
+  HANSA_TRY(RoundRecord before, read_round(planning.view, key));
+  std::optional<RoundRecord> record = merge_report(std::move(before), report, now_ms);
+  if (!record) return catalog::Plan{};
+  record->expires_ms = now_ms + to_ms(interval) + to_ms(unused_record_lifetime);
+  HANSA_TRY(const meta::Revision mod, planning.view.mod_of(key));
+  catalog::Draft draft(planning.operation);
+  draft.same(key, mod).put(key, encode_round(*record, planning.operation));
+  HANSA_TRY(const auto rows, planning.view.range(round_prefix, {}, max_records_examined));
+  for (const meta::KeyValue& row : rows) {
+    if (row.key != key && decode_round(row.value).expires_ms < now_ms) draft.same(row.key, row.mod).remove(row.key);
+  }
+  return std::move(draft).plan();
+}
+
+}  // namespace hansa::mirror::periodic

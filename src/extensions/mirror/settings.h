@@ -1,0 +1,48 @@
+// What the mirror does with one upstream: the behaviour keys of an entry of `extensions.sync.registries`. The keys that
+// say how to reach the upstream (URLs, TLS, credentials, retries and rate limits) belong to its upstream::Client.
+#pragma once
+
+#include <chrono>
+#include <cstdint>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "base/io/time.h"
+#include "extensions/mirror/content_rules.h"
+#include "net/upstream/client.h"
+
+namespace hansa::mirror {
+
+inline constexpr io::Duration default_sync_timeout = std::chrono::hours(3);
+
+struct UpstreamSettings {
+  bool on_demand = false;
+  // A miss is answered with 404 at once and is copied in the background. A local tag is not checked.
+  bool on_demand_in_background = false;
+  io::Duration poll_interval = {};                   // Of periodic sync, which needs `content`. Zero turns it off.
+  io::Duration manifest_check_interval = {};         // A tag that this node checked more recently is not checked again.
+  io::Duration sync_timeout = default_sync_timeout;  // The longest time for the copy of one image.
+  bool only_signed = false;
+  bool legacy_cosign_tags = true;  // Copy the tags sha256-<hex>.sig, .att and .sbom along with an image.
+  std::vector<ContentSettings> content = {};
+  std::vector<std::string> platforms = {};
+  // The values of containerd's `?ns=` that select this upstream, besides upstream::Client::name(). For example, a proxy
+  // of Docker Hub has "docker.io".
+  std::vector<std::string> namespaces = {};
+  // The bytes of mirrored content above which the least recently pulled images are evicted. 0 means no limit.
+  std::uint64_t max_bytes = 0;
+  bool operator==(const UpstreamSettings&) const = default;
+};
+
+// One configured upstream. A running operation keeps its upstream alive across a reload.
+struct Upstream {
+  UpstreamSettings settings;
+  ContentRules rules;  // Compiled from settings.content and settings.platforms.
+  std::shared_ptr<upstream::Client> client;
+};
+
+// In the order of the configuration, which is the order in which they are asked.
+using Upstreams = std::vector<std::shared_ptr<const Upstream>>;
+
+}  // namespace hansa::mirror

@@ -1,0 +1,81 @@
+#include "extensions/policy/quotas.h"
+
+#include <algorithm>
+#include <cstdint>
+#include <string>
+#include <string_view>
+#include <utility>
+
+#include "catalog/query/reachability.h"
+#include "extensions/policy/attachments.h"
+#include "registry/refusals.h"
+
+namespace hansa::policy {
+namespace {
+
+// The conflict key of the pushes that put the first manifest into a repository.
+constexpr std::string_view repository_count_guard = "quota/repositories";
+
+Result<void> compare_unchanged(catalog::Snapshot& view, std::string key, meta::Commit& commit) {
+  HANSA_TRY(const meta::Revision mod, view.mod_of(key));
+  commit.compares.push_back({std::move(key), mod, meta::Compare::Field::mod});
+  return {};
+}
+
+// The push compares the delete guard, so a repository that has a manifest in the snapshot has one at the commit.
+Result<void> limit_repositories(const catalog::Planning& planning, const oci::RepositoryName& name, std::uint64_t limit,
+                                meta::Commit& commit) {
+  HANSA_TRY(const auto state, planning.view.repository_state(name));
+  if (state && state->manifests > 0) return {};
+  HANSA_TRY(const std::uint64_t count, catalog::Reachability(planning.view).repositories_with_manifests());
+  if (count >= limit) {
+    return registry::quota_refusal("the registry has no space for the new repository " + name.text() +
+                                       "; delete all manifests of another one, or ask to raise storage.maxRepos",
+                                   {.current = count, .projected = count + 1, .limit = limit});
+  }
+  const std::string guard(repository_count_guard);
+  commit.puts.push_back({guard, catalog::encode_operation_id(planning.operation), 0});
+  return compare_unchanged(planning.view, guard, commit);
+}
+
+bool counts_towards_quota(std::string_view tag) {
+  return !is_cosign_signature_tag(tag) && !is_referrers_tag(tag);
+}
+
+Result<void> limit_bytes(catalog::Snapshot& view, const registry::ManifestWrite& write, std::uint64_t limit,
+                         meta::Commit& commit) {
+  const oci::RepositoryName& name = write.repository;
+  // Even a push by digest needs this, because an index that lists the manifest may be tagged at the same time.
+  HANSA_CHECK(compare_unchanged(view, catalog::keys::push_guard(name), commit));
+  HANSA_TRY(const bool listed, view.is_child(name, write.digest));
+  const auto counts = [](const oci::Tag& tag) { return counts_towards_quota(tag.text()); };
+  if (!listed && std::ranges::none_of(write.tags, counts)) return {};
+  catalog::Reachability reachability(view);
+  const catalog::Reachability::Push push{.digest = write.digest, .manifest = *write.manifest, .tags = write.tags};
+  HANSA_TRY(const std::uint64_t projected, reachability.tagged_bytes(name, counts_towards_quota, &push));
+  if (projected <= limit) return {};
+  // A repository that is above its limit accepts the pushes that do not make it larger.
+  HANSA_TRY(const std::uint64_t current, reachability.tagged_bytes(name, counts_towards_quota));
+  if (projected <= current) return {};
+  return registry::quota_refusal("the tagged images of repository " + name.text() +
+                                     " would have too many bytes; delete tags, or ask to raise maxRepoBytes",
+                                 {.current = current, .projected = projected, .limit = limit});
+}
+
+}  // namespace
+
+io::Task<Result<registry::Amendment>> Quotas::before_push(registry::ManifestWrite write) {
+  const auto settings = settings_.get();
+  const std::uint64_t repositories = settings->max_repositories;
+  const std::uint64_t bytes = settings->max_bytes_of(write.repository);
+  if (repositories == 0 && bytes == 0) co_return registry::Amendment();
+  co_return registry::Amendment([write = std::move(write), repositories, bytes](const catalog::Planning& planning,
+                                                                                catalog::Plan& plan) -> Result<void> {
+    if (!plan.commit) return {};
+    if (repositories != 0) HANSA_CHECK(limit_repositories(planning, write.repository, repositories, *plan.commit));
+    if (bytes != 0) HANSA_CHECK(limit_bytes(planning.view, write, bytes, *plan.commit));
+    return {};
+  });
+}
+
+}  // namespace hansa::policy

@@ -1,0 +1,26 @@
+// Quotas refuses a manifest push that would exceed storage.maxRepos or maxRepoBytes (ADR 41).
+//
+// The usage is computed from the planner's snapshot and never stored. The commit compares a key that every competing
+// push writes, so two pushes on different nodes cannot both take the last of a quota.
+//
+// Thread safety: as for registry::WriteHook. The settings must outlive it.
+#pragma once
+
+#include "extensions/policy/current_settings.h"
+#include "registry/hooks.h"
+
+namespace hansa::policy {
+
+class Quotas final : public registry::WriteHook {
+ public:
+  explicit Quotas(const CurrentSettings& settings) : settings_(settings) {}
+  io::Task<Result<registry::Amendment>> before_push(registry::ManifestWrite write) override;
+  io::Task<Result<registry::Amendment>> before_deletion(registry::ManifestDeletion) override {
+    co_return registry::Amendment();
+  }
+
+ private:
+  const CurrentSettings& settings_;
+};
+
+}  // namespace hansa::policy

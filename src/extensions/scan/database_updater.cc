@@ -1,0 +1,137 @@
+#include "extensions/scan/database_updater.h"
+
+#include <chrono>
+#include <utility>
+
+#include "base/io/wait.h"
+#include "catalog/internal_repository.h"
+#include "catalog/jobs/task_leader.h"
+#include "extensions/scan/database_format.h"
+#include "extensions/scan/schedule.h"
+
+namespace hansa::scan {
+namespace {
+
+constexpr std::string_view update_task = "scan-databases";
+constexpr io::Duration update_poll_interval = std::chrono::seconds(1);  // A poll reads only the local view.
+constexpr io::Duration update_error_delay = std::chrono::seconds(15);
+constexpr std::size_t max_update_error_bytes = 1000;
+
+Result<Databases> databases_in_use(catalog::Catalog& catalog) {
+  HANSA_TRY(auto view, catalog.snapshot());
+  return read_databases(view);
+}
+
+// Returns true if a check is due and no node is making one.
+Result<bool> should_lead_updates(catalog::Catalog& catalog, std::span<DatabaseUpdater> updaters) {
+  bool any = false;
+  for (DatabaseUpdater& updater : updaters) {
+    HANSA_TRY(const bool due, updater.is_due());
+    any = any || due;
+  }
+  if (!any) return false;
+  HANSA_TRY(auto view, catalog.snapshot());
+  HANSA_TRY(const meta::Revision leader, view.mod_of(catalog::keys::task(update_task)));
+  return leader == 0;
+}
+
+io::Task<Result<void>> update_due_databases(const Ports& ports, std::span<DatabaseUpdater> updaters) {
+  HANSA_CO_TRY(const bool lead, should_lead_updates(ports.catalog, updaters));
+  if (!lead) co_return Result<void>{};
+  jobs::TaskLeader leader(ports.store, ports.catalog, std::string(update_task));
+  HANSA_CO_TRY(const auto leadership, co_await leader.hold());
+  if (!leadership) co_return Result<void>{};
+  HANSA_CO_CHECK(co_await ports.catalog.barrier());
+  for (DatabaseUpdater& updater : updaters) {
+    HANSA_CO_TRY(const bool due, updater.is_due());
+    if (due) HANSA_CO_CHECK(co_await updater.update(*leadership));
+  }
+  co_return Result<void>{};
+}
+
+}  // namespace
+
+DatabaseUpdater::DatabaseUpdater(const Ports& ports, Workspace& workspace, DatabaseKind kind, DatabaseOrigin origin,
+                                 io::Duration interval)
+    : ports_(ports), workspace_(workspace), kind_(kind), origin_(std::move(origin)), interval_(interval) {}
+
+Result<bool> DatabaseUpdater::is_due() {
+  HANSA_TRY(auto view, ports_.catalog.snapshot());
+  HANSA_TRY(const auto stored, read_database(view, kind_));
+  adopted_ = adopted_ || stored.record.source == origin_.source().text;
+  SourceFacts facts{.source = origin_.source().text, .offered = {}, .adopted = adopted_, .interval = interval_};
+  HANSA_TRY(facts.offered, origin_.offered(view));
+  HANSA_TRY(facts.requested, view.mod_of(keys::update));
+  return is_check_due(stored, facts, ports_.now_ms());
+}
+
+io::Task<Result<DatabaseUpdater::Fetched>> DatabaseUpdater::fetch(std::string& offered) {
+  HANSA_CO_TRY(const auto artifact, co_await origin_.manifest());
+  offered = artifact.digest.text();
+  HANSA_CO_TRY(const auto manifest, oci::parse_manifest(artifact.media_type, as_bytes(artifact.body)));
+  HANSA_CO_TRY(const oci::Descriptor layer, database_layer(kind_, manifest));
+  HANSA_CO_TRY(const bool present, co_await has_blob(ports_, catalog::internal_repository(), layer.digest));
+  if (!present) {
+    HANSA_CO_TRY(const auto body, co_await origin_.open(layer));
+    ++ports_.statistics.downloads[static_cast<std::size_t>(kind_)];
+    HANSA_CO_CHECK(co_await upload_blob(ports_, catalog::internal_repository(), layer.digest, *body));
+  }
+  // Scans remove old versions too, but a registry may have no image to scan.
+  HANSA_CO_TRY(Databases in_use, databases_in_use(ports_.catalog));
+  HANSA_CO_CHECK(co_await workspace_.keep_only(std::move(in_use)));
+  HANSA_CO_TRY(std::string updated_at, co_await workspace_.install(kind_, layer.digest));
+  ports_.log.info(present ? "found no new trivy database" : "fetched a trivy database",
+                  {{"database", to_string(kind_)}, {"digest", layer.digest.text()}, {"updated_at", updated_at}});
+  co_return Fetched{keep_for(keys::database(kind_), layer.digest, layer.size), std::move(updated_at)};
+}
+
+RecordChange DatabaseUpdater::record_check(catalog::TaskLeadership leadership, std::string offered,
+                                           Result<DatabaseVersion> outcome) const {
+  return [=, this](const catalog::Planning& planning, meta::Commit& commit) -> Result<std::optional<Content>> {
+    HANSA_CHECK(compare_leadership(planning, leadership, commit));
+    HANSA_TRY(auto stored, read_database(planning.view, kind_));
+    DatabaseRecord& record = stored.record;
+    const auto before = record.current.transform([](const DatabaseVersion& version) { return version.archive; });
+    if (outcome) record.current = *outcome;
+    record.source = origin_.source().text;
+    record.checked_ms = ports_.now_ms();
+    record.error = outcome ? "" : outcome.error().message.substr(0, max_update_error_bytes);
+    record.failures = outcome ? 0 : record.failures + 1;
+    record.offered = offered;
+    commit.compares.push_back({keys::database(kind_), stored.mod});
+    commit.puts.push_back({keys::database(kind_), encode(record, planning.operation)});
+    return before;
+  };
+}
+
+io::Task<Result<void>> DatabaseUpdater::update(catalog::TaskLeadership leadership) {
+  std::string offered;
+  {
+    // A local artifact that cannot be read must count as seen, or it would be checked again at once.
+    HANSA_CO_TRY(auto view, ports_.catalog.snapshot());
+    HANSA_CO_TRY(const auto local, origin_.offered(view));
+    offered = local.value_or("");
+  }
+  const auto fetched = co_await fetch(offered);
+  Result<void> done = fetched ? Result<void>{} : fetched.error();
+  if (fetched) {
+    const DatabaseVersion version{fetched->kept.content, fetched->updated_at};
+    done = co_await commit_with_content(ports_, fetched->kept, record_check(leadership, offered, version));
+  }
+  if (done || done.error().code == ErrorCode::cancelled) co_return done;
+  ports_.log.error("failed to update a trivy database; any earlier version stays in use",
+                   {{"database", to_string(kind_)}, {"url", origin_.source().text}, {"error", done.error().message}});
+  co_return co_await commit_record(ports_, record_check(leadership, offered, done.error()));
+}
+
+io::Task<void> run_updates(const Ports& ports, std::span<DatabaseUpdater> updaters) {
+  while (true) {
+    const auto done = co_await update_due_databases(ports, updaters);
+    if (!done && done.error().code == ErrorCode::cancelled) co_return;
+    if (!done) ports.log.warn("failed to check the trivy databases", {{"error", done.error().message}});
+    const auto slept = co_await io::sleep_for(done ? update_poll_interval : update_error_delay);
+    if (!slept) co_return;
+  }
+}
+
+}  // namespace hansa::scan

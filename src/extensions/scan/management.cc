@@ -1,0 +1,152 @@
+#include "extensions/scan/management.h"
+
+#include <chrono>
+#include <memory>
+#include <optional>
+#include <set>
+#include <utility>
+#include <vector>
+
+#include "base/io/wait.h"
+#include "extensions/scan/needs.h"
+#include "extensions/scan/results/status.h"
+#include "net/cloud/json_fields.h"
+#include "net/cloud/timestamp.h"
+#include "registry/consistent_reader.h"
+
+namespace hansa::scan {
+namespace {
+
+using nlohmann::json;
+
+constexpr std::uint64_t max_described_report_bytes = 2 * max_report_bytes;  // Of all platforms of an index.
+
+json time_json(std::int64_t ms) {
+  return ms == 0 ? json() : json(cloud::format_rfc3339(io::WallTime(std::chrono::milliseconds(ms))));
+}
+
+json database_json(const DatabaseRecord& record) {
+  return {{"source", record.source},
+          {"digest", record.current ? json(record.current->archive.digest.text()) : json()},
+          {"updatedAt", record.current ? json(record.current->updated_at) : json()},
+          {"checkedAt", time_json(record.checked_ms)},
+          {"error", record.error},
+          {"failures", record.failures}};
+}
+
+// Counts the image manifests of all repositories, one page at a time.
+class Census {
+ public:
+  explicit Census(catalog::Catalog& catalog) : catalog_(catalog) {}
+
+  Result<bool> step() {
+    HANSA_TRY(auto view, catalog_.snapshot());
+    HANSA_TRY(const TargetPage page, list_targets(view, after_));
+    for (const Target& target : page.targets) HANSA_CHECK(add(view, target));
+    after_ = page.next.value_or("");
+    return !page.next;
+  }
+
+  json images = {{"scanned", 0}, {"outdated", 0}, {"pending", 0}, {"failed", 0}, {"not_scanned", 0}};
+  json failures = json::array();
+
+ private:
+  Result<void> add(catalog::Snapshot& view, const Target& target) {
+    HANSA_TRY(const auto manifest, view.manifest(target.repository, target.digest));
+    if (!manifest || manifest->kind != oci::ManifestKind::image) return {};
+    HANSA_TRY(const Status status, read_status(view, target.repository, target.digest));
+    if (status.state == State::not_scannable) return {};
+    json& count = images[status.outdated ? "outdated" : std::string(to_string(status.state))];
+    count = count.get<std::uint64_t>() + 1;
+    HANSA_TRY(const auto result, read_result(view, target.digest));
+    if (const auto& failure = result.record.failure; failure && failures.size() < max_listed_failures) {
+      failures.push_back({{"repository", target.repository.text()},
+                          {"digest", target.digest.text()},
+                          {"reason", failure->reason},
+                          {"attempts", failure->attempts},
+                          {"failedAt", time_json(failure->failed_ms)}});
+    }
+    return {};
+  }
+
+  catalog::Catalog& catalog_;
+  std::string after_;
+};
+
+std::string image_json(const oci::Digest& digest, const Status& status, const std::vector<const Report*>& reports) {
+  json out = {{"digest", digest.text()},     {"state", to_string(status.state)}, {"reason", status.reason},
+              {"outdated", status.outdated}, {"manifests", json::array()},       {"findings", nullptr}};
+  for (const auto& [manifest, summary] : status.results) {
+    out["manifests"].push_back({{"digest", manifest.text()},
+                                {"scannedAt", time_json(summary.scanned_ms)},
+                                {"databaseUpdatedAt", summary.database_version}});
+  }
+  // An empty list would read as "no vulnerabilities".
+  if (status.state == State::scanned) out.update(json::parse(encode_report(merge_reports(reports))));
+  return cloud::format_json(out);
+}
+
+}  // namespace
+
+io::Task<Result<std::string>> describe_scans(const Ports& ports, std::string trivy) {
+  HANSA_CO_CHECK(co_await ports.catalog.barrier());
+  Census census(ports.catalog);
+  auto step = [&census] { return census.step(); };
+  HANSA_CO_CHECK(co_await io::until_done(io::Pool::maintenance, std::move(step)));
+  json out = {{"trivy", trivy.empty() ? json() : json(trivy)},
+              {"running", ports.statistics.running.load()},
+              {"images", std::move(census.images)},
+              {"failures", std::move(census.failures)}};
+  HANSA_CO_TRY(auto view, ports.catalog.snapshot());
+  for (const DatabaseKind kind : database_kinds) {
+    HANSA_CO_TRY(const auto stored, read_database(view, kind));
+    out["databases"][std::string(to_string(kind))] = database_json(stored.record);
+  }
+  co_return cloud::format_json(out);
+}
+
+io::Task<Result<std::string>> describe_image(const Ports& ports, ReportReader& reports, oci::RepositoryName repository,
+                                             oci::Reference reference) {
+  HANSA_CO_CHECK(co_await ports.catalog.barrier());
+  oci::Digest digest;
+  auto read = [&]() -> Result<Status> {
+    HANSA_TRY(auto view, ports.catalog.snapshot());
+    HANSA_TRY(const auto manifest, registry::resolve_manifest(view, repository, reference));
+    if (!manifest) return registry::no_manifest(repository, reference);
+    digest = manifest->digest;
+    return read_status(view, repository, digest);
+  };
+  auto found = co_await io::blocking(io::Pool::metadata, std::move(read));
+  HANSA_CO_CHECK(co_await ports.catalog.await_stable());
+  HANSA_CO_TRY(const Status status, std::move(found));
+  std::vector<std::shared_ptr<const Report>> loaded;
+  std::vector<const Report*> all;
+  std::set<oci::Digest> seen;
+  std::uint64_t bytes = 0;
+  for (const auto& [manifest, summary] : status.results) {
+    if (status.state != State::scanned || !seen.insert(summary.report.digest).second) continue;
+    bytes += summary.report.size;
+    if (bytes > max_described_report_bytes) {
+      co_return make_error(ErrorCode::too_large, "the index has too many findings; ask for one platform by its digest");
+    }
+    HANSA_CO_TRY(auto report, co_await reports.read(summary.report));
+    all.push_back(loaded.emplace_back(std::move(report)).get());
+  }
+  auto format = [&] { return image_json(digest, status, all); };
+  co_return co_await io::blocking(io::Pool::maintenance, std::move(format));
+}
+
+io::Task<Result<void>> request_work(const Ports& ports, std::string_view key) {
+  catalog::Planner plan = [key](const catalog::Planning& planning) -> Result<catalog::Plan> {
+    HANSA_TRY(const meta::Revision mod, planning.view.mod_of(key));
+    meta::Commit commit{.operation = planning.operation,
+                        .compares = {{std::string(key), mod}},
+                        .puts = {{std::string(key), catalog::encode_operation_id(planning.operation)}},
+                        .deletes = {}};
+    return catalog::Plan{.commit = std::move(commit), .supply = std::nullopt, .repeatable = true};
+  };
+  HANSA_CO_CHECK(co_await ports.catalog.submit(std::move(plan)));
+  co_return Result<void>{};
+}
+
+}  // namespace hansa::scan

@@ -1,0 +1,182 @@
+#include "extensions/scan/workspace.h"
+
+#include <chrono>
+#include <span>
+#include <utility>
+#include <vector>
+
+#include "base/io/wait.h"
+#include "catalog/internal_repository.h"
+#include "extensions/scan/database_archive.h"
+#include "extensions/scan/trivy.h"
+
+namespace hansa::scan {
+namespace {
+
+constexpr std::size_t directory_id_bytes = 8;
+constexpr std::size_t copy_step_bytes = MiB;
+constexpr io::Duration max_prepare_wait = std::chrono::hours(1);
+
+Result<void> remove_tree(io::Disk& disk, const std::string& path) {
+  // This comes first so that a symbolic link is removed and not followed.
+  if (const auto removed = disk.remove(path); removed || removed.error().code == ErrorCode::not_found) return {};
+  HANSA_TRY(const auto entries, disk.list(path));
+  for (const io::DirectoryEntry& entry : entries) HANSA_CHECK(remove_tree(disk, path + "/" + entry.name));
+  return disk.remove(path);
+}
+
+struct FileHead {
+  std::string bytes;
+  std::uint64_t size = 0;  // Of the whole file.
+};
+
+Result<FileHead> read_head(io::Disk& disk, const std::string& directory, std::string_view name) {
+  const auto file = disk.open(directory + "/" + std::string(name), io::OpenMode::read);
+  if (!file && file.error().code == ErrorCode::not_found) {
+    return make_error(ErrorCode::invalid, "the archive has no file " + std::string(name));
+  }
+  if (!file) return file.error();
+  FileHead head{.bytes = std::string(database_head_bytes, '\0')};
+  HANSA_TRY(const std::size_t count, (*file)->read(0, std::as_writable_bytes(std::span(head.bytes))));
+  head.bytes.resize(count);
+  HANSA_TRY(head.size, (*file)->size());
+  return head;
+}
+
+Result<std::string> inspect_database(io::Disk& disk, DatabaseKind kind, const std::string& directory) {
+  HANSA_TRY(const FileHead metadata, read_head(disk, directory, database_metadata_file));
+  HANSA_TRY(const FileHead file, read_head(disk, directory, format_of(kind).file));
+  return check_database(kind, metadata.bytes, file.bytes, file.size);
+}
+
+io::Task<Result<void>> copy_blob_to_file(const Ports& ports, oci::Digest digest, std::string path) {
+  const oci::RepositoryName repository = catalog::internal_repository();
+  HANSA_CO_TRY(const auto reader, co_await ports.plane.open(repository, digest));
+  auto create = [&] { return ports.disk.open(path, io::OpenMode::create_new); };
+  HANSA_CO_TRY(const auto file, co_await io::blocking(io::Pool::disk, std::move(create)));
+  std::vector<std::byte> buffer(copy_step_bytes);
+  const io::TaskContext& context = co_await io::current_context();
+  for (std::uint64_t offset = 0; offset < reader->size();) {
+    if (context.cancelled()) co_return make_error(ErrorCode::cancelled, "cancelled while copying a database");
+    HANSA_CO_TRY(const std::size_t count, co_await reader->read(offset, buffer));
+    if (count == 0) co_return make_error(ErrorCode::corrupt, digest.text() + " is truncated");
+    auto write = [&] { return file->write(offset, ConstBytes(buffer).first(count)); };
+    HANSA_CO_CHECK(co_await io::blocking(io::Pool::disk, std::move(write)));
+    offset += count;
+  }
+  co_return Result<void>{};
+}
+
+}  // namespace
+
+Workspace::Workspace(const Ports& ports, std::string root)
+    : ports_(ports), databases_(root + "/databases"), runs_(std::move(root) + "/runs") {}
+
+Result<void> Workspace::clear() {
+  HANSA_CHECK(remove_tree(ports_.disk, runs_));
+  return ports_.disk.make_directories(databases_);
+}
+
+io::Task<Result<std::string>> Workspace::make_directory() {
+  std::string directory = runs_ + "/" + ports_.random.hex(directory_id_bytes);
+  auto make = [&] { return ports_.disk.make_directories(directory); };
+  HANSA_CO_CHECK(co_await io::blocking(io::Pool::disk, std::move(make)));
+  co_return directory;
+}
+
+io::Task<Result<std::string>> Workspace::install(DatabaseKind kind, oci::Digest archive) {
+  auto inspect = [&] { return inspect_database(ports_.disk, kind, databases_ + "/" + archive.hex()); };
+  auto updated_at = co_await io::blocking(io::Pool::disk, std::move(inspect));
+  if (updated_at) co_return updated_at;
+  HANSA_CO_TRY(const std::string scratch, co_await make_directory());
+  updated_at = co_await unpack(kind, archive, scratch);
+  co_await remove(scratch);
+  co_return updated_at;
+}
+
+io::Task<Result<std::string>> Workspace::unpack(DatabaseKind kind, oci::Digest archive, std::string scratch) {
+  io::Disk& disk = ports_.disk;
+  const std::string files = scratch + "/files";
+  HANSA_CO_CHECK(co_await copy_blob_to_file(ports_, archive, scratch + "/archive"));
+  auto make = [&] { return disk.make_directories(files); };
+  HANSA_CO_CHECK(co_await io::blocking(io::Pool::disk, std::move(make)));
+  DatabaseArchive reader(disk, kind, scratch + "/archive", files);
+  auto step = [&reader] { return reader.step(); };
+  HANSA_CO_CHECK(co_await io::until_done(io::Pool::maintenance, std::move(step)));
+  auto publish = [&]() -> Result<std::string> {
+    HANSA_TRY(std::string updated_at, inspect_database(disk, kind, files));
+    const std::string target = databases_ + "/" + archive.hex();
+    HANSA_CHECK(disk.make_directories(databases_));
+    HANSA_CHECK(remove_tree(disk, target));
+    HANSA_CHECK(disk.rename(files, target));
+    return updated_at;
+  };
+  co_return co_await io::blocking(io::Pool::disk, std::move(publish));
+}
+
+io::Task<Result<void>> Workspace::link_database(DatabaseKind kind, std::optional<DatabaseVersion> version,
+                                                std::string directory) {
+  if (!version) co_return Result<void>{};
+  HANSA_CO_CHECK(co_await install(kind, version->archive.digest));
+  auto link = [&]() -> Result<void> {
+    const DatabaseFormat format = format_of(kind);
+    const std::string from = databases_ + "/" + version->archive.digest.hex();
+    const std::string to = directory + "/" + std::string(trivy_cache) + "/" + std::string(format.directory);
+    HANSA_CHECK(ports_.disk.make_directories(to));
+    for (const std::string_view name : {format.file, database_metadata_file}) {
+      HANSA_CHECK(ports_.disk.link(from + "/" + std::string(name), to + "/" + std::string(name)));
+    }
+    return {};
+  };
+  co_return co_await io::blocking(io::Pool::disk, std::move(link));
+}
+
+Result<void> Workspace::remove_databases_except(const Databases& databases) {
+  HANSA_CHECK(ports_.disk.make_directories(databases_));
+  HANSA_TRY(const auto entries, ports_.disk.list(databases_));
+  for (const io::DirectoryEntry& entry : entries) {
+    const auto is = [&entry](const auto& version) { return version && version->archive.digest.hex() == entry.name; };
+    if (is(databases.vulnerabilities) || is(databases.java)) continue;
+    HANSA_CHECK(remove_tree(ports_.disk, databases_ + "/" + entry.name));
+  }
+  return {};
+}
+
+io::Task<Result<void>> Workspace::keep_only(Databases databases) {
+  HANSA_CO_TRY(const auto permit, co_await preparing_.take(max_prepare_wait));
+  auto prune = [&] { return remove_databases_except(databases); };
+  co_return co_await io::blocking(io::Pool::disk, std::move(prune));
+}
+
+io::Task<Result<std::string>> Workspace::prepare(Databases databases) {
+  HANSA_CO_TRY(const auto permit, co_await preparing_.take(max_prepare_wait));
+  if (prepared_ != databases.fingerprint()) {
+    auto prune = [&] { return remove_databases_except(databases); };
+    HANSA_CO_CHECK(co_await io::blocking(io::Pool::disk, std::move(prune)));
+    prepared_ = databases.fingerprint();
+  }
+  HANSA_CO_TRY(std::string directory, co_await make_directory());
+  auto linked = co_await link_database(DatabaseKind::vulnerabilities, databases.vulnerabilities, directory);
+  if (linked) linked = co_await link_database(DatabaseKind::java, databases.java, directory);
+  if (linked) co_return directory;
+  co_await remove(directory);
+  co_return std::move(linked).error();
+}
+
+io::Task<Result<void>> Workspace::write_file(std::string path, std::string_view content) {
+  auto write = [&]() -> Result<void> {
+    HANSA_TRY(const auto file, ports_.disk.open(path, io::OpenMode::create_new));
+    return file->write(0, as_bytes(content));
+  };
+  co_return co_await io::blocking(io::Pool::disk, std::move(write));
+}
+
+io::Task<void> Workspace::remove(std::string directory) {
+  auto remove_all = [&] { return remove_tree(ports_.disk, directory); };
+  if (const auto removed = co_await io::blocking(io::Pool::disk, std::move(remove_all)); !removed) {
+    ports_.log.warn("failed to remove a directory of the scanner",
+                    {{"path", directory}, {"error", removed.error().message}});
+  }
+}
+
+}  // namespace hansa::scan

@@ -1,0 +1,43 @@
+// Budget limits the time of a query, and the memory that the results of one session may take.
+//
+// Thread safety: not thread-safe.
+#pragma once
+
+#include <chrono>
+#include <cstddef>
+
+#include "base/io/clock.h"
+#include "base/result.h"
+#include "extensions/search/search.h"
+
+namespace hansa::search {
+
+inline constexpr io::Duration max_query_time = std::chrono::seconds(10);
+
+class Budget {
+ public:
+  explicit Budget(io::Clock& clock) : clock_(clock) {}
+
+  void begin_query() { deadline_ = clock_.monotonic() + max_query_time; }
+  // Counts one step of work that has read `bytes`. Fails with ErrorCode::timeout or ErrorCode::too_large.
+  Result<void> spend(std::size_t bytes = 0) {
+    spent_ += bytes;
+    if (spent_ > max_result_bytes) {
+      return make_error(ErrorCode::too_large, "the search result is too large; ask for fewer items or fewer fields");
+    }
+    if (++steps_ % steps_per_clock_read == 0 && clock_.monotonic() > deadline_) {
+      return make_error(ErrorCode::timeout, "the search took too long; try again, or ask a narrower question");
+    }
+    return {};
+  }
+
+ private:
+  static constexpr std::size_t steps_per_clock_read = 64;
+
+  io::Clock& clock_;
+  io::MonotonicTime deadline_;
+  std::size_t spent_ = 0;
+  std::size_t steps_ = 0;
+};
+
+}  // namespace hansa::search

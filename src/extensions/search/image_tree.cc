@@ -1,0 +1,107 @@
+#include "extensions/search/image_tree.h"
+
+#include <algorithm>
+#include <limits>
+#include <utility>
+
+namespace hansa::search {
+namespace {
+
+constexpr std::string_view cosign_suffix = ".sig";
+
+struct TreeWalk {
+  const FindManifest& find;
+  ImageTree tree = {};
+  std::size_t visited = 0;
+
+  Result<void> visit(const ManifestRow& row, const Platform& declared, int depth) {
+    const Outline& outline = row.outline;
+    if (!outline.is_index) tree.leaves.push_back({&row, outline.platform.empty() ? declared : outline.platform});
+    if (depth == max_index_depth) return {};
+    for (const Child& child : outline.children) {
+      if (tree.leaves.size() == max_image_manifests || ++visited > max_visited_children) break;
+      HANSA_TRY(const ManifestRow* found, find(child.digest));
+      if (found == nullptr) tree.absent.push_back(child.platform);
+      if (found != nullptr) HANSA_CHECK(visit(*found, child.platform, depth + 1));
+    }
+    return {};
+  }
+};
+
+Instant updated_of(const Outline& outline) {
+  return outline.annotated != unknown_time ? outline.annotated : outline.built;
+}
+
+// Returns the digest that a tag of the form sha256-<hex> stands for.
+std::optional<std::string> digest_in_tag(std::string_view tag) {
+  constexpr std::string_view prefix = "sha256-";
+  constexpr std::size_t digits = 64;
+  if (!tag.starts_with(prefix) || tag.size() != prefix.size() + digits) return std::nullopt;
+  if (tag.find_first_not_of("0123456789abcdef", prefix.size()) != std::string_view::npos) return std::nullopt;
+  return std::string("sha256:").append(tag.substr(prefix.size()));
+}
+
+}  // namespace
+
+Result<ImageTree> flatten(const ManifestRow& root, const FindManifest& find) {
+  TreeWalk walk{.find = find};
+  HANSA_CHECK(walk.visit(root, {}, 0));
+  return std::move(walk.tree);
+}
+
+ImageFigures figures_of(const ManifestRow& root, const std::vector<Leaf>& leaves) {
+  const Outline& outline = root.outline;
+  ImageFigures figures{.kind = outline.kind};
+  if (!outline.is_index) {
+    figures.size = outline.size;  // zot counts a repeated layer twice here, but not below an index.
+    for (const BlobSize& blob : outline.blobs) figures.size = add_sizes(figures.size, blob.size);
+    figures.updated = updated_of(outline);
+    figures.built = outline.built;
+    return figures;
+  }
+  for (const Leaf& leaf : leaves) {
+    const Outline& child = leaf.row->outline;
+    figures.size = add_sizes(figures.size, add_sizes(child.size, distinct_size(child.blobs)));
+    figures.updated = std::max(figures.updated, updated_of(child));
+    figures.built = std::max(figures.built, child.built);
+  }
+  if (!leaves.empty()) {
+    const Outline& first = leaves.front().row->outline;
+    if (first.annotated != unknown_time) figures.updated = first.annotated;
+    if (outline.kind == Kind::index && first.kind != Kind::image) figures.kind = first.kind;
+  }
+  if (outline.annotated != unknown_time) figures.updated = outline.annotated;
+  return figures;
+}
+
+std::uint64_t add_sizes(std::uint64_t a, std::uint64_t b) {
+  constexpr std::uint64_t most = std::numeric_limits<std::int64_t>::max();
+  return std::min(std::min(a, most) + std::min(b, most), most);
+}
+
+std::uint64_t distinct_size(std::vector<BlobSize> blobs) {
+  std::ranges::sort(blobs, {}, &BlobSize::digest);
+  std::uint64_t size = 0;
+  for (std::size_t i = 0; i < blobs.size(); ++i) {
+    if (i == 0 || blobs[i].digest != blobs[i - 1].digest) size = add_sizes(size, blobs[i].size);
+  }
+  return size;
+}
+
+std::string cosign_tag_of(std::string_view digest) {
+  std::string tag(digest);
+  std::ranges::replace(tag, ':', '-');
+  return tag.append(cosign_suffix);
+}
+
+std::optional<std::string> digest_signed_by(std::string_view tag) {
+  if (!tag.ends_with(cosign_suffix)) return std::nullopt;
+  return digest_in_tag(tag.substr(0, tag.size() - cosign_suffix.size()));
+}
+
+bool is_hidden(std::string_view tag, const Outline& manifest) {
+  if (manifest.signs_subject != SigningTool::none || digest_in_tag(tag)) return true;
+  return !manifest.is_index && digest_signed_by(tag);
+}
+
+}  // namespace hansa::search

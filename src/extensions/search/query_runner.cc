@@ -1,0 +1,163 @@
+#include "extensions/search/query_runner.h"
+
+#include <algorithm>
+#include <initializer_list>
+#include <optional>
+#include <string_view>
+#include <utility>
+
+namespace hansa::search {
+namespace {
+
+std::string_view without_outer_slashes(std::string_view text) {
+  text.remove_prefix(std::min(text.find_first_not_of('/'), text.size()));
+  return text.substr(0, text.find_last_not_of('/') + 1);
+}
+
+Result<ManifestRow> resolve_existing(ImageReader& reader, const std::string& reference) {
+  HANSA_CHECK(check_texts({reference}));
+  HANSA_TRY(auto row, reader.resolve(reference));
+  if (!row) return make_error(ErrorCode::not_found, Subject::manifest, "the repository has no such tag or digest");
+  return *std::move(row);
+}
+
+}  // namespace
+
+Result<void> check_texts(std::initializer_list<std::string_view> texts) {
+  if (std::ranges::all_of(texts, [](std::string_view text) { return text.size() <= max_text_bytes; })) return {};
+  return make_error(ErrorCode::invalid, Subject::request,
+                    "a search text may have at most " + std::to_string(max_text_bytes) + " bytes");
+}
+
+Result<void> check_filter(const Filter& filter) {
+  if (std::max({filter.os.size(), filter.arch.size(), filter.kinds.size()}) > max_filter_values) {
+    return make_error(ErrorCode::invalid, Subject::request,
+                      "a search filter may list at most " + std::to_string(max_filter_values) + " values");
+  }
+  for (const auto* values : {&filter.os, &filter.arch}) {
+    for (const std::string& value : *values) HANSA_CHECK(check_texts({value}));
+  }
+  return {};
+}
+
+Result<void> QueryRunner::check_sort(Sort sort) const {
+  if (sort != Sort::severity || scans_ != nullptr) return {};
+  return make_error(ErrorCode::invalid, Subject::request,
+                    "sorting by 'SEVERITY' is not supported while cve search is disabled");
+}
+
+// The errors do not repeat the name, which need not be valid UTF-8.
+Result<const RepositoryEntry*> QueryRunner::find_readable(const std::string& name) const {
+  const auto valid = oci::RepositoryName::parse(name);
+  if (valid && !caller_.access.may(auth::Action::read, *valid)) {
+    return make_error(ErrorCode::denied, Subject::repository, "the caller may not read this repository");
+  }
+  const RepositoryEntry* entry = valid ? table_.find(name) : nullptr;
+  if (entry == nullptr) return make_error(ErrorCode::not_found, Subject::repository, "there is no such repository");
+  return entry;
+}
+
+Result<Repository> QueryRunner::read_repository(const RepositoryEntry& entry, const Detail& detail) {
+  HANSA_TRY(Repository repository, ImageReader(rows_, entry, detail, budget_).repository());
+  if (repository.newest) HANSA_CHECK(add_scans(*repository.newest, detail));
+  repository.starred = std::ranges::binary_search(caller_.marks.stars, entry.name);
+  repository.bookmarked = std::ranges::binary_search(caller_.marks.bookmarks, entry.name);
+  return repository;
+}
+
+Result<Page<Repository>> QueryRunner::repositories(const RepositoryQuery& query) {
+  HANSA_CHECK(check_texts({query.text}));
+  HANSA_CHECK(check_filter(query.filter));
+  HANSA_CHECK(check_sort(query.page.sort));
+  RepositoryQuery cleaned = query;
+  cleaned.text = without_outer_slashes(query.text);
+  ReadSet read_set = readable();
+  HANSA_TRY(const auto matches, select_repositories(table_, read_set, cleaned, caller_.marks));
+  Page<Repository> page{.items = {}, .total = matches.total};
+  page.items.reserve(matches.items.size());
+  for (const Match& match : matches.items) {
+    HANSA_TRY(Repository repository, read_repository(*match.repository, query.detail));
+    repository.rank = rank_of(cleaned.text, repository.name).value();
+    page.items.push_back(std::move(repository));
+  }
+  return page;
+}
+
+RowReader::Found QueryRunner::collect_into(ManifestSet& manifests) {
+  return [this, &manifests](ManifestId id) {
+    if (id != 0) manifests.insert(id);
+    return budget_.spend();
+  };
+}
+
+Result<Page<Image>> QueryRunner::read_images(const ImageQuery& query, const ManifestSet* manifests) {
+  if (query.page.sort == Sort::stars) {
+    return make_error(ErrorCode::invalid, Subject::request, "images cannot be sorted by stars");
+  }
+  HANSA_CHECK(check_sort(query.page.sort));
+  ReadSet read_set = readable();
+  HANSA_TRY(const auto matches, select_images(table_, read_set, query, manifests));
+  Page<Image> page{.items = {}, .total = matches.total};
+  page.items.reserve(matches.items.size());
+  for (const Match& match : matches.items) {
+    HANSA_TRY(Image image, ImageReader(rows_, *match.repository, query.detail, budget_).image(*match.tag, manifests));
+    HANSA_CHECK(add_scans(image, query.detail));
+    page.items.push_back(std::move(image));
+  }
+  return page;
+}
+
+Result<Page<Image>> QueryRunner::images(const ImageQuery& query) {
+  HANSA_CHECK(check_texts({query.tag_prefix, query.tag_contains, query.digest.value_or("")}));
+  HANSA_CHECK(check_filter(query.filter));
+  if (!query.digest) return read_images(query, nullptr);
+  ManifestSet manifests;
+  HANSA_CHECK(rows_.find_by_digest(*query.digest, collect_into(manifests)));
+  return read_images(query, &manifests);
+}
+
+Result<Totals> QueryRunner::totals() {
+  ReadSet read_set = readable();
+  return count_totals(table_, read_set);
+}
+
+Result<Repository> QueryRunner::repository(const std::string& name, const Detail& detail) {
+  HANSA_TRY(const RepositoryEntry* entry, find_readable(name));
+  return read_repository(*entry, detail);
+}
+
+Result<Image> QueryRunner::image(const std::string& repository, const std::string& reference, const Detail& detail) {
+  HANSA_TRY(const RepositoryEntry* entry, find_readable(repository));
+  ImageReader reader(rows_, *entry, detail, budget_);
+  HANSA_TRY(const ManifestRow root, resolve_existing(reader, reference));
+  HANSA_TRY(Image image, reader.image(root, entry->find_tag(reference)));
+  HANSA_CHECK(add_scans(image, detail));
+  return image;
+}
+
+Result<Page<Image>> QueryRunner::related(const RelatedQuery& query) {
+  HANSA_TRY(const RepositoryEntry* entry, find_readable(query.repository));
+  ImageReader reader(rows_, *entry, query.detail, budget_);
+  HANSA_TRY(ManifestRow root, resolve_existing(reader, query.reference));
+  if (!query.manifest.empty()) {
+    HANSA_TRY(root, resolve_existing(reader, query.manifest));
+  }
+  HANSA_TRY(const ImageTree tree, reader.tree(root));
+  ManifestSet manifests;
+  const RowReader::Found found = collect_into(manifests);
+  for (const Leaf& leaf : tree.leaves) {
+    HANSA_CHECK(query.relation == Relation::base ? rows_.find_bases(*leaf.row, found)
+                                                 : rows_.find_derived(*leaf.row, found));
+  }
+  return read_images({.page = query.page, .detail = query.detail}, &manifests);
+}
+
+Result<std::vector<Referrer>> QueryRunner::referrers(const std::string& repository, const std::string& digest) {
+  HANSA_CHECK(check_texts({digest}));
+  const auto entry = find_readable(repository);
+  if (!entry && entry.error().code == ErrorCode::not_found) return std::vector<Referrer>();
+  if (!entry) return entry.error();
+  return ImageReader(rows_, **entry, {}, budget_).referrers(digest);
+}
+
+}  // namespace hansa::search

@@ -1,0 +1,197 @@
+// The results of search queries (search.h). Values follow zot's rules (docs/design/search.md). Sizes are in bytes.
+// Every text that comes from a manifest or a configuration is untrusted, valid UTF-8 and of bounded length.
+#pragma once
+
+#include <compare>
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "base/io/time.h"
+#include "extensions/search/scan_results.h"
+
+namespace hansa::search {
+
+using Timestamp = std::optional<io::WallTime>;  // nullopt if the time is unknown.
+using TextMap = std::map<std::string, std::string>;
+
+// What a manifest is, judged by its media types. `index` is an index of images. Another index has the kind of its
+// artifact type, or else of its first child.
+enum class Kind : std::uint8_t { image, index, helm_chart, signature, sbom, other };
+
+struct Platform {
+  std::string os;
+  std::string arch;  // With the variant, as in "arm/v7".
+  bool empty() const { return os.empty() && arch.empty(); }
+  auto operator<=>(const Platform&) const = default;
+};
+
+struct Layer {
+  std::string digest;
+  std::uint64_t size = 0;
+  std::string media_type;
+  std::string title;  // The annotation org.opencontainers.image.title, which names the file of an artifact.
+};
+
+// One entry of the history in an image's configuration.
+struct BuildStep {
+  Timestamp created;
+  std::string created_by;
+  std::string author;
+  std::string comment;
+  bool empty_layer = false;
+};
+
+// A layer with the step that built it. A step may have no layer. An image without a history has no steps.
+struct HistoryEntry {
+  std::optional<Layer> layer;
+  std::optional<BuildStep> step;
+};
+
+// A signature that is present. There is one for each layer of a signature manifest.
+struct Signature {
+  std::string tool;    // "cosign" or "notation".
+  std::string digest;  // Of the signature manifest.
+  // The index leaves the verdict empty, and the API adds it (extensions/search/api/signatures.h).
+  std::string status = {};
+  std::string reason = {};
+  std::string key_name = {};
+  std::string author = {};
+};
+
+struct Referrer {
+  std::string digest;
+  std::string media_type;
+  std::string artifact_type;
+  std::uint64_t size = 0;  // Of the manifest alone.
+  Kind kind = Kind::other;
+  TextMap annotations;
+  // True for a signature that is reported as a Signature. zot omits these from its lists of referrers.
+  bool is_signature = false;
+};
+
+// The well-known annotations and labels. A missing one is empty.
+struct Description {
+  std::string title;
+  std::string description;
+  std::string licenses;
+  std::string labels;  // org.label-schema.labels
+  std::string source;
+  std::string documentation;
+  std::string vendor;
+  std::string authors;
+};
+
+// Whether the configuration blob of a manifest could be used.
+enum class ConfigState : std::uint8_t {
+  read,     // It was read, or its media type has nothing to read.
+  pending,  // It could not be read yet. The index tries again.
+  invalid,  // It is malformed or too large.
+};
+
+// An image manifest: the only one of an image, or one below an index.
+struct Manifest {
+  std::string digest;
+  std::string media_type;
+  std::string artifact_type;  // The artifactType field, or else the media type of the configuration.
+  Kind kind = Kind::image;
+  std::string config_digest;
+  ConfigState config_state = ConfigState::read;
+  std::uint64_t size = 0;  // Of the manifest, the configuration and the layers.
+  Platform platform;       // From the configuration, or else from the index. May be empty.
+  Timestamp updated;
+  std::uint64_t downloads = 0;
+  std::vector<Signature> signatures;
+  std::vector<Layer> layers;
+  std::vector<HistoryEntry> history;    // Only with Detail::history.
+  bool history_exceeds_layers = false;  // The history names more layers than exist, and was cut at the first of them.
+  std::vector<Referrer> referrers;      // Only with Detail::referrers. In the order of their pushes.
+  TextMap annotations;                  // Only with Detail::metadata, like the next two.
+  TextMap labels;                       // Of the configuration.
+  // A JSON object: the `config` member of an image's configuration (Env, Cmd, ...), or the whole configuration of a
+  // Helm chart. Empty if there is none.
+  std::string configuration;
+  Scan scan;  // Only with Detail::scans.
+};
+
+// A tag, or a manifest that was requested by its digest, with what it points to.
+struct Image {
+  std::string repository;
+  std::string tag;  // Empty if the image was requested by its digest.
+  std::string digest;
+  std::string media_type;
+  std::string artifact_type;
+  Kind kind = Kind::image;
+  std::uint64_t size = 0;  // Of `manifests`. The index itself is not counted.
+  Timestamp updated;       // When the image was built.
+  Timestamp pushed;        // When the manifest was last pushed.
+  Timestamp tagged;        // When the tag was last pushed.
+  Timestamp last_pull;
+  std::string pushed_by;  // Empty if the pusher was anonymous or is unknown.
+  std::string upstream;   // The upstream from which the image was mirrored, or empty.
+  std::uint64_t downloads = 0;
+  Description description;
+  std::vector<Signature> signatures;
+  // The image manifests that are present, with nested indexes flattened. A query by digest or by layers lists only
+  // those that match.
+  std::vector<Manifest> manifests;
+  std::vector<Platform> absent_platforms;  // One for each child of a sparse index that is not in the repository.
+  std::vector<Referrer> referrers;         // Only with Detail::referrers.
+  TextMap annotations;                     // Only with Detail::metadata.
+  Scan scan;  // Only with Detail::scans. It covers all platforms, also those that `manifests` leaves out.
+};
+
+struct Repository {
+  std::string name;
+  Timestamp updated;       // The latest time at which one of its images was built or tagged.
+  std::uint64_t size = 0;  // Of the distinct blobs and manifests that its tags reach.
+  std::uint64_t tags = 0;
+  std::vector<Platform> platforms;
+  std::vector<std::string> vendors;
+  Kind kind = Kind::other;      // Of its newest image.
+  std::optional<Image> newest;  // The tag that was built last. nullopt without tags or Detail::newest_image.
+  std::uint64_t downloads = 0;
+  std::uint64_t stars = 0;
+  bool starred = false;  // By the caller.
+  bool bookmarked = false;
+  int rank = 0;  // How well the name matches the text of the query; lower is better.
+};
+
+template <class Item>
+struct Page {
+  std::vector<Item> items;
+  std::uint64_t total = 0;  // Matches on all pages.
+};
+
+struct AffectedImages {
+  Page<Image> page;
+  std::uint64_t unchecked = 0;  // Tags that are not listed but might be, because a platform lacks the result of a scan.
+};
+
+// Of the repositories that have tags.
+struct Totals {
+  std::uint64_t repositories = 0;
+  std::uint64_t tags = 0;
+  std::uint64_t size = 0;           // The sum of Repository::size.
+  std::vector<Platform> platforms;  // Those that occur, in order.
+};
+
+// The state of this node's index.
+struct Status {
+  enum class State : std::uint8_t {
+    building,  // The index is being built or compared with the catalog. Results may be incomplete.
+    ready,
+    failing,  // The index cannot be written. Results may be out of date. The log has the error.
+  };
+  State state = State::building;
+  std::string reason;  // Why the index is or was last built, such as "the index file is damaged". Names no repository.
+
+  std::uint64_t percent = 0;   // The progress of building, from 0 to 100.
+  std::uint64_t rebuilds = 0;  // How often this process has discarded an index file.
+};
+std::string_view to_string(Status::State state);  // Returns the name of the enumerator.
+
+}  // namespace hansa::search

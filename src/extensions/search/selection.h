@@ -1,0 +1,53 @@
+// Selects, counts and sorts the entries of a table that match a query and that the caller may read. The results point
+// into the table. The functions fail with ErrorCode::too_large if a page exceeds max_page_items, and with the error of
+// ReadSet::finish().
+#pragma once
+
+#include <cstddef>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "extensions/accounts/preferences.h"
+#include "extensions/search/read_set.h"
+#include "extensions/search/search.h"
+#include "extensions/search/table.h"
+
+namespace hansa::search {
+
+// Returns zot's rank of a repository's name for a search text, or nullopt if it does not match. Lower is better.
+std::optional<int> rank_of(std::string_view text, std::string_view name);
+
+bool contains_ignoring_case(std::string_view text, std::string_view part);  // Returns true if `part` is empty.
+
+// The manifests that match a query by digest, by layers or by a vulnerability.
+class ManifestSet {
+ public:
+  void insert(ManifestId id) {
+    const auto index = static_cast<std::size_t>(id);
+    if (index >= members_.size()) members_.resize(2 * index + 1);
+    members_[index] = true;
+  }
+  bool contains(ManifestId id) const {
+    const auto index = static_cast<std::size_t>(id);
+    return index < members_.size() && members_[index];
+  }
+
+ private:
+  std::vector<bool> members_;
+};
+
+struct Match {
+  const RepositoryEntry* repository = nullptr;
+  const TagEntry* tag = nullptr;  // Set only for images.
+};
+
+Result<Page<Match>> select_repositories(const Table& table, ReadSet& readable, const RepositoryQuery& query,
+                                        const accounts::Marks& marks);
+// Ignores ImageQuery::digest. If `manifests` is not null, a tag must lead to one of them.
+Result<Page<Match>> select_images(const Table& table, ReadSet& readable, const ImageQuery& query,
+                                  const ManifestSet* manifests);
+Result<Totals> count_totals(const Table& table, ReadSet& readable);
+
+}  // namespace hansa::search

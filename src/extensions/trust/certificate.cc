@@ -1,0 +1,117 @@
+#include "extensions/trust/certificate.h"
+
+#include <openssl/bio.h>
+#include <openssl/evp.h>
+#include <openssl/x509.h>
+#include <openssl/x509v3.h>
+
+#include <cstdint>
+
+#include "base/bytes.h"
+#include "base/crypto/digest.h"
+#include "extensions/trust/openssl.h"
+
+namespace hansa::trust {
+namespace {
+
+constexpr int min_hash_security_bits = 112;  // Excludes MD5 and SHA-1.
+
+std::string print_name(const X509_NAME* name, unsigned long flags) {
+  const Owned<BIO, BIO_free_all> out(BIO_new(BIO_s_mem()));
+  if (!out || X509_NAME_print_ex(out.get(), name, 0, flags) <= 0) return {};
+  char* text = nullptr;
+  const long size = BIO_ctrl(out.get(), BIO_CTRL_INFO, 0, static_cast<void*>(&text));
+  return {text, static_cast<std::size_t>(size)};
+}
+
+// Returns the bits of the keyUsage extension, or 0 unless it is present and critical.
+std::uint32_t critical_key_usage(X509* certificate) {
+  const int at = X509_get_ext_by_NID(certificate, NID_key_usage, -1);
+  if (at < 0 || X509_EXTENSION_get_critical(X509_get_ext(certificate, at)) != 1) return 0;
+  return X509_get_key_usage(certificate);
+}
+
+Result<void> check_signer(const Certificate& signer) {
+  if (signer.is_ca()) return invalid_signature("its signing certificate is that of an authority");
+  const std::uint32_t usage = critical_key_usage(signer.get());
+  if ((usage & ~std::uint32_t{KU_NON_REPUDIATION}) != KU_DIGITAL_SIGNATURE) {
+    return invalid_signature("its signing certificate needs a critical key usage that allows only digital signatures");
+  }
+  constexpr std::uint32_t other_purposes = XKU_SSL_SERVER | XKU_SSL_CLIENT | XKU_SMIME | XKU_TIMESTAMP | XKU_OCSP_SIGN;
+  if ((X509_get_extension_flags(signer.get()) & EXFLAG_XKUSAGE) != 0 &&
+      (X509_get_extended_key_usage(signer.get()) & other_purposes) != 0) {
+    return invalid_signature("its signing certificate is meant for another purpose than code signing");
+  }
+  return {};
+}
+
+// `below` counts the authorities between this one and the signer.
+Result<void> check_authority(const Certificate& authority, std::size_t below) {
+  if (!authority.is_ca() || (critical_key_usage(authority.get()) & KU_KEY_CERT_SIGN) == 0) {
+    return invalid_signature("a certificate in its chain may not issue certificates");
+  }
+  const long limit = X509_get_pathlen(authority.get());
+  if (limit >= 0 && static_cast<std::size_t>(limit) < below) {
+    return invalid_signature("its certificate chain is longer than an authority allows");
+  }
+  return {};
+}
+
+}  // namespace
+
+std::string id_of(std::string_view der) {
+  return hex_encode(as_bytes(crypto::sha256(der)));
+}
+
+std::optional<Certificate> Certificate::parse_first(std::string_view der) {
+  const unsigned char* end = octets(der);
+  Certificate parsed;
+  parsed.x509_.reset(d2i_X509(nullptr, &end, static_cast<long>(der.size())), X509_free);
+  if (!parsed.x509_ || (X509_get_extension_flags(parsed.get()) & EXFLAG_INVALID) != 0) return std::nullopt;
+  parsed.der_ = der.substr(0, static_cast<std::size_t>(end - octets(der)));
+  parsed.key_.material.reset(X509_get_pubkey(parsed.get()), EVP_PKEY_free);
+  const auto from = seconds_of(X509_get0_notBefore(parsed.get()));
+  const auto until = seconds_of(X509_get0_notAfter(parsed.get()));
+  if (!parsed.key_.material || !parsed.key_.is_usable() || !from || !until) return std::nullopt;
+  parsed.validity_ = {.from = *from, .until = *until};
+  return parsed;
+}
+
+std::string Certificate::subject() const {
+  const X509_NAME* name = X509_get_subject_name(get());
+  constexpr unsigned long ascii = XN_FLAG_RFC2253;
+  std::string text = print_name(name, ascii & ~static_cast<unsigned long>(ASN1_STRFLGS_ESC_MSB));
+  if (text.size() <= max_subject_bytes && is_utf8(text)) return text;
+  return print_name(name, ascii).substr(0, max_subject_bytes);
+}
+
+bool Certificate::is_ca() const {
+  return (X509_get_extension_flags(get()) & EXFLAG_CA) != 0;
+}
+
+bool Certificate::is_issued_by(const Certificate& issuer) const {
+  return X509_NAME_cmp(X509_get_issuer_name(get()), X509_get_subject_name(issuer.get())) == 0 &&
+         X509_verify(get(), issuer.key_.material.get()) == 1;
+}
+
+// X509_verify_cert() would need the trust anchor first, and would build a chain of its own.
+Result<void> check_signing_chain(const std::vector<Certificate>& chain) {
+  HANSA_CHECK(check_signer(chain.front()));
+  for (std::size_t i = 1; i < chain.size(); ++i) {
+    const Certificate& issued = chain[i - 1];
+    HANSA_CHECK(check_authority(chain[i], i - 1));
+    if (!issued.is_issued_by(chain[i]) || issued.is_issued_by(issued)) {
+      return invalid_signature("a certificate in its chain was not issued by the next one");
+    }
+    int bits = 0;
+    if (X509_get_signature_info(issued.get(), nullptr, nullptr, &bits, nullptr) != 1 || bits < min_hash_security_bits) {
+      return invalid_signature("a certificate in its chain is signed with a weak hash function");
+    }
+  }
+  if (!chain.back().is_issued_by(chain.back())) {
+    return invalid_signature("its certificate chain does not end with a self-signed certificate");
+  }
+  return {};
+}
+
+}  // namespace hansa::trust

@@ -1,0 +1,25 @@
+// cosign's two signature formats. Private to this module. The parsers accept any input, and fail with
+// invalid_signature() or wrong_digest().
+#pragma once
+
+#include <string_view>
+
+#include "base/oci/digest.h"
+#include "base/result.h"
+#include "extensions/trust/claims.h"
+#include "net/jose/key.h"
+
+namespace hansa::trust {
+
+// Distinguishes a signature from an attestation, which has the same format.
+inline constexpr std::string_view cosign_predicate = "https://sigstore.dev/cosign/sign/v1";
+
+// Reads a Sigstore bundle with a DSSE envelope around an in-toto statement.
+Result<CosignClaim> read_bundle(std::string_view bundle, const oci::Digest& subject);
+// Reads a "simple signing" payload. `signature` is in base64.
+Result<CosignClaim> read_simple_signing(std::string_view payload, std::string_view signature,
+                                        const oci::Digest& subject);
+
+bool is_signed_by(const CosignClaim& claim, const jose::PublicKey& key);
+
+}  // namespace hansa::trust

@@ -1,0 +1,66 @@
+#include "extensions/trust/evidence_reader.h"
+
+#include <optional>
+#include <utility>
+
+#include "registry/plane/whole_blob.h"
+
+namespace hansa::trust {
+namespace {
+
+Result<std::optional<catalog::BlobState>> blob_state(catalog::Catalog& catalog, const oci::RepositoryName& repository,
+                                                     const oci::Digest& digest) {
+  HANSA_TRY(auto view, catalog.snapshot());
+  return view.blob(repository, digest);
+}
+
+}  // namespace
+
+io::Task<Result<Examined>> EvidenceReader::read(const oci::RepositoryName& repository, const Attachment& attachment,
+                                                const oci::Descriptor& subject) {
+  const Tool tool = tool_of(attachment.format);
+  HANSA_CO_TRY(const Blob body, co_await read_blob(repository, attachment.digest, max_attachment_bytes));
+  auto parse_manifest = [&]() -> Result<SignatureLayers> {
+    if (!body.content) return body.content.error();
+    return read_layers(attachment.format, *body.content);
+  };
+  const auto layers = co_await worker_.run(std::move(parse_manifest));
+  Examined examined;
+  if (!layers) {
+    examined.evidence.push_back({.tool = tool, .claim = layers.error()});
+    co_return examined;
+  }
+  examined.truncated = layers->truncated;
+  // All signatures of an image under cosign's tag usually have the same payload.
+  std::optional<oci::Digest> loaded;
+  Blob blob;
+  const Result<std::string>& content = blob.content;
+  for (const SignatureLayer& layer : layers->list) {
+    if (!layer.digest) {
+      blob.content = invalid_signature("its manifest is malformed");
+    } else if (layer.digest != loaded) {
+      HANSA_CO_TRY(blob, co_await read_blob(repository, *layer.digest, max_envelope_bytes));
+    }
+    loaded = layer.digest;
+    auto parse_layer = [&] {
+      return content ? read_evidence(attachment.format, layer, *content, subject) : Evidence{tool, content.error()};
+    };
+    examined.evidence.push_back(co_await worker_.run(std::move(parse_layer)));
+  }
+  co_return examined;
+}
+
+io::Task<Result<EvidenceReader::Blob>> EvidenceReader::read_blob(const oci::RepositoryName& repository,
+                                                                 oci::Digest digest, std::size_t limit) {
+  // A manifest may name a foreign layer, whose bytes could be those of another repository.
+  HANSA_CO_TRY(const auto state, blob_state(catalog_, repository, digest));
+  if (!state) co_return Blob{make_error(ErrorCode::not_found, "its content is not in the repository")};
+  if (state->size <= limit) {
+    auto bytes = co_await registry::read_whole_blob(plane_, repository, digest, limit);
+    if (bytes) co_return Blob{std::move(bytes)};
+    if (bytes.error().code != ErrorCode::too_large) co_return std::move(bytes).error();
+  }
+  co_return Blob{invalid_signature("it is too large")};
+}
+
+}  // namespace hansa::trust

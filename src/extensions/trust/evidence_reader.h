@@ -1,0 +1,41 @@
+// Reads the signatures of an attachment from the blob plane. Private to this module.
+//
+// Thread safety: may be called from any executor. The arguments of the constructor must outlive the object.
+#pragma once
+
+#include <cstddef>
+#include <string>
+
+#include "catalog/catalog.h"
+#include "extensions/trust/attachments.h"
+#include "extensions/trust/evidence_cache.h"
+#include "registry/plane/blob_plane.h"
+#include "store/meta/replica/feed_thread.h"
+
+namespace hansa::trust {
+
+// A signature manifest of cosign carries a certificate chain and a log entry for each layer.
+inline constexpr std::size_t max_attachment_bytes = 1 * MiB;
+
+class EvidenceReader {
+ public:
+  // Parsing runs on `worker`.
+  EvidenceReader(catalog::Catalog& catalog, registry::BlobPlane& plane, meta::FeedThread& worker)
+      : catalog_(catalog), plane_(plane), worker_(worker) {}
+
+  // The result has no matches yet. Fails only if a blob cannot be read now. The arguments must outlive the task.
+  io::Task<Result<Examined>> read(const oci::RepositoryName& repository, const Attachment& attachment,
+                                  const oci::Descriptor& subject);
+
+ private:
+  struct Blob {
+    Result<std::string> content;  // An error here is a flaw of the signature, not a failure to read.
+  };
+  io::Task<Result<Blob>> read_blob(const oci::RepositoryName& repository, oci::Digest digest, std::size_t limit);
+
+  catalog::Catalog& catalog_;
+  registry::BlobPlane& plane_;
+  meta::FeedThread& worker_;
+};
+
+}  // namespace hansa::trust

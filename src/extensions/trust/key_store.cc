@@ -1,0 +1,106 @@
+#include "extensions/trust/key_store.h"
+
+#include <utility>
+
+#include "base/io/wait.h"
+#include "extensions/trust/records.h"
+#include "net/cloud/json_fields.h"
+
+namespace hansa::trust {
+
+KeyStore::Keys KeyStore::list() {
+  HANSA_CO_CHECK(co_await catalog_.barrier());
+  auto read = [this]() -> Result<std::vector<Key>> {
+    HANSA_TRY(auto view, catalog_.snapshot());
+    return read_keys(view);
+  };
+  auto keys = co_await io::blocking(io::Pool::metadata, std::move(read));
+  HANSA_CO_CHECK(co_await catalog_.await_stable());
+  co_return keys;
+}
+
+KeyStore::Keys KeyStore::add(Store store, std::string content, std::string name, Actor actor) {
+  if (!name.empty()) HANSA_CO_CHECK(check_key_name(name));
+  Addition addition{
+      .keys = {}, .name = std::move(name), .by = actor.identity.user.empty() ? actor.address : actor.identity.user};
+  HANSA_CO_TRY(KeyChanges changes,
+               co_await store_keys(store, std::move(content), std::move(addition), std::move(actor)));
+  std::vector<Key> keys = std::move(changes.added);
+  keys.insert(keys.end(), changes.renamed.begin(), changes.renamed.end());
+  keys.insert(keys.end(), changes.kept.begin(), changes.kept.end());
+  co_return keys;
+}
+
+io::Task<Result<std::size_t>> KeyStore::import(Store store, std::string content, std::string origin) {
+  Addition addition{.keys = {}, .by = origin, .is_import = true};
+  Actor actor{.address = std::move(origin)};
+  HANSA_CO_TRY(const KeyChanges changes,
+               co_await store_keys(store, std::move(content), std::move(addition), std::move(actor)));
+  co_return changes.added.size();
+}
+
+io::Task<Result<KeyChanges>> KeyStore::store_keys(Store store, std::string content, Addition addition, Actor actor) {
+  auto parse = [&] { return parse_upload(store, content); };
+  HANSA_CO_TRY(addition.keys, co_await io::blocking(io::Pool::auth, std::move(parse)));
+  // A plan that writes nothing is not checked by a commit, so the view must be current.
+  HANSA_CO_CHECK(co_await catalog_.barrier());
+  KeyChanges changes;
+  catalog::Planner planner = [&](const catalog::Planning& planning) {
+    return plan_addition(planning, addition, changes);
+  };
+  HANSA_CO_CHECK(co_await catalog_.submit(std::move(planner), catalog::Weight::heavy));
+  record("trust_key_added", actor, changes.added);
+  record("trust_key_renamed", actor, changes.renamed);
+  co_return changes;
+}
+
+KeyStore::Keys KeyStore::remove(std::string id, std::optional<Store> store, Actor actor) {
+  std::vector<Key> removed;
+  catalog::Planner planner = [&](const catalog::Planning& planning) {
+    return plan_removal(planning, id, store, removed);
+  };
+  HANSA_CO_CHECK(co_await catalog_.submit(std::move(planner), catalog::Weight::heavy));
+  record("trust_key_removed", actor, removed);
+  co_return removed;
+}
+
+io::Task<Result<bool>> KeyStore::was_imported(std::string source) {
+  HANSA_CO_CHECK(co_await catalog_.barrier());
+  HANSA_CO_TRY(auto view, catalog_.snapshot());
+  co_return is_imported(view, source);
+}
+
+io::Task<Result<void>> KeyStore::set_imported(std::string source) {
+  catalog::Planner planner = [&](const catalog::Planning& planning) { return plan_imported(planning, source); };
+  HANSA_CO_CHECK(co_await catalog_.submit(std::move(planner)));
+  co_return Result<void>{};
+}
+
+void KeyStore::record(std::string_view action, const Actor& actor, const std::vector<Key>& keys) const {
+  for (const Key& key : keys) {
+    audit_.record({.action = action,
+                   .user = actor.identity.user,
+                   .method = actor.identity.method,
+                   .client = actor.address,
+                   .object = key.id,
+                   .detail = std::string(to_string(key.store)) + " " + key.name});
+  }
+}
+
+std::string keys_json(const std::vector<Key>& keys) {
+  nlohmann::json list = nlohmann::json::array();
+  for (const Key& key : keys) {
+    nlohmann::json& entry = list.emplace_back();
+    entry = {{"id", key.id},
+             {"name", key.name},
+             {"store", to_string(key.store)},
+             {"algorithm", key.algorithm},
+             {"addedAt", key.added_at},
+             {"addedBy", key.added_by},
+             {"pem", key.pem()}};
+    if (key.store != Store::cosign) entry.update({{"subject", key.subject}, {"expiresAt", key.expires}});
+  }
+  return cloud::format_json({{"keys", std::move(list)}});
+}
+
+}  // namespace hansa::trust

@@ -1,0 +1,171 @@
+#include "extensions/trust/records.h"
+
+#include <algorithm>
+#include <cstddef>
+#include <utility>
+
+#include "base/crypto/base64.h"
+#include "net/cloud/json_fields.h"
+#include "net/cloud/timestamp.h"
+
+namespace hansa::trust {
+namespace {
+
+constexpr std::string_view key_prefix = "trust/key/";
+constexpr std::string_view removed_prefix = "trust/removed/";
+constexpr std::string_view imported_prefix = "trust/imported/";
+constexpr std::string_view version_key = "trust/version";
+constexpr std::size_t key_records_per_read = 256;
+constexpr int key_record_format = 1;
+
+std::string path_of(std::string_view prefix, const Key& key) {
+  return std::string(prefix).append(to_string(key.store)).append("/").append(key.id);
+}
+
+nlohmann::json record_fields(const Key& key) {
+  return {{"store", to_string(key.store)},
+          {"id", key.id},
+          {"der", crypto::base64_encode(key.der)},
+          {"algorithm", key.algorithm},
+          {"subject", key.subject},
+          {"expires", key.expires},
+          {"name", key.name},
+          {"added_at", key.added_at},
+          {"added_by", key.added_by}};
+}
+
+std::optional<Key> decode_key(std::string_view value) {
+  const nlohmann::json json = cloud::parse_json(value);
+  const auto text = [&json](const char* name) { return cloud::json_text(json, name); };
+  const auto store = parse_store(text("store"));
+  auto der = crypto::base64_decode(text("der"));
+  if (text("f") != std::to_string(key_record_format) || !store || !der) return std::nullopt;
+  return Key{.store = *store,
+             .id = text("id"),
+             .der = *std::move(der),
+             .algorithm = text("algorithm"),
+             .subject = text("subject"),
+             .expires = text("expires"),
+             .name = text("name"),
+             .added_at = text("added_at"),
+             .added_by = text("added_by")};
+}
+
+// Collects the writes of one commit. The version record stands in for the compares of all other keys.
+class KeyCommit {
+ public:
+  explicit KeyCommit(const catalog::Planning& planning) : view_(planning.view) {
+    commit_.operation = planning.operation;
+  }
+
+  // Keeps the fields that a later version has added to the record (H17).
+  Result<void> put(std::string path, const nlohmann::json& fields = nlohmann::json::object()) {
+    HANSA_TRY(const auto stored, view_.get(path));
+    nlohmann::json record = stored ? cloud::parse_json(stored->value) : nlohmann::json();
+    if (!record.is_object()) record = nlohmann::json::object();
+    record.update(fields);
+    record["f"] = key_record_format;
+    record["op"] = commit_.operation;
+    commit_.puts.push_back({.key = std::move(path), .value = cloud::format_json(record)});
+    return {};
+  }
+  void remove(std::string path) { commit_.deletes.push_back(std::move(path)); }
+
+  Result<catalog::Plan> finish() {
+    if (commit_.puts.empty()) return catalog::Plan{};
+    HANSA_TRY(const meta::Revision version, view_.mod_of(version_key));
+    commit_.compares.push_back({.key = std::string(version_key), .equals = version});
+    HANSA_CHECK(put(std::string(version_key)));
+    return catalog::Plan{.commit = std::move(commit_), .supply = std::nullopt};
+  }
+
+ private:
+  catalog::Snapshot& view_;
+  meta::Commit commit_;
+};
+
+Error refused_change(std::string message) {
+  return make_error(ErrorCode::invalid, Subject::request, std::move(message));
+}
+
+}  // namespace
+
+Result<std::string> read_keys_version(catalog::Snapshot& view) {
+  HANSA_TRY(const auto stored, view.get(version_key));
+  return stored ? std::move(stored->value) : std::string();
+}
+
+Result<std::vector<Key>> read_keys(catalog::Snapshot& view) {
+  std::vector<Key> keys;
+  for (std::string after;;) {
+    HANSA_TRY(const auto records, view.range(key_prefix, after, key_records_per_read));
+    for (const meta::KeyValue& record : records) {
+      if (auto key = decode_key(record.value)) keys.push_back(*std::move(key));
+    }
+    if (records.size() < key_records_per_read) return keys;
+    after = records.back().key;
+  }
+}
+
+Result<bool> is_imported(catalog::Snapshot& view, std::string_view source) {
+  HANSA_TRY(const meta::Revision mod, view.mod_of(std::string(imported_prefix).append(source)));
+  return mod != 0;
+}
+
+Result<catalog::Plan> plan_addition(const catalog::Planning& planning, const Addition& addition, KeyChanges& changes) {
+  changes = {};
+  HANSA_TRY(std::vector<Key> stored, read_keys(planning.view));
+  KeyCommit commit(planning);
+  for (Key key : addition.keys) {
+    const auto same =
+        std::ranges::find_if(stored, [&](const Key& k) { return k.store == key.store && k.id == key.id; });
+    if (same != stored.end()) {
+      const bool renames = !addition.name.empty() && addition.name != same->name;
+      if (renames) same->name = addition.name;
+      if (renames) HANSA_CHECK(commit.put(path_of(key_prefix, key), {{"name", same->name}}));
+      (renames ? changes.renamed : changes.kept).push_back(*same);
+      continue;
+    }
+    HANSA_TRY(const meta::Revision removed, planning.view.mod_of(path_of(removed_prefix, key)));
+    if (removed != 0 && addition.is_import) continue;
+    if (std::cmp_greater_equal(std::ranges::count(stored, key.store, &Key::store), max_keys_per_store)) {
+      return refused_change("the store " + std::string(to_string(key.store)) + " may have " +
+                            std::to_string(max_keys_per_store) + " entries; remove those that are no longer needed");
+    }
+    key.name = addition.name.empty() ? key.id.substr(0, short_id_digits) : addition.name;
+    key.added_at = cloud::format_rfc3339(planning.wall);
+    key.added_by = addition.by;
+    HANSA_CHECK(commit.put(path_of(key_prefix, key), record_fields(key)));
+    if (removed != 0) commit.remove(path_of(removed_prefix, key));
+    stored.push_back(key);
+    changes.added.push_back(std::move(key));
+  }
+  return commit.finish();
+}
+
+Result<catalog::Plan> plan_removal(const catalog::Planning& planning, std::string_view id, std::optional<Store> store,
+                                   std::vector<Key>& removed) {
+  if (id.size() < short_id_digits) {
+    return refused_change("give the id of the key, or at least its first " + std::to_string(short_id_digits) +
+                          " digits");
+  }
+  HANSA_TRY(removed, read_keys(planning.view));
+  std::erase_if(removed,
+                [&](const Key& key) { return !key.id.starts_with(id) || key.store != store.value_or(key.store); });
+  if (removed.empty()) return make_error(ErrorCode::not_found, Subject::request, "no stored key has this id");
+  KeyCommit commit(planning);
+  for (const Key& key : removed) {
+    if (key.id != removed.front().id) return refused_change("several ids start like this; give the whole id");
+    commit.remove(path_of(key_prefix, key));
+    HANSA_CHECK(commit.put(path_of(removed_prefix, key)));
+  }
+  return commit.finish();
+}
+
+Result<catalog::Plan> plan_imported(const catalog::Planning& planning, std::string_view source) {
+  KeyCommit commit(planning);
+  HANSA_CHECK(commit.put(std::string(imported_prefix).append(source)));
+  return commit.finish();
+}
+
+}  // namespace hansa::trust

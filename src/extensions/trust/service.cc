@@ -1,0 +1,228 @@
+#include "extensions/trust/service.h"
+
+#include <algorithm>
+#include <atomic>
+#include <string>
+#include <utility>
+#include <variant>
+
+#include "base/io/log_rate_limiter.h"
+#include "base/io/semaphore.h"
+#include "base/io/wait.h"
+#include "base/mutex.h"
+#include "extensions/trust/attachments.h"
+#include "extensions/trust/evidence_cache.h"
+#include "extensions/trust/evidence_reader.h"
+#include "extensions/trust/judge.h"
+#include "extensions/trust/records.h"
+#include "net/cloud/timestamp.h"
+#include "store/meta/replica/feed_thread.h"
+
+namespace hansa::trust {
+namespace {
+
+using SharedRing = std::shared_ptr<const KeyRing>;
+using SharedExamined = std::shared_ptr<const Examined>;
+
+// Keeps a KeyRing in step with the view.
+class CurrentRing {
+ public:
+  CurrentRing(catalog::Catalog& catalog, meta::FeedThread& worker) : catalog_(catalog), worker_(worker) {}
+
+  // Returns the keys of the view as it is now or later.
+  io::Task<Result<SharedRing>> get() {
+    HANSA_CO_TRY(SharedRing ring, unchanged());
+    if (ring) co_return ring;
+    auto work = [this] { return load(); };
+    co_return co_await worker_.run(std::move(work));
+  }
+
+ private:
+  Result<SharedRing> unchanged() {  // Returns null if the keys have changed.
+    HANSA_TRY(auto view, catalog_.snapshot());
+    HANSA_TRY(const std::string version, read_keys_version(view));
+    const MutexLock lock(mutex_);
+    return version == version_ ? ring_ : nullptr;
+  }
+
+  // Only the worker calls this, so each ring descends from the one before it and serial numbers are never reused.
+  Result<SharedRing> load() {
+    HANSA_TRY(auto view, catalog_.snapshot());
+    HANSA_TRY(std::string version, read_keys_version(view));
+    SharedRing previous;
+    {
+      const MutexLock lock(mutex_);
+      if (version == version_) return ring_;
+      previous = ring_;
+    }
+    HANSA_TRY(const auto keys, read_keys(view));
+    auto ring = std::make_shared<const KeyRing>(keys, *previous);
+    const MutexLock lock(mutex_);
+    version_ = std::move(version);
+    ring_ = std::move(ring);
+    return ring_;
+  }
+
+  catalog::Catalog& catalog_;
+  meta::FeedThread& worker_;
+  Mutex mutex_;
+  std::string version_ HANSA_GUARDED_BY(mutex_);
+  SharedRing ring_ HANSA_GUARDED_BY(mutex_) = std::make_shared<const KeyRing>();
+};
+
+// What the examinations of one image share.
+struct Inquiry {
+  oci::RepositoryName repository;
+  Attachments attachments;
+  SharedRing ring;
+  io::BootTime started;
+
+  // Names everything on which the evidence depends.
+  std::string cache_key(const Attachment& attachment) const {
+    const oci::Descriptor& subject = attachments.subject;
+    return repository.text() + ' ' + std::to_string(std::to_underlying(attachment.format)) + subject.media_type +
+           std::string(as_text(subject.digest.hash())) + std::string(as_text(attachment.digest.hash()));
+  }
+};
+
+bool all_settled(const Examined& examined, const KeyRing& ring) {
+  for (std::size_t i = 0; i < examined.evidence.size(); ++i) {
+    if (!is_settled(examined.evidence[i], examined.matches[i], ring)) return false;
+  }
+  return true;
+}
+
+// Such a finding must not be remembered, because the content may be pushed later.
+bool lacks_content(const Examined& examined) {
+  return std::ranges::any_of(examined.evidence, [](const Evidence& evidence) {
+    const auto* flaw = std::get_if<Error>(&evidence.claim);
+    return flaw != nullptr && flaw->code == ErrorCode::not_found;
+  });
+}
+
+SignatureVerdict unexamined(const Attachment& attachment, Status status) {
+  const Tool tool = tool_of(attachment.format);
+  return {.tool = tool,
+          .digest = attachment.digest.text(),
+          .status = status,
+          .reason = status == Status::disabled
+                        ? "the registry does not verify signatures of " + std::string(to_string(tool))
+                        : "it could not be verified yet"};
+}
+
+class CachingVerifier final : public Service {
+ public:
+  CachingVerifier(Ports ports, Settings settings, bool own_thread)
+      : ports_(ports), settings_(settings), worker_(own_thread) {}
+
+  io::Task<Result<Verdict>> verify(oci::RepositoryName repository, oci::Digest digest) override {
+    HANSA_CO_TRY(Attachments attachments, attachments_of(repository, digest));
+    Verdict verdict{.signatures = {}, .truncated = attachments.truncated};
+    if (attachments.list.empty()) co_return verdict;
+    HANSA_CO_TRY(SharedRing ring, co_await ring_.get());
+    const Inquiry inquiry{std::move(repository), std::move(attachments), std::move(ring), ports_.catalog.boot_time()};
+    for (const Attachment& attachment : inquiry.attachments.list) {
+      if (verdict.signatures.size() >= max_signatures) {
+        verdict.truncated = true;
+        break;
+      }
+      HANSA_CO_CHECK(co_await add_signatures(inquiry, attachment, verdict));
+    }
+    if (verdict.is_pending()) ++pending_;
+    co_return verdict;
+  }
+
+  Statistics statistics() const override {
+    return {.examined = examined_, .pending = pending_, .cache_bytes = cache_.bytes()};
+  }
+
+ private:
+  Result<Attachments> attachments_of(const oci::RepositoryName& repository, const oci::Digest& digest) {
+    HANSA_TRY(auto view, ports_.catalog.snapshot());
+    return find_attachments(view, repository, digest);
+  }
+
+  io::Task<Result<void>> add_signatures(const Inquiry& inquiry, const Attachment& attachment, Verdict& verdict) {
+    if (!(tool_of(attachment.format) == Tool::cosign ? settings_.cosign : settings_.notation)) {
+      verdict.signatures.push_back(unexamined(attachment, Status::disabled));
+      co_return Result<void>{};
+    }
+    HANSA_CO_TRY(const SharedExamined examined, co_await examine_in_time(inquiry, attachment));
+    if (!examined) {
+      verdict.signatures.push_back(unexamined(attachment, Status::pending));
+      co_return Result<void>{};
+    }
+    const std::int64_t now = cloud::unix_seconds(ports_.catalog.wall_time());
+    std::size_t i = 0;
+    for (; i < examined->evidence.size() && verdict.signatures.size() < max_signatures; ++i) {
+      verdict.signatures.push_back(judge(examined->evidence[i], examined->matches[i], *inquiry.ring, now));
+      verdict.signatures.back().digest = attachment.digest.text();
+    }
+    verdict.truncated = verdict.truncated || examined->truncated || i < examined->evidence.size();
+    co_return Result<void>{};
+  }
+
+  // Returns null if the attachment cannot be examined now. Fails only if the caller is cancelled.
+  io::Task<Result<SharedExamined>> examine_in_time(const Inquiry& inquiry, const Attachment& attachment) {
+    const std::string key = inquiry.cache_key(attachment);
+    if (SharedExamined known = cache_.find(key); known && all_settled(*known, *inquiry.ring)) co_return known;
+    const io::Duration left = max_verification_time - (ports_.catalog.boot_time() - inquiry.started);
+    if (left <= io::Duration::zero()) co_return SharedExamined();
+    auto examined = co_await io::with_deadline(left, examine(inquiry, attachment, key));
+    if (examined || examined.error().code == ErrorCode::cancelled) co_return examined;
+    log_failure(inquiry.repository, attachment.digest, examined.error());
+    co_return SharedExamined();
+  }
+
+  io::Task<Result<SharedExamined>> examine(const Inquiry& inquiry, const Attachment& attachment, std::string key) {
+    HANSA_CO_TRY(const auto permit, co_await permits_.take(max_verification_time));
+    Examined examined;
+    if (const SharedExamined known = cache_.find(key)) {
+      examined = *known;
+    } else {
+      HANSA_CO_TRY(examined, co_await reader_.read(inquiry.repository, attachment, inquiry.attachments.subject));
+      examined.matches.resize(examined.evidence.size());
+      ++examined_;
+    }
+    // Each signature is a step of its own, so that other images get their turn. What is done is kept.
+    const io::TaskContext& context = co_await io::current_context();
+    for (std::size_t i = 0; i < examined.evidence.size() && !context.cancelled(); ++i) {
+      if (is_settled(examined.evidence[i], examined.matches[i], *inquiry.ring)) continue;
+      auto search = [&] { return update_match(examined.evidence[i], examined.matches[i], *inquiry.ring); };
+      examined.matches[i] = co_await worker_.run(std::move(search));
+    }
+    const auto shared = std::make_shared<const Examined>(std::move(examined));
+    if (!lacks_content(*shared)) cache_.put(std::move(key), shared);
+    if (!all_settled(*shared, *inquiry.ring)) co_return make_error(ErrorCode::cancelled, "verification was cancelled");
+    co_return shared;
+  }
+
+  void log_failure(const oci::RepositoryName& repository, const oci::Digest& digest, const Error& error) {
+    const MutexLock lock(mutex_);
+    if (const auto count = failures_.count(ports_.catalog.boot_time())) {
+      ports_.log.warn(
+          "failed to read a signature; it counts as not verified",
+          {{"repository", repository.text()}, {"digest", digest.text()}, {"error", error.message}, {"count", *count}});
+    }
+  }
+
+  const Ports ports_;
+  const Settings settings_;
+  meta::FeedThread worker_;
+  CurrentRing ring_{ports_.catalog, worker_};
+  EvidenceReader reader_{ports_.catalog, ports_.plane, worker_};
+  EvidenceCache cache_{max_cache_bytes};
+  io::Semaphore permits_{"signature verifications", max_concurrent_examinations};
+  std::atomic<std::uint64_t> examined_ = 0;
+  std::atomic<std::uint64_t> pending_ = 0;
+  Mutex mutex_;
+  io::LogRateLimiter failures_ HANSA_GUARDED_BY(mutex_);
+};
+
+}  // namespace
+
+std::unique_ptr<Service> make_service(Ports ports, Settings settings, bool own_thread) {
+  return std::make_unique<CachingVerifier>(ports, settings, own_thread);
+}
+
+}  // namespace hansa::trust

@@ -1,0 +1,24 @@
+// Serves the web UI: one HTML page under the paths of ui/src/routes.tsx, and its assets. See docs/design/web-ui.md.
+//
+// The page and the assets contain no data, so they need no login. Their content security policy forbids inline scripts
+// and styles, frames and other origins. Paths that belong to no page keep their JSON 404.
+#pragma once
+
+#include <cstdint>
+#include <vector>
+
+#include "host/api/route.h"
+
+namespace hansa::api::ui {
+
+enum class Pages : std::uint8_t {
+  // Only /cluster, for a registry without extensions.ui. There is no login page then, so the page requires the same
+  // permission as its data, and the browser asks for the password.
+  cluster,
+  all,
+};
+
+// The routes include "/", which is the liveness check for clients that are not browsers.
+std::vector<Route> page_routes(Pages pages);
+
+}  // namespace hansa::api::ui

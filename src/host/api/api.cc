@@ -1,0 +1,309 @@
+#include "host/api/api.h"
+
+#include <algorithm>
+#include <nlohmann/json.hpp>
+#include <utility>
+
+#include "host/api/access_log.h"
+#include "host/api/canonical_path.h"
+#include "host/api/conditions.h"
+#include "host/api/cors.h"
+#include "host/api/credentials.h"
+#include "host/api/error_detail.h"
+#include "host/api/external_url.h"
+#include "host/api/operations.h"
+#include "host/api/spec_error.h"
+#include "net/http/server/rate_limiter.h"
+#include "registry/refusals.h"
+
+namespace hansa::api {
+namespace {
+
+// Denies everything. It is the policy of requests that have not been authenticated.
+class DenyAll final : public auth::AccessPolicy {
+ public:
+  bool allows(const auth::Identity&, auth::Action, const oci::RepositoryName&) const override { return false; }
+  bool is_admin(const auth::Identity&) const override { return false; }
+};
+
+Result<oci::RepositoryName> repository_of(const std::vector<std::string_view>& segments) {
+  std::string name;
+  bool first = true;
+  for (const auto segment : segments) {
+    // An encoded slash does not separate name components.
+    if (segment.find('/') != std::string_view::npos) {
+      return make_error(ErrorCode::invalid, Subject::name, "a repository name must not contain encoded slashes (%2F)");
+    }
+    if (!std::exchange(first, false)) name += '/';
+    name += segment;
+    if (name.size() > oci::max_repository_name) break;  // parse() rejects the name.
+  }
+  return oci::RepositoryName::parse(name);
+}
+
+// A coarse permission check before the body is read. The registry does the precise check.
+bool permitted(const Call& call, Need need) {
+  switch (need) {
+    case Need::undeclared: return false;
+    case Need::nothing:
+    case Need::identity: return true;
+    case Need::read_or_ticket:
+      if (!call.ticket.empty()) return true;
+      [[fallthrough]];
+    case Need::read: return call.access.may(auth::Action::read, call.repository);
+    case Need::push: return call.access.may_push(call.repository);
+    case Need::remove: return call.access.may(auth::Action::remove, call.repository);
+    case Need::metrics: return call.caller.privileges.metrics;
+    case Need::user: return call.caller.privileges.account;
+    case Need::status: return call.caller.privileges.status;
+    case Need::admin: return call.caller.privileges.admin;
+  }
+  return false;
+}
+
+// Returns true if the caller uses an API key whose scopes alone forbid the request, whatever its owner may do.
+bool outside_key_scopes(const Call& call, Need need) {
+  const auth::Login& login = call.caller.login;
+  if (login.rights != auth::Rights::narrowed) return false;
+  const auth::Access scopes(login.identity, login.policy);
+  switch (need) {
+    case Need::undeclared:
+    case Need::nothing:
+    case Need::identity: return false;
+    case Need::read_or_ticket:
+    case Need::read: return !scopes.may(auth::Action::read, call.repository);
+    case Need::push: return !scopes.may_push(call.repository);
+    case Need::remove: return !scopes.may(auth::Action::remove, call.repository);
+    case Need::metrics: return !login.metrics_in_scope;
+    case Need::user: return true;
+    case Need::status:
+    case Need::admin: return !scopes.is_admin();
+  }
+  return false;
+}
+
+Error not_permitted(const Call& call, Need need) {
+  const std::string& user = call.access.identity().user;
+  return make_error(
+      ErrorCode::denied, Subject::repository,
+      outside_key_scopes(call, need)
+          ? "the scopes of this API key do not allow this operation; use another key"
+          : "\"" + user + "\" does not have permission for this operation; contact the registry's administrator");
+}
+
+// What handling a request has revealed, for logging and error responses.
+struct RequestInfo {
+  std::string user;
+  std::string repository;
+  bool cross_origin = false;  // The request is a forbidden cross-origin write.
+  bool logged = true;
+  bool audited = true;
+};
+
+class Api {
+ public:
+  Api(Services services, std::vector<Route> routes)
+      : services_(std::move(services)),
+        prefix_(prefix_of(services_.options.external_url)),
+        table_(std::move(routes)),
+        deny_all_(std::make_shared<DenyAll>()),
+        rate_limiter_(services_.options.rate_limits) {}
+
+  io::Task<http::Response> handle(http::Request& request) {
+    const io::MonotonicTime start = services_.clock.monotonic();
+    RequestInfo info;
+    http::Response response = co_await answer(request, info);
+    response.status = final_status(response.status, (co_await io::current_context()).cancelled());
+    finish(request, response);
+    const io::Duration latency = services_.clock.monotonic() - start;
+    // Labels are permanent and limited in number, so failed requests must not create labels for made-up names.
+    const std::string repository = response.status < 400 ? info.repository : std::string();
+    services_.metrics.request(http::to_string(request.method), response.status,
+                              std::chrono::duration<double>(latency).count(), repository);
+    if (info.logged) log_access(services_.log, request, response, info.user, latency);
+    if (services_.audit != nullptr && info.audited) log_audit(*services_.audit, request, response, info.user);
+    co_return response;
+  }
+
+ private:
+  Cors cors() const {
+    return {.allow_origin = services_.options.allow_origin,
+            .own_origin = origin_of(services_.options.external_url),
+            .credentials = services_.authenticator.enabled()};
+  }
+
+  io::Task<http::Response> answer(http::Request& request, RequestInfo& info) {
+    // A proxy may or may not have removed the prefix.
+    if (!prefix_.empty() && !table_.match(request.method, request.segments).path_is_known()) {
+      strip_prefix(prefix_, request.segments);
+    }
+    const auto match = table_.match(request.method, request.segments);
+    if (!match.path_is_known() || !is_clean_path(request.segments)) {
+      const auto path = canonical_path(table_, prefix_, request.method, request.segments);
+      if (path) co_return redirect_to_path(request, *path);
+    }
+    if ((match.route == nullptr || match.route->rate_limited) &&
+        !rate_limiter_.admit(request, services_.clock.monotonic())) {
+      co_return error_response(make_error(ErrorCode::too_many, Subject::request,
+                                          "this client exceeds http.ratelimit; try again in a second"));
+    }
+    if (match.route == nullptr) co_return unmatched(request, match);
+    info.logged = match.route->logged;
+    info.audited = match.route->audited;
+    const Result<oci::RepositoryName> name = match.name.empty() ? oci::RepositoryName() : repository_of(match.name);
+    Call call = call_for(request, match, name.value_or(oci::RepositoryName()));
+    // Two pointers fit into a std::function without an allocation, so a policy without conditions costs nothing.
+    call.credentials.facts = [this, &request] {
+      return request_facts(request, table_.match(request.method, request.segments), services_.clock.wall(),
+                           services_.log);
+    };
+    auto result = co_await run(call, *match.route, name, info);
+    http::Response response = result ? *std::move(result) : failed(call, match, std::move(result).error(), info);
+    for (auto& cookie : call.caller.set_cookies) response.headers.add("Set-Cookie", std::move(cookie));
+    // Shared caches skip the responses to requests with an Authorization field, but not those to requests with a cookie
+    // (RFC 9111, section 3.5).
+    if (call.access.identity().method == auth::Method::session && !response.headers.get("Cache-Control")) {
+      response.headers.add("Cache-Control", "private");
+    }
+    co_return response;
+  }
+
+  http::Response unmatched(const http::Request& request, const RouteTable::Match& match) const {
+    if (request.method == http::Method::options && (!match.methods.empty() || request.target == "*")) {
+      return preflight(cors(), match.methods);
+    }
+    if (match.methods.empty()) {
+      return error_response(make_error(ErrorCode::not_found, Subject::request, "no such endpoint"));
+    }
+    const std::string allowed = method_list(match.methods);
+    auto response = error_response(
+        make_error(ErrorCode::unsupported, Subject::request, "this path supports only the methods " + allowed));
+    response.headers.add("Allow", allowed);
+    return response;
+  }
+
+  Call call_for(http::Request& request, const RouteTable::Match& match, oci::RepositoryName repository) const {
+    const Need need = match.route->need;
+    return {.request = request,
+            .services = services_,
+            .credentials = credentials_of(request, cors(), need, repository),
+            .caller = {.access = auth::Access({}, deny_all_)},
+            .access = auth::Access({}, deny_all_),
+            .repository = std::move(repository),
+            .parameter = match.parameter,
+            .ticket = std::string(need == Need::read_or_ticket ? request.query.get("ticket").value_or("") : "")};
+  }
+
+  // An invalid `name` is reported only to a caller that has been admitted.
+  io::Task<Result<http::Response>> run(Call& call, const Route& route, const Result<oci::RepositoryName>& name,
+                                       RequestInfo& info) {
+    const http::Request& request = call.request;
+    if (route.need != Need::nothing && call.ticket.empty()) {
+      HANSA_CO_TRY(call.caller, co_await services_.authenticator.authenticate(call.credentials));
+      call.access = call.caller.access;
+      info.user = call.access.identity().user;
+      if (route.need == Need::push) call.access.set_client(call.credentials.client);
+      if (route.need == Need::read || route.need == Need::read_or_ticket) {
+        call.access.set_mirror_hints({.registry = std::string(request.query.get("ns").value_or("")),
+                                      .via = std::string(request.headers.get("Hansa-Via").value_or(""))});
+      }
+    }
+    // This also applies to anonymous requests, because a browser can reach registries that the page's author cannot.
+    // A cookie counts as a login, because the logout acts on it without authentication.
+    info.cross_origin = is_cross_origin_write(cors(), request, !info.user.empty() || request.headers.get("Cookie"));
+    if (info.cross_origin) {
+      co_return make_error(
+          ErrorCode::denied, Subject::request,
+          "cross-origin write requests are not allowed; set http.allowOrigin to permit them. If the page belongs to "
+          "this registry, set http.externalUrl, or make the proxy pass on the Host header with its port");
+    }
+    if (!name) co_return name.error();
+    if (route.implies_existence) info.repository = call.repository.text();
+    if (!permitted(call, route.need)) co_return not_permitted(call, route.need);
+    if (route.body_limit && request.content_length.value_or(0) > *route.body_limit) {
+      co_return make_error(ErrorCode::too_large, route.body_subject,
+                           "the body of this request may have at most " + std::to_string(*route.body_limit) +
+                               " bytes, not " + std::to_string(*request.content_length));
+    }
+    co_return co_await route.handler(call);
+  }
+
+  http::Response failed(const Call& call, const RouteTable::Match& match, Error error, const RequestInfo& info) const {
+    const http::Request& request = call.request;
+    auth::Refusal refusal = auth::Refusal::credentials;
+    // Logging in would not help with an invalid ticket or a cross-origin write, and would hide a policy's reason.
+    const bool lacks_permission =
+        error.code == ErrorCode::denied && !info.cross_origin && !registry::is_policy_refusal(error);
+    if (lacks_permission && call.ticket.empty()) {
+      if (call.caller.needs_wider_token) {
+        refusal = auth::Refusal::scope;
+        error = make_error(ErrorCode::unauthenticated, Subject::request, "the token does not cover this operation");
+      } else if (info.user.empty() && services_.authenticator.enabled()) {
+        refusal = auth::Refusal::permission;  // An authenticated user may have the permission.
+        error = make_error(ErrorCode::unauthenticated, Subject::request, "this operation requires a login");
+      }
+    }
+    if (error.code == ErrorCode::unauthenticated && !services_.authenticator.enabled()) {
+      error.code = ErrorCode::denied;  // No authentication method is configured.
+      error.message = "this operation is not permitted; contact the registry's administrator";
+    }
+    ErrorDetail detail = error_detail(error, request, match);
+    if (error.code == ErrorCode::denied && !info.cross_origin && !registry::is_policy_refusal(error)) {
+      if (std::string reason = denial_reason(call, match.route->need); !reason.empty())
+        detail["reason"] = std::move(reason);
+    }
+    http::Response response = error_response(error, std::move(detail));
+    // The header would open the browser's password dialog, but the web interface handles login itself.
+    if (response.status == 401 && services_.authenticator.enabled() && !call.credentials.from_ui) {
+      response.headers.add("WWW-Authenticate", services_.authenticator.challenge(call.credentials, refusal));
+    }
+    if (response.status >= 500) {
+      services_.log.error("request failed", {{"method", http::to_string(request.method)},
+                                             {"path", loggable_target(request)},
+                                             {"statusCode", response.status},
+                                             {"error", describe(error)}});
+    }
+    return response;
+  }
+
+  void finish(const http::Request& request, http::Response& response) const {
+    add_prefix(prefix_, response);
+    const std::string_view root = request.segments.empty() ? std::string_view() : request.segments.front();
+    if (root == "v2") response.headers.set("Docker-Distribution-Api-Version", "registry/2.0");
+    // A web interface on the configured origin also logs out and manages keys.
+    if (root == "v2" || (root == "zot" && !services_.options.allow_origin.empty())) add_cors(cors(), response);
+    if (request.method == http::Method::head && !std::holds_alternative<std::monostate>(response.body)) {
+      response.head_length = body_size(response.body);
+      response.body = std::monostate{};
+    }
+  }
+
+  const Services services_;
+  const std::string prefix_;
+  const RouteTable table_;
+  const std::shared_ptr<const auth::AccessPolicy> deny_all_;
+  http::RateLimiter rate_limiter_;
+};
+
+}  // namespace
+
+std::string describe_routes(const Options& options, const std::vector<Route>& routes) {
+  nlohmann::json listed = nlohmann::json::array();
+  for (const auto& some : {operation_routes(options.metrics_path), routes}) {
+    for (const Route& route : some) {
+      listed.push_back(
+          {{"method", http::to_string(route.method)}, {"path", route.pattern}, {"needs", to_string(route.need)}});
+    }
+  }
+  return nlohmann::json{{"routes", std::move(listed)}}.dump(-1, ' ', false, nlohmann::json::error_handler_t::replace);
+}
+
+http::Handler make_handler(Services services, std::vector<Route> routes) {
+  auto all = operation_routes(services.options.metrics_path);
+  std::ranges::move(routes, std::back_inserter(all));
+  auto api = std::make_shared<Api>(std::move(services), std::move(all));
+  // The server keeps the handler, and therefore `api`, alive until all requests have ended.
+  return [api](http::Request& request) { return api->handle(request); };
+}
+
+}  // namespace hansa::api

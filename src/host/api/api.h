@@ -1,0 +1,66 @@
+// The HTTP API of a node: routing, authentication, authorization, error responses and the access log, combined into one
+// Handler for http::listen().
+//
+// Each request is routed, counted against the rate limits, authenticated, checked against the permission that its route
+// requires, and passed to the route's handler. OPTIONS requests are not authenticated. The registry then checks
+// permissions precisely, against the revision that it reads or commits.
+#pragma once
+
+#include <functional>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "base/io/clock.h"
+#include "base/log.h"
+#include "base/metrics/server_metrics.h"
+#include "host/api/body_memory.h"
+#include "host/api/route.h"
+#include "net/http/server/rate_limits.h"
+#include "net/http/server/server.h"
+#include "registry/auth/authenticator.h"
+#include "registry/registry.h"
+
+namespace hansa::api {
+
+struct Options {
+  // Value of Access-Control-Allow-Origin (http.allowOrigin). If empty, any origin may read and none may write.
+  std::string allow_origin;
+  // Starts with '/', and is neither "/" nor below "/v2". Empty disables the metrics endpoint.
+  std::string metrics_path = "/metrics";
+  // This server's URL for clients (see host/api/external_url.h). May be empty.
+  std::string external_url = {};
+  std::string node = {};  // The member id that /readyz reports. Empty on a single node.
+  http::RateLimits rate_limits = {};
+};
+
+// The referenced objects must outlive the handler and all requests. Callbacks may run on any executor's thread.
+struct Services {
+  registry::Registry& registry;
+  auth::Authenticator& authenticator;
+  metrics::ServerMetrics& metrics;
+  Logger& log;
+  io::Clock& clock;
+  // Checks for /livez, /readyz and /startupz. An empty function counts as success.
+  std::function<bool()> live;
+  std::function<std::string()> unready_reason;  // Returns the end of a sentence that begins with "this node", or "".
+  std::function<bool()> started;
+  Options options;
+  // Returns the JSON for GET /v2/_hansa/cluster (see cluster/status/status.h).
+  std::function<io::Task<Result<std::string>>()> cluster;
+  Logger* audit = nullptr;                                              // The audit log (log.audit), or null.
+  std::shared_ptr<BodyMemory> bodies = std::make_shared<BodyMemory>();  // Budget for request bodies.
+  // Budget for response bodies. It is separate so that slow readers cannot block pushes.
+  std::shared_ptr<BodyMemory> responses = std::make_shared<BodyMemory>();
+  // Returns the current hydrateBlobOnRead of the repository's store. An empty function counts as false.
+  std::function<bool(const oci::RepositoryName&)> hydrate_blobs = nullptr;
+};
+
+// Returns a handler that serves `routes` as well as /livez, /readyz, /startupz and the metrics. Example:
+//   http::listen(loops, options, api::make_handler(services, api::distribution::routes()), log)
+http::Handler make_handler(Services services, std::vector<Route> routes);
+
+// Returns {"routes": [{"method": ..., "path": ..., "needs": ...}]} for all routes that such a handler serves.
+std::string describe_routes(const Options& options, const std::vector<Route>& routes);
+
+}  // namespace hansa::api

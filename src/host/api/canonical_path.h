@@ -1,0 +1,28 @@
+// Redirects other spellings of a route's path to the canonical one, as docker-registry and zot do.
+//
+// Such a request is never served directly. A proxy that applies rules to paths might read the spelling as another
+// repository than this server does, and the redirect makes the request pass the proxy again.
+#pragma once
+
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "host/api/route.h"
+#include "net/http/protocol/message.h"
+
+namespace hansa::api {
+
+// Returns false if the path has a repeated slash, an encoded slash, or a segment "." or "..".
+bool is_clean_path(const std::vector<std::string>& segments);
+
+// Cleans the path, and adds or removes a final slash if necessary. Returns the encoded result without `prefix`, or
+// nullopt if `table` has no such route for `method`.
+std::optional<std::string> canonical_path(const RouteTable& table, std::string_view prefix, http::Method method,
+                                          const std::vector<std::string>& segments);
+
+// Returns a permanent redirect to `path` that keeps the request's method and query.
+http::Response redirect_to_path(const http::Request& request, const std::string& path);
+
+}  // namespace hansa::api

@@ -1,0 +1,74 @@
+#include "host/api/cors.h"
+
+#include <algorithm>
+#include <set>
+
+#include "net/http/protocol/text.h"
+
+namespace hansa::api {
+namespace {
+
+// Browsers omit the default port from Origin.
+std::string_view without_default_port(std::string_view origin) {
+  const std::string_view port = origin.starts_with("https:") ? ":443" : ":80";
+  if (origin.ends_with(port)) origin.remove_suffix(port.size());
+  return origin;
+}
+
+}  // namespace
+
+bool only_reads(http::Method method) {
+  using enum http::Method;
+  return method == get || method == head || method == options;
+}
+
+std::string method_list(const std::vector<http::Method>& methods) {
+  std::set<http::Method> all(methods.begin(), methods.end());
+  all.insert(http::Method::options);
+  std::string list;
+  for (const http::Method method : all) {
+    if (!list.empty()) list += ", ";
+    list += http::to_string(method);
+  }
+  return list;
+}
+
+bool is_from_other_origin(const Cors& cors, const http::Request& request) {
+  const auto origin = request.headers.get("Origin");
+  if (origin && *origin == cors.allow_origin) return false;
+  if (const auto site = request.headers.get("Sec-Fetch-Site")) return *site != "same-origin" && *site != "none";
+  if (!origin) return false;
+  const std::size_t scheme = origin->find("://");
+  if (scheme == std::string_view::npos) return true;  // The origin "null" is opaque.
+  if (http::same_name(*origin, without_default_port(cors.own_origin))) return false;
+  return !http::same_name(origin->substr(scheme + 3), request.headers.get("Host").value_or(""));
+}
+
+bool is_cross_origin_write(const Cors& cors, const http::Request& request, bool authenticated) {
+  if (only_reads(request.method) || (cors.allow_origin == "*" && !authenticated)) return false;
+  return is_from_other_origin(cors, request);
+}
+
+void add_cors(const Cors& cors, http::Response& response) {
+  const bool any = cors.allow_origin.empty() || cors.allow_origin == "*";
+  response.headers.set("Access-Control-Allow-Origin", any ? "*" : cors.allow_origin);
+  // A web page needs these headers to delete images and to page through lists.
+  response.headers.set("Access-Control-Expose-Headers", "Docker-Content-Digest,Link,ETag");
+  // Browsers reject credentials together with "*".
+  if (cors.credentials && !any) response.headers.set("Access-Control-Allow-Credentials", "true");
+}
+
+http::Response preflight(const Cors& cors, const std::vector<http::Method>& methods) {
+  http::Response response;
+  response.status = 204;
+  response.headers.add("Allow", method_list(methods));
+  add_cors(cors, response);
+  std::vector<http::Method> offered = methods;
+  if (cors.allow_origin.empty()) std::erase_if(offered, [](http::Method method) { return !only_reads(method); });
+  response.headers.add("Access-Control-Allow-Methods", method_list(offered));
+  response.headers.add("Access-Control-Allow-Headers",
+                       "Authorization,content-type,X-ZOT-API-CLIENT,Accept,Cache-Control");
+  return response;
+}
+
+}  // namespace hansa::api

@@ -1,0 +1,125 @@
+#include "host/api/distribution/blob_content.h"
+
+#include <string>
+#include <utility>
+#include <variant>
+#include <vector>
+
+#include "host/api/distribution/common.h"
+#include "host/api/distribution/reader_source.h"
+#include "net/http/protocol/text.h"
+
+namespace hansa::api::distribution {
+namespace {
+
+std::string content_range(const http::ByteRange& range, std::uint64_t size) {
+  return "bytes " + std::to_string(range.offset) + "-" + std::to_string(range.offset + range.length - 1) + "/" +
+         std::to_string(size);
+}
+
+http::FileBody file_body(const std::shared_ptr<blob::BlobReader>& reader, std::uint64_t offset, std::uint64_t length) {
+  http::FileBody body{
+      .descriptor = reader->descriptor(), .offset = offset, .length = length, .keep = reader, .prepare = {}};
+  constexpr std::uint64_t first_piece_bytes = 64 * KiB;
+  if (reader->is_partial()) body.first_piece = first_piece_bytes;
+  // Recently verified ranges need no further check.
+  if (!reader->is_verified(offset, length)) {
+    body.prepare = [reader](std::uint64_t at, std::uint64_t count) { return reader->verify(at, count); };
+  }
+  return body;
+}
+
+// If-Range contains an entity tag or a date. Only this blob's strong entity tag satisfies it.
+bool range_applies(const http::Headers& headers, const oci::Digest& digest) {
+  const auto condition = headers.get("If-Range");
+  return !condition || http::trimmed(*condition) == entity_tag(digest.text());
+}
+
+// Builds a multipart/byteranges response (RFC 9110, 14.6). The boundary is part of the blob's own hash, so the blob can
+// contain it only by chance.
+http::Response multipart(http::Response response, const registry::BlobContent& content,
+                         const std::vector<http::ByteRange>& list) {
+  const std::string boundary = content.head.digest.hex().substr(0, 40);
+  std::vector<Piece> pieces;
+  std::uint64_t length = 0;
+  const auto add_text = [&](std::string text) {
+    length += text.size();
+    pieces.push_back({std::move(text), 0, 0});
+  };
+  for (const auto& range : list) {
+    add_text((pieces.empty() ? "--" : "\r\n--") + boundary + "\r\nContent-Type: " + content.head.media_type +
+             "\r\nContent-Range: " + content_range(range, content.head.size) + "\r\n\r\n");
+    length += range.length;
+    pieces.push_back({"", range.offset, range.length});
+  }
+  add_text("\r\n--" + boundary + "--\r\n");
+  response.headers.set("Content-Type", "multipart/byteranges; boundary=" + boundary);
+  if (content.reader->descriptor() < 0) {
+    response.body =
+        http::StreamBody{.source = std::make_shared<ReaderSource>(content.reader, std::move(pieces)), .length = length};
+    return response;
+  }
+  std::vector<std::variant<std::string, http::FileBody>> parts;
+  for (auto& piece : pieces) {
+    if (piece.length == 0) {
+      parts.emplace_back(std::move(piece.text));
+    } else {
+      parts.emplace_back(file_body(content.reader, piece.offset, piece.length));
+    }
+  }
+  response.body = std::move(parts);
+  return response;
+}
+
+http::Response ranged(http::Response response, const registry::BlobContent& content, const http::Ranges& ranges) {
+  response.status = 206;
+  if (ranges.list.size() > 1) return multipart(std::move(response), content, ranges.list);
+  const http::ByteRange range = ranges.list.front();
+  response.headers.add("Content-Range", content_range(range, content.head.size));
+  response.body = body_of(content.reader, range.offset, range.length);
+  return response;
+}
+
+}  // namespace
+
+http::Body body_of(const std::shared_ptr<blob::BlobReader>& reader, std::uint64_t offset, std::uint64_t length) {
+  if (length == 0) return std::string();
+  if (reader->descriptor() >= 0) return file_body(reader, offset, length);
+  return http::StreamBody{.source = std::make_shared<ReaderSource>(reader, std::vector<Piece>{{"", offset, length}}),
+                          .length = length};
+}
+
+// Treats a malformed byte range such as "bytes=500-0" as unsatisfiable (416). RFC 9110 allows that, and the OCI
+// conformance suite requires it. An empty list of ranges asks for the whole blob.
+http::Ranges ranges_of(const http::Headers& headers, const registry::BlobHead& head) {
+  const auto field = headers.get("Range");
+  if (!field || !range_applies(headers, head.digest)) return {};
+  http::Ranges ranges = http::parse_ranges(*field, head.size);
+  constexpr std::string_view unit = "bytes=";
+  const bool in_bytes = http::same_name(http::trimmed(*field).substr(0, unit.size()), unit);
+  if (ranges.outcome == http::RangeOutcome::none && in_bytes &&
+      http::trimmed(*field).find_first_not_of(", \t", unit.size()) != std::string_view::npos) {
+    ranges.outcome = http::RangeOutcome::unsatisfiable;
+  }
+  return ranges;
+}
+
+Result<http::Response> with_content(http::Response response, const http::Headers& request,
+                                    const registry::BlobContent& content) {
+  const http::Ranges ranges = ranges_of(request, content.head);
+  if (ranges.outcome == http::RangeOutcome::too_many) {
+    return make_error(
+        ErrorCode::invalid, Subject::request,
+        "the Range header has more than " + std::to_string(http::max_ranges) + " ranges; request fewer, larger ranges");
+  }
+  if (ranges.outcome == http::RangeOutcome::ranges) return ranged(std::move(response), content, ranges);
+  if (ranges.outcome == http::RangeOutcome::unsatisfiable) {
+    response.status = 416;
+    response.headers.add("Content-Range", "bytes */" + std::to_string(content.head.size));
+  } else {
+    response.body = body_of(content.reader, 0, content.head.size);
+  }
+  return response;
+}
+
+}  // namespace hansa::api::distribution

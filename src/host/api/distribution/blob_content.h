@@ -1,0 +1,38 @@
+// The body of the response to a blob GET, which store nodes and cache nodes build in the same way.
+#pragma once
+
+#include <cstdint>
+#include <memory>
+#include <string_view>
+
+#include "net/http/protocol/message.h"
+#include "net/http/protocol/range.h"
+#include "registry/registry.h"
+#include "store/blob/store.h"
+
+namespace hansa::api::distribution {
+
+// A cache node adds this field to a GET, and is then never redirected. The field grants nothing.
+inline constexpr std::string_view blob_header = "Hansa-Blob";
+inline constexpr std::string_view blob_inline = "inline";  // Asks for the content.
+// Asks only for the decision. If the request would succeed, the status is 204 and the response has the two fields
+// below and one of the two values after them. A manifest is still sent as content.
+inline constexpr std::string_view blob_check = "check";
+inline constexpr std::string_view blob_size_header = "Hansa-Blob-Size";
+inline constexpr std::string_view blob_repository_header = "Hansa-Blob-Repository";
+inline constexpr std::string_view blob_stored = "stored";
+// An upstream claims to have the blob, but its bytes are not verified yet. The client must get only those bytes, and
+// not a copy that came from another repository.
+inline constexpr std::string_view blob_arriving = "arriving";
+
+// Returns the ranges that the fields of a request ask for.
+http::Ranges ranges_of(const http::Headers& headers, const registry::BlobHead& head);
+
+http::Body body_of(const std::shared_ptr<blob::BlobReader>& reader, std::uint64_t offset, std::uint64_t length);
+
+// Completes a response of status 200 with the content, or with the ranges that `request` asks for (RFC 9110, section
+// 14). Fails with ErrorCode::invalid if there are too many ranges.
+Result<http::Response> with_content(http::Response response, const http::Headers& request,
+                                    const registry::BlobContent& content);
+
+}  // namespace hansa::api::distribution

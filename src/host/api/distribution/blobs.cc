@@ -1,0 +1,148 @@
+#include "host/api/access_log.h"
+#include "host/api/api.h"
+#include "host/api/distribution/blob_content.h"
+#include "host/api/distribution/common.h"
+#include "host/api/distribution/handlers.h"
+#include "host/api/distribution/ollama.h"
+#include "host/api/distribution/pull_span.h"
+#include "host/api/external_url.h"
+
+namespace hansa::api::distribution {
+namespace {
+
+Result<oci::Digest> digest_of(const Call& call) {
+  return oci::Digest::parse(call.parameter);
+}
+
+// The pushing client chooses the media type, which may be text/html. The security headers stop a browser from running a
+// blob as a page of this registry with the logged-in user's permissions.
+http::Response blob_response(const registry::BlobHead& head) {
+  http::Response response;
+  response.headers.add("Content-Type", head.media_type);
+  response.headers.add("Content-Security-Policy", "default-src 'none'; sandbox");
+  response.headers.add("X-Content-Type-Options", "nosniff");
+  response.headers.add(std::string(digest_header), head.digest.text());
+  response.headers.add("ETag", entity_tag(head.digest.text()));
+  response.headers.add("Accept-Ranges", "bytes");
+  return response;
+}
+
+// Collects what the registry needs to decide whether to redirect. The blob's size is not known yet.
+registry::BlobPull pull_of(const Call& call, const oci::Digest& digest) {
+  registry::BlobPull pull;
+  // ollama would keep using a redirect's URL after its ticket has expired. It requests the ranges under another
+  // User-Agent, so each of them is redirected on its own. The web UI may not connect to another host.
+  const auto for_cache = call.request.headers.get(blob_header);
+  pull.may_redirect = !is_from_ollama(call.request) && !call.credentials.from_ui && !for_cache;
+  pull.check_only = for_cache == blob_check;
+  pull.secure = client_uses_tls(call.request);  // A client that forges this only prevents its own redirects.
+  pull.client = call.request.connection.client;
+  pull.ticket = call.ticket;
+  pull.user_agent = call.request.headers.get("User-Agent").value_or("");
+  if (none_match_hits(call.request.headers, digest)) {
+    pull.length = 0;  // A 304 response has no body, so it needs no verification and no redirect.
+    return pull;
+  }
+  if (const auto field = call.request.headers.get("Range"); field && !pull.check_only) {
+    const PullSpan span = span_of(*field);
+    pull.offset = span.offset;
+    pull.length = span.length;
+    pull.suffix = suffix_of(*field);
+  }
+  return pull;
+}
+
+// Status 307 preserves the method. The response must not be cached, because the ticket expires and the next request may
+// go to another member.
+http::Response redirect(const Call& call, const registry::BlobRedirect& to, const oci::Digest& digest) {
+  http::Response response;
+  response.status = 307;
+  response.headers.add(
+      "Location", to.ticket.empty() ? to.url : to.url + blob_path(call.repository, digest) + "?ticket=" + to.ticket);
+  response.headers.add("Cache-Control", "no-store");
+  response.headers.add(std::string(digest_header), digest.text());
+  return response;
+}
+
+http::Response decision(http::Response response, const Call& call, const registry::BlobContent& content) {
+  response.status = 204;
+  // A caching proxy must not give this response to a client that wants the blob (RFC 9111, section 4.1). Cache-Control
+  // is not used for that, because the cache node passes it on to its client.
+  response.headers.add("Vary", "*");
+  response.headers.add(std::string(blob_header), std::string(content.reader ? blob_arriving : blob_stored));
+  response.headers.add(std::string(blob_size_header), std::to_string(content.head.size));
+  response.headers.add(std::string(blob_repository_header), call.repository.text());
+  return response;
+}
+
+// Returns whether a read that failed with `error` should mount the blob from any repository that the client may read,
+// and then try again (storage.hydrateBlobOnRead).
+bool should_hydrate(const Call& call, const Error& error) {
+  // Any web page can make a browser send a GET or HEAD with the user's credentials, so a browser's read must not write.
+  const auto& headers = call.request.headers;
+  if (headers.get("Sec-Fetch-Site") || headers.get("Origin") ||
+      headers.get("User-Agent").value_or("").starts_with("Mozilla/"))
+    return false;
+  const auto& enabled = call.services.hydrate_blobs;
+  return error.code == ErrorCode::not_found && enabled && enabled(call.repository) &&
+         call.access.may(auth::Action::create, call.repository);
+}
+
+}  // namespace
+
+ResponseTask get_blob(Call& call) {
+  HANSA_CO_TRY(const oci::Digest digest, digest_of(call));
+  registry::Registry& store = call.services.registry;
+  const auto& headers = call.request.headers;
+  auto found = co_await store.get_blob(call.access, call.repository, digest, pull_of(call, digest));
+  // As in zot, a GET of the whole blob never mounts it.
+  if (!found && headers.get("Range") && should_hydrate(call, found.error())) {
+    HANSA_CO_TRY(const bool mounted, co_await store.mount_blob(call.access, call.repository, digest, std::nullopt));
+    if (mounted) found = co_await store.get_blob(call.access, call.repository, digest, pull_of(call, digest));
+  }
+  HANSA_CO_TRY(const auto content, std::move(found));
+  if (content.elsewhere && !none_match_hits(headers, digest)) co_return redirect(call, *content.elsewhere, digest);
+  auto response = blob_response(content.head);
+  mark_stale(response, content.head.stale, call.services.metrics);
+  if (none_match_hits(headers, digest)) {
+    response.status = 304;
+    co_return response;
+  }
+  // ollama discards this response and downloads ranges from its Location.
+  if (is_from_ollama(call.request)) response.headers.add("Location", blob_path(call.repository, digest));
+  if (headers.get(blob_header) == blob_check && (!content.reader || content.reader->is_partial())) {
+    co_return decision(std::move(response), call, content);
+  }
+  HANSA_CO_TRY(response, with_content(std::move(response), headers, content));
+  call.services.metrics.sent(body_size(response.body));
+  co_return response;
+}
+
+ResponseTask head_blob(Call& call) {
+  HANSA_CO_TRY(const oci::Digest digest, digest_of(call));
+  registry::Registry& store = call.services.registry;
+  auto found = co_await store.head_blob(call.access, call.repository, digest);
+  if (!found && should_hydrate(call, found.error())) {
+    HANSA_CO_TRY(const bool mounted, co_await store.mount_blob(call.access, call.repository, digest, std::nullopt));
+    if (mounted) found = co_await store.head_blob(call.access, call.repository, digest);
+  }
+  HANSA_CO_TRY(const auto head, std::move(found));
+  auto response = blob_response(head);
+  mark_stale(response, head.stale, call.services.metrics);
+  if (none_match_hits(call.request.headers, digest)) {
+    response.status = 304;
+  } else {
+    response.head_length = head.size;
+  }
+  co_return response;
+}
+
+ResponseTask delete_blob(Call& call) {
+  HANSA_CO_TRY(const oci::Digest digest, digest_of(call));
+  HANSA_CO_CHECK(co_await call.services.registry.delete_blob(call.access, call.repository, digest));
+  http::Response response;
+  response.status = 202;
+  co_return response;
+}
+
+}  // namespace hansa::api::distribution

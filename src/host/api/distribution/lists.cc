@@ -1,0 +1,147 @@
+#include <algorithm>
+#include <nlohmann/json.hpp>
+
+#include "base/assert.h"
+#include "base/io/wait.h"
+#include "host/api/api.h"
+#include "host/api/distribution/common.h"
+#include "host/api/distribution/handlers.h"
+#include "net/http/server/client_network.h"
+
+namespace hansa::api::distribution {
+namespace {
+
+// Without the parameter n, clients expect the whole list. Longer lists get a Link to the rest.
+constexpr std::size_t max_names = 100'000;
+// Lists up to this size are sent at once. Larger ones count against a budget, because clients that do not read them
+// could exhaust memory.
+constexpr std::size_t uncounted_bytes = 64 * KiB;
+// The specification recommends responses of at most 4 MiB. A descriptor with annotations has a few hundred bytes.
+constexpr std::size_t max_referrers = registry::max_page;
+
+std::string dump(const nlohmann::json& value) {
+  return value.dump(-1, ' ', false, nlohmann::json::error_handler_t::replace);
+}
+
+struct ListRequest {
+  std::size_t limit = max_names;
+  std::string after;
+};
+
+ListRequest list_request_of(const http::Query& query) {
+  return {.limit = page_limit(query, max_names), .after = page_after(query)};
+}
+
+// Repository names and tags contain no characters that JSON escapes.
+void append_names(std::string& out, const std::vector<std::string>& names) {
+  for (const auto& name : names) {
+    HANSA_ASSERT(name.find_first_of("\"\\") == std::string::npos, "a name must not need JSON escaping");
+    if (out.back() != '[') out += ',';
+    out += '"';
+    out += name;
+    out += '"';
+  }
+}
+
+// Appends a JSON array of names to `body` and returns the response. Calls `fetch(page)` until it has `wanted.limit`
+// names or the list ends, and keeps only the serialized text of each page.
+template <class Fetch>
+ResponseTask names_response(const Call& call, std::string body, std::string path, ListRequest wanted, Fetch fetch) {
+  // A string that reallocates needs its old buffer and a new one of twice the size.
+  constexpr std::size_t reallocation_factor = 3;
+  std::unique_ptr<BodyMemory::Reservation> memory;
+  std::size_t count = 0;
+  bool more = false;
+  bool stale = false;
+  body += '[';
+  do {
+    if (count > 0) co_await io::yield();  // A fetch may complete without suspending, so let other requests run.
+    registry::Page page{.limit = std::min(wanted.limit - count, registry::max_page), .after = wanted.after};
+    HANSA_CO_TRY(const registry::NameList part, co_await fetch(std::move(page)));
+    more = part.more;
+    stale = stale || part.stale;
+    if (part.names.empty()) break;
+    std::size_t size = body.size() + 2;
+    for (const auto& name : part.names) size += name.size() + 3;
+    if (reallocation_factor * size > uncounted_bytes) {
+      if (!memory) {
+        memory = std::make_unique<BodyMemory::Reservation>(*call.services.responses,
+                                                           http::client_network(call.request.connection.client));
+      }
+      HANSA_CO_CHECK(memory->grow_to(reallocation_factor * size));
+    }
+    body.reserve(size);
+    append_names(body, part.names);
+    count += part.names.size();
+    wanted.after = part.names.back();
+  } while (more && count < wanted.limit);
+  body += "]}";
+  auto response = json_response({});
+  if (memory) {
+    response.body = counted_text(std::move(memory), std::move(body));
+  } else {
+    response.body = std::move(body);
+  }
+  if (more && count > 0) add_next_link(response, path, wanted.limit, wanted.after);
+  mark_stale(response, stale, call.services.metrics);
+  co_return response;
+}
+
+}  // namespace
+
+ResponseTask list_tags(Call& call) {
+  ListRequest wanted = list_request_of(call.request.query);
+  const auto fetch = [&call](registry::Page page) {
+    return call.services.registry.list_tags(call.access, call.repository, std::move(page));
+  };
+  std::string body = "{\"name\":\"" + call.repository.text() + "\",\"tags\":";
+  std::string path = "/v2/" + call.repository.text() + "/tags/list";
+  co_return co_await names_response(call, std::move(body), std::move(path), std::move(wanted), fetch);
+}
+
+ResponseTask list_repositories(Call& call) {
+  ListRequest wanted = list_request_of(call.request.query);
+  const auto fetch = [&call](registry::Page page) {
+    return call.services.registry.list_repositories(call.access, std::move(page));
+  };
+  co_return co_await names_response(call, "{\"repositories\":", "/v2/_catalog", std::move(wanted), fetch);
+}
+
+ResponseTask list_referrers(Call& call) {
+  HANSA_CO_TRY(const oci::Digest subject, oci::Digest::parse(call.parameter));
+  std::string after = page_after(call.request.query);
+  std::vector<std::string> types;
+  std::string rest;
+  for (const auto type : call.request.query.all("artifactType")) {
+    if (type.empty()) continue;
+    types.emplace_back(type);
+    rest += "&artifactType=" + query_encode(type);
+  }
+  const bool filtered = !types.empty();
+  const std::size_t count = page_limit(call.request.query, max_referrers);
+  HANSA_CO_TRY(const auto list, co_await call.services.registry.list_referrers(
+                                    call.access, call.repository, subject, std::move(types),
+                                    registry::Page{.limit = count, .after = std::move(after)}));
+  nlohmann::json manifests = nlohmann::json::array();
+  for (const auto& referrer : list.referrers) {
+    nlohmann::json descriptor = {{"mediaType", referrer.descriptor.media_type},
+                                 {"digest", referrer.descriptor.digest.text()},
+                                 {"size", referrer.descriptor.size}};
+    if (!referrer.artifact_type.empty()) descriptor["artifactType"] = referrer.artifact_type;
+    if (!referrer.annotations.empty()) descriptor["annotations"] = referrer.annotations;
+    manifests.push_back(std::move(descriptor));
+  }
+  const nlohmann::json body = {
+      {"schemaVersion", 2}, {"mediaType", oci::media_type::image_index}, {"manifests", std::move(manifests)}};
+  auto response = json_response(dump(body));
+  response.headers.set("Content-Type", std::string(oci::media_type::image_index));
+  mark_stale(response, list.stale, call.services.metrics);
+  if (filtered) response.headers.add("OCI-Filters-Applied", "artifactType");
+  if (list.more && !list.referrers.empty()) {
+    const std::string path = "/v2/" + call.repository.text() + "/referrers/" + subject.text();
+    add_next_link(response, path, count, list.referrers.back().descriptor.digest.text(), rest);
+  }
+  co_return response;
+}
+
+}  // namespace hansa::api::distribution

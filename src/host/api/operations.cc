@@ -1,0 +1,75 @@
+#include "host/api/operations.h"
+
+#include "host/api/api.h"
+#include "host/api/spec_error.h"
+#include "host/api/token.h"
+
+namespace hansa::api {
+namespace {
+
+Result<http::Response> health(bool good, std::string_view what) {
+  http::Response response;
+  response.headers.add("Content-Type", "text/plain; charset=utf-8");
+  response.headers.add("Cache-Control", "no-store");
+  if (!good) {
+    response.status = 503;
+    response.headers.add("Retry-After", std::string(retry_after_seconds));
+    response.body = "not " + std::string(what) + "\n";
+  } else {
+    response.body = std::string("ok");
+  }
+  return response;
+}
+
+io::Task<Result<http::Response>> ready(Call& call) {
+  const std::string reason = call.services.unready_reason ? call.services.unready_reason() : std::string();
+  HANSA_CO_TRY(http::Response response, health(reason.empty(), "ready: this node " + reason));
+  if (!call.services.options.node.empty()) response.headers.add(std::string(node_header), call.services.options.node);
+  // HAProxy lets running requests finish only if a health check fails with 404 (`http-check disable-on-404`).
+  if (response.status == 503 && call.request.query.get("unready") == "404") response.status = 404;
+  co_return response;
+}
+
+io::Task<Result<http::Response>> started(Call& call) {
+  co_return health(!call.services.started || call.services.started(), "started yet");
+}
+
+io::Task<Result<http::Response>> scrape(Call& call) {
+  http::Response response;
+  response.headers.add("Content-Type", std::string(metrics::text_format));
+  response.body = call.services.metrics.render();
+  co_return response;
+}
+
+io::Task<Result<http::Response>> members(Call& call) {
+  if (!call.services.cluster) {
+    co_return make_error(ErrorCode::not_found, Subject::request, "this server does not provide a cluster status");
+  }
+  http::Response response;
+  response.headers.add("Content-Type", "application/json");
+  response.headers.add("Cache-Control", "no-store");
+  HANSA_CO_TRY(response.body, co_await call.services.cluster());
+  co_return response;
+}
+
+}  // namespace
+
+io::Task<Result<http::Response>> check_liveness(Call& call) {
+  co_return health(!call.services.live || call.services.live(), "live");
+}
+
+std::vector<Route> operation_routes(const std::string& metrics_path) {
+  std::vector<Route> routes = {
+      {.pattern = "/livez", .need = Need::nothing, .handler = check_liveness, .logged = false, .rate_limited = false},
+      {.pattern = "/readyz", .need = Need::nothing, .handler = ready, .logged = false, .rate_limited = false},
+      {.pattern = "/startupz", .need = Need::nothing, .handler = started, .logged = false, .rate_limited = false},
+      {.pattern = "/v2/_hansa/cluster", .need = Need::status, .handler = members, .logged = false},
+      token_route(),
+  };
+  if (!metrics_path.empty()) {
+    routes.push_back({.pattern = metrics_path, .need = Need::metrics, .handler = scrape, .logged = false});
+  }
+  return routes;
+}
+
+}  // namespace hansa::api

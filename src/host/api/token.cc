@@ -1,0 +1,35 @@
+#include "host/api/token.h"
+
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "host/api/api.h"
+
+namespace hansa::api {
+namespace {
+
+io::Task<Result<http::Response>> issue_token(Call& call) {
+  const auto requested = call.request.query.all("scope");
+  std::vector<std::string> scopes(requested.begin(), requested.end());
+  HANSA_CO_TRY(const auto issued, co_await call.services.authenticator.issue_token(call.caller, std::move(scopes)));
+  co_return token_response(issued);
+}
+
+}  // namespace
+
+http::Response token_response(const auth::IssuedToken& issued) {
+  http::Response response;
+  response.headers.add("Content-Type", "application/json");
+  response.headers.add("Cache-Control", "no-store");
+  // Without issued_at, the client measures the lifetime on its own clock.
+  response.body = R"({"token":")" + issued.token + R"(","access_token":")" + issued.token + R"(","expires_in":)" +
+                  std::to_string(issued.expires_in.count()) + "}";
+  return response;
+}
+
+Route token_route() {
+  return {.pattern = std::string(token_path), .need = Need::identity, .handler = issue_token};
+}
+
+}  // namespace hansa::api

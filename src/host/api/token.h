@@ -1,0 +1,19 @@
+// The endpoint that issues Hansa's own tokens (registry/auth/own_tokens.h).
+#pragma once
+
+#include <string_view>
+
+#include "host/api/route.h"
+#include "registry/auth/authenticator.h"
+
+namespace hansa::api {
+
+inline constexpr std::string_view token_path = "/v2/_hansa/token";
+
+// Returns the response that the distribution project's token specification prescribes.
+http::Response token_response(const auth::IssuedToken& issued);
+
+// Returns the route for GET /v2/_hansa/token?scope=..., which serves authenticated and anonymous clients.
+Route token_route();
+
+}  // namespace hansa::api

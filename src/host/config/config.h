@@ -1,0 +1,93 @@
+// Config is a validated configuration file as typed values. No setting is silently ignored: an unknown or invalid
+// key is an error that names the file and the key.
+#pragma once
+
+#include <memory>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "base/io/time.h"
+#include "base/log.h"
+#include "base/result.h"
+#include "extensions/events/settings.h"
+#include "extensions/policy/settings.h"
+#include "extensions/scan/settings/settings.h"
+#include "extensions/trust/settings.h"
+#include "host/config/auth.h"
+#include "host/config/cache_node.h"
+#include "host/config/cluster.h"
+#include "host/config/key_values.h"
+#include "host/config/limits.h"
+#include "host/config/references.h"
+#include "host/config/storage.h"
+#include "host/config/sync.h"
+#include "net/http/server/rate_limits.h"
+#include "net/http/server/server.h"
+#include "registry/auth/policy.h"
+
+namespace hansa::config {
+
+inline constexpr std::string_view spec_version = "1.1.1";
+inline constexpr io::Duration min_scrub_interval = std::chrono::hours(2);
+// Applies if extensions.scrub is absent.
+inline constexpr io::Duration default_scrub_interval = std::chrono::hours(7 * 24);
+
+struct Http {
+  std::string address = "127.0.0.1";
+  std::uint16_t port = 8080;
+  std::string allow_origin;
+  std::string external_url;  // http(s)://host[:port][/path] without a final slash, or empty if unset.
+  io::Duration transfer_timeout = std::chrono::seconds(60);
+  io::Duration shutdown_timeout = std::chrono::seconds(30);
+  std::optional<http::TlsFiles> tls;
+  Limits limits;
+  std::string realm = "Authorization Required";
+  http::RateLimits rate_limits;
+  Auth auth;
+  std::shared_ptr<const auth::ConfiguredPolicy> policy;  // Null without http.accessControl.
+  bool client_certificates() const { return tls && !tls->client_ca.empty(); }
+  bool has_login() const { return auth.has_methods() || client_certificates(); }
+};
+
+struct Extensions {
+  bool search = false;  // Also enables /v2/_zot/ext/mgmt.
+  bool ui = false;      // Also enables /v2/_zot/ext/userprefs. Implies `search`.
+  trust::Settings trust = {};
+  std::optional<scan::Settings> scan = std::nullopt;  // Implies `search`.
+  bool operator==(const Extensions&) const = default;
+};
+
+struct Config {
+  std::string file;                           // Empty for the built-in configuration.
+  std::vector<std::string> referenced_files;  // The paths in ${file:PATH}.
+  Storage storage;
+  Http http;
+  Cluster cluster;
+  std::optional<CacheNode> cache;  // Set if this process is a cache node.
+  Sync sync;
+  events::Settings events;
+  Extensions extensions;
+  policy::Settings policy;  // Quotas, extensions.lint and extensions.policy.
+  LogLevel log_level = LogLevel::info;
+  std::string log_output;                                               // Path. Empty means standard output.
+  std::string audit_output;                                             // Path. Empty disables the audit log.
+  std::string metrics_path;                                             // Empty disables the metrics endpoint.
+  std::optional<io::Duration> scrub_interval = default_scrub_interval;  // nullopt disables the periodic scrub.
+  std::vector<std::string> warnings;
+  KeyValues key_values;  // For finding the keys in which two files differ.
+};
+
+// Reads and validates a file. Fails with ErrorCode::invalid, not_found or io. The message has one line per problem.
+Result<Config> load(const std::string& file);
+
+// Like load(), but parses `text`. `file` selects the format and appears in messages.
+Result<Config> parse(const std::string& file, std::string_view text, const ReferenceSources& sources = {});
+
+// Returns the configuration of `hansa serve` without a file. `state` is the data directory.
+Config built_in(const std::string& state);
+
+// Returns $XDG_STATE_HOME/hansa or ~/.local/state/hansa. Fails with ErrorCode::invalid if neither variable is set.
+Result<std::string> default_state_directory();
+
+}  // namespace hansa::config

@@ -1,0 +1,188 @@
+// The warnings about stores: their drivers, their retention policies, and what a sub-path does not inherit.
+#include <algorithm>
+#include <cstddef>
+#include <string>
+#include <string_view>
+#include <variant>
+#include <vector>
+
+#include "base/oci/glob.h"
+#include "host/config/interactions.h"
+
+namespace hansa::config {
+namespace {
+
+// Returns true if the pattern can match a repository whose first component is `first`. It tries the beginnings of the
+// pattern that end with a component, and closes a brace that such a cut leaves open.
+bool may_match_below(const oci::Glob& pattern, std::string_view first) {
+  const std::string text = pattern.text() + "/";
+  for (std::size_t end = text.find('/'); end != std::string::npos; end = text.find('/', end + 1)) {
+    for (const char* closing : {"", "}"}) {
+      const auto beginning = oci::Glob::compile(text.substr(0, end) + closing);
+      if (beginning && beginning->matches(first)) return true;
+    }
+  }
+  return false;
+}
+
+std::string policy_key(const Section& store, std::size_t index) {
+  return store.path() + ".retention.policies[" + std::to_string(index) + "]";
+}
+
+// Returns true if `wide` certainly matches all repositories that `narrow` matches.
+bool covers_pattern(const oci::Glob& wide, const oci::Glob& narrow) {
+  const std::string& text = wide.text();
+  if (text == "**" || text == narrow.text()) return true;
+  return text.ends_with("/**") && narrow.text().starts_with(text.substr(0, text.size() - 2));
+}
+
+void warn_about_hidden_tag_rules(const maintenance::RetentionPolicy& policy, const std::string& key,
+                                 Problems& problems) {
+  const auto takes_all_tags = [](const maintenance::KeepRules& rules) {
+    return rules.patterns.empty() || std::ranges::any_of(rules.patterns, [](const maintenance::TagPattern& pattern) {
+             return pattern.text() == ".*" || pattern.text() == "^.*$" || pattern.text() == ".+";
+           });
+  };
+  const auto first =
+      static_cast<std::size_t>(std::ranges::find_if(policy.keep_tags, takes_all_tags) - policy.keep_tags.begin());
+  for (std::size_t i = first + 1; i < policy.keep_tags.size(); ++i) {
+    problems.warn(key + ".keepTags[" + std::to_string(i) + "]",
+                  "has no effect, because keepTags[" + std::to_string(first) +
+                      "] matches every tag and only the first match applies; reorder or merge them");
+  }
+}
+
+void warn_about_hidden_policies(const StoreSettings& settings, const Section& store, Problems& problems) {
+  const std::vector<maintenance::RetentionPolicy>& policies = settings.retention.rules.policies;
+  for (std::size_t i = 0; i < policies.size(); ++i) {
+    warn_about_hidden_tag_rules(policies[i], policy_key(store, i), problems);
+    for (const oci::Glob& pattern : policies[i].repositories) {
+      const auto covers = [&pattern](const oci::Glob& wide) { return covers_pattern(wide, pattern); };
+      std::size_t first = 0;
+      while (first < i && std::ranges::none_of(policies[first].repositories, covers)) ++first;
+      if (first == i) continue;
+      problems.warn(policy_key(store, i) + ".repositories",
+                    "\"" + pattern.text() + "\" has no effect, because " + policy_key(store, first) +
+                        " matches first; put the more specific policy before it");
+    }
+  }
+}
+
+void warn_about_s3(const object_store::S3Settings& s3, const Section& driver) {
+  if (!s3.endpoint.empty()) {
+    driver.warn_unused({"usedualstack", "accelerate", "usefipsendpoint"}, "beside regionendpoint; remove one of them");
+  }
+  if (s3.endpoint.starts_with("https://")) {
+    driver.warn_unused({"secure"}, "because regionendpoint starts with https://; remove it");
+  } else if (s3.endpoint.starts_with("http://") || (!s3.endpoint.empty() && !s3.secure)) {
+    driver.warn_unused({"skipverify"}, "because regionendpoint is reached over plain HTTP; remove it");
+  }
+}
+
+void warn_about_azure(const object_store::AzureSettings& azure, const Section& driver) {
+  if (azure.credentials != object_store::AzureSettings::Credentials::shared_key) {
+    driver.warn_unused({"accountkey", "connectionstring"}, "unless credentials.type is shared_key; remove one of them");
+    return;
+  }
+  driver.object("credentials")
+      .warn_unused({"clientid", "tenantid", "secret"}, "with a shared key; set credentials.type to client_secret");
+}
+
+void warn_about_store(const StoreSettings& settings, const Section& store, Problems& problems) {
+  constexpr std::uint64_t largest_part = 20 * MiB;  // As the help of chunksize says.
+  warn_about_hidden_policies(settings, store, problems);
+  if (!settings.bucket) return;
+  const Section driver = store.object("storageDriver");
+  if (const auto* s3 = std::get_if<object_store::S3Settings>(&settings.bucket->driver)) warn_about_s3(*s3, driver);
+  if (const auto* azure = std::get_if<object_store::AzureSettings>(&settings.bucket->driver)) {
+    warn_about_azure(*azure, driver);
+  }
+  if (settings.bucket->part_size > largest_part) {
+    driver.warn("chunksize", "is lowered to 20 MiB, because the parts of uploads are held in memory");
+  }
+}
+
+void warn_about_cache_driver(const Storage& settings, const Section& storage) {
+  if (storage.find("cacheDriver") == nullptr && storage.flag("remoteCache") == true) {
+    storage.warn_unused({"remoteCache"}, "without storage.cacheDriver; remove it");
+  }
+  const Section driver = storage.object("cacheDriver");
+  if (settings.dynamodb && driver.find("logTablename") != nullptr) {
+    driver.warn_unused({"versionTablename"}, "beside storage.cacheDriver.logTablename; remove one of them");
+  }
+  if (!settings.redis) return;
+  if (driver.find("url") != nullptr) {
+    driver.warn_unused({"addr", "db", "username", "password", "master_name", "sentinel_username", "sentinel_password"},
+                       "beside storage.cacheDriver.url; remove one of them");
+  } else if (driver.find("master_name") == nullptr) {
+    driver.warn_unused({"sentinel_username", "sentinel_password"}, "without storage.cacheDriver.master_name; set it");
+  }
+}
+
+// `written` has the keys of the sub-path with their defaults, because an operator who wrote one has decided.
+void warn_about_inheritance(const ValidFile& file, const SubPath& path, const Section& written) {
+  const Section storage = file.section("storage");
+  if (file.config.storage.gc && written.find("gc") == nullptr) {
+    written.warn("gc", "is false by default and is not inherited from storage.gc, so nothing below " + path.route +
+                           " is ever removed; set it to true or false");
+  }
+  std::vector<std::string> keys = {"maxRepoBytes", "hydrateBlobOnRead", "redirectBlobURL"};
+  if (path.gc) keys.insert(keys.end(), {"gcDelay", "gcInterval", "gcTimeWindow"});
+  for (const std::string& key : keys) {
+    if (storage.find(key) == nullptr || written.find(key) != nullptr) continue;
+    written.warn(key, "is not inherited from storage." + key + "; set it here too");
+  }
+  const Section retention = written.object("retention");
+  for (const std::string key : {"dryRun", "delay"}) {
+    if (!path.gc || storage.object("retention").find(key) == nullptr || retention.find(key) != nullptr) continue;
+    retention.warn(key, "is not inherited from storage.retention." + key + "; set it here too");
+  }
+}
+
+void warn_about_routes_of_policies(const ValidFile& file, const SubPath& path, const Section& written) {
+  constexpr std::string_view unlikely_name = "0-any-other-name";
+  const std::string first = path.route.substr(1);
+  const auto& outer = file.config.storage.retention.rules.policies;
+  for (std::size_t i = 0; i < outer.size(); ++i) {
+    for (const oci::Glob& pattern : outer[i].repositories) {
+      if (!may_match_below(pattern, first)) continue;
+      // A pattern for all repositories is no mistake if the sub-path has a retention section of its own.
+      if (written.find("retention") != nullptr && may_match_below(pattern, unlikely_name)) continue;
+      file.problems.warn(policy_key(file.section("storage"), i) + ".repositories",
+                         "\"" + pattern.text() + "\" has no effect below " + path.route + ", because " +
+                             written.path() + " inherits nothing; put the policy into its retention, and set its gc");
+    }
+  }
+  const auto& own = path.retention.rules.policies;
+  for (std::size_t i = 0; i < own.size(); ++i) {
+    for (const oci::Glob& pattern : own[i].repositories) {
+      if (may_match_below(pattern, first)) continue;
+      file.problems.warn(policy_key(written, i) + ".repositories",
+                         "\"" + pattern.text() + "\" matches no repository of " + written.path() +
+                             "; patterns match whole names, such as " + first + "/**");
+    }
+  }
+}
+
+}  // namespace
+
+void warn_about_stores(const ValidFile& file) {
+  const Section storage = file.section("storage");
+  warn_about_store(file.config.storage, storage, file.problems);
+  warn_about_cache_driver(file.config.storage, storage);
+  const Section routes(file.in.find("storage.subPaths"), "storage.subPaths", file.problems);
+  for (const SubPath& path : file.config.storage.sub_paths) {
+    const Section store = storage.object("subPaths").object(path.route);
+    warn_about_store(path, store, file.problems);
+    store.warn_unused({"remoteCache"}, "because all stores share the metadata of storage; remove it");
+    if (path.bucket) {
+      store.warn_unused({"rootDirectory"}, "with a bucket; storage.rootDirectory holds all caches, so remove it");
+      store.object("storageDriver")
+          .warn_unused({"chunksize"}, "because all stores use storage.storageDriver.chunksize; remove it");
+    }
+    warn_about_inheritance(file, path, routes.object(path.route));
+    warn_about_routes_of_policies(file, path, routes.object(path.route));
+  }
+}
+
+}  // namespace hansa::config

@@ -1,0 +1,128 @@
+#include "host/config/key_table.h"
+
+#include <nlohmann/json.hpp>
+#include <vector>
+
+#include "host/config/key_rows.h"
+#include "host/config/units.h"
+#include "host/config/value.h"
+
+namespace hansa::config {
+namespace {
+
+constexpr std::string_view store_prefix = "storage.";
+constexpr std::string_view sub_stores = "storage.subPaths";
+
+bool is_store_key(std::string_view path) {
+  const bool of_node = path == "storage.cacheSize" || path == "storage.verifyEvery";
+  return path.starts_with(store_prefix) && !path.starts_with(sub_stores) && !of_node;
+}
+
+void insert(Schema& root, std::string_view path, const Key& key) {
+  Schema* at = &root;
+  while (true) {
+    const std::size_t dot = path.find('.');
+    const std::string name(path.substr(0, dot));
+    auto& child = at->children[lower(name)];
+    if (!child) child = std::make_unique<Schema>();
+    child->name = name;
+    at = child.get();
+    if (dot == std::string_view::npos) break;
+    path.remove_prefix(dot + 1);
+  }
+  at->key = &key;
+}
+
+nlohmann::ordered_json describe(const Schema& schema);
+
+nlohmann::ordered_json object_of(const Schema& schema) {
+  nlohmann::ordered_json out;
+  out["type"] = "object";
+  out["additionalProperties"] = false;
+  for (const auto& [name, child] : schema.children) out["properties"][child->name] = describe(*child);
+  return out;
+}
+
+nlohmann::ordered_json type_of(const Schema& schema) {
+  switch (schema.key->type) {
+    case Type::object:
+    case Type::feature: return object_of(schema);
+    case Type::map: {
+      const auto any = schema.children.find("*");
+      return {{"type", "object"}, {"additionalProperties", object_of(*any->second)}};
+    }
+    case Type::objects: return {{"type", "array"}, {"items", object_of(schema)}};
+    case Type::free: return nlohmann::ordered_json::object();
+    case Type::text: return {{"type", {"string", "number"}}};
+    case Type::texts: return {{"type", {"array", "string"}}, {"items", {{"type", "string"}}}};
+    case Type::boolean: return {{"type", {"boolean", "string"}}};
+    case Type::integer: return {{"type", {"integer", "string"}}};
+    case Type::number: return {{"type", {"number", "string"}}};
+    case Type::duration: return {{"type", {"string", "integer"}}};
+  }
+  return nlohmann::ordered_json::object();
+}
+
+nlohmann::ordered_json describe(const Schema& schema) {
+  auto out = type_of(schema);
+  const Key& key = *schema.key;
+  std::string help(key.help);
+  if (!key.drivers.empty()) help += " (" + std::string(key.drivers) + ")";
+  if (!help.empty()) out["description"] = help;
+  if (key.state == State::reloaded) out["$comment"] = "A change needs no restart.";
+  if (key.fallback.empty()) return out;
+  const auto flag = key.type == Type::boolean ? parse_bool(key.fallback) : std::nullopt;
+  const auto whole = key.type == Type::integer ? parse_integer(key.fallback) : std::nullopt;
+  if (flag) {
+    out["default"] = *flag;
+  } else if (whole) {
+    out["default"] = *whole;
+  } else {
+    out["default"] = std::string(key.fallback);
+  }
+  return out;
+}
+
+Schema make_schema() {
+  Schema root;
+  for (const Key* key : key_table()) {
+    if (!is_store_key(key->path)) continue;
+    insert(root, std::string(sub_stores) + ".*." + std::string(key->path.substr(store_prefix.size())), *key);
+  }
+  // A row for a key of the sub-paths replaces the row of the default store.
+  for (const Key* key : key_table()) insert(root, key->path, *key);
+  return root;
+}
+
+}  // namespace
+
+std::vector<const Key*> key_table() {
+  std::vector<const Key*> keys;
+  for (const Key& key : rows::storage_rows) keys.push_back(&key);
+  for (const Key& key : rows::driver_rows) keys.push_back(&key);
+  for (const Key& key : rows::cluster_rows) keys.push_back(&key);
+  for (const Key& key : rows::cache_rows) keys.push_back(&key);
+  for (const Key& key : rows::http_rows) keys.push_back(&key);
+  for (const Key& key : rows::openid_rows) keys.push_back(&key);
+  for (const Key& key : rows::extension_rows) keys.push_back(&key);
+  for (const Key& key : rows::policy_rows) keys.push_back(&key);
+  for (const Key& key : rows::scan_rows) keys.push_back(&key);
+  for (const Key& key : rows::sync_rows) keys.push_back(&key);
+  return keys;
+}
+
+const Schema& key_schema() {
+  static const Schema schema = make_schema();
+  return schema;
+}
+
+std::string print_json_schema() {
+  nlohmann::ordered_json out;
+  out["$schema"] = "http://json-schema.org/draft-07/schema#";
+  out["title"] = "hansa configuration";
+  out["$comment"] = "Keys are case-insensitive. A duration is a string such as \"1h30m\" or a number of nanoseconds.";
+  out.update(object_of(key_schema()));
+  return out.dump(2) + "\n";
+}
+
+}  // namespace hansa::config

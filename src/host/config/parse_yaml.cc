@@ -1,0 +1,108 @@
+#include <yaml-cpp/eventhandler.h>
+#include <yaml-cpp/yaml.h>
+
+#include <sstream>
+
+#include "host/config/value.h"
+
+namespace hansa::config {
+namespace {
+
+Error yaml_error(const YAML::Mark& mark, const std::string& reason) {
+  std::string place;
+  if (!mark.is_null()) {
+    place = "line " + std::to_string(mark.line + 1) + ", column " + std::to_string(mark.column + 1) + ": ";
+  }
+  return make_error(ErrorCode::invalid, Subject::config, "not valid YAML: " + place + reason);
+}
+
+Value scalar_of(const YAML::Node& node) {
+  const std::string& text = node.Scalar();
+  Value value{.kind = Value::Kind::text, .text = text, .items = {}, .fields = {}};
+  const bool plain = node.Tag() == "?";
+  if (plain && (text == "true" || text == "false")) value.kind = Value::Kind::boolean;
+  return value;
+}
+
+// Counts the values after alias expansion, because aliases can repeat a node many times.
+Result<Value> convert(const YAML::Node& node, std::size_t depth, std::size_t& count) {
+  if (depth > max_config_depth) return yaml_error(node.Mark(), "nested too deeply");
+  if (++count > max_config_values)
+    return yaml_error(node.Mark(), "too many values (aliases count where they are used)");
+  switch (node.Type()) {
+    case YAML::NodeType::Undefined:
+    case YAML::NodeType::Null: return Value{};
+    case YAML::NodeType::Scalar: return scalar_of(node);
+    case YAML::NodeType::Sequence: {
+      Value list{.kind = Value::Kind::list, .text = {}, .items = {}, .fields = {}};
+      for (const auto& item : node) {
+        HANSA_TRY(auto value, convert(item, depth + 1, count));
+        list.items.push_back(std::move(value));
+      }
+      return list;
+    }
+    case YAML::NodeType::Map: break;
+  }
+  Value map{.kind = Value::Kind::map, .text = {}, .items = {}, .fields = {}};
+  for (const auto& field : node) {
+    if (!field.first.IsScalar()) return yaml_error(field.first.Mark(), "a key must be plain text");
+    HANSA_TRY(auto value, convert(field.second, depth + 1, count));
+    auto added = add_field(map, field.first.Scalar(), std::move(value));
+    if (!added) return yaml_error(field.first.Mark(), added.error().message);
+  }
+  return map;
+}
+
+// Bounds a first pass over the text, before a tree is built. On some malformed input, such as a stray comma, yaml-cpp
+// 0.7 consumes nothing and reports empty documents forever. Throwing is the only way to stop its parser.
+class Bounds final : public YAML::EventHandler {
+ public:
+  void OnDocumentStart(const YAML::Mark& mark) override {
+    if (++documents_ > 1) throw YAML::ParserException(mark, "more than one document in the file, or a stray character");
+  }
+  void OnNull(const YAML::Mark& mark, YAML::anchor_t) override { count(mark); }
+  void OnAlias(const YAML::Mark& mark, YAML::anchor_t) override { count(mark); }
+  void OnScalar(const YAML::Mark& mark, const std::string&, YAML::anchor_t, const std::string&) override {
+    count(mark);
+  }
+  void OnSequenceStart(const YAML::Mark& mark, const std::string&, YAML::anchor_t, YAML::EmitterStyle::value) override {
+    count(mark);
+  }
+  void OnMapStart(const YAML::Mark& mark, const std::string&, YAML::anchor_t, YAML::EmitterStyle::value) override {
+    count(mark);
+  }
+  void OnSequenceEnd() override {}
+  void OnMapEnd() override {}
+  void OnDocumentEnd() override {}
+
+ private:
+  void count(const YAML::Mark& mark) {
+    // Keys count as nodes too.
+    if (++nodes_ > 2 * max_config_values) throw YAML::ParserException(mark, "too many values");
+  }
+
+  std::size_t documents_ = 0;
+  std::size_t nodes_ = 0;
+};
+
+YAML::Node load_within_bounds(const std::string& text) {
+  std::istringstream stream(text);
+  YAML::Parser parser(stream);
+  Bounds bounds;
+  while (parser.HandleNextDocument(bounds)) {
+  }
+  return YAML::Load(text);
+}
+
+}  // namespace
+
+Result<Value> parse_yaml(std::string_view text) {
+  try {
+    std::size_t count = 0;
+    return convert(load_within_bounds(std::string(text)), 0, count);
+  } catch (const YAML::Exception& error) {
+    return yaml_error(error.mark, error.msg);
+  }
+}
+
+}  // namespace hansa::config

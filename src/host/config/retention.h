@@ -1,0 +1,26 @@
+// The "storage.retention" section of the configuration.
+#pragma once
+
+#include <string>
+
+#include "base/io/time.h"
+#include "host/config/reader.h"
+#include "registry/maintenance/retention/retention.h"
+
+namespace hansa::config {
+
+inline constexpr std::size_t max_policies = 1000;
+inline constexpr std::size_t max_keep_tags = 100;  // Per policy.
+inline constexpr std::size_t max_patterns = 100;   // Per list of repository or tag patterns.
+
+struct RetentionSection {
+  io::Duration delay{};  // Grace period of untagged manifests.
+  maintenance::Retention rules;
+  std::string canonical;  // The section as text, for comparison across reloads and between members.
+  bool operator==(const RetentionSection& other) const { return delay == other.delay && canonical == other.canonical; }
+};
+
+// Reads the section and reports errors in `problems`. `gc_delay` is the default for `delay`.
+RetentionSection read_retention(const Reader& in, io::Duration gc_delay, Problems& problems);
+
+}  // namespace hansa::config

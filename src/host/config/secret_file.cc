@@ -1,0 +1,22 @@
+#include "host/config/secret_file.h"
+
+#include <cstddef>
+#include <fstream>
+
+namespace hansa::config {
+
+Result<Value> load_secret_file(const std::string& file) {
+  std::ifstream stream(file, std::ios::binary);
+  std::string text(max_config_file + 1, '\0');
+  stream.read(text.data(), static_cast<std::streamsize>(text.size()));
+  if (!stream.is_open() || stream.bad()) {
+    return make_error(ErrorCode::io, Subject::config,
+                      "cannot read " + file + "; check that the file exists and is readable");
+  }
+  text.resize(static_cast<std::size_t>(stream.gcount()));
+  auto value = parse_file(file, text);
+  if (value && value->kind == Value::Kind::map) return value;
+  return make_error(ErrorCode::invalid, Subject::config, file + " is not a JSON or YAML object");
+}
+
+}  // namespace hansa::config

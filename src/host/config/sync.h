@@ -1,0 +1,38 @@
+// Reads `extensions.sync`: the upstream registries that this registry mirrors.
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "base/result.h"
+#include "extensions/mirror/settings.h"
+#include "host/config/check.h"
+#include "host/config/reader.h"
+#include "net/upstream/settings.h"
+
+namespace hansa::config {
+
+inline constexpr std::size_t max_sync_registries = 256;
+
+// One entry of `registries`. All values have been checked, but the files that they name have not been read.
+struct SyncRegistry {
+  upstream::Settings connection;
+  mirror::UpstreamSettings behavior;
+  bool operator==(const SyncRegistry&) const = default;
+};
+
+struct Sync {
+  std::vector<SyncRegistry> registries;  // Empty if sync is off.
+  bool operator==(const Sync&) const = default;
+};
+
+Sync read_sync(const Reader& in, Problems& problems);
+
+// Returns the settings of `hansa serve --mirror URL...`: each URL is mirrored on demand. Fails with ErrorCode::invalid.
+Result<Sync> on_demand_mirrors(const std::vector<std::string>& urls);
+
+// Returns a text of the settings that decide what is served, copied and evicted, and must therefore match on all
+// members of a cluster. Paths, timeouts and rate limits may differ and are omitted.
+std::string shared_sync_settings(const Sync& sync);
+
+}  // namespace hansa::config

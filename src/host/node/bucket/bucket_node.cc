@@ -1,0 +1,232 @@
+#include "host/node/bucket/bucket_node.h"
+
+#include <map>
+#include <optional>
+
+#include "base/io/wait.h"
+#include "catalog/bucket/records.h"
+#include "host/node/bucket/cluster_record.h"
+#include "host/node/bucket/descriptor.h"
+#include "host/node/health_checks.h"
+#include "registry/plane/shared_bucket.h"
+
+namespace hansa::node {
+namespace {
+
+constexpr io::Duration late_join_retry_delay = std::chrono::seconds(2);
+constexpr io::Duration log_recovery_poll = std::chrono::milliseconds(100);
+constexpr int max_log_recovery_polls = 50;  // Outlasts the longest pause between two attempts of the log.
+
+}  // namespace
+
+void BucketNode::set_activity(std::string activity) const {
+  if (bucket_options().on_activity) bucket_options().on_activity(std::move(activity));
+}
+
+Result<void> BucketNode::open_store() {
+  HANSA_CHECK(ports_.disk.make_directories(options_.root));
+  HANSA_TRY(lock_, ports_.disk.lock(options_.root));
+  ViewExchange::remove_leftovers(ports_.disk, options_.root);
+  if (ports_.commit_log == nullptr) {
+    meta::etcd::StoreOptions options = etcd_options();
+    // The view of an earlier cluster would look like a rollback of etcd.
+    options.view.path = options_.root + "/view-" + cluster_id() + ".db";
+    options.members = [this] { return members_known_.load(); };
+    HANSA_TRY(auto store, meta::etcd::Store::open(ports_.disk, ports_.clock, ports_.random, ports_.log, ports_.executor,
+                                                  ports_.channels, std::move(options), {&view_}));
+    etcd_store_ = store.get();
+    store_ = std::move(store);
+    return {};
+  }
+  meta::log::StoreOptions options = bucket_options().log;
+  options.cluster_id = cluster_id();
+  options.prefix = cluster_prefix(cluster_id());
+  options.view.path = options_.root + "/view.db";
+  options.own_thread = options_.own_metadata_thread;
+  options.joins_later = true;
+  options.may_create = [this]() -> io::Task<Result<bool>> {
+    HANSA_CO_TRY(const bool used, co_await has_content(ports_, cluster_id()));
+    co_return !used;
+  };
+  const meta::log::StorePorts ports{.commit_log = *ports_.commit_log,
+                                    .bucket = *ports_.stores.at(std::string(default_store)),
+                                    .disk = ports_.disk,
+                                    .clock = ports_.clock,
+                                    .random = ports_.random,
+                                    .log = ports_.log,
+                                    .executor = ports_.executor};
+  HANSA_TRY(auto store, meta::log::Store::open(ports, std::move(options), {&view_}));
+  log_store_ = store.get();
+  store_ = std::move(store);
+  return {};
+}
+
+// Finds or creates the catalog, and derives the secret from it.
+io::Task<Result<void>> BucketNode::open_cluster() {
+  const BucketOptions& bucket = bucket_options();
+  HANSA_CO_TRY(const bool exists, has_cluster_record(*catalog_));
+  if (!exists || !bucket.member) HANSA_CO_CHECK(co_await join_log());
+  HANSA_CO_TRY(const auto cluster, co_await open_cluster_record(ports_, *catalog_, cluster_id(),
+                                                                maintenance::tick_length(maintenance_options())));
+  secret_ = bucket.secret_file.derive([&cluster](const std::string& file) { return cluster_secret(cluster, file); });
+  lasting_secret_ = cluster_secret(cluster, "");
+  if (!bucket.member) co_return Result<void>{};
+  if (bucket.on_secret) bucket.on_secret(secret_);
+  catalog::NodeRecord record = node_record();
+  record.boot = bucket.node;
+  record.settings[std::string(catalog::secret_file_rule)] =
+      secret_file_fingerprint(cluster, bucket.secret_file.current);
+  if (const std::string& accepted = bucket.secret_file.accepted; !accepted.empty()) {
+    record.settings[std::string(catalog::accepted_secret_file_rule)] = secret_file_fingerprint(cluster, accepted);
+  }
+  HANSA_CO_TRY(group_, PeerGroup::open({.ports = ports_,
+                                        .options = options_,
+                                        .store = *store_,
+                                        .log_store = log_store_,
+                                        .catalog = *catalog_,
+                                        .members_known = members_known_},
+                                       std::move(record)));
+  co_return Result<void>{};
+}
+
+io::Task<Result<void>> BucketNode::join_log() {
+  if (log_store_ == nullptr) co_return Result<void>{};
+  HANSA_CO_CHECK(co_await log_store_->join(group_ ? group_->known_members() : meta::log::Peers{}));
+  if (!group_) co_return Result<void>{};
+  // A new log begins with the first format. The record protects the registry even if this copy cannot be made now.
+  if (const auto copied = co_await copy_format_to_log(); !copied) {
+    ports_.log.warn("could not raise the format of the commit log", {{"error", copied.error().message}});
+  }
+  co_return Result<void>{};
+}
+
+io::Task<Result<void>> BucketNode::join_cluster() {
+  group_->serve(*registry_, peer_verbs());
+  if (bucket_options().log.start_from_view) {
+    scope_.spawn("join after the outage", join_after_outage());
+  } else {
+    HANSA_CO_CHECK(co_await join_log());
+    HANSA_CO_CHECK(co_await group_->register_node(scope_));
+  }
+  group_->run(scope_);
+  co_return Result<void>{};
+}
+
+io::Task<void> BucketNode::join_after_outage() {
+  while (true) {
+    auto joined = co_await join_log();
+    if (joined) joined = co_await group_->register_node(scope_);
+    if (joined) co_return ports_.log.info("joined the cluster after the outage; accepting writes");
+    if (joined.error().code == ErrorCode::cancelled) co_return;
+    ports_.log.warn("failed to register this node; retrying", {{"error", joined.error().message}});
+    const auto slept = co_await io::sleep_for(late_join_retry_delay);
+    if (!slept) co_return;
+  }
+}
+
+// The log refuses commits until its own next attempt, so an upload that notices the end of an outage first would fail.
+io::Task<void> BucketNode::await_writable_log() {
+  for (int poll = 0; log_store_ != nullptr && poll < max_log_recovery_polls; ++poll) {
+    const auto admitted = co_await log_store_->lease({});  // Costs no request.
+    if (admitted) co_return;
+    const auto slept = co_await io::sleep_for(log_recovery_poll);
+    if (!slept) co_return;
+  }
+}
+
+io::Task<void> BucketNode::open_storage() {
+  bucket::StorageOptions options = bucket_options().storage;
+  options.cluster_id = cluster_id();
+  options.directory = options_.root + "/cache";
+  options.cache.verify_every = options_.verify_every;
+  bucket::StoragePorts ports{.disk = ports_.disk,
+                             .clock = ports_.clock,
+                             .random = ports_.random,
+                             .log = ports_.log,
+                             .stores = ports_.stores,
+                             .current_tick = [catalog = catalog_.get()] { return catalog->newest_tick(); },
+                             .on_damage = bucket::damage_handler(*catalog_)};
+  for (auto& [name, store] : ports.stores) {
+    store = &upload_stores_.emplace_back(*store, ports_.clock, ports_.random, [this] { return await_writable_log(); });
+  }
+  storage_ = std::make_unique<bucket::Storage>(std::move(ports), std::move(options));
+  co_await storage_->start(scope_);
+  std::map<std::string, registry::BucketStoreOptions> stores;
+  for (const auto& [name, store] : bucket_options().stores) stores[name].redirect = store.redirect;
+  plane_ = std::make_unique<registry::SharedBucket>(*catalog_, *storage_, ports_.log, std::move(stores));
+}
+
+adoption::Ports BucketNode::adoption_ports() {
+  adoption::Ports ports{.store = *store_, .catalog = *catalog_, .log = ports_.log, .stores = {}};
+  for (const auto& [name, store] : bucket_options().stores) {
+    ports.stores[name] = {ports_.stores.at(name), store.zot_prefix};
+  }
+  ports.on_activity = bucket_options().on_activity;
+  return ports;
+}
+
+void BucketNode::create_maintenance() {
+  maintenance::BucketPorts bucket{.cluster_id = cluster_id(), .stores = ports_.stores};
+  if (log_store_ != nullptr) bucket.verify_metadata = [store = log_store_] { return store->verify(); };
+  maintenance::Ports ports{.store = *store_,
+                           .catalog = *catalog_,
+                           .storage = std::move(bucket),
+                           .recent_pulls = recent_pulls_,
+                           .clock = ports_.clock,
+                           .log = ports_.log,
+                           .expire_uploads = [registry = registry_.get()] { return registry->expire_uploads(); },
+                           .may_sweep = [this] { return store_->health().alarm.empty(); }};
+  maintenance_ = std::make_unique<maintenance::Maintenance>(std::move(ports), maintenance_options());
+}
+
+io::Task<Result<void>> BucketNode::open() {
+  HANSA_ASSERT(options_.cluster && !cluster_id().empty(), "a node on a bucket needs the id of its cluster");
+  auto open_files = [this] { return open_store(); };
+  HANSA_CO_CHECK(co_await io::blocking(io::Pool::metadata, std::move(open_files)));
+  set_activity(log_store_ != nullptr ? "loading the metadata from the commit log" : "loading the metadata from etcd");
+  HANSA_CO_CHECK(co_await open_catalog(*store_));
+  HANSA_CO_CHECK(check_no_restore());
+  HANSA_CO_CHECK(co_await open_cluster());
+  co_await open_storage();
+  std::optional<registry::ClusterDependencies> cluster;
+  if (group_) cluster.emplace(group_->registry_parts());
+  HANSA_CO_CHECK(open_read_leases(bucket_options().node, bucket_options().node, cluster));
+  open_registry(bucket_options().node, bucket_options().node, std::move(cluster));
+  start_mirror();
+  set_activity("registering with the cluster");
+  if (group_) HANSA_CO_CHECK(co_await join_cluster());
+  read_leases_->start();
+  HANSA_CO_CHECK(check_no_restore());  // A restore may have begun before this node registered.
+  HANSA_CO_CHECK(co_await adoption::adopt_at_start(adoption_ports()));
+  create_maintenance();
+  if (group_) {
+    maintenance_->run(scope_);
+    counters_->run(scope_);
+    start_health(store_.get(), group_->health_ports(), bucket_checks(ports_, bucket_options()));
+  }
+  running_ = true;
+  co_return Result<void>{};
+}
+
+io::Task<void> BucketNode::stop() {
+  const bool started = running_.exchange(false);
+  if (read_leases_) co_await read_leases_->stop();
+  if (group_) group_->stop_serving();
+  if (group_ && !started) co_await group_->await_requests();
+  co_await end_work();
+  auto close = [this] {
+    close_registry();
+    group_.reset();
+    storage_.reset();
+    catalog_.reset();
+  };
+  co_await io::blocking(io::Pool::metadata, std::move(close));
+  if (store_) co_await store_->close();
+  log_store_ = nullptr;
+  etcd_store_ = nullptr;
+  store_.reset();
+  co_await close_search();
+  lock_.reset();
+}
+
+}  // namespace hansa::node

@@ -1,0 +1,184 @@
+// Status reports and commands of a node on a bucket.
+#include <algorithm>
+#include <nlohmann/json.hpp>
+#include <string_view>
+
+#include "catalog/plan/format_plan.h"
+#include "catalog/records/format_record.h"
+#include "cluster/status/status.h"
+#include "host/node/bucket/bucket_node.h"
+#include "host/node/bucket/descriptor.h"
+
+namespace hansa::node {
+namespace {
+
+// Operator input and the answers of providers may not be valid UTF-8.
+std::string lenient_json(const nlohmann::json& json) {
+  return json.dump(-1, ' ', false, nlohmann::json::error_handler_t::replace);
+}
+
+Error not_on_a_bucket(std::string_view advice) {
+  return make_error(ErrorCode::unsupported, Subject::request,
+                    "this command does not apply to nodes on a bucket: " + std::string(advice));
+}
+
+}  // namespace
+
+void BucketNode::add_status(Status& status) {
+  status.metadata = store_->health();
+  status.bucket = storage_->stats();
+  status.corrupt_blobs = status.bucket->damaged_objects;
+  if (log_store_ != nullptr) status.log = log_store_->status();
+  if (group_) group_->add_status(status);
+}
+
+void BucketNode::describe_metadata(cluster::StatusInput& input) const {
+  const meta::StoreHealth health = store_->health();
+  nlohmann::json json = {{"reachable", health.reachable},     {"applied", health.applied},
+                         {"target", health.target},           {"loading", health.loading},
+                         {"loaded_keys", health.loaded_keys}, {"alarm", health.alarm}};
+  if (log_store_ != nullptr) {
+    const meta::log::LogStatus log = log_store_->status();
+    json.update({{"kind", "log"},
+                 {"location", ports_.commit_log->location()},
+                 {"entry", log.entry},
+                 {"checkpoint", log.checkpoint},
+                 {"format", log.format},
+                 {"common_format", log.common_format}});
+    if (!log.damage.empty()) input.also_degraded.push_back("this node is read-only, because " + log.damage);
+    const std::string hazard = bucket_options().log_hazard ? bucket_options().log_hazard() : "";
+    if (!hazard.empty()) input.also_degraded.push_back(hazard);
+  } else {
+    json.update({{"kind", "etcd"},
+                 {"version", health.version},
+                 {"db_size", health.db_size},
+                 {"out_of_space", health.out_of_space}});
+  }
+  input.metadata = lenient_json(json);
+  input.metadata_writable = health.reachable && !health.out_of_space;
+  if (!health.reachable) {
+    const std::string store = log_store_ != nullptr ? "the commit log at " + ports_.commit_log->location() : "etcd";
+    input.also_degraded.push_back("this node cannot use " + store + ", so pushes fail; cached pulls go on");
+  }
+  if (!health.alarm.empty()) {
+    input.also_degraded.push_back("the metadata store has an active alarm: " + health.alarm +
+                                  "; no content is deleted until `hansa cluster clear-alarm`");
+  }
+  if (health.out_of_space) {
+    input.also_degraded.emplace_back("the metadata store is nearly full, so pushes are rejected");
+  }
+}
+
+void BucketNode::describe_stores(cluster::StatusInput& input) const {
+  nlohmann::json stores = nlohmann::json::array();
+  for (const auto& [name, store] : bucket_options().stores) {
+    const std::string location = ports_.stores.at(name)->location("");
+    const std::string outage = store.outage ? store.outage() : std::string();
+    stores.push_back({{"name", name}, {"location", location}, {"reachable", outage.empty()}});
+    if (outage.empty()) continue;
+    if (name == default_store) input.bucket_writable = false;
+    input.also_degraded.push_back("requests to " + location + " fail: " + outage);
+  }
+  input.bucket = lenient_json({{"stores", std::move(stores)},
+                               {"cache_bytes", storage_->stats().cache_bytes},
+                               {"cache_limit", bucket_options().storage.cache.max_bytes}});
+}
+
+Result<cluster::StatusInput> BucketNode::collect_status() {
+  HANSA_TRY(auto view, catalog_->snapshot());
+  HANSA_TRY(auto input, cluster::status_input(view, cluster_id(), bucket_options().node));
+  describe_metadata(input);
+  describe_stores(input);
+  if (group_) group_->add_status(input);
+  if (const std::uint64_t missing = maintenance_->scrubber().missing_blobs(); missing > 0) {
+    input.also_degraded.push_back("the last scrub found " + std::to_string(missing) +
+                                  " referenced blobs missing; `hansa scrub` lists them");
+  }
+  return input;
+}
+
+io::Task<Result<std::string>> BucketNode::member_operation(std::string verb, std::string member) {
+  // Stopping a node is safe during an outage too, so may-stop can use the view as it is.
+  const auto passed = co_await catalog_->barrier();
+  if (!passed && verb == "forget") co_return passed.error();
+  HANSA_CO_TRY(const auto input, collect_status());
+  HANSA_CO_TRY(const std::string id, input.names.resolve(member));
+  if (verb == "may-stop") {
+    const std::string& which = id.empty() ? input.self : id;
+    const cluster::MayStop answer = cluster::may_stop(which, input);
+    co_return lenient_json({{"id", which},
+                            {"name", input.names.of(which)},
+                            {"may_stop", answer.may},
+                            {"reason", input.names.in_text(answer.reason)}});
+  }
+  auto answer = co_await group_->forget(id);
+  if (answer) co_return input.names.in_text(*answer);
+  Error error = std::move(answer).error();
+  error.message = input.names.in_text(error.message);
+  co_return error;
+}
+
+io::Task<Result<std::string>> BucketNode::write_checkpoint() {
+  if (log_store_ == nullptr) {
+    co_return make_error(ErrorCode::unsupported, Subject::request,
+                         "this cluster keeps its metadata in etcd and has no commit log");
+  }
+  HANSA_CO_TRY(const std::string name, co_await log_store_->checkpoint());
+  co_return "wrote the checkpoint " + name;
+}
+
+// With the format in every entry of the log, an older version stops before it appends one.
+io::Task<Result<void>> BucketNode::copy_format_to_log() {
+  static_assert(meta::log::newest_format == catalog::newest_format, "a registry has one format number");
+  if (log_store_ == nullptr) co_return Result<void>{};
+  std::uint32_t format = 0;
+  {
+    HANSA_CO_TRY(auto view, catalog_->snapshot());
+    HANSA_CO_TRY(format, catalog::format_of(view));
+  }
+  if (log_store_->status().format >= format) co_return Result<void>{};
+  co_return co_await log_store_->raise_format(format);
+}
+
+io::Task<Result<std::string>> BucketNode::raise_format_with_log() {
+  HANSA_CO_TRY(std::string answer, co_await raise_format());
+  HANSA_CO_CHECK(co_await copy_format_to_log());
+  co_return answer;
+}
+
+io::Task<Result<std::string>> BucketNode::adoption_operation(std::string verb) {
+  if (log_store_ != nullptr) HANSA_CO_CHECK(co_await log_store_->verify());
+  if (const std::string alarm = store_->health().alarm; !alarm.empty() && verb != "adopt") {
+    co_return make_error(ErrorCode::precondition, "nothing is deleted while the metadata has the alarm \"" + alarm +
+                                                      "\"; check the images, then run hansa cluster clear-alarm");
+  }
+  auto work =
+      verb == "adopt" ? adoption::adopt_changes(adoption_ports()) : adoption::remove_originals(adoption_ports());
+  HANSA_CO_TRY(const auto outcome, co_await std::move(work));
+  std::string text;
+  for (const std::string& line : outcome.lines) text += (text.empty() ? "" : "\n") + line;
+  if (!outcome.complete) co_return make_error(ErrorCode::precondition, std::move(text));
+  co_return text;
+}
+
+io::Task<Result<std::string>> BucketNode::cluster_operation(std::string verb, std::string id) {
+  if (verb == "clear-alarm") {
+    HANSA_CO_CHECK(co_await store_->clear_alarm());
+    co_return std::string(log_store_ != nullptr ? "cleared the alarm" : "cleared the alarm on this node");
+  }
+  if (verb == "checkpoint") co_return co_await write_checkpoint();
+  if (verb == "raise-format") co_return co_await raise_format_with_log();
+  if (verb == "adopt" || verb == "remove-originals") co_return co_await adoption_operation(std::move(verb));
+  if (group_ && (verb == "may-stop" || verb == "forget")) {
+    co_return co_await member_operation(std::move(verb), std::move(id));
+  }
+  if (verb == "drain" || verb == "undrain") {
+    co_return not_on_a_bucket("they store no data. Stop a node with SIGTERM, and it leaves the cluster by itself");
+  }
+  if (verb == "replicas") co_return not_on_a_bucket("the bucket keeps its own replicas of the blobs");
+  if (verb == "token") co_return not_on_a_bucket("start the new node with the same configuration, and it joins");
+  if (verb == "backup") co_return not_on_a_bucket("use `hansa backup`");
+  co_return make_error(ErrorCode::unsupported, Subject::request, "unknown cluster operation \"" + verb + "\"");
+}
+
+}  // namespace hansa::node

@@ -1,0 +1,291 @@
+#include "host/node/bucket/descriptor.h"
+
+#include <algorithm>
+#include <cctype>
+#include <nlohmann/json.hpp>
+#include <set>
+#include <utility>
+#include <vector>
+
+#include "base/io/scope.h"
+#include "base/io/wait.h"
+#include "cluster/json_fields.h"
+
+namespace hansa::node {
+namespace {
+
+constexpr std::uint64_t descriptor_format = 1;
+constexpr std::size_t max_descriptor_bytes = 64 * KiB;
+constexpr std::size_t max_cluster_id_length = 64;
+constexpr std::size_t access_probe_id_bytes = 8;
+constexpr std::size_t max_listed_markers = 256;
+// All races run at once, because SeaweedFS answers each loser 2 s late, and each further one another 2 s later.
+constexpr std::size_t create_races = 20;
+constexpr std::size_t writers_per_race = 2;
+constexpr std::string_view hansa_directory = "_hansa/";
+
+std::string encode_descriptor(const Descriptor& descriptor) {
+  const nlohmann::json json = {{"format", descriptor_format},
+                               {"cluster", descriptor.cluster},
+                               {"metadata", {{"kind", descriptor.metadata.kind}, {"name", descriptor.metadata.name}}}};
+  return json.dump(1, ' ', false, nlohmann::json::error_handler_t::replace) + "\n";
+}
+
+Result<Descriptor> decode_descriptor(const std::string& text, const std::string& location) {
+  const Error damaged = make_error(ErrorCode::corrupt, location + " is damaged; replace it with its copy, which is " +
+                                                           "cluster.json in the cluster's directory beside it");
+  const auto json = nlohmann::json::parse(text, nullptr, false);
+  if (!json.is_object()) return damaged;
+  if (cluster::number_in(json, "format").value_or(0) > descriptor_format) {
+    return make_error(ErrorCode::unsupported, location + " was written by a newer version of Hansa; upgrade this node");
+  }
+  const auto metadata = json.find("metadata");
+  if (metadata == json.end() || !metadata->is_object()) return damaged;
+  Descriptor out{.cluster = cluster::text_in(json, "cluster").value_or(""),
+                 .metadata = {.kind = cluster::text_in(*metadata, "kind").value_or(""),
+                              .name = cluster::text_in(*metadata, "name").value_or("")}};
+  const bool valid_id = !out.cluster.empty() && out.cluster.size() <= max_cluster_id_length &&
+                        std::ranges::all_of(out.cluster, [](unsigned char c) { return std::isalnum(c) != 0; });
+  if (!valid_id) return damaged;
+  return out;
+}
+
+std::string metadata_text(const MetadataLocation& where) {
+  if (where.kind == "dynamodb") return "in the DynamoDB table " + where.name + " (storage.cacheDriver)";
+  if (where.kind == "etcd") return "in etcd under the prefix " + where.name + " (cluster.metadata.etcd)";
+  if (where.kind == "bucket") return "in the bucket (neither DynamoDB nor etcd is configured)";
+  return "in \"" + where.kind + "\", which this version does not know";
+}
+
+// Returns up to `limit` keys under `prefix`, without the prefix.
+io::Task<Result<std::set<std::string>>> names_under(object_store::ObjectStore& store, std::string prefix,
+                                                    std::size_t limit) {
+  std::set<std::string> names;
+  std::string token;
+  do {
+    HANSA_CO_TRY(auto page, co_await store.list(prefix, token));
+    for (const auto& object : page.items) names.insert(object.key.substr(prefix.size()));
+    token = std::move(page.next);
+  } while (!token.empty() && names.size() < limit);
+  co_return names;
+}
+
+io::Task<Result<std::optional<Descriptor>>> fetch_descriptor(object_store::ObjectStore& store,
+                                                             MetadataLocation configured) {
+  const std::string location = store.location(std::string(descriptor_key));
+  const auto text = co_await object_store::read_object(store, std::string(descriptor_key), max_descriptor_bytes);
+  if (!text && text.error().code == ErrorCode::not_found) co_return std::optional<Descriptor>();
+  if (!text) co_return text.error();
+  HANSA_CO_TRY(Descriptor descriptor, decode_descriptor(*text, location));
+  if (descriptor.metadata == configured) co_return std::optional(std::move(descriptor));
+  co_return make_error(ErrorCode::invalid, Subject::config,
+                       location + " says that this cluster keeps its metadata " + metadata_text(descriptor.metadata) +
+                           ", but the configuration puts it " + metadata_text(configured) +
+                           ". Use the same settings as the other nodes, or another rootdirectory for a new registry");
+}
+
+std::string probe_key(const std::string& nonce) {
+  return std::string(hansa_directory) + "access-check-" + nonce;
+}
+
+io::Task<Result<bool>> has_conditional_writes(object_store::ObjectStore& store, std::string key) {
+  const io::SharedBytes text = io::share_bytes("test\n");
+  HANSA_CO_CHECK(co_await store.put(key, text, object_store::ObjectKind::metadata));
+  const auto created = co_await store.create(key, text);
+  HANSA_CO_CHECK(co_await store.remove(key));
+  if (created || created.error().code == ErrorCode::unsupported) co_return false;
+  if (created.error().code == ErrorCode::exists) co_return true;
+  co_return created.error();
+}
+
+struct CreateRace {
+  std::string key;
+  std::size_t winners = 0;
+  Result<void> failure;
+};
+
+io::Task<void> enter_race(object_store::ObjectStore& store, CreateRace& race, std::size_t writer) {
+  auto created = co_await store.create(race.key, io::share_bytes("writer " + std::to_string(writer) + "\n"));
+  if (created) ++race.winners;
+  if (!created && created.error().code != ErrorCode::exists) race.failure = std::move(created);
+}
+
+io::Task<void> end_race(object_store::ObjectStore& store, CreateRace& race) {
+  auto removed = co_await store.remove(race.key);
+  if (!removed) race.failure = std::move(removed);
+}
+
+// A route is "/NAME". The prefix keeps a route named "/default" apart from the default store.
+std::string marker_of(const std::string& store) {
+  return store.starts_with('/') ? "route-" + store.substr(1) : store;
+}
+
+std::string store_of_marker(const std::string& marker) {
+  constexpr std::string_view route = "route-";
+  return marker.starts_with(route) ? "/" + marker.substr(route.size()) : marker;
+}
+
+// `known` says that the cluster has used a store of this name before.
+io::Task<Result<void>> mark_store(object_store::ObjectStore& store, std::string name, std::string prefix, bool known) {
+  const std::string directory = prefix + "store/";
+  HANSA_CO_TRY(auto markers, co_await names_under(store, directory, max_listed_markers));
+  const bool marked = markers.erase(marker_of(name)) > 0;
+  // Garbage collection of one store would delete the objects of the other.
+  if (!markers.empty()) {
+    co_return make_error(ErrorCode::invalid, Subject::config,
+                         "storage.subPaths: " + store.location("") + " is the cluster's store \"" +
+                             store_of_marker(*markers.begin()) + "\" and cannot also be \"" + name +
+                             "\"; give each store its own bucket or rootdirectory");
+  }
+  if (marked) co_return Result<void>{};
+  if (known) {
+    co_return make_error(ErrorCode::invalid, Subject::config,
+                         "storage.subPaths: " + store.location("") + " is not the cluster's store \"" + name +
+                             "\", because it has nothing under " + directory +
+                             "; use the same bucket and rootdirectory as the other nodes");
+  }
+  co_return co_await store.put(directory + marker_of(name), io::share_bytes(name + "\n"),
+                               object_store::ObjectKind::metadata);
+}
+
+}  // namespace
+
+std::string cluster_prefix(std::string_view cluster) {
+  return std::string(hansa_directory) + std::string(cluster) + "/";
+}
+
+io::Task<Result<bool>> has_objects(object_store::ObjectStore& store, std::string prefix) {
+  HANSA_CO_TRY(const auto names, co_await names_under(store, std::move(prefix), 1));
+  co_return !names.empty();
+}
+
+io::Task<Result<void>> check_access(object_store::ObjectStore& store, io::Random& random) {
+  const std::string key = probe_key(random.hex(access_probe_id_bytes));
+  // Some servers create a missing bucket on the first write, which would hide a misspelled name.
+  HANSA_CO_CHECK(co_await has_objects(store, key));
+  HANSA_CO_CHECK(co_await store.put(key, io::share_bytes("test\n"), object_store::ObjectKind::content));
+  const auto read = co_await object_store::read_object(store, key, max_descriptor_bytes);
+  HANSA_CO_CHECK(co_await store.remove(key));
+  if (!read) co_return read.error();
+  HANSA_CO_TRY(auto upload, co_await store.begin_upload(key));
+  co_return co_await store.abort_upload(std::move(upload));
+}
+
+// The storage class of content may charge each object for a month, so the probe is stored as metadata.
+io::Task<Result<void>> probe_access(object_store::ObjectStore& store, std::string node) {
+  const std::string key = probe_key(node);
+  HANSA_CO_CHECK(co_await store.put(key, io::share_bytes("test\n"), object_store::ObjectKind::metadata));
+  const auto read = co_await object_store::read_object(store, key, max_descriptor_bytes);
+  (void)co_await store.remove(key);
+  if (!read) co_return read.error();
+  co_return Result<void>{};
+}
+
+io::Task<Result<std::optional<Descriptor>>> read_descriptor(object_store::ObjectStore& store,
+                                                            MetadataLocation configured) {
+  HANSA_CO_TRY(auto descriptor, co_await fetch_descriptor(store, configured));
+  if (descriptor) co_return descriptor;
+  HANSA_CO_TRY(const auto names, co_await names_under(store, std::string(hansa_directory), max_listed_markers));
+  const auto data = std::ranges::find_if(names, [](const std::string& name) { return name.contains('/'); });
+  if (data == names.end()) co_return std::optional<Descriptor>();
+  // Another node may have created the cluster between the two requests.
+  HANSA_CO_TRY(descriptor, co_await fetch_descriptor(store, configured));
+  if (descriptor) co_return descriptor;
+  const std::string prefix = cluster_prefix(data->substr(0, data->find('/')));
+  co_return make_error(ErrorCode::corrupt, store.location(std::string(descriptor_key)) + " is missing, but " +
+                                               store.location(prefix) + " holds a registry. Copy " +
+                                               store.location(prefix + "cluster.json") +
+                                               " there, or use another rootdirectory for a new registry");
+}
+
+io::Task<Result<void>> check_atomic_creates(object_store::ObjectStore& store, std::string nonce) {
+  std::vector<CreateRace> races(create_races);
+  io::Executor& executor = (co_await io::current_context()).executor();
+  io::TaskScope writes(executor);
+  for (std::size_t i = 0; i < races.size(); ++i) {
+    races[i].key = probe_key(nonce + "-race-" + std::to_string(i));
+    for (std::size_t writer = 0; writer < writers_per_race; ++writer) {
+      writes.spawn("race a create", enter_race(store, races[i], writer));
+    }
+  }
+  co_await writes.join();
+  io::TaskScope removals(executor);
+  for (CreateRace& race : races) removals.spawn("remove a probe", end_race(store, race));
+  co_await removals.join();
+  const auto lost = std::ranges::count_if(races, [](const CreateRace& race) { return race.winners > 1; });
+  if (lost > 0) {
+    co_return make_error(ErrorCode::unsupported, Subject::config,
+                         "the create-only write of " + store.location("") + " is not atomic: in " +
+                             std::to_string(lost) + " of " + std::to_string(races.size()) +
+                             " races it accepted both writes of one key, so a commit log there can lose "
+                             "acknowledged pushes");
+  }
+  // A few throttled requests leave enough races to judge by.
+  const auto has_failed = [](const CreateRace& race) { return !race.failure; };
+  if (std::cmp_less_equal(std::ranges::count_if(races, has_failed), races.size() / 2)) co_return Result<void>{};
+  co_return std::ranges::find_if(races, has_failed)->failure;
+}
+
+io::Task<Result<Descriptor>> create_descriptor(object_store::ObjectStore& store, Descriptor proposed) {
+  const std::string key(descriptor_key);
+  const io::SharedBytes text = io::share_bytes(encode_descriptor(proposed));
+  // The descriptor is never changed, so it must not put the log in a bucket that cannot hold one.
+  HANSA_CO_TRY(const bool conditional, co_await has_conditional_writes(store, probe_key(proposed.cluster)));
+  if (!conditional && proposed.metadata.kind == "bucket") {
+    co_return make_error(ErrorCode::unsupported, Subject::config,
+                         store.location("") +
+                             " has no create-only writes, which a commit log needs; keep the metadata in DynamoDB "
+                             "(storage.cacheDriver) or etcd (cluster.metadata.etcd) instead");
+  }
+  if (proposed.metadata.kind == "bucket") {
+    auto atomic = co_await check_atomic_creates(store, proposed.cluster);
+    if (!atomic && atomic.error().code == ErrorCode::unsupported) {
+      atomic.error().message +=
+          "; upgrade the store, or keep the metadata in DynamoDB (storage.cacheDriver) or etcd (cluster.metadata.etcd)";
+    }
+    HANSA_CO_CHECK(std::move(atomic));
+  }
+  if (conditional) {
+    const auto created = co_await store.create(key, text);
+    if (!created && created.error().code != ErrorCode::exists) co_return created.error();
+  } else {
+    HANSA_CO_TRY(const auto present, co_await fetch_descriptor(store, proposed.metadata));
+    if (!present) HANSA_CO_CHECK(co_await store.put(key, text, object_store::ObjectKind::metadata));
+    HANSA_CO_CHECK(co_await io::sleep_for(descriptor_settle_time));
+  }
+  HANSA_CO_TRY(auto descriptor, co_await fetch_descriptor(store, proposed.metadata));
+  if (descriptor) co_return *std::move(descriptor);
+  co_return make_error(ErrorCode::unavailable, "another node is still writing " + store.location(key));
+}
+
+io::Task<Result<void>> register_stores(Descriptor descriptor,
+                                       std::map<std::string, object_store::ObjectStore*> stores) {
+  object_store::ObjectStore& main = *stores.at(std::string(default_store));
+  const std::string prefix = cluster_prefix(descriptor.cluster);
+  const std::string directory = prefix + "routes/";
+  HANSA_CO_TRY(const auto routes, co_await names_under(main, directory, max_listed_markers));
+  for (const std::string& marker : routes) {
+    if (stores.contains(store_of_marker(marker))) continue;
+    co_return make_error(ErrorCode::invalid, Subject::config,
+                         "storage.subPaths lacks the route \"" + store_of_marker(marker) +
+                             "\", whose images this node could not serve. Add it; or, if its images are no longer " +
+                             "needed, stop the nodes that have it and delete " + main.location(directory + marker));
+  }
+  HANSA_CO_TRY(const bool copied, co_await has_objects(main, prefix + "cluster.json"));
+  if (!copied) {
+    HANSA_CO_CHECK(co_await main.put(prefix + "cluster.json", io::share_bytes(encode_descriptor(descriptor)),
+                                     object_store::ObjectKind::metadata));
+  }
+  HANSA_CO_CHECK(co_await mark_store(main, std::string(default_store), prefix, false));
+  for (const auto& [name, store] : stores) {
+    if (name == default_store) continue;
+    const bool known = routes.contains(marker_of(name));
+    HANSA_CO_CHECK(co_await mark_store(*store, name, prefix, known));
+    if (known) continue;
+    HANSA_CO_CHECK(co_await main.put(directory + marker_of(name), io::share_bytes(store->location("") + "\n"),
+                                     object_store::ObjectKind::metadata));
+  }
+  co_return Result<void>{};
+}
+
+}  // namespace hansa::node

@@ -1,0 +1,234 @@
+#include "host/node/bucket/peer_group.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "base/io/wait.h"
+
+namespace hansa::node {
+
+// Counts the peer requests in progress. A start can fail while the listener is open, and must then wait for them before
+// it destroys what they use.
+class PeerGroup::RunningRequests {
+ public:
+  static io::Task<Result<io::PeerResponse>> handle(std::shared_ptr<RunningRequests> self,
+                                                   std::shared_ptr<const cluster::PeerDispatch> dispatch,
+                                                   io::NodeId from, io::PeerRequest request) {
+    if (!self->enter()) co_return make_error(ErrorCode::unavailable, "this member is stopping");
+    const std::unique_ptr<RunningRequests, void (*)(RunningRequests*)> entered(
+        self.get(), [](RunningRequests* requests) { requests->leave(); });
+    co_return co_await dispatch->handle(std::move(from), std::move(request));
+  }
+  void close() {
+    const MutexLock guard(mutex_);
+    closed_ = true;
+  }
+  void when_idle(io::Completion<bool> done) {
+    const MutexLock guard(mutex_);
+    if (running_ == 0) done.complete(true);
+    idle_ = std::move(done);
+  }
+
+ private:
+  bool enter() {
+    const MutexLock guard(mutex_);
+    if (!closed_) ++running_;
+    return !closed_;
+  }
+  void leave() {
+    const MutexLock guard(mutex_);
+    if (--running_ == 0 && idle_) idle_->complete(true);
+  }
+
+  Mutex mutex_;
+  bool closed_ HANSA_GUARDED_BY(mutex_) = false;
+  std::size_t running_ HANSA_GUARDED_BY(mutex_) = 0;
+  std::optional<io::Completion<bool>> idle_ HANSA_GUARDED_BY(mutex_);
+};
+
+Result<std::unique_ptr<PeerGroup>> PeerGroup::open(Parts parts, catalog::NodeRecord record) {
+  HANSA_ASSERT(parts.ports.peers != nullptr, "a member needs a peer network");
+  HANSA_TRY(auto members, cluster::Members::open(parts.store, parts.catalog, io::NodeId(parts.options.bucket->node)));
+  return std::unique_ptr<PeerGroup>(new PeerGroup(parts, std::move(members), std::move(record)));
+}
+
+PeerGroup::PeerGroup(Parts parts, std::unique_ptr<cluster::Members> members, catalog::NodeRecord record)
+    : parts_(parts),
+      members_(std::move(members)),
+      heartbeats_(*parts.ports.peers, *members_, parts.ports.clock, [this] { return sample_load(); }),
+      watch_(*members_, heartbeats_, parts.ports.log),
+      member_(
+          {.store = parts.store,
+           .catalog = parts.catalog,
+           .members = *members_,
+           .heartbeats = heartbeats_,
+           .clock = parts.ports.clock,
+           .log = parts.ports.log},
+          std::move(record),
+          {.lease_ttl = parts.options.bucket->etcd_lease, .cleanup_interval = parts.options.bucket->cleanup_interval}),
+      exchange_(parts.ports.disk, parts.ports.random, parts.ports.log, *parts.ports.peers, *members_, parts.store,
+                parts.options.root),
+      requests_(std::make_shared<RunningRequests>()) {
+  if (parts.ports.traffic == nullptr) return;
+  const std::string& id = members_->self().value();
+  traffic_ =
+      std::make_unique<TrafficWatch>(parts.ports.clock, *parts.ports.traffic, TrafficWatch::Self{.id = id, .boot = id},
+                                     [this] { return traffic_of_others(); });
+}
+
+void PeerGroup::serve(registry::RegistryService& registry, cluster::PeerDispatch verbs) {
+  registry_ = &registry;
+  if (parts_.ports.peer_directory != nullptr) {
+    parts_.ports.peer_directory->set([this](const io::NodeId& id) { return address_of(id); });
+  }
+  auto dispatch = std::make_shared<cluster::PeerDispatch>(std::move(verbs));
+  heartbeats_.serve(*dispatch, members_->self().value());
+  exchange_.serve(*dispatch);
+  if (meta::log::Store* store = parts_.log_store) {
+    for (const std::string_view verb : {meta::log::append_verb, meta::log::entries_verb, meta::log::position_verb}) {
+      dispatch->on(std::string(verb),
+                   [store](io::NodeId, io::PeerRequest request) { return store->handle_peer(std::move(request)); });
+    }
+  }
+  parts_.ports.peers->serve([requests = requests_, dispatch](io::NodeId from, io::PeerRequest request) {
+    return RunningRequests::handle(requests, dispatch, std::move(from), std::move(request));
+  });
+}
+
+meta::log::Peers PeerGroup::known_members() const {
+  std::vector<io::NodeId> ids;
+  for (const auto& member : members_->members()) {
+    // A member with this node's address is an earlier run of it.
+    if (member.record.addresses.peer != parts_.options.cluster->peer) ids.push_back(member.id);
+  }
+  return {.network = parts_.ports.peers, .self = members_->self(), .ranked = [ids] { return ids; }};
+}
+
+io::Task<Result<void>> PeerGroup::register_node(io::TaskScope& scope) {
+  HANSA_CO_CHECK(co_await member_.start());
+  member_.run(scope);
+  scope.spawn("compare views", exchange_.compare_loop());
+  co_return Result<void>{};
+}
+
+void PeerGroup::run(io::TaskScope& scope) {
+  if (parts_.log_store != nullptr) {
+    parts_.log_store->set_peers(
+        {.network = parts_.ports.peers, .self = members_->self(), .ranked = [this] { return ranked_writers(); }});
+  }
+  heartbeats_.run(scope);
+  watch_.run(scope);
+  if (traffic_) traffic_->run(scope);
+}
+
+void PeerGroup::stop_serving() {
+  requests_->close();
+  if (parts_.log_store != nullptr) parts_.log_store->set_peers({});
+  if (parts_.ports.peer_directory != nullptr) parts_.ports.peer_directory->set(nullptr);
+}
+
+io::Task<void> PeerGroup::await_requests() {
+  auto idle = io::wait_for<bool>([this](io::Completion<bool> done) -> io::Work {
+    requests_->when_idle(std::move(done));
+    return nullptr;
+  });
+  co_await idle;
+}
+
+cluster::MemberLoad PeerGroup::sample_load() const {
+  cluster::MemberLoad load;
+  load.uploads = registry_->open_uploads();
+  if (const auto space = parts_.ports.disk.space(parts_.options.root)) {
+    load.disk_total = space->total;
+    load.disk_available = space->available;
+  }
+  load.applied = parts_.store.health().applied;
+  if (parts_.ports.traffic != nullptr) {
+    load.sent = parts_.ports.traffic->sent();
+    load.received = parts_.ports.traffic->received();
+  }
+  parts_.members_known = std::max<std::size_t>(members_->members().size(), 1);
+  return load;
+}
+
+// A member that is about to stop comes last, so that the writer changes before it is gone.
+std::vector<io::NodeId> PeerGroup::ranked_writers() const {
+  std::vector<io::NodeId> ids{members_->self()};
+  for (const auto& member : members_->members()) {
+    if (member.id != members_->self() && heartbeats_.fresh(member.id)) ids.push_back(member.id);
+  }
+  std::vector<io::NodeId> ranked;
+  std::vector<io::NodeId> leaving;
+  std::ranges::sort(ids);
+  for (io::NodeId& id : ids) {
+    auto& group = heartbeats_.leaving(id) ? leaving : ranked;
+    group.push_back(std::move(id));
+  }
+  ranked.insert(ranked.end(), leaving.begin(), leaving.end());
+  heartbeats_.follow(ranked.front());
+  return ranked;
+}
+
+std::optional<std::string> PeerGroup::address_of(const io::NodeId& id) const {
+  const auto members = members_->members();
+  const cluster::MemberState* member = members.find(id);
+  if (member == nullptr || member->record.addresses.peer.empty()) return std::nullopt;
+  return member->record.addresses.peer;
+}
+
+std::vector<cluster::TrafficHistory::Sample> PeerGroup::traffic_of_others() const {
+  std::vector<cluster::TrafficHistory::Sample> out;
+  for (const auto& member : members_->members()) {
+    if (member.id == members_->self() || !heartbeats_.fresh(member.id)) continue;
+    const cluster::MemberLoad load = heartbeats_.report(member.id).load;
+    out.push_back({.id = member.id.value(), .boot = member.record.boot, .sent = load.sent, .received = load.received});
+  }
+  return out;
+}
+
+// A member that has just registered has not been pinged yet.
+bool PeerGroup::is_up(const io::NodeId& id) const {
+  return watch_.responds(id) || heartbeats_.report(id).failed_pings == 0;
+}
+
+void PeerGroup::add_status(Status& status) const {
+  const auto members = members_->members();
+  const auto is_alive = [this](const cluster::MemberState& member) { return is_up(member.id); };
+  status.members = members.size();
+  status.members_alive = static_cast<std::uint64_t>(std::ranges::count_if(members, is_alive));
+  status.view_differences = exchange_.differences();
+}
+
+void PeerGroup::add_status(cluster::StatusInput& input) const {
+  bool registered = false;
+  for (auto& member : input.members) {
+    const io::NodeId& id = member.state.id;
+    cluster::HeartbeatMonitor::Report report = heartbeats_.report(id);
+    member.state.alive = is_up(id);
+    member.silent = !member.state.alive;
+    member.error = std::move(report.error);
+    member.state.load = report.load;
+    if (member.state.alive) member.condition = heartbeats_.condition_of(id);
+    if (id == members_->self()) {
+      registered = true;
+      member.state.load.applied = input.newest;
+    }
+    if (report.reverse_error.empty()) continue;
+    input.also_degraded.push_back("member " + id.value() + " cannot reach this node at " +
+                                  parts_.options.cluster->peer + " (" + report.reverse_error +
+                                  "); check the network, or set cluster.node.peer");
+  }
+  if (!registered) input.also_degraded.emplace_back("this node is not registered; its log says why");
+  if (traffic_) input.history = traffic_->show();
+}
+
+io::Task<Result<std::string>> PeerGroup::forget(std::string id) {
+  if (watch_.responds(io::NodeId(id))) {
+    co_return make_error(ErrorCode::conflict, "member " + id + " is alive; stop it, and it leaves by itself");
+  }
+  catalog::Planner plan = [id](const catalog::Planning& planning) { return plan_unregister(planning, id); };
+  HANSA_CO_CHECK(co_await parts_.catalog.submit(std::move(plan)));
+  co_return "removed member " + id + " from the cluster; if it is still running, it registers again";
+}
+
+}  // namespace hansa::node

@@ -1,0 +1,106 @@
+#include "host/node/data_directory.h"
+
+#include "base/io/wait.h"
+#include "base/oci/digest.h"
+#include "host/node/reserve.h"
+
+namespace hansa::node {
+
+Result<void> DataDirectory::lock() {
+  HANSA_CHECK(disk_.make_directories(settings_.root));
+  HANSA_TRY(lock_, disk_.lock(settings_.root));
+  return {};
+}
+
+void DataDirectory::unlock() {
+  const MutexLock guard(mutex_);
+  database_.reset();
+  lock_.reset();
+}
+
+// Returns false if the hansa.db seen earlier has been unlinked. A cluster member ignores a hansa.db left from its time
+// as a single node.
+bool DataDirectory::has_database() const {
+  const MutexLock guard(mutex_);
+  if (!database_) {
+    if (disk_.info(settings_.root + "/view.db")) return true;
+    auto found = disk_.open(settings_.root + "/hansa.db", io::OpenMode::read);
+    if (found) database_ = *std::move(found);
+    return true;
+  }
+  const auto names = database_->links();
+  return !names || *names > 0;
+}
+
+Result<void> DataDirectory::check_new() const {
+  // blob/disk shards blobs by two hex digits. Other directories here may be zot repositories.
+  constexpr std::size_t digits = 2;
+  const std::string blobs = settings_.root + "/blobs";
+  const auto below = [this](const std::string& path) -> Result<std::vector<io::DirectoryEntry>> {
+    auto entries = disk_.list(path);
+    if (!entries && entries.error().code == ErrorCode::not_found) return std::vector<io::DirectoryEntry>();
+    return entries;
+  };
+  HANSA_TRY(const auto algorithms, below(blobs));
+  for (const auto& algorithm : algorithms) {
+    if (!algorithm.directory || !oci::parse_algorithm(algorithm.name)) continue;
+    HANSA_TRY(const auto directories, below(blobs + "/" + algorithm.name));
+    for (const auto& directory : directories) {
+      if (!directory.directory || directory.name.size() != digits) continue;
+      const std::string path = blobs + "/" + algorithm.name + "/" + directory.name;
+      HANSA_TRY(const auto files, below(path));
+      if (files.empty()) continue;
+      return make_error(ErrorCode::corrupt, Subject::file,
+                        path +
+                            " contains blobs, but there is no hansa.db that references them, so a new registry would "
+                            "delete them all. Restore the complete backup, including hansa.db and disk.json; or, to "
+                            "start with an empty registry, move the directory away");
+    }
+  }
+  return {};
+}
+
+void DataDirectory::use_reserve() {
+  reserve_gone_ = node::use_reserve(disk_, log_, settings_.root, settings_.reserve);
+}
+
+bool DataDirectory::in_place() const {
+  if (!lock_ || (lock_->in_place() && has_database())) return true;
+  log_.error(
+      "the data directory or hansa.db was replaced while in use (by a late mount or a restored backup); exiting "
+      "immediately",
+      {{"path", settings_.root}});
+  if (settings_.displaced) settings_.displaced();
+  return false;
+}
+
+Result<void> DataDirectory::check() const {
+  if (in_place()) return {};
+  return make_error(ErrorCode::conflict, Subject::file, settings_.root + " was replaced after the node started");
+}
+
+io::Task<void> DataDirectory::watch() {
+  constexpr io::Duration check_interval = std::chrono::seconds(5);
+  while (true) {
+    auto check_once = [this]() -> Result<void> {
+      if (!in_place() || settings_.reserve == 0 || reserve_gone_) return {};
+      return keep_reserve(disk_, settings_.root, settings_.reserve);
+    };
+    const auto kept = co_await io::blocking(io::Pool::maintenance, std::move(check_once));
+    if (!kept)
+      log_.warn("failed to create the disk space reserve; the node may be unable to restart on a full disk",
+                {{"error", kept.error().message}});
+    auto slept = co_await io::sleep_for(check_interval);
+    if (!slept) co_return;
+  }
+}
+
+void DataDirectory::leave_empty_log() {
+  // An existing WAL is not truncated. It is still needed if SQLite could not checkpoint all of it.
+  auto made = disk_.open(settings_.root + "/hansa.db-wal", io::OpenMode::create);
+  const auto synced = made ? disk_.sync_directory(settings_.root) : Result<void>(made.error());
+  if (!synced)
+    log_.warn("failed to create an empty hansa.db-wal for file-level backups", {{"error", synced.error().message}});
+}
+
+}  // namespace hansa::node

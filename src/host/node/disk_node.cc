@@ -1,0 +1,376 @@
+#include "host/node/disk_node.h"
+
+#include <algorithm>
+
+#include "base/io/wait.h"
+#include "catalog/plan/format_plan.h"
+#include "catalog/records/bucket_cluster_record.h"
+#include "host/node/health_checks.h"
+#include "host/node/view_exchange.h"
+#include "registry/plane/local_disk.h"
+
+namespace hansa::node {
+namespace {
+
+constexpr io::Duration alive_ttl = std::chrono::seconds(2);
+
+}  // namespace
+
+Result<void> DiskNode::open_root() {
+  HANSA_CHECK(directory_.lock());
+  HANSA_TRY(auto known, read_identity(ports_.disk, options_.root));
+  has_identity_ = known.has_value();
+  identity_ = known ? std::move(*known) : make_identity(ports_.random);
+  return {};
+}
+
+Result<void> DiskNode::open_metadata() {
+  if (options_.cluster) return open_etcd_store();
+  meta::sqlite::StoreOptions options;
+  options.database.path = options_.root + "/hansa.db";
+  options.on_own_thread = options_.on_metadata_thread;
+  options.own_thread = options_.own_metadata_thread;
+  options.history_bytes = options_.history_bytes;
+  HANSA_TRY(sqlite_store_,
+            meta::sqlite::Store::open(ports_.disk, ports_.clock, ports_.log, std::move(options), {&view_}));
+  HANSA_TRY(catalog_, catalog::Catalog::open(*sqlite_store_, view_, ports_.clock, ports_.random, ports_.log));
+  return check_metadata_format();
+}
+
+// Only opens the view. await_metadata() opens the catalog once the store is ready.
+Result<void> DiskNode::open_etcd_store() {
+  ViewExchange::remove_leftovers(ports_.disk, options_.root);
+  HANSA_ASSERT(ports_.peers != nullptr, "a cluster member needs a peer network");
+  meta::etcd::StoreOptions options = etcd_options();
+  options.members = [this] { return members_known_.load(); };
+  view_fetch_ = std::make_unique<ViewFetch>(ports_.disk, ports_.log, *ports_.peers, ports_.peer_directory,
+                                            identity_.node, options_.root);
+  options.peer_view = [fetch = view_fetch_.get()](std::unique_ptr<meta::sqlite::ReadTransaction> stale) {
+    return fetch->fetch(std::move(stale));
+  };
+  HANSA_TRY(etcd_store_, meta::etcd::Store::open(ports_.disk, ports_.clock, ports_.random, ports_.log, ports_.executor,
+                                                 ports_.channels, std::move(options), {&view_}));
+  return {};
+}
+
+io::Task<Result<void>> DiskNode::await_metadata() {
+  if (!etcd_store_) co_return Result<void>{};
+  HANSA_CO_CHECK(co_await open_catalog(*etcd_store_));
+  if (options_.cluster->admit) HANSA_CO_CHECK(co_await options_.cluster->admit());
+  co_return Result<void>{};
+}
+
+catalog::NodeRecord DiskNode::self() const {
+  catalog::NodeRecord record = node_record();
+  record.disk = identity_.disk;
+  record.boot = identity_.next;
+  return record;
+}
+
+// Checks that the data directory and the catalog belong together, and sets identity_ to what this start will register.
+Result<void> DiskNode::check_identity() {
+  HANSA_TRY(auto view, catalog_->snapshot());
+  HANSA_TRY(const auto on_bucket, view.mod_of(catalog::bucket_cluster_key));
+  if (on_bucket != 0) {
+    return make_error(ErrorCode::invalid, Subject::config,
+                      "the metadata belongs to a cluster that stores its blobs in a bucket; add its "
+                      "storage.storageDriver, or use another cluster.metadata.etcd.prefix");
+  }
+  HANSA_TRY(const auto layout, view.layout());
+  // A new catalog would reference none of the existing blobs, so garbage collection would delete them all.
+  if (!layout && !identity_.boot.empty()) {
+    return etcd_store_ ? lost_metadata(options_.cluster->prefix) : lost_database(options_.root);
+  }
+  if (!layout) HANSA_CHECK(directory_.check_new());
+  if (layout && !has_identity_ && !etcd_store_) {
+    if (layout->record.members.size() != 1) {
+      return make_error(
+          ErrorCode::corrupt, Subject::file,
+          options_.root +
+              "/disk.json is missing, and it is the only record of which member this is; restore it from a backup");
+    }
+    identity_.node = layout->record.members.front();
+  }
+  HANSA_TRY(const auto before, view.node(identity_.node));
+  HANSA_TRY(const auto watermark, view.watermark(identity_.node));
+  if (before && !is_same_disk(identity_, before->record, watermark ? &watermark->record : nullptr)) {
+    ports_.log.warn(
+        "the data directory differs from the one this node last used, probably because it was restored or copied; "
+        "verifying all blobs",
+        {{"path", options_.root}});
+    identity_.disk = ports_.random.hex(16);
+    identity_.unchecked = true;
+  }
+  check_files_ = identity_.unchecked;
+  const bool is_new =
+      !before || before->record.disk != identity_.disk || before->record.state == catalog::NodeState::gone;
+  identity_.filling = etcd_store_ && options_.check_health && (identity_.filling || is_new);
+  if (before && before->record.disk == identity_.disk) identity_.boot = before->record.boot;
+  if (!cluster_) identity_.next = ports_.random.hex(16);  // A start without a quorum checks twice.
+  return {};
+}
+
+io::Task<Result<void>> DiskNode::store_identity(std::int64_t measured_ms) {
+  auto check_directory = [this] { return directory_.check(); };
+  HANSA_CO_CHECK(co_await io::blocking(io::Pool::sync, std::move(check_directory)));
+  // With the registry's format in disk.json, an older version stops before it opens a database or starts etcd.
+  if (auto view = catalog_->snapshot()) {
+    identity_.format = std::max(identity_.format, catalog::format_of(*view).value_or(catalog::first_format));
+  }
+  Identity stored = identity_;
+  stored.measured_ms = measured_ms;
+  co_return co_await identity_file_.write(std::move(stored));
+}
+
+// Persists the sequence number before the watermark is published. A restored copy of the disk then has a lower number
+// than the cluster, which reveals it.
+io::Task<Result<std::uint64_t>> DiskNode::next_watermark_number() {
+  ++identity_.marks;
+  HANSA_CO_CHECK(co_await store_identity(0));
+  co_return identity_.marks;
+}
+
+// Creates the catalog on the first start, and registers this start and this disk (H4). The node issues receipts only
+// afterwards.
+io::Task<Result<void>> DiskNode::register_node() {
+  HANSA_CO_CHECK(check_identity());
+  co_return co_await commit_registration();
+}
+
+io::Task<Result<void>> DiskNode::commit_registration() {
+  // Resets the stored GC tick progress, so that it is not counted again after a crash.
+  HANSA_CO_CHECK(co_await store_identity(0));
+  HANSA_CO_CHECK(co_await submit_start());
+  identity_.boot = identity_.next;
+  {
+    HANSA_CO_TRY(auto view, catalog_->snapshot());
+    HANSA_CO_TRY(const auto registered, view.node(identity_.node));
+    if (registered) identity_.at = registered->mod;
+  }
+  co_return co_await store_identity(0);
+}
+
+Result<void> DiskNode::open_cluster_runtime() {
+  HANSA_TRY(cluster_, ClusterRuntime::open({.ports = ports_,
+                                            .options = options_,
+                                            .store = *etcd_store_,
+                                            .catalog = *catalog_,
+                                            .identity = identity_,
+                                            .next_watermark_number = [this] { return next_watermark_number(); },
+                                            .files_verified = [this] { return !check_files_; },
+                                            .may_delete = [this] { return may_delete_blobs(); },
+                                            .members_known = members_known_}));
+  return {};
+}
+
+io::Task<Result<void>> DiskNode::submit_start() {
+  const io::Duration length = maintenance::tick_length(maintenance_options());
+  const std::uint64_t replicas = options_.cluster ? options_.cluster->replicas : catalog::all_replicas;
+  catalog::Planner bootstrap = [id = identity_.node, record = self(), length,
+                                replicas](const catalog::Planning& planning) {
+    return plan_bootstrap(planning, id, record, length, replicas);
+  };
+  auto bootstrapped = co_await catalog_->submit(std::move(bootstrap));
+  if (!bootstrapped && bootstrapped.error().code != ErrorCode::exists) co_return bootstrapped.error();
+  if (bootstrapped) ports_.log.info("created a new registry", {{"path", options_.root}});
+  if (etcd_store_) {
+    if (!cluster_) HANSA_CO_CHECK(open_cluster_runtime());
+    co_return co_await cluster_->register_node(self());
+  }
+  HANSA_CO_TRY(alive_, co_await store().lease(alive_ttl));
+  catalog::Planner start = [id = identity_.node, record = self(),
+                            lease = alive_->id()](const catalog::Planning& planning) {
+    return plan_node_start(planning, id, record, lease);
+  };
+  HANSA_CO_CHECK(co_await catalog_->submit(std::move(start)));
+  co_return Result<void>{};
+}
+
+std::uint64_t DiskNode::headroom() const {
+  return cluster_ && options_.cluster->voters ? managed_etcd_headroom : blob::disk::DiskStoreOptions().headroom;
+}
+
+Result<void> DiskNode::open_blobs() {
+  blob::disk::DiskStoreOptions options;
+  options.root = options_.root;
+  options.node = identity_.node;
+  options.disk = identity_.disk;
+  options.verify_every = options_.verify_every;
+  options.open_blobs = options_.open_blobs;
+  options.unchecked = check_files_;
+  options.current_tick = [catalog = catalog_.get()] { return catalog->newest_tick(); };
+  if (cluster_) options.max_quarantined = max_quarantined_in_cluster;
+  options.headroom = headroom();
+  options.on_corrupt = [this](const oci::Digest& digest) {
+    ++corrupt_;
+    if (cluster_) cluster_->note_lost(digest);
+  };
+  if (cluster_) options.on_receipt = [this](const oci::Digest& digest) { cluster_->note_receipt(digest); };
+  HANSA_TRY(blobs_,
+            blob::disk::DiskBlobStore::open(ports_.disk, ports_.clock, ports_.random, ports_.log, std::move(options)));
+  std::optional<registry::ClusterDependencies> cluster;
+  if (cluster_) {
+    cluster_->attach_blobs(*blobs_, *blobs_, scope_);
+    cluster.emplace(cluster_->registry_parts());
+    plane_ = cluster_->make_plane(*catalog_, *blobs_);
+  } else {
+    plane_ = std::make_unique<registry::LocalDisk>(*catalog_, *blobs_);
+  }
+  HANSA_CHECK(open_read_leases(identity_.node, identity_.next, cluster));
+  open_registry(identity_.node, identity_.next, std::move(cluster));
+  return {};
+}
+
+bool DiskNode::may_delete_blobs() {
+  return directory_.in_place() && (etcd_store_ == nullptr || etcd_store_->health().alarm.empty());
+}
+
+void DiskNode::create_maintenance() {
+  maintenance::Ports ports{.store = store(),
+                           .catalog = *catalog_,
+                           .storage = maintenance::DiskPorts{*blobs_, *blobs_},
+                           .recent_pulls = recent_pulls_,
+                           .clock = ports_.clock,
+                           .log = ports_.log,
+                           .expire_uploads = [registry = registry_.get()] { return registry->expire_uploads(); },
+                           .may_sweep = [this] { return may_delete_blobs(); }};
+  if (cluster_) cluster_->attach_maintenance(ports, *plane_);
+  maintenance::Options options = maintenance_options();
+  // In a cluster, other members advance the GC clock while this one is down.
+  if (!cluster_) options.measured = std::chrono::milliseconds(identity_.measured_ms);
+  maintenance_ = std::make_unique<maintenance::Maintenance>(std::move(ports), std::move(options));
+  if (cluster_ && !options_.restoring) cluster_->run_for_pulls(scope_);
+}
+
+void DiskNode::run_jobs() {
+  if (read_leases_) read_leases_->start();
+  if (check_files_) scope_.spawn("check", check_files());
+  if (options_.restoring) return;
+  maintenance_->run(scope_);
+  counters_->run(scope_);
+  if (cluster_) cluster_->run(scope_);
+  if (cluster_ || ports_.traffic == nullptr) return;
+  traffic_ = std::make_unique<TrafficWatch>(ports_.clock, *ports_.traffic,
+                                            TrafficWatch::Self{.id = identity_.node, .boot = identity_.boot}, nullptr);
+  traffic_->run(scope_);
+}
+
+void DiskNode::start_health_checks() {
+  std::vector<cluster::HealthCheck> checks{disk_blobs_check(ports_.disk, options_.root, headroom())};
+  if (!cluster_) return start_health(nullptr, {}, std::move(checks));
+  std::function<void()> on_filled;
+  if (identity_.filling) on_filled = [this] { scope_.spawn("note the filled disk", note_filled()); };
+  MemberHealth& member = cluster_->open_health(std::move(on_filled));
+  member.add_checks(checks);
+  start_health(etcd_store_.get(), member.peers(), std::move(checks));
+}
+
+io::Task<void> DiskNode::note_filled() {
+  identity_.filling = false;
+  const auto stored = co_await store_identity(0);
+  if (!stored) ports_.log.warn("failed to write disk.json", {{"error", stored.error().message}});
+}
+
+// Verifies all blobs of an unrecognized disk. Until this is done the node claims no replicas, and a restart starts
+// over.
+io::Task<void> DiskNode::check_files() {
+  constexpr std::uint64_t rate = 200 * MiB;
+  constexpr io::Duration pause = std::chrono::seconds(10);
+  // Used when a scrub has finished but could not list some directories.
+  constexpr io::Duration long_pause = std::chrono::hours(1);
+  while (check_files_) {
+    auto report = co_await maintenance_->scrubber().scrub(nullptr, rate);
+    if (report && report->unlisted == 0) {
+      ports_.log.info(
+          "verified all blobs in the data directory",
+          {{"blobs", report->checked}, {"corrupt", report->corrupt.size()}, {"unreadable", report->unreadable.size()}});
+      identity_.unchecked = false;
+      blobs_->mark_all_verified();
+      check_files_ = false;
+      auto stored = co_await store_identity(0);
+      if (!stored) ports_.log.warn("failed to write disk.json", {{"error", stored.error().message}});
+      co_return;
+    }
+    if (!report && report.error().code == ErrorCode::cancelled) co_return;
+    ports_.log.warn("failed to verify all blobs in the data directory; retrying",
+                    {{"error", report ? "some blob directories could not be listed" : report.error().message}});
+    auto slept = co_await io::sleep_for(report ? long_pause : pause);
+    if (!slept) co_return;
+  }
+}
+
+io::Task<Result<void>> DiskNode::open() {
+  auto open_files = [this]() -> Result<void> {
+    directory_.use_reserve();
+    HANSA_CHECK(open_root());
+    return open_metadata();
+  };
+  HANSA_CO_CHECK(co_await io::blocking(io::Pool::metadata, std::move(open_files)));
+  HANSA_CO_TRY(const bool resumed, co_await resume_without_quorum());
+  if (!resumed) {
+    HANSA_CO_CHECK(co_await await_metadata());
+    HANSA_CO_CHECK(check_no_restore());
+    HANSA_CO_CHECK(co_await register_node());
+  }
+  auto open_stores = [this] { return open_blobs(); };
+  HANSA_CO_CHECK(co_await io::blocking(io::Pool::metadata, std::move(open_stores)));
+  start_mirror();
+  if (cluster_) cluster_->serve(*registry_, peer_verbs());
+  create_maintenance();
+  if (resumed) {
+    scope_.spawn("register after the outage", register_after_outage());
+  } else {
+    run_jobs();
+  }
+  if (options_.reserve > 0 || options_.displaced) scope_.spawn("watch data directory", directory_.watch());
+  start_health_checks();
+  running_ = true;
+  co_return Result<void>{};
+}
+
+io::Task<void> DiskNode::stop() {
+  running_ = false;
+  // A clean shutdown writes and removes files by path. If the directory was replaced, the server exits here.
+  auto check_directory = [this] { return directory_.in_place(); };
+  co_await io::blocking(io::Pool::metadata, std::move(check_directory));
+  if (read_leases_) co_await read_leases_->stop();
+  if (cluster_) cluster_->end();
+  co_await end_work();
+  if (maintenance_) {
+    const auto measured =
+        std::chrono::duration_cast<std::chrono::milliseconds>(maintenance_->gc_clock().elapsed_in_tick());
+    auto written = co_await store_identity(measured.count());
+    if (!written) ports_.log.warn("failed to write disk.json", {{"error", written.error().message}});
+  }
+  auto close = [this] {
+    // Task leaderships and the liveness lease must be released while the store is still open.
+    close_registry();
+    alive_.reset();
+    cluster_.reset();
+    blobs_.reset();
+    catalog_.reset();
+    if (!sqlite_store_) return;
+    sqlite_store_->close();
+    sqlite_store_.reset();
+    directory_.leave_empty_log();
+  };
+  co_await io::blocking(io::Pool::metadata, std::move(close));
+  if (etcd_store_) co_await etcd_store_->close();
+  etcd_store_.reset();
+  co_await close_search();
+  directory_.unlock();
+}
+
+io::Task<Result<std::string>> DiskNode::cluster_operation(std::string verb, std::string id) {
+  if (verb == "raise-format") co_return co_await raise_format();
+  if (verb == "checkpoint") {
+    co_return make_error(ErrorCode::unsupported, Subject::request,
+                         "this command applies only to nodes on a bucket, whose metadata is a commit log");
+  }
+  if (cluster_) co_return co_await cluster_->operation(std::move(verb), std::move(id));
+  co_return make_error(
+      ErrorCode::unsupported, Subject::request,
+      "this node is not part of a cluster; run `hansa cluster init` to create one with it as the first member");
+}
+
+}  // namespace hansa::node

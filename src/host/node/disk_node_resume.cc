@@ -1,0 +1,94 @@
+// The start of a former member while etcd has no quorum. It serves pulls from its view as a member that had kept
+// running would (P6). It commits nothing and runs no job until it has made the checks of a normal start.
+#include "base/io/wait.h"
+#include "host/node/disk_node.h"
+
+namespace hansa::node {
+namespace {
+
+// Long enough for an election among voters that start together.
+constexpr io::Duration quorum_wait = std::chrono::seconds(10);
+constexpr io::Duration late_registration_delay = std::chrono::milliseconds(300);
+
+bool is_outage(const Error& error) {
+  return error.code == ErrorCode::unavailable || error.code == ErrorCode::timeout || error.code == ErrorCode::ambiguous;
+}
+
+}  // namespace
+
+// Returns false if the normal start should follow.
+io::Task<Result<bool>> DiskNode::resume_without_quorum() {
+  if (!etcd_store_ || !options_.cluster->last_barrier || identity_.filling || identity_.unchecked) co_return false;
+  const auto reached = co_await io::with_deadline(quorum_wait, etcd_store_->ready());
+  if (!reached && reached.error().code == ErrorCode::cancelled) co_return reached.error();
+  if (reached || !is_outage(reached.error()) || etcd_store_->health().reachable) co_return false;
+  if (!etcd_store_->resume_view(options_.cluster->last_barrier->revision)) co_return false;
+  HANSA_CO_CHECK(open_catalog_now(*etcd_store_, options_.cluster->last_barrier->began));
+  bool unchanged = false;
+  {
+    HANSA_CO_TRY(auto view, catalog_->snapshot());
+    HANSA_CO_TRY(const auto before, view.node(identity_.node));
+    HANSA_CO_TRY(const auto watermark, view.watermark(identity_.node));
+    // Only the cluster can confirm new addresses.
+    unchanged = before && before->record.state == catalog::NodeState::active &&
+                before->record.addresses.peer == options_.cluster->peer &&
+                is_same_disk(identity_, before->record, watermark ? &watermark->record : nullptr);
+  }
+  if (!unchanged || !check_no_restore()) {
+    catalog_.reset();
+    co_return false;
+  }
+  HANSA_CO_CHECK(check_identity());
+  observed_store_->hold_commits(true);
+  HANSA_CO_CHECK(open_cluster_runtime());
+  ports_.log.warn("starting from the local view because etcd has no quorum; serving only pulls until it has one");
+  co_return true;
+}
+
+io::Task<Result<void>> DiskNode::confirm_resumed_start() {
+  HANSA_CO_CHECK(co_await etcd_store_->ready());
+  if (options_.cluster->admit) HANSA_CO_CHECK(co_await options_.cluster->admit());
+  // A copy of a running member must not commit with that member's disk id (H4).
+  for (io::Duration waited{};; waited += late_registration_delay) {
+    HANSA_CO_CHECK(co_await catalog_->barrier());
+    {
+      HANSA_CO_TRY(auto view, catalog_->snapshot());
+      HANSA_CO_TRY(const auto alive, view.alive(identity_.node));
+      if (!alive) break;
+    }
+    if (waited > cluster::registration_timeout) {
+      co_return make_error(ErrorCode::conflict,
+                           "another process is alive as node " + identity_.node + "; stop one of them");
+    }
+    HANSA_CO_CHECK(co_await io::sleep_for(late_registration_delay));
+  }
+  HANSA_CO_CHECK(check_metadata_format());
+  HANSA_CO_CHECK(check_no_restore());
+  const Identity resumed = identity_;
+  HANSA_CO_CHECK(check_identity());
+  if (identity_.disk == resumed.disk && !identity_.filling) co_return Result<void>{};
+  identity_ = resumed;  // The blob store has the old disk id, so the next start must make the change.
+  co_return make_error(ErrorCode::conflict,
+                       "the cluster does not know this data directory as it is; start the node again");
+}
+
+io::Task<void> DiskNode::register_after_outage() {
+  while (true) {
+    auto done = co_await confirm_resumed_start();
+    if (done) {
+      observed_store_->hold_commits(false);
+      done = co_await commit_registration();
+    }
+    if (done) break;
+    observed_store_->hold_commits(true);
+    if (done.error().code == ErrorCode::cancelled) co_return;
+    if (!is_outage(done.error())) co_return options_.cluster->on_refusal(done.error());
+    cluster_->release_lease();  // The attempt may have registered after all.
+    const auto slept = co_await io::sleep_for(late_registration_delay);
+    if (!slept) co_return;
+  }
+  ports_.log.info("registered with the cluster after the outage; accepting writes");
+  run_jobs();
+}
+
+}  // namespace hansa::node

@@ -1,0 +1,49 @@
+// Status reports of a node.
+#include "cluster/status/status.h"
+#include "host/node/disk_node.h"
+
+namespace hansa::node {
+
+Result<cluster::StatusInput> DiskNode::collect_status() {
+  if (cluster_) return cluster_->collect_status();
+  HANSA_TRY(auto view, catalog_->snapshot());
+  HANSA_TRY(auto input, cluster::status_input(view, "", identity_.node));
+  // A single node does not publish its load in a liveness record, so add the local values.
+  const Status now = status();
+  for (auto& member : input.members) {
+    if (health_) member.condition = health_->condition();
+    member.state.load.uploads = now.uploads;
+    member.state.load.disk_total = now.disk_total;
+    member.state.load.disk_available = now.disk_available;
+    if (ports_.traffic == nullptr) continue;
+    member.state.load.sent = ports_.traffic->sent();
+    member.state.load.received = ports_.traffic->received();
+  }
+  if (traffic_) input.history = traffic_->show();
+  if (now.missing_blobs > 0) {
+    input.also_degraded.push_back("the last scrub found " + std::to_string(now.missing_blobs) +
+                                  " referenced blobs missing; `hansa scrub` lists them");
+  }
+  return input;
+}
+
+void DiskNode::add_status(Status& status) {
+  status.corrupt_blobs = corrupt_;
+  if (etcd_store_) status.metadata = etcd_store_->health();
+  if (!cluster_) return;
+  status.view_differences = cluster_->view_differences();
+  status.redirects = cluster_->redirects();
+  status.repair = cluster_->repair();
+  const auto fetched = cluster_->fetched();
+  status.fetched_blobs = fetched.blobs;
+  status.fetched_bytes = fetched.bytes;
+  if (const cluster::RemoteBlobs* remote = cluster_->remote_blobs()) {
+    status.remote_bytes = remote->received_bytes();
+    status.extra_copy_bytes = remote->copy_bytes();
+  }
+  const auto count = cluster_->count_members();
+  status.members = count.all;
+  status.members_alive = count.alive;
+}
+
+}  // namespace hansa::node

@@ -1,0 +1,147 @@
+#include "host/node/health_checks.h"
+
+#include <utility>
+
+#include "base/io/wait.h"
+#include "host/node/bucket/descriptor.h"
+#include "store/blob/disk/headroom.h"
+
+namespace hansa::node {
+namespace {
+
+// A sync may wait for the uploads that are being written.
+constexpr cluster::ProbeSchedule disk_schedule{.interval = std::chrono::seconds(5),
+                                               .timeout = std::chrono::seconds(15)};
+// These probes cost requests. The interval leaves time to report a fault of an idle node within a minute.
+constexpr cluster::ProbeSchedule remote_schedule{.interval = std::chrono::seconds(40), .proved_by_start = true};
+constexpr std::size_t disk_probe_bytes = 4 * KiB;
+constexpr std::uint64_t min_view_space = 256 * KiB;  // Enough for the pages of a large commit.
+constexpr std::size_t probe_operation_bytes = 12;
+
+// The file has a name only for a moment, so that neither a crash nor a copy of the directory keeps it.
+Result<std::unique_ptr<io::File>> create_nameless(io::Disk& disk, const std::string& directory) {
+  const std::string path = directory + "/.probe";
+  HANSA_TRY(auto file, disk.open(path, io::OpenMode::create));
+  if (auto removed = disk.remove(path); !removed && removed.error().code != ErrorCode::not_found)
+    return removed.error();
+  return file;
+}
+
+Result<void> write_like_the_view(io::Disk& disk, const std::string& root) {
+  if (const auto space = disk.space(root); space && space->total > 0 && space->available < min_view_space) {
+    return make_error(ErrorCode::out_of_space, "its disk is full; free some space");
+  }
+  HANSA_TRY(const auto file, create_nameless(disk, root));
+  HANSA_CHECK(file->write(0, as_bytes(std::string(disk_probe_bytes, 'p'))));
+  return file->sync();
+}
+
+Result<void> write_like_an_upload(io::Disk& disk, const std::string& root, std::uint64_t headroom) {
+  if (!blob::disk::Headroom(disk, root, headroom).check(blob::chunk_size)) {
+    return make_error(ErrorCode::out_of_space, "its disk has no space for blobs; free some space or delete images");
+  }
+  for (const char* directory : {"/staging", "/blobs"}) {
+    HANSA_TRY(const auto file, create_nameless(disk, root + directory));
+    HANSA_CHECK(file->write(0, as_bytes(std::string(disk_probe_bytes, 'p'))));
+  }
+  return {};
+}
+
+// The compares contradict each other, so the store must agree on the commit but changes nothing.
+io::Task<Result<void>> commit_nothing(meta::ReplicatedStore* store, std::string operation) {
+  if (store->health().out_of_space) co_return make_error(ErrorCode::out_of_space, "the metadata store is nearly full");
+  const std::string key(meta::head_key);
+  meta::Commit commit{.operation = std::move(operation),
+                      .compares = {{.key = key, .equals = 0}, {.key = key, .equals = 1}},
+                      .puts = {},
+                      .deletes = {}};
+  const auto outcome = co_await store->commit(std::move(commit));
+  if (!outcome && outcome.error().code != ErrorCode::too_many) co_return outcome.error();
+  if (outcome && outcome->status == meta::CommitStatus::unknown) {
+    co_return make_error(ErrorCode::ambiguous, "the metadata store does not confirm commits");
+  }
+  co_return Result<void>{};
+}
+
+struct ProbedBucket {
+  object_store::ObjectStore* store;
+  const BucketOptions::Store* options;
+};
+
+io::Task<Result<void>> probe_buckets(std::vector<ProbedBucket> buckets, std::string node) {
+  for (const auto& [store, options] : buckets) {
+    // A policy or a quota may refuse blobs and still admit the probe.
+    if (std::string error = options->upload_error ? options->upload_error() : ""; !error.empty()) {
+      co_return make_error(ErrorCode::unavailable, std::move(error));
+    }
+    HANSA_CO_CHECK(co_await probe_access(*store, node));
+  }
+  co_return Result<void>{};
+}
+
+io::Outcomes uploads_of(const std::vector<ProbedBucket>& buckets) {
+  io::Outcomes sum;
+  for (const auto& [store, options] : buckets) {
+    const io::Outcomes one = options->uploads ? options->uploads() : io::Outcomes();
+    sum = {sum.begun + one.begun, sum.succeeded + one.succeeded, sum.failed + one.failed, sum.ignored + one.ignored};
+  }
+  return sum;
+}
+
+}  // namespace
+
+cluster::HealthCheck view_check(io::Disk& disk, std::string root) {
+  auto write = [&disk, root = std::move(root)] { return write_like_the_view(disk, root); };
+  return {.ability = cluster::Ability::write_view,
+          .probe = [write] { return io::blocking(io::Pool::disk, write); },
+          .schedule = disk_schedule};
+}
+
+cluster::HealthCheck disk_blobs_check(io::Disk& disk, std::string root, std::uint64_t headroom) {
+  auto write = [&disk, root = std::move(root), headroom] { return write_like_an_upload(disk, root, headroom); };
+  return {.ability = cluster::Ability::store_blobs,
+          .probe = [write] { return io::blocking(io::Pool::disk, write); },
+          .schedule = disk_schedule};
+}
+
+cluster::HealthCheck barrier_check(meta::ReplicatedStore& store, ObservedStore& observed) {
+  return {.ability = cluster::Ability::read_metadata,
+          .probe = [&observed] { return observed.probe_barrier(); },
+          .schedule = remote_schedule,
+          .outcomes = [&observed] { return observed.barriers(); },
+          .suspected =
+              [&store] {
+                const meta::StoreHealth health = store.health();
+                return !health.reachable || health.loading;
+              }};
+}
+
+cluster::HealthCheck commit_check(meta::ReplicatedStore& store, ObservedStore& observed, io::Random& random) {
+  return {.ability = cluster::Ability::commit,
+          .probe = [&store, &random] { return commit_nothing(&store, random.hex(probe_operation_bytes)); },
+          .schedule = remote_schedule,
+          .outcomes = [&observed] { return observed.commits(); },
+          .suspected =
+              [&store] {
+                const meta::StoreHealth health = store.health();
+                return !health.reachable || health.out_of_space;
+              }};
+}
+
+std::vector<cluster::HealthCheck> bucket_checks(const Ports& ports, const BucketOptions& options) {
+  std::map<cluster::Ability, std::vector<ProbedBucket>> groups;
+  for (const auto& [name, store] : options.stores) {
+    const auto ability = name == default_store ? cluster::Ability::store_blobs : cluster::Ability::store_sub_paths;
+    groups[ability].push_back({ports.stores.at(name), &store});
+  }
+  std::vector<cluster::HealthCheck> checks;
+  for (const auto& group : groups) {
+    checks.push_back({.ability = group.first,
+                      .probe = [buckets = group.second, node = options.node] { return probe_buckets(buckets, node); },
+                      .schedule = remote_schedule,
+                      .outcomes = [buckets = group.second] { return uploads_of(buckets); }});
+  }
+  return checks;
+}
+
+}  // namespace hansa::node

@@ -1,0 +1,26 @@
+// The health checks of a node's disk, metadata store and buckets (cluster/status/health_monitor.h). All referenced
+// objects must outlive the checks. Private to this module.
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <vector>
+
+#include "cluster/status/health_monitor.h"
+#include "host/node/node.h"
+#include "host/node/observed_store.h"
+#include "store/meta/replica/replicated_store.h"
+
+namespace hansa::node {
+
+// Tests whether the directory `root` takes the writes of the metadata.
+cluster::HealthCheck view_check(io::Disk& disk, std::string root);
+// Tests whether the blob store in `root` takes a small blob, while `headroom` bytes stay free.
+cluster::HealthCheck disk_blobs_check(io::Disk& disk, std::string root, std::uint64_t headroom);
+// Test barriers and commits.
+cluster::HealthCheck barrier_check(meta::ReplicatedStore& store, ObservedStore& observed);
+cluster::HealthCheck commit_check(meta::ReplicatedStore& store, ObservedStore& observed, io::Random& random);
+// Returns the check of the main bucket, and one for those of storage.subPaths if there are any.
+std::vector<cluster::HealthCheck> bucket_checks(const Ports& ports, const BucketOptions& options);
+
+}  // namespace hansa::node

@@ -1,0 +1,323 @@
+#include "host/node/node_base.h"
+
+#include <functional>
+#include <limits>
+
+#include "base/io/wait.h"
+#include "base/version.h"
+#include "catalog/plan/format_plan.h"
+#include "catalog/records/backup_records.h"
+#include "cluster/status/status.h"
+#include "host/node/health_checks.h"
+
+namespace hansa::node {
+namespace {
+
+// Only the stores of a cluster keep a history that frequent reports could fill.
+std::size_t early_pull_reports(const Options& options) {
+  if (!options.search) return 0;
+  return options.cluster ? maintenance::cluster_early_reports : std::numeric_limits<std::size_t>::max();
+}
+
+}  // namespace
+
+catalog::NodeRecord NodeBase::node_record() const {
+  catalog::NodeRecord record;
+  record.version = program_version;
+  record.format = catalog::newest_format;
+  if (options_.cluster) {
+    record.addresses = {.client = options_.cluster->url, .peer = options_.cluster->peer};
+    record.settings = options_.cluster->rules;
+    record.attributes = {.zone = options_.cluster->zone, .weight = options_.cluster->weight};
+  }
+  return record;
+}
+
+maintenance::Options NodeBase::maintenance_options() const {
+  maintenance::Options options;
+  options.collect = options_.gc;
+  options.grace = options_.gc_delay;
+  options.interval = options_.gc_interval;
+  options.window = options_.gc_window;
+  options.untagged_grace = options_.untagged_grace;
+  options.retention = options_.retention;
+  options.scrub_interval = options_.scrub_interval;
+  options.sub_paths = options_.sub_paths;
+  options.is_immutable = options_.is_immutable;
+  if (options_.bucket) {
+    options.upload_lifetime = options_.bucket->upload_lifetime;
+    options.orphan_scan_interval = options_.bucket->orphan_scan_interval;
+  }
+  return options;
+}
+
+meta::etcd::StoreOptions NodeBase::etcd_options() const {
+  HANSA_ASSERT(ports_.channels != nullptr, "a node with its metadata in etcd needs channels");
+  meta::etcd::StoreOptions options;
+  options.endpoints = options_.cluster->endpoints;
+  options.prefix = options_.cluster->prefix;
+  options.quota_bytes = options_.cluster->quota;
+  options.view.path = options_.root + "/view.db";
+  options.own_thread = options_.own_metadata_thread;
+  options.history_bytes = options_.history_bytes;
+  return options;
+}
+
+io::Task<Result<void>> NodeBase::open_catalog(meta::ReplicatedStore& store) {
+  HANSA_CO_CHECK(co_await store.ready());
+  const auto* view = dynamic_cast<const meta::InheritedView*>(&store);
+  co_return open_catalog_now(store, view != nullptr ? view->inherited_barrier() : std::nullopt);
+}
+
+Result<void> NodeBase::open_catalog_now(meta::ReplicatedStore& store, std::optional<io::BootTime> inherited_barrier) {
+  catalog::Catalog::Read read = [&store] { return store.read(); };
+  observed_store_ = std::make_unique<ObservedStore>(store, ports_.clock, inherited_barrier);
+  HANSA_TRY(catalog_,
+            catalog::Catalog::open(*observed_store_, std::move(read), view_, ports_.clock, ports_.random, ports_.log));
+  return check_metadata_format();
+}
+
+Result<void> NodeBase::check_metadata_format() {
+  HANSA_TRY(auto view, catalog_->snapshot());
+  HANSA_TRY(const std::uint32_t format, catalog::format_of(view));
+  return catalog::check_format("the metadata", format);
+}
+
+Result<void> NodeBase::check_no_restore() {
+  HANSA_TRY(auto view, catalog_->snapshot());
+  HANSA_TRY(const auto restore, view.mod_of(catalog::restore_key));
+  if (restore != 0 && !options_.restoring) return catalog::unfinished_restore();
+  return {};
+}
+
+io::Task<Result<std::string>> NodeBase::raise_format() {
+  HANSA_CO_CHECK(co_await catalog_->barrier());
+  catalog::Planner plan = [](const catalog::Planning& planning) {
+    return plan_raise_format(planning, catalog::newest_format);
+  };
+  auto done = co_await catalog_->submit(std::move(plan));
+  if (!done) {
+    Error error = std::move(done).error();
+    if (const auto input = collect_status()) error.message = input->names.in_text(error.message);
+    co_return error;
+  }
+  const std::string newest = std::to_string(catalog::newest_format);
+  if (!done->changed) co_return "the registry already has format " + newest + ", the newest of this version";
+  co_return "raised the format to " + newest + "; versions of Hansa that lack it can no longer start";
+}
+
+Result<void> NodeBase::open_read_leases(const std::string& id, const std::string& boot,
+                                        const std::optional<registry::ClusterDependencies>& cluster) {
+  if (!options_.cluster) return {};
+  HANSA_TRY(read_leases_, read_lease::Service::open({.store = metadata(),
+                                                     .catalog = *catalog_,
+                                                     .clock = ports_.clock,
+                                                     .random = ports_.random,
+                                                     .executor = ports_.executor,
+                                                     .log = ports_.log,
+                                                     .peers = cluster ? &cluster->peers : nullptr,
+                                                     .members = cluster ? &cluster->members : nullptr,
+                                                     .node = id,
+                                                     .boot = boot},
+                                                    options_.cluster->read_lease));
+  return {};
+}
+
+void NodeBase::open_registry(const std::string& id, const std::string& boot,
+                             std::optional<registry::ClusterDependencies> cluster) {
+  counters_ = std::make_unique<maintenance::Counters>(
+      maintenance::Counters::Ports{.store = metadata(),
+                                   .catalog = *catalog_,
+                                   .clock = ports_.clock,
+                                   .log = ports_.log,
+                                   .node = id,
+                                   .boot = boot,
+                                   .early_reports = early_pull_reports(options_)});
+  registry::RegistryOptions options;
+  options.pulls = counters_.get();
+  options.recent_pulls = &recent_pulls_;
+  options.hooks = &hooks_;
+  options.secret = secret();
+  options.upload_idle_ticks = registry::upload_idle_ticks_for(maintenance::tick_length(maintenance_options()));
+  options.max_uploads = options_.max_uploads;
+  options.max_uploads_per_client = options_.max_uploads_per_client;
+  options.max_upload_bytes = options_.max_upload_bytes;
+  options.max_upload_bytes_per_client = options_.max_upload_bytes_per_client;
+  options.manifest_cache = options_.manifest_cache;
+  if (options_.cluster) options.max_staleness = options_.cluster->max_staleness;
+  registry_ = registry::make_registry(*catalog_, *plane_, ports_.random, ports_.log, std::move(options), cluster);
+  components_.emplace(
+      Components{.id = id, .plane = *plane_, .hooks = hooks_, .cluster = cluster, .cache_roster = cache_roster_});
+  std::optional<accounts::ClusterPorts> peers;
+  if (options_.cluster) {
+    peers = {.max_staleness = options_.cluster->max_staleness,
+             .peers = cluster ? &cluster->peers : nullptr,
+             .members = cluster ? &cluster->members : nullptr};
+  }
+  accounts_ = std::make_unique<accounts::Accounts>(*catalog_, ports_.random, secret(), peers);
+  if (options_.mirror) open_mirror(id, cluster);
+}
+
+cluster::PeerDispatch NodeBase::peer_verbs() {
+  cluster::PeerDispatch dispatch;
+  registry_->serve(dispatch);
+  accounts_->serve(dispatch);
+  read_leases_->serve(dispatch);
+  dispatch.on(cache_roster_.name(), std::bind_front(&LateVerb::handle, &cache_roster_));
+  if (mirror_) mirror_->serve(dispatch);
+  return dispatch;
+}
+
+void NodeBase::open_mirror(const std::string& id, const std::optional<registry::ClusterDependencies>& cluster) {
+  mirror_ = mirror::make_mirror({.registry = *registry_,
+                                 .catalog = *catalog_,
+                                 .plane = *plane_,
+                                 .clock = ports_.clock,
+                                 .random = ports_.random,
+                                 .log = ports_.log,
+                                 .cluster = cluster,
+                                 .pulls = counters_.get(),
+                                 .is_public = options_.mirror->is_public,
+                                 .hooks = &hooks_},
+                                {.secret = lasting_secret()});
+  mirror_->set_upstreams(std::exchange(options_.mirror->upstreams, {}));
+  periodic_ =
+      mirror::periodic::make_periodic({.copier = *mirror_,
+                                       .upstreams = [this] { return mirror_->upstreams(); },
+                                       .via = mirror_->via(),
+                                       .store = metadata(),
+                                       .catalog = *catalog_,
+                                       .clock = ports_.clock,
+                                       .log = ports_.log,
+                                       .node = id,
+                                       .peers = cluster ? mirror::periodic::responsive_peers(*cluster) : nullptr});
+}
+
+void NodeBase::start_mirror() {
+  if (mirror_) mirror_->start(mirror_scope_);
+}
+
+void NodeBase::start_periodic_sync() {
+  if (!periodic_scope_) periodic_->start(periodic_scope_.emplace(ports_.executor));
+}
+
+void NodeBase::start_search() {
+  if (!options_.search) return;
+  search::Options options{.path = options_.root + "/search.db",
+                          .secret = lasting_secret(),
+                          .own_threads = options_.own_metadata_thread,
+                          .on_query_thread = options_.on_search_thread,
+                          .scans = options_.search_scans};
+  if (options_.cluster) options.max_staleness = options_.cluster->max_staleness;
+  search_ = search::make_service({.store = metadata(),
+                                  .catalog = *catalog_,
+                                  .plane = *plane_,
+                                  .disk = ports_.disk,
+                                  .clock = ports_.clock,
+                                  .log = ports_.log},
+                                 std::move(options));
+  search_->start(search_scope_.emplace(ports_.executor));
+}
+
+void NodeBase::start_health(meta::ReplicatedStore* store, cluster::HealthMonitor::Peers peers,
+                            std::vector<cluster::HealthCheck> checks) {
+  if (!options_.check_health) return;
+  checks.push_back(view_check(ports_.disk, options_.root));
+  if (store != nullptr) {
+    checks.push_back(barrier_check(*store, *observed_store_));
+    checks.push_back(commit_check(*store, *observed_store_, ports_.random));
+  }
+  if (peers.members != nullptr) peers.wants_clients = [this] { return wants_clients(); };
+  health_ = std::make_unique<cluster::HealthMonitor>(ports_.clock, ports_.log, std::move(peers), std::move(checks));
+  health_->run(scope_);
+}
+
+std::string NodeBase::unready_reason() const {
+  if (!running_) return "is starting or stopping";
+  if (!wants_clients()) return std::string(cluster::not_serving);
+  return health_ ? health_->condition()->reason : std::string();
+}
+
+io::Task<void> NodeBase::end_work() {
+  if (search_scope_) co_await search_scope_->close();
+  if (periodic_scope_) co_await periodic_scope_->close();
+  if (mirror_) co_await mirror_scope_.close();
+  co_await scope_.close();
+  if (registry_) {
+    auto kept = co_await registry_->close_uploads();
+    if (!kept)
+      ports_.log.warn("failed to save empty upload sessions; their clients must restart them",
+                      {{"error", kept.error().message}});
+  }
+  if (counters_) {
+    auto put = co_await io::with_deadline(maintenance::last_flush_limit, counters_->last_flush());
+    if (!put) ports_.log.info("failed to save the latest pull counts", {{"error", put.error().message}});
+  }
+}
+
+void NodeBase::close_registry() {
+  components_.reset();
+  maintenance_.reset();
+  periodic_.reset();
+  mirror_.reset();
+  accounts_.reset();
+  registry_.reset();
+  plane_.reset();
+  counters_.reset();
+  read_leases_.reset();
+}
+
+io::Task<void> NodeBase::close_search() {
+  if (search_) co_await search_->stop();
+  search_.reset();
+}
+
+io::Task<Result<std::string>> NodeBase::cluster_status() {
+  HANSA_CO_TRY(const auto input, collect_status());
+  co_return cluster::status_json(input);
+}
+
+HealthSummary NodeBase::health() {
+  std::map<std::string, bool> faults;
+  if (const auto condition = health_ ? health_->condition() : nullptr) {
+    for (const auto& [ability, state] : condition->abilities) faults.emplace(to_string(ability), !state.error.empty());
+  }
+  const auto input = collect_status();
+  if (!input) return {.faults = std::move(faults)};
+  const auto share = input->blobs.shares.find(input->self);
+  return {.health = cluster::health_of(*input),
+          .under_replicated_blobs = cluster::under_replicated_blobs(*input),
+          .replicas = input->layout.replicas,
+          .unavailable_blobs = cluster::unavailable_blobs(*input),
+          .assigned_bytes = share == input->blobs.shares.end() ? 0 : share->second.bytes,
+          .faults = std::move(faults)};
+}
+
+Status NodeBase::status() {
+  Status status;
+  if (status.ready = ready(); !running_) return status;
+  status.uploads = registry_->open_uploads();
+  status.refused_uploads = registry_->refused_uploads();
+  status.swept_records = maintenance_->collector().swept_records();
+  status.swept_blobs = maintenance_->collector().swept_blobs();
+  status.last_collection = maintenance_->collector().last_cycle();
+  status.expired_tags = maintenance_->retention().expired_tags();
+  status.missing_blobs = maintenance_->scrubber().missing_blobs();
+  status.scrubbed_bytes = maintenance_->scrubber().scrubbed_bytes();
+  status.since_scrub = maintenance_->scrubber().time_since_scrub();
+  if (read_leases_) status.read_leases = read_leases_->statistics();
+  add_status(status);
+  if (auto view = catalog_->snapshot()) {
+    if (auto totals = view->totals()) {
+      status.repositories = totals->repositories;
+      status.manifests = totals->manifests;
+    }
+  }
+  if (auto space = ports_.disk.space(options_.root)) {
+    status.disk_total = space->total;
+    status.disk_available = space->available;
+  }
+  return status;
+}
+
+}  // namespace hansa::node

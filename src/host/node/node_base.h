@@ -1,0 +1,144 @@
+// NodeBase has the parts that every deployment shares: the catalog, the registry service, maintenance and pull counts.
+// A subclass provides the metadata store and the blob plane, and decides the order of startup and shutdown. Private to
+// this module.
+#pragma once
+
+#include <atomic>
+#include <functional>
+#include <memory>
+#include <optional>
+#include <string>
+#include <utility>
+
+#include "base/io/scope.h"
+#include "catalog/catalog.h"
+#include "cluster/read_lease/service.h"
+#include "cluster/status/health_monitor.h"
+#include "extensions/accounts/accounts.h"
+#include "extensions/search/service.h"
+#include "host/node/components.h"
+#include "host/node/node.h"
+#include "host/node/observed_store.h"
+#include "registry/maintenance/maintenance.h"
+#include "registry/maintenance/stats/counters.h"
+#include "registry/service.h"
+
+namespace hansa::node {
+
+class NodeBase : public Node {
+ public:
+  // Starts the node. stop() must be awaited even if this fails.
+  virtual io::Task<Result<void>> open() = 0;
+  // Starts the search index if the options ask for one. Call it after open() has succeeded.
+  void start_search();
+
+  registry::Registry& registry() override { return *registry_; }
+  mirror::Mirror* mirror() override { return mirror_.get(); }
+  mirror::periodic::Periodic* periodic_sync() override { return periodic_.get(); }
+  void start_periodic_sync() override;
+  catalog::Catalog& catalog() override { return *catalog_; }
+  const Components& components() override { return *components_; }
+  accounts::Accounts& accounts() override { return *accounts_; }
+  search::Service* search() override { return search_.get(); }
+  io::Task<void> await_uploads(io::Duration limit) override { return registry_->await_uploads(limit); }
+  io::Task<Result<blob::ScrubReport>> scrub(std::function<void(const blob::ScrubReport&)> progress,
+                                            std::uint64_t rate) override {
+    return maintenance_->scrubber().scrub(std::move(progress), rate);
+  }
+  io::Task<Result<void>> collect() override { return maintenance_->collector().collect(); }
+  io::Task<Result<void>> collect_dry_run(std::function<void(const std::string&)> report) override {
+    return maintenance_->collector().dry_run(std::move(report));
+  }
+  io::Task<Result<maintenance::RestoreReport>> undo_collection(
+      std::optional<oci::RepositoryName> only, std::function<void(const std::string&)> report) override {
+    return maintenance_->gc_restore().restore(std::move(only), std::move(report));
+  }
+  Status status() override;
+  io::Task<Result<std::string>> cluster_status() override;
+  HealthSummary health() override;
+  std::string unready_reason() const override;
+
+ protected:
+  NodeBase(Ports ports, Options options)
+      : ports_(std::move(ports)),
+        options_(std::move(options)),
+        scope_(ports_.executor),
+        mirror_scope_(ports_.executor) {}
+
+  // Returns a value that identifies the registry and signs nothing, so it need not change when secret() is rotated.
+  virtual std::string lasting_secret() const { return secret().current; }
+  virtual Result<cluster::StatusInput> collect_status() = 0;
+  virtual bool wants_clients() const = 0;  // Returns false while the node drains or is not a member.
+  // Adds the figures that depend on the deployment. Called only while the node is running.
+  virtual void add_status(Status& status) = 0;
+
+  // Returns a registration with the version and, in a cluster, the addresses and the shared settings.
+  catalog::NodeRecord node_record() const;
+  maintenance::Options maintenance_options() const;
+  meta::etcd::StoreOptions etcd_options() const;
+  // Waits for the store and opens the catalog on it.
+  io::Task<Result<void>> open_catalog(meta::ReplicatedStore& store);
+  // Does not wait. The limit on stale reads counts from `inherited_barrier`; see meta::InheritedView.
+  Result<void> open_catalog_now(meta::ReplicatedStore& store, std::optional<io::BootTime> inherited_barrier);
+  // Fails with ErrorCode::unsupported if this version lacks the format of the catalog.
+  Result<void> check_metadata_format();
+  // Fails with ErrorCode::precondition if the catalog is that of an unfinished restore, unless Options::restoring.
+  Result<void> check_no_restore();
+  // Raises the format of the catalog to the newest of this version, and returns the answer for the operator.
+  io::Task<Result<std::string>> raise_format();
+  // Attaches read leases to the catalog if the metadata store is remote. No commit that clients can observe may precede
+  // it. The arguments are those of open_registry().
+  Result<void> open_read_leases(const std::string& id, const std::string& boot,
+                                const std::optional<registry::ClusterDependencies>& cluster);
+  // Creates the pull counters, the registry on plane_, the accounts and the mirror. `boot` identifies this run of node
+  // `id`.
+  void open_registry(const std::string& id, const std::string& boot,
+                     std::optional<registry::ClusterDependencies> cluster);
+  // Returns the handlers of the peer verbs of the registry, the accounts, the read leases and the mirror.
+  cluster::PeerDispatch peer_verbs();
+  // Lets the mirror, if there is one, accept requests. Call it on the executor.
+  void start_mirror();
+  // Starts the health checks if the options ask for them. It adds those of the view and of `store`, which is null on
+  // a single node. Call it on the executor, as the last step of open().
+  void start_health(meta::ReplicatedStore* store, cluster::HealthMonitor::Peers peers,
+                    std::vector<cluster::HealthCheck> checks);
+  // Ends the background tasks and saves what they leave. The stores must still be open.
+  io::Task<void> end_work();
+  // Destroys the registry and its jobs, which releases their leases. The stores must still be open.
+  void close_registry();
+  // Call it after the metadata store was closed, so that the cursor of the index includes the store's last commit.
+  io::Task<void> close_search();
+
+  Ports ports_;
+  Options options_;
+  catalog::View view_;
+  // These depend on the subclass's stores, so its stop() must destroy them first.
+  std::unique_ptr<ObservedStore> observed_store_;  // Null on a single node.
+  std::unique_ptr<catalog::Catalog> catalog_;
+  std::unique_ptr<read_lease::Service> read_leases_;  // Null on a single node.
+  std::unique_ptr<maintenance::Counters> counters_;
+  catalog::RecentPulls recent_pulls_;
+  std::unique_ptr<registry::BlobPlane> plane_;
+  std::unique_ptr<registry::RegistryService> registry_;
+  std::unique_ptr<accounts::Accounts> accounts_;
+  std::unique_ptr<mirror::Mirror> mirror_;
+  std::unique_ptr<mirror::periodic::Periodic> periodic_;
+  std::unique_ptr<maintenance::Maintenance> maintenance_;
+  std::unique_ptr<cluster::HealthMonitor> health_;  // Null without Options::check_health. It lasts beyond stop().
+  io::TaskScope scope_;
+  std::atomic<bool> running_ = false;  // From the end of open() until stop().
+
+ private:
+  void open_mirror(const std::string& id, const std::optional<registry::ClusterDependencies>& cluster);
+
+  registry::Hooks hooks_;
+  LateVerb cache_roster_{"cache.roster"};
+  std::optional<Components> components_;
+  std::unique_ptr<search::Service> search_;
+  // These close before scope_, in which the blob plane works.
+  io::TaskScope mirror_scope_;
+  std::optional<io::TaskScope> periodic_scope_;  // Set by start_periodic_sync().
+  std::optional<io::TaskScope> search_scope_;    // Set by start_search().
+};
+
+}  // namespace hansa::node

@@ -1,0 +1,273 @@
+#include "host/node/view_exchange.h"
+
+#include <algorithm>
+#include <charconv>
+#include <map>
+#include <nlohmann/json.hpp>
+#include <optional>
+#include <set>
+#include <vector>
+
+#include "base/io/wait.h"
+#include "cluster/membership/scaling.h"
+#include "store/meta/sqlite/replica.h"
+
+namespace hansa::node {
+namespace {
+
+constexpr std::size_t piece_bytes = 256 * KiB;
+constexpr std::string_view copy_prefix = "view-copy-";
+constexpr std::size_t copy_name_bytes = 8;
+constexpr std::size_t max_question_bytes = 16 * KiB;
+
+// Streams a file with reads on the disk pool. The file is already unlinked, so its space is freed even if the process
+// crashes.
+class FileSource final : public io::ByteSource {
+ public:
+  FileSource(std::unique_ptr<io::File> file, std::atomic<std::size_t>& count) : file_(std::move(file)), count_(count) {}
+  ~FileSource() override { --count_; }
+  io::Task<Result<std::size_t>> read(Bytes out) override {
+    auto work = [this, out] { return file_->read(at_, out.first(std::min(out.size(), piece_bytes))); };
+    HANSA_CO_TRY(const std::size_t got, co_await io::blocking(io::Pool::disk, std::move(work)));
+    at_ += got;
+    co_return got;
+  }
+
+ private:
+  std::unique_ptr<io::File> file_;
+  std::atomic<std::size_t>& count_;
+  std::uint64_t at_ = 0;
+};
+
+nlohmann::json json_of(const meta::ViewSums& sums) {
+  nlohmann::json json = {{"head", sums.head_version}, {"revision", sums.revision}, {"sums", nlohmann::json::object()}};
+  for (const auto& [prefix, sum] : sums.sums) json["sums"][prefix] = sum;
+  return json;
+}
+
+// Keys are hex-encoded, because they may contain bytes that JSON strings cannot.
+std::optional<std::string> key_in(const nlohmann::json& json, const char* name) {
+  const auto field = json.find(name);
+  if (field == json.end() || !field->is_string()) return std::nullopt;
+  const auto& text = field->get_ref<const std::string&>();
+  if (text.size() % 2 != 0) return std::nullopt;
+  std::string key;
+  for (const char* at = text.data(); at != text.data() + text.size(); at += 2) {
+    std::uint8_t byte = 0;
+    if (std::from_chars(at, at + 2, byte, 16).ptr != at + 2) return std::nullopt;
+    key += static_cast<char>(byte);
+  }
+  return key;
+}
+
+}  // namespace
+
+std::string encode_sums(const meta::ViewSums& sums) {
+  return json_of(sums).dump();
+}
+
+Result<meta::ViewSums> decode_sums(std::string_view text) {
+  const auto json = nlohmann::json::parse(text, nullptr, false);
+  meta::ViewSums out;
+  const bool understood = json.is_object() && json.contains("head") && json["head"].is_number_unsigned() &&
+                          json.contains("revision") && json["revision"].is_number_unsigned() && json.contains("sums") &&
+                          json["sums"].is_object();
+  if (!understood) return make_error(ErrorCode::corrupt, "a peer sent malformed view checksums");
+  out.head_version = json["head"].get<std::uint64_t>();
+  out.revision = json["revision"].get<std::uint64_t>();
+  for (const auto& [prefix, sum] : json["sums"].items()) {
+    if (sum.is_string()) out.sums.emplace_back(prefix, sum.get<std::string>());
+  }
+  return out;
+}
+
+std::string encode_part_request(const ViewPartRequest& question) {
+  auto json = json_of(question.sums);
+  json["after"] = hex_encode(as_bytes(question.part.after));
+  json["to"] = hex_encode(as_bytes(question.part.to));
+  return json.dump();
+}
+
+Result<ViewPartRequest> decode_part_request(std::string_view text) {
+  const auto malformed = [] { return make_error(ErrorCode::invalid, "malformed view.part request"); };
+  if (text.size() > max_question_bytes) return malformed();
+  auto sums = decode_sums(text);
+  if (!sums) return malformed();
+  const auto json = nlohmann::json::parse(text, nullptr, false);
+  auto after = key_in(json, "after");
+  auto to = key_in(json, "to");
+  if (!after || !to || (!to->empty() && *to <= *after)) return malformed();
+  return ViewPartRequest{.part = {.after = *std::move(after), .to = *std::move(to), .limit = view_part_records},
+                         .sums = *std::move(sums)};
+}
+
+std::vector<std::string> differing(const meta::ViewSums& mine, const meta::ViewSums& theirs) {
+  std::vector<std::string> out;
+  if (mine.head_version != theirs.head_version || mine.head_version == 0) return out;
+  std::map<std::string, std::pair<std::string, std::string>> both;
+  for (const auto& [prefix, sum] : mine.sums) both[prefix].first = sum;
+  for (const auto& [prefix, sum] : theirs.sums) both[prefix].second = sum;
+  for (const auto& [prefix, pair] : both) {
+    if (pair.first != pair.second) out.push_back(prefix);
+  }
+  return out;
+}
+
+bool should_reload(const std::string& self, const meta::ViewSums& mine,
+                   const std::map<std::string, meta::ViewSums>& theirs, bool differed_before) {
+  std::size_t agreeing = 1;
+  // Counts the differing peers by their checksums.
+  std::map<std::vector<std::pair<std::string, std::string>>, std::size_t> others;
+  bool first = true;  // Whether this member's id is lower than those of all differing peers.
+  for (const auto& [id, sums] : theirs) {
+    if (sums.head_version != mine.head_version || mine.head_version == 0) continue;
+    if (differing(mine, sums).empty()) {
+      ++agreeing;
+      continue;
+    }
+    ++others[sums.sums];
+    first = first && self < id;
+  }
+  std::size_t largest_other = 0;
+  for (const auto& [sums, count] : others) largest_other = std::max(largest_other, count);
+  if (largest_other != agreeing) return largest_other > agreeing;
+  return first || differed_before;
+}
+
+std::string ViewCursor::after() const {
+  const MutexLock guard(mutex_);
+  return after_;
+}
+
+bool ViewCursor::differed() const {
+  const MutexLock guard(mutex_);
+  return differed_;
+}
+
+void ViewCursor::compared(const std::string& after, const std::string& last, bool differs) {
+  const MutexLock guard(mutex_);
+  differed_ = differs;
+  if (differs) {
+    after_ = after;
+  } else if (after_ == after) {  // Otherwise a peer has pointed to another range meanwhile.
+    after_ = last;
+  }
+}
+
+void ViewCursor::peer_found_difference(const std::string& after) {
+  const MutexLock guard(mutex_);
+  if (!differed_) after_ = after;
+}
+
+void ViewExchange::remove_leftovers(io::Disk& disk, const std::string& directory) {
+  const auto entries = disk.list(directory);
+  if (!entries) return;
+  for (const auto& entry : *entries) {
+    if (entry.name.starts_with(copy_prefix)) static_cast<void>(disk.remove(directory + "/" + entry.name).has_value());
+  }
+}
+
+ViewExchange::ViewExchange(io::Disk& disk, io::Random& random, Logger& log, io::PeerNetwork& peers,
+                           const cluster::Membership& members, meta::ReplicatedStore& store, std::string directory)
+    : disk_(disk),
+      random_(random),
+      log_(log),
+      peers_(peers),
+      members_(members),
+      store_(store),
+      directory_(std::move(directory)) {}
+
+void ViewExchange::serve(cluster::PeerDispatch& dispatch) {
+  dispatch.on("view.copy", [this](io::NodeId, io::PeerRequest) { return answer_copy(); });
+  dispatch.on("view.part", [this](io::NodeId, io::PeerRequest request) { return answer_part(std::move(request)); });
+}
+
+io::Task<Result<io::PeerResponse>> ViewExchange::answer_copy() {
+  if (copies_.fetch_add(1) >= max_view_copies) {
+    --copies_;
+    co_return make_error(ErrorCode::too_many,
+                         "this member is already sending its view to other peers; try another member");
+  }
+  const std::string path = directory_ + "/" + std::string(copy_prefix) + random_.hex(copy_name_bytes) + ".db";
+  auto copy = [this, &path]() -> Result<std::unique_ptr<io::File>> {
+    Result<std::unique_ptr<io::File>> file = make_error(ErrorCode::internal, "not copied");
+    const auto copied = store_.copy_view(path);
+    file = copied ? disk_.open(path, io::OpenMode::read) : Result<std::unique_ptr<io::File>>(copied.error());
+    meta::sqlite::Replica::remove_files(disk_, path);
+    return file;
+  };
+  auto file = co_await io::blocking(io::Pool::maintenance, std::move(copy));
+  if (!file) {
+    --copies_;
+    co_return std::move(file).error();
+  }
+  const meta::Revision revision = store_.health().applied;
+  co_return io::PeerResponse{.result = R"({"revision":)" + std::to_string(revision) + "}",
+                             .body = std::make_shared<FileSource>(std::move(*file), copies_)};
+}
+
+io::Task<Result<io::PeerResponse>> ViewExchange::answer_part(io::PeerRequest request) {
+  HANSA_CO_TRY(const auto asked, decode_part_request(request.arguments));
+  auto work = [this, &asked] { return store_.sums(asked.part); };
+  HANSA_CO_TRY(const auto sums, co_await io::blocking(io::Pool::maintenance, std::move(work)));
+  if (!differing(sums, asked.sums).empty()) cursor_.peer_found_difference(asked.part.after);
+  co_return io::PeerResponse{.result = encode_sums(sums), .body = nullptr};
+}
+
+io::Task<void> ViewExchange::compare_loop() {
+  while (true) {
+    auto slept = co_await io::sleep_for(compare_views_every);
+    if (!slept) co_return;
+    auto compared = co_await compare();
+    if (compared) continue;
+    if (compared.error().code == ErrorCode::cancelled) co_return;
+    log_.warn("failed to compare this node's view of the metadata with its peers",
+              {{"error", compared.error().message}});
+  }
+}
+
+io::Task<Result<meta::ViewSums>> ViewExchange::ask(io::NodeId peer, std::string question) {
+  auto call = peers_.call(std::move(peer), {.verb = "view.part", .arguments = std::move(question), .body = nullptr});
+  HANSA_CO_TRY(const auto answer, co_await io::with_deadline(view_sums_deadline, std::move(call)));
+  co_return decode_sums(answer.result);
+}
+
+io::Task<Result<void>> ViewExchange::compare() {
+  const meta::sqlite::SumRange part{.after = cursor_.after(), .to = {}, .limit = view_part_records};
+  auto work = [this, &part] { return store_.sums(part); };
+  HANSA_CO_TRY(const auto mine, co_await io::blocking(io::Pool::maintenance, std::move(work)));
+  if (mine.head_version == 0) co_return Result<void>{};  // The view changed while it was read.
+  const std::string question = encode_part_request({.part = {.after = part.after, .to = mine.last}, .sums = mine});
+  std::map<std::string, meta::ViewSums> theirs;
+  const auto members = members_.members();
+  for (const cluster::MemberState* member : cluster::some_peers(members, members_.self(), comparisons_++)) {
+    if (!member->alive) continue;
+    auto sums = co_await ask(member->id, question);  // Errors are ignored, because liveness is monitored elsewhere.
+    if (!sums && sums.error().code == ErrorCode::cancelled) co_return sums.error();
+    if (sums && sums->head_version == mine.head_version) theirs[member->id.value()] = *std::move(sums);
+  }
+  if (theirs.empty()) co_return Result<void>{};  // Try the same range again next time.
+  std::string peers;
+  std::set<std::string> records;
+  for (const auto& [id, sums] : theirs) {
+    const auto prefixes = differing(mine, sums);
+    if (prefixes.empty()) continue;
+    ++differences_;
+    peers += (peers.empty() ? "" : ", ") + id;
+    records.insert(prefixes.begin(), prefixes.end());
+  }
+  const bool load = !peers.empty() && should_reload(members_.self().value(), mine, theirs, cursor_.differed());
+  cursor_.compared(part.after, mine.last, !peers.empty());
+  if (peers.empty()) co_return Result<void>{};
+  std::string names;
+  for (const auto& prefix : records) names += (names.empty() ? "" : ", ") + prefix;
+  log_.error(
+      load ? "this node's view of the metadata differs from a peer's at the same version; reloading this node's view"
+           : "this node's view of the metadata differs from a peer's at the same version; the peer is expected to "
+             "reload its view",
+      {{"peers", peers}, {"key_prefixes", names}, {"head_version", mine.head_version}});
+  if (load) store_.resync("the view differs from that of " + peers + " in " + names);
+  co_return Result<void>{};
+}
+
+}  // namespace hansa::node

@@ -1,0 +1,48 @@
+// GuardedClient applies the one policy for requests to addresses that another server has named: the targets of
+// redirects, token services, and the endpoints of discovery documents. See docs/design/outgoing-http.md.
+//
+// Thread safety: may be used from any executor.
+#pragma once
+
+#include <atomic>
+#include <string>
+#include <vector>
+
+#include "base/io/http_client.h"
+#include "net/cloud/url_reference.h"
+
+namespace hansa::cloud {
+
+// What the configuration says about one service.
+struct OutgoingPolicy {
+  std::vector<std::string> origins;  // Of its configured URLs, in the form of Url::origin.
+  bool verifies_tls = true;
+  std::vector<std::string> allowed_hosts = {};  // Results of host_and_port().
+  std::string key = {};                         // The configuration key of `allowed_hosts`, for messages.
+};
+
+// Returns "host:port" in lower case, with the scheme's default port written out.
+std::string host_and_port(const Url& url);
+
+// Returns which addresses `target` may have. `service_address` is the class of the configured server's own address.
+io::AddressClass deepest_address_for(const Url& target, const OutgoingPolicy& policy, io::AddressClass service_address);
+
+// Fails with ErrorCode::precondition unless the service may send its clients' credentials to `endpoint`.
+Result<void> check_credentials_endpoint(const Url& endpoint, const OutgoingPolicy& policy);
+
+class GuardedClient final : public io::HttpClient {
+ public:
+  // `http` must outlive this object.
+  GuardedClient(io::HttpClient& http, OutgoingPolicy policy) : http_(http), policy_(std::move(policy)) {}
+
+  // A forbidden address is ErrorCode::precondition, with a message that says how to allow it.
+  io::Task<Result<io::HttpAnswer>> send(io::HttpExchange request) override;
+  const OutgoingPolicy& policy() const { return policy_; }
+
+ private:
+  io::HttpClient& http_;
+  const OutgoingPolicy policy_;
+  std::atomic<io::AddressClass> service_address_ = io::AddressClass::public_network;  // As of its last answer.
+};
+
+}  // namespace hansa::cloud

@@ -1,0 +1,25 @@
+// The time formats of cloud services, in UTC and whole seconds.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "base/io/time.h"
+
+namespace hansa::cloud {
+
+std::int64_t unix_seconds(io::WallTime time);
+// Returns "20261124T032500Z".
+std::string format_basic_time(io::WallTime time);
+// Returns "2026-11-24T03:25:00Z".
+std::string format_rfc3339(io::WallTime time);
+// Returns "Tue, 24 Nov 2026 03:25:00 GMT".
+std::string format_http_date(io::WallTime time);
+
+// Accepts an offset from UTC, and ignores fractions of a second.
+std::optional<io::WallTime> parse_rfc3339(std::string_view text);
+std::optional<io::WallTime> parse_http_date(std::string_view text);
+
+}  // namespace hansa::cloud

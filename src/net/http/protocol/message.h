@@ -1,0 +1,128 @@
+// The request and response types that handlers use. They are independent of OCI. This header must not include Boost or
+// socket headers.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <variant>
+#include <vector>
+
+#include "base/client_certificate.h"
+#include "base/io/byte_source.h"
+#include "base/io/task.h"
+#include "base/result.h"
+
+namespace hansa::http {
+
+enum class Method : std::uint8_t { get, head, post, put, patch, del, options, other };
+std::string_view to_string(Method method);
+
+// Header fields in order of arrival. Names are case-insensitive.
+class Headers {
+ public:
+  void add(std::string name, std::string value) { fields_.emplace_back(std::move(name), std::move(value)); }
+  void set(std::string_view name, std::string value);  // Replaces all fields with this name.
+  void reserve(std::size_t count) { fields_.reserve(count); }
+  // Returns the first value of the field.
+  std::optional<std::string_view> get(std::string_view name) const;
+  std::vector<std::string_view> all(std::string_view name) const;
+  const std::vector<std::pair<std::string, std::string>>& fields() const { return fields_; }
+
+ private:
+  std::vector<std::pair<std::string, std::string>> fields_;
+};
+
+// Percent-decoded query parameters, in order. '+' is not decoded to a space, because digests and tags contain no
+// spaces. A name or value with a malformed escape stays as it was sent, so it matters only to a handler that reads it.
+class Query {
+ public:
+  static Query parse(std::string_view text);
+  std::optional<std::string_view> get(std::string_view name) const;  // Returns the first value.
+  std::vector<std::string_view> all(std::string_view name) const;
+  bool has(std::string_view name) const { return get(name).has_value(); }
+
+ private:
+  std::vector<std::pair<std::string, std::string>> fields_;
+};
+
+struct Connection {
+  std::string client;  // The remote IP address. IPv4 is in dotted form, even on a dual-stack listener.
+  std::uint16_t client_port = 0;
+  bool tls = false;
+  // The client certificate, verified against TlsFiles::client_ca. Null if the client sent none.
+  std::shared_ptr<const ClientCertificate> certificate;
+  std::string_view tls_version = {};  // "1.2" or "1.3" in static storage, or empty without TLS.
+};
+
+// How a cache node reached this server with the request of one of its clients.
+struct Relay {
+  std::string address;
+  std::vector<std::string> forwarded_for;  // The elements of X-Forwarded-For.
+  std::string_view tls_version;            // As in Connection.
+};
+
+struct Request {
+  Method method = Method::get;
+  std::string target;  // The path and query as sent, without the scheme and host of an absolute URL. "*" for OPTIONS *.
+  // The path split at '/', each segment percent-decoded on its own, so that %2F never becomes a separator. "/v2/" is
+  // {"v2", ""}.
+  std::vector<std::string> segments;
+  Query query;
+  Headers headers;
+  std::optional<std::uint64_t> content_length;  // Absent if the body is chunked or there is none.
+  bool chunked = false;
+  Connection connection;
+  // Set if `connection` is only what a cache node says about its client.
+  std::shared_ptr<const Relay> relay = nullptr;
+  // Streams the body from the socket. Never null in a handler. The first read sends "100 Continue" if the client
+  // expects it. After the handler returns, the server discards a limited amount of unread data or closes the
+  // connection. Reads fail with invalid for bad chunk framing, disconnected for a truncated body, and timeout for a
+  // stalled one.
+  io::ByteSource* body = nullptr;
+  // Stops counting this connection against the limits of its client. A handler calls it once it has authenticated
+  // another member of the cluster. Null if the request did not come from a server.
+  std::function<void()> exempt_from_client_limits = nullptr;
+
+  std::string_view path() const;  // Returns the target without the query.
+};
+
+// A range of a file, sent with sendfile where possible. `keep` owns whatever keeps the descriptor open.
+//
+// The file is sent in pieces of at most 512 KiB that end at multiples of that size. The server awaits `prepare` with
+// the file offset of each piece before sending it, which lets the caller verify the data. If `prepare` fails for the
+// first piece, the response is 503. A later failure resets the connection.
+struct FileBody {
+  int descriptor = -1;
+  std::uint64_t offset = 0;
+  std::uint64_t length = 0;
+  std::shared_ptr<void> keep;
+  std::function<io::Task<Result<void>>(std::uint64_t offset, std::uint64_t length)> prepare;
+  // If nonzero, caps the first piece, so that a response whose data is still arriving starts early.
+  std::uint64_t first_piece = 0;
+};
+
+// A body read from a source. Without `length` it is sent chunked, or delimited by closing the connection for HTTP/1.0.
+// If the source fails or ends before `length`, the connection is reset.
+struct StreamBody {
+  std::shared_ptr<io::ByteSource> source;
+  std::optional<std::uint64_t> length;
+};
+
+using Body = std::variant<std::monostate, std::string, std::shared_ptr<const std::string>, FileBody, StreamBody,
+                          std::vector<std::variant<std::string, FileBody>>>;  // The vector is for multipart/byteranges.
+
+struct Response {
+  int status = 200;
+  Headers headers;  // The server sets Content-Length, Transfer-Encoding, Connection and Date itself.
+  Body body;
+  // For a HEAD response with an empty `body`, the Content-Length that GET would return.
+  std::optional<std::uint64_t> head_length;
+  bool close = false;  // Closes the connection after this response.
+};
+
+}  // namespace hansa::http

@@ -1,0 +1,137 @@
+#include "net/http/server/loop_state.h"
+
+#include "base/mutex.h"
+#include "net/http/protocol/text.h"
+#include "net/http/server/session.h"
+
+namespace hansa::http {
+namespace {
+
+// If the per-client connection limit was raised above the default, a client may also use all files.
+std::size_t files_per_client(const Limits& limits) {
+  if (limits.files == 0 || limits.connections_per_client == 0) return 0;
+  return limits.connections_per_client > default_client_quota(limits.connections) ? limits.files
+                                                                                  : default_client_quota(limits.files);
+}
+
+}  // namespace
+
+ServerState::ServerState(ServerOptions o, Handler h, Logger& l)
+    : options(std::move(o)),
+      handler(std::move(h)),
+      log(l),
+      clock(io::asio::real_clock()),
+      clients_(options.limits.connections_per_client, options.limits.connections),
+      files_(files_per_client(options.limits), options.limits.files) {}
+
+ServerState::~ServerState() = default;
+
+std::shared_ptr<TlsContext> ServerState::current_tls() {
+  const MutexLock lock(tls_lock);
+  return tls;
+}
+
+std::size_t ServerState::open_connections() const {
+  std::size_t sum = 0;
+  for (const auto& loop : loops) sum += loop->open.load(std::memory_order_relaxed);
+  return sum;
+}
+
+Admission ServerState::admit(const std::string& client) {
+  MutexLock lock(clients_lock_);
+  const Decision decision = take_connection(client);
+  lock.unlock();
+  return record(decision, client);
+}
+
+void ServerState::leave(const std::string& client) {
+  const MutexLock lock(clients_lock_);
+  clients_.release(client);
+  release_file(client);
+}
+
+Admission ServerState::admit_request(const std::string& client) {
+  if (options.limits.files == 0) return Admission::admitted;
+  MutexLock lock(clients_lock_);
+  const Decision decision = take_file(client);
+  lock.unlock();
+  return record(decision, client);
+}
+
+void ServerState::leave_request(const std::string& client) {
+  if (options.limits.files == 0) return;
+  const MutexLock lock(clients_lock_);
+  release_file(client);
+}
+
+void ServerState::exempt(const std::string& client) {
+  const MutexLock lock(clients_lock_);
+  clients_.release(client);
+  files_.release(client, options.limits.files == 0 ? 1 : 2);
+}
+
+ServerState::Decision ServerState::take_connection(const std::string& client) {
+  const Limits& limits = options.limits;
+  if (open_connections() >= limits.connections) return {Admission::server_full, "connections", limits.connections};
+  if (!clients_.take(client)) return {Admission::client_full, "connections", limits.connections_per_client};
+  const Decision socket = take_file(client);
+  if (socket.admission != Admission::admitted) clients_.release(client);
+  return socket;
+}
+
+ServerState::Decision ServerState::take_file(const std::string& client) {
+  const std::size_t limit = options.limits.files;
+  if (limit != 0 && files_taken_ >= limit) return {Admission::server_full, "open files", limit};
+  if (!files_.take(client)) return {Admission::client_full, "open files", files_.limit()};
+  ++files_taken_;
+  return {};
+}
+
+void ServerState::release_file(const std::string& client) {
+  files_.release(client);
+  --files_taken_;
+}
+
+Admission ServerState::record(Decision decision, const std::string& client) {
+  if (decision.admission == Admission::admitted) return decision.admission;
+  const bool by_client = decision.admission == Admission::client_full;
+  MutexLock lock(clients_lock_);
+  const auto count = (by_client ? client_full_log_ : server_full_log_).count(clock->boot());
+  lock.unlock();
+  refused.fetch_add(1, std::memory_order_relaxed);
+  if (by_client) refused_clients.fetch_add(1, std::memory_order_relaxed);
+  if (count) {
+    log.warn(by_client ? "refused connections because a client reached its limit"
+                       : "refused connections because the server reached its limit",
+             {{"client", client}, {"limit", decision.limit}, {"resource", decision.resource}, {"count", *count}});
+  }
+  return decision.admission;
+}
+
+LoopState::LoopState(ServerState& s, io::asio::Loop& l, io::Executor& e)
+    : LoopContext(l, e, s.options.limits, s.options.traffic, [this] { cancel_abandoned(); }),
+      server(s),
+      acceptors(e),
+      connections(e) {}
+
+void LoopState::wake_idle() {
+  // An interrupted wait resumes through a posted handler, so no session is removed during this loop.
+  for (Session* session : sessions_) session->drain();
+}
+
+void LoopState::cancel_abandoned() {
+  if (!limits.abandoned_timeout) return;
+  // As above, a cancelled task resumes through a posted handler.
+  for (Session* session : sessions_) session->cancel_if_abandoned();
+}
+
+std::string_view LoopState::date() {
+  const auto second = std::chrono::duration_cast<std::chrono::seconds>(server.clock->wall().time_since_epoch()).count();
+  if (second != date_second_) {
+    date_second_ = second;
+    date_ = http_date(second);
+  }
+  return date_;
+}
+
+}  // namespace hansa::http

@@ -1,0 +1,44 @@
+// Limits the rate of requests. As in zot, each client address and each path is counted on its own, so that a pull of
+// many layers passes while a client that polls is slowed down. A client may send one second's requests at once.
+#pragma once
+
+#include <cstddef>
+#include <unordered_map>
+#include <utility>
+
+#include "base/io/time.h"
+#include "base/mutex.h"
+#include "net/http/protocol/message.h"
+#include "net/http/server/rate_limits.h"
+
+namespace hansa::http {
+
+// Counters that are started within one second. Requests that would need a further one pass uncounted, because refusing
+// them would let one client lock out all others.
+inline constexpr std::size_t max_rate_counters = 65536;
+
+// Thread-safe.
+class RateLimiter {
+ public:
+  explicit RateLimiter(RateLimits limits) : limits_(std::move(limits)) {}
+
+  // Returns false if `request` exceeds a limit. It is then not counted.
+  bool admit(const Request& request, io::MonotonicTime now);
+
+ private:
+  // Maps a hash of the client, path and method to the time when its allowance is full again, which is at most a
+  // second after its last request.
+  using Counters = std::unordered_map<std::size_t, io::MonotonicTime>;
+
+  io::MonotonicTime full_at(std::size_t key, io::MonotonicTime now) const HANSA_REQUIRES(mutex_);
+  void store(std::size_t key, io::MonotonicTime time) HANSA_REQUIRES(mutex_);
+
+  const RateLimits limits_;
+  Mutex mutex_;
+  // At most once a second, `recent_` replaces `older_`, whose counters have all run out by then.
+  Counters recent_ HANSA_GUARDED_BY(mutex_);
+  Counters older_ HANSA_GUARDED_BY(mutex_);
+  io::MonotonicTime rotated_ HANSA_GUARDED_BY(mutex_);
+};
+
+}  // namespace hansa::http

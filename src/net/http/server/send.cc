@@ -1,0 +1,194 @@
+// Implements send_response() from response.h.
+#include <fcntl.h>
+#include <sys/uio.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <array>
+#include <cerrno>
+#include <vector>
+
+#include "base/io/wait.h"
+#include "net/http/server/response.h"
+#include "net/http/transport/outgoing.h"
+
+namespace hansa::http {
+namespace {
+
+using Sent = Result<void>;
+
+// Returns the length of the piece at `offset`. Pieces end at multiples of file_piece.
+std::uint64_t piece_at(std::uint64_t offset, std::uint64_t left) {
+  return std::min(left, file_piece - offset % file_piece);
+}
+
+std::uint64_t first_piece(const FileBody& file) {
+  const std::uint64_t length = piece_at(file.offset, file.length);
+  return file.first_piece == 0 ? length : std::min(length, file.first_piece);
+}
+
+// Returns true if the last page of the range is in the page cache, or if the file system cannot tell.
+bool is_cached(int file, std::uint64_t offset, std::uint64_t length) {
+  std::byte last{};
+  const iovec place{&last, 1};
+  const auto at = static_cast<off_t>(offset + length - 1);
+  return ::preadv2(file, &place, 1, at, RWF_NOWAIT) >= 0 || errno != EAGAIN;
+}
+
+// Loads a range into the page cache on the disk pool, so that sendfile does not block the loop.
+io::Task<void> warm(int file, std::uint64_t offset, std::uint64_t length) {
+  if (is_cached(file, offset, length)) co_return;
+  auto read = [file, offset, length] {
+    ::readahead(file, static_cast<off64_t>(offset), length);
+    std::array<std::byte, 4096> page{};
+    for (std::uint64_t at = 0; at < length; at += page.size()) {
+      if (::pread(file, page.data(), 1, static_cast<off_t>(offset + at)) != 1) return;
+    }
+  };
+  co_await io::blocking(io::Pool::disk, read);
+}
+
+Error short_file() {
+  return make_error(ErrorCode::corrupt, Subject::file, "the file is shorter than the declared response length");
+}
+
+// Sends as much of a file range as the socket accepts, for TLS in user space. The rest is read again from the page
+// cache after the wait, so a client that stops reading pins no buffer. This also passes OpenSSL the same bytes again,
+// which it requires after a partial record. The returned `bytes` is valid even if the step would block.
+Result<Step> copy_some(Channel& channel, int file, std::uint64_t offset, std::uint64_t length) {
+  const Bytes buffer = channel.loop.buffers.scratch();
+  const std::size_t wanted = std::min<std::uint64_t>(buffer.size(), length);
+  ssize_t bytes = 0;
+  do {
+    bytes = ::pread(file, buffer.data(), wanted, static_cast<off_t>(offset));
+  } while (bytes < 0 && errno == EINTR);
+  if (bytes == 0) return short_file();
+  if (bytes < 0) return errno_error(errno, "failed to read a file for a response");
+  Step all{.kind = Step::Kind::moved};
+  while (all.kind == Step::Kind::moved && all.bytes < static_cast<std::size_t>(bytes)) {
+    const iovec rest{buffer.data() + all.bytes, static_cast<std::size_t>(bytes) - all.bytes};
+    const Step step = channel.stream.write({&rest, 1}, false);
+    all = {.kind = step.kind, .bytes = all.bytes + step.bytes, .error = step.error};
+  }
+  // Here `end` means that the client closed, not that the file ended.
+  if (all.kind == Step::Kind::end) all.kind = Step::Kind::failed;
+  return all;
+}
+
+io::Task<Sent> send_piece(Channel& channel, int file, std::uint64_t offset, std::uint64_t length) {
+  const bool by_kernel = channel.stream.can_send_file();
+  while (length > 0) {
+    Step step;
+    if (by_kernel) {
+      step = channel.stream.send_file(file, offset, length);
+    } else {
+      HANSA_CO_TRY(step, copy_some(channel, file, offset, length));
+    }
+    offset += step.bytes;
+    length -= step.bytes;
+    channel.loop.count_sent(step.bytes);
+    if (step.kind == Step::Kind::moved) continue;
+    if (step.kind == Step::Kind::end) co_return short_file();
+    if (!step.would_block()) co_return step_error(step, "the response");
+    const Wake wake = co_await channel.wait(step, channel.loop.idle_timer.deadline(channel.limits().transfer_timeout));
+    if (wake != Wake::ready) co_return wake_error(wake, "the response");
+  }
+  co_return Sent{};
+}
+
+// `prepared` is true if prepare() has already run for the first piece.
+io::Task<Sent> send_file(Channel& channel, const FileBody& file, bool prepared) {
+  Turn turn;
+  std::uint64_t offset = file.offset;
+  std::uint64_t left = file.length;
+  while (left > 0) {
+    const std::uint64_t length = offset == file.offset ? first_piece(file) : piece_at(offset, left);
+    if (file.prepare && !prepared) {
+      auto prepare = file.prepare(offset, length);
+      HANSA_CO_CHECK(co_await std::move(prepare));
+    }
+    prepared = false;
+    co_await warm(file.descriptor, offset, length);
+    HANSA_CO_CHECK(co_await send_piece(channel, file.descriptor, offset, length));
+    offset += length;
+    left -= length;
+    if (turn.over(length)) co_await io::yield();
+  }
+  co_return Sent{};
+}
+
+io::Task<Sent> send_stream(Channel& channel, const StreamBody& stream, const BodyPlan& plan) {
+  HANSA_ASSERT(stream.source != nullptr, "a streamed body has a source");
+  OutgoingBody body{.what = "the response", .length = plan.length, .chunked = plan.chunked, .should_stop = nullptr};
+  auto end = co_await send_source(channel, stream.source, std::move(body));
+  if (end.error) co_return std::move(*end.error);
+  co_return Sent{};
+}
+
+// Sends the head and an in-memory body in one system call. With TLS, small ones share one record.
+io::Task<Sent> send_text(Channel& channel, std::string& head, std::string_view body) {
+  constexpr std::size_t one_record = 16 * KiB;
+  const std::size_t payload = body.size();
+  if (channel.stream.tls() && head.size() + body.size() <= one_record) {
+    head += body;
+    body = {};
+  }
+  HANSA_CO_CHECK(co_await channel.send(as_bytes(head), as_bytes(body), false));
+  channel.loop.count_sent(payload);
+  co_return Sent{};
+}
+
+io::Task<Sent> send_parts(Channel& channel, const std::vector<std::variant<std::string, FileBody>>& parts) {
+  for (const auto& part : parts) {
+    if (const auto* text = std::get_if<std::string>(&part)) {
+      const bool more = &part != &parts.back();
+      HANSA_CO_CHECK(co_await channel.send(as_bytes(*text), {}, more));
+      channel.loop.count_sent(text->size());
+    } else {
+      HANSA_CO_CHECK(co_await send_file(channel, std::get<FileBody>(part), false));
+    }
+  }
+  co_return Sent{};
+}
+
+// Prepares the first piece before the head is sent, so that bad data can still be reported as 503.
+io::Task<Result<bool>> prepare_first(const Response& response, const BodyPlan& plan) {
+  const auto* file = std::get_if<FileBody>(&response.body);
+  if (!plan.send || file == nullptr || !file->prepare) co_return false;
+  auto prepare = file->prepare(file->offset, first_piece(*file));
+  HANSA_CO_CHECK(co_await std::move(prepare));
+  co_return true;
+}
+
+}  // namespace
+
+io::Task<Result<void>> send_response(LoopState& loop, Channel& channel, Response& response, ResponseContext facts) {
+  facts.tls = channel.stream.tls();
+  BodyPlan plan = plan_body(response, facts);
+  auto prepared = co_await prepare_first(response, plan);
+  auto head = make_head(response, plan, facts, loop.date());
+  if (!prepared || !head) {
+    const Error& error = prepared ? head.error() : prepared.error();
+    loop.server.log.error("failed to prepare a response", {{"error", describe(error)}});
+    response =
+        text_response(prepared ? 500 : 503, prepared ? "the response is malformed" : "the content cannot be read now");
+    plan = plan_body(response, facts);
+    head = make_head(response, plan, facts, loop.date());
+  }
+  if (!plan.send) co_return co_await channel.send(as_bytes(*head), {}, false);
+  if (const auto* text = std::get_if<std::string>(&response.body)) co_return co_await send_text(channel, *head, *text);
+  if (const auto* shared = std::get_if<std::shared_ptr<const std::string>>(&response.body)) {
+    co_return co_await send_text(channel, *head, **shared);
+  }
+  // Flush the head before a stream, whose data may be slow to arrive.
+  const bool more = !std::holds_alternative<StreamBody>(response.body);
+  HANSA_CO_CHECK(co_await channel.send(as_bytes(*head), {}, more));
+  if (const auto* file = std::get_if<FileBody>(&response.body)) co_return co_await send_file(channel, *file, *prepared);
+  if (const auto* stream = std::get_if<StreamBody>(&response.body)) {
+    co_return co_await send_stream(channel, *stream, plan);
+  }
+  const auto& parts = std::get<std::vector<std::variant<std::string, FileBody>>>(response.body);
+  co_return co_await send_parts(channel, parts);
+}
+
+}  // namespace hansa::http

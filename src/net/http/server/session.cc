@@ -1,0 +1,331 @@
+#include "net/http/server/session.h"
+
+#include <poll.h>
+
+#include <algorithm>
+#include <utility>
+#include <variant>
+
+#include "base/io/wait.h"
+#include "net/http/server/response.h"
+
+namespace hansa::http {
+namespace {
+
+constexpr std::byte tls_handshake_record{0x16};
+constexpr std::uint32_t max_pipelined = 16;  // Pipelined requests to serve before yielding to other connections.
+constexpr std::size_t empty_head = 2;  // Length of a CRLF before the request line, which is tolerated (RFC 9112, 2.2).
+constexpr int max_empty_heads = 4;
+constexpr const char* retry_after_seconds = "1";
+
+Refusal refusal_of(Admission admission) {
+  if (admission == Admission::client_full) {
+    return {429, "this client has reached its connection limit; close some connections or try again later"};
+  }
+  return {503, "this server has reached its connection limit; try again later"};
+}
+
+// Releases the quota of an admitted request on destruction.
+class RequestQuotaGuard {
+ public:
+  RequestQuotaGuard(ServerState& server, const std::string& client) : server_(server), client_(client) {}
+  ~RequestQuotaGuard() { server_.leave_request(client_); }
+  RequestQuotaGuard(const RequestQuotaGuard&) = delete;
+  RequestQuotaGuard& operator=(const RequestQuotaGuard&) = delete;
+
+ private:
+  ServerState& server_;
+  const std::string& client_;
+};
+
+bool has_hung_up(int descriptor) {
+  pollfd state{.fd = descriptor, .events = POLLRDHUP, .revents = 0};
+  return ::poll(&state, 1, 0) > 0;
+}
+
+}  // namespace
+
+// A context for one step of a request, which cancel_if_abandoned() cancels without ending the session's own task.
+class Session::Watched {
+ public:
+  Watched(Session& session, io::TaskContext& parent) : session_(session), context_(parent.executor(), &parent) {
+    session_.request_context_ = &context_;
+    session_.abandoned_deadline_ = no_deadline;
+  }
+  ~Watched() { session_.request_context_ = nullptr; }
+  Watched(const Watched&) = delete;
+  Watched& operator=(const Watched&) = delete;
+  io::TaskContext& context() { return context_; }
+
+ private:
+  Session& session_;
+  io::TaskContext context_;
+};
+
+io::Task<void> serve_session(LoopState& loop, Accepted accepted) {
+  const bool admitted = accepted.admission == Admission::admitted;
+  std::string network;
+  {
+    Session session(loop, std::move(accepted));
+    co_await session.run();
+    network = session.network();
+  }
+  if (!admitted) {
+    --loop.refusals;
+    co_return;
+  }
+  loop.server.leave(network);
+  loop.open.fetch_sub(1, std::memory_order_relaxed);
+}
+
+Session::Session(LoopState& loop, Accepted accepted)
+    : loop_(loop),
+      channel_(loop, accepted.descriptor),
+      peer_{.client = std::move(accepted.client), .client_port = accepted.port, .tls = false, .certificate = {}},
+      network_(std::move(accepted.network)),
+      admission_(accepted.admission) {
+  entry_ = loop_.enter_session(*this);
+}
+
+Session::~Session() {
+  if (end_ == End::reset) channel_.stream.abort();
+  loop_.leave_session(entry_);
+}
+
+void Session::drain() {
+  if (idle_) channel_.stream.socket().interrupt(Wake::cancelled);
+}
+
+void Session::cancel_if_abandoned() {
+  if (request_context_ == nullptr || request_context_->cancelled()) return;
+  Socket& socket = channel_.stream.socket();
+  if (socket.waiting()) {
+    abandoned_deadline_ = no_deadline;
+  } else if (abandoned_deadline_ < loop_.idle_timer.now()) {
+    request_context_->cancel();
+  } else if (abandoned_deadline_ == no_deadline && has_hung_up(socket.descriptor())) {
+    abandoned_deadline_ = loop_.idle_timer.deadline(*channel_.limits().abandoned_timeout);
+  }
+}
+
+io::Task<void> Session::run() {
+  bool more = true;
+  if (loop_.server.options.tls) more = co_await handshake();
+  if (more && admission_ != Admission::admitted) {
+    co_await refuse(refusal_of(admission_));
+    more = false;
+  }
+  while (more) {
+    more = co_await await_request();
+    if (more) more = co_await exchange();
+  }
+  if (end_ == End::linger) co_await linger();
+}
+
+io::Task<bool> Session::handshake() {
+  Stream& stream = channel_.stream;
+  const Tick deadline = loop_.idle_timer.deadline(channel_.limits().header_timeout);
+  std::byte first{};
+  for (;;) {
+    const Step step = stream.peek(first);
+    if (step.kind == Step::Kind::moved) break;
+    if (!step.would_block()) co_return false;
+    const Wake wake = co_await channel_.wait(step, deadline);
+    if (wake != Wake::ready) co_return false;
+  }
+  if (first != tls_handshake_record) {
+    co_await refuse({400, "this port requires HTTPS; use a URL that begins with https://"});
+    co_return false;
+  }
+  const auto context = loop_.server.current_tls();
+  const auto started = stream.start_tls(context);
+  if (!started) {
+    loop_.server.log.error("failed to create a TLS session", {{"error", describe(started.error())}});
+    co_return false;
+  }
+  for (;;) {
+    const Step step = stream.handshake();
+    if (step.kind == Step::Kind::moved) break;
+    if (!step.would_block()) {
+      loop_.server.log.debug("failed to complete a TLS handshake", {{"client", peer_.client}, {"error", tls_error()}});
+      end_ = End::linger;  // Let the client receive the TLS alert.
+      co_return false;
+    }
+    const Wake wake = co_await channel_.wait(step, deadline);
+    if (wake != Wake::ready) co_return false;
+  }
+  peer_.tls = true;
+  peer_.tls_version = stream.tls_version();
+  peer_.certificate = stream.client_certificate();
+  if (peer_.certificate) verified_by_ = context;
+  co_return true;
+}
+
+bool Session::certificate_still_trusted() {
+  if (verified_by_ == nullptr) return true;
+  auto current = loop_.server.current_tls();
+  if (current == verified_by_) return true;
+  verified_by_ = std::move(current);
+  return channel_.stream.is_trusted_by(*verified_by_);
+}
+
+io::Task<bool> Session::await_request() {
+  if (!channel_.input().empty()) {
+    if (++pipelined_ % max_pipelined == 0) co_await io::yield();
+    co_return true;
+  }
+  // A plain connection usually has no data yet, so wait first. With TLS, read first, because OpenSSL may have buffered
+  // data.
+  Step step{.kind = Step::Kind::want_read};
+  bool try_first = channel_.stream.tls();
+  for (;;) {
+    if (try_first) {
+      step = channel_.fill();
+      if (step.kind == Step::Kind::moved) co_return true;
+      if (!step.would_block()) co_return false;
+    }
+    channel_.release();
+    const io::Duration idle = channel_.limits().idle_timeout;
+    const bool was_draining = loop_.draining;
+    const Tick deadline = loop_.idle_timer.deadline(was_draining ? std::min(idle, drain_grace) : idle);
+    idle_ = true;
+    const Wake wake = co_await channel_.wait(step, deadline);
+    idle_ = false;
+    pipelined_ = 0;
+    if (wake == Wake::timeout) co_return false;
+    if (wake == Wake::cancelled && (was_draining || !loop_.draining)) co_return false;
+    if (wake == Wake::cancelled && answered_ > 0) {
+      // The drain has started. Still serve a request that has already arrived.
+      step = channel_.fill();
+      co_return step.kind == Step::Kind::moved;
+    }
+    try_first = true;
+  }
+}
+
+io::Task<std::expected<Head, Refusal>> Session::read_head(Request& request) {
+  const Limits& limits = channel_.limits();
+  const HeadLimits head_limits{.bytes = limits.header_bytes, .fields = limits.header_fields};
+  const Tick deadline = loop_.idle_timer.deadline(limits.header_timeout);
+  HeadScanner scanner(head_limits);
+  int empty_heads = 0;
+  for (;;) {
+    const auto length = scanner.scan(channel_.input());
+    if (!length) co_return std::unexpected(length.error());
+    if (*length > empty_head) {
+      auto head = parse_head(channel_.input().substr(0, *length), request);
+      channel_.consume(*length);
+      co_return head;
+    }
+    if (*length == empty_head) {
+      if (++empty_heads > max_empty_heads) co_return std::unexpected(Refusal{400, "empty lines instead of a request"});
+      channel_.consume(*length);
+      scanner = HeadScanner(head_limits);
+      continue;
+    }
+    if (channel_.input_full()) channel_.grow(limits.header_bytes);
+    const Step step = channel_.fill();
+    if (step.kind == Step::Kind::moved) continue;
+    if (!step.would_block()) co_return std::unexpected(Refusal{0, {}});
+    const Wake wake = co_await channel_.wait(step, deadline);
+    if (wake == Wake::timeout) {
+      co_return std::unexpected(Refusal{408, "the request header did not arrive within the time limit"});
+    }
+    if (wake == Wake::cancelled) co_return std::unexpected(Refusal{0, {}});
+  }
+}
+
+io::Task<Response> Session::call_handler(Request& request) {
+  std::string failure;
+  try {
+    Watched watched(*this, co_await io::current_context());
+    auto answer = loop_.server.handler(request);
+    co_return co_await std::move(answer).in(watched.context());
+  } catch (const std::exception& exception) {
+    failure = exception.what();
+  } catch (...) {
+    failure = "an exception of unknown type";
+  }
+  loop_.server.log.error("failed to handle a request because the handler threw an exception",
+                         {{"path", request.path()}, {"error", failure}});
+  co_return text_response(500, "the request could not be handled because of a bug");
+}
+
+// The source of a stream can stall, unlike a text or a file.
+io::Task<Result<void>> Session::send_stream(Response& response, ResponseContext facts) {
+  Watched watched(*this, co_await io::current_context());
+  co_return co_await send_response(loop_, channel_, response, facts).in(watched.context());
+}
+
+io::Task<bool> Session::exchange() {
+  Request request;
+  const auto head = co_await read_head(request);
+  if (!head) {
+    if (head.error().status != 0) co_await refuse(head.error());
+    co_return false;
+  }
+  // Close as if idle. The client reconnects, and that handshake fails.
+  if (!certificate_still_trusted()) co_return false;
+  if (const Admission admission = loop_.server.admit_request(network_); admission != Admission::admitted) {
+    co_await refuse(refusal_of(admission));
+    co_return false;
+  }
+  const RequestQuotaGuard quota_guard(loop_.server, network_);
+  request.connection = peer_;
+  request.exempt_from_client_limits = [this] { loop_.server.exempt(std::exchange(network_, {})); };
+  IncomingBody body(channel_, {.what = "the request body",
+                               .length = request.content_length.value_or(0),
+                               .chunked = request.chunked,
+                               .until_close = false,
+                               .expects_continue = head->expect_continue,
+                               .min_progress = channel_.limits().min_progress});
+  request.body = &body;
+  Response response = co_await call_handler(request);
+
+  const std::size_t limit = channel_.limits().drain_body;
+  const bool keep = head->keep_alive && !response.close && !loop_.draining && body.worth_draining(limit);
+  const ResponseContext facts{.head = request.method == Method::head, .http10 = head->http10, .close = !keep};
+  const bool closes = !keep || plan_body(response, facts).until_close;
+  auto sending = std::holds_alternative<StreamBody>(response.body) ? send_stream(response, facts)
+                                                                   : send_response(loop_, channel_, response, facts);
+  const auto sent = co_await std::move(sending);
+  if (!sent) {
+    loop_.server.log.debug("failed to send a response", {{"path", request.path()}, {"error", describe(sent.error())}});
+    end_ = End::reset;
+    co_return false;
+  }
+  ++answered_;
+  if (!closes && body.finished()) co_return true;
+  // Free both before waiting for the rest of the body, which the client may never send.
+  response = Response{};
+  request = Request{};
+  const bool reusable = !closes && co_await body.drain(limit);
+  if (!reusable) end_ = End::linger;
+  co_return reusable;
+}
+
+io::Task<void> Session::refuse(Refusal refusal) {
+  Response response = text_response(refusal.status, refusal.message);
+  if (refusal.status == 429 || refusal.status == 503) response.headers.add("Retry-After", retry_after_seconds);
+  const auto sent = co_await send_response(loop_, channel_, response, {.close = true});
+  end_ = sent ? End::linger : End::reset;
+}
+
+io::Task<void> Session::linger() {
+  channel_.release();
+  Stream& stream = channel_.stream;
+  stream.shutdown();
+  const Tick last = loop_.idle_timer.deadline(channel_.limits().idle_timeout);
+  std::uint64_t discarded = 0;
+  while (discarded < linger_bytes && loop_.idle_timer.now() <= last) {
+    const Step step = stream.discard();
+    discarded += step.bytes;
+    if (step.kind == Step::Kind::moved) continue;
+    if (!step.would_block()) co_return;
+    const io::Duration quiet_timeout = loop_.draining ? drain_grace : linger_timeout;
+    const Wake wake = co_await channel_.wait(step, std::min(last, loop_.idle_timer.deadline(quiet_timeout)));
+    if (wake != Wake::ready) co_return;
+  }
+}
+
+}  // namespace hansa::http

@@ -1,0 +1,88 @@
+// See "GetAuthorizationToken" in the Amazon ECR API Reference. A token is valid for all registries of a region.
+#include <algorithm>
+#include <chrono>
+#include <cstdint>
+#include <map>
+#include <nlohmann/json.hpp>
+#include <utility>
+
+#include "base/crypto/base64.h"
+#include "net/aws/environment.h"
+#include "net/aws/json_client.h"
+#include "net/aws/target.h"
+#include "net/cloud/credential_cache.h"
+#include "net/cloud/json_fields.h"
+#include "net/cloud/timestamp.h"
+#include "net/upstream/credentials/providers.h"
+
+namespace hansa::upstream::credentials {
+namespace {
+
+constexpr double max_ecr_lifetime_seconds = 12 * 3600;
+
+Result<cloud::Expiring<Login>> parse_authorization(const nlohmann::json& output, io::WallTime now) {
+  const nlohmann::json& list = cloud::json_member(output, "authorizationData");
+  const nlohmann::json& data = list.is_array() && !list.empty() ? list.front() : list;
+  const std::string pair = crypto::base64_decode(cloud::json_text(data, "authorizationToken")).value_or("");
+  const std::size_t colon = pair.find(':');
+  const nlohmann::json& expires = cloud::json_member(data, "expiresAt");
+  if (colon == std::string::npos || !expires.is_number()) {
+    return make_error(ErrorCode::invalid, "GetAuthorizationToken returned no usable token");
+  }
+  const double remaining = expires.get<double>() - static_cast<double>(cloud::unix_seconds(now));
+  const std::chrono::seconds lifetime(static_cast<std::int64_t>(std::clamp(remaining, 0.0, max_ecr_lifetime_seconds)));
+  return cloud::Expiring<Login>{{pair.substr(0, colon), pair.substr(colon + 1)}, now + lifetime};
+}
+
+class EcrRegion {
+ public:
+  EcrRegion(const cloud::DriverPorts& ports, aws::Target target)
+      : clock_(ports.clock),
+        service_(ports, {.target = std::move(target)},
+                 {.version = "1.1", .target_prefix = "AmazonEC2ContainerRegistry_V20150921", .exceptions = {}}),
+        login_(ports.clock, ports.log, [this] { return fetch(); }) {}
+
+  cloud::CredentialCache<Login>& login() { return login_; }
+
+ private:
+  io::Task<Result<cloud::Expiring<Login>>> fetch() {
+    HANSA_CO_TRY(const auto output, co_await service_.call("GetAuthorizationToken", nlohmann::json::object(), {}));
+    co_return parse_authorization(output, clock_.wall());
+  }
+
+  io::Clock& clock_;
+  aws::JsonClient service_;
+  cloud::CredentialCache<Login> login_;
+};
+
+using EcrRegions = std::map<std::string, std::unique_ptr<EcrRegion>>;  // By the host name of the registry.
+
+class EcrProvider final : public Provider {
+ public:
+  explicit EcrProvider(EcrRegions regions) : regions_(std::move(regions)) {}
+  io::Task<Result<Login>> get(cloud::Endpoint registry) override { return regions_.at(registry.host())->login().get(); }
+  void invalidate(const cloud::Endpoint& registry) override { regions_.at(registry.host())->login().invalidate(); }
+
+ private:
+  const EcrRegions regions_;
+};
+
+}  // namespace
+
+Result<std::unique_ptr<Provider>> make_ecr_provider(const cloud::DriverPorts& ports, const std::string& section,
+                                                    const std::vector<cloud::Endpoint>& registries) {
+  HANSA_TRY(const auto environment, aws::Environment::load(ports));
+  EcrRegions regions;
+  for (const cloud::Endpoint& registry : registries) {
+    const aws::Setting region{ecr_region(registry.host()).value_or(""), section + ".urls"};
+    HANSA_TRY(aws::Target target, aws::resolve_target({.service = "ecr", .region = region}, environment));
+    // Unlike other services, ECR has a host name that differs from its signing name.
+    if (!target.custom_endpoint && target.endpoint.authority.starts_with("ecr.")) {
+      target.endpoint.authority.insert(0, "api.");
+    }
+    regions[registry.host()] = std::make_unique<EcrRegion>(ports, std::move(target));
+  }
+  return std::make_unique<EcrProvider>(std::move(regions));
+}
+
+}  // namespace hansa::upstream::credentials

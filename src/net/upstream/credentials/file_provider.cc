@@ -1,0 +1,114 @@
+#include <chrono>
+#include <map>
+#include <nlohmann/json.hpp>
+#include <utility>
+
+#include "base/mutex.h"
+#include "net/cloud/exchange.h"
+#include "net/cloud/json_fields.h"
+#include "net/http/protocol/text.h"
+#include "net/upstream/credentials/providers.h"
+#include "net/upstream/docker_hub.h"
+
+namespace hansa::upstream::credentials {
+namespace {
+
+// The file is small, and reading it works for every way of replacing it, including the links of a Kubernetes secret.
+constexpr io::Duration reread_interval = std::chrono::seconds(1);
+
+using Logins = std::map<std::string, Login>;
+
+Result<Logins> parse_logins(const Result<std::string>& text, const std::string& path) {
+  const auto malformed = [&path](const std::string& problem) {
+    return make_error(ErrorCode::invalid, "extensions.sync.credentialsFile " + path + ": " + problem);
+  };
+  if (!text) return malformed(text.error().message);
+  const std::string expected = R"(expected {"HOST": {"username": "...", "password": "..."}})";
+  const nlohmann::json json = cloud::parse_json(*text);
+  if (!json.is_object()) return malformed(expected);
+  Logins logins;
+  for (const auto& entry : json.items()) {
+    if (!entry.value().is_object()) return malformed(expected);
+    Login& login = logins[entry.key()];
+    for (const auto& field : entry.value().items()) {
+      const bool is_username = http::same_name(field.key(), "username");  // zot ignores the case of these names.
+      if (!is_username && !http::same_name(field.key(), "password")) continue;
+      if (!field.value().is_string()) return malformed(expected);
+      (is_username ? login.username : login.password) = field.value().get<std::string>();
+    }
+  }
+  return logins;
+}
+
+// A key with the registry's path takes precedence over a key with its host alone.
+Login find_login(const Logins& logins, const cloud::Endpoint& registry) {
+  Login found;
+  for (const auto& [key, login] : logins) {
+    const auto named = cloud::parse_endpoint(key, registry.scheme);
+    if (!named || named->scheme != registry.scheme) continue;
+    const bool hub = is_docker_hub(named->authority) && is_docker_hub(registry.authority);
+    if (!hub && named->authority != registry.authority) continue;
+    if (named->authority == registry.authority && named->path == registry.path) return login;
+    // Docker stores the login of its hub as "https://index.docker.io/v1/".
+    if (named->path.empty() || named->path == registry.path || (hub && named->path == "/v1")) found = login;
+  }
+  return found;
+}
+
+class FileProvider final : public Provider {
+ public:
+  FileProvider(cloud::DriverPorts ports, std::string path, Logins logins)
+      : ports_(std::move(ports)), path_(std::move(path)), logins_(std::move(logins)) {}
+
+  io::Task<Result<Login>> get(cloud::Endpoint registry) override {
+    if (begin_reading()) {
+      const auto text = co_await cloud::read_credential_file(ports_.disk, path_);
+      end_reading(parse_logins(text, path_));
+    }
+    co_return find(registry);
+  }
+  void invalidate(const cloud::Endpoint&) override {}
+
+ private:
+  bool begin_reading() {
+    const MutexLock lock(mutex_);
+    if (reading_ || ports_.clock.monotonic() - read_at_ < reread_interval) return false;
+    reading_ = true;
+    return true;
+  }
+
+  // A file that is half written must not interrupt the service, so the previous logins stay in use.
+  void end_reading(Result<Logins> logins) {
+    const MutexLock lock(mutex_);
+    reading_ = false;
+    read_at_ = ports_.clock.monotonic();
+    const bool was_broken = std::exchange(broken_, !logins);
+    if (logins) {
+      logins_ = std::move(*logins);
+    } else if (!was_broken) {
+      ports_.log.warn("failed to reload the credentials of upstream registries", {{"error", logins.error().message}});
+    }
+  }
+
+  Login find(const cloud::Endpoint& registry) {
+    const MutexLock lock(mutex_);
+    return find_login(logins_, registry);
+  }
+
+  const cloud::DriverPorts ports_;
+  const std::string path_;
+  Mutex mutex_;
+  Logins logins_ HANSA_GUARDED_BY(mutex_);
+  io::MonotonicTime read_at_ HANSA_GUARDED_BY(mutex_) = ports_.clock.monotonic();
+  bool reading_ HANSA_GUARDED_BY(mutex_) = false;
+  bool broken_ HANSA_GUARDED_BY(mutex_) = false;
+};
+
+}  // namespace
+
+Result<std::unique_ptr<Provider>> make_file_provider(const cloud::DriverPorts& ports, const std::string& path) {
+  HANSA_TRY(Logins logins, parse_logins(cloud::read_credential_file_now(ports.disk, path), path));
+  return std::make_unique<FileProvider>(ports, path, std::move(logins));
+}
+
+}  // namespace hansa::upstream::credentials

@@ -1,0 +1,111 @@
+#include "net/upstream/remote/documents.h"
+
+#include <algorithm>
+#include <cstddef>
+#include <cstdint>
+#include <nlohmann/json.hpp>
+#include <utility>
+#include <variant>
+
+#include "net/cloud/exchange.h"
+#include "net/cloud/json_fields.h"
+#include "net/http/protocol/text.h"
+
+namespace hansa::upstream::remote {
+namespace {
+
+// A parsed value takes about 100 bytes, however short its text is.
+constexpr std::ptrdiff_t max_json_values = 1'000'000;
+// RFC 6838, section 4.2. With max_listed_referrers, this bounds the memory of a list.
+constexpr std::size_t max_listed_type_bytes = 255;
+
+Result<nlohmann::json> parse_object(std::string_view body) {
+  if (std::ranges::count_if(body, [](char c) { return c == ',' || c == '[' || c == '{'; }) > max_json_values) {
+    return make_error(ErrorCode::too_large,
+                      "the response has more than " + std::to_string(max_json_values) + " values");
+  }
+  nlohmann::json json = cloud::parse_json(body);
+  if (!json.is_object()) return make_error(ErrorCode::invalid, "the response is not a JSON object");
+  return Result<nlohmann::json>(std::in_place, std::move(json));
+}
+
+// The mediaType field is optional in OCI manifests, and Helm omits it.
+Result<std::string> media_type_in(std::string_view body) {
+  HANSA_TRY(const auto json, parse_object(body));
+  if (std::string type = cloud::json_text(json, "mediaType"); !type.empty()) return type;
+  if (json.contains("manifests")) return std::string(oci::media_type::image_index);
+  if (json.contains("config")) return std::string(oci::media_type::image_manifest);
+  return make_error(ErrorCode::unsupported, Subject::media_type,
+                    "the manifest is neither an OCI manifest nor a Docker manifest of schema 2");
+}
+
+}  // namespace
+
+std::optional<oci::Digest> stated_digest(const io::HttpHeaders& headers) {
+  const auto digest = oci::Digest::parse(io::find_header(headers, "Docker-Content-Digest").value_or(""));
+  return digest ? std::optional(*digest) : std::nullopt;
+}
+
+Result<FetchedManifest> check_manifest(const oci::Reference& reference, const io::HttpHeaders& headers,
+                                       std::string body) {
+  const std::string_view content_type = io::find_header(headers, "Content-Type").value_or("");
+  std::string type(http::trimmed(content_type.substr(0, content_type.find(';'))));
+  if (!oci::manifest_kind(type)) {
+    HANSA_TRY(type, media_type_in(body));
+  }
+  if (!oci::manifest_kind(type)) {
+    return make_error(ErrorCode::unsupported, Subject::media_type,
+                      "the manifest has the unsupported media type " + cloud::quote_provider(type));
+  }
+  const auto* requested = std::get_if<oci::Digest>(&reference);
+  const std::optional<oci::Digest> expected = requested != nullptr ? *requested : stated_digest(headers);
+  const auto digest = oci::Digest::compute(expected ? expected->algorithm() : oci::Algorithm::sha256, as_bytes(body));
+  if (expected && digest != *expected) {
+    return make_error(ErrorCode::invalid, Subject::manifest,
+                      "the manifest has the digest " + digest.text() + " instead of " + expected->text());
+  }
+  return FetchedManifest{.digest = digest, .media_type = std::move(type), .body = std::move(body)};
+}
+
+Result<std::vector<std::string>> parse_names(std::string_view body, const std::string& member) {
+  HANSA_TRY(const auto json, parse_object(body));
+  const nlohmann::json& list = cloud::json_member(json, member);
+  // Registries that are written in Go send null for an empty list.
+  if (!list.is_array() && !list.is_null()) return make_error(ErrorCode::invalid, member + " is not a list");
+  std::vector<std::string> names;
+  for (const nlohmann::json& name : list) {
+    if (name.is_string()) names.push_back(name.get<std::string>());
+  }
+  return names;
+}
+
+Result<std::vector<ListedReferrer>> parse_referrers(std::string_view body) {
+  HANSA_TRY(const auto json, parse_object(body));
+  const nlohmann::json& list = cloud::json_member(json, "manifests");
+  if (!list.is_array() && !(list.is_null() && json.contains("schemaVersion"))) {
+    return make_error(ErrorCode::invalid, "the list of referrers is not an index");
+  }
+  std::vector<ListedReferrer> referrers;
+  for (const nlohmann::json& entry : list) {
+    const auto digest = oci::Digest::parse(cloud::json_text(entry, "digest"));
+    const nlohmann::json& size = cloud::json_member(entry, "size");
+    if (!digest || !size.is_number_unsigned()) continue;
+    std::string media_type = cloud::json_text(entry, "mediaType");
+    std::string artifact_type = cloud::json_text(entry, "artifactType");
+    if (std::max(media_type.size(), artifact_type.size()) > max_listed_type_bytes) continue;
+    referrers.push_back({.descriptor = {std::move(media_type), *digest, size.get<std::uint64_t>()},
+                         .artifact_type = std::move(artifact_type)});
+  }
+  return referrers;
+}
+
+std::string describe_errors(std::string_view body) {
+  const nlohmann::json json = cloud::parse_json(body);
+  const nlohmann::json& errors = cloud::json_member(json, "errors");
+  if (!errors.is_array() || errors.empty()) return {};
+  const std::string text =
+      cloud::json_text(errors.front(), "code") + ": " + cloud::json_text(errors.front(), "message");
+  return " (" + cloud::quote_provider(text) + ")";
+}
+
+}  // namespace hansa::upstream::remote

@@ -1,0 +1,31 @@
+// Interprets the bodies that an upstream sends. Pure functions. They fail with ErrorCode::invalid, too_large or
+// unsupported.
+#pragma once
+
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "base/io/http_client.h"
+#include "base/result.h"
+#include "net/upstream/client.h"
+
+namespace hansa::upstream::remote {
+
+// Returns the value of Docker-Content-Digest, or nullopt if it is absent or malformed.
+std::optional<oci::Digest> stated_digest(const io::HttpHeaders& headers);
+
+// Determines the media type, and verifies the body against a digest reference or else against the stated digest.
+Result<FetchedManifest> check_manifest(const oci::Reference& reference, const io::HttpHeaders& headers,
+                                       std::string body);
+
+// Returns the strings in the array `member` of a JSON object.
+Result<std::vector<std::string>> parse_names(std::string_view body, const std::string& member);
+// Returns the entries of an index, except those with a malformed descriptor.
+Result<std::vector<ListedReferrer>> parse_referrers(std::string_view body);
+
+// Returns " (CODE: message)" for the first error in a response (spec.md, "Error Codes"), or empty text.
+std::string describe_errors(std::string_view body);
+
+}  // namespace hansa::upstream::remote

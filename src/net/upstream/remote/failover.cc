@@ -1,0 +1,90 @@
+#include "net/upstream/remote/failover.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "base/io/http_retry.h"
+#include "base/io/wait.h"
+
+namespace hansa::upstream::remote {
+
+io::Duration retry_delay(const Settings& settings, int failures) {
+  const io::Duration limit = std::max(settings.max_retry_delay.value_or(settings.retry_delay), settings.retry_delay);
+  io::Duration delay = settings.retry_delay;
+  for (int failure = 1; failure < failures && delay < limit; ++failure) delay += std::min(delay, limit - delay);
+  return delay;
+}
+
+// The state of one call of send().
+struct Failover::Call {
+  int round = 0;
+  std::vector<Host*> to_retry;
+  io::Duration requested_delay = io::Duration::max();  // The shortest among `to_retry`.
+  std::optional<Error> final_answer;
+  std::optional<Error> fault;
+};
+
+Failover::Failover(const io::Clock& clock, const Settings& settings, std::vector<std::unique_ptr<Host>> hosts)
+    : clock_(clock), settings_(settings), hosts_(std::move(hosts)) {}
+
+// Returns the result of the call, or nullopt if the call continues.
+io::Task<std::optional<Result<Reply>>> Failover::try_host(const Request& request, Host& host, bool may_retry,
+                                                          Call& call) {
+  Attempt attempt = co_await host.attempt(request, call.round > 0);
+  if (attempt.reply || attempt.reply.error().code == ErrorCode::cancelled) co_return std::move(attempt.reply);
+  Error error = std::move(attempt.reply).error();
+  if (!io::is_transient(error.code)) {
+    if (!call.final_answer) call.final_answer = std::move(error);
+    co_return std::nullopt;
+  }
+  call.fault = std::move(error);
+  const io::Duration tolerated = request.background ? max_requested_background_delay : max_requested_delay;
+  if (may_retry && attempt.retry_after <= tolerated) {
+    call.to_retry.push_back(&host);
+    call.requested_delay = std::min(call.requested_delay, attempt.retry_after);
+  }
+  co_return std::nullopt;
+}
+
+io::Task<std::optional<Result<Reply>>> Failover::first_round(const Request& request, Call& call) {
+  if (request.page) co_return co_await try_host(request, *hosts_.at(request.page->host), true, call);
+  const bool insists = request.background || !request.has_fallback;
+  std::vector<Host*> avoided;
+  for (const auto& host : hosts_) {
+    const Health::State state = host->health().admit(clock_.monotonic());
+    if (state == Health::State::down) {
+      avoided.push_back(host.get());
+      continue;
+    }
+    const bool may_retry = state == Health::State::up || (insists && hosts_.size() == 1);
+    if (auto result = co_await try_host(request, *host, may_retry, call)) co_return result;
+  }
+  if (call.final_answer) co_return std::nullopt;
+  for (Host* host : avoided) {
+    if (insists) {
+      if (auto result = co_await try_host(request, *host, true, call)) co_return result;
+    } else if (!call.fault) {
+      call.fault = make_error(ErrorCode::unavailable, "a recent request failed: " + host->health().last_error());
+    }
+  }
+  co_return std::nullopt;
+}
+
+io::Task<Result<Reply>> Failover::send(const Request& request) {
+  Call call;
+  if (auto result = co_await first_round(request, call)) co_return std::move(*result);
+  while (!call.to_retry.empty() && call.round < settings_.max_retries) {
+    ++call.round;
+    const io::Duration requested = std::exchange(call.requested_delay, io::Duration::max());
+    io::Duration delay = retry_delay(settings_, call.round);
+    if (!request.background) delay = std::min(delay, max_foreground_delay);
+    HANSA_CO_CHECK(co_await io::sleep_for(std::max(delay, requested)));
+    const std::vector<Host*> hosts = std::exchange(call.to_retry, {});
+    for (Host* host : hosts) {
+      if (auto result = co_await try_host(request, *host, true, call)) co_return std::move(*result);
+    }
+  }
+  co_return call.final_answer ? std::move(*call.final_answer) : std::move(*call.fault);
+}
+
+}  // namespace hansa::upstream::remote

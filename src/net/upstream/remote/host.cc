@@ -1,0 +1,205 @@
+#include "net/upstream/remote/host.h"
+
+#include <algorithm>
+#include <memory>
+#include <utility>
+
+#include "base/io/http_retry.h"
+#include "base/io/wait.h"
+#include "net/cloud/exchange.h"
+#include "net/cloud/timestamp.h"
+#include "net/upstream/remote/documents.h"
+
+namespace hansa::upstream::remote {
+namespace {
+
+// An anonymous request, one with a token that turns out to be stale, and one with a new token.
+constexpr int max_authorization_rounds = 3;
+// Parsing or hashing this much takes about as long as a round trip to a thread pool.
+constexpr std::size_t max_bytes_checked_on_loop = 64 * KiB;
+
+struct StreamWithSlot {
+  Throttle::Slot slot;
+  std::shared_ptr<io::ByteSource> source;
+};
+
+std::shared_ptr<io::ByteSource> hold_slot(std::shared_ptr<io::ByteSource> source, Throttle::Slot slot) {
+  const auto owner = std::make_shared<StreamWithSlot>(std::move(slot), std::move(source));
+  return {owner, owner->source.get()};
+}
+
+io::Duration requested_delay(const io::HttpHeaders& headers, io::WallTime now) {
+  if (const auto delay = io::retry_after(headers)) return *delay;
+  const auto time = cloud::parse_http_date(io::find_header(headers, "Retry-After").value_or(""));
+  return time && *time > now ? *time - now : io::Duration::zero();
+}
+
+// `from_registry` is false for a plain file server, whose refusal means that a signed URL has expired.
+ErrorCode code_of_status(int status, bool from_registry) {
+  if (status == 404 || status == 410) return ErrorCode::not_found;
+  if (status == 401 || status == 403) return from_registry ? ErrorCode::denied : ErrorCode::unavailable;
+  if (status == 405 || status == 406 || status == 501) return ErrorCode::unsupported;
+  return io::is_transient_status(status) || status >= 500 ? ErrorCode::unavailable : ErrorCode::invalid;
+}
+
+Message make_message(const Request& request, const std::string& method, const Authenticator::Audience& audience,
+                     const std::string& authorization) {
+  Message message{.method = method, .url = audience.url, .headers = request.headers, .trusted = audience.trusted};
+  if (!authorization.empty()) message.headers.emplace_back("Authorization", authorization);
+  std::string via;
+  for (const std::string& id : request.via) via += (via.empty() ? "" : ", ") + id;
+  if (audience.trusted && !via.empty()) message.headers.emplace_back(via_header, via);
+  return message;
+}
+
+}  // namespace
+
+// The progress of one attempt.
+struct Host::Exchange {
+  std::string method;
+  Authenticator::Audience audience;  // Its URL changes with each redirect.
+  Authenticator::Grant grant = {};
+  io::MonotonicTime began = {};
+  bool had_slot = false;
+  bool unreachable = false;
+  int status = 0;
+  io::Duration retry_after = {};
+
+  Error explain_status(const std::string& body) const {
+    const bool from_registry = audience.trusted || grant.challenge.has_value();
+    const ErrorCode code = code_of_status(status, from_registry);
+    std::string text = audience.url.origin + " answered HTTP " + std::to_string(status);
+    // The error of a file server may repeat the signed URL, and that of a registry may repeat the header.
+    const bool repeats_secret = !grant.header.empty() && body.contains(grant.header.substr(grant.header.find(' ') + 1));
+    if (audience.trusted && audience.url.query.empty() && !repeats_secret) text += describe_errors(body);
+    if (code == ErrorCode::denied) {
+      text += grant.has_login ? "; check the name and the credentials" : "; check the name, or configure credentials";
+    }
+    return make_error(code, std::move(text));
+  }
+};
+
+Host::Host(const cloud::DriverPorts& ports, const Settings& settings, const io::HttpTls& tls,
+           credentials::Provider& provider, Address address, std::size_t index)
+    : ports_(ports),
+      transport_(ports.http, tls, settings, address),
+      address_(std::move(address)),
+      index_(index),
+      authenticator_(ports, transport_, provider, address_.configured),
+      throttle_(ports.clock, settings) {}
+
+io::Task<Attempt> Host::attempt(const Request& request, bool is_retry) {
+  const io::Duration pause = health_.remaining_pause(request.kind, ports_.clock.monotonic());
+  if (pause > io::Duration::zero()) {
+    co_return Attempt{make_error(ErrorCode::too_many, address_.root.origin + " has asked for a pause (HTTP 429)"),
+                      pause};
+  }
+  Exchange exchange{.method = request.method, .audience = {.url = address_.root, .scope = "registry:catalog:*"}};
+  if (!request.repository.empty()) {
+    const std::string name = address_.full_name(request.repository);
+    exchange.audience.scope = "repository:" + name + ":pull";
+    exchange.audience.url.path += name + "/";
+  }
+  exchange.audience.url.path += request.resource;
+  if (request.page) exchange.audience.url = request.page->url;
+
+  Result<Reply> reply = co_await perform(request, exchange);
+  // A full queue says nothing about the health of the URL, and a client that has waited once must not wait again.
+  if (!exchange.had_slot) co_return Attempt{std::move(reply), io::Duration::max()};
+  if (exchange.status == 429) health_.pause(request.kind, exchange.retry_after, ports_.clock.monotonic());
+  record(reply, exchange, is_retry);
+  co_return Attempt{std::move(reply), exchange.retry_after};
+}
+
+io::Task<Result<Reply>> Host::perform(const Request& request, Exchange& exchange) {
+  HANSA_CO_TRY(Throttle::Slot slot, co_await throttle_.enter(request.kind, request.background));
+  exchange.had_slot = true;
+  exchange.began = ports_.clock.monotonic();
+  Reply reply;
+  reply.host = index_;
+  reply.url = exchange.audience.url;
+  HANSA_CO_TRY(io::HttpAnswer answer, co_await follow_redirects(request, exchange));
+  exchange.status = reply.status = answer.status;
+  if (!cloud::is_success(answer.status)) {
+    exchange.retry_after = requested_delay(answer.headers, ports_.clock.wall());
+    const std::string body = co_await transport_.drain(answer);
+    co_return exchange.explain_status(body);
+  }
+  reply.left_origin = !exchange.audience.trusted;
+  reply.headers = std::move(answer.headers);
+  if (request.kind == RequestKind::blob) {
+    reply.stream = hold_slot(std::move(answer.body), std::move(slot));
+  } else if (request.method != "HEAD") {
+    HANSA_CO_TRY(reply.body, co_await transport_.read(answer, request.max_body_bytes));
+  } else if (exchange.method == "HEAD") {
+    co_await transport_.drain(answer);
+  }
+  auto accept = [&] { return request.accept(reply); };
+  if (reply.body.size() > max_bytes_checked_on_loop) {
+    HANSA_CO_CHECK(co_await io::blocking(io::Pool::disk, accept));
+  } else {
+    HANSA_CO_CHECK(accept());
+  }
+  co_return reply;
+}
+
+io::Task<Result<io::HttpAnswer>> Host::follow_redirects(const Request& request, Exchange& exchange) {
+  Authenticator::Audience& audience = exchange.audience;
+  for (int redirects = 0; redirects <= max_redirects; ++redirects) {
+    HANSA_CO_TRY(io::HttpAnswer answer, co_await send_authorized(request, exchange));
+    if (!audience.trusted && exchange.method == "HEAD" && answer.status == 403) {
+      exchange.method = "GET";  // The signature of a URL usually covers the method.
+      continue;
+    }
+    const auto location = cloud::redirect_location(answer);
+    if (!location) co_return answer;
+    co_await transport_.drain(answer);
+    auto next = cloud::resolve_url(audience.url, *location);
+    if (!next) co_return make_error(ErrorCode::invalid, "refused a redirect: " + next.error().message);
+    // Trust does not return with a redirect back, which would let another server choose what the credentials fetch.
+    if (next->origin != audience.url.origin) audience.trusted = false;
+    audience.url = std::move(*next);
+  }
+  co_return make_error(ErrorCode::invalid, "more than " + std::to_string(max_redirects) + " redirects");
+}
+
+io::Task<Result<io::HttpAnswer>> Host::send_authorized(const Request& request, Exchange& exchange) {
+  const Authenticator::Audience& audience = exchange.audience;
+  Authenticator::Grant& grant = exchange.grant;
+  std::optional<Challenge> challenge;
+  for (int round = 1;; ++round) {
+    HANSA_CO_TRY(grant, co_await authenticator_.authorize(audience, challenge));
+    if (audience.trusted) HANSA_CO_CHECK(co_await throttle_.pace());
+    const Message message = make_message(request, exchange.method, audience, grant.header);
+    auto answer = co_await transport_.send(message);
+    exchange.unreachable = !answer && audience.trusted && answer.error().code != ErrorCode::disconnected;
+    if (!answer || (answer->status != 401 && answer->status != 403)) co_return answer;
+
+    authenticator_.discard(audience, grant);
+    challenge = parse_challenge(answer->headers);
+    // Amazon ECR and others refuse expired credentials with 403 and no challenge.
+    if (!challenge && round == 1 && !grant.header.empty() && !grant.is_new) challenge = grant.challenge;
+    if (!challenge || round == max_authorization_rounds) co_return answer;
+    if (challenge->scope.empty()) challenge->scope = audience.scope;
+    // The same challenge is answered again only if the credentials may have been stale.
+    const bool may_be_stale = !grant.header.empty() && !grant.is_new && (grant.token || round == 1);
+    if (challenge == grant.challenge && !may_be_stale) co_return answer;
+    co_await transport_.drain(*answer);
+  }
+}
+
+void Host::record(const Result<Reply>& reply, const Exchange& exchange, bool is_retry) {
+  const std::string url = address_.configured.url();
+  const io::MonotonicTime now = ports_.clock.monotonic();
+  if (!reply && reply.error().code == ErrorCode::cancelled) return;
+  if (reply || !io::is_transient(reply.error().code)) {
+    if (health_.record_answer(now)) ports_.log.info("reached an upstream registry again", {{"url", url}});
+    return;
+  }
+  if (is_retry && !exchange.unreachable) return;  // Health counts calls, not attempts.
+  if (health_.record_failure(reply.error().message, exchange.unreachable, now - exchange.began, now)) {
+    ports_.log.warn("failed to reach an upstream registry", {{"url", url}, {"error", reply.error().message}});
+  }
+}
+
+}  // namespace hansa::upstream::remote

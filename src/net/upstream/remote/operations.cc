@@ -1,0 +1,214 @@
+#include "net/upstream/remote/operations.h"
+
+#include <algorithm>
+#include <functional>
+#include <iterator>
+#include <optional>
+#include <set>
+#include <string_view>
+#include <utility>
+#include <variant>
+
+#include "base/crypto/digest.h"
+#include "base/io/wait.h"
+#include "net/http/protocol/text.h"
+#include "net/upstream/remote/blob_body.h"
+#include "net/upstream/remote/documents.h"
+
+namespace hansa::upstream::remote {
+namespace {
+
+constexpr std::size_t referrers_tag_hex_digits = 64;  // spec.md, "Referrers Tag Schema".
+
+Request request_for(const Source& source, std::string resource) {
+  return {.repository = source.repository.text(),
+          .resource = std::move(resource),
+          .via = source.via,
+          .background = source.background};
+}
+
+// distribution answers 404 unless Accept names the type of the manifest. It does not understand "*/*".
+Request manifest_request(const Source& source, const oci::Reference& reference) {
+  namespace types = oci::media_type;
+  std::string accepted(types::image_index);
+  for (const std::string_view type : {types::image_manifest, types::docker_list, types::docker_manifest}) {
+    accepted.append(", ").append(type);
+  }
+  Request request = request_for(source, "manifests/" + oci::to_string(reference));
+  request.headers = {{"Accept", std::move(accepted)}};
+  request.has_fallback = std::holds_alternative<oci::Tag>(reference);
+  return request;
+}
+
+// Returns true for the errors with which a server may also say that it lacks a method or an endpoint.
+bool may_be_unimplemented(const Error& error) {
+  return error.code == ErrorCode::not_found || error.code == ErrorCode::unsupported || error.code == ErrorCode::invalid;
+}
+
+// A registry behind a proxy or a redirect writes links for another origin. Only their query is used, so that a list
+// never leads to another server.
+Url next_page_url(const Reply& reply, const std::string& link) {
+  const auto resolved = cloud::resolve_url(reply.url, link);
+  if (resolved && resolved->origin == reply.url.origin && !reply.left_origin) return *resolved;
+  return cloud::resolve_url(reply.url, link.substr(std::min(link.find('?'), link.size()))).value_or(reply.url);
+}
+
+// Adds the valid names that begin with `prefix`, without it.
+template <class Name>
+Result<void> add_names(const Reply& reply, const std::string& member, const std::string& prefix,
+                       std::set<Name>& names) {
+  HANSA_TRY(const auto page, parse_names(reply.body, member));
+  for (const std::string_view text : page) {
+    if (!text.starts_with(prefix)) continue;
+    if (auto name = Name::parse(text.substr(prefix.size()))) names.insert(std::move(*name));
+    if (names.size() > max_listed_names) {
+      return make_error(ErrorCode::too_large, "the list has more than " + std::to_string(max_listed_names) + " names");
+    }
+  }
+  return {};
+}
+
+Result<void> add_referrers(std::string_view index, std::vector<ListedReferrer>& referrers) {
+  HANSA_TRY(auto page, parse_referrers(index));
+  std::ranges::move(page, std::back_inserter(referrers));
+  const auto digest = [](const ListedReferrer& referrer) { return referrer.descriptor.digest; };
+  std::ranges::sort(referrers, {}, digest);
+  referrers.erase(std::ranges::unique(referrers, {}, digest).begin(), referrers.end());
+  if (referrers.size() <= max_listed_referrers) return {};
+  return make_error(ErrorCode::too_large, "there are more than " + std::to_string(max_listed_referrers) + " referrers");
+}
+
+}  // namespace
+
+io::Task<Result<oci::Digest>> Operations::resolve(Source source, oci::Reference reference) {
+  Request request = manifest_request(source, reference);
+  request.method = "HEAD";
+  request.accept = [](Reply&) { return Result<void>{}; };
+  const auto reply = co_await failover_.send(request);
+  if (!reply && !may_be_unimplemented(reply.error())) co_return reply.error();
+  if (const auto stated = reply ? stated_digest(reply->headers) : std::nullopt) {
+    const auto* requested = std::get_if<oci::Digest>(&reference);
+    co_return requested != nullptr ? *requested : *stated;
+  }
+  // Some caches fetch a manifest only for GET, and answer 404 to HEAD until then.
+  HANSA_CO_TRY(const auto manifest, co_await get_manifest(std::move(source), std::move(reference)));
+  co_return manifest.digest;
+}
+
+io::Task<Result<FetchedManifest>> Operations::get_manifest(Source source, oci::Reference reference) {
+  FetchedManifest manifest;
+  Request request = manifest_request(source, reference);
+  request.kind = RequestKind::manifest;
+  request.max_body_bytes = oci::max_manifest_size;
+  request.accept = [&](Reply& reply) -> Result<void> {
+    HANSA_TRY(manifest, check_manifest(reference, reply.headers, std::move(reply.body)));
+    return {};
+  };
+  HANSA_CO_CHECK(co_await failover_.send(request));
+  co_return manifest;
+}
+
+io::Task<Result<std::uint64_t>> Operations::head_blob(Source source, oci::Digest digest) {
+  Request request = request_for(source, "blobs/" + digest.text());
+  request.method = "HEAD";
+  request.accept = [](Reply&) { return Result<void>{}; };
+  const auto reply = co_await failover_.send(request);
+  if (!reply && !may_be_unimplemented(reply.error())) co_return reply.error();
+  if (reply) {
+    // Some proxies report the length of the response to HEAD, which is 0.
+    const auto size = http::parse_decimal(io::find_header(reply->headers, "Content-Length").value_or(""));
+    if (size.value_or(0) > 0) co_return *size;
+  }
+  HANSA_CO_TRY(const auto download, co_await open_blob(std::move(source), digest, 0, clock_.monotonic(), ""));
+  if (!download.size) co_return make_error(ErrorCode::unsupported, Subject::blob, "the response states no size");
+  co_return *download.size;
+}
+
+io::Task<Result<BlobDownload>> Operations::open_blob(Source source, oci::Digest digest, std::uint64_t offset,
+                                                     io::MonotonicTime deadline, std::string context) {
+  BlobDownload download;
+  Request request = request_for(source, "blobs/" + digest.text());
+  request.kind = RequestKind::blob;
+  if (offset > 0) request.headers.emplace_back("Range", "bytes=" + std::to_string(offset) + "-");
+  request.accept = [&](Reply& reply) -> Result<void> {
+    HANSA_TRY(download, make_download(reply, offset, clock_, deadline, context));
+    return {};
+  };
+  HANSA_CO_CHECK(co_await failover_.send(request));
+  co_return download;
+}
+
+// The first request has no `n`, because registries differ in the page sizes that they accept.
+io::Task<Result<void>> Operations::read_pages(Request request) {
+  std::set<std::string> seen;  // The hashes of the URLs, which can be long.
+  while (seen.size() < max_pages) {
+    auto reply = co_await failover_.send(request);
+    if (!reply && request.page && may_be_unimplemented(reply.error())) {
+      // The caller must not mistake this for a missing repository or endpoint.
+      co_return make_error(ErrorCode::unavailable, "failed to read a later page: " + reply.error().message);
+    }
+    if (!reply) co_return std::move(reply).error();
+    const auto link = next_link(reply->headers);
+    if (!link) co_return Result<void>{};
+    seen.insert(crypto::sha256(reply->url.text()));
+    request.page = NextPage{reply->host, next_page_url(*reply, *link)};
+    if (seen.contains(crypto::sha256(request.page->url.text()))) {
+      co_return make_error(ErrorCode::too_large, "the list does not end, because a page links to an earlier one");
+    }
+  }
+  co_return make_error(ErrorCode::too_large, "the list has more than " + std::to_string(max_pages) + " pages");
+}
+
+io::Task<Result<std::vector<oci::Tag>>> Operations::list_tags(Source source) {
+  std::set<oci::Tag> tags;
+  Request request = request_for(source, "tags/list");
+  request.has_fallback = true;
+  request.max_body_bytes = max_page_bytes;
+  request.accept = [&](Reply& reply) { return add_names(reply, "tags", "", tags); };
+  HANSA_CO_CHECK(co_await read_pages(std::move(request)));
+  co_return std::vector<oci::Tag>(tags.begin(), tags.end());
+}
+
+io::Task<Result<std::vector<oci::RepositoryName>>> Operations::list_repositories(Via via) {
+  std::set<oci::RepositoryName> names;
+  Request request{.resource = "_catalog", .via = std::move(via), .background = true, .max_body_bytes = max_page_bytes};
+  request.accept = [&](Reply& reply) {
+    return add_names(reply, "repositories", failover_.address(reply.host).prefix, names);
+  };
+  HANSA_CO_CHECK(co_await read_pages(std::move(request)));
+  co_return std::vector<oci::RepositoryName>(names.begin(), names.end());
+}
+
+io::Task<Result<std::vector<ListedReferrer>>> Operations::list_referrers(Source source, oci::Digest subject) {
+  std::vector<ListedReferrer> referrers;
+  Request request = request_for(source, "referrers/" + subject.text());
+  request.headers.emplace_back("Accept", oci::media_type::image_index);
+  request.has_fallback = true;
+  request.max_body_bytes = oci::max_manifest_size;
+  request.accept = [&](Reply& reply) { return add_referrers(reply.body, referrers); };
+  const auto listed = co_await read_pages(std::move(request));
+  if (listed) co_return referrers;
+  // Some registries deny access to paths that they do not know. A real denial recurs for the tag.
+  const bool lacks_api = may_be_unimplemented(listed.error()) || listed.error().code == ErrorCode::denied;
+  if (!lacks_api || !referrers.empty()) co_return listed.error();
+  co_return co_await referrers_at_tag(std::move(source), subject);
+}
+
+io::Task<Result<std::vector<ListedReferrer>>> Operations::referrers_at_tag(Source source, oci::Digest subject) {
+  std::vector<ListedReferrer> referrers;
+  HANSA_CO_TRY(auto tag, oci::Tag::parse(std::string(oci::to_string(subject.algorithm())) + "-" +
+                                         subject.hex().substr(0, referrers_tag_hex_digits)));
+  const auto index = co_await get_manifest(std::move(source), std::move(tag));
+  if (!index) {
+    const ErrorCode code = index.error().code;
+    if (code == ErrorCode::not_found || code == ErrorCode::unsupported) co_return referrers;
+    co_return index.error();
+  }
+  // `cosign copy` puts the subject itself at this tag, and the subject may be an index.
+  if (index->digest == subject || index->media_type != oci::media_type::image_index) co_return referrers;
+  auto parse = [&] { return add_referrers(index->body, referrers); };
+  HANSA_CO_CHECK(co_await io::blocking(io::Pool::disk, parse));
+  co_return referrers;
+}
+
+}  // namespace hansa::upstream::remote

@@ -1,0 +1,44 @@
+// Operations translates the calls of upstream::Client into requests of the distribution specification. Its errors do
+// not name the upstream yet, and may have any code.
+//
+// Thread safety: may be used from any executor.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <string>
+#include <vector>
+
+#include "base/io/clock.h"
+#include "net/upstream/client.h"
+#include "net/upstream/remote/failover.h"
+
+namespace hansa::upstream::remote {
+
+inline constexpr std::size_t max_page_bytes = 32 * MiB;  // Many registries send a whole list as one page.
+inline constexpr std::size_t max_pages = 10'000;
+
+class Operations {
+ public:
+  // The references must outlive this object.
+  Operations(Failover& failover, const io::Clock& clock) : failover_(failover), clock_(clock) {}
+
+  io::Task<Result<oci::Digest>> resolve(Source source, oci::Reference reference);
+  io::Task<Result<FetchedManifest>> get_manifest(Source source, oci::Reference reference);
+  io::Task<Result<std::uint64_t>> head_blob(Source source, oci::Digest digest);
+  // For `deadline` and `context`, see make_download().
+  io::Task<Result<BlobDownload>> open_blob(Source source, oci::Digest digest, std::uint64_t offset,
+                                           io::MonotonicTime deadline, std::string context);
+  io::Task<Result<std::vector<oci::Tag>>> list_tags(Source source);
+  io::Task<Result<std::vector<oci::RepositoryName>>> list_repositories(Via via);
+  io::Task<Result<std::vector<ListedReferrer>>> list_referrers(Source source, oci::Digest subject);
+
+ private:
+  io::Task<Result<void>> read_pages(Request request);
+  io::Task<Result<std::vector<ListedReferrer>>> referrers_at_tag(Source source, oci::Digest subject);
+
+  Failover& failover_;
+  const io::Clock& clock_;
+};
+
+}  // namespace hansa::upstream::remote

@@ -1,0 +1,55 @@
+// A request to an upstream, independent of the URL that will serve it, and its successful response.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <optional>
+#include <string>
+
+#include "base/io/http_client.h"
+#include "base/result.h"
+#include "net/upstream/client.h"
+#include "net/upstream/remote/url.h"
+
+namespace hansa::upstream::remote {
+
+// Registries limit these separately. Docker Hub, for example, counts only the downloads of manifests.
+enum class RequestKind : std::uint8_t { lookup, manifest, blob };
+inline constexpr std::size_t request_kinds = 3;
+
+struct Reply {
+  std::size_t host = 0;      // The position of the configured URL that answered.
+  Url url;                   // As requested, before any redirect.
+  bool left_origin = false;  // A redirect led to another origin.
+  int status = 0;
+  io::HttpHeaders headers;
+  std::string body;                        // Empty for RequestKind::blob.
+  std::shared_ptr<io::ByteSource> stream;  // Only for RequestKind::blob. It counts as a download until it is destroyed.
+};
+
+// The next page of a list, which only the URL that began the list can serve.
+struct NextPage {
+  std::size_t host = 0;
+  Url url;
+};
+
+struct Request {
+  RequestKind kind = RequestKind::lookup;
+  std::string method = "GET";
+  std::string repository = {};  // Empty for the catalog.
+  std::string resource = {};    // The path below the repository, such as "manifests/latest".
+  std::optional<NextPage> page = {};
+  io::HttpHeaders headers = {};
+  Via via = {};
+  bool background = false;
+  // True if a waiting client can often be served from the cache instead. The request then fails at once while all URLs
+  // are known to be down.
+  bool has_fallback = false;
+  std::size_t max_body_bytes = 0;
+  // Validates a 2xx response. After an error, the next URL is tried. It may run on a pool thread.
+  std::function<Result<void>(Reply&)> accept = {};
+};
+
+}  // namespace hansa::upstream::remote

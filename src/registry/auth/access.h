@@ -1,0 +1,117 @@
+// Authorization. An access policy and an identity determine what a caller may do, as in zot's accessControl.
+#pragma once
+
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "base/oci/name.h"
+
+namespace hansa::auth {
+
+// detect_collision is granted like the other actions, but it restricts the caller. See detects_collisions().
+enum class Action : std::uint8_t { read, create, update, remove, detect_collision };
+std::string_view to_string(Action action);  // Returns zot's name, such as "delete".
+
+// How a caller proved its identity. A token that Hansa issued has the method of the login that it names.
+enum class Method : std::uint8_t { anonymous, htpasswd, ldap, api_key, session, bearer, workload, certificate };
+
+struct Identity {
+  std::string user;  // Empty for an anonymous caller.
+  std::vector<std::string> groups;
+  Method method = Method::anonymous;
+  std::string credential = {};                          // The public id of the session or API key, if one was used.
+  std::shared_ptr<const std::string> claims = nullptr;  // The claims of a verified token as a JSON object, or null.
+  bool anonymous() const { return user.empty(); }
+};
+
+// An immutable, thread-safe policy that all requests share until a reload replaces it.
+class AccessPolicy {
+ public:
+  virtual ~AccessPolicy() = default;
+  virtual bool allows(const Identity& caller, Action action, const oci::RepositoryName& repository) const = 0;
+  virtual bool is_admin(const Identity& caller) const = 0;
+  virtual bool allows_catalog(const Identity& /*caller*/) const { return true; }
+  // Returns true if the caller must not delete a manifest by its digest while it has several tags.
+  virtual bool detects_collisions(const Identity& /*caller*/, const oci::RepositoryName&) const { return false; }
+  // Returns the operator's message for a refusal by allows(), or an empty string if there is none.
+  virtual std::string denial_message(const Identity& /*caller*/, Action, const oci::RepositoryName&) const {
+    return {};
+  }
+  // Returns true only if the caller may read every repository, so that a listing need not check each name.
+  virtual bool reads_everything(const Identity& /*caller*/) const { return false; }
+  // Returns a key under which the set of repositories that the caller may read can be cached. Equal keys mean equal
+  // sets, also across policies and reloads. An empty key means that the set must not be cached.
+  virtual std::string read_set_key(const Identity& /*caller*/) const { return {}; }
+};
+
+// Returns the policy used when accessControl is absent, which allows every action.
+std::shared_ptr<const AccessPolicy> allow_everything();
+
+// What a read request says to a mirror. The client chooses the values, so they grant no rights.
+struct MirrorHints {
+  std::string registry;  // containerd's `?ns=`: the registry for which the client thinks this one is a mirror.
+  std::string via;       // The Hansa-Via header (net/upstream/client.h).
+};
+
+// Describes the request of a write for events. The client chooses the values, so they grant no rights.
+struct RequestOrigin {
+  std::string address;  // The client's IP address.
+  std::string method;
+  std::string user_agent;
+};
+
+// A barrier of the metadata store (meta::BarrierResult) that was passed to check the credential of a request.
+struct PassedBarrier {
+  std::uint64_t revision = 0;
+  std::uint64_t round = 0;
+};
+
+// A caller's identity, together with the policy that was in force when its request arrived.
+class Access {
+ public:
+  Access(Identity caller, std::shared_ptr<const AccessPolicy> policy)
+      : identity_(std::move(caller)), policy_(std::move(policy)) {}
+  const Identity& identity() const { return identity_; }
+  const std::shared_ptr<const AccessPolicy>& policy() const { return policy_; }
+  bool may(Action action, const oci::RepositoryName& repository) const {
+    return policy_->allows(identity_, action, repository);
+  }
+  bool may_push(const oci::RepositoryName& repository) const {
+    return may(Action::create, repository) || may(Action::update, repository);
+  }
+  bool is_admin() const { return policy_->is_admin(identity_); }
+  bool may_list_catalog() const { return policy_->allows_catalog(identity_); }
+  bool detects_collisions(const oci::RepositoryName& repository) const {
+    return policy_->detects_collisions(identity_, repository);
+  }
+
+  // Returns the caller's network (http::client_network), or an empty string if it is unknown. It grants no rights.
+  // Per-client limits use it for anonymous callers.
+  const std::string& client() const { return client_; }
+  void set_client(std::string client) { client_ = std::move(client); }
+
+  const MirrorHints& mirror_hints() const { return mirror_hints_; }
+  void set_mirror_hints(MirrorHints hints) { mirror_hints_ = std::move(hints); }
+
+  // Returns null except for a client's push or deletion of a manifest.
+  const RequestOrigin* origin() const { return origin_.get(); }
+  void set_origin(RequestOrigin origin) { origin_ = std::make_shared<const RequestOrigin>(std::move(origin)); }
+
+  // Returns a barrier that began after the request arrived, if there was one. The lookup of a manifest then needs no
+  // other. Code that must see changes made during the request resets it first.
+  const std::optional<PassedBarrier>& barrier() const { return barrier_; }
+  void set_barrier(std::optional<PassedBarrier> barrier) { barrier_ = barrier; }
+
+ private:
+  std::optional<PassedBarrier> barrier_;
+  Identity identity_;
+  std::string client_;
+  MirrorHints mirror_hints_;
+  std::shared_ptr<const RequestOrigin> origin_;
+  std::shared_ptr<const AccessPolicy> policy_;
+};
+
+}  // namespace hansa::auth

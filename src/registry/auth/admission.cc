@@ -1,0 +1,106 @@
+#include "registry/auth/admission.h"
+
+#include <algorithm>
+#include <string>
+#include <utility>
+
+#include "base/mutant.h"
+#include "registry/auth/conditions.h"
+
+namespace hansa::auth {
+namespace {
+
+using PolicyPtr = std::shared_ptr<const AccessPolicy>;
+
+// Allows what both of two policies allow.
+class NarrowedPolicy final : public AccessPolicy {
+ public:
+  NarrowedPolicy(PolicyPtr base, PolicyPtr limit) : base_(std::move(base)), limit_(std::move(limit)) {}
+
+  bool allows(const Identity& caller, Action action, const oci::RepositoryName& repository) const override {
+    if (mutant(Mutant::scope_unchecked)) return base_->allows(caller, action, repository);
+    return limit_->allows(caller, action, repository) && base_->allows(caller, action, repository);
+  }
+  bool is_admin(const Identity& caller) const override { return limit_->is_admin(caller) && base_->is_admin(caller); }
+  bool allows_catalog(const Identity& caller) const override {
+    return limit_->allows_catalog(caller) && base_->allows_catalog(caller);
+  }
+  bool detects_collisions(const Identity& caller, const oci::RepositoryName& repository) const override {
+    return base_->detects_collisions(caller, repository);
+  }
+  std::string denial_message(const Identity& caller, Action action,
+                             const oci::RepositoryName& repository) const override {
+    const AccessPolicy& denier = limit_->allows(caller, action, repository) ? *base_ : *limit_;
+    return denier.denial_message(caller, action, repository);
+  }
+  bool reads_everything(const Identity& caller) const override {
+    return limit_->reads_everything(caller) && base_->reads_everything(caller);
+  }
+  std::string read_set_key(const Identity& caller) const override {
+    const std::string limit = limit_->read_set_key(caller);
+    const std::string base = limit.empty() ? limit : base_->read_set_key(caller);
+    return base.empty() ? base : "narrowed " + std::to_string(limit.size()) + " " + limit + base;
+  }
+
+ private:
+  const PolicyPtr base_;
+  const PolicyPtr limit_;
+};
+
+PolicyPtr policy_for(const AuthSettings& settings, const Credentials& credentials, const Login& login) {
+  if (login.rights == Rights::replaced) return login.policy;
+  PolicyPtr configured = settings.policy ? settings.policy : allow_everything();
+  if (settings.policy && settings.policy->has_conditions() && credentials.facts) {
+    configured = for_request(settings.policy, credentials.facts());
+  }
+  if (login.rights == Rights::configured) return configured;
+  return std::make_shared<NarrowedPolicy>(std::move(configured), login.policy);
+}
+
+Identity with_configured_groups(const AuthSettings& settings, const Login& login) {
+  Identity caller = login.identity;
+  if (!settings.policy || caller.anonymous() || login.rights == Rights::replaced) return caller;
+  for (auto& group : settings.policy->groups_of(caller.user)) {
+    if (std::ranges::find(caller.groups, group) == caller.groups.end()) caller.groups.push_back(std::move(group));
+  }
+  return caller;
+}
+
+Privileges privileges_of(const AuthSettings& settings, const Admission& admission) {
+  const Identity& caller = admission.access.identity();
+  const Rights rights = admission.login.rights;
+  Privileges out;
+  const bool is_user = !caller.anonymous() && rights != Rights::replaced && !admission.own_token;
+  out.account = is_user && rights == Rights::configured;  // No scope of a key covers the account itself.
+  out.admin = is_user && settings.policy && admission.access.is_admin();
+  const bool as_user = out.account || (is_user && admission.login.metrics_in_scope);
+  if (settings.policy) {
+    out.metrics = as_user ? settings.policy->may_read_metrics(caller) : settings.policy->metrics_anonymous();
+  } else {
+    out.metrics = !settings.has_methods() || as_user || rights == Rights::replaced;
+  }
+  out.status = !settings.has_methods() || out.admin || (out.account && out.metrics);
+  return out;
+}
+
+}  // namespace
+
+Admission admit(const AuthSettings& settings, const Credentials& credentials, Login login,
+                std::shared_ptr<const TokenScope> scope) {
+  const Target& target = credentials.target;
+  const bool covered = !scope || scope->covers(target);
+  PolicyPtr policy = policy_for(settings, credentials, login);
+  // The scope of the catalog names no repositories. It lists those that the user may read.
+  if (scope && !(covered && target.kind == Target::Kind::catalog)) {
+    policy = std::make_shared<NarrowedPolicy>(std::move(policy), scope);
+  }
+  Admission admission{.access = Access(with_configured_groups(settings, login), std::move(policy))};
+  admission.access.set_barrier(login.barrier);
+  admission.own_token = scope != nullptr;
+  admission.needs_wider_token = !covered || login.rights == Rights::replaced;
+  admission.login = std::move(login);
+  admission.privileges = privileges_of(settings, admission);
+  return admission;
+}
+
+}  // namespace hansa::auth

@@ -1,0 +1,224 @@
+#include "registry/auth/chain.h"
+
+#include <string_view>
+#include <utility>
+
+#include "base/io/wait.h"
+#include "registry/auth/admission.h"
+#include "registry/auth/challenge.h"
+#include "registry/auth/htpasswd_verifier.h"
+#include "registry/auth/own_tokens.h"
+#include "registry/auth/password_method.h"
+
+namespace hansa::auth {
+namespace {
+
+constexpr std::string_view no_credentials = "no credentials were sent";
+
+std::optional<std::string_view> bearer_token_of(const Credentials& credentials) {
+  return credentials.authorization ? after_scheme(*credentials.authorization, "bearer") : std::nullopt;
+}
+
+bool has_own_token(const Credentials& credentials) {
+  return bearer_token_of(credentials).value_or("").starts_with(token_prefix);
+}
+
+// Returns the user name for the log. A name that the configuration does not know may be a misplaced password or key.
+std::string loggable_user(const Credentials& credentials, const UserDirectory& users) {
+  const auto sent = parse_basic(credentials.authorization.value_or(""));
+  if (!sent) return {};
+  const bool known = users.password_fingerprint(sent->user) || !users.configured_groups(sent->user).empty();
+  return known ? sent->user : "(not in htpasswd or accessControl.groups)";
+}
+
+std::vector<std::shared_ptr<PasswordVerifier>> verifiers_in_order(std::shared_ptr<PasswordVerifier> htpasswd,
+                                                                  const AuthSettings& settings) {
+  auto all = settings.verifiers;
+  if (htpasswd) all.insert(all.begin(), std::move(htpasswd));
+  return all;
+}
+
+}  // namespace
+
+class Chain::Methods {
+ public:
+  Methods(const Chain& chain, AuthSettings from, std::shared_ptr<HtpasswdVerifier> file)
+      : settings(std::move(from)),
+        htpasswd(settings.users ? file : nullptr),
+        htpasswd_history(std::move(file)),
+        tokens(settings, htpasswd.get(), chain.clock_),
+        passwords_(verifiers_in_order(htpasswd, settings), chain.clock_, chain.key_, chain.audit_) {}
+
+  io::Task<Result<Admission>> authenticate(const Credentials& credentials) {
+    if (credentials.several) co_return unauthenticated_error("there is more than one Authorization field");
+    if (!settings.has_methods()) co_return without_logins(credentials);
+    if (has_own_token(credentials)) co_return co_await by_own_token(credentials);
+    if (has_authorization(credentials)) {
+      HANSA_CO_TRY(std::optional<Login> login, co_await by_authorization(credentials));
+      if (is_from_other_source(login)) HANSA_CO_CHECK(co_await settings.names->claim(*login));
+      if (login) co_return co_await admit_with_session(credentials, *std::move(login));
+    }
+    HANSA_CO_TRY(std::optional<Login> login, co_await by_cookie_or_certificate(credentials));
+    if (login) co_return admit(settings, credentials, *std::move(login));
+    if (has_authorization(credentials)) co_return unauthenticated_error("no method accepts this authentication scheme");
+    if (!admits_anonymous(settings, credentials.target) || must_be_asked_to_log_in(settings, credentials)) {
+      co_return unauthenticated_error(no_credentials);
+    }
+    co_return admit(settings, credentials, {});
+  }
+
+  const AuthSettings settings;
+  const std::shared_ptr<HtpasswdVerifier> htpasswd;  // May be null.
+  // Like `htpasswd`, but an empty file stands for a removed section, so that the names which leave are remembered.
+  const std::shared_ptr<HtpasswdVerifier> htpasswd_history;
+  const OwnTokens tokens;
+
+ private:
+  Result<Admission> without_logins(const Credentials& credentials) const {
+    if (!settings.logins_required || !settings.logins_required()) return admit(settings, credentials, {});
+    return make_error(ErrorCode::unavailable, Subject::request,
+                      "this node has no http.auth, but its cluster requires logins; give it the settings of the other "
+                      "members, or run hansa auth allow-anonymous");
+  }
+
+  // Sessions and keys check their owners themselves, and the name in a token server's token is only a label.
+  bool is_from_other_source(const std::optional<Login>& login) const {
+    const Method method = login && settings.names ? login->identity.method : Method::anonymous;
+    return method == Method::ldap || method == Method::certificate || method == Method::workload;
+  }
+
+  io::Task<Result<Admission>> by_own_token(const Credentials& credentials) {
+    HANSA_CO_TRY(TokenLogin token, co_await tokens.check(*bearer_token_of(credentials), credentials.client));
+    if (token.login.identity.method == Method::ldap && settings.names) {
+      HANSA_CO_CHECK(co_await settings.names->claim(token.login));
+    }
+    if (!token.login.identity.anonymous()) co_return admit(settings, credentials, std::move(token.login), token.scope);
+    // An anonymous token shows only that the client has been asked to log in. It neither grants nor limits anything.
+    HANSA_CO_TRY(std::optional<Login> login, co_await by_cookie_or_certificate(credentials));
+    if (!login && !admits_anonymous(settings, credentials.target)) {
+      co_return unauthenticated_error("the token is anonymous");
+    }
+    co_return admit(settings, credentials, std::move(login).value_or(Login{}));
+  }
+
+  io::Task<Verdict> by_authorization(const Credentials& credentials) {
+    if (settings.token_methods.empty() || !bearer_token_of(credentials)) {
+      co_return co_await passwords_.authenticate(credentials);
+    }
+    for (const auto& method : settings.token_methods) {
+      Verdict verdict = co_await method->authenticate(credentials);
+      if (!verdict || *verdict) co_return verdict;
+    }
+    co_return unauthenticated_error("the token is not from a configured issuer");
+  }
+
+  io::Task<Verdict> by_cookie_or_certificate(const Credentials& credentials) {
+    if (settings.sessions && !credentials.cookies.empty()) {
+      Verdict verdict = co_await settings.sessions->authenticate(credentials);
+      if (!verdict || *verdict) co_return verdict;
+    }
+    if (!settings.certificates || !credentials.certificate) co_return std::nullopt;
+    HANSA_CO_TRY(std::optional<Login> login, co_await settings.certificates->authenticate(credentials));
+    if (is_from_other_source(login)) HANSA_CO_CHECK(co_await settings.names->claim(*login));
+    co_return login;
+  }
+
+  // The web interface sends a password once, to /v2/, and its cookie from then on. A browser that has cached a password
+  // sends it with every request, and those must not start a session each.
+  io::Task<Result<Admission>> admit_with_session(const Credentials& credentials, Login login) {
+    Admission admission = admit(settings, credentials, std::move(login));
+    const Method method = admission.login.identity.method;
+    const bool is_login = credentials.from_ui && credentials.target.kind == Target::Kind::ping;
+    if (is_login && settings.sessions && (method == Method::htpasswd || method == Method::ldap)) {
+      HANSA_CO_TRY(admission.set_cookies, co_await settings.sessions->start(admission.login, credentials));
+    }
+    co_return admission;
+  }
+
+  PasswordMethod passwords_;
+};
+
+Chain::Chain(io::Clock& clock, io::Random& random, Logger& log, Audit audit, AuthSettings settings)
+    : clock_(clock), log_(log), audit_(audit), key_(random.hex(32)) {
+  replace(std::move(settings));
+}
+
+void Chain::replace(AuthSettings settings) {
+  if (!settings.signing_keys) {
+    settings.signing_keys = std::make_shared<FixedSigningKey>(SigningKey{.id = "process", .secret = key_});
+  }
+  const auto previous = current();
+  auto htpasswd = std::make_shared<HtpasswdVerifier>(settings.users.value_or(Htpasswd()), key_, clock_.wall(),
+                                                     previous ? previous->htpasswd_history.get() : nullptr,
+                                                     settings.directory_has_local_names);
+  auto next = std::make_shared<Methods>(*this, std::move(settings), std::move(htpasswd));
+  const MutexLock lock(mutex_);
+  current_ = std::move(next);
+}
+
+std::shared_ptr<Chain::Methods> Chain::current() const {
+  const MutexLock lock(mutex_);
+  return current_;
+}
+
+io::Task<Result<Admission>> Chain::authenticate(const Credentials& credentials) {
+  const auto methods = current();
+  Result<Admission> admission = co_await methods->authenticate(credentials);
+  if (admission || admission.error().code != ErrorCode::unauthenticated) co_return admission;
+  if (has_authorization(credentials) || admission.error().message != no_credentials) {
+    log_.info("refused credentials", {{"client", credentials.address},
+                                      {"user", loggable_user(credentials, *this)},
+                                      {"reason", admission.error().message}});
+  }
+  if (!has_authorization(credentials)) co_return unauthenticated_error("authentication required");
+  // Hansa's own tokens cannot be guessed, and expire in the normal course of a long transfer.
+  if (methods->settings.fail_delay > io::Duration::zero() && !has_own_token(credentials)) {
+    HANSA_CO_CHECK(co_await io::sleep_for(methods->settings.fail_delay));
+  }
+  const AuthSettings& settings = methods->settings;
+  if (settings.anonymous_fallback && credentials.target.kind == Target::Kind::pull_token &&
+      admits_anonymous(settings, credentials.target)) {
+    co_return admit(settings, credentials, {});
+  }
+  co_return unauthenticated_error("the credentials are wrong or no longer valid");
+}
+
+bool Chain::enabled() const {
+  return current()->settings.has_methods();
+}
+
+bool Chain::refuses_all() const {
+  const auto methods = current();
+  return !methods->settings.has_methods() && methods->settings.logins_required && methods->settings.logins_required();
+}
+
+std::string Chain::challenge(const Credentials& credentials, Refusal refusal) const {
+  return challenge_for(current()->settings, credentials, refusal);
+}
+
+io::Task<Result<IssuedToken>> Chain::issue_token(const Admission& caller, std::vector<std::string> scopes) {
+  const auto methods = current();
+  co_return co_await methods->tokens.issue(caller, scopes);
+}
+
+std::vector<std::string> Chain::configured_groups(const std::string& user) const {
+  const auto policy = current()->settings.policy;
+  return policy ? policy->groups_of(user) : std::vector<std::string>();
+}
+
+io::WallTime Chain::reassigned_at(const std::string& user) const {
+  const auto htpasswd = current()->htpasswd;
+  return htpasswd ? htpasswd->reassigned_at(user) : io::WallTime();
+}
+
+bool Chain::is_listed_in_policy(const std::string& user) const {
+  const auto policy = current()->settings.policy;
+  return policy && policy->lists_user(user);
+}
+
+std::optional<std::string> Chain::password_fingerprint(const std::string& user) const {
+  const auto htpasswd = current()->htpasswd;
+  return htpasswd ? htpasswd->fingerprint(user) : std::nullopt;
+}
+
+}  // namespace hansa::auth

@@ -1,0 +1,77 @@
+#include "registry/auth/own_tokens.h"
+
+#include <algorithm>
+#include <iterator>
+#include <optional>
+#include <utility>
+
+namespace hansa::auth {
+
+Result<TokenClaims> OwnTokens::claims_for(const Admission& caller) const {
+  const Identity& identity = caller.login.identity;
+  if (caller.own_token || identity.method == Method::bearer || identity.method == Method::workload) {
+    // A stolen token could otherwise be renewed forever.
+    return unauthenticated_error("a token cannot be exchanged for another token");
+  }
+  TokenClaims claims{
+      .identity = {}, .password_fingerprint = caller.login.password_fingerprint, .issued = clock_.wall()};
+  // The client presents its certificate with every request, so the token need not stand in for it.
+  if (identity.method == Method::certificate) return claims;
+  if (identity.method == Method::htpasswd &&
+      (htpasswd_ == nullptr || htpasswd_->fingerprint(identity.user) != claims.password_fingerprint)) {
+    return unauthenticated_error("the password was changed while it was being checked");
+  }
+  claims.identity = {.user = identity.user, .groups = {}, .method = identity.method, .credential = identity.credential};
+  if (identity.method == Method::ldap) claims.identity.credential = caller.login.subject;
+  if (identity.method == Method::ldap && settings_.policy) {
+    // A user may be in hundreds of groups, which would not fit.
+    std::ranges::copy_if(identity.groups, std::back_inserter(claims.identity.groups),
+                         [this](const std::string& group) { return settings_.policy->uses_group(group); });
+  }
+  return claims;
+}
+
+io::Task<Result<IssuedToken>> OwnTokens::issue(const Admission& caller, const std::vector<std::string>& scopes) const {
+  HANSA_CO_TRY(TokenClaims claims, claims_for(caller));
+  TokenScope scope;
+  for (const auto& list : scopes) scope.add(list);
+  claims.scope = scope.text();
+  HANSA_CO_TRY(const SigningKey key, co_await settings_.signing_keys->current());
+  std::string token = sign_token(claims, key);
+  if (token.size() > max_token) {
+    co_return make_error(ErrorCode::invalid, Subject::request,
+                         "the scopes and the user's groups do not fit into a token of " + std::to_string(max_token) +
+                             " bytes; request fewer scopes, or log in with an API key");
+  }
+  co_return IssuedToken{.token = std::move(token), .expires_in = token_lifetime};
+}
+
+io::Task<Result<TokenLogin>> OwnTokens::check(std::string_view token, std::string client) const {
+  HANSA_CO_TRY(std::string key_id, key_id_of_token(token));
+  HANSA_CO_TRY(const std::optional<SigningKey> key,
+               co_await settings_.signing_keys->find(std::move(key_id), std::move(client)));
+  if (!key) co_return unauthenticated_error("the token's signing key is unknown or has been retired");
+  HANSA_CO_TRY(const TokenClaims claims, verify_token(token, *key, clock_.wall()));
+  HANSA_CO_TRY(std::optional<Login> login, co_await resolve(claims));
+  if (!login) co_return unauthenticated_error("the password, session or API key of the token is no longer valid");
+  auto scope = std::make_shared<TokenScope>();
+  scope->add(claims.scope);
+  co_return TokenLogin{.login = *std::move(login), .scope = std::move(scope)};
+}
+
+io::Task<Verdict> OwnTokens::resolve(const TokenClaims& claims) const {
+  const Identity& named = claims.identity;
+  if (named.method == Method::session || named.method == Method::api_key) {
+    if (!settings_.resolver) co_return std::nullopt;
+    co_return co_await settings_.resolver->resolve(named);
+  }
+  if (named.method == Method::htpasswd &&
+      (htpasswd_ == nullptr || !htpasswd_->still_holds(named.user, claims.password_fingerprint, claims.issued))) {
+    co_return std::nullopt;
+  }
+  Login login{.identity = named};
+  if (named.method == Method::ldap) login.subject = std::exchange(login.identity.credential, {});
+  co_return login;
+}
+
+}  // namespace hansa::auth

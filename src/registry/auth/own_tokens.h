@@ -1,0 +1,48 @@
+// Issues and checks Hansa's own tokens (registry/auth/token.h). They exist for clients such as docker, which send a password
+// only if /v2/ returns 401, and then pull anonymously only if the registry offers tokens.
+//
+// A token names the htpasswd entry, session or API key that requested it, and ends with it. A token of an LDAP user
+// names the entry, and holds until it expires or another entry logs in under the name.
+#pragma once
+
+#include <memory>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "base/io/clock.h"
+#include "registry/auth/authenticator.h"
+#include "registry/auth/htpasswd_verifier.h"
+#include "registry/auth/settings.h"
+#include "registry/auth/token.h"
+#include "registry/auth/token_scope.h"
+
+namespace hansa::auth {
+
+struct TokenLogin {
+  Login login;  // Anonymous if the token was requested without a login.
+  std::shared_ptr<const TokenScope> scope;
+};
+
+// Thread-safe. The arguments of the constructor must outlive it, and those of a method must outlive its task.
+class OwnTokens {
+ public:
+  // `settings` must have signing keys. `htpasswd` may be null.
+  OwnTokens(const AuthSettings& settings, const HtpasswdVerifier* htpasswd, io::Clock& clock)
+      : settings_(settings), htpasswd_(htpasswd), clock_(clock) {}
+
+  // See Authenticator::issue_token().
+  io::Task<Result<IssuedToken>> issue(const Admission& caller, const std::vector<std::string>& scopes) const;
+  // Fails with unauthenticated, or with the error of the keys or the resolver.
+  io::Task<Result<TokenLogin>> check(std::string_view token, std::string client) const;
+
+ private:
+  Result<TokenClaims> claims_for(const Admission& caller) const;
+  io::Task<Verdict> resolve(const TokenClaims& claims) const;
+
+  const AuthSettings& settings_;
+  const HtpasswdVerifier* htpasswd_;
+  io::Clock& clock_;
+};
+
+}  // namespace hansa::auth

@@ -1,0 +1,76 @@
+#include "registry/auth/password_method.h"
+
+#include <utility>
+
+#include "base/crypto/mac.h"
+
+namespace hansa::auth {
+
+PasswordMethod::PasswordMethod(const std::vector<std::shared_ptr<PasswordVerifier>>& verifiers, io::Clock& clock,
+                               std::string key, Audit audit)
+    : clock_(clock), key_(std::move(key)), audit_(audit) {
+  for (const auto& verifier : verifiers) {
+    Step& step = steps_.emplace_back();
+    step.verifier = verifier;
+    if (const auto limits = verifier->limits()) {
+      step.cache = std::make_unique<PasswordCache>(limits->cache_ttl);
+      step.limiter = std::make_unique<CheckLimiter>(limits->max_checks);
+    }
+  }
+}
+
+io::Task<Verdict> PasswordMethod::authenticate(const Credentials& credentials) {
+  if (steps_.empty() || !credentials.authorization || !after_scheme(*credentials.authorization, "basic")) {
+    co_return std::nullopt;
+  }
+  HANSA_CO_TRY(UserPassword sent, parse_basic(*credentials.authorization));
+  std::string cache_key = crypto::hmac_sha256(key_, sent.user + ":" + sent.password);  // A name contains no colon.
+  // Search every cache first, so that a user of a later verifier does not pay for the earlier ones on each request.
+  for (const Step& step : steps_) {
+    auto login = step.cache ? step.cache->find(cache_key, clock_.monotonic()) : std::nullopt;
+    if (login) co_return login;
+  }
+  sent.client = credentials.client;
+  const Attempt attempt{.sent = std::move(sent), .cache_key = std::move(cache_key), .credentials = credentials};
+  Verdict verdict = co_await ask_verifiers(attempt);
+  if (verdict && !*verdict) verdict = unauthenticated_error("no source of users has this name and password");
+  // An earlier verifier may have refused the password before a later one failed, so every failure may be a guess.
+  if (!verdict) {
+    audit_.record({.action = "login_failed",
+                   .user = attempt.sent.user,
+                   .client = credentials.address,
+                   .detail = verdict.error().message});
+  }
+  co_return verdict;
+}
+
+io::Task<Verdict> PasswordMethod::ask_verifiers(const Attempt& attempt) {
+  for (Step& step : steps_) {
+    if (step.verifier->owns(attempt.sent)) co_return co_await ask(step, attempt);
+  }
+  for (Step& step : steps_) {
+    if (step.verifier->only_own_passwords()) continue;
+    Verdict verdict = co_await ask(step, attempt);
+    if (!verdict || *verdict) co_return verdict;
+  }
+  co_return std::nullopt;
+}
+
+io::Task<Verdict> PasswordMethod::ask(Step& step, const Attempt& attempt) {
+  if (!step.limiter) return step.verifier->verify(attempt.sent);
+  return step.limiter->run(attempt.cache_key, attempt.credentials.client, verify_and_cache(step, attempt));
+}
+
+io::Task<Verdict> PasswordMethod::verify_and_cache(Step& step, const Attempt& attempt) {
+  HANSA_CO_TRY(std::optional<Login> login, co_await step.verifier->verify(attempt.sent));
+  if (login) {
+    step.cache->add(attempt.cache_key, *login, clock_.monotonic());
+    audit_.record({.action = "login",
+                   .user = login->identity.user,
+                   .method = login->identity.method,
+                   .client = attempt.credentials.address});
+  }
+  co_return login;
+}
+
+}  // namespace hansa::auth

@@ -1,0 +1,259 @@
+#include "registry/maintenance/gc/garbage_collector.h"
+
+#include <algorithm>
+#include <memory>
+#include <utility>
+
+#include "base/io/wait.h"
+#include "catalog/records/route.h"
+
+namespace hansa::maintenance {
+namespace {
+
+constexpr std::size_t scan_rows = 1000;  // Rows that one read transaction examines, so that it stays short (T7).
+constexpr io::Duration busy_retry_delay = std::chrono::minutes(1);  // After a cycle that did not get the lock.
+// The wall clock may jump while a cycle waits for its time window, so it is read again after this time.
+constexpr io::Duration window_check_interval = std::chrono::minutes(1);
+
+// Returns the text that a dry run prints for `item`, or an empty string if it prints nothing.
+std::string describe_removal(const catalog::SweepItem& item, const oci::RepositoryName& name) {
+  switch (item.kind) {
+    case catalog::SweepKind::manifest: return "untagged manifest " + name.text() + "@" + item.digest.text();
+    case catalog::SweepKind::link: return "unused blob " + name.text() + "@" + item.digest.text();
+    default: return {};  // Other kinds are leftovers of earlier removals.
+  }
+}
+
+}  // namespace
+
+GarbageCollector::GarbageCollector(Dependencies deps, const Options& options)
+    : deps_(std::move(deps)), options_(options), dry_run_leader_(deps_.store, deps_.catalog, "dry-run") {}
+
+io::Task<void> GarbageCollector::run(std::string store) {
+  const StoreOptions& settings = options_.of_store(store);
+  io::Duration wait = first_wait(options_, settings.interval);
+  while (true) {
+    auto slept = co_await io::sleep_for(std::exchange(wait, settings.interval));
+    if (slept && settings.window) slept = co_await wait_for_window(settings);
+    if (!slept) co_return;
+    auto done = co_await run_periodic_cycle(store);
+    if (done) continue;
+    if (done.error().code == ErrorCode::cancelled) co_return;
+    // Retry soon, so that a daily dry run which coincides with the daily cycle does not prevent collection forever.
+    if (done.error().code == ErrorCode::conflict) wait = std::min(settings.interval, busy_retry_delay);
+    deps_.log.warn("failed to finish a garbage collection cycle; the next cycle will continue the work",
+                   {{"error", done.error().message}});
+  }
+}
+
+io::Task<Result<void>> GarbageCollector::wait_for_window(const StoreOptions& settings) {
+  for (bool first = true;; first = false) {
+    const io::Duration rest = time_until_open(*settings.window, deps_.catalog.wall_time());
+    if (rest == io::Duration::zero()) co_return Result<void>{};
+    if (first) {
+      deps_.log.info("deferred garbage collection until its time window",
+                     {{"window_utc", to_string(*settings.window)}});
+    }
+    const io::Duration pause = std::min({rest, settings.interval, window_check_interval});
+    HANSA_CO_CHECK(co_await io::sleep_for(pause));
+  }
+}
+
+io::Task<Result<void>> GarbageCollector::run_periodic_cycle(std::string store) {
+  const TryLock lock = deps_.lock.try_acquire();
+  std::unique_ptr<TryLock> awaited;
+  if (!lock.owns_lock()) {
+    if (options_.sub_paths.empty()) co_return CollectionLock::busy_error();
+    HANSA_CO_TRY(awaited, co_await deps_.lock.acquire());  // The cycles of several stores are often due together.
+  }
+  const Cycle cycle{.store = store, .manual = false};
+  if (!options_.of_store(store).retention.dry_run) co_return co_await collect_store(cycle);
+  // Only one node logs the dry run, because all nodes of a cluster would log the same lines.
+  HANSA_CO_TRY(const auto leader, co_await dry_run_leader_.hold());
+  if (!leader) co_return Result<void>{};
+  const PrintLine log = [this](const std::string& line) {
+    deps_.log.info("garbage collection dry run", {{"outcome", line}});
+  };
+  co_return co_await dry_run_store(cycle, log);
+}
+
+// Where there is only one store, a request to collect can only mean that store, even if its periodic cycles are off.
+std::vector<std::string> GarbageCollector::stores_for_manual_run() const {
+  return options_.sub_paths.empty() ? std::vector{std::string(catalog::default_store)} : options_.collected_stores();
+}
+
+io::Task<Result<void>> GarbageCollector::collect() {
+  std::vector<std::string> stores = stores_for_manual_run();
+  if (stores.empty()) {
+    co_return make_error(ErrorCode::conflict, "gc is false in storage and in all of storage.subPaths; enable it first");
+  }
+  std::erase_if(stores, [this](const std::string& store) { return options_.of_store(store).retention.dry_run; });
+  if (stores.empty()) {
+    co_return make_error(
+        ErrorCode::conflict,
+        "garbage collection is disabled while storage.retention.dryRun is true; request a dry run instead");
+  }
+  const TryLock lock = deps_.lock.try_acquire();
+  if (!lock.owns_lock()) co_return CollectionLock::busy_error();
+  // A node on a bucket has no files of its own, so the request would have no effect unless this node is the leader.
+  if (deps_.sweeper.is_shared()) deps_.remover.begin_extra_run();
+  Result<void> result;
+  for (const std::string& store : stores) {
+    const Cycle cycle{.store = store, .manual = true};
+    if (result) result = co_await collect_store(cycle);
+  }
+  deps_.remover.end_extra_run();
+  co_return result;
+}
+
+std::optional<CycleReport> GarbageCollector::last_cycle() const {
+  const MutexLock guard(mutex_);
+  return last_cycle_;
+}
+
+io::Task<Result<void>> GarbageCollector::collect_store(Cycle cycle) {
+  const io::WallTime started = deps_.catalog.wall_time();
+  Result<void> result = co_await sweep_store(std::move(cycle));
+  {
+    const MutexLock guard(mutex_);
+    last_cycle_ = CycleReport{
+        .started = started, .finished = deps_.catalog.wall_time(), .error = result ? "" : result.error().message};
+  }
+  co_return result;
+}
+
+io::Task<Result<void>> GarbageCollector::sweep_store(Cycle cycle) {
+  HANSA_CO_CHECK(co_await deps_.sweeper.require_collectable());
+  HANSA_CO_CHECK(co_await deps_.references.load_all());
+  // Only the leader sweeps records, but every node sweeps its own blob files.
+  const auto leader = co_await deps_.remover.hold_leadership();
+  Result<void> records;
+  if (!leader) records = leader.error();
+  if (leader && *leader) {
+    records = co_await for_each_repository_of(
+        cycle.store, [this](oci::RepositoryName name) { return sweep_or_skip_repository(std::move(name)); });
+  }
+  // Periodic collection is off here, so this was a manual run. Let another node take over.
+  if (options_.collected_stores().empty()) deps_.remover.release_leadership();
+  // A full disk rejects commits. Sweep blob files anyway, because that frees space for the next commit.
+  if (!records && records.error().code != ErrorCode::out_of_space) co_return records;
+  if (deps_.sweeper.is_shared() && !(leader && *leader)) co_return records;
+  HANSA_CO_CHECK(co_await deps_.sweeper.sweep(std::move(cycle)));
+  co_return records;
+}
+
+io::Task<Result<void>> GarbageCollector::for_each_repository_of(std::string store, RepositoryVisitor visit) {
+  RepositoryVisitor filter = [this, &store, &visit](oci::RepositoryName name) -> io::Task<Result<void>> {
+    if (catalog::store_of(name, options_.sub_paths) != store) co_return Result<void>{};
+    co_return co_await visit(std::move(name));
+  };
+  co_return co_await for_each_repository(deps_.catalog, std::move(filter));
+}
+
+// An error that is specific to one repository must not stop the collection of other repositories and of blob files.
+io::Task<Result<void>> GarbageCollector::sweep_or_skip_repository(oci::RepositoryName name) {
+  const std::string text = name.text();
+  auto swept = co_await sweep_repository(std::move(name));
+  if (swept) co_return swept;
+  const ErrorCode code = swept.error().code;
+  const bool repository_specific =
+      code == ErrorCode::invalid || code == ErrorCode::corrupt || code == ErrorCode::internal;
+  if (!repository_specific) co_return swept;
+  deps_.log.error("failed to collect garbage in a repository; skipping it",
+                  {{"repository", text}, {"error", swept.error().message}});
+  co_return Result<void>{};
+}
+
+io::Task<Result<void>> GarbageCollector::sweep_repository(oci::RepositoryName name) {
+  HANSA_CO_CHECK(co_await deps_.retention.expire_tags(name));
+  HANSA_CO_TRY(const auto policy, co_await deps_.retention.sweep_policy(name));
+  std::optional<catalog::SweepCursor> cursor = catalog::SweepCursor{};
+  while (cursor) {
+    HANSA_CO_TRY(auto items, co_await next_removals(name, policy, cursor));
+    if (!items.empty()) HANSA_CO_CHECK(co_await sweep_chunks(name, policy.rules, std::move(items)));
+  }
+  co_return Result<void>{};
+}
+
+io::Task<Result<std::vector<catalog::SweepItem>>> GarbageCollector::next_removals(
+    const oci::RepositoryName& name, const SweepPolicy& policy, std::optional<catalog::SweepCursor>& cursor) {
+  io::TaskContext& context = co_await io::current_context();
+  if (context.cancelled()) co_return make_error(ErrorCode::cancelled, "garbage collection was cancelled");
+  // A page reads thousands of rows, and pages follow each other without a pause if nothing is removable, so this work
+  // must not run on the event loop.
+  auto query = [this, &name, &policy, from = *cursor]() -> Result<catalog::SweepPage> {
+    HANSA_TRY(auto view, deps_.catalog.snapshot());
+    HANSA_TRY(const catalog::SweepRules rules, policy.rules_in(view));
+    HANSA_TRY(auto page, view.sweep_candidates(name, rules, from, scan_rows));
+    std::vector<catalog::SweepItem> removed;
+    for (catalog::SweepItem& item : page.items) {
+      // The manifest was just pulled from this node and is about to be renewed.
+      if (item.kind == catalog::SweepKind::manifest && deps_.recent_pulls.contains(name, item.digest)) continue;
+      HANSA_TRY(const bool kept, policy.keeps(view, name, item));
+      if (!kept) removed.push_back(std::move(item));
+    }
+    page.items = std::move(removed);
+    return page;
+  };
+  HANSA_CO_TRY(auto page, co_await io::blocking(io::Pool::metadata, std::move(query)));
+  cursor = page.next;
+  co_return std::move(page.items);
+}
+
+// Chunks are independent. Removing an unreferenced record never makes another record referenced, so the sweep may stop
+// after any chunk.
+io::Task<Result<void>> GarbageCollector::sweep_chunks(oci::RepositoryName name, catalog::SweepRules rules,
+                                                      std::vector<catalog::SweepItem> items) {
+  for (std::size_t at = 0; at < items.size(); at += catalog::max_sweep_records) {
+    HANSA_CO_TRY(const auto leader, co_await deps_.remover.hold_leadership());
+    if (!leader) co_return Result<void>{};  // Another node has become the leader.
+    const std::size_t count = std::min(catalog::max_sweep_records, items.size() - at);
+    const auto first = items.begin() + static_cast<std::ptrdiff_t>(at);
+    std::vector<catalog::SweepItem> chunk(first, first + static_cast<std::ptrdiff_t>(count));
+    catalog::Planner plan = [name, rules, chunk = std::move(chunk), leader](const catalog::Planning& planning) {
+      return plan_sweep(planning, name, chunk, rules, leader);
+    };
+    HANSA_CO_TRY(const std::size_t removed, co_await deps_.remover.remove(std::move(plan)));
+    swept_records_ += removed;
+  }
+  co_return Result<void>{};
+}
+
+io::Task<Result<void>> GarbageCollector::dry_run(PrintLine print) {
+  const TryLock lock = deps_.lock.try_acquire();
+  if (!lock.owns_lock()) co_return CollectionLock::busy_error();
+  for (const std::string& store : stores_for_manual_run()) {
+    const Cycle cycle{.store = store, .manual = true};
+    HANSA_CO_CHECK(co_await dry_run_store(cycle, print));
+  }
+  co_return Result<void>{};
+}
+
+io::Task<Result<void>> GarbageCollector::dry_run_store(Cycle cycle, const PrintLine& print) {
+  HANSA_CO_CHECK(co_await deps_.sweeper.require_collectable());
+  HANSA_CO_CHECK(co_await for_each_repository_of(
+      cycle.store, [this, &print](oci::RepositoryName name) { return dry_run_repository(std::move(name), print); }));
+  co_return co_await deps_.sweeper.dry_run(std::move(cycle), print);
+}
+
+io::Task<Result<void>> GarbageCollector::dry_run_repository(oci::RepositoryName name, const PrintLine& print) {
+  std::size_t reported = 0;
+  const auto report = [&reported, &print, &name](const std::string& what, const std::string& cause) {
+    if (what.empty()) return;
+    if (++reported < RetentionEnforcer::max_reported_removals) print("would remove " + what + " (" + cause + ")");
+    if (reported == RetentionEnforcer::max_reported_removals) print("would remove more from repository " + name.text());
+  };
+  HANSA_CO_TRY(const auto expiring, co_await deps_.retention.find_expiring_tags(name));
+  for (const Expiring& one : expiring) {
+    report("tag " + name.text() + ":" + one.tag.tag.text() + " of " + one.digest.text(), one.reason);
+  }
+  HANSA_CO_TRY(const auto policy, co_await deps_.retention.sweep_policy(name));
+  std::optional<catalog::SweepCursor> cursor = catalog::SweepCursor{};
+  while (cursor && reported < RetentionEnforcer::max_reported_removals) {
+    HANSA_CO_TRY(const auto items, co_await next_removals(name, policy, cursor));
+    for (const catalog::SweepItem& item : items) report(describe_removal(item, name), "unreferenced");
+  }
+  co_return Result<void>{};
+}
+
+}  // namespace hansa::maintenance

@@ -1,0 +1,93 @@
+#include "registry/maintenance/gc/pull_renewer.h"
+
+#include <algorithm>
+#include <optional>
+
+#include "base/io/wait.h"
+
+namespace hansa::maintenance {
+namespace {
+
+constexpr io::Duration longest_renewal_pause = std::chrono::seconds(5);
+constexpr int renewals_per_grace = 4;
+constexpr std::size_t pulls_per_snapshot = 500;  // Keeps each read transaction short (T7).
+
+}  // namespace
+
+io::Task<void> PullRenewer::run() {
+  const io::Duration pause = std::min(tick_length(options_) / 2, longest_renewal_pause);
+  while (true) {
+    auto slept = co_await io::sleep_for(pause);
+    if (!slept) co_return;
+    auto renewed = co_await renew_due();
+    if (renewed) continue;
+    if (renewed.error().code == ErrorCode::cancelled) co_return;
+    deps_.log.debug("failed to protect recently pulled manifests from garbage collection; retrying",
+                    {{"error", renewed.error().message}});
+  }
+}
+
+io::Task<Result<void>> PullRenewer::renew_due() {
+  if (deps_.pulls.empty()) co_return Result<void>{};
+  auto query = [this] { return find_due(); };
+  HANSA_CO_TRY(const auto due, co_await io::blocking(io::Pool::metadata, std::move(query)));
+  for (const Pull& pull : due) {
+    catalog::Planner plan = [&pull](const catalog::Planning& planning) {
+      return plan_renew_manifest(planning, pull.repository, pull.digest);
+    };
+    auto renewed = co_await deps_.catalog.submit(std::move(plan));
+    if (!renewed && renewed.error().code != ErrorCode::not_found) co_return renewed.error();
+    deps_.pulls.forget(pull);
+  }
+  co_return Result<void>{};
+}
+
+Result<std::vector<PullRenewer::Pull>> PullRenewer::find_due() {
+  const catalog::TickNumber tick = deps_.catalog.newest_tick();
+  std::vector<Pull> due;
+  WaitingPulls still_waiting;
+  std::optional<catalog::Snapshot> view;
+  std::size_t examined = 0;
+  for (Pull& pull : deps_.pulls.list()) {
+    auto key = std::pair(pull.repository, pull.digest);
+    const auto before = waiting_.find(key);
+    const bool same_pull = before != waiting_.end() && before->second.last_pull == pull.last_pull;
+    Waiting state = same_pull ? before->second : Waiting{.last_pull = pull.last_pull};
+    Step step = Step::wait;
+    if (!same_pull || state.tick != tick) {
+      if (examined++ % pulls_per_snapshot == 0) {
+        view.reset();
+        HANSA_TRY(auto fresh, deps_.catalog.snapshot());
+        view.emplace(std::move(fresh));
+      }
+      HANSA_TRY(step, next_step(*view, pull, state));
+      state.tick = tick;
+    }
+    switch (step) {
+      case Step::forget: deps_.pulls.forget(pull); break;
+      case Step::wait: still_waiting.emplace(std::move(key), state); break;
+      case Step::renew: due.push_back(std::move(pull)); break;
+    }
+  }
+  waiting_ = std::move(still_waiting);
+  return due;
+}
+
+Result<PullRenewer::Step> PullRenewer::next_step(catalog::Snapshot& view, const Pull& pull, Waiting& state) const {
+  const RetentionPolicy* policy = options_.of(pull.repository).retention.policy_of(pull.repository);
+  if (policy != nullptr && !policy->delete_untagged && !policy->delete_referrers) return Step::forget;
+  // A manifest gets a full grace period when it loses its last tag, parent or subject.
+  HANSA_TRY(const bool retained, view.is_manifest_retained(pull.repository, pull.digest));
+  if (retained) return Step::forget;
+  HANSA_TRY(const auto manifest, view.manifest(pull.repository, pull.digest));
+  if (!manifest) return Step::forget;
+  if (state.mod != 0 && state.mod != manifest->mod) return Step::forget;  // It was rewritten after the pull.
+  state.mod = manifest->mod;
+  HANSA_TRY(const std::uint64_t ticks, view.age(manifest->mod));
+  HANSA_TRY(const std::int64_t age_ms, view.measured_age(manifest->mod));
+  const bool old =
+      std::chrono::milliseconds(age_ms) >= options_.of(pull.repository).untagged_grace / renewals_per_grace;
+  return old && ticks >= catalog::renew_age ? Step::renew : Step::wait;
+}
+
+}  // namespace hansa::maintenance

@@ -1,0 +1,70 @@
+#include "registry/maintenance/gc/reference_loader.h"
+
+#include <algorithm>
+#include <memory>
+#include <set>
+
+#include "base/io/wait.h"
+
+namespace hansa::maintenance {
+namespace {
+
+constexpr std::size_t unloaded_page = 20;  // Manifests that are listed at a time.
+
+}  // namespace
+
+io::Task<void> ReferenceLoader::run() {
+  constexpr io::Duration poll_interval = std::chrono::seconds(1);
+  constexpr io::Duration max_backoff = std::chrono::minutes(1);
+  io::Duration pause = poll_interval;
+  while (true) {
+    auto slept = co_await io::sleep_for(pause);
+    if (!slept) co_return;
+    const auto failed = co_await load_all();
+    if (!failed && failed.error().code == ErrorCode::cancelled) co_return;
+    // Back off, so that a permanently lost body is not fetched and logged every second.
+    pause = failed && *failed != 0 ? std::min(2 * pause, max_backoff) : poll_interval;
+  }
+}
+
+// Committing a record again changes nothing in a view that already has its references, so every node may do this.
+io::Task<Result<std::size_t>> ReferenceLoader::load_all() {
+  std::set<std::pair<std::string, oci::Digest>> tried;
+  std::size_t failed = 0;
+  while (true) {
+    std::vector<catalog::Snapshot::Unloaded> missing;
+    {
+      HANSA_CO_TRY(auto view, deps_.catalog.snapshot());
+      HANSA_CO_TRY(missing, view.unloaded(failed + unloaded_page));
+    }
+    std::erase_if(missing,
+                  [&tried](const auto& entry) { return !tried.emplace(entry.repository.text(), entry.digest).second; });
+    if (missing.empty()) co_return failed;
+    for (const auto& entry : missing) {
+      auto loaded = co_await load_one(entry);
+      if (loaded) continue;
+      if (loaded.error().code == ErrorCode::cancelled) co_return loaded.error();
+      ++failed;
+      deps_.log.warn("failed to load the references of a manifest; garbage collection skips its repository",
+                     {{"repository", entry.repository.text()},
+                      {"digest", entry.digest.text()},
+                      {"error", loaded.error().message}});
+    }
+  }
+}
+
+io::Task<Result<void>> ReferenceLoader::load_one(catalog::Snapshot::Unloaded entry) {
+  HANSA_CO_TRY(const auto body, co_await deps_.read_body(entry.digest));
+  auto read = [&entry, &body] { return oci::parse_manifest(entry.media_type, as_bytes(body)); };
+  HANSA_CO_TRY(auto parsed, co_await io::blocking(io::Pool::maintenance, std::move(read)));
+  auto manifest = std::make_shared<const oci::Manifest>(std::move(parsed));
+  catalog::Planner plan = [name = entry.repository, digest = entry.digest,
+                           manifest](const catalog::Planning& planning) {
+    return plan_load_references(planning, name, digest, manifest);
+  };
+  auto loaded = co_await deps_.catalog.submit(std::move(plan), catalog::Weight::heavy);
+  if (!loaded && loaded.error().code != ErrorCode::not_found) co_return loaded.error();
+  co_return Result<void>{};
+}
+
+}  // namespace hansa::maintenance

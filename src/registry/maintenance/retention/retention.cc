@@ -1,0 +1,217 @@
+#include "registry/maintenance/retention/retention.h"
+
+#include <re2/re2.h>
+
+#include <algorithm>
+#include <limits>
+#include <numeric>
+#include <span>
+#include <tuple>
+
+namespace hansa::maintenance {
+namespace {
+
+constexpr std::int64_t pattern_memory = 1024 * 1024;  // The memory limit of one compiled expression, in bytes.
+
+std::string format_rule_duration(io::Duration duration) {
+  constexpr std::int64_t minutes_of_hour = 60;
+  const auto minutes = std::chrono::duration_cast<std::chrono::minutes>(duration).count();
+  if (minutes % minutes_of_hour != 0) return std::to_string(minutes) + "m";
+  return std::to_string(minutes / minutes_of_hour) + "h";
+}
+
+// Orders newest first: by the GC clock, then by revision or rank, and then by name to keep ties stable.
+bool pushed_later(const Candidate& a, const Candidate& b) {
+  return std::tuple(a.pushed_ago, b.mod, b.rank, a.name) < std::tuple(b.pushed_ago, a.mod, a.rank, b.name);
+}
+
+bool pulled_later(const Candidate& a, const Candidate& b) {
+  constexpr io::Duration never = io::Duration::max();
+  const auto key = [never](const Candidate& one) { return one.pulled_ago.value_or(never); };
+  if (key(a) != key(b)) return key(a) < key(b);
+  if (a.pulled_ms != b.pulled_ms) return a.pulled_ms > b.pulled_ms;
+  return pushed_later(a, b);
+}
+
+using Indices = std::vector<std::size_t>;  // Indices into the list of candidates.
+
+// Applies one KeepRules entry to the candidates that belong to it.
+class RuleEvaluator {
+ public:
+  RuleEvaluator(const KeepRules& rules, const std::vector<Candidate>& all, Indices members,
+                std::vector<Decision>& decisions)
+      : rules_(rules), all_(all), members_(std::move(members)), decisions_(decisions) {}
+
+  void decide(const std::string& removal_reason) {
+    if (rules_.unconditional()) return keep_all();
+    for (const std::size_t i : members_) decisions_[i] = {false, removal_reason};
+    const auto children = std::ranges::partition(members_, [this](std::size_t i) { return !all_[i].is_child; });
+    const std::span images(members_.begin(), children.begin());
+    keep_top_pulled(images);
+    keep_top(images, rules_.most_recently_pushed, pushed_later,
+             "mostRecentlyPushedCount " + std::to_string(rules_.most_recently_pushed));
+    if (rules_.most_recently_pulled != 0) keep_unknown_pulls(images);
+    for (const std::size_t i : members_) {
+      const Candidate& one = all_[i];
+      if (rules_.pulled_within &&
+          std::min(one.pushed_ago, one.pulled_ago.value_or(one.pushed_ago)) < *rules_.pulled_within) {
+        keep(i, "pulledWithin " + format_rule_duration(*rules_.pulled_within));
+      }
+      if (rules_.pushed_within && one.pushed_ago < *rules_.pushed_within) {
+        keep(i, "pushedWithin " + format_rule_duration(*rules_.pushed_within));
+      }
+    }
+  }
+
+ private:
+  void keep(std::size_t index, const std::string& rule) {
+    if (!decisions_[index].keep) decisions_[index] = {true, "kept by " + rule};
+  }
+
+  void keep_all() {
+    for (const std::size_t i : members_) decisions_[i] = {true, "kept by its pattern"};
+  }
+
+  void keep_unknown_pulls(std::span<const std::size_t> of) {
+    for (const std::size_t i : of) {
+      const Candidate& one = all_[i];
+      if (!one.pulls_known) keep(i, "mostRecentlyPulledCount, because the pull history is still too short");
+      if (one.pulled_ms != 0 && one.pulled_ago == io::Duration::zero()) {
+        keep(i, "mostRecentlyPulledCount, because it was pulled very recently");
+      }
+    }
+  }
+
+  // A pull of a manifest counts for all its tags at once, so they share one rank. New tags of a popular manifest
+  // therefore do not displace other tags.
+  void keep_top_pulled(std::span<std::size_t> of) {
+    const std::size_t count = rules_.most_recently_pulled;
+    if (count == 0) return;
+    const std::string rule = "mostRecentlyPulledCount " + std::to_string(count);
+    const auto others = std::ranges::partition(of, [&](std::size_t i) { return all_[i].pulled_ms != 0; });
+    const std::span pulled(of.begin(), others.begin());
+    std::ranges::sort(pulled, [&](std::size_t a, std::size_t b) { return pulled_later(all_[a], all_[b]); });
+    std::size_t ranks = 0;
+    const Candidate* last = nullptr;
+    for (const std::size_t i : pulled) {
+      const Candidate& one = all_[i];
+      const bool same_pull = last && one.pulled_ago == last->pulled_ago && one.pulled_ms == last->pulled_ms;
+      if (!same_pull && ranks++ == count) return;
+      keep(i, rule);
+      last = &one;
+    }
+    keep_top({others.begin(), others.end()}, count - ranks, pulled_later, rule);
+  }
+
+  void keep_top(std::span<std::size_t> of, std::size_t count, bool (*before)(const Candidate&, const Candidate&),
+                const std::string& rule) {
+    const std::size_t taken = std::min(count, of.size());
+    const auto middle = of.begin() + static_cast<std::ptrdiff_t>(taken);
+    std::ranges::partial_sort(of, middle, [&](std::size_t a, std::size_t b) { return before(all_[a], all_[b]); });
+    for (const std::size_t i : of.first(taken)) keep(i, rule);
+  }
+
+  const KeepRules& rules_;
+  const std::vector<Candidate>& all_;
+  Indices members_;
+  std::vector<Decision>& decisions_;
+};
+
+}  // namespace
+
+Result<TagPattern> TagPattern::compile(std::string_view text) {
+  if (text.size() > max_tag_pattern) {
+    return make_error(ErrorCode::invalid, Subject::config,
+                      "a tag pattern must not be longer than " + std::to_string(max_tag_pattern) + " bytes");
+  }
+  re2::RE2::Options options(re2::RE2::Quiet);
+  options.set_max_mem(pattern_memory);
+  options.set_never_capture(true);
+  TagPattern out;
+  out.text_ = text;
+  auto expression = std::make_shared<const re2::RE2>(re2::StringPiece(text.data(), text.size()), options);
+  if (!expression->ok()) {
+    return make_error(ErrorCode::invalid, Subject::config,
+                      "\"" + out.text_ + "\" is not a valid regular expression: " + expression->error());
+  }
+  out.expression_ = std::move(expression);
+  return out;
+}
+
+bool TagPattern::matches(std::string_view tag) const {
+  return re2::RE2::PartialMatch(re2::StringPiece(tag.data(), tag.size()), *expression_);
+}
+
+bool KeepRules::applies_to(std::string_view tag) const {
+  return patterns.empty() || std::ranges::any_of(patterns, [tag](const TagPattern& one) { return one.matches(tag); });
+}
+
+bool KeepRules::unconditional() const {
+  return most_recently_pushed == 0 && most_recently_pulled == 0 && !pushed_within && !pulled_within;
+}
+
+bool RetentionPolicy::applies_to(const oci::RepositoryName& name) const {
+  return std::ranges::any_of(repositories, [&name](const oci::Glob& glob) { return glob.matches(name.text()); });
+}
+
+const RetentionPolicy* Retention::policy_of(const oci::RepositoryName& name) const {
+  const auto found =
+      std::ranges::find_if(policies, [&name](const RetentionPolicy& policy) { return policy.applies_to(name); });
+  return found == policies.end() ? nullptr : &*found;
+}
+
+std::vector<Decision> decide_tags(const std::vector<KeepRules>& keep, const std::vector<Candidate>& tags) {
+  std::vector<Decision> decisions(tags.size());
+  if (keep.empty()) return decisions;
+  std::vector<Indices> groups(keep.size());
+  for (std::size_t i = 0; i < tags.size(); ++i) {
+    const auto first = std::ranges::find_if(keep, [&](const KeepRules& one) { return one.applies_to(tags[i].name); });
+    if (first == keep.end()) {
+      decisions[i] = {false, "no pattern of keepTags matches it"};
+    } else {
+      groups[static_cast<std::size_t>(first - keep.begin())].push_back(i);
+    }
+  }
+  for (std::size_t i = 0; i < keep.size(); ++i) {
+    RuleEvaluator(keep[i], tags, std::move(groups[i]), decisions).decide("no rule of keepTags keeps it");
+  }
+  return decisions;
+}
+
+std::vector<Decision> decide_untagged(const KeepRules& keep, const std::vector<Candidate>& manifests) {
+  std::vector<Decision> decisions(manifests.size());
+  Indices all(manifests.size());
+  std::iota(all.begin(), all.end(), std::size_t{0});
+  RuleEvaluator(keep, manifests, std::move(all), decisions).decide("no rule of keepUntagged keeps it");
+  return decisions;
+}
+
+std::size_t tags_of_round(std::size_t expiring) {
+  constexpr std::size_t least = 1000;
+  constexpr std::size_t parts = 8;
+  return std::max(least, expiring / parts);
+}
+
+PullTimes::PullTimes(const catalog::StatsRecord* stats) : stats_(stats) {
+  if (stats != nullptr && stats->forgotten_ms != 0) forgotten_ = stats->forgotten_ms;
+}
+
+LastPull PullTimes::of(const std::string& reference) const {
+  if (stats_ == nullptr) return {};
+  const auto found = stats_->entries.find(reference);
+  if (found == stats_->entries.end()) return {forgotten_, 0};
+  return {found->second.measured_ms, found->second.last_ms};
+}
+
+std::optional<oci::Digest> subject_in_tag(std::string_view tag) {
+  constexpr std::string_view prefix = "sha256-";
+  constexpr std::size_t hex_digits = 64;
+  if (!tag.starts_with(prefix)) return std::nullopt;
+  const std::string_view rest = tag.substr(prefix.size());
+  if (rest.size() < hex_digits || (rest.size() > hex_digits && rest[hex_digits] != '.')) return std::nullopt;
+  auto digest = oci::Digest::parse("sha256:" + std::string(rest.substr(0, hex_digits)));
+  if (!digest) return std::nullopt;
+  return *std::move(digest);
+}
+
+}  // namespace hansa::maintenance

@@ -1,0 +1,130 @@
+// Decides which tags and untagged manifests of a repository are kept, following the rules of zot's `storage.retention`.
+//
+//  - The first policy whose pattern matches the repository applies. If none matches, all tags are kept.
+//  - If the policy has `keep_tags`, each tag belongs to the first entry whose patterns match it, and a tag that matches
+//    no entry is removed. A tag is kept if any rule of its entry keeps it. An entry without rules keeps all its tags.
+//  - Count rules rank by the GC clock and then by revision, so the wall clock cannot expire anything (P10). Content
+//    that was never pulled ranks last, but is kept while its repository is new to this registry. The tags of one pulled
+//    manifest count as one.
+//
+// Thread safety: the functions are pure, and the values may be shared between threads.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "base/io/time.h"
+#include "base/oci/digest.h"
+#include "base/oci/glob.h"
+#include "base/oci/name.h"
+#include "base/result.h"
+#include "catalog/records/member_records.h"
+
+namespace re2 {
+class RE2;
+}
+
+namespace hansa::maintenance {
+
+inline constexpr std::size_t max_tag_pattern = 1024;  // The maximum length of a pattern in bytes.
+
+// A regular expression in Go's syntax (RE2) that may match anywhere in a tag.
+class TagPattern {
+ public:
+  // Fails with ErrorCode::invalid if `text` is not a valid expression or is longer than `max_tag_pattern`.
+  static Result<TagPattern> compile(std::string_view text);
+  bool matches(std::string_view tag) const;
+  const std::string& text() const { return text_; }
+
+ private:
+  std::string text_;
+  std::shared_ptr<const re2::RE2> expression_;
+};
+
+// One entry of keepTags, or keepUntagged. A count of 0 disables that rule.
+struct KeepRules {
+  std::vector<TagPattern> patterns;  // The tags that the entry applies to; empty means all.
+  std::size_t most_recently_pushed = 0;
+  std::size_t most_recently_pulled = 0;
+  std::optional<io::Duration> pushed_within;
+  std::optional<io::Duration> pulled_within;  // A push also counts as a pull.
+  bool applies_to(std::string_view tag) const;
+  bool unconditional() const;  // Returns true if the entry has no rules and so keeps every matching tag.
+};
+
+struct RetentionPolicy {
+  std::vector<oci::Glob> repositories;
+  bool delete_referrers = false;
+  bool delete_untagged = true;
+  std::vector<KeepRules> keep_tags;
+  std::optional<KeepRules> keep_untagged;
+  bool applies_to(const oci::RepositoryName& name) const;
+};
+
+struct Retention {
+  bool dry_run = false;
+  std::vector<RetentionPolicy> policies;
+  const RetentionPolicy* policy_of(const oci::RepositoryName& name) const;  // Returns null if no policy applies.
+};
+
+// For this long after a repository is created, a lack of pulls is no reason to remove anything. Rarely used content may
+// not have been pulled yet, and a migration from another registry brings no pull counts.
+inline constexpr io::Duration pull_history_warmup = std::chrono::hours(30 * 24);
+
+// A tag or an untagged manifest that a policy is evaluated for.
+struct Candidate {
+  std::string name;           // The tag, or the digest as text.
+  io::Duration pushed_ago{};  // A lower bound; see catalog::measured_since().
+  // A lower bound; empty if never pulled. Zero means that the pull is too recent to be ranked reliably.
+  std::optional<io::Duration> pulled_ago;
+  std::int64_t pulled_ms = 0;  // Wall-clock time of the last pull, which orders pulls within one tick.
+  bool pulls_known = true;     // False if it was never pulled but is within `pull_history_warmup`.
+  catalog::Revision mod = 0;   // The revision of the push.
+  bool is_child = false;       // True for a child of a deleted index, which count rules ignore.
+  std::uint64_t rank = 0;      // See catalog::restored_rank().
+};
+
+struct Decision {
+  bool keep = true;
+  std::string reason;  // A short phrase for the log.
+};
+
+// Return one decision per candidate, in the same order.
+std::vector<Decision> decide_tags(const std::vector<KeepRules>& keep, const std::vector<Candidate>& tags);
+std::vector<Decision> decide_untagged(const KeepRules& keep, const std::vector<Candidate>& manifests);
+
+// Returns how many of `expiring` tags to remove before the policy is evaluated again, since its result may have
+// changed. The number grows with `expiring`, so that rescanning a huge repository does not take longer than removing
+// the tags.
+std::size_t tags_of_round(std::size_t expiring);
+
+// The time of a last pull on the GC clock (empty if never pulled) and on the wall clock.
+struct LastPull {
+  std::optional<std::int64_t> measured_ms;
+  std::int64_t wall_ms = 0;
+};
+// Looks up last pulls in a repository's statistics. The record holds a limited number of references. If some were
+// evicted, an absent reference counts as pulled when the newest evicted one was, so eviction never causes a removal.
+class PullTimes {
+ public:
+  // `stats` must outlive this object. Null means that nothing was pulled.
+  explicit PullTimes(const catalog::StatsRecord* stats);
+  // `reference` is a digest as text, or ":" followed by a tag.
+  LastPull of(const std::string& reference) const;
+
+ private:
+  const catalog::StatsRecord* stats_;
+  std::optional<std::int64_t> forgotten_;  // StatsRecord::forgotten_ms
+};
+
+// Returns the subject that a tag such as "sha256-<hex>" or "sha256-<hex>.sig" refers to. cosign uses such tags for
+// signatures and attestations, and clients use them as a fallback for the referrers API. They follow the lifetime of
+// their subject and are not candidates for the tag rules.
+std::optional<oci::Digest> subject_in_tag(std::string_view tag);
+
+}  // namespace hansa::maintenance

@@ -1,0 +1,142 @@
+#include "registry/maintenance/retention/retention_enforcer.h"
+
+#include <algorithm>
+
+#include "base/io/wait.h"
+#include "catalog/plan/plan_retention.h"
+
+namespace hansa::maintenance {
+namespace {
+
+constexpr std::size_t tags_per_commit = catalog::max_sweep_records / 2;
+
+}  // namespace
+
+Result<catalog::SweepRules> SweepPolicy::rules_in(catalog::Snapshot& view) const {
+  catalog::SweepRules out = rules;
+  if (evaluated_at == 0) return out;
+  HANSA_TRY(const std::uint64_t ticks, view.age(evaluated_at));
+  HANSA_TRY(const std::int64_t now_ms, view.measured_now());
+  for (catalog::SweepAge* age : {&out.age, &out.manifest_age}) {
+    age->ticks += ticks;
+    age->measured_ms += now_ms - evaluated_ms;
+  }
+  return out;
+}
+
+Result<bool> SweepPolicy::keeps(catalog::Snapshot& view, const oci::RepositoryName& name,
+                                const catalog::SweepItem& item) const {
+  if (item.kind == catalog::SweepKind::manifest) return kept.contains(item.digest);
+  if (item.kind != catalog::SweepKind::tombstone || evaluated_at == 0) return false;
+  HANSA_TRY(const auto listed, view.references(name, item.digest));
+  if (!listed) return false;
+  // An index may also list a manifest under an unknown media type, which makes it one of its blobs.
+  for (const auto* digests : {&listed->children, &listed->blobs}) {
+    for (const oci::Digest& child : *digests) {
+      HANSA_TRY(const auto present, view.manifest(name, child));
+      if (!present) continue;
+      HANSA_TRY(const bool referenced, view.is_manifest_retained(name, child));
+      if (!referenced) return true;
+    }
+  }
+  return false;
+}
+
+catalog::SweepRules RetentionEnforcer::rules_for(const oci::RepositoryName& name) const {
+  const auto age = [](io::Duration grace) {
+    // Two extra ticks are needed because the current tick is incomplete and another may have begun in the meantime
+    // (H6). If the grace period is longer than these ticks, or earlier ticks had another length, the measured time
+    // decides.
+    return catalog::SweepAge{.ticks = catalog::ticks_per_grace + 2,
+                             .measured_ms = std::chrono::duration_cast<std::chrono::milliseconds>(grace).count()};
+  };
+  catalog::SweepRules rules;
+  rules.age = age(options_.of(name).grace);
+  rules.manifest_age = age(options_.of(name).untagged_grace);
+  if (const RetentionPolicy* policy = options_.of(name).retention.policy_of(name)) {
+    rules.manifests = policy->delete_untagged;
+    rules.referrers = policy->delete_referrers ? catalog::SweepReferrers::all : catalog::SweepReferrers::none;
+  }
+  return rules;
+}
+
+io::Task<Result<SweepPolicy>> RetentionEnforcer::sweep_policy(oci::RepositoryName name) {
+  SweepPolicy out{.rules = rules_for(name), .kept = {}};
+  const RetentionPolicy* policy = options_.of(name).retention.policy_of(name);
+  if (policy == nullptr || !policy->keep_untagged || !policy->delete_untagged) co_return out;
+  auto query = [this, &name, policy, &out]() -> Result<std::set<oci::Digest>> {
+    HANSA_TRY(auto view, deps_.catalog.snapshot());
+    out.evaluated_at = view.revision();
+    HANSA_TRY(out.evaluated_ms, view.measured_now());
+    return kept_untagged(deps_.catalog, name, *policy->keep_untagged, out.rules.manifest_age);
+  };
+  auto kept = co_await io::blocking(io::Pool::metadata, std::move(query));
+  if (kept) {
+    out.kept = *std::move(kept);
+  } else if (kept.error().code == ErrorCode::too_many || kept.error().code == ErrorCode::unavailable) {
+    deps_.log.warn("failed to evaluate the retention policy; keeping all untagged manifests of the repository",
+                   {{"error", kept.error().message}});
+    out.rules.manifests = false;
+  } else {
+    co_return kept.error();
+  }
+  co_return out;
+}
+
+io::Task<Result<std::vector<Expiring>>> RetentionEnforcer::find_expiring_tags(oci::RepositoryName name) {
+  const RetentionPolicy* policy = options_.of(name).retention.policy_of(name);
+  if (policy == nullptr || (policy->keep_tags.empty() && !policy->delete_referrers)) {
+    co_return std::vector<Expiring>();
+  }
+  auto query = [this, &name, policy] { return expiring_tags(deps_.catalog, name, *policy, options_.of(name).grace); };
+  auto expiring = co_await io::blocking(io::Pool::metadata, std::move(query));
+  if (expiring && options_.is_immutable) {
+    std::erase_if(*expiring, [&](const Expiring& one) { return options_.is_immutable(name, one.tag.tag); });
+  }
+  if (expiring || expiring.error().code != ErrorCode::too_many) co_return expiring;
+  deps_.log.warn("failed to evaluate the retention policy; keeping all tags of the repository",
+                 {{"error", expiring.error().message}});
+  co_return std::vector<Expiring>();
+}
+
+io::Task<Result<void>> RetentionEnforcer::expire_tags(oci::RepositoryName name) {
+  std::size_t reported = 0;
+  while (true) {
+    HANSA_CO_TRY(auto expiring, co_await find_expiring_tags(name));
+    if (expiring.empty()) co_return Result<void>{};
+    const std::size_t round = tags_of_round(expiring.size());
+    const bool more = expiring.size() > round;
+    if (more) expiring.resize(round);
+    for (const Expiring& one : expiring) {
+      if (++reported > max_reported_removals) break;
+      deps_.log.info("removing a tag under the retention policy", {{"repository", name.text()},
+                                                                   {"tag", one.tag.tag.text()},
+                                                                   {"digest", one.digest.text()},
+                                                                   {"cause", one.reason}});
+    }
+    HANSA_CO_TRY(const std::size_t removed, co_await remove_tags(name, std::move(expiring)));
+    // No progress means that another node is the leader or that pushes won every race. The next cycle continues.
+    if (!more || removed == 0) co_return Result<void>{};
+  }
+}
+
+io::Task<Result<std::size_t>> RetentionEnforcer::remove_tags(oci::RepositoryName name, std::vector<Expiring> expiring) {
+  std::size_t removed = 0;
+  for (std::size_t at = 0; at < expiring.size(); at += tags_per_commit) {
+    HANSA_CO_TRY(const auto leader, co_await deps_.remover.hold_leadership());
+    if (!leader) break;
+    std::vector<catalog::ExpiringTag> chunk;
+    for (std::size_t i = at; i < std::min(at + tags_per_commit, expiring.size()); ++i) {
+      chunk.push_back(std::move(expiring[i].tag));
+    }
+    catalog::Planner plan = [&name, &chunk, &leader](const catalog::Planning& planning) {
+      return plan_expire(planning, name, chunk, leader);
+    };
+    HANSA_CO_TRY(const std::size_t count, co_await deps_.remover.remove(std::move(plan)));
+    removed += count;
+    expired_tags_ += count;
+  }
+  co_return removed;
+}
+
+}  // namespace hansa::maintenance

@@ -1,0 +1,72 @@
+// RetentionEnforcer applies the retention policies (retention.h) during a collection cycle. It removes the tags that a
+// policy does not keep, and gives the garbage collector the rules for sweeping each repository. If a repository has too
+// many tags or untagged manifests to evaluate, they are all kept and a warning is logged.
+//
+// Thread safety: expired_tags() may be called from any thread. Call the other methods while holding the CollectionLock.
+#pragma once
+
+#include <atomic>
+#include <set>
+#include <vector>
+
+#include "base/log.h"
+#include "catalog/catalog.h"
+#include "registry/maintenance/gc/record_remover.h"
+#include "registry/maintenance/options.h"
+#include "registry/maintenance/retention/retention_scan.h"
+
+namespace hansa::maintenance {
+
+// Describes what one collection cycle may remove from one repository.
+struct SweepPolicy {
+  catalog::SweepRules rules;
+  std::set<oci::Digest> kept;  // Untagged manifests that are kept regardless of their age.
+  // The revision and the GC clock time at which `kept` was computed. The revision is 0 if no keepUntagged rule applies.
+  catalog::Revision evaluated_at = 0;
+  std::int64_t evaluated_ms = 0;
+
+  // Returns `rules` with the minimum ages raised by the time since `kept` was computed. A manifest that became old
+  // enough after that was not evaluated, so it must wait for the next cycle, along with the tombstone of its index.
+  Result<catalog::SweepRules> rules_in(catalog::Snapshot& view) const;
+
+  // Returns true if `item` must be kept although the rules allow its removal. This applies to the manifests in `kept`,
+  // and to the tombstone of an index with an unreferenced child, because only the tombstone identifies it as a child.
+  Result<bool> keeps(catalog::Snapshot& view, const oci::RepositoryName& name, const catalog::SweepItem& item) const;
+};
+
+class RetentionEnforcer {
+ public:
+  // The most removals that are logged, or printed by a dry run, per repository and cycle.
+  static constexpr std::size_t max_reported_removals = 1000;
+
+  struct Dependencies {
+    catalog::Catalog& catalog;
+    RecordRemover& remover;
+    Logger& log;
+  };
+
+  // `options` must outlive this object.
+  RetentionEnforcer(Dependencies deps, const Options& options) : deps_(deps), options_(options) {}
+
+  // Returns the tags that the repository's policy would remove now.
+  io::Task<Result<std::vector<Expiring>>> find_expiring_tags(oci::RepositoryName name);
+
+  // Removes those tags. Stops early if this node loses the leadership or makes no progress against concurrent pushes.
+  io::Task<Result<void>> expire_tags(oci::RepositoryName name);
+
+  // Evaluates the repository's policy for untagged manifests and referrers.
+  io::Task<Result<SweepPolicy>> sweep_policy(oci::RepositoryName name);
+
+  // Returns how many tags this process has removed.
+  std::uint64_t expired_tags() const { return expired_tags_; }
+
+ private:
+  catalog::SweepRules rules_for(const oci::RepositoryName& name) const;
+  io::Task<Result<std::size_t>> remove_tags(oci::RepositoryName name, std::vector<Expiring> expiring);
+
+  Dependencies deps_;
+  const Options& options_;
+  std::atomic<std::uint64_t> expired_tags_ = 0;
+};
+
+}  // namespace hansa::maintenance

@@ -1,0 +1,40 @@
+// Scans one repository in the catalog and evaluates a retention policy for it.
+//
+// Each page is read from its own snapshot, so that no snapshot is held for long. Concurrent changes are safe because
+// the commits that follow compare every record that a decision was based on.
+//
+// The functions block, so call them on a pool thread. They fail with ErrorCode::too_many if the repository exceeds
+// `max_scanned`, and pass on the catalog's errors.
+#pragma once
+
+#include <functional>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "catalog/catalog.h"
+#include "catalog/plan/plan_retention.h"
+#include "registry/maintenance/retention/retention.h"
+
+namespace hansa::maintenance {
+
+inline constexpr std::size_t max_scanned = 1'000'000;  // The limit on tags, or untagged manifests, per repository.
+
+// A tag that the policy removes.
+struct Expiring {
+  catalog::ExpiringTag tag;
+  oci::Digest digest;
+  std::string reason;
+};
+
+// Returns the tags to remove now. A tag that refers to a subject (see subject_in_tag()) is included only if
+// `delete_referrers` is set, the subject no longer exists and the tag is at least `grace` old.
+Result<std::vector<Expiring>> expiring_tags(catalog::Catalog& catalog, const oci::RepositoryName& name,
+                                            const RetentionPolicy& policy, io::Duration grace);
+
+// Returns the untagged manifests that `rules` keep although they have been unreferenced for `grace`. Younger manifests
+// are not evaluated and do not count towards any limit, because an index that is pushed next may list them.
+Result<std::set<oci::Digest>> kept_untagged(catalog::Catalog& catalog, const oci::RepositoryName& name,
+                                            const KeepRules& rules, const catalog::SweepAge& grace);
+
+}  // namespace hansa::maintenance

@@ -1,0 +1,157 @@
+#include "registry/maintenance/retention/retention.h"
+
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+namespace hansa::maintenance {
+namespace {
+
+using namespace std::chrono_literals;
+using ::testing::ElementsAre;
+
+KeepRules rules(const std::vector<std::string>& patterns) {
+  KeepRules out;
+  for (const auto& text : patterns) out.patterns.push_back(TagPattern::compile(text).value());
+  return out;
+}
+
+// Returns a tag that was pushed and pulled the given numbers of hours ago. A negative `pulled` means never.
+Candidate tag(const std::string& name, int pushed, int pulled = -1) {
+  Candidate one{.name = name, .pushed_ago = std::chrono::hours(pushed), .pulled_ago = {}, .pulled_ms = 0, .mod = 1};
+  if (pulled >= 0) one.pulled_ago = std::chrono::hours(pulled);
+  return one;
+}
+
+std::vector<std::string> kept(const std::vector<KeepRules>& keep, const std::vector<Candidate>& tags) {
+  std::vector<std::string> out;
+  const auto decisions = decide_tags(keep, tags);
+  for (std::size_t i = 0; i < tags.size(); ++i) {
+    if (decisions[i].keep) out.push_back(tags[i].name);
+  }
+  return out;
+}
+
+TEST(Retention, WithoutRulesEveryTagIsKept) {
+  EXPECT_THAT(kept({}, {tag("a", 9000), tag("b", 0)}), ElementsAre("a", "b"));
+}
+
+TEST(Retention, PatternWithoutRulesKeepsTagsThatMatchAnywhere) {
+  EXPECT_THAT(kept({rules({"^v", "rc"})}, {tag("v1", 1), tag("1-rc2", 1), tag("dev", 1)}), ElementsAre("v1", "1-rc2"));
+}
+
+TEST(Retention, ATagBelongsToTheFirstEntryThatMatchesIt) {
+  KeepRules newest = rules({"^v"});
+  newest.most_recently_pushed = 1;
+  // The second entry would keep every tag, but it does not apply to the tags that match the first.
+  EXPECT_THAT(kept({newest, rules({})}, {tag("v1", 5), tag("v2", 2), tag("dev", 9)}), ElementsAre("v2", "dev"));
+}
+
+TEST(Retention, AnyRuleOfAnEntryKeepsATag) {
+  KeepRules some = rules({});
+  some.most_recently_pushed = 1;
+  some.most_recently_pulled = 1;
+  some.pushed_within = 3h;
+  EXPECT_THAT(kept({some}, {tag("newest", 1), tag("pulled", 90, 2), tag("new", 2), tag("old", 80), tag("edge", 3)}),
+              ElementsAre("newest", "pulled", "new"));
+}
+
+TEST(Retention, PulledWithinCountsThePushToo) {
+  KeepRules some = rules({});
+  some.pulled_within = 10h;
+  EXPECT_THAT(kept({some}, {tag("pulled", 90, 9), tag("pushed", 9), tag("neither", 90, 10)}),
+              ElementsAre("pulled", "pushed"));
+}
+
+TEST(Retention, CountsRankByTheClockThenByRevision) {
+  KeepRules two = rules({});
+  two.most_recently_pushed = 2;
+  std::vector<Candidate> tags{tag("a", 1), tag("b", 1), tag("c", 1), tag("d", 0)};
+  tags[0].mod = 7;
+  tags[1].mod = 9;
+  tags[2].mod = 8;
+  EXPECT_THAT(kept({two}, tags), ElementsAre("b", "d"));
+}
+
+TEST(Retention, NeverPulledTagsRankLast) {
+  KeepRules one = rules({});
+  one.most_recently_pulled = 1;
+  EXPECT_THAT(kept({one}, {tag("never", 0), tag("once", 50, 40)}), ElementsAre("once"));
+}
+
+TEST(Retention, VeryRecentlyPulledTagsAreAllKept) {
+  KeepRules one = rules({});
+  one.most_recently_pulled = 1;
+  std::vector<Candidate> tags{tag("a", 90, 0), tag("b", 90, 0), tag("c", 90, 1)};
+  for (Candidate& each : tags) each.pulled_ms = 1;
+  EXPECT_THAT(kept({one}, tags), ElementsAre("a", "b"));
+}
+
+TEST(Retention, TagsOfOnePulledManifestShareOneRank) {
+  KeepRules two = rules({});
+  two.most_recently_pulled = 2;
+  // A pull by digest does not identify a tag, so the first four tags were pulled together.
+  std::vector<Candidate> tags{tag("prod", 900, 5),     tag("nightly-1", 30, 5), tag("nightly-2", 20, 5),
+                              tag("nightly-3", 10, 5), tag("v1", 800, 9),       tag("v0", 850, 10)};
+  for (Candidate& each : tags) each.pulled_ms = 1;
+  EXPECT_THAT(kept({two}, tags), ElementsAre("prod", "nightly-1", "nightly-2", "nightly-3", "v1"));
+}
+
+TEST(Retention, UnpulledTagsAreKeptWhilePullHistoryIsShort) {
+  KeepRules one = rules({});
+  one.most_recently_pulled = 1;
+  std::vector<Candidate> tags{tag("moved", 9), tag("newer", 1), tag("once", 50, 40), tag("twice", 50, 30)};
+  tags[0].pulls_known = tags[1].pulls_known = false;
+  EXPECT_THAT(kept({one}, tags), ElementsAre("moved", "newer", "twice"));
+  one = rules({});
+  one.most_recently_pushed = 1;
+  EXPECT_THAT(kept({one}, tags), ElementsAre("newer")) << "a rule based on pushes needs no pull history";
+}
+
+TEST(Retention, TheFirstPolicyWithAMatchingPatternDecides) {
+  Retention retention;
+  retention.policies.resize(2);
+  retention.policies[0].repositories.push_back(oci::Glob::compile("infra/*").value());
+  retention.policies[1].repositories.push_back(oci::Glob::compile("**").value());
+  const auto of = [&](std::string_view name) {
+    return retention.policy_of(oci::RepositoryName::parse(name).value()) - retention.policies.data();
+  };
+  EXPECT_EQ(of("infra/base"), 0);
+  EXPECT_EQ(of("infra/base/more"), 1);
+  retention.policies.pop_back();
+  EXPECT_EQ(retention.policy_of(oci::RepositoryName::parse("team/app").value()), nullptr);
+}
+
+TEST(Retention, MillionTagsAreRemovedInFewRounds) {
+  int rounds = 0;
+  for (std::size_t left = 1'000'000; left > 0; left -= std::min(left, tags_of_round(left))) ++rounds;
+  EXPECT_LT(rounds, 50);
+  EXPECT_EQ(tags_of_round(7000), 1000U);
+}
+
+TEST(Retention, EvictedReferenceCountsAsPulledAtLastEviction) {
+  catalog::StatsRecord stats;
+  stats.entries[":t3"] = {1, 0, 5003};
+  EXPECT_EQ(PullTimes(&stats).of(":t3").measured_ms, 5003);
+  EXPECT_EQ(PullTimes(&stats).of(":never").measured_ms, std::nullopt);
+  stats.forgotten_ms = 5000;
+  EXPECT_EQ(PullTimes(&stats).of(":forgotten").measured_ms, 5000);
+  EXPECT_EQ(PullTimes(nullptr).of(":never").measured_ms, std::nullopt);
+}
+
+TEST(Retention, RecognizesTagsThatReferToASubject) {
+  const std::string hex(64, 'a');
+  EXPECT_EQ(subject_in_tag("sha256-" + hex)->hex(), hex);
+  EXPECT_EQ(subject_in_tag("sha256-" + hex + ".sig")->hex(), hex);
+  for (const std::string& other : {"sha256-" + hex + "0", "sha256-" + hex.substr(1), std::string("latest"),
+                                   "sha256-" + std::string(64, 'z'), "v-sha256-" + hex}) {
+    EXPECT_FALSE(subject_in_tag(other)) << other;
+  }
+}
+
+TEST(Retention, InvalidOrOverlongPatternIsRejected) {
+  EXPECT_FALSE(TagPattern::compile("v[").has_value());
+  EXPECT_FALSE(TagPattern::compile(std::string(max_tag_pattern + 1, 'a')).has_value());
+}
+
+}  // namespace
+}  // namespace hansa::maintenance

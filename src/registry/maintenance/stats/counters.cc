@@ -1,0 +1,173 @@
+#include "registry/maintenance/stats/counters.h"
+
+#include <algorithm>
+#include <limits>
+#include <utility>
+
+#include "base/io/wait.h"
+#include "cluster/membership/scaling.h"
+
+namespace hansa::maintenance {
+namespace {
+
+std::int64_t milliseconds(io::WallTime time) {
+  return std::chrono::duration_cast<std::chrono::milliseconds>(time.time_since_epoch()).count();
+}
+
+// Every member applies every commit, so each one commits less often in a large cluster.
+io::Duration pause_between_flushes(catalog::Catalog& catalog) {
+  auto view = catalog.snapshot();
+  if (!view) return flush_interval;
+  const auto nodes = view->nodes();
+  if (!nodes) return flush_interval;
+  const auto members = std::ranges::count_if(
+      *nodes, [](const catalog::Member& node) { return node.record.state != catalog::NodeState::gone; });
+  // max_report_delay allows for no more than this.
+  return std::min(cluster::scaled_interval(flush_interval, static_cast<std::size_t>(members)), fold_interval / 2);
+}
+
+}  // namespace
+
+std::size_t Counters::Hash::operator()(const PullKeyView& key) const noexcept {
+  const std::hash<std::string_view> text;
+  return std::hash<oci::Digest>{}(key.digest) ^ (text(key.repository) * 31) ^ (text(key.tag) * 17);
+}
+
+Counters::Counters(Ports ports) : ports_(std::move(ports)), leader_(ports_.store, ports_.catalog, "pulls") {}
+
+void Counters::count_pull(const oci::RepositoryName& repository, const oci::Digest& digest, const oci::Tag* tag) {
+  const PullKeyView key{repository.text(), digest, tag != nullptr ? std::string_view(tag->text()) : std::string_view()};
+  const std::int64_t now = milliseconds(ports_.clock.wall());
+  Shard& shard = shards_[std::hash<oci::Digest>{}(digest) % shards_.size()];
+  const MutexLock guard(shard.mutex);
+  auto found = shard.counts.find(key);
+  if (found == shard.counts.end()) {
+    if (shard.counts.size() >= max_counted) {
+      ++not_counted_;
+      return;
+    }
+    found = shard.counts.emplace(PullKey{repository.text(), digest, std::string(key.tag)}, PullEntry{}).first;
+  }
+  ++found->second.count.pulls;
+  found->second.count.last_ms = now;
+}
+
+// Moves the counts that are due, or all counts, to `pending_`. All references become due when the wall-clock hour
+// changes, so that a repository's record is rewritten once for all references and nodes. If the wall clock is set back,
+// a reference is due one hour after its last report. A reference that was not pulled since its last report is evicted
+// when it is due, or earlier if the shard is filling up. Its next pull then counts as a first pull.
+void Counters::gather(bool all) {
+  const io::MonotonicTime now = ports_.clock.monotonic();
+  const std::int64_t hour = ports_.clock.wall().time_since_epoch() / report_interval;
+  for (Shard& shard : shards_) {
+    const MutexLock guard(shard.mutex);
+    const bool full = shard.counts.size() >= max_counted;  // Report everything, so that the next call can evict.
+    for (auto entry = shard.counts.begin(); entry != shard.counts.end();) {
+      PullEntry& one = entry->second;
+      const bool due = all || full || !one.last_report || one.last_report->hour != hour ||
+                       now - one.last_report->at >= report_interval;
+      if (one.count.pulls == 0 && (due || shard.counts.size() > max_counted / 2)) {
+        entry = shard.counts.erase(entry);
+        continue;
+      }
+      const LastReport report{.hour = hour, .at = now};
+      if (due || take_early_report(one, report)) {
+        catalog::add_pulls(pending_, entry->first.repository, entry->first.digest.text(), entry->first.tag, one.count);
+        one.count.pulls = 0;
+        one.last_report = report;
+      }
+      one.gathered = one.count.pulls;
+      ++entry;
+    }
+  }
+}
+
+// REQUIRES: the entry has been reported before.
+bool Counters::take_early_report(const PullEntry& entry, const LastReport& now) {
+  if (std::exchange(early_hour_, now.hour) != now.hour) early_reports_ = 0;
+  if (entry.count.pulls == 0 || early_reports_ >= ports_.early_reports) return false;
+  const bool paused = entry.count.pulls == entry.gathered;
+  if (!paused && now.at - entry.last_report->at < fold_interval) return false;
+  ++early_reports_;
+  return true;
+}
+
+// Ids ascend, so the batch in flight is folded last and is among those that folded/<node> remembers.
+void Counters::next_batch() {
+  constexpr std::size_t digits = 10;
+  const std::string number = std::to_string(++last_batch_);
+  const std::string zeros(digits - std::min(digits, number.size()), '0');
+  in_flight_ = Batch{.id = ports_.boot + "-" + zeros + number, .record = catalog::take_batch(pending_)};
+}
+
+io::Task<Result<void>> Counters::flush() {
+  if (!in_flight_ && pending_.empty()) gather(false);
+  co_return co_await put_gathered(max_flush_batches);
+}
+
+io::Task<Result<void>> Counters::last_flush() {
+  gather(true);
+  co_return co_await put_gathered(std::numeric_limits<std::size_t>::max());
+}
+
+io::Task<Result<void>> Counters::put_gathered(std::size_t batches) {
+  for (std::size_t i = 0; i < batches; ++i) {
+    if (!in_flight_ && pending_.empty()) break;
+    if (!in_flight_) next_batch();
+    catalog::Planner plan = [node = ports_.node, batch = *in_flight_](const catalog::Planning& planning) {
+      return plan_pulls(planning, node, batch.id, batch.record);
+    };
+    auto put = co_await ports_.catalog.submit(std::move(plan));
+    if (!put) co_return std::move(put).error();
+    in_flight_.reset();
+  }
+  co_return Result<void>{};
+}
+
+io::Task<Result<bool>> Counters::fold() {
+  {
+    HANSA_CO_TRY(auto view, ports_.catalog.snapshot());
+    HANSA_CO_TRY(const auto first, view.pull_batches(1));
+    if (first.empty()) co_return false;
+  }
+  for (int i = 0; i < max_folds; ++i) {
+    HANSA_CO_TRY(const auto task, co_await leader_.hold());
+    if (!task) co_return true;
+    catalog::Planner plan = [task](const catalog::Planning& planning) { return plan_fold(planning, *task); };
+    HANSA_CO_TRY(const auto folded, co_await ports_.catalog.submit(std::move(plan), catalog::Weight::heavy));
+    if (!folded.changed) break;
+  }
+  co_return true;
+}
+
+void Counters::run(io::TaskScope& scope) {
+  scope.spawn("put pulls", flush_loop());
+  scope.spawn("fold pulls", fold_loop());
+}
+
+io::Task<void> Counters::flush_loop() {
+  while (true) {
+    auto slept = co_await io::sleep_for(pause_between_flushes(ports_.catalog));
+    if (!slept) co_return;
+    auto put = co_await flush();
+    if (put) continue;
+    if (put.error().code == ErrorCode::cancelled) co_return;
+    ports_.log.debug("failed to commit pull counts; retrying", {{"error", put.error().message}});
+  }
+}
+
+io::Task<void> Counters::fold_loop() {
+  io::Duration wait = idle_fold_interval;
+  while (true) {
+    auto slept = co_await io::sleep_for(wait);
+    if (!slept) co_return;
+    auto folded = co_await fold();
+    wait = folded && *folded ? fold_interval : idle_fold_interval;
+    if (folded) continue;
+    if (folded.error().code == ErrorCode::cancelled) co_return;
+    ports_.log.debug("failed to merge pull counts into repository statistics; retrying",
+                     {{"error", folded.error().message}});
+  }
+}
+
+}  // namespace hansa::maintenance

@@ -1,0 +1,141 @@
+// Counters counts manifest pulls in memory and commits them in batches every `flush_interval`. The leader of the task
+// "pulls" folds the batches of all nodes into the records stats/<name> (see catalog/plan/counter_plan.h). Each batch is
+// counted exactly once, whatever the outcome of a commit. A crash loses at most the counts that were not committed yet.
+//
+// A fold rewrites a repository's whole record (up to 59 KB), and etcd must fit a day of history into its quota.
+// Therefore only the first pull of a reference is committed at once. Further pulls are committed at the start of the
+// next hour, by all nodes together. With 3 nodes, a day of history takes:
+//
+//  - 15 MB for 100 repositories with 10 constantly pulled references each,
+//  - 20 MB for 1,000 repositories with one such reference each,
+//  - 140 MB for 100 full records,
+//  - 45 MB for 10,000 different references in one repository.
+//
+// Search shows the counts to users, who expect to see their own pulls. With Ports::early_reports, a reference is also
+// committed once its pulls have paused, or after `fold_interval` if they go on. In a cluster, each node does this at
+// most `cluster_early_reports` times an hour. That adds about 3 MB per node to a day of history, and 85 MB if each of
+// these reports concerns another full record.
+//
+// Thread safety: count_pull() may be called from any thread. Call the other methods on one executor. The objects in
+// Ports must outlive this object. At shutdown, close the scope and then call last_flush().
+#pragma once
+
+#include <array>
+#include <atomic>
+#include <optional>
+#include <string>
+#include <unordered_map>
+
+#include "base/io/clock.h"
+#include "base/io/scope.h"
+#include "base/log.h"
+#include "base/mutex.h"
+#include "catalog/catalog.h"
+#include "catalog/jobs/task_leader.h"
+#include "catalog/plan/counter_plan.h"
+#include "catalog/pull_counter.h"
+
+namespace hansa::maintenance {
+
+inline constexpr io::Duration flush_interval = std::chrono::seconds(5);
+// How often the count of a constantly pulled reference is committed.
+inline constexpr io::Duration report_interval = std::chrono::hours(1);
+inline constexpr io::Duration fold_interval = std::chrono::minutes(2);
+// At startup, and after a fold that found no batches.
+inline constexpr io::Duration idle_fold_interval = std::chrono::seconds(10);
+// The longest expected delay until a pull appears in stats/<name>. Retention subtracts it from the age of a pull.
+inline constexpr io::Duration max_report_delay = report_interval + 5 * fold_interval;
+inline constexpr std::size_t cluster_early_reports = 60;
+inline constexpr std::size_t max_flush_batches = 16;  // Per flush; the rest waits for the next one.
+inline constexpr int max_folds = 50;                  // Commits per call of fold().
+inline constexpr std::size_t max_counted = 10'000;    // References per shard; pulls of further references are dropped.
+inline constexpr io::Duration last_flush_limit = std::chrono::seconds(2);  // The deadline of last_flush() at shutdown.
+
+class Counters final : public catalog::PullCounter {
+ public:
+  struct Ports {
+    meta::MetadataStore& store;
+    catalog::Catalog& catalog;
+    io::Clock& clock;
+    Logger& log;
+    std::string node;
+    std::string boot;               // The nonce of this process start, which makes batch ids unique.
+    std::size_t early_reports = 0;  // How many references per hour may be committed before they are due.
+  };
+  explicit Counters(Ports ports);
+
+  void count_pull(const oci::RepositoryName& repository, const oci::Digest& digest, const oci::Tag* tag) override;
+
+  // Starts the flush and fold loops in `scope`.
+  void run(io::TaskScope& scope);
+  // Commits the counts that are due. After an error they are kept for a later call.
+  io::Task<Result<void>> flush();
+  // Commits all counts, whether or not they are due. Used at a clean shutdown.
+  io::Task<Result<void>> last_flush();
+  // Folds the pending batches if this node is the leader. Returns false if there were none.
+  io::Task<Result<bool>> fold();
+  // Returns how many pulls this process has dropped because of `max_counted`.
+  std::uint64_t not_counted() const { return not_counted_; }
+
+ private:
+  struct PullKey {
+    std::string repository;
+    oci::Digest digest;
+    std::string tag;
+  };
+  struct PullKeyView {
+    std::string_view repository;
+    const oci::Digest& digest;
+    std::string_view tag;
+  };
+  struct Hash {
+    using is_transparent = void;
+    std::size_t operator()(const PullKeyView& key) const noexcept;
+    std::size_t operator()(const PullKey& key) const noexcept {
+      return (*this)(PullKeyView{key.repository, key.digest, key.tag});
+    }
+  };
+  struct Equal {
+    using is_transparent = void;
+    template <class A, class B>
+    bool operator()(const A& a, const B& b) const noexcept {
+      return a.digest == b.digest && a.repository == b.repository && a.tag == b.tag;
+    }
+  };
+  struct LastReport {
+    std::int64_t hour = 0;  // Hours since the epoch on the wall clock.
+    io::MonotonicTime at;
+  };
+  struct PullEntry {
+    catalog::PullCount count;  // Pulls since the last report.
+    std::optional<LastReport> last_report;
+    std::uint64_t gathered = 0;  // The pulls that the previous gather() saw and did not report.
+  };
+  struct alignas(64) Shard {
+    Mutex mutex;
+    std::unordered_map<PullKey, PullEntry, Hash, Equal> counts HANSA_GUARDED_BY(mutex);
+  };
+  struct Batch {
+    std::string id;
+    catalog::PullBatchRecord record;
+  };
+
+  void gather(bool all);
+  bool take_early_report(const PullEntry& entry, const LastReport& now);
+  void next_batch();
+  io::Task<Result<void>> put_gathered(std::size_t batches);
+  io::Task<void> flush_loop();
+  io::Task<void> fold_loop();
+
+  Ports ports_;
+  jobs::TaskLeader leader_;
+  std::array<Shard, 16> shards_;
+  std::atomic<std::uint64_t> not_counted_ = 0;
+  catalog::PullsByRepository pending_;  // Gathered counts that are not in a batch yet.
+  std::optional<Batch> in_flight_;      // The batch that is not yet known to be committed.
+  std::uint64_t last_batch_ = 0;
+  std::int64_t early_hour_ = 0;
+  std::size_t early_reports_ = 0;  // In that hour.
+};
+
+}  // namespace hansa::maintenance

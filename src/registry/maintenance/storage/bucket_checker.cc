@@ -1,0 +1,132 @@
+#include "registry/maintenance/storage/bucket_checker.h"
+
+#include <algorithm>
+#include <string>
+#include <utility>
+
+#include "base/io/wait.h"
+#include "catalog/bucket/verify.h"
+#include "catalog/plan/plan_objects.h"
+#include "catalog/plan/plan_parts.h"
+
+namespace hansa::maintenance {
+namespace {
+
+constexpr std::string_view scrubbed_key = "scrubbed";  // Stored name.
+// A scrub ends after this many unreadable objects in a row, because the bucket as a whole is probably unavailable.
+constexpr std::size_t max_failures_in_a_row = 10;
+
+// Returns the digest's records in the stores that this node can read.
+Result<std::vector<catalog::ObjectEntry>> reachable_objects(catalog::Snapshot& view, const BucketPorts& buckets,
+                                                            const oci::Digest& digest) {
+  HANSA_TRY(auto entries, catalog::objects_of(view, digest));
+  std::erase_if(entries, [&buckets](const auto& entry) { return !buckets.stores.contains(entry.store); });
+  return entries;
+}
+
+}  // namespace
+
+io::Task<Result<std::vector<blob::StoredBlob>>> BucketChecker::list(std::optional<oci::Digest> after,
+                                                                    std::size_t limit) {
+  auto query = [this, &after, limit]() -> Result<std::vector<blob::StoredBlob>> {
+    HANSA_TRY(auto view, deps_.catalog.snapshot());
+    std::map<oci::Digest, std::uint64_t> sizes;
+    for (const auto& [store, bucket] : deps_.buckets.stores) {
+      const std::string from = catalog::keys::in_store(catalog::keys::objects, store) + (after ? after->text() : "");
+      HANSA_TRY(const auto entries, catalog::list_objects(view, from, limit));
+      for (const catalog::ObjectEntry& entry : entries) {
+        if (entry.store == store) sizes[entry.digest] += entry.record.object.size;
+      }
+    }
+    std::vector<blob::StoredBlob> page;
+    for (const auto& [digest, size] : sizes) {
+      if (page.size() < limit) page.push_back({digest, size});
+    }
+    return page;
+  };
+  co_return co_await io::blocking(io::Pool::metadata, std::move(query));
+}
+
+io::Task<Result<void>> BucketChecker::check(oci::Digest digest) {
+  std::vector<catalog::ObjectEntry> entries;
+  {
+    HANSA_CO_TRY(auto view, deps_.catalog.snapshot());
+    HANSA_CO_TRY(entries, reachable_objects(view, deps_.buckets, digest));
+  }
+  Result<void> result;
+  for (catalog::ObjectEntry& entry : entries) {
+    auto checked = co_await check_object(std::move(entry));
+    if (!checked) result = std::move(checked);
+  }
+  co_return result;
+}
+
+io::Task<Result<void>> BucketChecker::check_object(catalog::ObjectEntry entry) {
+  object_store::ObjectStore& store = *deps_.buckets.stores.at(entry.store);
+  const catalog::BucketObject& stored = entry.record.object;
+  bucket::Object object{entry.store, entry.digest, stored.key, stored.size, stored.checksums};
+  auto verified = co_await bucket::verify_object(store, std::move(object));
+  const bool missing = !verified && verified.error().code == ErrorCode::not_found;
+  const bool damaged = missing || (!verified && verified.error().code == ErrorCode::corrupt);
+  if (!verified && !damaged) {
+    if (verified.error().code == ErrorCode::cancelled) co_return verified;
+    if (++failures_in_a_row_ < max_failures_in_a_row) co_return make_error(ErrorCode::io, verified.error().message);
+    failures_in_a_row_ = 0;
+    co_return verified;
+  }
+  failures_in_a_row_ = 0;
+  const catalog::ObjectId id{entry.store, entry.digest, stored.key};
+  catalog::Planner plan = [&id, damaged](const catalog::Planning& planning) {
+    return damaged ? plan_mark_damaged(planning, id) : plan_mark_verified(planning, id, {});
+  };
+  HANSA_CO_TRY(const auto marked, co_await deps_.catalog.submit(std::move(plan)));
+  if (damaged && marked.changed) {
+    deps_.log.error("found a damaged object; push the affected images again",
+                    {{"digest", entry.digest.text()}, {"error", verified.error().message}});
+  }
+  co_return missing ? Result<void>{} : verified;  // absent() reports a missing object if an image needs it.
+}
+
+io::Task<Result<std::vector<oci::Digest>>> BucketChecker::absent(std::vector<oci::Digest> digests) {
+  auto query = [this, &digests]() -> Result<std::vector<oci::Digest>> {
+    HANSA_TRY(auto view, deps_.catalog.snapshot());
+    std::vector<oci::Digest> found;
+    for (const oci::Digest& digest : digests) {
+      HANSA_TRY(const auto entries, reachable_objects(view, deps_.buckets, digest));
+      if (std::ranges::all_of(entries, [](const auto& entry) { return entry.record.damaged; })) found.push_back(digest);
+    }
+    return found;
+  };
+  co_return co_await io::blocking(io::Pool::metadata, std::move(query));
+}
+
+Result<bool> BucketChecker::is_due() {
+  HANSA_TRY(auto view, deps_.catalog.snapshot());
+  HANSA_TRY(const catalog::Revision mod, view.mod_of(scrubbed_key));
+  if (mod == 0) return true;
+  HANSA_TRY(const std::int64_t age_ms, view.measured_age(mod));
+  return std::chrono::milliseconds(age_ms) >= options_.scrub_interval;
+}
+
+io::Task<Result<io::Duration>> BucketChecker::time_until_turn() {
+  const io::Duration poll = first_wait(options_, options_.scrub_interval);
+  HANSA_CO_TRY(bool due, is_due());
+  if (!due) co_return poll;
+  HANSA_CO_TRY(const auto leadership, co_await leader_.hold());
+  HANSA_CO_TRY(due, is_due());  // The view may only now show the scrub of the previous leader.
+  co_return leadership&& due ? io::Duration::zero() : poll;
+}
+
+io::Task<Result<void>> BucketChecker::end_turn() {
+  catalog::Planner plan = [](const catalog::Planning& planning) -> Result<catalog::Plan> {
+    const std::string key(scrubbed_key);
+    HANSA_TRY(const catalog::Revision mod, planning.view.mod_of(key));
+    catalog::Draft draft(planning.operation);
+    draft.same(key, mod).put(key, catalog::encode_operation_id(planning.operation));
+    return std::move(draft).plan();
+  };
+  HANSA_CO_CHECK(co_await deps_.catalog.submit(std::move(plan)));
+  co_return Result<void>{};
+}
+
+}  // namespace hansa::maintenance

@@ -1,0 +1,103 @@
+// Cache keeps copies of blobs that are stored elsewhere on the local disk. Its directory contains:
+//
+//   blobs/<sequence>-<size>-<algorithm>-<hex>   a blob, followed by its chunk checksums (store/blob/disk/sidecar.h)
+//   tmp/<random>                                fills in progress
+//
+// Nothing is ever fsynced. Instead, a process verifies each chunk against its checksum before it first serves it, so a
+// file that a power failure damaged is found and removed. Failures to store a blob are reported as
+// ErrorCode::out_of_space or io. After a failed write, the cache accepts nothing for cache_pause.
+//
+// Thread safety: all methods may be called concurrently from any executor.
+#pragma once
+
+#include <atomic>
+#include <chrono>
+#include <cstdint>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "base/io/buffered_source.h"
+#include "base/io/clock.h"
+#include "base/log.h"
+#include "store/blob/cache/cache_index.h"
+#include "store/blob/cache/options.h"
+#include "store/blob/cache/temporary_files.h"
+#include "store/blob/disk/open_blob.h"
+#include "store/blob/fetch/fetcher.h"
+
+namespace hansa::blob {
+
+inline constexpr io::Duration cache_pause = std::chrono::seconds(30);
+
+struct CachePorts {
+  io::Disk& disk;
+  io::Clock& clock;
+  io::Random& random;
+  Logger& log;
+};
+
+class Cache final : public FetchStore {
+ public:
+  // `directory` is an absolute path. The ports must outlive the cache, which must outlive its readers.
+  Cache(CachePorts ports, std::string directory, CacheOptions options);
+
+  // Indexes the files of earlier processes and removes their temporary files. A failure is only logged.
+  io::Task<void> load();
+  const CacheIndex& index() const { return index_; }
+  bool is_paused() const;
+  // Returns true if it is worth trying to store a blob of `size` bytes.
+  bool accepts(std::uint64_t size) const { return index_.could_hold(size) && !is_paused(); }
+  // Stores a verified blob if possible.
+  io::Task<void> put(oci::Digest digest, io::SharedBytes content, disk::ChunkSums sums);
+  // Pauses the cache because of an error of its disk.
+  void pause(const Error& error);
+  // Removes the blobs that were neither stored nor opened since the previous call.
+  io::Task<void> evict_idle();
+  // Removes blobs until the disk has the free space that CacheOptions demand, because other files may have grown.
+  io::Task<void> free_disk();
+
+  // Return totals since the cache was created. Errors are those of the disk, and corrupt files.
+  std::uint64_t evictions() const { return evictions_; }
+  std::uint64_t errors() const { return errors_; }
+
+  io::Task<bool> contains(oci::Digest digest) override { co_return index_.contains(digest); }
+  // Fails with ErrorCode::not_found if there is no usable file. A reader that fails removes its file from the cache.
+  io::Task<Result<std::shared_ptr<BlobReader>>> open(oci::Digest digest) override;
+  std::shared_ptr<const std::string> new_staged_id() override;
+  io::Task<Result<std::shared_ptr<StagedBlob>>> create_staged(std::string id, oci::Algorithm algorithm) override;
+  io::Task<Result<std::shared_ptr<StagedReader>>> read_staged(std::string id) override;
+  io::Task<Result<void>> finish(std::shared_ptr<StagedBlob> staged, oci::Digest digest) override;
+  io::Task<void> discard(std::shared_ptr<StagedBlob> staged, std::string id) override;
+
+ private:
+  class NewFile;
+  class Fill;
+  class Reader;
+
+  std::string directory() const { return directory_ + "/blobs"; }
+  std::string path_of(const CacheEntry& entry) const { return directory() + "/" + entry.file_name(); }
+  // Pauses the cache and converts `error` to one that the Fetcher recognises as local.
+  Error write_failed(Error error);
+
+  // These block.
+  Result<void> load_now();
+  Result<std::shared_ptr<disk::OpenBlob>> open_now(const CacheEntry& entry);
+  std::uint64_t shortfall_now(std::uint64_t more) const;
+  void remove_evicted(const std::vector<CacheEntry>& evicted);
+  Result<void> reserve_now(std::uint64_t size);
+  void remove_file(const CacheEntry& entry);
+  void remove_unusable(const CacheEntry& entry, const Error& error);
+
+  const CachePorts ports_;
+  const std::string directory_;
+  const CacheOptions options_;
+  const TemporaryFiles temporary_;
+  CacheIndex index_;
+  disk::OpenBlobs open_files_;
+  std::atomic<io::Duration> paused_until_ = io::Duration::zero();  // Since boot.
+  std::atomic<std::uint64_t> evictions_ = 0;
+  std::atomic<std::uint64_t> errors_ = 0;
+};
+
+}  // namespace hansa::blob

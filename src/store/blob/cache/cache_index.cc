@@ -1,0 +1,155 @@
+#include "store/blob/cache/cache_index.h"
+
+#include <algorithm>
+#include <charconv>
+
+#include "store/blob/disk/sidecar.h"
+
+namespace hansa::blob {
+namespace {
+
+// Removes a number and the following '-' from the front of `text`.
+std::optional<std::uint64_t> take_number(std::string_view& text) {
+  std::uint64_t value = 0;
+  const auto parsed = std::from_chars(text.data(), text.data() + text.size(), value);
+  text.remove_prefix(static_cast<std::size_t>(parsed.ptr - text.data()));
+  if (parsed.ec != std::errc() || !text.starts_with('-')) return std::nullopt;
+  text.remove_prefix(1);
+  return value;
+}
+
+}  // namespace
+
+std::string CacheEntry::file_name() const {
+  return std::to_string(sequence) + "-" + std::to_string(size) + "-" + std::string(oci::to_string(digest.algorithm())) +
+         "-" + digest.hex();
+}
+
+std::optional<CacheEntry> CacheEntry::parse(std::string_view file_name) {
+  const auto sequence = take_number(file_name);
+  const auto size = take_number(file_name);
+  std::string text(file_name);
+  std::ranges::replace(text, '-', ':');
+  const auto digest = oci::Digest::parse(text);
+  if (!sequence || !size || !digest) return std::nullopt;
+  return CacheEntry{.sequence = *sequence, .size = *size, .digest = *digest};
+}
+
+std::uint64_t cached_file_size(std::uint64_t blob_size) {
+  const std::uint64_t bytes = blob_size + disk::sidecar_size(blob_size);
+  constexpr std::uint64_t block = 4096;  // The usual block size of a file system.
+  return (bytes + block - 1) / block * block;
+}
+
+std::vector<CacheEntry> CacheIndex::load(std::vector<CacheEntry> entries) {
+  std::ranges::sort(entries, {}, &CacheEntry::sequence);
+  std::vector<CacheEntry> surplus;
+  const MutexLock guard(mutex_);
+  for (const CacheEntry& entry : entries) {
+    last_sequence_ = entry.sequence;
+    if (const auto replaced = insert(entry)) surplus.push_back(*replaced);
+  }
+  evict(0, surplus);
+  return surplus;
+}
+
+bool CacheIndex::contains(const oci::Digest& digest) const {
+  const MutexLock guard(mutex_);
+  return entries_.contains(digest);
+}
+
+std::optional<CacheEntry> CacheIndex::use(const oci::Digest& digest) {
+  const MutexLock guard(mutex_);
+  const auto found = entries_.find(digest);
+  if (found == entries_.end()) return std::nullopt;
+  oldest_first_.splice(oldest_first_.end(), oldest_first_, found->second);
+  found->second->idle = false;
+  return *found->second;
+}
+
+std::optional<std::vector<CacheEntry>> CacheIndex::reserve(std::uint64_t size, std::uint64_t min_freed) {
+  const std::uint64_t bytes = cached_file_size(size);
+  const MutexLock guard(mutex_);
+  if (reserved_bytes_ + bytes > max_bytes_ || reserved_files_ >= max_files_ || min_freed > bytes_) return std::nullopt;
+  reserved_bytes_ += bytes;
+  ++reserved_files_;
+  std::vector<CacheEntry> evicted;
+  evict(min_freed, evicted);
+  return evicted;
+}
+
+void CacheIndex::release(std::uint64_t size) {
+  const MutexLock guard(mutex_);
+  reserved_bytes_ -= cached_file_size(size);
+  --reserved_files_;
+}
+
+CacheEntry CacheIndex::new_entry(const oci::Digest& digest, std::uint64_t size) {
+  const MutexLock guard(mutex_);
+  return {.sequence = ++last_sequence_, .size = size, .digest = digest};
+}
+
+std::optional<CacheEntry> CacheIndex::commit(const CacheEntry& entry) {
+  const MutexLock guard(mutex_);
+  reserved_bytes_ -= cached_file_size(entry.size);
+  --reserved_files_;
+  return insert(entry);
+}
+
+bool CacheIndex::remove(const CacheEntry& entry) {
+  const MutexLock guard(mutex_);
+  const auto found = entries_.find(entry.digest);
+  if (found == entries_.end() || found->second->sequence != entry.sequence) return false;
+  take(found->second);
+  return true;
+}
+
+std::vector<CacheEntry> CacheIndex::take_idle() {
+  std::vector<CacheEntry> idle;
+  const MutexLock guard(mutex_);
+  while (!oldest_first_.empty() && oldest_first_.front().idle) idle.push_back(take(oldest_first_.begin()));
+  for (CacheEntry& entry : oldest_first_) entry.idle = true;
+  return idle;
+}
+
+std::vector<CacheEntry> CacheIndex::shrink(std::uint64_t bytes) {
+  std::vector<CacheEntry> evicted;
+  const MutexLock guard(mutex_);
+  evict(std::min(bytes, bytes_), evicted);
+  return evicted;
+}
+
+std::uint64_t CacheIndex::bytes() const {
+  const MutexLock guard(mutex_);
+  return bytes_;
+}
+
+std::uint64_t CacheIndex::files() const {
+  const MutexLock guard(mutex_);
+  return entries_.size();
+}
+
+std::optional<CacheEntry> CacheIndex::insert(const CacheEntry& entry) {
+  std::optional<CacheEntry> replaced;
+  if (const auto found = entries_.find(entry.digest); found != entries_.end()) replaced = take(found->second);
+  entries_.emplace(entry.digest, oldest_first_.insert(oldest_first_.end(), entry));
+  bytes_ += cached_file_size(entry.size);
+  return replaced;
+}
+
+CacheEntry CacheIndex::take(List::iterator at) {
+  const CacheEntry entry = *at;
+  oldest_first_.erase(at);
+  entries_.erase(entry.digest);
+  bytes_ -= cached_file_size(entry.size);
+  return entry;
+}
+
+void CacheIndex::evict(std::uint64_t min_freed, std::vector<CacheEntry>& evicted) {
+  const std::uint64_t target = std::min(bytes_ - min_freed, max_bytes_ - reserved_bytes_);
+  while (bytes_ > target || entries_.size() + reserved_files_ > max_files_) {
+    evicted.push_back(take(oldest_first_.begin()));
+  }
+}
+
+}  // namespace hansa::blob

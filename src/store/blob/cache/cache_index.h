@@ -1,0 +1,78 @@
+// CacheIndex records which blobs the local cache holds, and decides which of them to evict. It performs no I/O.
+// Thread-safe.
+#pragma once
+
+#include <cstdint>
+#include <list>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <unordered_map>
+#include <vector>
+
+#include "base/mutex.h"
+#include "base/oci/digest.h"
+
+namespace hansa::blob {
+
+// The name of a cached file contains all of this, so that a start needs only to list the directory.
+struct CacheEntry {
+  std::uint64_t sequence = 0;  // Orders the files by age, and keeps a late removal from hitting a newer copy.
+  std::uint64_t size = 0;      // Of the blob, in bytes.
+  oci::Digest digest;
+  bool idle = false;  // Unused since the last CacheIndex::take_idle(). This is not part of the name.
+
+  std::string file_name() const;  // <sequence>-<size>-<algorithm>-<hex>
+  static std::optional<CacheEntry> parse(std::string_view file_name);
+};
+
+// Returns the bytes of disk that the file of a blob occupies, with its checksums and rounded up to whole blocks.
+std::uint64_t cached_file_size(std::uint64_t blob_size);
+
+class CacheIndex {
+ public:
+  CacheIndex(std::uint64_t max_bytes, std::size_t max_files) : max_bytes_(max_bytes), max_files_(max_files) {}
+
+  // Adds the entries found at startup. Returns those that are duplicates or exceed the limits.
+  std::vector<CacheEntry> load(std::vector<CacheEntry> entries);
+
+  bool could_hold(std::uint64_t size) const { return max_files_ > 0 && cached_file_size(size) <= max_bytes_; }
+  bool contains(const oci::Digest& digest) const;
+  // Returns the entry and makes it the most recently used.
+  std::optional<CacheEntry> use(const oci::Digest& digest);
+
+  // Reserves space for a blob of `size` bytes, and evicts at least `min_freed` bytes. Returns the evicted entries, or
+  // nullopt, with nothing changed, if evicting all would not suffice. Either release() or commit() must follow.
+  std::optional<std::vector<CacheEntry>> reserve(std::uint64_t size, std::uint64_t min_freed);
+  void release(std::uint64_t size);
+  CacheEntry new_entry(const oci::Digest& digest, std::uint64_t size);
+  // Turns a reservation into an entry. Returns the entry that it replaces.
+  std::optional<CacheEntry> commit(const CacheEntry& entry);
+  // Returns false if the entry was already removed or replaced.
+  bool remove(const CacheEntry& entry);
+  // Removes and returns the entries that were not used since the previous call.
+  std::vector<CacheEntry> take_idle();
+  // Removes and returns the oldest entries that occupy at least `bytes`, or all of them.
+  std::vector<CacheEntry> shrink(std::uint64_t bytes);
+
+  std::uint64_t bytes() const;
+  std::uint64_t files() const;
+
+ private:
+  using List = std::list<CacheEntry>;
+  std::optional<CacheEntry> insert(const CacheEntry& entry) HANSA_REQUIRES(mutex_);
+  CacheEntry take(List::iterator at) HANSA_REQUIRES(mutex_);
+  void evict(std::uint64_t min_freed, std::vector<CacheEntry>& evicted) HANSA_REQUIRES(mutex_);
+
+  const std::uint64_t max_bytes_;
+  const std::size_t max_files_;
+  mutable Mutex mutex_;
+  List oldest_first_ HANSA_GUARDED_BY(mutex_);
+  std::unordered_map<oci::Digest, List::iterator> entries_ HANSA_GUARDED_BY(mutex_);
+  std::uint64_t bytes_ HANSA_GUARDED_BY(mutex_) = 0;
+  std::uint64_t reserved_bytes_ HANSA_GUARDED_BY(mutex_) = 0;
+  std::size_t reserved_files_ HANSA_GUARDED_BY(mutex_) = 0;
+  std::uint64_t last_sequence_ HANSA_GUARDED_BY(mutex_) = 0;
+};
+
+}  // namespace hansa::blob

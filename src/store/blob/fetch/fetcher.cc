@@ -1,0 +1,148 @@
+#include "store/blob/fetch/fetcher.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "store/blob/fetch/transfer.h"
+
+namespace hansa::blob {
+
+struct Fetcher::Download {
+  const FetchKey& key;
+  BlobOrigin& origin;
+  std::shared_ptr<const std::string> staged_id;
+  std::shared_ptr<StagedBlob> staged = nullptr;
+  PartialReplica partial = {};
+};
+
+io::Task<Result<std::shared_ptr<BlobReader>>> Fetcher::fetch(FetchRequest request) {
+  HANSA_CO_TRY(auto result, co_await join(request, WaitUntil::finished));
+  co_return co_await open_fetched(request.key.digest, std::move(result));
+}
+
+io::Task<Result<std::shared_ptr<BlobReader>>> Fetcher::stream(FetchRequest request) {
+  HANSA_CO_TRY(auto result, co_await join(request, WaitUntil::first_bytes));
+  if (!result.partial) co_return co_await open_fetched(request.key.digest, std::move(result));
+  auto staged = co_await store_.read_staged(result.partial->staged_id());
+  if (staged) {
+    co_return std::shared_ptr<BlobReader>(
+        std::make_shared<PartialBlobReader>(std::move(result.partial), *std::move(staged)));
+  }
+  if (staged.error().code != ErrorCode::not_found) co_return std::move(staged).error();
+  // The staged file no longer exists, so the download has succeeded or failed in the meantime.
+  auto opened = co_await store_.open(request.key.digest);
+  if (opened) co_return opened;
+  co_return co_await fetch(std::move(request));
+}
+
+io::Task<Result<std::shared_ptr<BlobReader>>> Fetcher::open_fetched(oci::Digest digest, FetchResult result) {
+  if (result.uncached) co_return std::move(result.uncached);
+  auto opened = co_await store_.open(digest);
+  if (!opened && opened.error().code == ErrorCode::not_found) {
+    co_return make_error(ErrorCode::unavailable, Subject::blob,
+                         "blob " + digest.text() + " was garbage-collected right after it was fetched");
+  }
+  co_return opened;
+}
+
+// ---- Sharing one fetch among callers ----------------------------------------------------------------------------
+
+io::Task<Result<FetchResult>> Fetcher::join(FetchRequest request, WaitUntil until) {
+  auto wait = io::wait_for<Result<FetchResult>>([&](InFlightFetches::Waiter waiter) -> io::Work {
+    if (in_flight_.join(request.key, request.background, until, waiter)) start(std::move(request));
+    return [waiter] { waiter.complete(make_error(ErrorCode::cancelled, "cancelled while fetching a blob")); };
+  });
+  co_return co_await wait;
+}
+
+void Fetcher::prefetch(FetchRequest request) {
+  if (in_flight_.add(request.key)) start(std::move(request));
+}
+
+// Tasks may be spawned only on the scope's own thread, so this posts to its executor.
+void Fetcher::start(FetchRequest request) {
+  HANSA_ASSERT(scope_ != nullptr, "run() must be called before the first fetch");
+  scope_->executor().post([this, request = std::move(request)] { scope_->spawn("fetch", run_fetch(request)); });
+}
+
+io::Task<void> Fetcher::run_fetch(FetchRequest request) {
+  const auto result = co_await store_or_buffer(request);
+  in_flight_.finish(request.key, result);
+}
+
+io::Task<Result<FetchResult>> Fetcher::store_or_buffer(const FetchRequest& request) {
+  // The blob may have arrived since the caller checked. Fetches for clients skip the second check to save latency.
+  if (request.background && co_await store_.contains(request.key.digest)) co_return FetchResult{};
+  const auto origin = request.make_origin();
+  HANSA_CO_TRY(const auto permit, co_await origin->admit());
+  auto stored = co_await store(request.key, *origin);
+  if (stored) co_return FetchResult{};
+  if (stored.error().code != ErrorCode::out_of_space || !in_flight_.is_urgent(request.key)) {
+    co_return std::move(stored).error();
+  }
+  HANSA_CO_TRY(auto uncached, co_await origin->read_uncached(std::move(stored).error()));
+  co_return FetchResult{.partial = nullptr, .uncached = std::move(uncached)};
+}
+
+// ---- Downloading into the local store ---------------------------------------------------------------------------
+
+io::Task<Result<void>> Fetcher::store(const FetchKey& key, BlobOrigin& origin) {
+  Download download{.key = key, .origin = origin, .staged_id = store_.new_staged_id()};
+  HANSA_CO_TRY(download.staged, co_await store_.create_staged(*download.staged_id, key.digest.algorithm()));
+  auto result = co_await transfer_with_retries(download);
+  if (!result) {
+    co_await discard(download);
+    co_return result;
+  }
+  FetchStatus status = status_of(download);
+  status.offset = download.partial.blob->size();
+  origin.on_stored(std::move(status));
+  co_return result;
+}
+
+io::Task<Result<void>> Fetcher::transfer_with_retries(Download& download) {
+  while (true) {
+    auto result = co_await transfer(download);
+    if (result) result = co_await store_.finish(download.staged, download.key.digest);
+    if (result || is_local_error(result.error().code)) co_return result;
+    if (result.error().code == ErrorCode::invalid) {
+      // The data was corrupted at the origin or in transit, so the next transfer must start from the beginning.
+      co_await discard(download);
+      HANSA_CO_TRY(download.staged,
+                   co_await store_.create_staged(*download.staged_id, download.key.digest.algorithm()));
+    }
+    HANSA_CO_CHECK(co_await download.origin.recover(std::move(result).error(), status_of(download)));
+  }
+}
+
+io::Task<Result<void>> Fetcher::transfer(Download& download) {
+  HANSA_CO_TRY(Transfer opened, co_await download.origin.open(status_of(download)));
+  if (!download.partial.blob) {
+    // Check the free space first, so that no reader starts on a blob that cannot be completed.
+    HANSA_CO_CHECK(co_await download.staged->check_space(opened.size - std::min(opened.size, download.staged->size())));
+    download.partial = {.blob = std::make_shared<PartialBlob>(*download.staged_id, opened.size),
+                        .distance = std::min(opened.distance, max_distance - 1) + 1};
+    in_flight_.set_partial(download.key, download.partial);
+  }
+  const auto on_progress = [this, &download](std::uint64_t written) {
+    download.partial.blob->advance(written);
+    in_flight_.note_bytes_written(download.key);
+  };
+  co_return co_await append_all(std::move(opened.body), download.staged, opened.size, stall_timeout_, on_progress);
+}
+
+// Fails the readers of the partial blob and removes the staged file.
+io::Task<void> Fetcher::discard(Download& download) {
+  in_flight_.set_partial(download.key, {});
+  if (download.partial.blob) download.partial.blob->end();
+  download.partial = {};
+  co_await store_.discard(std::move(download.staged), *download.staged_id);
+}
+
+FetchStatus Fetcher::status_of(const Download& download) const {
+  return {.offset = download.staged->size(),
+          .distance = download.partial.distance,
+          .is_urgent = [this, key = download.key] { return in_flight_.is_urgent(key); }};
+}
+
+}  // namespace hansa::blob

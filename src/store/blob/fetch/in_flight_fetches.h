@@ -1,0 +1,87 @@
+// InFlightFetches is the table of running fetches, with one entry per key. It lets any number of callers share one
+// fetch, and lets a node serve its peers a blob that it is still receiving.
+//
+// Thread safety: all methods are thread-safe. A waiter resumes on its own executor.
+#pragma once
+
+#include <compare>
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "base/io/wait.h"
+#include "base/mutex.h"
+#include "base/oci/digest.h"
+#include "store/blob/fetch/partial_blob.h"
+#include "store/blob/store.h"
+
+namespace hansa::blob {
+
+// Callers share a fetch if their keys are equal.
+struct FetchKey {
+  oci::Digest digest;
+  // Separates fetches that must not stand in for each other, such as those from different buckets or with different
+  // credentials.
+  std::string domain = {};
+  std::strong_ordering operator<=>(const FetchKey&) const = default;
+};
+
+// The "distance" of a node that is fetching a blob is the number of hops between it and a complete replica. A node
+// fetches only from peers with a smaller distance than its own, so two nodes never wait for each other (T9).
+inline constexpr std::uint64_t max_distance = 16;
+
+// A blob that this node is receiving, and this node's distance from a complete replica.
+struct PartialReplica {
+  std::shared_ptr<PartialBlob> blob;  // Null until the origin has responded.
+  std::uint64_t distance = max_distance;
+};
+
+// Where a waiter finds the blob. If both fields are null, the blob is in the local store.
+struct FetchResult {
+  std::shared_ptr<PartialBlob> partial;  // The blob is still arriving.
+  std::shared_ptr<BlobReader> uncached;  // The blob is in memory, because the local disk is full.
+};
+
+enum class WaitUntil : std::uint8_t {
+  first_bytes,  // The result is the partial blob, unless the fetch ends first.
+  finished,     // The result is never a partial blob.
+};
+
+class InFlightFetches {
+ public:
+  using Waiter = io::Completion<Result<FetchResult>>;
+
+  // Adds a waiter to the fetch of `key`. Returns true if there was no such fetch. The caller must then start it, and
+  // call finish() when it ends.
+  bool join(const FetchKey& key, bool background, WaitUntil until, const Waiter& waiter);
+  // Works like join() for a background fetch that the caller does not wait for.
+  bool add(const FetchKey& key);
+  // Makes the partial replica available to peers. An empty value withdraws the previous one.
+  void set_partial(const FetchKey& key, PartialReplica partial);
+  // Passes the partial blob to the waiters for the first bytes. Call it only after a successful write. Until then the
+  // disk may turn out to be full, which would cut off the clients that already read from the partial blob.
+  void note_bytes_written(const FetchKey& key);
+  // Removes the fetch, ends its partial blob and passes `result` to the remaining waiters.
+  void finish(const FetchKey& key, const Result<FetchResult>& result);
+
+  // Returns true if a client has joined the fetch of `key`.
+  bool is_urgent(const FetchKey& key) const;
+  // Returns the partial replica of `key`, or an empty value if there is none.
+  PartialReplica find_partial(const FetchKey& key) const;
+
+ private:
+  struct InFlightFetch {
+    std::vector<Waiter> finish_waiters;
+    std::vector<Waiter> first_bytes_waiters;
+    PartialReplica partial;
+    bool has_bytes = false;  // The local disk has accepted some bytes of `partial`.
+    bool urgent = false;
+  };
+
+  mutable Mutex mutex_;
+  std::map<FetchKey, InFlightFetch> fetches_ HANSA_GUARDED_BY(mutex_);
+};
+
+}  // namespace hansa::blob

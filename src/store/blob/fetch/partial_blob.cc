@@ -1,0 +1,110 @@
+#include "store/blob/fetch/partial_blob.h"
+
+#include <algorithm>
+#include <utility>
+
+namespace hansa::blob {
+namespace {
+
+Error fetch_interrupted() {
+  return make_error(ErrorCode::disconnected, Subject::blob, "the fetch of this blob was interrupted; try again");
+}
+
+}  // namespace
+
+// Also drops the waiters that were cancelled.
+std::vector<io::Completion<bool>> PartialBlob::take_ready_waiters() {
+  std::vector<io::Completion<bool>> ready;
+  std::erase_if(waiters_, [this, &ready](const Waiter& waiter) {
+    mutex_.assume_held();
+    if (waiter.completion.is_done()) return true;
+    if (!ended_ && available(waiter.limit) <= waiter.offset) return false;
+    ready.push_back(waiter.completion);
+    return true;
+  });
+  return ready;
+}
+
+void PartialBlob::advance(std::uint64_t written) {
+  std::vector<io::Completion<bool>> ready;
+  {
+    const MutexLock guard(mutex_);
+    written_ = std::max(written_, written);
+    ready = take_ready_waiters();
+  }
+  for (const auto& completion : ready) completion.complete(true);
+}
+
+void PartialBlob::end(bool verified) {
+  std::vector<io::Completion<bool>> ready;
+  {
+    const MutexLock guard(mutex_);
+    ended_ = true;
+    verified_ = verified_ || verified;
+    ready = take_ready_waiters();
+  }
+  for (const auto& completion : ready) completion.complete(true);
+}
+
+bool PartialBlob::is_verified() const {
+  const MutexLock guard(mutex_);
+  return verified_;
+}
+
+std::uint64_t PartialBlob::available(Limit limit) const {
+  if (verified_) return size_;
+  return limit == Limit::written ? written_ : std::min(written_, size_ - std::min(size_, withheld_tail));
+}
+
+io::Task<Result<std::uint64_t>> PartialBlob::wait_for_written(std::uint64_t offset) {
+  return wait_beyond(offset, Limit::written);
+}
+
+io::Task<Result<std::uint64_t>> PartialBlob::wait_for_releasable(std::uint64_t offset) {
+  return wait_beyond(offset, Limit::releasable);
+}
+
+io::Task<Result<std::uint64_t>> PartialBlob::wait_beyond(std::uint64_t offset, Limit limit) {
+  while (true) {
+    {
+      const MutexLock guard(mutex_);
+      const std::uint64_t bytes = available(limit);
+      if (bytes > offset || ended_) co_return bytes;
+    }
+    auto wait = io::wait_for<bool>([this, offset, limit](io::Completion<bool> done) -> io::Work {
+      {
+        const MutexLock guard(mutex_);
+        if (available(limit) <= offset && !ended_) {
+          waiters_.push_back({.offset = offset, .limit = limit, .completion = done});
+          return [done] { done.complete(false); };
+        }
+      }
+      done.complete(true);
+      return nullptr;
+    });
+    if (!co_await wait) co_return make_error(ErrorCode::cancelled, "cancelled while waiting for more bytes of a blob");
+  }
+}
+
+io::Task<Result<void>> PartialBlobReader::verify(std::uint64_t offset, std::uint64_t length) {
+  if (length == 0 || offset >= partial_->size()) co_return Result<void>{};
+  const std::uint64_t end = offset + std::min(length, partial_->size() - offset);
+  HANSA_CO_TRY(const std::uint64_t releasable, co_await partial_->wait_for_releasable(end - 1));
+  if (releasable >= end) co_return Result<void>{};
+  co_return fetch_interrupted();
+}
+
+io::Task<Result<std::size_t>> PartialBlobReader::read(std::uint64_t offset, Bytes out) {
+  if (offset >= partial_->size()) co_return std::size_t{0};
+  HANSA_CO_TRY(const std::uint64_t releasable, co_await partial_->wait_for_releasable(offset));
+  if (releasable <= offset) co_return fetch_interrupted();
+  const auto count = static_cast<std::size_t>(std::min<std::uint64_t>(out.size(), releasable - offset));
+  HANSA_CO_TRY(const std::size_t got, co_await reader_->read(offset, out.first(count)));
+  if (got == 0) {
+    co_return make_error(ErrorCode::disconnected, Subject::blob,
+                         "the staged file of this blob is truncated; try again");
+  }
+  co_return got;
+}
+
+}  // namespace hansa::blob

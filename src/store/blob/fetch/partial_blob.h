@@ -1,0 +1,83 @@
+// PartialBlob tracks how much of a staged file has been written, so that readers can follow a download while it runs.
+//
+// The bytes are unverified until the download ends. A reader that checks the digest itself, such as another node, may
+// read all bytes that have arrived. A client receives the last withheld_tail bytes only after the digest is verified,
+// so it never sees a complete blob with wrong content (H11).
+#pragma once
+
+#include <cstdint>
+#include <memory>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "base/io/wait.h"
+#include "base/mutex.h"
+#include "store/blob/store.h"
+
+namespace hansa::blob {
+
+// The number of bytes at the end of a blob that clients receive only after its digest is verified.
+inline constexpr std::uint64_t withheld_tail = 64 * 1024;
+
+// Thread safety: all methods are thread-safe. A waiting task resumes on its own executor.
+class PartialBlob {
+ public:
+  // `size` is the final size of the blob in bytes.
+  PartialBlob(std::string staged_id, std::uint64_t size) : staged_id_(std::move(staged_id)), size_(size) {}
+
+  const std::string& staged_id() const { return staged_id_; }
+  std::uint64_t size() const { return size_; }
+
+  // Records that the staged file now has `written` bytes.
+  void advance(std::uint64_t written);
+  // Records that no more bytes will arrive. `verified` means that the blob is complete and matches its digest. The
+  // bytes that have arrived stay readable in either case.
+  void end(bool verified = false);
+  bool is_verified() const;
+
+  // Waits until more than `offset` bytes are written or the download has ended, and returns the number of written
+  // bytes.
+  io::Task<Result<std::uint64_t>> wait_for_written(std::uint64_t offset);
+  // Works like wait_for_written(), but counts only the bytes that a client may receive.
+  io::Task<Result<std::uint64_t>> wait_for_releasable(std::uint64_t offset);
+
+ private:
+  enum class Limit : std::uint8_t { written, releasable };
+  struct Waiter {
+    std::uint64_t offset = 0;
+    Limit limit = Limit::written;
+    io::Completion<bool> completion;
+  };
+  std::uint64_t available(Limit limit) const HANSA_REQUIRES(mutex_);
+  std::vector<io::Completion<bool>> take_ready_waiters() HANSA_REQUIRES(mutex_);
+  io::Task<Result<std::uint64_t>> wait_beyond(std::uint64_t offset, Limit limit);
+
+  const std::string staged_id_;
+  const std::uint64_t size_;
+  mutable Mutex mutex_;
+  std::uint64_t written_ HANSA_GUARDED_BY(mutex_) = 0;
+  bool ended_ HANSA_GUARDED_BY(mutex_) = false;
+  bool verified_ HANSA_GUARDED_BY(mutex_) = false;
+  std::vector<Waiter> waiters_ HANSA_GUARDED_BY(mutex_);
+};
+
+// Reads a PartialBlob for a client. verify() and read() wait until the requested bytes may be released. They fail with
+// ErrorCode::disconnected if the download fails before that.
+class PartialBlobReader final : public BlobReader {
+ public:
+  PartialBlobReader(std::shared_ptr<PartialBlob> partial, std::shared_ptr<StagedReader> reader)
+      : partial_(std::move(partial)), reader_(std::move(reader)) {}
+  std::uint64_t size() const override { return partial_->size(); }
+  io::Task<Result<void>> verify(std::uint64_t offset, std::uint64_t length) override;
+  bool is_verified(std::uint64_t, std::uint64_t) const override { return partial_->is_verified(); }
+  io::Task<Result<std::size_t>> read(std::uint64_t offset, Bytes out) override;
+  int descriptor() const override { return reader_->descriptor(); }
+  bool is_partial() const override { return !partial_->is_verified(); }
+
+ private:
+  std::shared_ptr<PartialBlob> partial_;
+  std::shared_ptr<StagedReader> reader_;
+};
+
+}  // namespace hansa::blob

@@ -1,0 +1,31 @@
+// Helpers for copying a blob from a remote origin into a staged file.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <memory>
+
+#include "base/io/byte_source.h"
+#include "base/io/time.h"
+#include "store/blob/store.h"
+
+namespace hansa::blob {
+
+inline constexpr std::size_t transfer_buffer_size = 256 * 1024;  // bytes
+
+// Returns true for errors of this node or its disk, which another attempt at the origin cannot remedy.
+bool is_local_error(ErrorCode code);
+// Converts a disk error of the origin to ErrorCode::unavailable, so that it is not mistaken for a local one.
+Error as_origin_error(const Error& error);
+
+// Appends `body`, which may be null, to `staged` and expects a total of `size` bytes. Calls `on_progress` with the
+// staged size after each write. Fails with:
+//   ErrorCode::timeout        if no byte arrives for `stall_timeout`
+//   ErrorCode::disconnected   if the body is too short
+//   ErrorCode::invalid        if the body is too long
+io::Task<Result<void>> append_all(std::shared_ptr<io::ByteSource> body, std::shared_ptr<StagedBlob> staged,
+                                  std::uint64_t size, io::Duration stall_timeout,
+                                  const std::function<void(std::uint64_t)>& on_progress = nullptr);
+
+}  // namespace hansa::blob

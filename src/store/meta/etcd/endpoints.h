@@ -1,0 +1,74 @@
+// Endpoints holds one channel per etcd member, tracks which one is in use and fails over to the next.
+//
+// Thread safety: all methods are thread-safe.
+#pragma once
+
+#include <functional>
+#include <map>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "base/io/wait.h"
+#include "base/mutex.h"
+#include "store/meta/etcd/channel.h"
+
+namespace hansa::meta::etcd {
+
+// The deadline of one attempt on one endpoint.
+inline constexpr io::Duration attempt_deadline = std::chrono::milliseconds(800);
+
+class Endpoints {
+ public:
+  explicit Endpoints(ChannelFactory channels) : channels_(std::move(channels)) {}
+
+  // Replaces the list of endpoints. Unchanged endpoints keep their channels, and the current one stays current if it is
+  // still listed. Fails with ErrorCode::invalid and keeps the old list if an endpoint is unusable.
+  Result<void> set(const std::vector<ChannelSettings>& settings);
+  std::size_t size() const;
+  std::shared_ptr<Channel> current() const;
+  std::vector<std::shared_ptr<Channel>> all() const;
+  // Makes `channel` the current one, if it is still listed.
+  void use(const std::shared_ptr<Channel>& channel);
+  // Records whether the version of etcd at this endpoint has correct linearizable reads.
+  void set_linearizable(const std::shared_ptr<Channel>& channel, bool linearizable);
+  // Returns true if this endpoint is known to have correct linearizable reads and no other endpoint is known to lack
+  // them. The others matter because a read depends on the leader, which may be any of them.
+  bool has_linearizable_reads(const Channel& channel) const;
+  // Creates a separate channel to the current endpoint, for a watch (T3).
+  Result<std::shared_ptr<Channel>> new_channel() const;
+  // Switches to the next endpoint if `failed` is still the current one.
+  void fail_over(const std::shared_ptr<Channel>& failed);
+
+  // Tries an idempotent call on each endpoint in turn, for at most attempt_deadline each.
+  template <class T, class Call>
+  io::Task<Result<T>> read(Call call) {
+    Error last = make_error(ErrorCode::unavailable, "no etcd endpoint is known");
+    const std::size_t tries = size();
+    for (std::size_t i = 0; i < tries; ++i) {
+      const auto channel = current();
+      Result<T> reply = co_await call(*channel, attempt_deadline);
+      if (reply || !is_retryable(reply.error())) co_return reply;
+      last = std::move(reply).error();
+      fail_over(channel);
+    }
+    co_return last;
+  }
+
+  // Returns true if a read that failed with `error` should be retried on another endpoint. A write may be retried only
+  // after ErrorCode::unavailable.
+  static bool is_retryable(const Error& error) {
+    return error.code == ErrorCode::unavailable || error.code == ErrorCode::ambiguous;
+  }
+
+ private:
+  ChannelFactory channels_;
+  mutable Mutex mutex_;
+  std::vector<ChannelSettings> settings_ HANSA_GUARDED_BY(mutex_);
+  std::vector<std::shared_ptr<Channel>> open_ HANSA_GUARDED_BY(mutex_);
+  // Has an entry for each channel in `open_` whose version is known.
+  std::map<const Channel*, bool> linearizable_ HANSA_GUARDED_BY(mutex_);
+  std::size_t current_ HANSA_GUARDED_BY(mutex_) = 0;
+};
+
+}  // namespace hansa::meta::etcd

@@ -1,0 +1,109 @@
+#include <algorithm>
+
+#include "store/meta/etcd/store_impl.h"
+
+namespace hansa::meta::etcd {
+namespace {
+
+constexpr io::Duration lease_attempt = std::chrono::milliseconds(1000);
+constexpr int keep_alives_per_ttl = 3;
+constexpr int attempts_per_ttl = 4;  // Leaves time to try another endpoint if one does not respond.
+
+// State shared by an EtcdLease and its renewal task.
+struct LeaseState {
+  // The expiry time, in nanoseconds on the monotonic clock.
+  std::atomic<std::int64_t> until{};
+  std::atomic<bool> ended = false;    // etcd reported that the lease has expired.
+  std::atomic<bool> dropped = false;  // The EtcdLease was destroyed.
+};
+
+}  // namespace
+
+class EtcdLease final : public Lease {
+ public:
+  EtcdLease(EtcdStore& store, LeaseId id, io::Duration ttl, io::MonotonicTime requested_at)
+      : store_(store), id_(id), ttl_(ttl) {
+    state_->until = (requested_at + ttl).since_origin.count();
+  }
+  ~EtcdLease() override {
+    state_->dropped = true;
+    if (!state_->ended) store_.end_lease(id_);
+  }
+  LeaseId id() const override { return id_; }
+  bool alive() const override {
+    return !state_->ended && store_.clock_.monotonic().since_origin.count() < state_->until;
+  }
+
+  void start_renewal() {
+    store_.executor_.post([store = &store_, id = id_, ttl = ttl_, state = state_] {
+      if (!store->closed_) store->scope_.spawn("lease", keep_alive(store, id, ttl, state));
+    });
+  }
+
+ private:
+  static io::Task<void> keep_alive(EtcdStore* store, LeaseId id, io::Duration ttl, std::shared_ptr<LeaseState> state) {
+    // Avoids a busy loop when all endpoints fail immediately.
+    constexpr io::Duration pause = std::chrono::milliseconds(100);
+    io::Duration delay = ttl / keep_alives_per_ttl;
+    while (!state->dropped && !state->ended) {
+      auto slept = co_await io::sleep_for(delay);
+      if (!slept || state->dropped) co_return;
+      delay = ttl / keep_alives_per_ttl;
+      const io::MonotonicTime requested_at = store->clock_.monotonic();
+      const auto channel = store->endpoints_.current();
+      auto renewed = co_await channel->lease_keep_alive(id, std::min(lease_attempt, ttl / attempts_per_ttl));
+      if (renewed) {
+        state->until = (requested_at + std::min(*renewed, ttl)).since_origin.count();
+      } else if (renewed.error().code == ErrorCode::not_found) {
+        state->ended = true;
+      } else if (renewed.error().code == ErrorCode::cancelled) {
+        co_return;
+      } else {
+        store->endpoints_.fail_over(channel);
+        delay = pause;
+      }
+    }
+  }
+
+  EtcdStore& store_;
+  LeaseId id_;
+  io::Duration ttl_;
+  std::shared_ptr<LeaseState> state_ = std::make_shared<LeaseState>();
+};
+
+io::Task<Result<std::unique_ptr<Lease>>> EtcdStore::lease(io::Duration ttl) {
+  HANSA_CO_CHECK(co_await wait_until_available());
+  // etcd counts in whole seconds.
+  const io::Duration whole =
+      std::max<io::Duration>(std::chrono::ceil<std::chrono::seconds>(ttl), std::chrono::seconds(1));
+  const io::MonotonicTime requested_at = clock_.monotonic();
+  const auto call = [whole](Channel& channel, io::Duration deadline) { return channel.lease_grant(whole, deadline); };
+  auto id = co_await endpoints_.read<LeaseId>(call);
+  if (!id && Endpoints::is_retryable(id.error())) {
+    set_reachable(false);
+    co_return make_error(ErrorCode::unavailable,
+                         "failed to get a lease from the metadata store: " + id.error().message);
+  }
+  if (!id) co_return std::move(id).error();
+  auto lease = std::make_unique<EtcdLease>(*this, *id, whole, requested_at);
+  lease->start_renewal();
+  co_return std::unique_ptr<Lease>(std::move(lease));
+}
+
+void EtcdStore::end_lease(LeaseId lease) {
+  if (closed_) return;
+  ++revoking_;
+  executor_.post([this, lease] {
+    if (closed_) return;
+    auto revoke = [](EtcdStore* store, LeaseId id) -> io::Task<void> {
+      auto revoked = co_await store->endpoints_.current()->lease_revoke(id, lease_attempt);
+      if (!revoked)
+        store->log_.debug("failed to revoke a lease; it will expire after its TTL",
+                          {{"error", revoked.error().message}});
+      --store->revoking_;
+    };
+    scope_.spawn("revoke", revoke(this, lease));
+  });
+}
+
+}  // namespace hansa::meta::etcd

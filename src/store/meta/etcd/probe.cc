@@ -1,0 +1,188 @@
+// Tracks whether etcd is reachable. Requests fail fast during an outage, and a background probe detects its end.
+#include <algorithm>
+
+#include "store/meta/etcd/store_impl.h"
+
+namespace hansa::meta::etcd {
+namespace {
+
+constexpr io::Duration healthy_probe_interval = std::chrono::seconds(5);
+constexpr io::Duration probe_attempt = std::chrono::milliseconds(500);
+
+// Returns true if etcd has found that its members' data differs. It then rejects all other requests.
+bool reports_corruption(const StatusReply& status) {
+  return std::ranges::any_of(status.errors, [](const auto& text) { return text.find("CORRUPT") != std::string::npos; });
+}
+
+constexpr std::string_view corrupt_store =
+    "etcd reports that its members' data differs (alarm CORRUPT) and rejects reads and writes; replace the corrupt "
+    "member or restore from a backup: see docs/how-to/recover-a-cluster.md";
+
+// Requests wait for the probe only during the first part of an outage. After that, waiting would just slow down every
+// pull.
+constexpr io::Duration short_outage = std::chrono::seconds(5);
+
+bool is_refusal(const Error& error) {
+  return error.code == ErrorCode::unsupported || error.code == ErrorCode::unauthenticated ||
+         error.code == ErrorCode::denied;
+}
+
+}  // namespace
+
+void EtcdStore::set_reachable(bool reachable) {
+  std::vector<io::Completion<Result<bool>>> waiting;
+  bool changed = false;
+  {
+    const MutexLock guard(health_mutex_);
+    changed = health_.reachable != reachable;
+    health_.reachable = reachable;
+    if (reachable) {
+      unreachable_since_.reset();
+    } else if (!unreachable_since_) {
+      unreachable_since_ = clock_.boot();
+    }
+    if (reachable) waiting.swap(wait_reachable_);
+    if (reachable) refusal_.reset();
+    if (!reachable && probe_wakeup_) waiting.push_back(*std::exchange(probe_wakeup_, std::nullopt));
+  }
+  for (const auto& one : waiting) one.complete(true);
+  if (changed && reachable) log_.info("the metadata store is reachable");
+  if (changed && !reachable) log_.warn("the metadata store is unreachable");
+}
+
+void EtcdStore::wake_probe() {
+  std::optional<io::Completion<Result<bool>>> wakeup;
+  {
+    const MutexLock guard(health_mutex_);
+    wakeup.swap(probe_wakeup_);
+  }
+  if (wakeup) wakeup->complete(true);
+}
+
+std::optional<Result<void>> EtcdStore::known_availability() const {
+  if (closed_) return make_error(ErrorCode::unavailable, "this node is stopping");
+  const MutexLock guard(health_mutex_);
+  if (refusal_) return *refusal_;
+  if (health_.reachable) return Result<void>{};
+  if (unreachable_since_ && clock_.boot() - *unreachable_since_ > short_outage) {
+    return make_error(ErrorCode::unavailable,
+                      "the metadata store has been unreachable for several seconds; try again later");
+  }
+  return std::nullopt;
+}
+
+io::Task<Result<void>> EtcdStore::wait_until_available() {
+  if (auto known = known_availability()) co_return *std::move(known);
+  auto wait = io::wait_for<Result<bool>>([this](io::Completion<Result<bool>> done) -> io::Work {
+    const MutexLock guard(health_mutex_);
+    if (health_.reachable) {
+      done.complete(true);
+      return nullptr;
+    }
+    std::erase_if(wait_reachable_, [](const auto& one) { return one.is_done(); });
+    wait_reachable_.push_back(done);
+    return [done] { done.complete(make_error(ErrorCode::cancelled, "the wait for the metadata was cancelled")); };
+  });
+  auto waiting = [](auto waited) -> io::Task<Result<bool>> { co_return co_await waited; };
+  auto reached = co_await io::with_deadline(options_.fast_fail, waiting(std::move(wait)));
+  if (reached) co_return Result<void>{};
+  if (reached.error().code == ErrorCode::cancelled) co_return std::move(reached).error();
+  co_return make_error(ErrorCode::unavailable, "the metadata store is unreachable; try again later");
+}
+
+io::Task<void> EtcdStore::probe_loop() {
+  while (true) {
+    auto probed = co_await probe();
+    if (!probed && probed.error().code == ErrorCode::cancelled) co_return;
+    set_reachable(probed.has_value());
+    if (!probed && is_refusal(probed.error())) {
+      const MutexLock guard(health_mutex_);
+      refusal_ = probed.error();
+    }
+    if (!probed) log_.debug("failed to probe the metadata store", {{"error", probed.error().message}});
+    auto slept = co_await wait_for_next_probe(probed.has_value());
+    if (!slept) co_return;
+  }
+}
+
+// The interval is long while etcd is healthy. A failed barrier or commit ends it early.
+io::Task<Result<void>> EtcdStore::wait_for_next_probe(bool healthy) {
+  if (healthy) {
+    auto wait = io::wait_for<Result<bool>>([this](io::Completion<Result<bool>> done) -> io::Work {
+      const MutexLock guard(health_mutex_);
+      if (!health_.reachable) done.complete(true);
+      probe_wakeup_ = done;
+      return [done] { done.complete(make_error(ErrorCode::cancelled, "the wait for the next probe was cancelled")); };
+    });
+    auto waiting = [](auto waited) -> io::Task<Result<bool>> { co_return co_await waited; };
+    auto woken = co_await io::with_deadline(healthy_probe_interval, waiting(std::move(wait)));
+    if (!woken && woken.error().code == ErrorCode::timeout) co_return Result<void>{};
+    if (!woken) co_return std::move(woken).error();
+  }
+  co_return co_await io::sleep_for(options_.probe_interval);
+}
+
+// Probes the current endpoint. If it fails, probes all others in parallel, so that one that hangs causes no delay.
+io::Task<Result<void>> EtcdStore::probe() {
+  const auto in_use = endpoints_.current();
+  auto answered = co_await probe_at(in_use);
+  if (answered) record_status(*answered);
+  if (answered) co_return Result<void>{};
+  if (!Endpoints::is_retryable(answered.error())) co_return std::move(answered).error();
+  ProbeAll all;
+  io::TaskScope scope(executor_);
+  for (auto& other : endpoints_.all()) {
+    if (other != in_use) scope.spawn("probe one", probe_into(std::move(other), &all, &scope));
+  }
+  co_await scope.join();
+  if (!all.found) co_return all.last ? *all.last : answered.error();
+  endpoints_.use(all.found);
+  record_status(all.status);
+  co_return Result<void>{};
+}
+
+io::Task<void> EtcdStore::probe_into(std::shared_ptr<Channel> channel, ProbeAll* all, io::TaskScope* scope) {
+  auto answered = co_await probe_at(channel);
+  if (all->found) co_return;
+  if (answered) {
+    all->found = std::move(channel);
+    all->status = *std::move(answered);
+    scope->cancel();
+  } else {
+    all->last = std::move(answered).error();
+  }
+}
+
+// Checks that the endpoint serves a linearizable read, and records its version.
+io::Task<Result<StatusReply>> EtcdStore::probe_at(std::shared_ptr<Channel> channel) {
+  HANSA_CO_TRY(StatusReply status, co_await channel->status(probe_attempt));
+  const ServerVersion version = parse_version(status.version);
+  if (version < oldest_version) {
+    co_return make_error(ErrorCode::unsupported, "etcd " + status.version + " is too old; Hansa needs 3.4 or newer");
+  }
+  endpoints_.set_linearizable(channel, reads_are_linearizable(version));
+  HANSA_CO_CHECK(co_await channel->range({.key = key(head_key), .end = {}}, probe_attempt));
+  co_return status;
+}
+
+void EtcdStore::record_status(const StatusReply& status) {
+  const bool by_log = !endpoints_.has_linearizable_reads(*endpoints_.current());
+  by_log_ = by_log;
+  update_health([&](StoreHealth& health) {
+    health.version = status.version;
+    health.db_size = status.db_size;
+    const auto limit = static_cast<double>(options_.quota_bytes) * options_.quota_limit;
+    health.out_of_space = static_cast<double>(status.db_size) >= limit;
+    health.barrier_by_log = by_log;
+  });
+  if (by_log && !std::exchange(warned_about_version_, true)) {
+    log_.warn(
+        "this etcd version (or that of another etcd member) can return stale reads, so Hansa reads through the Raft "
+        "log instead; data is safe and reads are consistent, but pulls by tag are slower and cause etcd disk writes; "
+        "to avoid this cost, upgrade etcd to 3.4.42, 3.5.28, 3.6.9 or newer",
+        {{"version", status.version}});
+  }
+  if (reports_corruption(status)) raise_alarm("corrupt", corrupt_store);
+}
+
+}  // namespace hansa::meta::etcd

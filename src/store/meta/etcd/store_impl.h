@@ -1,0 +1,224 @@
+// The implementation of etcd::Store. Private to this module. The methods are defined in store.cc (commits and the
+// public interface) and in the files named in the class below.
+#pragma once
+
+#include <atomic>
+#include <deque>
+#include <map>
+#include <optional>
+
+#include "base/io/log_rate_limiter.h"
+#include "base/io/scope.h"
+#include "base/io/wait.h"
+#include "base/mutex.h"
+#include "store/meta/etcd/commit_batcher.h"
+#include "store/meta/etcd/endpoints.h"
+#include "store/meta/etcd/rules.h"
+#include "store/meta/etcd/store.h"
+#include "store/meta/feed.h"
+#include "store/meta/replica/barrier_queue.h"
+#include "store/meta/replica/feed_thread.h"
+#include "store/meta/sqlite/replica.h"
+
+namespace hansa::meta::etcd {
+
+// Returns the error for reads while the view is being loaded.
+Error view_loading_error();
+
+// Tracks the position of the view and lets tasks wait for it to advance.
+//
+// Thread safety: all methods are thread-safe. Waiters never resume inside a call.
+class ViewProgress {
+ public:
+  struct State {
+    Revision revision = 0;
+    HeadPosition head;
+    bool loading = true;
+    std::uint64_t loads = 0;  // The number of reloads started. Maintained by set().
+  };
+  State state() const;
+  void set(State state);  // Wakes the waiters whose target has been reached.
+  // Fails all current waiters.
+  void fail(const Error& error);
+
+  // Wait until the view has applied the given version of `head` or the given revision, and return the view's revision.
+  io::Task<Result<Revision>> wait_version(std::uint64_t version);
+  io::Task<Result<Revision>> wait_revision(Revision revision);
+
+ private:
+  using Done = io::Completion<Result<Revision>>;
+  io::Task<Result<Revision>> wait(std::multimap<std::uint64_t, Done>* queue, std::uint64_t target, bool version);
+  mutable Mutex mutex_;
+  State state_ HANSA_GUARDED_BY(mutex_);
+  std::multimap<std::uint64_t, Done> versions_ HANSA_GUARDED_BY(mutex_);
+  std::multimap<std::uint64_t, Done> revisions_ HANSA_GUARDED_BY(mutex_);
+};
+
+class EtcdStore final : public Store {
+ public:
+  EtcdStore(io::Disk& disk, io::Clock& clock, io::Random& random, Logger& log, io::Executor& executor,
+            ChannelFactory channels, StoreOptions options, std::unique_ptr<sqlite::Replica> replica);
+  ~EtcdStore() override;
+  Result<void> start();
+
+  Result<std::unique_ptr<Snapshot>> snapshot() override;
+  io::Task<Result<BarrierResult>> barrier() override;
+  io::Task<Result<CommitOutcome>> commit(Commit commit) override;
+  Result<std::unique_ptr<Subscription>> follow(Revision from, std::function<void(const ChangeSet&)> listener) override;
+  io::Task<Result<std::unique_ptr<Lease>>> lease(io::Duration ttl) override;
+
+  io::Task<Result<void>> ready() override;
+  Result<std::unique_ptr<sqlite::ReadTransaction>> read() override;
+  StoreHealth health() const override;
+  Result<ViewSums> sums(const sqlite::SumRange& range) override;
+  Result<void> copy_view(const std::string& path) override { return replica_->copy_to(path); }
+  void resync(std::string_view why) override;
+  io::Task<Result<void>> clear_alarm() override;
+  void set_endpoints(std::vector<ChannelSettings> endpoints) override;
+  bool resume_view(Revision revision) override;
+  io::Task<void> close() override;
+
+ private:
+  friend class EtcdLease;
+  struct Round {  // The barriers that share one read of `head`.
+    BarrierQueue::Ticket first = 0;
+    BarrierQueue::Ticket last = 0;
+  };
+  struct HeadRead {
+    std::uint64_t version = 0;
+    std::string operation;
+    Revision revision = 0;  // etcd's revision at the time of the read.
+  };
+
+  std::string key(std::string_view name) const { return options_.prefix + std::string(name); }
+  template <class Change>
+  void update_health(Change change) {  // Calls `change(health_)` with the lock held.
+    const MutexLock guard(health_mutex_);
+    change(health_);
+  }
+  void set_reachable(bool reachable);
+  void wake_probe();  // Starts the next probe early, after a request got no response.
+  // Returns success if etcd is reachable, an error if requests should fail immediately, and nullopt if the caller
+  // should wait for the probe.
+  std::optional<Result<void>> known_availability() const;
+  // Like known_availability(), but waits up to `fast_fail` for the probe.
+  io::Task<Result<void>> wait_until_available();
+
+  // alarm.cc
+  void raise_alarm(std::string_view alarm, std::string_view what);
+  std::string alarm_file() const;
+  Result<void> sync_alarm_directory();
+  Result<void> load_alarm();               // Restores the alarm of the previous run.
+  io::Task<Result<void>> persist_alarm();  // Makes the active alarm durable, if there is one.
+
+  // probe.cc
+  struct ProbeAll {
+    std::shared_ptr<Channel> found;
+    StatusReply status;  // The status of `found`.
+    std::optional<Error> last;
+  };
+  io::Task<void> probe_loop();
+  io::Task<Result<void>> probe();
+  io::Task<void> probe_into(std::shared_ptr<Channel> channel, ProbeAll* all, io::TaskScope* scope);
+  io::Task<Result<StatusReply>> probe_at(std::shared_ptr<Channel> channel);
+  void record_status(const StatusReply& status);  // Records the status of the current endpoint.
+  io::Task<Result<void>> wait_for_next_probe(bool healthy);
+
+  // barrier.cc
+  io::Task<void> barrier_loop();
+  // Returns the newest ticket at the time when etcd responded.
+  io::Task<BarrierQueue::Ticket> barrier_round(Round round);
+  void complete_round(const Round& round, io::BootTime began, Revision revision);
+  io::Task<void> wait_for_view(HeadRead head, Round round, io::BootTime began);
+  io::Task<void> linger(BarrierQueue::Ticket newest, std::size_t answered);
+  io::Task<void> expire_loop();
+  io::Task<Result<void>> wait_for_waiters(BarrierQueue::Ticket after);  // Fails only if cancelled.
+  io::Task<Result<HeadRead>> read_head();
+  io::Task<Result<HeadRead>> read_head_at(Channel& channel, io::Duration deadline);
+  TxnRequest head_read_via_log() const;
+  void check_for_rollback(const ViewProgress::State& before, const HeadRead& head);
+  void handle_rollback();  // Discards the view and raises the alarm after etcd was rolled back.
+
+  // follower.cc
+  io::Task<void> follow_loop();
+  io::Task<Result<void>> follow_once();
+  io::Task<Result<void>> verify_history(sqlite::ReplicaPosition position);
+  io::Task<Result<HeadPosition>> head_at(Revision revision);
+  Result<Revision> replica_mod(std::string_view name);
+  void handle_lost_event(Revision revision);
+  io::Task<Result<void>> watch_events(sqlite::ReplicaPosition position);
+  void remember_head(const HeadPosition& head);
+  bool matches_history(const HeadRead& head) const;
+  io::Task<Result<void>> apply(std::vector<ChangeSet> sets);
+  io::Task<Result<void>> load();
+  struct Loaded {
+    Revision revision = 0;
+    std::string origin;
+  };
+  io::Task<Result<Loaded>> load_from_etcd();
+  io::Task<Result<Loaded>> load_from_peer();
+  Result<Loaded> load_copy(const std::string& path);
+  void interrupt();                        // Cancels the current watch. Call only on the executor.
+  void interrupt_older(io::Duration age);  // Cancels the current watch if it is at least `age` old.
+  void publish_position();
+  Revision mod_in_view(const std::string& key);
+
+  // lease_expiry.cc
+  io::Task<void> lease_expiry_loop();
+  io::Task<Result<std::map<std::string, Revision>>> find_expired_keys();
+
+  // store.cc and lease.cc
+  io::Task<Result<CommitOutcome>> send(Commit commit);
+  void end_lease(LeaseId lease);
+
+  io::Disk& disk_;
+  io::Clock& clock_;
+  io::Random& random_;
+  Logger& log_;
+  io::Executor& executor_;
+  StoreOptions options_;
+  std::unique_ptr<sqlite::Replica> replica_;
+  Endpoints endpoints_;
+  ViewProgress progress_;
+  std::shared_ptr<Feed> feed_;
+  FeedThread feed_thread_;
+  CommitBatcher commits_;
+
+  mutable Mutex health_mutex_;
+  StoreHealth health_ HANSA_GUARDED_BY(health_mutex_);
+  std::string persisted_alarm_ HANSA_GUARDED_BY(health_mutex_);
+  std::uint64_t alarms_raised_ HANSA_GUARDED_BY(health_mutex_) = 0;
+  std::optional<io::BootTime> unreachable_since_ HANSA_GUARDED_BY(health_mutex_);
+  std::vector<io::Completion<Result<bool>>> wait_reachable_ HANSA_GUARDED_BY(health_mutex_);
+  std::optional<io::Completion<Result<bool>>> probe_wakeup_ HANSA_GUARDED_BY(health_mutex_);
+  // Set if etcd cannot be used at all, because it is too old or rejects the credentials.
+  std::optional<Error> refusal_ HANSA_GUARDED_BY(health_mutex_);
+  io::LogRateLimiter write_error_log_;  // Used only on the executor.
+
+  BarrierQueue waiting_;
+  std::uint64_t answered_rounds_ = 0;            // Used only on the executor.
+  std::atomic<std::size_t> awaiting_probe_ = 0;  // The number of barriers that wait for the probe.
+  bool expiring_ = false;                        // expire_loop() is running. Used only on the executor.
+  std::atomic<bool> by_log_ = true;
+  bool warned_about_version_ = false;
+  std::atomic<std::uint64_t> cluster_ = 0;
+
+  std::atomic<bool> must_load_ = false;
+  std::atomic<bool> must_discard_ = false;
+  std::atomic<std::uint64_t> resyncs_asked_ = 0;  // A resync requested during a load needs another load.
+  bool ask_peers_ = false;                        // The view is merely too old, so the next load may use a peer's copy.
+  bool asked_peers_ = false;                      // Peers have been asked since the last watch reply.
+  io::TaskContext* following_ = nullptr;          // The context of the current watch. Used only on the executor.
+  io::BootTime following_since_;
+  std::shared_ptr<Channel> watch_channel_;
+  std::shared_ptr<Channel> watched_;  // The endpoint that was current when the watch was opened.
+  HeadPosition applied_head_;         // The last head passed to the view.
+  std::deque<HeadPosition> heads_;    // Recent heads of the view, oldest first. Used only on the executor.
+  bool discarded_ = false;            // The view was discarded, and listeners have not been notified yet.
+
+  std::atomic<bool> closed_ = false;
+  std::atomic<int> revoking_ = 0;  // The number of lease revocations in progress.
+  io::TaskScope scope_;
+};
+
+}  // namespace hansa::meta::etcd

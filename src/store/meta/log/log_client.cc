@@ -1,0 +1,173 @@
+#include "store/meta/log/log_client.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "base/mutant.h"
+#include "store/meta/log/frame.h"
+#include "store/meta/log/tasks.h"
+
+namespace hansa::meta::log {
+
+Error LogClient::about(ItemName name, Error error) const {
+  return std::move(error).with_context("item " + to_string(name) + " of " + log_.location());
+}
+
+io::Task<Result<std::optional<std::string>>> LogClient::get(ItemName name, io::Duration limit) {
+  health_.update([](StoreHealth&, LogStatus& status) { ++status.reads; });
+  auto item = co_await io::with_deadline(limit, log_.get(name));
+  if (!item && item.error().code == ErrorCode::timeout) co_return about(name, std::move(item).error());
+  co_return item;
+}
+
+io::Task<LogClient::Slots> LogClient::get_entries(std::vector<std::uint64_t> numbers) {
+  std::vector<Result<std::optional<std::string>>> results(numbers.size(), stopping_error());
+  auto read = [&](std::size_t index) -> io::Task<Result<void>> {
+    results[index] = co_await get({Series::entry, numbers[index]});
+    co_return Result<void>{};
+  };
+  std::vector<io::Task<Result<void>>> reads;
+  for (std::size_t i = 0; i < numbers.size(); ++i) reads.push_back(read(i));
+  Slots slots{.items = {}, .status = co_await run_all(std::move(reads))};
+  for (auto& result : results) {
+    if (!result) {
+      slots.status = std::move(result).error();
+      break;
+    }
+    slots.items.push_back(*std::move(result));
+  }
+  co_return slots;
+}
+
+io::Task<Result<std::vector<std::uint64_t>>> LogClient::list_entries(std::uint64_t first, std::uint64_t last) {
+  return log_.list_entries(first, last);
+}
+
+io::Task<Result<std::vector<std::uint64_t>>> LogClient::probe_entries(std::vector<std::uint64_t> numbers) {
+  std::vector<std::uint64_t> found;
+  for (std::size_t first = 0; first < numbers.size(); first += max_parallel_requests) {
+    const auto some = std::span(numbers).subspan(first, std::min(max_parallel_requests, numbers.size() - first));
+    Slots slots = co_await get_entries(std::vector<std::uint64_t>(some.begin(), some.end()));
+    HANSA_CO_CHECK(std::move(slots.status));
+    for (std::size_t i = 0; i < some.size(); ++i) {
+      if (slots.items[i]) found.push_back(some[i]);
+    }
+  }
+  co_return found;
+}
+
+io::Task<Result<std::optional<Entry>>> LogClient::get_sound_entry(std::uint64_t number) {
+  HANSA_CO_TRY(auto item, co_await get({Series::entry, number}));
+  auto entry = parse_entry(number, std::move(item).value_or(""));
+  if (entry) co_return std::optional(*std::move(entry));
+  if (entry.error().code == ErrorCode::unsupported) co_return std::move(entry).error();
+  co_return std::optional<Entry>();
+}
+
+io::Task<Result<Relation>> LogClient::relate(std::uint64_t entry, std::string hash) {
+  Relation relation = Relation::unknown;
+  for (const std::uint64_t number : {entry, entry + 1}) {
+    HANSA_CO_TRY(const auto stored, co_await get_sound_entry(number));
+    if (!stored || is_seal(*stored)) continue;
+    if (short_hash(number == entry ? stored->position.hash : stored->previous_hash) != hash) {
+      co_return Relation::off_chain;
+    }
+    relation = Relation::on_chain;
+  }
+  co_return relation;
+}
+
+io::Task<Result<void>> LogClient::create(ItemName name, io::SharedBytes value) {
+  health_.update([](StoreHealth&, LogStatus& status) { ++status.creates; });
+  auto created = co_await io::with_deadline(options_.timings.write_timeout, log_.create(name, std::move(value)));
+  if (!created && created.error().code == ErrorCode::timeout) co_return about(name, std::move(created).error());
+  co_return created;
+}
+
+io::Task<Result<void>> LogClient::remove(ItemName name) {
+  health_.update([](StoreHealth&, LogStatus& status) { ++status.removes; });
+  co_return co_await io::with_deadline(options_.timings.write_timeout, log_.remove(name));
+}
+
+io::Task<Result<bool>> LogClient::create_and_confirm(ItemName name, io::SharedBytes value) {
+  Backoff backoff(options_.timings.retry_interval);
+  for (int attempt = 1;; ++attempt) {
+    auto created = co_await create(name, value);
+    if (created) co_return true;
+    if (is_permanent(created.error())) co_return std::move(created).error();
+    HANSA_CO_TRY(const auto stored, co_await get(name));
+    if (stored) co_return *stored == *value;
+    if (attempt == max_create_attempts) co_return std::move(created).error();
+    HANSA_CO_CHECK(co_await io::sleep_for(backoff.next()));
+  }
+}
+
+Result<Entry> LogClient::parse_entry(std::uint64_t number, std::string bytes) const {
+  auto entry = decode_entry(io::share_bytes(std::move(bytes)), options_.cluster_id);
+  if (entry && entry->position.entry == number) return entry;
+  return about({Series::entry, number}, entry ? malformed_error() : std::move(entry).error());
+}
+
+Result<TrimPoint> LogClient::parse_trim_point(std::uint64_t number, const std::string& bytes) const {
+  auto point = decode_trim_point(bytes, options_.cluster_id);
+  if (point && point->number == number) return point;
+  return about({Series::trim, number}, point ? malformed_error() : std::move(point).error());
+}
+
+// Doubles the step until an item is absent, and then bisects. Trim points are created in order and never deleted.
+io::Task<Result<LogClient::LastTrimPoint>> LogClient::find_last_trim_point(std::uint64_t known) {
+  LastTrimPoint last{.number = known, .bytes = {}};
+  std::uint64_t absent = 0;
+  for (std::uint64_t step = 1; absent != last.number + 1; step *= 2) {
+    const std::uint64_t number = absent == 0 ? last.number + step : last.number + (absent - last.number) / 2;
+    HANSA_CO_TRY(auto item, co_await get({Series::trim, number}));
+    if (item) {
+      last = {.number = number, .bytes = *std::move(item)};
+    } else {
+      absent = number;
+    }
+  }
+  co_return last;
+}
+
+Result<void> LogClient::adopt(std::uint64_t number, std::string bytes) {
+  HANSA_TRY(TrimPoint point, parse_trim_point(number, bytes));
+  if (point.through < trim_point_.through) {
+    return health_.damaged(Damage::loss, "trim point " + std::to_string(number) + " is below an earlier one");
+  }
+  trim_point_ = std::move(point);
+  trim_point_bytes_ = std::move(bytes);
+  health_.update([this](StoreHealth&, LogStatus& status) {
+    status.checkpoint = trim_point_.checkpoint.name;
+    status.checkpoint_entry = trim_point_.checkpoint.entry;
+  });
+  return {};
+}
+
+io::Task<Result<void>> LogClient::refresh_trim_point(std::uint64_t after) {
+  HANSA_CO_TRY(auto last, co_await find_last_trim_point(std::max(after, trim_point_.number)));
+  if (last.bytes.empty() || last.number <= trim_point_.number) co_return Result<void>{};
+  co_return adopt(last.number, std::move(last.bytes));
+}
+
+io::Task<Result<void>> LogClient::check_trim_point(std::uint64_t after) {
+  if (mutant(Mutant::trim_point_not_checked)) co_return Result<void>{};
+  co_return co_await refresh_trim_point(after);
+}
+
+// Every successor of one trim point releases the same entries, so it does not matter whose is stored.
+io::Task<Result<void>> LogClient::keep_trim_point() {
+  const ItemName name{Series::trim, trim_point_.number};
+  if (name.number == 0) co_return Result<void>{};
+  const io::SharedBytes known = io::share_bytes(trim_point_bytes_);
+  HANSA_CO_TRY(auto stored, co_await get(name));
+  if (stored == *known || trim_point_.number != name.number) co_return Result<void>{};
+  if (!stored) {
+    HANSA_CO_CHECK(co_await create_and_confirm(name, known));
+    co_return Result<void>{};
+  }
+  if (parse_trim_point(name.number, *stored)) co_return adopt(name.number, *std::move(stored));
+  co_return health_.damaged(Damage::loss, "trim point " + std::to_string(name.number) + " is damaged");
+}
+
+}  // namespace hansa::meta::log

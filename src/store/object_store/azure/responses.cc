@@ -1,0 +1,77 @@
+#include "store/object_store/azure/responses.h"
+
+#include <pugixml.hpp>
+#include <utility>
+
+#include "base/crypto/base64.h"
+#include "net/http/protocol/text.h"
+
+namespace hansa::object_store::azure {
+namespace {
+
+ErrorCode classify(int status, std::string_view reason) {
+  if (status == 404 && reason == "BlobNotFound") return ErrorCode::not_found;
+  if (reason == "InvalidBlockList") return ErrorCode::not_found;  // The blocks have expired.
+  if (reason == "BlobAlreadyExists" || reason == "ConditionNotMet") return ErrorCode::exists;
+  if (reason == "AuthenticationFailed") return ErrorCode::unauthenticated;
+  if (reason == "Md5Mismatch") return ErrorCode::unavailable;  // The body was damaged in transit.
+  return cloud::error_code_of(status);
+}
+
+}  // namespace
+
+Error response_error(const cloud::Response& response) {
+  pugi::xml_document document;
+  document.load_buffer(response.body.data(), response.body.size());
+  const pugi::xml_node error = document.child("Error");
+  const std::string_view reason =
+      io::find_header(response.headers, "x-ms-error-code").value_or(error.child_value("Code"));
+  // The other elements can repeat a signature, and the message's other lines are only a request id and a time.
+  const std::string_view message = error.child_value("Message");
+  std::string text = "Azure answered HTTP " + std::to_string(response.status);
+  if (!reason.empty()) text += " " + cloud::quote_provider(reason);
+  if (!message.empty()) text += ": " + cloud::quote_provider(message.substr(0, message.find('\n')));
+  return make_error(classify(response.status, reason), std::move(text));
+}
+
+std::string version_of(std::string_view etag) {
+  std::string version(etag);
+  std::erase(version, '"');
+  return version;
+}
+
+std::optional<Page<ObjectInfo>> parse_blob_list(const std::string& body) {
+  pugi::xml_document document;
+  if (!document.load_buffer(body.data(), body.size())) return std::nullopt;
+  const pugi::xml_node results = document.child("EnumerationResults");
+  if (!results) return std::nullopt;
+  Page<ObjectInfo> page{{}, results.child_value("NextMarker")};
+  for (const pugi::xml_node blob : results.child("Blobs").children("Blob")) {
+    const pugi::xml_node properties = blob.child("Properties");
+    // An account with a hierarchical namespace lists its directories.
+    if (std::string_view(properties.child_value("ResourceType")) == "directory") continue;
+    Result<std::string> name = std::string(blob.child_value("Name"));
+    if (blob.child("Name").attribute("Encoded").as_bool()) name = http::percent_decode(*name);
+    const auto size = http::parse_decimal(properties.child_value("Content-Length"));
+    if (!name || !size) return std::nullopt;
+    page.items.push_back({std::move(*name), *size, version_of(properties.child_value("Etag"))});
+  }
+  return page;
+}
+
+std::optional<SasKey> parse_delegation_key(const std::string& body) {
+  pugi::xml_document document;
+  if (!document.load_buffer(body.data(), body.size())) return std::nullopt;
+  const pugi::xml_node key = document.child("UserDelegationKey");
+  auto bytes = crypto::base64_decode(key.child_value("Value"));
+  if (!bytes || bytes->empty()) return std::nullopt;
+  return SasKey{std::move(*bytes),
+                {{"skoid", key.child_value("SignedOid")},
+                 {"sktid", key.child_value("SignedTid")},
+                 {"skt", key.child_value("SignedStart")},
+                 {"ske", key.child_value("SignedExpiry")},
+                 {"sks", key.child_value("SignedService")},
+                 {"skv", key.child_value("SignedVersion")}}};
+}
+
+}  // namespace hansa::object_store::azure

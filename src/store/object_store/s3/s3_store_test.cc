@@ -1,0 +1,241 @@
+#include "store/object_store/s3/s3_store.h"
+
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include <memory>
+#include <string>
+#include <utility>
+#include <variant>
+
+#include "net/cloud/testing/scripted_server.h"
+#include "net/cloud/testing/test_ports.h"
+#include "store/object_store/s3/addressing.h"
+#include "store/object_store/testing/object_store_contract.h"
+
+namespace hansa::object_store::testing {
+namespace {
+
+using ::testing::AllOf;
+using ::testing::ElementsAre;
+using ::testing::HasSubstr;
+using ::testing::Not;
+
+constexpr const char* server_variable = "HANSA_TEST_S3";
+
+// A random root directory in the bucket of the test server.
+class S3Fixture final : public StoreFixture {
+ public:
+  explicit S3Fixture(const std::string& url) {
+    settings.root = "contract/" + ports.net.random().hex(8) + "/";
+    driver().bucket = "hansa-test";
+    driver().endpoint = url;
+    driver().access_key = "test";
+    driver().secret_key = "testsecret";
+    reopen();
+  }
+  static std::unique_ptr<StoreFixture> make(const std::string& url) { return std::make_unique<S3Fixture>(url); }
+
+  ObjectStore& store() override { return *store_; }
+  io::Executor& executor() override { return ports.net.executor(); }
+  io::HttpClient* http() override { return &ports.net.client(); }
+
+  S3Settings& driver() { return std::get<S3Settings>(settings.driver); }
+  void reopen() { store_ = must(s3::open(ports.ports(), settings)); }
+  template <class T>
+  std::string outcome_of(io::Task<Result<T>> task) {
+    return outcome(ports.run(std::move(task)));
+  }
+
+  cloud::testing::TestPorts ports;
+  Settings settings;
+
+ private:
+  std::unique_ptr<ObjectStore> store_;
+};
+
+INSTANTIATE_TEST_SUITE_P(S3, ObjectStoreContract,
+                         ::testing::Values(StoreKind{
+                             .name = "SeaweedFS", .variable = server_variable, .make = S3Fixture::make}));
+
+TEST(S3Server, WrongSettingsAreNamedAndNeverLookLikeAMissingObject) {
+  const std::string url = test_server(server_variable);
+  if (url.empty()) GTEST_SKIP() << server_variable << " is not set";
+  S3Fixture s3(url);
+  const auto expect_all_to_fail = [&](const auto& matcher) {
+    s3.reopen();
+    EXPECT_THAT(s3.outcome_of(s3.store().get("key", std::nullopt)), matcher);
+    EXPECT_THAT(s3.outcome_of(s3.store().head("key")), matcher);
+    EXPECT_THAT(s3.outcome_of(s3.store().list("", "")), matcher);
+    EXPECT_THAT(s3.outcome_of(s3.store().remove("key")), matcher);
+  };
+  s3.driver().bucket = "hansa-no-such-bucket";
+  expect_all_to_fail(AllOf(StartsWith("invalid"), HasSubstr("NoSuchBucket"), HasSubstr("storageDriver.bucket")));
+  s3.driver().bucket = "hansa-test";
+  s3.driver().secret_key = "wrong-secret";
+  expect_all_to_fail(AllOf(StartsWith("unauthenticated"), HasSubstr("SignatureDoesNotMatch"),
+                           HasSubstr("storageDriver.secretkey"), Not(HasSubstr("wrong-secret"))));
+  s3.driver().access_key = s3.driver().secret_key = "";
+  s3.ports.environment["AWS_WEB_IDENTITY_TOKEN_FILE"] = "/no/such/token";
+  s3.ports.environment["AWS_ROLE_ARN"] = "role";
+  expect_all_to_fail(AllOf(StartsWith("unauthenticated"), HasSubstr("/no/such/token")));
+}
+
+// The responses of Amazon S3 that the test server cannot produce.
+class S3Faults : public ::testing::Test {
+ protected:
+  void fail(int status, const std::string& code, const std::string& headers = "") {
+    server.answer(status, "<?xml version=\"1.0\"?>\n<Error><Code>" + code + "</Code><Message>Text.</Message></Error>",
+                  headers);
+  }
+  std::string get() { return s3.outcome_of(s3.store().get("key", std::nullopt)); }
+  std::string create() { return s3.outcome_of(s3.store().create("key", io::share_bytes("x"))); }
+  std::string complete() { return s3.outcome_of(s3.store().complete_upload({"key", "id"}, {{1, "a"}, {2, "b"}})); }
+
+  cloud::testing::ScriptedServer server;
+  S3Fixture s3{server.url()};
+};
+
+TEST_F(S3Faults, PutIsRepeatedWithItsWholeBodyButCreateIsNot) {
+  fail(503, "SlowDown");
+  fail(400, "RequestTimeout");
+  server.disconnect();
+  server.answer(200);
+  EXPECT_EQ(s3.outcome_of(s3.store().put("key", io::share_bytes("body"), ObjectKind::content)), "ok");
+  EXPECT_THAT(server.requests(), ::testing::Each(AllOf(::testing::EndsWith("body"), HasSubstr("Content-MD5: "))));
+  fail(503, "SlowDown");
+  EXPECT_THAT(create(), StartsWith("unavailable"));
+  fail(409, "ConditionalRequestConflict");
+  EXPECT_THAT(create(), StartsWith("exists"));
+  fail(501, "NotImplemented");
+  EXPECT_THAT(create(), StartsWith("unsupported"));
+  EXPECT_EQ(server.requests().size(), 7U);
+}
+
+TEST_F(S3Faults, OnlyNoSuchKeyMeansAbsent) {
+  server.answer(404, "<html>Not here</html>");
+  EXPECT_THAT(get(), AllOf(StartsWith("invalid"), HasSubstr("storageDriver.regionendpoint")));
+  fail(403, "AccessDenied");
+  EXPECT_THAT(get(), AllOf(StartsWith("denied"), HasSubstr("s3:ListBucket")));
+  server.answer(200, "<html>Welcome</html>");
+  EXPECT_THAT(s3.outcome_of(s3.store().list("", "")), StartsWith("invalid"));
+}
+
+TEST_F(S3Faults, WrongRegionNamesTheRightOne) {
+  const auto advice = AllOf(StartsWith("invalid"), HasSubstr("set storage.storageDriver.region to eu-north-1"));
+  fail(301, "PermanentRedirect", "x-amz-bucket-region: eu-north-1\r\n");
+  EXPECT_THAT(get(), advice);
+  server.answer(400, "<Error><Code>AuthorizationHeaderMalformed</Code><Region>eu-north-1</Region></Error>");
+  EXPECT_THAT(get(), advice);
+}
+
+TEST_F(S3Faults, CompletionWithStatus200CanStillFail) {
+  fail(200, "InternalError");
+  server.answer(200, "  ");
+  server.answer(200, "  <CompleteMultipartUploadResult/>");
+  EXPECT_EQ(complete(), "ok");
+  EXPECT_EQ(server.requests().size(), 3U);
+  fail(200, "InvalidPart");
+  EXPECT_THAT(complete(), AllOf(StartsWith("invalid"), HasSubstr("InvalidPart")));
+}
+
+TEST_F(S3Faults, CompletionWhoseResponseWasLostSucceedsOnlyIfTheObjectExists) {
+  server.disconnect();
+  fail(404, "NoSuchUpload");
+  server.answer(200, "", "ETag: \"abc-2\"\r\n");
+  EXPECT_EQ(complete(), "ok");
+  fail(404, "NoSuchUpload");
+  server.answer(404);
+  fail(404, "NoSuchKey");
+  EXPECT_THAT(complete(), AllOf(StartsWith("not_found"), HasSubstr("NoSuchUpload")));
+}
+
+TEST_F(S3Faults, ListsAreDecodedAndContinued) {
+  s3.settings.root = "r/";
+  s3.reopen();
+  server.answer(200,
+                "<ListBucketResult><EncodingType>url</EncodingType><IsTruncated>true</IsTruncated>"
+                "<NextContinuationToken>1+/=</NextContinuationToken>"
+                "<Contents><Key>r/a+b%2Bc</Key><Size>1</Size></Contents></ListBucketResult>");
+  const auto page = must(s3.ports.run(s3.store().list("", "")));
+  EXPECT_EQ(page.items.at(0).key, "a b+c");
+  server.answer(200, "<ListBucketResult><IsTruncated>true</IsTruncated></ListBucketResult>");
+  EXPECT_THAT(s3.outcome_of(s3.store().list("", page.next)), HasSubstr("no continuation token"));
+  EXPECT_THAT(server.requests().back(), HasSubstr("continuation-token=1%2B%2F%3D&"));
+
+  server.answer(200,
+                "<ListMultipartUploadsResult><IsTruncated>true</IsTruncated><NextKeyMarker>r/k</NextKeyMarker>"
+                "<NextUploadIdMarker>id</NextUploadIdMarker></ListMultipartUploadsResult>");
+  server.answer(200, "<ListMultipartUploadsResult/>");
+  const auto uploads = must(s3.ports.run(s3.store().list_uploads("", "")));
+  EXPECT_EQ(must(s3.ports.run(s3.store().list_uploads("", uploads.next))).next, "");
+  EXPECT_THAT(server.requests().back(), AllOf(HasSubstr("key-marker=r%2Fk&"), HasSubstr("upload-id-marker=id&")));
+}
+
+TEST_F(S3Faults, UploadsOnMinioAreListedWithoutAPrefix) {
+  s3.settings.root = "r/";
+  s3.reopen();
+  server.answer(200, "<ListMultipartUploadsResult/>", "Server: MinIO\r\n");
+  server.answer(200,
+                "<ListMultipartUploadsResult><Upload><Key>foreign</Key><UploadId>1</UploadId></Upload>"
+                "<Upload><Key>r/objects/a</Key><UploadId>2</UploadId></Upload></ListMultipartUploadsResult>");
+  const auto uploads = must(s3.ports.run(s3.store().list_uploads("objects/", "")));
+  ASSERT_EQ(uploads.items.size(), 1U);
+  EXPECT_EQ(uploads.items.front().key, "objects/a");
+  EXPECT_THAT(server.requests().back(), Not(HasSubstr("prefix=")));
+}
+
+TEST_F(S3Faults, MetadataIsEncryptedButIgnoresAclAndStorageClass) {
+  s3.driver().kms_key_id = "kms-key";
+  s3.driver().object_acl = "public-read";
+  s3.driver().storage_class = "STANDARD_IA";
+  s3.reopen();
+  server.answer(200);
+  server.answer(200, "<InitiateMultipartUploadResult><UploadId>1</UploadId></InitiateMultipartUploadResult>");
+  EXPECT_EQ(create(), "ok");
+  EXPECT_EQ(s3.outcome_of(s3.store().begin_upload("key")), "ok");
+  const auto encrypted = AllOf(HasSubstr("encryption: aws:kms"), HasSubstr("key-id: kms-key"));
+  EXPECT_THAT(server.requests(),
+              ElementsAre(AllOf(encrypted, Not(HasSubstr("x-amz-acl")), Not(HasSubstr("storage-class"))),
+                          AllOf(encrypted, HasSubstr("x-amz-acl: public-read"), HasSubstr("class: STANDARD_IA"))));
+}
+
+TEST_F(S3Faults, ObjectThatAnyoneCanReadIsPublic) {
+  server.answer(206, "x");
+  EXPECT_TRUE(must(s3.ports.run(s3.store().is_public("key"))));
+  EXPECT_THAT(server.requests(), ElementsAre(Not(HasSubstr("Authorization"))));
+}
+
+// Returns the URL of the bucket after `change` has modified the settings, or the description of the error.
+std::string bucket_url(void (*change)(S3Settings&)) {
+  Settings settings;
+  auto& driver = std::get<S3Settings>(settings.driver);
+  driver.bucket = "images";
+  driver.region = "us-east-2";
+  change(driver);
+  const auto options =
+      s3::session_options(settings, {.variable = [](const std::string&) { return std::string(); }, .profiles = {}});
+  return options ? options->target.endpoint.url() : outcome(options);
+}
+
+TEST(S3Addressing, SelectsTheEndpointAndThePlaceOfTheBucket) {
+  const std::pair<void (*)(S3Settings&), const char*> cases[] = {
+      {[](S3Settings&) {}, "https://images.s3.us-east-2.amazonaws.com"},
+      {[](S3Settings& s) { s.secure = false; }, "http://images.s3.us-east-2.amazonaws.com"},
+      {[](S3Settings& s) { s.path_style = true; }, "https://s3.us-east-2.amazonaws.com/images"},
+      {[](S3Settings& s) { s.bucket = "a.b"; }, "https://s3.us-east-2.amazonaws.com/a.b"},
+      {[](S3Settings& s) { s.bucket = "Old_Name"; }, "https://s3.us-east-2.amazonaws.com/Old_Name"},
+      {[](S3Settings& s) { s.fips = s.dual_stack = true; }, "https://images.s3-fips.dualstack.us-east-2.amazonaws.com"},
+      {[](S3Settings& s) { s.accelerate = true; }, "https://images.s3-accelerate.amazonaws.com"},
+      {[](S3Settings& s) { s.region = "cn-north-1"; }, "https://images.s3.cn-north-1.amazonaws.com.cn"},
+      {[](S3Settings& s) { s.endpoint = "store.example:9000"; }, "https://images.store.example:9000"},
+      {[](S3Settings& s) { s.endpoint = "http://10.0.0.1/s3/"; }, "http://10.0.0.1/s3/images"},
+  };
+  for (const auto& [change, url] : cases) EXPECT_EQ(bucket_url(change), url);
+  EXPECT_THAT(bucket_url([](S3Settings& s) { s.accelerate = s.fips = true; }), HasSubstr("storageDriver.accelerate"));
+  EXPECT_THAT(bucket_url([](S3Settings& s) { s.signature_v4 = false; }), HasSubstr("storageDriver.v4auth"));
+  EXPECT_THAT(bucket_url([](S3Settings& s) { s.region = "a/b"; }), HasSubstr("storageDriver.region"));
+}
+
+}  // namespace
+}  // namespace hansa::object_store::testing
