@@ -41,13 +41,21 @@ def debian_packages(names):
     return found
 
 
+def npm_licence_file(path, package):
+    """Returns an empty string for a package in the public domain, which needs no notice."""
+    directory = ROOT / 'ui' / path
+    if package.get('license') == 'Unlicense':
+        return ''
+    return str(directory / 'license' if (directory / 'license').is_file() else directory / 'LICENSE')
+
+
 def compiled_in():
     """Returns what the binary itself contains, including the packages of the web UI."""
     found = debian_packages(COMPILED_IN)
     for path, package in json.loads((ROOT / 'ui/package-lock.json').read_text())['packages'].items():
         if path and not package.get('dev'):
             name, version = path.rpartition('node_modules/')[2], package['version']
-            found.add(Component(name, version, purl('npm', name, version), str(ROOT / 'ui' / path / 'LICENSE')))
+            found.add(Component(name, version, purl('npm', name, version), npm_licence_file(path, package)))
     return found
 
 

@@ -266,7 +266,7 @@ class Packages(ht.TestCase):
                             f'{package}.cdx.json').stdout
             return {found['Name'] for result in json.loads(report)['Results'] for found in result.get('Packages', [])}
         deb, tarball, image = map(names, (self.deb, self.tarball, self.image))
-        self.assertLessEqual({'preact', 'nlohmann-json3-dev'}, deb)
+        self.assertLessEqual({'preact', 'wouter-preact', 'nlohmann-json3-dev'}, deb)
         self.assertLessEqual({'libc6', 'libssl3', 'libsqlite3-0'}, tarball - deb)
         self.assertLessEqual({'busybox', 'go.etcd.io/etcd/server/v3', 'github.com/aquasecurity/trivy'}, image - tarball)
 

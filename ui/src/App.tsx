@@ -1,18 +1,18 @@
 import { useEffect, useErrorBoundary, useRef } from 'preact/hooks';
+import { Redirect } from 'wouter-preact';
 import { Footer } from './components/Footer';
 import { Header } from './components/Header';
 import { LateIndexNotice } from './components/LateIndexNotice';
-import { Redirect } from './components/Link';
 import { Async, EmptyState } from './components/states';
 import { Toasts } from './components/Toasts';
 import { paths } from './lib/paths';
 import { useLocation } from './lib/router';
 import { useViewerQuery, ViewerContext } from './lib/viewer';
-import { isOpenToAll, pageAt } from './routes';
+import { isOpenToAll, Routes } from './routes';
 
 function CurrentPage({ path }: { path: string }) {
   const [error] = useErrorBoundary((thrown) => console.error(thrown));
-  if (!error) return pageAt(path);
+  if (!error) return <Routes path={path} />;
   return (
     <EmptyState icon="alert" title="This page cannot be shown" heading="h1">
       <p>The page does not understand a response of the registry. Reload the page.</p>
@@ -44,7 +44,11 @@ export function App() {
         <LateIndexNotice path={path} />
         <Async query={viewer}>
           {({ caller }) =>
-            caller || isOpenToAll(path) ? <CurrentPage key={path} path={path} /> : <Redirect to={paths.login(target)} />
+            caller || isOpenToAll(path) ? (
+              <CurrentPage key={path} path={path} />
+            ) : (
+              <Redirect to={paths.login(target)} replace />
+            )
           }
         </Async>
       </main>

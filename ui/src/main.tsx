@@ -1,5 +1,9 @@
+import { QueryClientProvider } from '@tanstack/preact-query';
 import { render } from 'preact';
+import { Router } from 'wouter-preact';
 import { App } from './App';
+import { queryClient } from './lib/query';
+import { routerOptions } from './lib/router';
 import { applyStoredTheme } from './lib/theme';
 import './styles/base.css';
 import './styles/controls.css';
@@ -12,4 +16,11 @@ import './styles/cluster.css';
 import './styles/signatures.css';
 
 applyStoredTheme();
-render(<App />, document.getElementById('app')!);
+render(
+  <QueryClientProvider client={queryClient}>
+    <Router {...routerOptions}>
+      <App />
+    </Router>
+  </QueryClientProvider>,
+  document.getElementById('app')!,
+);

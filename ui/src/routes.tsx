@@ -1,7 +1,7 @@
 // Maps paths to pages. The server answers the same first segments with index.html (src/extensions/ui/pages.cc).
-import { Redirect } from './components/Link';
+import { Redirect, Route, Switch } from 'wouter-preact';
 import { paths } from './lib/paths';
-import { parseReference, parseZotReference } from './model/reference';
+import { parseReference, parseZotReference, type Reference } from './model/reference';
 import { AboutPage } from './pages/AboutPage';
 import { AccountPage } from './pages/account/AccountPage';
 import { AdminPage } from './pages/account/AdminPage';
@@ -20,37 +20,45 @@ import { clusterOnly } from './settings';
 /** Returns whether a page is shown to a visitor whom the registry does not admit. */
 export const isOpenToAll = (path: string) => clusterOnly || path === '/login' || path === '/about';
 
-export function pageAt(path: string) {
-  const [, first, ...others] = path.split('/');
-  const rest = others.join('/');
-  const reference = parseReference(rest) ?? parseZotReference(rest);
-  switch (first) {
-    case '':
-      return <HomePage />;
-    case 'home':
-      return <Redirect to="/" />; // The address of zot's start page.
-    case 'explore':
-      return others[0] === 'cve' && others[1] ? <AffectedImagesPage id={others.slice(1).join('/')} /> : <ExplorePage />;
-    case 'image':
-      if (!reference) return <NotFoundPage />;
-      return reference.tag || reference.digest ? (
-        <ImagePage reference={reference} />
-      ) : (
-        <RepositoryPage name={reference.repository} />
-      );
-    case 'compare':
-      return reference ? <ComparePage repository={reference.repository} /> : <NotFoundPage />;
-    case 'login':
-      return <LoginPage />;
-    case 'user':
-      return rest ? <AccountPage section={rest} /> : <Redirect to={paths.apiKeys} />;
-    case 'admin':
-      return path === paths.trustedKeys ? <TrustPage /> : <AdminPage section={rest} />;
-    case 'cluster':
-      return <ClusterPage section={rest} />;
-    case 'about':
-      return <AboutPage />;
-    default:
-      return <NotFoundPage />;
-  }
+const referenceIn = (text: string) => parseReference(text) ?? parseZotReference(text);
+
+function imagePage(reference: Reference | undefined) {
+  if (!reference) return <NotFoundPage />;
+  return reference.tag || reference.digest ? (
+    <ImagePage reference={reference} />
+  ) : (
+    <RepositoryPage name={reference.repository} />
+  );
+}
+
+const comparePage = (reference: Reference | undefined) =>
+  reference ? <ComparePage repository={reference.repository} /> : <NotFoundPage />;
+
+/** Shows the first page whose pattern matches `path`. The ending "/*?" matches any further segments, or none. */
+export function Routes({ path }: { path: string }) {
+  return (
+    <Switch location={path}>
+      <Route path="/" component={HomePage} />
+      {/* The address of zot's start page. */}
+      <Route path="/home/*?">
+        <Redirect to="/" replace />
+      </Route>
+      <Route path="/explore/cve/*">{(rest) => <AffectedImagesPage id={rest['*']} />}</Route>
+      <Route path="/explore/*?" component={ExplorePage} />
+      <Route path="/image/*">{(rest) => imagePage(referenceIn(rest['*']))}</Route>
+      <Route path="/compare/*">{(rest) => comparePage(referenceIn(rest['*']))}</Route>
+      <Route path="/login/*?" component={LoginPage} />
+      <Route path="/user">
+        <Redirect to={paths.apiKeys} replace />
+      </Route>
+      <Route path="/user/*">{(rest) => <AccountPage section={rest['*']} />}</Route>
+      <Route path={paths.trustedKeys} component={TrustPage} />
+      <Route path="/admin/*?">{(rest) => <AdminPage section={rest['*'] ?? ''} />}</Route>
+      <Route path="/cluster/*?">{(rest) => <ClusterPage section={rest['*'] ?? ''} />}</Route>
+      <Route path="/about/*?" component={AboutPage} />
+      <Route>
+        <NotFoundPage />
+      </Route>
+    </Switch>
+  );
 }

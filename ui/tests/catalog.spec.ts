@@ -183,3 +183,44 @@ test('the chosen theme overrides that of the system and survives a reload', asyn
   await page.reload();
   await expect(page.locator('html')).toHaveCSS('color-scheme', 'dark');
 });
+
+test('a new page starts at the top, and a redirect leaves no entry in the history', async ({ page, baseURL }) => {
+  await page.setViewportSize({ width: 800, height: 300 });
+  await page.goto('home');
+  await expect(page).toHaveURL(baseURL!);
+  await expect(link(page, 'shop/orders').first()).toBeVisible();
+  await link(page, 'Help and licences').click();
+  await expect(page).toHaveTitle('About · Hansa');
+  expect(await page.evaluate(() => scrollY)).toBe(0);
+  await page.goBack();
+  await page.goBack();
+  await expect(page).toHaveURL('about:blank');
+});
+
+test('a query is decoded only once', async ({ page }) => {
+  await page.goto('explore?q=%2541');
+  await expect(page.getByRole('searchbox')).toHaveValue('%41');
+});
+
+test('a page loads while the browser believes that it is offline', async ({ page }) => {
+  await page.goto('about');
+  await expect(heading(page)).toHaveText('About');
+  await page.evaluate(() => dispatchEvent(new Event('offline')));
+  await link(page, 'Explore').click();
+  await expect(link(page, 'shop/orders')).toBeVisible();
+});
+
+test('going back shows the earlier result at once, until loading it again fails', async ({ page }) => {
+  await page.goto('explore');
+  await expect(link(page, 'shop/orders')).toBeVisible();
+  await link(page, 'Help and licences').click();
+  await expect(heading(page)).toHaveText('About');
+  let refuse = () => {};
+  const refused = new Promise<void>((resolve) => (refuse = resolve));
+  await page.route(searchApi, (route) => refused.then(() => route.fulfill({ status: 403 })));
+  await page.goBack();
+  await expect(link(page, 'shop/orders')).toBeVisible();
+  refuse();
+  await expect(page.getByRole('alert')).toContainText('You may not see this');
+  await expect(link(page, 'shop/orders')).toHaveCount(0);
+});

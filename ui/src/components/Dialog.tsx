@@ -1,6 +1,6 @@
 import type { ComponentChildren } from 'preact';
 import { useId, useLayoutEffect, useRef, useState } from 'preact/hooks';
-import { useAction } from '../lib/hooks';
+import { useAction } from '../lib/query';
 import { ErrorNotice } from './states';
 
 interface DialogProps {

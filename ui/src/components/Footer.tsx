@@ -1,7 +1,7 @@
 import { useContext } from 'preact/hooks';
+import { Link } from 'wouter-preact';
 import { ViewerContext } from '../lib/viewer';
 import { clusterOnly } from '../settings';
-import { Link } from './Link';
 
 export function Footer() {
   return (

@@ -1,11 +1,11 @@
 import { useContext } from 'preact/hooks';
+import { Link } from 'wouter-preact';
 import { useLocation } from '../lib/router';
 import { toggleTheme } from '../lib/theme';
 import { ViewerContext } from '../lib/viewer';
 import logo from '../logo.svg';
 import { clusterOnly } from '../settings';
 import { Icon } from './Icon';
-import { Link } from './Link';
 import { QuickSearch } from './QuickSearch';
 import { UserMenu } from './UserMenu';
 

@@ -1,11 +1,11 @@
 import { useState } from 'preact/hooks';
+import { Link } from 'wouter-preact';
 import { logOut, offersLogin } from '../api/login';
 import { sentence } from '../lib/format';
 import { paths } from '../lib/paths';
 import { useLocation } from '../lib/router';
 import { useViewer } from '../lib/viewer';
 import { Icon } from './Icon';
-import { Link } from './Link';
 import { toast } from './Toasts';
 
 export function UserMenu() {

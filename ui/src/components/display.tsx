@@ -5,7 +5,7 @@ import type { Kind } from '../api/search';
 import { dateOf, percentText, relativeText } from '../lib/format';
 import { kindNames } from '../model/manifest';
 import { Icon } from './Icon';
-import { TextOrLink } from './Link';
+import { TextOrLink } from './TextOrLink';
 
 export function Time({ time, otherwise = '–' }: { time: string | number | null | undefined; otherwise?: string }) {
   const date = dateOf(time);

@@ -1,11 +1,11 @@
 // Rows of repositories and images, as the start page, the search and the related images show them.
+import { Link } from 'wouter-preact';
 import type { ImageSummary, RepositorySummary } from '../api/search';
 import { compactText, counted, shortDigest, sizeText } from '../lib/format';
 import { paths } from '../lib/paths';
 import { platformNames } from '../model/manifest';
 import { KindEmblem, Platforms, RepositoryName, Time } from './display';
 import { Icon, type IconName } from './Icon';
-import { Link } from './Link';
 import { ScanBadges, showsScan } from './Severity';
 import { SignatureBadge } from './SignatureBadge';
 

@@ -1,8 +1,8 @@
 // Controls whose state is part of the address, so that every view can be shared as a link.
+import { Link } from 'wouter-preact';
 import { numberText } from '../lib/format';
 import { changedQuery, updateQuery, useLocation } from '../lib/router';
 import { Icon } from './Icon';
-import { Link } from './Link';
 
 const maxPageNumber = 1_000_000;
 

@@ -26,22 +26,3 @@ export function useInterval(action: () => void, ms: number | undefined) {
     return () => clearInterval(timer);
   }, [ms]);
 }
-
-/** Tracks an operation that the user starts, such as the submission of a form. */
-export function useAction<Arguments extends unknown[]>(action: (...values: Arguments) => Promise<void>) {
-  const [busy, setBusy] = useState(false);
-  const [error, setError] = useState<Error>();
-  async function run(...values: Arguments) {
-    if (busy) return;
-    setBusy(true);
-    setError(undefined);
-    try {
-      await action(...values);
-    } catch (thrown) {
-      setError(thrown as Error);
-    } finally {
-      setBusy(false);
-    }
-  }
-  return { run, busy, error };
-}

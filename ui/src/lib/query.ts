@@ -1,11 +1,24 @@
-// Loads data for components. The last result for each key is shown at once while it is loaded again, so that going
-// back to a page needs no wait.
-import { useEffect, useRef, useState } from 'preact/hooks';
-import { createStore } from './store';
+// Loads and changes data with TanStack Query. The last result for each key is shown at once while it is loaded again,
+// so that going back to a page needs no wait.
+import { keepPreviousData, QueryClient, useMutation, useQuery as useCachedQuery } from '@tanstack/preact-query';
+import { useId } from 'preact/hooks';
 
-const maxCachedResults = 200;
+const unusedResultLifetimeMs = 10 * 60_000;
+
+// By default, the library sends nothing while the browser is offline, but the registry may run on the same computer.
+const networkMode = 'always';
+
+export const queryClient = new QueryClient({
+  defaultOptions: {
+    // A failure is shown at once, and a page does not change while the user looks at another tab.
+    queries: { networkMode, retry: false, refetchOnWindowFocus: false, gcTime: unusedResultLifetimeMs },
+    // The argument of a mutation may contain a password.
+    mutations: { networkMode, gcTime: 0 },
+  },
+});
 
 export interface Query<T> {
+  /** Undefined after a failure, because the earlier result may be one that the user may no longer see. */
   data: T | undefined;
   error: Error | undefined;
   /** Whether `data` is missing or belongs to an earlier key. */
@@ -13,19 +26,11 @@ export interface Query<T> {
   reload: () => void;
 }
 
-const cache = new Map<string, unknown>();
-const generation = createStore(0);
-
-function remember(key: string, data: unknown) {
-  cache.delete(key);
-  cache.set(key, data);
-  if (cache.size > maxCachedResults) cache.delete(cache.keys().next().value!);
-}
-
-/** Loads everything that is on the screen again. Call it after a change. */
+/** Loads everything that is on the screen again, and forgets the rest. Call it after a change. */
 export function refreshQueries() {
-  cache.clear();
-  generation.set(generation.get() + 1);
+  queryClient.removeQueries({ type: 'inactive' });
+  // An invalidation alone would keep a first request that is still running, whose answer may predate the change.
+  queryClient.cancelQueries().then(() => queryClient.invalidateQueries());
 }
 
 /**
@@ -37,34 +42,28 @@ export function useQuery<T>(
   load: (signal: AbortSignal) => Promise<T>,
   { keepPrevious = false } = {},
 ): Query<T> {
-  const id = JSON.stringify(key);
-  const [attempt, setAttempt] = useState(0);
-  const [outcome, setOutcome] = useState<{ id: string; data?: T; error?: Error }>();
-  const shown = useRef<T>();
-
-  useEffect(() => {
-    const controller = new AbortController();
-    load(controller.signal).then(
-      (data) => {
-        if (controller.signal.aborted) return;
-        remember(id, data);
-        setOutcome({ id, data });
-      },
-      (error: Error) => {
-        if (controller.signal.aborted) return;
-        cache.delete(id);
-        setOutcome({ id, error });
-      },
-    );
-    return () => controller.abort();
-  }, [id, attempt, generation.use()]);
-
-  const current = outcome?.id === id ? outcome : { data: cache.get(id) as T | undefined, error: undefined };
-  const loading = current.data === undefined && !current.error;
-  if (!loading || !keepPrevious) shown.current = current.data;
-  const reload = () => {
-    if (current.error) setOutcome(undefined);
-    setAttempt((count) => count + 1);
+  const query = useCachedQuery({
+    queryKey: key,
+    queryFn: ({ signal }) => load(signal),
+    placeholderData: keepPrevious ? keepPreviousData : undefined,
+  });
+  const data = query.isError ? undefined : query.data;
+  const error = query.isError && !query.isFetching ? query.error : undefined;
+  return {
+    data,
+    error,
+    loading: query.isPlaceholderData || (data === undefined && !error),
+    reload: () => query.refetch(),
   };
-  return { data: shown.current, error: current.error, loading, reload };
+}
+
+/** Tracks an operation that the user starts, such as the submission of a form. It runs at most once at a time. */
+export function useAction<Argument = void>(action: (argument: Argument) => Promise<void>) {
+  const mutationKey = [useId()];
+  const { mutate, isPending, error } = useMutation({ mutationKey, mutationFn: action });
+  function run(argument: Argument) {
+    // `isPending` changes only with the next rendering, which a second click can precede.
+    if (!queryClient.isMutating({ mutationKey })) mutate(argument);
+  }
+  return { run, busy: isPending, error: error ?? undefined };
 }

@@ -1,6 +1,7 @@
-// Navigation with the History API. Paths here never include the prefix of http.externalUrl.
+// Adapts wouter to the addresses of this UI. Paths here never include the prefix of http.externalUrl.
+import type { RouterOptions } from 'wouter-preact';
+import { navigate as changeHistory, usePathname, useSearch } from 'wouter-preact/use-browser-location';
 import { prefix } from '../settings';
-import { createStore } from './store';
 
 export type QueryValues = Record<string, string | number | undefined>;
 
@@ -12,17 +13,14 @@ function decoded(path: string): string {
   }
 }
 
-function currentLocation() {
-  const { pathname, search } = location;
+// wouter's own hooks leave "%2F" in a path, which zot's links contain, and decode the values of a query twice.
+function parseLocation({ pathname, search }: { pathname: string; search: string }) {
   const local = `${pathname}/`.startsWith(`${prefix}/`) ? pathname.slice(prefix.length) : pathname;
   const path = local.replace(/\/+$/, '') || '/';
   return { path: decoded(path), query: new URLSearchParams(search), target: path + search };
 }
 
-const store = createStore(currentLocation());
-addEventListener('popstate', () => store.set(currentLocation()));
-
-export const useLocation = store.use;
+export const useLocation = () => parseLocation({ pathname: usePathname(), search: useSearch() });
 
 /** Returns `path` with a query string of the values that are not empty. */
 export function withQuery(path: string, values: QueryValues): string {
@@ -34,19 +32,24 @@ export function withQuery(path: string, values: QueryValues): string {
 
 /** Returns the current address with some query parameters changed. An empty value removes its parameter. */
 export function changedQuery(changes: QueryValues): string {
-  const { path, query } = store.get();
+  const { path, query } = parseLocation(location);
   return withQuery(path, { ...Object.fromEntries(query), ...changes });
 }
 
-export function navigate(target: string, { replace = false } = {}) {
-  const before = store.get().path;
+function visit(address: string, options?: { replace?: boolean }) {
+  const before = parseLocation(location).path;
   // A relative URL would be refused if the address of the page has a user name.
-  const url = new URL(prefix + target, location.href);
-  if (replace) history.replaceState(null, '', url);
-  else history.pushState(null, '', url);
-  store.set(currentLocation());
-  if (store.get().path !== before) scrollTo(0, 0);
+  changeHistory(new URL(address, location.href), options);
+  if (parseLocation(location).path !== before) scrollTo(0, 0);
 }
+
+/** Makes wouter's links and redirects behave like navigate(). */
+export const routerOptions: RouterOptions = {
+  base: prefix,
+  aroundNav: (_, address, options) => visit(address, options),
+};
+
+export const navigate = (target: string, options?: { replace?: boolean }) => visit(prefix + target, options);
 
 /** Changes query parameters without adding an entry to the history. */
 export const updateQuery = (changes: QueryValues) => navigate(changedQuery(changes), { replace: true });

@@ -31,6 +31,7 @@ export function useViewerQuery() {
   useEffect(() => {
     if (refused > 0) query.reload();
   }, [refused]);
+  // The library would notice only a change of the tab's visibility, and not the return from another window.
   useEffect(() => {
     addEventListener('focus', query.reload);
     return () => removeEventListener('focus', query.reload);

@@ -1,6 +1,8 @@
 import interLicence from '../../node_modules/@fontsource-variable/inter/LICENSE?raw';
 import monoLicence from '../../node_modules/@fontsource-variable/jetbrains-mono/LICENSE?raw';
+import queryLicence from '../../node_modules/@tanstack/query-core/LICENSE?raw';
 import preactLicence from '../../node_modules/preact/LICENSE?raw';
+import regexparamLicence from '../../node_modules/regexparam/license?raw';
 import { Card, PropertyCard } from '../components/display';
 import { useTitle } from '../lib/hooks';
 
@@ -17,7 +19,14 @@ const keys = new Map([
   ['Enter', 'Open the suggestion, or show all results'],
   ['Esc', 'Clear the search field, or close a dialog'],
 ]);
-const licences = { Preact: preactLicence, Inter: interLicence, 'JetBrains Mono': monoLicence };
+const licences = {
+  Preact: preactLicence,
+  'TanStack Query': queryLicence,
+  wouter: 'Its authors have dedicated it to the public domain under the Unlicense.',
+  regexparam: regexparamLicence,
+  Inter: interLicence,
+  'JetBrains Mono': monoLicence,
+};
 
 export function AboutPage() {
   useTitle('About');

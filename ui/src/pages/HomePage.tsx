@@ -1,9 +1,9 @@
+import { Link } from 'wouter-preact';
 import { offersLogin } from '../api/login';
 import { search, type Catalog, type Filter, type SortOrder } from '../api/search';
 import { CopyField } from '../components/Copy';
 import { Card, RepositoryName } from '../components/display';
 import { IndexNotice, useCatalog } from '../components/IndexNotice';
-import { Link } from '../components/Link';
 import { Count, ResultList } from '../components/lists';
 import { Async, EmptyState } from '../components/states';
 import { counted, sizeText } from '../lib/format';
@@ -16,7 +16,7 @@ const recentCount = 8;
 const shortListCount = 5;
 
 const useRepositories = (filter: Filter, sortBy: SortOrder, limit: number) =>
-  useQuery(['home', filter, sortBy], (signal) => search('', filter, { limit, sortBy }, signal));
+  useQuery(['home', filter, sortBy, limit], (signal) => search('', filter, { limit, sortBy }, signal));
 
 function FirstPush() {
   const { caller, server } = useViewer();

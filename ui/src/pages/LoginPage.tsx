@@ -1,9 +1,10 @@
 import type { ComponentChildren } from 'preact';
+import { Link, Redirect } from 'wouter-preact';
 import { logInWithPassword, logInWithToken, offersLogin, providerLoginUrl } from '../api/login';
-import { Link, Redirect } from '../components/Link';
 import { ErrorNotice, Notice } from '../components/states';
-import { useAction, useTitle } from '../lib/hooks';
+import { useTitle } from '../lib/hooks';
 import { localTarget } from '../lib/paths';
+import { useAction } from '../lib/query';
 import { useLocation } from '../lib/router';
 import { useViewer } from '../lib/viewer';
 import { prefix } from '../settings';
@@ -58,7 +59,7 @@ export function LoginPage() {
   const next = localTarget(query.get('next') ?? query.get('callback_ui'));
   const failure = query.get('error');
   useTitle('Log in');
-  if (caller && (caller.method !== 'anonymous' || !offersLogin(server.login))) return <Redirect to={next} />;
+  if (caller && (caller.method !== 'anonymous' || !offersLogin(server.login))) return <Redirect to={next} replace />;
   return (
     <div class="login card">
       <div>

@@ -1,5 +1,5 @@
+import { Link } from 'wouter-preact';
 import { offersLogin } from '../api/login';
-import { Link } from '../components/Link';
 import { EmptyState } from '../components/states';
 import { useTitle } from '../lib/hooks';
 import { paths } from '../lib/paths';

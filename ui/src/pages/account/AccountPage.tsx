@@ -1,9 +1,9 @@
 import { useState } from 'preact/hooks';
+import { Redirect } from 'wouter-preact';
 import { collections, fetchListing } from '../../api/accounts';
 import { offersLogin } from '../../api/login';
 import { Card } from '../../components/display';
 import { Icon } from '../../components/Icon';
-import { Redirect } from '../../components/Link';
 import { Tabs } from '../../components/navigation';
 import { Async, EmptyState } from '../../components/states';
 import { useTitle } from '../../lib/hooks';
@@ -52,7 +52,7 @@ export function AccountPage({ section }: { section: string }) {
   const showsKeys = Boolean(server.apiKeys) && section !== 'sessions';
   useTitle(showsKeys ? 'API keys' : 'Sessions');
   if (caller?.method === 'anonymous' && offersLogin(server.login))
-    return <Redirect to={paths.login(`/user/${section}`)} />;
+    return <Redirect to={paths.login(`/user/${section}`)} replace />;
   if (!caller?.privileges.account)
     return <EmptyState icon="lock" title="You have no account on this registry" heading="h1" />;
   const tabs = [

@@ -1,6 +1,6 @@
+import { Link } from 'wouter-preact';
 import { collections, fetchListing } from '../../api/accounts';
 import { Icon } from '../../components/Icon';
-import { Link } from '../../components/Link';
 import { FilterField, Tabs } from '../../components/navigation';
 import { Async } from '../../components/states';
 import { useDebounced, useTitle } from '../../lib/hooks';

@@ -3,8 +3,7 @@ import { createApiKey, type NewApiKey } from '../../api/accounts';
 import { CopyField } from '../../components/Copy';
 import { Dialog } from '../../components/Dialog';
 import { ErrorNotice, Notice } from '../../components/states';
-import { useAction } from '../../lib/hooks';
-import { refreshQueries } from '../../lib/query';
+import { refreshQueries, useAction } from '../../lib/query';
 import { useViewer } from '../../lib/viewer';
 import { shellWord } from '../../model/commands';
 

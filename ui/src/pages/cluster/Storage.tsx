@@ -1,7 +1,7 @@
+import { Link } from 'wouter-preact';
 import { search, type RepositorySummary } from '../../api/search';
 import { Bar, RepositoryName, Table, Tile, Time } from '../../components/display';
 import { IndexNotice, useCatalog } from '../../components/IndexNotice';
-import { Link } from '../../components/Link';
 import { Pagination, usePaging } from '../../components/navigation';
 import { Async, EmptyState } from '../../components/states';
 import { numberText, sizeText } from '../../lib/format';

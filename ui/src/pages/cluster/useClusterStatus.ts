@@ -1,4 +1,4 @@
-import { useEffect, useState } from 'preact/hooks';
+import { useQuery } from '@tanstack/preact-query';
 import { ApiError, hasStatus } from '../../api/http';
 import { fetchClusterStatus, type ClusterStatus } from '../../api/operations';
 
@@ -9,7 +9,7 @@ export interface Poll {
   /** The last status that arrived, and when. It stays after a failure. */
   status?: ClusterStatus;
   receivedAt?: number;
-  failure?: { message: string; needsLogin: boolean };
+  failure?: { message: string; needsLogin: boolean; refused: boolean };
 }
 
 function failureText(error: unknown): string {
@@ -20,31 +20,25 @@ function failureText(error: unknown): string {
   return `This node responded with status ${error.status}.`;
 }
 
+// A failure is part of the result, so that it stays on the screen during the next request.
+async function poll(last: Poll | undefined, signal: AbortSignal): Promise<Poll> {
+  try {
+    const status = await fetchClusterStatus(signal);
+    if (!Array.isArray(status.members)) throw new TypeError('the status has no list of members');
+    return { status, receivedAt: Date.now() };
+  } catch (error) {
+    const refused = hasStatus(error, 401, 403);
+    return { ...last, failure: { message: failureText(error), needsLogin: hasStatus(error, 401), refused } };
+  }
+}
+
 /** Polls the status of the cluster while the page is visible. */
 export function useClusterStatus(): Poll {
-  const [poll, setPoll] = useState<Poll>({});
-  useEffect(() => {
-    const controller = new AbortController();
-    let timer: number;
-    async function pollOnce() {
-      let refused = false;
-      try {
-        if (!document.hidden) {
-          const status = await fetchClusterStatus(controller.signal);
-          if (!Array.isArray(status.members)) throw new TypeError('the status has no list of members');
-          setPoll({ status, receivedAt: Date.now() });
-        }
-      } catch (error) {
-        refused = hasStatus(error, 401, 403);
-        setPoll((last) => ({ ...last, failure: { message: failureText(error), needsLogin: hasStatus(error, 401) } }));
-      }
-      if (!controller.signal.aborted) timer = window.setTimeout(pollOnce, refused ? refusedIntervalMs : pollIntervalMs);
-    }
-    pollOnce();
-    return () => {
-      controller.abort();
-      clearTimeout(timer);
-    };
-  }, []);
-  return poll;
+  const { data } = useQuery<Poll>({
+    queryKey: ['cluster status'],
+    queryFn: ({ client, queryKey, signal }) => poll(client.getQueryData(queryKey), signal),
+    refetchInterval: ({ state }) => (state.data?.failure?.refused ? refusedIntervalMs : pollIntervalMs),
+    gcTime: 0, // The status of an earlier visit would be shown as live.
+  });
+  return data ?? {};
 }

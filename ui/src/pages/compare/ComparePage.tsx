@@ -1,8 +1,8 @@
+import { Link } from 'wouter-preact';
 import { chooseChild, fetchTarget, fetchVariant, isStored, platformsOf, type Target } from '../../api/artifact';
 import { ApiError } from '../../api/http';
 import { RepositoryName } from '../../components/display';
 import { Icon } from '../../components/Icon';
-import { Link } from '../../components/Link';
 import { Async, EmptyState, Notice } from '../../components/states';
 import { useTitle } from '../../lib/hooks';
 import { paths } from '../../lib/paths';

@@ -1,5 +1,5 @@
+import { Link } from 'wouter-preact';
 import { Bar, Card, Table, Tile } from '../../components/display';
-import { Link } from '../../components/Link';
 import { StepText } from '../../components/StepText';
 import { counted, sizeText } from '../../lib/format';
 import { paths } from '../../lib/paths';

@@ -1,6 +1,6 @@
+import { Link } from 'wouter-preact';
 import { search, type Filter, type SortOrder } from '../../api/search';
 import { IndexNotice, useCatalog } from '../../components/IndexNotice';
-import { Link } from '../../components/Link';
 import { ResultList } from '../../components/lists';
 import { FilterField, Pagination, SortSelect, usePaging } from '../../components/navigation';
 import { showsScan } from '../../components/Severity';

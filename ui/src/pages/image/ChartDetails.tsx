@@ -1,6 +1,6 @@
 import { Card, PropertyCard, Table } from '../../components/display';
-import { TextOrLink } from '../../components/Link';
 import { Notice } from '../../components/states';
+import { TextOrLink } from '../../components/TextOrLink';
 import { parseChart } from '../../model/chart';
 import type { ImageProps } from './ImageTabs';
 

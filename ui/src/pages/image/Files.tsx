@@ -1,9 +1,9 @@
+import { Link } from 'wouter-preact';
 import { blobPath } from '../../api/content';
 import { accessToken } from '../../api/http';
 import { Digest } from '../../components/Copy';
 import { Card, PropertyCard, Table } from '../../components/display';
 import { Icon } from '../../components/Icon';
-import { Link } from '../../components/Link';
 import { EmptyState } from '../../components/states';
 import { shortDigest, sizeText } from '../../lib/format';
 import { paths } from '../../lib/paths';

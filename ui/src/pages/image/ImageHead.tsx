@@ -1,10 +1,10 @@
 import { useState } from 'preact/hooks';
+import { Link } from 'wouter-preact';
 import type { Target } from '../../api/artifact';
 import type { Kind } from '../../api/search';
 import { DeleteTagsDialog } from '../../components/DeleteTagsDialog';
 import { KindEmblem, RepositoryName } from '../../components/display';
 import { Icon } from '../../components/Icon';
-import { Link } from '../../components/Link';
 import { shortDigest } from '../../lib/format';
 import { paths } from '../../lib/paths';
 import { navigate } from '../../lib/router';

@@ -1,9 +1,9 @@
 // The layers of an image in the order of the build. Each bar has the size and the position of its layer in the image.
 import { Fragment } from 'preact';
 import { useState } from 'preact/hooks';
+import { Link } from 'wouter-preact';
 import { fetchRelated, type RelatedImage } from '../../api/search';
 import { Bar, Card, Fact } from '../../components/display';
-import { Link } from '../../components/Link';
 import { imagePath } from '../../components/lists';
 import { EmptyState } from '../../components/states';
 import { StepText } from '../../components/StepText';

@@ -1,5 +1,5 @@
+import { Link } from 'wouter-preact';
 import { isStored, platformsOf, type Target } from '../../api/artifact';
-import { Link } from '../../components/Link';
 import { ScanBadges } from '../../components/Severity';
 import { shortDigest, sizeText } from '../../lib/format';
 import { changedQuery } from '../../lib/router';

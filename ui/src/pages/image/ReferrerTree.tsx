@@ -1,8 +1,8 @@
 // The signatures, SBOMs and other artifacts that are attached to an image, and those attached to them.
+import { Link } from 'wouter-preact';
 import { fetchCosignTag, fetchReferrers } from '../../api/content';
 import { Card, Time } from '../../components/display';
 import { Icon } from '../../components/Icon';
-import { Link } from '../../components/Link';
 import { Async } from '../../components/states';
 import { shortDigest } from '../../lib/format';
 import { paths } from '../../lib/paths';

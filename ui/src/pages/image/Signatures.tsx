@@ -1,5 +1,5 @@
+import { Link } from 'wouter-preact';
 import { Card, Table, Tile } from '../../components/display';
-import { Link } from '../../components/Link';
 import { sentence, shortDigest } from '../../lib/format';
 import { paths } from '../../lib/paths';
 import { bestOf, keyNames, trustLabels, trustOf, type Signature } from '../../model/signatures';

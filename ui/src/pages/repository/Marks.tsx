@@ -3,8 +3,7 @@ import { Icon } from '../../components/Icon';
 import { Count } from '../../components/lists';
 import { toast } from '../../components/Toasts';
 import { numberText, sentence } from '../../lib/format';
-import { useAction } from '../../lib/hooks';
-import { refreshQueries } from '../../lib/query';
+import { refreshQueries, useAction } from '../../lib/query';
 import { useViewer } from '../../lib/viewer';
 
 /** The buttons that star and bookmark a repository. A visitor without an account sees only the number of stars. */

@@ -1,8 +1,9 @@
+import { Redirect } from 'wouter-preact';
 import { fetchRepository, fetchTags, type ImageSummary, type Repository } from '../../api/search';
 import { Card, Fact, KindEmblem, Platforms, RepositoryName, Time } from '../../components/display';
-import { Redirect, TextOrLink } from '../../components/Link';
 import { PullCommand } from '../../components/PullCommand';
 import { Async } from '../../components/states';
+import { TextOrLink } from '../../components/TextOrLink';
 import { numberText, sizeText } from '../../lib/format';
 import { useTitle } from '../../lib/hooks';
 import { paths } from '../../lib/paths';
@@ -79,7 +80,7 @@ function RepositoryView({ repository, lastPushed }: { repository: Repository; la
 
 function Missing({ name }: { name: string }) {
   const reference = parseZotReference(name);
-  return reference ? <Redirect to={paths.image(reference)} /> : <NotFoundPage name={name} />;
+  return reference ? <Redirect to={paths.image(reference)} replace /> : <NotFoundPage name={name} />;
 }
 
 export function RepositoryPage({ name }: { name: string }) {

@@ -1,8 +1,8 @@
 import { useState } from 'preact/hooks';
+import { Link } from 'wouter-preact';
 import { fetchTags, type ImageSummary, type SortOrder } from '../../api/search';
 import { DeleteTagsDialog } from '../../components/DeleteTagsDialog';
 import { Icon } from '../../components/Icon';
-import { Link } from '../../components/Link';
 import { FilterField, Pagination, SortSelect, usePaging } from '../../components/navigation';
 import { showsScan } from '../../components/Severity';
 import { Async, EmptyState } from '../../components/states';

@@ -1,7 +1,7 @@
+import { Link } from 'wouter-preact';
 import type { ImageSummary } from '../../api/search';
 import { CopyButton } from '../../components/Copy';
 import { Platforms, Table, Time } from '../../components/display';
-import { Link } from '../../components/Link';
 import { imagePath, imagePlatforms, pullSizeText } from '../../components/lists';
 import { preferredPullCommand } from '../../components/PullCommand';
 import { ScanBadges, showsScan } from '../../components/Severity';

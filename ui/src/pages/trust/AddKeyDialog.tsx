@@ -2,8 +2,7 @@ import { addTrustedKey, storeNames, type Store } from '../../api/trust';
 import { Dialog } from '../../components/Dialog';
 import { ErrorNotice } from '../../components/states';
 import { toast } from '../../components/Toasts';
-import { useAction } from '../../lib/hooks';
-import { refreshQueries } from '../../lib/query';
+import { refreshQueries, useAction } from '../../lib/query';
 
 export function AddKeyDialog({ stores, onClose }: { stores: Store[]; onClose: () => void }) {
   const { run, busy, error } = useAction(async (form: HTMLFormElement) => {

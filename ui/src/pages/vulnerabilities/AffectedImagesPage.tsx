@@ -4,11 +4,11 @@ import { fetchAffected, fetchVulnerability, type AffectedImages } from '../../ap
 import { Card, Fact } from '../../components/display';
 import { Icon } from '../../components/Icon';
 import { IndexNotice, useCatalog } from '../../components/IndexNotice';
-import { TextOrLink } from '../../components/Link';
 import { ResultList } from '../../components/lists';
 import { Pagination, SortSelect, usePaging } from '../../components/navigation';
 import { SeverityBadge } from '../../components/Severity';
 import { Async, EmptyState, Notice } from '../../components/states';
+import { TextOrLink } from '../../components/TextOrLink';
 import { counted } from '../../lib/format';
 import { useTitle } from '../../lib/hooks';
 import { paths } from '../../lib/paths';
