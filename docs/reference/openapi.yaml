@@ -370,7 +370,11 @@ components:
                   properties:
                     code: {type: string}
                     message: {type: string}
-                    detail: {type: object, description: The field `description` says what to do.}
+                    detail:
+                      type: object
+                      properties:
+                        description: {type: string, description: Says what to do. Its wording may change.}
+                        refusedBy: {type: string, enum: [lint, policy, quota]}
     Revoked:
       description: The number of revoked credentials. They are refused on every node from now on.
       content: {application/json: {schema: {type: object, required: [revoked], properties: {revoked: {type: integer}}}}}

@@ -99,7 +99,7 @@ std::vector<std::string> LogLoss::restore() {
   }
   auto restored = cluster_.restore_log({});
   // A write that timed out may arrive in the gap later. The operator then keeps the state that has come furthest.
-  if (!restored && restored.error().message.contains("has forked")) {
+  if (!restored && restored.error().cause == ErrorCause::log_forked) {
     restored = cluster_.restore_log({.checkpoint = cluster_.newest_checkpoint(), .discard_newer = true});
   }
   if (!restored) return {"the restore of the commit log failed: " + describe(restored.error())};

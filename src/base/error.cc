@@ -7,6 +7,16 @@
 
 namespace hansa {
 
+Error Error::with_cause(ErrorCause value) && {
+  cause = value;
+  return std::move(*this);
+}
+
+Error Error::with_details(ErrorDetail values) && {
+  details = std::make_shared<const ErrorDetail>(std::move(values));
+  return std::move(*this);
+}
+
 Error Error::with_context(std::string_view context) && {
   Error result = std::move(*this);
   result.message = std::string(context) + ": " + result.message;
@@ -14,11 +24,11 @@ Error Error::with_context(std::string_view context) && {
 }
 
 Error make_error(ErrorCode code, Subject subject, std::string message, std::source_location where) {
-  return Error{code, subject, std::move(message), where};
+  return Error{.code = code, .subject = subject, .message = std::move(message), .where = where};
 }
 
 Error make_error(ErrorCode code, std::string message, std::source_location where) {
-  return Error{code, Subject::none, std::move(message), where};
+  return make_error(code, Subject::none, std::move(message), where);
 }
 
 Error errno_error(int errno_value, std::string_view what, std::source_location where) {
@@ -37,7 +47,8 @@ Error errno_error(int errno_value, std::string_view what, std::source_location w
     default: break;
   }
   // generic_category().message() is thread-safe where strerror() is not.
-  return Error{code, Subject::file, std::string(what) + ": " + std::generic_category().message(errno_value), where};
+  return make_error(code, Subject::file, std::string(what) + ": " + std::generic_category().message(errno_value),
+                    where);
 }
 
 std::string_view to_string(ErrorCode code) {

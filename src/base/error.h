@@ -5,10 +5,12 @@
 // distribution specification. For example, (not_found, blob) is BLOB_UNKNOWN and (invalid, digest) is DIGEST_INVALID.
 //
 // The message is shown to operators and to clients. It states what is wrong, where, and what to do. It must not contain
-// a secret.
+// a secret. No caller may decide by its words: what a caller needs belongs in the code, the cause or the details.
 #pragma once
 
 #include <cstdint>
+#include <map>
+#include <memory>
 #include <source_location>
 #include <string>
 #include <string_view>
@@ -57,12 +59,28 @@ enum class Subject : std::uint8_t {
   file,
 };
 
+// Identifies an error that a caller must tell from others with the same code and subject.
+enum class ErrorCause : std::uint8_t {
+  none,
+  no_credentials,    // The request had no credentials, as opposed to wrong ones.
+  voters_unsettled,  // etcd refuses a membership change until all members have been connected for a few seconds.
+  log_forked,        // A restore needs the operator to choose a branch of the commit log.
+};
+
+// Values for programs, which the API sends as members of an error's "detail" (docs/reference/api.md).
+using ErrorDetail = std::map<std::string, std::string>;
+
+// A peer receives only the code, the subject and the message.
 struct [[nodiscard]] Error {
   ErrorCode code = ErrorCode::internal;
   Subject subject = Subject::none;
+  ErrorCause cause = ErrorCause::none;
   std::string message;
   std::source_location where;
+  std::shared_ptr<const ErrorDetail> details = {};  // Null for most errors. A pointer keeps every Result small.
 
+  Error with_cause(ErrorCause value) &&;
+  Error with_details(ErrorDetail values) &&;
   // Returns this error with "context: " prepended to its message. Call it at most once per module boundary.
   Error with_context(std::string_view context) &&;
 };

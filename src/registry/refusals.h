@@ -1,9 +1,8 @@
-// The errors with which hooks refuse a request, and what the API reads from them. An Error has only a message, so the
-// values that zot's clients expect in an error's "detail" are written into the message and read back here.
+// The errors with which hooks refuse a request. Their detail "refusedBy" is "policy", "quota" or "lint". The other
+// details are those that zot's clients expect.
 #pragma once
 
 #include <cstdint>
-#include <map>
 #include <string>
 #include <vector>
 
@@ -21,14 +20,11 @@ struct QuotaUse {
   std::uint64_t projected = 0;
   std::uint64_t limit = 0;
 };
-// `explanation` says which quota is exceeded and what to do.
+// `explanation` says which quota is exceeded and what to do. The details have "current", "projected" and "limit".
 Error quota_refusal(const std::string& explanation, QuotaUse use);
 bool is_quota_refusal(const Error& error);
 
+// The details have "missingAnnotations".
 Error lint_refusal(const oci::Digest& manifest, const oci::Digest& config, const std::vector<std::string>& missing);
-
-// Returns "current", "projected" and "limit" of a quota refusal, "missingAnnotations" of a lint refusal, and nothing
-// for any other error.
-std::map<std::string, std::string> refusal_details(const Error& error);
 
 }  // namespace hansa::registry

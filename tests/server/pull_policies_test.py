@@ -19,6 +19,7 @@ class Case(ht.TestCase):
     def assert_refused(self, reference, *reasons, **request):
         response = self.get(reference, **request)
         self.assertEqual(response.status, 403, response.body)
+        self.assertEqual(pt.error_of(response)['detail']['refusedBy'], 'policy')
         for reason in reasons:
             self.assertIn(reason, pt.error_of(response)['message'])
 

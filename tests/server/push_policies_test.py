@@ -34,6 +34,7 @@ class Lint(Case):
             response = pt.put(self.registry, 'app', 'bad', manifest)
             error = pt.error_of(response)
             self.assertEqual((response.status, error['code'], error['detail']['reference']), (400, 'MANIFEST_INVALID', 'bad'))
+            self.assertEqual(error['detail']['refusedBy'], 'lint')
             self.assertEqual(error['detail']['missingAnnotations'],
                              f'\nlinter: manifest {pt.describe(manifest)["digest"]}\nor config {ht.sha256(config)}\n'
                              f'is missing the next annotations: [{missing}]')
@@ -93,7 +94,7 @@ class Quotas(Case):
         response = pt.put(self.registry, repository, reference, manifest)
         self.assertEqual(response.status, 413, response.body)
         error = pt.error_of(response)
-        self.assertEqual(error['code'], 'DENIED')
+        self.assertEqual((error['code'], error['detail']['refusedBy']), ('DENIED', 'quota'))
         return [int(error['detail'][key]) for key in ('current', 'projected', 'limit')]
 
     def test_only_repositories_with_manifests_count(self):

@@ -2,6 +2,7 @@
 
 #include "base/mutant.h"
 #include "catalog/plan/plan_parts.h"
+#include "catalog/records/mirror_records.h"
 
 namespace hansa::catalog {
 
@@ -141,7 +142,8 @@ Result<void> check_references(const Planning& planning, const ManifestPut& put) 
     if (present) continue;
     return make_error(ErrorCode::missing_reference, Subject::manifest,
                       "the manifest refers to " + digest.text() + ", which is not in repository " +
-                          put.repository.text() + "; push that first");
+                          put.repository.text() + "; push that first")
+        .with_details({{"digest", digest.text()}});
   }
   return {};
 }

@@ -18,8 +18,6 @@ constexpr std::string_view snapshot_prefix = "metadata-";               // Follo
 constexpr std::string_view snapshot_suffix = ".snapshot";
 constexpr std::string_view unfinished_suffix = ".snapshot.new";
 constexpr std::string_view no_space = "NOSPACE";
-// etcd's reason for refusing a membership change until all members have been connected for a few seconds.
-constexpr std::string_view members_not_settled = "unhealthy cluster";
 
 // Returns the id of the node that runs an etcd member, or an empty string if the member has never started.
 std::string node_name(const ClusterState& cluster, std::uint64_t member) {
@@ -62,7 +60,7 @@ io::Task<void> ManagedEtcd::lead_loop() {
     auto acted = co_await io::with_deadline(round_deadline, lead_once());
     if (!acted && acted.error().code == ErrorCode::cancelled) co_return;
     if (!acted && last_error_ != acted.error().message) {
-      if (acted.error().message.contains(members_not_settled)) {
+      if (acted.error().cause == ErrorCause::voters_unsettled) {
         ports_.log.info(
             "postponed a change of etcd voters until all voters have been connected for a few seconds; this is normal "
             "while nodes join or restart");

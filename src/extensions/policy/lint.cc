@@ -72,7 +72,8 @@ io::Task<Result<registry::Amendment>> Lint::before_push(registry::ManifestWrite 
     if (!present) {
       co_return make_error(ErrorCode::missing_reference, Subject::manifest,
                            "the configuration " + config.text() + " is not in repository " + write.repository.text() +
-                               "; push that first");
+                               "; push that first")
+          .with_details({{"digest", config.text()}});
     }
   }
   HANSA_CO_TRY(missing, co_await without_labels(write, std::move(missing)));

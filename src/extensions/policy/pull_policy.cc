@@ -82,7 +82,6 @@ struct PullPolicy::Pulled {
   catalog::ManifestRecord record = {};  // It always has its references.
   bool is_attachment = false;
 
-  // The web UI recognises a refusal by its first four words.
   Error refusal(const std::string& reason) const {
     return registry::policy_refusal("the policy of repository " + repository.text() + " refuses " + digest.text() +
                                     " because " + reason);

@@ -1,8 +1,5 @@
 #include "host/api/error_detail.h"
 
-#include <algorithm>
-
-#include "base/oci/digest.h"
 #include "registry/refusals.h"
 
 namespace hansa::api {
@@ -23,21 +20,11 @@ std::string parameter_key(std::string_view pattern) {
   return pattern.ends_with("{session}") ? "session_id" : "";
 }
 
-// Returns the first word of `message` that is a digest, or an empty string.
-std::string_view first_digest_in(std::string_view message) {
-  while (!message.empty()) {
-    const std::string_view word = message.substr(0, message.find_first_of(" ,;"));
-    if (oci::Digest::parse(word)) return word;
-    message.remove_prefix(std::min(message.size(), word.size() + 1));
-  }
-  return {};
-}
-
 }  // namespace
 
 ErrorDetail error_detail(const Error& error, const http::Request& request, const RouteTable::Match& match) {
   const SpecError spec = spec_error_of(error);
-  ErrorDetail detail = registry::refusal_details(error);
+  ErrorDetail detail = error.details ? *error.details : ErrorDetail();
   if (registry::is_quota_refusal(error) || spec.status == 401 || spec.status == 403 || spec.status >= 500)
     return detail;
   const auto add = [&detail](const std::string& key, std::string_view value) {
@@ -48,7 +35,6 @@ ErrorDetail error_detail(const Error& error, const http::Request& request, const
     return detail;
   }
   add(parameter_key(match.route->pattern), match.parameter);
-  if (error.code == ErrorCode::missing_reference) add("digest", first_digest_in(error.message));
   if (error.subject == Subject::media_type) add("mediaType", request.headers.get("Content-Type").value_or(""));
   if (spec.code == "DIGEST_INVALID") {
     for (const char* key : {"digest", "digest-algorithm"}) add(key, request.query.get(key).value_or(""));

@@ -6,8 +6,9 @@
 
 namespace hansa::api {
 
-// Returns some of "name", "reference", "digest", "digest-algorithm", "session_id" and "mediaType" for a request that
-// matched a route. Returns nothing for 401 and 403, which must look the same for all content, or for server errors.
+// Returns the error's own details and some of "name", "reference", "digest", "digest-algorithm", "session_id" and
+// "mediaType" for a request that matched a route. Adds none of these for 401 and 403, which must look the same for all
+// content, or for server errors.
 ErrorDetail error_detail(const Error& error, const http::Request& request, const RouteTable::Match& match);
 
 }  // namespace hansa::api

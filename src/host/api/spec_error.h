@@ -1,7 +1,6 @@
 // Converts an Error to the response that the OCI distribution specification requires (spec.md, "Error Codes").
 #pragma once
 
-#include <map>
 #include <string>
 #include <string_view>
 
@@ -20,8 +19,6 @@ inline constexpr std::string_view retry_after_seconds = "1";
 
 // Returns the HTTP status and error code for `error`. No other code makes this mapping.
 SpecError spec_error_of(const Error& error);
-
-using ErrorDetail = std::map<std::string, std::string>;  // See host/api/error_detail.h.
 
 // Returns a response with the body {"errors":[{"code","message","detail":{"description", ...}}]}. Statuses 429 and 503
 // get Retry-After. Status 500 omits the description, which appears only in the log.

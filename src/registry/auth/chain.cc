@@ -13,8 +13,6 @@
 namespace hansa::auth {
 namespace {
 
-constexpr std::string_view no_credentials = "no credentials were sent";
-
 std::optional<std::string_view> bearer_token_of(const Credentials& credentials) {
   return credentials.authorization ? after_scheme(*credentials.authorization, "bearer") : std::nullopt;
 }
@@ -62,7 +60,7 @@ class Chain::Methods {
     if (login) co_return admit(settings, credentials, *std::move(login));
     if (has_authorization(credentials)) co_return unauthenticated_error("no method accepts this authentication scheme");
     if (!admits_anonymous(settings, credentials.target) || must_be_asked_to_log_in(settings, credentials)) {
-      co_return unauthenticated_error(no_credentials);
+      co_return unauthenticated_error("no credentials were sent").with_cause(ErrorCause::no_credentials);
     }
     co_return admit(settings, credentials, {});
   }
@@ -165,7 +163,7 @@ io::Task<Result<Admission>> Chain::authenticate(const Credentials& credentials) 
   const auto methods = current();
   Result<Admission> admission = co_await methods->authenticate(credentials);
   if (admission || admission.error().code != ErrorCode::unauthenticated) co_return admission;
-  if (has_authorization(credentials) || admission.error().message != no_credentials) {
+  if (has_authorization(credentials) || admission.error().cause != ErrorCause::no_credentials) {
     log_.info("refused credentials", {{"client", credentials.address},
                                       {"user", loggable_user(credentials, *this)},
                                       {"reason", admission.error().message}});

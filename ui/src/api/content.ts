@@ -11,7 +11,7 @@ export const blobPath = (repository: string, digest: string) => `/v2/${repositor
 
 /** Tells the refusal of a pull rule from a lack of rights, which has the same status and code. */
 export const isPolicyRefusal = (error: unknown): error is ApiError =>
-  hasStatus(error, 403) && (error as ApiError).message.startsWith('the policy of repository ');
+  error instanceof ApiError && error.refusedBy === 'policy';
 
 /**
  * Returns a small blob as text, or null if the registry does not have it or the caller may not read the repository.

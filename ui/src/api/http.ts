@@ -7,11 +7,15 @@ import { prefix } from '../settings';
 const defaultTimeoutMs = 30_000;
 
 export class ApiError extends Error {
-  /** `status` is 0 if there was no response. `code` is that of a registry or GraphQL error, if any. */
+  /**
+   * `status` is 0 if there was no response. `code` is that of a registry or GraphQL error, if any.
+   * `refusedBy` tells errors with the same code apart (docs/reference/api.md). Never decide by `message`.
+   */
   constructor(
     message: string,
     readonly status: number,
     readonly code = '',
+    readonly refusedBy = '',
   ) {
     super(message);
   }
@@ -40,9 +44,15 @@ interface Options {
 /** Returns the first error of a response body in the format of the distribution specification or of GraphQL. */
 export function errorIn(body: unknown, status: number): ApiError {
   const error = asObject(asList(asObject(body).errors)[0]);
-  const message = asText(asObject(error.detail).description) || asText(error.message);
+  const detail = asObject(error.detail);
+  const message = asText(detail.description) || asText(error.message);
   const code = asText(error.code) || asText(asObject(error.extensions).code);
-  return new ApiError(message || `the registry responded with status ${status}`, status, code);
+  return new ApiError(
+    message || `the registry responded with status ${status}`,
+    status,
+    code,
+    asText(detail.refusedBy),
+  );
 }
 
 /** Sends a request and returns its successful response. Fails with an ApiError. */

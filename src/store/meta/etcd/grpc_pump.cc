@@ -122,7 +122,9 @@ MaintenanceFactory GrpcRuntime::maintenance() {
 
 Error error_of(const grpc::Status& status, const std::string& endpoint, bool cancelled) {
   if (cancelled) return make_error(ErrorCode::cancelled, "the request to etcd at " + endpoint + " was cancelled");
-  return make_error(code_of(status), "etcd at " + endpoint + ": " + status.error_message());
+  const bool unsettled = status.error_message().contains("unhealthy cluster");  // etcd has no code for this.
+  return make_error(code_of(status), "etcd at " + endpoint + ": " + status.error_message())
+      .with_cause(unsettled ? ErrorCause::voters_unsettled : ErrorCause::none);
 }
 
 KeyValue record_of(const mvccpb::KeyValue& record) {

@@ -220,7 +220,7 @@ class Restorer {
       if (!losses) co_return losses.error();
       text += "\n  " + source->name + " discards " + (losses->text.empty() ? "nothing" : losses->text);
     }
-    co_return make_error(ErrorCode::precondition, std::move(text));
+    co_return make_error(ErrorCode::precondition, std::move(text)).with_cause(ErrorCause::log_forked);
   }
 
   // Returns true if a restore wrote the checkpoint and failed to publish it. A missing trim point alone does not show
