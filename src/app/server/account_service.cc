@@ -127,9 +127,7 @@ io::Task<void> AccountService::sweep_loop() {
   bool agreed = false;
   io::MonotonicTime next_sweep;
   io::MonotonicTime next_warning;
-  while (true) {
-    const auto slept = co_await io::sleep_for(sweep_poll_interval);
-    if (!slept) co_return;
+  while (co_await io::sleep_for(sweep_poll_interval)) {
     const auto configured = current();
     const io::MonotonicTime now = ports_.clock.monotonic();
     const api::SweepOptions options{.agree_on_htpasswd = members_share(*configured, local_users_rule),

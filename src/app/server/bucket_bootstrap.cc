@@ -5,7 +5,7 @@
 #include "app/server/close_scope.h"
 #include "app/server/cluster_settings.h"
 #include "app/server/contact_loop.h"
-#include "base/io/wait.h"
+#include "base/io/every.h"
 #include "net/pki/files.h"
 
 namespace hansa::server {
@@ -158,14 +158,9 @@ Result<void> BucketBootstrap::reload_certificates(node::Node& node) {
 }
 
 io::Task<void> BucketBootstrap::refresh_loop(node::Node& node) {
-  while (true) {
-    auto slept = co_await io::sleep_for(certificate_check_interval);
-    if (!slept) co_return;
-    auto work = [this, &node] { return reload_certificates(node); };
-    const auto reloaded = co_await io::blocking(io::Pool::auth, std::move(work));
-    if (reloaded) continue;
-    env_.log.error("failed to reload the cluster certificates; retrying", {{"error", reloaded.error().message}});
-  }
+  const auto reload = [this, &node] { return reload_certificates(node); };
+  return io::every(certificate_check_interval, [reload] { return io::blocking(io::Pool::auth, reload); },
+                   {env_.log, LogLevel::error, "failed to reload the cluster certificates; retrying"});
 }
 
 }  // namespace hansa::server

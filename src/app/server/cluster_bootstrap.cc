@@ -9,7 +9,7 @@
 #include "app/server/data_directory.h"
 #include "app/server/last_contact.h"
 #include "base/crypto/mac.h"
-#include "base/io/wait.h"
+#include "base/io/every.h"
 #include "cluster/managed_etcd/backup.h"
 #include "net/pki/discovery.h"
 #include "net/pki/files.h"
@@ -488,15 +488,10 @@ Result<bool> ClusterBootstrap::renew_certificate_if_needed() {
 }
 
 io::Task<void> ClusterBootstrap::refresh_loop() {
-  while (true) {
-    auto work = [this] { return refresh(); };
-    auto refreshed = co_await io::blocking(io::Pool::auth, std::move(work));
-    if (!refreshed)
-      env_.log.error("failed to refresh the cluster certificates or the saved etcd endpoints; retrying",
-                     {{"error", refreshed.error().message}});
-    auto slept = co_await io::sleep_for(certificate_check_interval);
-    if (!slept) co_return;
-  }
+  const auto step = [this] { return io::blocking(io::Pool::auth, [this] { return refresh(); }); };
+  return io::every(
+      io::now_and_after(certificate_check_interval), step,
+      {env_.log, LogLevel::error, "failed to refresh the cluster certificates or the saved etcd endpoints; retrying"});
 }
 
 }  // namespace hansa::server

@@ -49,7 +49,7 @@ Result<void> start_first_etcd(const CreationPorts& ports, managed_etcd::EtcdProc
 
 io::Task<void> await_etcd(meta::etcd::Channel* channel, io::Clock* clock, Result<void>* out) {
   const io::MonotonicTime began = clock->monotonic();
-  while (true) {
+  do {
     auto read = co_await channel->range({.key = node::ClusterOptions().prefix, .end = {}}, std::chrono::seconds(1));
     if (read) {
       *out = Result<void>{};
@@ -57,9 +57,7 @@ io::Task<void> await_etcd(meta::etcd::Channel* channel, io::Clock* clock, Result
     }
     *out = std::move(read).error();
     if (clock->monotonic() - began > etcd_start_timeout) co_return;
-    auto slept = co_await io::sleep_for(std::chrono::milliseconds(100));
-    if (!slept) co_return;
-  }
+  } while (co_await io::sleep_for(std::chrono::milliseconds(100)));
 }
 
 io::Task<void> copy_records_into(meta::MetadataStore* from, meta::etcd::Channel* to, Result<std::uint64_t>* out) {

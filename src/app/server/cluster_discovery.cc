@@ -87,10 +87,8 @@ class WaitingNode {
 
   // Queries the other nodes until this one can join or create a cluster. `out` is not set after a cancellation.
   io::Task<void> wait_for_step(Result<pki::DiscoveryStep>* out) {
-    while (true) {
-      // The pause comes first, so that it also separates the attempts to join.
-      const auto slept = co_await io::sleep_for(discovery_interval);
-      if (!slept) co_return;
+    // The pause comes first, so that it also separates the attempts to join.
+    while (co_await io::sleep_for(discovery_interval)) {
       const auto others = co_await query_others();
       pki::DiscoveryStep step = pki::plan_discovery(own_, others);
       if (step.kind != pki::DiscoveryStep::Kind::wait) {
@@ -167,8 +165,7 @@ class UpdateCheck {
     for (int attempt = 1;; ++attempt) {
       *out = co_await ask_all();
       if (*out || attempt == update_check_attempts) co_return;
-      const auto slept = co_await io::sleep_for(update_check_pause);
-      if (!slept) co_return;
+      if (!co_await io::sleep_for(update_check_pause)) co_return;
     }
   }
 

@@ -12,7 +12,7 @@ constexpr io::Duration contact_record_interval = std::chrono::seconds(5);
 io::Task<void> contact_loop(node::Node& node, Logger& log,
                             std::function<Result<void>(const meta::StoreHealth&)> record) {
   io::BootTime recorded;
-  while (true) {
+  do {
     auto update = [&]() -> Result<void> {
       const auto health = node.status().metadata;
       if (!health || !health->passed_once || health->last_barrier == recorded) return {};
@@ -22,9 +22,7 @@ io::Task<void> contact_loop(node::Node& node, Logger& log,
     };
     const auto done = co_await io::blocking(io::Pool::disk, std::move(update));
     if (!done) log.debug("failed to record the last contact with the metadata", {{"error", done.error().message}});
-    const auto slept = co_await io::sleep_for(contact_record_interval);
-    if (!slept) co_return;
-  }
+  } while (co_await io::sleep_for(contact_record_interval));
 }
 
 }  // namespace hansa::server

@@ -26,7 +26,7 @@ Result<void> LoginRequirement::refresh() {
 }
 
 io::Task<void> LoginRequirement::run(const cluster::Membership& members) {
-  while (true) {
+  do {
     const cluster::MemberList all = members.members();
     Result<void> done;
     if (!set_ && !all.empty() && std::ranges::all_of(all, publishes_logins)) {
@@ -34,9 +34,7 @@ io::Task<void> LoginRequirement::run(const cluster::Membership& members) {
     }
     if (done) done = refresh();
     if (!done) log_.debug("failed to follow whether logins are required", {{"error", done.error().message}});
-    const auto slept = co_await io::sleep_for(requirement_poll_interval);
-    if (!slept) co_return;
-  }
+  } while (co_await io::sleep_for(requirement_poll_interval));
 }
 
 }  // namespace hansa::server

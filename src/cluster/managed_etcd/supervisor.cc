@@ -3,7 +3,7 @@
 
 #include <algorithm>
 
-#include "base/io/wait.h"
+#include "base/io/every.h"
 
 namespace hansa::managed_etcd {
 namespace {
@@ -170,9 +170,7 @@ void ManagedEtcd::run(io::TaskScope& scope, meta::MetadataStore& store, catalog:
 }
 
 io::Task<void> ManagedEtcd::start_loop() {
-  while (!old_copy_) {
-    const auto slept = co_await io::sleep_for(restart_pause);
-    if (!slept) co_return;
+  while (!old_copy_ && co_await io::sleep_for(restart_pause)) {
     auto inspect_local = [this] { return inspect(); };
     const auto state = co_await io::blocking(io::Pool::programs, std::move(inspect_local));
     if (!state || !state->ours || state->running) continue;
@@ -183,15 +181,9 @@ io::Task<void> ManagedEtcd::start_loop() {
 }
 
 io::Task<void> ManagedEtcd::local_voter_loop() {
-  while (true) {
-    auto reconciled = co_await reconcile_local_voter();
-    if (!reconciled && reconciled.error().code == ErrorCode::cancelled) co_return;
-    if (!reconciled)
-      ports_.log.warn("failed to check or update the local etcd voter; retrying",
-                      {{"error", reconciled.error().message}});
-    auto slept = co_await io::sleep_for(reconciled ? supervisor_interval : restart_pause);
-    if (!slept) co_return;
-  }
+  return io::every(
+      io::now_and_after(supervisor_interval), [this] { return reconcile_local_voter(); },
+      {ports_.log, LogLevel::warn, "failed to check or update the local etcd voter; retrying", restart_pause});
 }
 
 Result<ManagedEtcd::LocalVoter> ManagedEtcd::inspect() {

@@ -3,7 +3,7 @@
 #include <charconv>
 #include <nlohmann/json.hpp>
 
-#include "base/io/wait.h"
+#include "base/io/every.h"
 #include "cluster/managed_etcd/backup.h"
 #include "cluster/managed_etcd/supervisor.h"
 #include "store/meta/etcd/endpoints.h"
@@ -54,9 +54,7 @@ std::size_t configured_voters(const catalog::NodeRecord& node) {
 // A node that has nothing to do, or fails, releases the leadership, because another node may reach voters that it
 // cannot.
 io::Task<void> ManagedEtcd::lead_loop() {
-  while (true) {
-    auto slept = co_await io::sleep_for(supervisor_interval);
-    if (!slept) co_return;
+  while (co_await io::sleep_for(supervisor_interval)) {
     auto acted = co_await io::with_deadline(round_deadline, lead_once());
     if (!acted && acted.error().code == ErrorCode::cancelled) co_return;
     if (!acted && last_error_ != acted.error().message) {
@@ -299,14 +297,8 @@ std::optional<io::WallTime> newest_snapshot(io::Disk& disk, const std::string& d
 }
 
 io::Task<void> ManagedEtcd::snapshot_loop() {
-  while (true) {
-    auto slept = co_await io::sleep_for(options_.snapshot_interval);
-    if (!slept) co_return;
-    auto done = co_await snapshot_once();
-    if (!done && done.error().code == ErrorCode::cancelled) co_return;
-    if (!done)
-      ports_.log.error("failed to take a periodic snapshot of the metadata", {{"error", done.error().message}});
-  }
+  return io::every(options_.snapshot_interval, [this] { return snapshot_once(); },
+                   {ports_.log, LogLevel::error, "failed to take a periodic snapshot of the metadata"});
 }
 
 // Takes a snapshot in the format of a manual backup, so that `hansa restore` accepts it, and deletes the oldest

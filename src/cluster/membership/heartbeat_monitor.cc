@@ -108,7 +108,7 @@ void HeartbeatMonitor::run(io::TaskScope& scope) {
 
 // Each ping is a separate task, so an unresponsive member does not delay the others.
 io::Task<void> HeartbeatMonitor::loop(io::TaskScope& scope) {
-  while (true) {
+  do {
     Report own;
     if (sample_load_) own.load = sample_load_();
     record(members_.self(),
@@ -118,9 +118,7 @@ io::Task<void> HeartbeatMonitor::loop(io::TaskScope& scope) {
             .identifies = true},
            std::move(own));
     for (io::NodeId& id : begin_round(members_.members())) scope.spawn("ping", ping(std::move(id)));
-    auto slept = co_await io::sleep_for(heartbeat_interval);
-    if (!slept) co_return;
-  }
+  } while (co_await io::sleep_for(heartbeat_interval));
 }
 
 PingUrgency HeartbeatMonitor::urgency_of(const Peer& peer, const MemberState& member, io::MonotonicTime now) {

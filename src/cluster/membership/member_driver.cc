@@ -166,8 +166,7 @@ io::Task<void> MemberDriver::alive_loop() {
       const auto published = co_await record_.publish_settings(catalog_, id_, 0);
       if (!published) log_.debug("failed to publish the settings; retrying", {{"error", published.error().message}});
     }
-    auto slept = co_await io::sleep_for(alive_interval);
-    if (!slept) co_return;
+    if (!co_await io::sleep_for(alive_interval)) co_return;
   }
 }
 
@@ -199,9 +198,7 @@ io::Task<Result<void>> MemberDriver::publish_liveness(bool force) {
 }
 
 io::Task<void> MemberDriver::layout_loop() {
-  while (!displaced_) {
-    auto slept = co_await io::sleep_for(layout_interval);
-    if (!slept) co_return;
+  while (!displaced_ && co_await io::sleep_for(layout_interval)) {
     auto changed = co_await change_layout();
     if (changed) continue;
     if (changed.error().code == ErrorCode::cancelled) co_return;

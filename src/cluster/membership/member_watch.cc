@@ -1,6 +1,5 @@
 #include "cluster/membership/member_watch.h"
 
-#include "base/io/wait.h"
 #include "cluster/membership/member_names.h"
 
 namespace hansa::cluster {
@@ -15,14 +14,6 @@ bool MemberWatch::responds(const io::NodeId& id) const {
   if (id == members_.self() || heartbeats_.fresh(id)) return true;
   const Contact contact = contact_of(id);
   return contact.heard && contact.silent_checks < max_silent_checks;
-}
-
-io::Task<void> MemberWatch::loop() {
-  while (true) {
-    auto slept = co_await io::sleep_for(member_check_interval);
-    if (!slept) co_return;
-    check();
-  }
 }
 
 void MemberWatch::check() {

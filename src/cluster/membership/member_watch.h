@@ -8,6 +8,7 @@
 
 #include <map>
 
+#include "base/io/every.h"
 #include "base/io/scope.h"
 #include "base/log.h"
 #include "base/mutex.h"
@@ -26,7 +27,9 @@ class MemberWatch {
   MemberWatch(const Membership& members, const HeartbeatMonitor& heartbeats, Logger& log)
       : members_(members), heartbeats_(heartbeats), log_(log) {}
 
-  void run(io::TaskScope& scope) { scope.spawn("watch members", loop()); }
+  void run(io::TaskScope& scope) {
+    scope.spawn("watch members", io::every(member_check_interval, [this] { check(); }));
+  }
   // Returns true for this node, and for a member that has responded to this process and has not fallen silent since.
   bool responds(const io::NodeId& id) const;
 
@@ -35,7 +38,6 @@ class MemberWatch {
     bool heard = false;
     int silent_checks = 0;  // At most max_silent_checks.
   };
-  io::Task<void> loop();
   void check();
   Contact contact_of(const io::NodeId& id) const;
 

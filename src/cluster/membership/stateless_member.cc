@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "base/io/wait.h"
+#include "base/io/every.h"
 
 namespace hansa::cluster {
 
@@ -27,7 +27,9 @@ io::Task<Result<void>> StatelessMember::register_node(catalog::SameAddress same_
 
 void StatelessMember::run(io::TaskScope& scope) {
   scope.spawn("registration", registration_loop());
-  scope.spawn("remove former nodes", cleanup_loop());
+  scope.spawn("remove former nodes",
+              io::every(timing_.cleanup_interval, [this] { return remove_former_nodes(); },
+                        {ports_.log, LogLevel::debug, "failed to remove the records of former nodes; retrying"}));
 }
 
 bool StatelessMember::is_registered() const {
@@ -56,9 +58,7 @@ bool StatelessMember::view_may_be_behind() {
 }
 
 io::Task<void> StatelessMember::registration_loop() {
-  while (true) {
-    auto slept = co_await io::sleep_for(registration_check_interval);
-    if (!slept) co_return;
+  while (co_await io::sleep_for(registration_check_interval)) {
     if (record_.has_unpublished_settings() && is_registered()) {
       const auto published =
           co_await record_.publish_settings(ports_.catalog, ports_.members.self().value(), lease_->id());
@@ -92,17 +92,6 @@ io::Task<Result<void>> StatelessMember::remove_former_nodes() {
   catalog::Planner plan = [due](const catalog::Planning& planning) { return plan_remove_former_nodes(planning, due); };
   HANSA_CO_CHECK(co_await ports_.catalog.submit(std::move(plan), catalog::Weight::heavy));
   co_return Result<void>{};
-}
-
-io::Task<void> StatelessMember::cleanup_loop() {
-  while (true) {
-    auto slept = co_await io::sleep_for(timing_.cleanup_interval);
-    if (!slept) co_return;
-    const auto done = co_await remove_former_nodes();
-    if (done) continue;
-    if (done.error().code == ErrorCode::cancelled) co_return;
-    ports_.log.debug("failed to remove the records of former nodes; retrying", {{"error", done.error().message}});
-  }
 }
 
 }  // namespace hansa::cluster

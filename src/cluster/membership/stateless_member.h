@@ -61,7 +61,6 @@ class StatelessMember {
   bool view_may_be_behind();
   io::Task<void> registration_loop();
   io::Task<Result<void>> remove_former_nodes();
-  io::Task<void> cleanup_loop();
 
   const Ports ports_;
   OwnRecord record_;

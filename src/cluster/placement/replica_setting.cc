@@ -73,7 +73,7 @@ std::string ReplicaSetting::problem() const {
 }
 
 io::Task<void> ReplicaSetting::loop() {
-  while (true) {
+  do {
     const auto applied = co_await apply_configured();
     {
       // Any other error is an outage of the metadata store, which the status reports anyway.
@@ -81,9 +81,7 @@ io::Task<void> ReplicaSetting::loop() {
       const MutexLock guard(mutex_);
       problem_ = refused ? "cluster.replicas is not in effect: " + applied.error().message : "";
     }
-    const auto slept = co_await io::sleep_for(replica_setting_interval);
-    if (!slept) co_return;
-  }
+  } while (co_await io::sleep_for(replica_setting_interval));
 }
 
 io::Task<Result<void>> ReplicaSetting::apply_configured() {

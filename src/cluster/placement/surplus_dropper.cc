@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <map>
 
-#include "base/io/wait.h"
+#include "base/io/every.h"
 #include "cluster/placement/drop_rule.h"
 
 namespace hansa::cluster {
@@ -29,14 +29,8 @@ void SurplusDropper::note_receipt(const oci::Digest& digest) {
 }
 
 io::Task<void> SurplusDropper::loop() {
-  while (true) {
-    const auto done = co_await round();
-    if (!done && done.error().code == ErrorCode::cancelled) co_return;
-    if (!done)
-      ports_.replication.log.warn("failed to drop surplus replicas; retrying", {{"error", done.error().message}});
-    auto slept = co_await io::sleep_for(drop_round_interval);
-    if (!slept) co_return;
-  }
+  return io::every(io::now_and_after(drop_round_interval), [this] { return round(); },
+                   {ports_.replication.log, LogLevel::warn, "failed to drop surplus replicas; retrying"});
 }
 
 io::Task<Result<void>> SurplusDropper::round() {

@@ -79,16 +79,13 @@ io::Task<void> RemoteBlobs::maintain_copies() {
   while (!has_copies) {
     const auto placement = ports_.selector.placement();
     if (placement && (*placement)->is_partial()) break;
-    const auto slept = co_await io::sleep_for(copy_maintenance_interval);
-    if (!slept) co_return;
+    if (!co_await io::sleep_for(copy_maintenance_interval)) co_return;
   }
   co_await cache_.load();
   loaded_ = true;
   const io::Duration idle_period = options_.copies.idle_time / 2;
   io::MonotonicTime evicted_at = ports_.cache.clock.monotonic() + -idle_period;
-  while (true) {
-    const auto slept = co_await io::sleep_for(std::min(copy_maintenance_interval, idle_period));
-    if (!slept) co_return;
+  while (co_await io::sleep_for(std::min(copy_maintenance_interval, idle_period))) {
     if (cache_.index().files() == 0) continue;
     co_await cache_.free_disk();
     if (ports_.cache.clock.monotonic() - evicted_at < idle_period) continue;

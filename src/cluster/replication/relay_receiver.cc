@@ -3,6 +3,7 @@
 #include <cstring>
 #include <nlohmann/json.hpp>
 
+#include "base/io/every.h"
 #include "base/io/stall_timeout.h"
 #include "cluster/json_fields.h"
 #include "cluster/replication/blob_transfer.h"
@@ -321,11 +322,7 @@ io::Task<void> Relays::expire() {
 }
 
 io::Task<void> Relays::expire_loop() {
-  while (true) {
-    auto slept = co_await io::sleep_for(expire_interval);
-    if (!slept) co_return;
-    co_await expire();
-  }
+  return io::every(expire_interval, [this] { return expire(); });
 }
 
 }  // namespace hansa::cluster

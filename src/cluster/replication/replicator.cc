@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "base/io/wait.h"
+#include "base/io/every.h"
 #include "base/mutant.h"
 
 namespace hansa::cluster {
@@ -122,16 +122,16 @@ void Replicator::update_progress() {
 }
 
 io::Task<void> Replicator::loop() {
-  while (true) {
+  const auto step = [this]() -> io::Task<Result<void>> {
     auto done = co_await round();
-    if (!done && done.error().code == ErrorCode::cancelled) co_return;
-    if (!done)
-      ports_.log.warn("failed to advance the replication watermark; retrying", {{"error", done.error().message}});
+    if (!done && done.error().code == ErrorCode::cancelled) co_return done;
     start_backfills();
     update_progress();
-    auto slept = co_await io::sleep_for(done ? round_interval : publish_interval);
-    if (!slept) co_return;
-  }
+    co_return done;
+  };
+  return io::every(
+      io::now_and_after(round_interval), step,
+      {ports_.log, LogLevel::warn, "failed to advance the replication watermark; retrying", publish_interval});
 }
 
 io::Task<Result<void>> Replicator::round() {

@@ -43,7 +43,7 @@ void ClientUrlMonitor::run(io::TaskScope& scope, UrlProber& prober) {
 }
 
 io::Task<void> ClientUrlMonitor::discover(io::TaskScope& scope, UrlProber& prober) {
-  while (true) {
+  do {
     for (const auto& member : ports_.members.members()) {
       const std::string& url = member.record.addresses.client;
       if (!is_current(member.id, url)) continue;
@@ -55,9 +55,7 @@ io::Task<void> ClientUrlMonitor::discover(io::TaskScope& scope, UrlProber& probe
       }
       scope.spawn("probe a client URL", watch(member.id, url, prober));
     }
-    auto slept = co_await io::sleep_for(heartbeat_interval);
-    if (!slept) co_return;
-  }
+  } while (co_await io::sleep_for(heartbeat_interval));
 }
 
 // The only member of a cluster is not probed, because no client is redirected to it.

@@ -29,8 +29,7 @@ io::Task<void> BlobCounter::loop() {
     for (io::Duration waited{}; waited < pause; waited += min_count_pause) {
       // The loss of a member may make blobs unavailable, which the operator must learn soon.
       if (waited > took && down_() != counted_down_) break;
-      auto slept = co_await io::sleep_for(min_count_pause);
-      if (!slept) co_return;
+      if (!co_await io::sleep_for(min_count_pause)) co_return;
     }
   }
 }

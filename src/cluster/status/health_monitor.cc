@@ -52,8 +52,7 @@ std::shared_ptr<const Condition> HealthMonitor::condition() const {
 io::Task<void> HealthMonitor::loop(io::TaskScope& scope) {
   while (true) {
     const io::Duration step = was_ready_ || uptime_ >= early_health_time ? health_round : early_health_round;
-    auto slept = co_await io::sleep_for(step);
-    if (!slept) co_return;
+    if (!co_await io::sleep_for(step)) co_return;
     round(scope, step);
   }
 }

@@ -4,7 +4,7 @@
 #include <string>
 #include <utility>
 
-#include "base/io/wait.h"
+#include "base/io/every.h"
 #include "catalog/jobs/task_leader.h"
 #include "extensions/accounts/account_edit.h"
 #include "extensions/accounts/times.h"
@@ -52,14 +52,8 @@ Result<catalog::Plan> plan_remove_obsolete(const catalog::Planning& planning, co
 }  // namespace
 
 io::Task<void> Housekeeping::run() {
-  while (true) {
-    const auto slept = co_await io::sleep_for(housekeeping_interval);
-    if (!slept) co_return;
-    const auto done = co_await run_once();
-    if (!done && done.error().code != ErrorCode::cancelled) {
-      log_.warn("failed to maintain sessions and keys", {{"error", done.error().message}});
-    }
-  }
+  return io::every(housekeeping_interval, [this] { return run_once(); },
+                   {log_, LogLevel::warn, "failed to maintain sessions and keys"});
 }
 
 io::Task<Result<void>> Housekeeping::run_once() {

@@ -48,9 +48,7 @@ io::Task<Result<void>> DestinationLock::check() {
 }
 
 io::Task<void> DestinationLock::beat() {
-  for (std::uint64_t count = 1;; ++count) {
-    const auto slept = co_await io::sleep_for(beat_interval);
-    if (!slept) co_return;
+  for (std::uint64_t count = 1; co_await io::sleep_for(beat_interval); ++count) {
     // If the writes keep failing, check() reports the consequence.
     const auto written = co_await put_text(storage_, key_ + beat_suffix, std::to_string(count));
     static_cast<void>(written.has_value());

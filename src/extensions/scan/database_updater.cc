@@ -3,7 +3,7 @@
 #include <chrono>
 #include <utility>
 
-#include "base/io/wait.h"
+#include "base/io/every.h"
 #include "catalog/internal_repository.h"
 #include "catalog/jobs/task_leader.h"
 #include "extensions/scan/database_format.h"
@@ -125,13 +125,9 @@ io::Task<Result<void>> DatabaseUpdater::update(catalog::TaskLeadership leadershi
 }
 
 io::Task<void> run_updates(const Ports& ports, std::span<DatabaseUpdater> updaters) {
-  while (true) {
-    const auto done = co_await update_due_databases(ports, updaters);
-    if (!done && done.error().code == ErrorCode::cancelled) co_return;
-    if (!done) ports.log.warn("failed to check the trivy databases", {{"error", done.error().message}});
-    const auto slept = co_await io::sleep_for(done ? update_poll_interval : update_error_delay);
-    if (!slept) co_return;
-  }
+  return io::every(io::now_and_after(update_poll_interval),
+                   [&ports, updaters] { return update_due_databases(ports, updaters); },
+                   {ports.log, LogLevel::warn, "failed to check the trivy databases", update_error_delay});
 }
 
 }  // namespace hansa::scan

@@ -49,8 +49,7 @@ io::Task<http::Response> Startup::handle_early(http::Request& request) {
     response = probe_response(503, explanation() + "\n");
   } else {
     while (!finished_ && !abandoned_ && clock_.monotonic() - began_ < startup_grace) {
-      auto slept = co_await io::sleep_for(startup_poll_interval);
-      if (!slept) break;
+      if (!co_await io::sleep_for(startup_poll_interval)) break;
     }
     if (finished_) co_return co_await handler_(request);
     response = error_response(make_error(ErrorCode::unavailable, explanation()));

@@ -1,6 +1,6 @@
 #include "host/node/data_directory.h"
 
-#include "base/io/wait.h"
+#include "base/io/every.h"
 #include "base/oci/digest.h"
 #include "host/node/reserve.h"
 
@@ -81,18 +81,14 @@ Result<void> DataDirectory::check() const {
 
 io::Task<void> DataDirectory::watch() {
   constexpr io::Duration check_interval = std::chrono::seconds(5);
-  while (true) {
-    auto check_once = [this]() -> Result<void> {
-      if (!in_place() || settings_.reserve == 0 || reserve_gone_) return {};
-      return keep_reserve(disk_, settings_.root, settings_.reserve);
-    };
-    const auto kept = co_await io::blocking(io::Pool::maintenance, std::move(check_once));
-    if (!kept)
-      log_.warn("failed to create the disk space reserve; the node may be unable to restart on a full disk",
-                {{"error", kept.error().message}});
-    auto slept = co_await io::sleep_for(check_interval);
-    if (!slept) co_return;
-  }
+  const auto check_once = [this]() -> Result<void> {
+    if (!in_place() || settings_.reserve == 0 || reserve_gone_) return {};
+    return keep_reserve(disk_, settings_.root, settings_.reserve);
+  };
+  return io::every(io::now_and_after(check_interval),
+                   [check_once] { return io::blocking(io::Pool::maintenance, check_once); },
+                   {log_, LogLevel::warn,
+                    "failed to create the disk space reserve; the node may be unable to restart on a full disk"});
 }
 
 void DataDirectory::leave_empty_log() {

@@ -84,8 +84,7 @@ io::Task<void> DiskNode::register_after_outage() {
     if (done.error().code == ErrorCode::cancelled) co_return;
     if (!is_outage(done.error())) co_return options_.cluster->on_refusal(done.error());
     cluster_->release_lease();  // The attempt may have registered after all.
-    const auto slept = co_await io::sleep_for(late_registration_delay);
-    if (!slept) co_return;
+    if (!co_await io::sleep_for(late_registration_delay)) co_return;
   }
   ports_.log.info("registered with the cluster after the outage; accepting writes");
   run_jobs();

@@ -1,6 +1,6 @@
 #include "host/node/drain_driver.h"
 
-#include "base/io/wait.h"
+#include "base/io/every.h"
 
 namespace hansa::node {
 namespace {
@@ -10,11 +10,7 @@ constexpr io::Duration drain_poll_interval = std::chrono::milliseconds(500);
 }  // namespace
 
 io::Task<void> DrainDriver::run() {
-  while (true) {
-    co_await step();
-    const auto slept = co_await io::sleep_for(drain_poll_interval);
-    if (!slept) co_return;
-  }
+  return io::every(io::now_and_after(drain_poll_interval), [this] { return step(); });
 }
 
 Result<std::optional<catalog::Stored<catalog::NodeRecord>>> DrainDriver::own_record() const {

@@ -1,6 +1,6 @@
 #include "host/node/traffic_watch.h"
 
-#include "base/io/wait.h"
+#include "base/io/every.h"
 
 namespace hansa::node {
 
@@ -18,11 +18,7 @@ void TrafficWatch::sample() {
 }
 
 io::Task<void> TrafficWatch::loop() {
-  while (true) {
-    sample();
-    auto slept = co_await io::sleep_for(traffic_sample_interval);
-    if (!slept) co_return;
-  }
+  return io::every(io::now_and_after(traffic_sample_interval), [this] { sample(); });
 }
 
 }  // namespace hansa::node

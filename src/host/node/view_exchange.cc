@@ -8,7 +8,7 @@
 #include <set>
 #include <vector>
 
-#include "base/io/wait.h"
+#include "base/io/every.h"
 #include "cluster/membership/scaling.h"
 #include "store/meta/sqlite/replica.h"
 
@@ -215,15 +215,8 @@ io::Task<Result<io::PeerResponse>> ViewExchange::answer_part(io::PeerRequest req
 }
 
 io::Task<void> ViewExchange::compare_loop() {
-  while (true) {
-    auto slept = co_await io::sleep_for(compare_views_every);
-    if (!slept) co_return;
-    auto compared = co_await compare();
-    if (compared) continue;
-    if (compared.error().code == ErrorCode::cancelled) co_return;
-    log_.warn("failed to compare this node's view of the metadata with its peers",
-              {{"error", compared.error().message}});
-  }
+  return io::every(compare_views_every, [this] { return compare(); },
+                   {log_, LogLevel::warn, "failed to compare this node's view of the metadata with its peers"});
 }
 
 io::Task<Result<meta::ViewSums>> ViewExchange::ask(io::NodeId peer, std::string question) {

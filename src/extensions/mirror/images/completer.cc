@@ -5,6 +5,8 @@
 #include <utility>
 #include <vector>
 
+#include "base/io/every.h"
+
 namespace hansa::mirror {
 namespace {
 
@@ -18,10 +20,8 @@ std::string key_of(const catalog::IncompleteId& id) {
 }  // namespace
 
 io::Task<void> Completer::run() {
-  do {
-    const auto scanned = co_await scan();
-    if (!scanned) context_.ports.log.debug("failed to list incomplete manifests", {{"error", scanned.error().message}});
-  } while (co_await io::sleep_for(interval_));
+  return io::every(io::now_and_after(interval_), [this] { return scan(); },
+                   {context_.ports.log, LogLevel::debug, "failed to list incomplete manifests"});
 }
 
 io::Task<Result<void>> Completer::scan() {

@@ -68,8 +68,7 @@ io::Task<Result<void>> Evictor::pause(io::Duration duration) {
 
 io::Task<void> Evictor::run(io::Duration interval) {
   while (true) {
-    const auto slept = co_await pause(std::max(interval, pause_per_scan_time * std::exchange(scan_time_, {})));
-    if (!slept) break;
+    if (!co_await pause(std::max(interval, pause_per_scan_time * std::exchange(scan_time_, {})))) break;
     const auto done = co_await round();
     if (!done && done.error().code == ErrorCode::cancelled) break;
     if (!done) ports_.log.warn("failed to enforce the size limit of the mirror", {{"error", done.error().message}});

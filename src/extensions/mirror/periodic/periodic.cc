@@ -71,14 +71,12 @@ class PeriodicService final : public Periodic {
 
   io::Task<void> supervise() {
     std::shared_ptr<const Upstreams> current;
-    while (true) {
+    do {
       const std::shared_ptr<const Upstreams> upstreams = ports_.upstreams();
       if (upstreams != current) co_await replace_workers(upstreams);
       current = upstreams;
       sample_peers();
-      const auto slept = co_await io::sleep_for(check_interval);
-      if (!slept) break;
-    }
+    } while (co_await io::sleep_for(check_interval));
     co_await replace_workers(nullptr);
   }
 

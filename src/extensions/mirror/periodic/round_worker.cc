@@ -22,9 +22,7 @@ std::size_t first_shard(const Shards& shards) {
 
 io::Task<void> RoundWorker::run() {
   io::Duration pause = check_interval;
-  while (true) {
-    const auto slept = co_await io::sleep_for(pause);
-    if (!slept) co_return;
+  while (co_await io::sleep_for(pause)) {
     const auto done = co_await step();
     if (!done && done.error().code != ErrorCode::cancelled) {
       ports_.log.warn("failed to continue the periodic sync",

@@ -113,15 +113,13 @@ io::Task<Result<void>> BucketNode::join_cluster() {
 }
 
 io::Task<void> BucketNode::join_after_outage() {
-  while (true) {
+  do {
     auto joined = co_await join_log();
     if (joined) joined = co_await group_->register_node(scope_);
     if (joined) co_return ports_.log.info("joined the cluster after the outage; accepting writes");
     if (joined.error().code == ErrorCode::cancelled) co_return;
     ports_.log.warn("failed to register this node; retrying", {{"error", joined.error().message}});
-    const auto slept = co_await io::sleep_for(late_join_retry_delay);
-    if (!slept) co_return;
-  }
+  } while (co_await io::sleep_for(late_join_retry_delay));
 }
 
 // The log refuses commits until its own next attempt, so an upload that notices the end of an outage first would fail.
@@ -129,8 +127,7 @@ io::Task<void> BucketNode::await_writable_log() {
   for (int poll = 0; log_store_ != nullptr && poll < max_log_recovery_polls; ++poll) {
     const auto admitted = co_await log_store_->lease({});  // Costs no request.
     if (admitted) co_return;
-    const auto slept = co_await io::sleep_for(log_recovery_poll);
-    if (!slept) co_return;
+    if (!co_await io::sleep_for(log_recovery_poll)) co_return;
   }
 }
 

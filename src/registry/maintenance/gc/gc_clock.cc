@@ -35,16 +35,14 @@ io::Task<void> GcClock::run() {
   while (true) {
     const io::Duration remaining = tick_length_ - elapsed_in_tick();
     if (remaining > io::Duration::zero()) {
-      auto slept = co_await io::sleep_for(remaining);
-      if (!slept) co_return;
+      if (!co_await io::sleep_for(remaining)) co_return;
       continue;  // A timer may fire slightly early.
     }
     Result<void> advanced;
     if (sync_with_newest_tick()) advanced = co_await advance();
     if (!advanced) {
       deps_.log.warn("failed to advance the GC clock; retrying", {{"error", advanced.error().message}});
-      auto slept = co_await io::sleep_for(std::chrono::seconds(1));
-      if (!slept) co_return;
+      if (!co_await io::sleep_for(std::chrono::seconds(1))) co_return;
       continue;
     }
     auto expired = co_await deps_.expire_uploads();

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <optional>
 
-#include "base/io/wait.h"
+#include "base/io/every.h"
 
 namespace hansa::maintenance {
 namespace {
@@ -15,16 +15,9 @@ constexpr std::size_t pulls_per_snapshot = 500;  // Keeps each read transaction 
 }  // namespace
 
 io::Task<void> PullRenewer::run() {
-  const io::Duration pause = std::min(tick_length(options_) / 2, longest_renewal_pause);
-  while (true) {
-    auto slept = co_await io::sleep_for(pause);
-    if (!slept) co_return;
-    auto renewed = co_await renew_due();
-    if (renewed) continue;
-    if (renewed.error().code == ErrorCode::cancelled) co_return;
-    deps_.log.debug("failed to protect recently pulled manifests from garbage collection; retrying",
-                    {{"error", renewed.error().message}});
-  }
+  return io::every(
+      std::min(tick_length(options_) / 2, longest_renewal_pause), [this] { return renew_due(); },
+      {deps_.log, LogLevel::debug, "failed to protect recently pulled manifests from garbage collection; retrying"});
 }
 
 io::Task<Result<void>> PullRenewer::renew_due() {

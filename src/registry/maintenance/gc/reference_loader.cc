@@ -17,9 +17,7 @@ io::Task<void> ReferenceLoader::run() {
   constexpr io::Duration poll_interval = std::chrono::seconds(1);
   constexpr io::Duration max_backoff = std::chrono::minutes(1);
   io::Duration pause = poll_interval;
-  while (true) {
-    auto slept = co_await io::sleep_for(pause);
-    if (!slept) co_return;
+  while (co_await io::sleep_for(pause)) {
     const auto failed = co_await load_all();
     if (!failed && failed.error().code == ErrorCode::cancelled) co_return;
     // Back off, so that a permanently lost body is not fetched and logged every second.

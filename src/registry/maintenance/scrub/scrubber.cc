@@ -26,9 +26,7 @@ Scrubber::Scrubber(Dependencies deps, const Options& options)
 
 io::Task<void> Scrubber::run() {
   io::Duration wait = first_wait(options_, options_.scrub_interval);
-  while (true) {
-    auto slept = co_await io::sleep_for(std::exchange(wait, options_.scrub_interval));
-    if (!slept) co_return;
+  while (co_await io::sleep_for(std::exchange(wait, options_.scrub_interval))) {
     const auto turn = co_await deps_.blobs.time_until_turn();
     if (!turn || *turn > io::Duration::zero()) {
       wait = turn.value_or(first_wait(options_, options_.scrub_interval));

@@ -4,7 +4,7 @@
 #include <limits>
 #include <utility>
 
-#include "base/io/wait.h"
+#include "base/io/every.h"
 #include "cluster/membership/scaling.h"
 
 namespace hansa::maintenance {
@@ -146,27 +146,17 @@ void Counters::run(io::TaskScope& scope) {
 }
 
 io::Task<void> Counters::flush_loop() {
-  while (true) {
-    auto slept = co_await io::sleep_for(pause_between_flushes(ports_.catalog));
-    if (!slept) co_return;
-    auto put = co_await flush();
-    if (put) continue;
-    if (put.error().code == ErrorCode::cancelled) co_return;
-    ports_.log.debug("failed to commit pull counts; retrying", {{"error", put.error().message}});
-  }
+  const io::OnFailure failure{ports_.log, LogLevel::debug, "failed to commit pull counts; retrying"};
+  while (co_await io::sleep_for(pause_between_flushes(ports_.catalog))) failure.report(co_await flush());
 }
 
 io::Task<void> Counters::fold_loop() {
-  io::Duration wait = idle_fold_interval;
-  while (true) {
-    auto slept = co_await io::sleep_for(wait);
-    if (!slept) co_return;
-    auto folded = co_await fold();
+  const io::OnFailure failure{ports_.log, LogLevel::debug,
+                              "failed to merge pull counts into repository statistics; retrying"};
+  for (io::Duration wait = idle_fold_interval; co_await io::sleep_for(wait);) {
+    const auto folded = co_await fold();
+    failure.report(folded);
     wait = folded && *folded ? fold_interval : idle_fold_interval;
-    if (folded) continue;
-    if (folded.error().code == ErrorCode::cancelled) co_return;
-    ports_.log.debug("failed to merge pull counts into repository statistics; retrying",
-                     {{"error", folded.error().message}});
   }
 }
 

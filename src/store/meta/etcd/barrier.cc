@@ -82,8 +82,7 @@ io::Task<void> EtcdStore::barrier_loop() {
     co_await linger(newest, round.last - round.first + 1);
     const io::Duration left = gap * static_cast<std::int64_t>(options_.members()) - (clock_.monotonic() - began);
     if (left <= io::Duration::zero()) continue;
-    auto slept = co_await io::sleep_for(left);
-    if (!slept) break;
+    if (!co_await io::sleep_for(left)) break;
   }
   waiting_.end(make_error(ErrorCode::unavailable, "this node is stopping"));
 }
@@ -101,9 +100,7 @@ io::Task<void> EtcdStore::linger(BarrierQueue::Ticket newest, std::size_t answer
 // Runs while there are waiters. A waiter whose deadline would pass before the next check expires at this one.
 io::Task<void> EtcdStore::expire_loop() {
   const io::Duration step = options_.barrier_deadline / expiry_checks_per_deadline;
-  while (waiting_.size() > 0) {
-    auto slept = co_await io::sleep_for(step);
-    if (!slept) break;
+  while (waiting_.size() > 0 && co_await io::sleep_for(step)) {
     waiting_.expire(clock_.monotonic() + step, progress_.state().loading ? view_loading_error() : view_lagging_error());
   }
   expiring_ = false;

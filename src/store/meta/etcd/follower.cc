@@ -95,8 +95,7 @@ io::Task<void> EtcdStore::follow_loop() {
       log_.debug("the etcd watch ended; reopening it", {{"error", ended.error().message}});
       if (watched_) endpoints_.fail_over(watched_);  // Has no effect if a failover has already happened.
     }
-    auto slept = co_await io::sleep_for(follow_pause);
-    if (!slept) co_return;
+    if (!co_await io::sleep_for(follow_pause)) co_return;
   }
 }
 

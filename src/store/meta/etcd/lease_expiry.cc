@@ -19,9 +19,7 @@ constexpr std::size_t max_keys_listed_at_once = 10;
 // An event counts as lost if a key is missing from etcd but unchanged in the view at two consecutive checks.
 io::Task<void> EtcdStore::lease_expiry_loop() {
   std::map<std::string, Revision> before;
-  while (true) {
-    auto slept = co_await io::sleep_for(expiry_check_interval);
-    if (!slept) co_return;
+  while (co_await io::sleep_for(expiry_check_interval)) {
     // The barrier rules out a view that is merely behind.
     auto passed = co_await barrier();
     auto ended = passed ? co_await find_expired_keys() : Result<std::map<std::string, Revision>>(passed.error());

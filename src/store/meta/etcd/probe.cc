@@ -100,8 +100,7 @@ io::Task<void> EtcdStore::probe_loop() {
       refusal_ = probed.error();
     }
     if (!probed) log_.debug("failed to probe the metadata store", {{"error", probed.error().message}});
-    auto slept = co_await wait_for_next_probe(probed.has_value());
-    if (!slept) co_return;
+    if (!co_await wait_for_next_probe(probed.has_value())) co_return;
   }
 }
 

@@ -181,8 +181,7 @@ io::Task<void> EtcdStore::close() {
   // Waits for pending revocations, so that released leases end now rather than after their TTL.
   co_await io::yield();
   for (int i = 0; i < max_polls && revoking_ > 0; ++i) {
-    auto slept = co_await io::sleep_for(poll_interval);
-    if (!slept) break;
+    if (!co_await io::sleep_for(poll_interval)) break;
   }
   closed_ = true;
   co_await scope_.close();

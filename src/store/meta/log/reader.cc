@@ -78,9 +78,7 @@ io::Task<void> Reader::read_with_long_limit() {
 }
 
 io::Task<void> Reader::verify_loop() {
-  while (!health_.stopped()) {
-    const auto slept = co_await io::sleep_for(timings_.verify_interval);
-    if (!slept) co_return;
+  while (!health_.stopped() && co_await io::sleep_for(timings_.verify_interval)) {
     if (health_.damage()) continue;
     const auto verified = co_await verify();
     if (verified) continue;
@@ -95,8 +93,7 @@ io::Task<void> Reader::expire_loop() {
   while (true) {
     // Waiters that arrive during a long round do not begin another, so this wait has a limit.
     if (waiting_.size() == 0) co_await round_began_.wait(timings_.barrier_deadline - step);
-    const auto slept = co_await io::sleep_for(step);
-    if (!slept) co_return;
+    if (!co_await io::sleep_for(step)) co_return;
     const Error slow = make_error(ErrorCode::timeout, "reading " + ports_.commit_log.location() + " takes too long");
     waiting_.expire(ports_.clock.monotonic() + step, view_.ready() ? slow : view_loading_error());
   }

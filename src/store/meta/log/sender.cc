@@ -89,8 +89,7 @@ io::Task<void> Sender::run() {
     if (view_.ready() && !health_.is_failing(Health::Access::read)) {
       health_.failed(Health::Access::write, began, sent.error());
     }
-    const auto slept = co_await io::sleep_for(backoff.next());
-    if (!slept) break;
+    if (!co_await io::sleep_for(backoff.next())) break;
   }
   close();
 }

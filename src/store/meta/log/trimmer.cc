@@ -32,9 +32,7 @@ bool Trimmer::is_responsible() const {
 
 io::Task<void> Trimmer::run() {
   io::Duration delay = options_.timings.poll_interval;
-  while (!health_.stopped()) {
-    const auto slept = co_await io::sleep_for(std::exchange(delay, options_.timings.poll_interval));
-    if (!slept) co_return;
+  while (!health_.stopped() && co_await io::sleep_for(std::exchange(delay, options_.timings.poll_interval))) {
     if (!is_responsible() || !health_.admit(Health::Access::write)) continue;
     const auto done = co_await work();
     if (done || done.error().code == ErrorCode::cancelled) continue;
