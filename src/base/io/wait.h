@@ -143,6 +143,13 @@ Task<Result<void>> sleep_for(Duration duration);
 // Lets other work on the executor run.
 Task<void> yield();
 
+// Runs `task` so that a cancellation of the caller does not reach it. The task must therefore limit its own time.
+template <class T>
+Task<T> uncancelled(Task<T> task) {
+  TaskContext own((co_await current_context()).executor());
+  co_return co_await std::move(task).in(own);
+}
+
 // Runs `task` and cancels it after `limit`. Always waits for the task to end. Returns its result, except that a
 // cancellation caused by the deadline becomes ErrorCode::timeout.
 template <class T>

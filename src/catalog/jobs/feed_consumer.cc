@@ -67,8 +67,7 @@ void FeedConsumer::receive(const meta::ChangeSet& changes) {
 void FeedConsumer::push(meta::Revision revision, std::vector<std::string> keys) {
   queued_keys_ += keys.size();
   queue_.push_back({.sequence = ++last_sequence_, .revision = revision, .keys = std::move(keys), .cursor = newest_});
-  if (waiter_) waiter_->complete(true);
-  waiter_.reset();
+  queued_.notify();
 }
 
 void FeedConsumer::request_rescan() {
@@ -104,22 +103,13 @@ bool FeedConsumer::has_processed(meta::Revision revision) const {
   return received_ >= revision && (queue_.empty() || queue_.front().revision > revision);
 }
 
-io::Task<Result<void>> FeedConsumer::next_item() {
-  auto arrival = io::wait_for<bool>([this](io::Completion<bool> completion) -> io::Work {
-    const MutexLock lock(mutex_);
-    if (!queue_.empty()) completion.complete(true);
-    waiter_ = completion;
-    return [completion] { completion.complete(false); };
-  });
-  const bool arrived = co_await arrival;
-  if (!arrived) co_return make_error(ErrorCode::cancelled, "cancelled while waiting for changes");
-  co_return Result<void>{};
-}
-
 io::Task<Result<void>> FeedConsumer::wait(io::Duration limit) {
-  auto waited = co_await io::with_deadline(limit, next_item());
-  if (!waited && waited.error().code == ErrorCode::timeout) co_return Result<void>{};
-  co_return waited;
+  const auto has_items = [this] {
+    mutex_.assume_held();
+    return !queue_.empty();
+  };
+  HANSA_CO_CHECK(co_await queued_.wait(has_items, limit));
+  co_return Result<void>{};
 }
 
 }  // namespace hansa::jobs

@@ -21,7 +21,7 @@
 #include <utility>
 #include <vector>
 
-#include "base/io/wait.h"
+#include "base/io/wakeup.h"
 #include "base/mutex.h"
 #include "store/meta/store.h"
 
@@ -71,7 +71,6 @@ class FeedConsumer {
   void receive(const meta::ChangeSet& changes);
   void push(meta::Revision revision, std::vector<std::string> keys) HANSA_REQUIRES(mutex_);
   void request_rescan() HANSA_REQUIRES(mutex_);
-  io::Task<Result<void>> next_item();
 
   meta::MetadataStore& store_;
   const Wanted wanted_;
@@ -83,7 +82,7 @@ class FeedConsumer {
   meta::Revision received_ HANSA_GUARDED_BY(mutex_) = 0;
   FeedCursor newest_ HANSA_GUARDED_BY(mutex_);
   bool verify_next_ HANSA_GUARDED_BY(mutex_) = false;  // The next change set must be the commit of `newest_`.
-  std::optional<io::Completion<bool>> waiter_ HANSA_GUARDED_BY(mutex_);
+  io::Condition queued_{mutex_, "changes"};
   // Declared last so that it is destroyed before the members that its listener uses.
   std::unique_ptr<meta::Subscription> subscription_;
 };

@@ -5,10 +5,8 @@
 
 #include <atomic>
 #include <cstdint>
-#include <map>
-#include <utility>
 
-#include "base/io/wait.h"
+#include "base/io/wakeup.h"
 #include "base/mutex.h"
 
 namespace hansa::read_lease {
@@ -16,20 +14,27 @@ namespace hansa::read_lease {
 class Level {
  public:
   std::uint64_t value() const { return value_; }
-  void set(std::uint64_t value);  // The value may also fall.
-  void increment();
+  // The value may also fall.
+  void set(std::uint64_t value) {
+    const MutexLock guard(mutex_);
+    value_ = value;
+    changed_.notify();
+  }
+  void increment() {
+    const MutexLock guard(mutex_);
+    ++value_;
+    changed_.notify();
+  }
   // Waits until the value is at least `target`. Returns false after `limit`. Fails with ErrorCode::cancelled.
-  io::Task<Result<bool>> wait(std::uint64_t target, io::Duration limit);
+  io::Task<Result<bool>> wait(std::uint64_t target, io::Duration limit) {
+    if (value_ >= target) co_return true;
+    co_return co_await changed_.wait([this, target] { return value_ >= target; }, limit);
+  }
 
  private:
-  void store(std::uint64_t value) HANSA_REQUIRES(mutex_);
-  io::Task<Result<void>> wait_without_limit(std::uint64_t target);
-
   std::atomic<std::uint64_t> value_ = 0;
   Mutex mutex_;
-  std::uint64_t last_waiter_ HANSA_GUARDED_BY(mutex_) = 0;
-  // By target and number of the waiter.
-  std::map<std::pair<std::uint64_t, std::uint64_t>, io::Completion<bool>> waiters_ HANSA_GUARDED_BY(mutex_);
+  io::Condition changed_{mutex_, "other nodes"};
 };
 
 }  // namespace hansa::read_lease

@@ -6,34 +6,22 @@
 
 namespace hansa::cluster {
 
-io::Task<bool> Pipe::wait(Waiter* waiter) {
-  auto waiting = io::wait_for<bool>([waiter](io::Completion<bool> done) -> io::Work {
-    *waiter = done;
-    return [done] { done.complete(false); };
-  });
-  co_return co_await waiting;
-}
-
-void Pipe::wake(Waiter& waiter) {
-  if (auto woken = std::exchange(waiter, std::nullopt)) woken->complete(true);
-}
-
 io::Task<bool> Pipe::write(ConstBytes bytes) {
   while (buffered_ >= capacity_ && !closed_) {
-    if (!co_await wait(&writer_)) co_return false;
+    if (!co_await writer_.wait()) co_return false;
   }
   if (closed_) co_return false;
   if (!bytes.empty()) {
     pieces_.emplace_back(bytes.begin(), bytes.end());
     buffered_ += bytes.size();
-    wake(reader_);
+    reader_.notify();
   }
   co_return true;
 }
 
 void Pipe::end() {
   ended_ = true;
-  wake(reader_);
+  reader_.notify();
 }
 
 void Pipe::close() {
@@ -41,13 +29,13 @@ void Pipe::close() {
   pieces_.clear();
   buffered_ = 0;
   at_ = 0;
-  wake(writer_);
-  wake(reader_);
+  writer_.notify();
+  reader_.notify();
 }
 
 io::Task<Result<std::size_t>> Pipe::read(Bytes out) {
   while (buffered_ == 0 && !ended_ && !closed_) {
-    if (!co_await wait(&reader_)) co_return make_error(ErrorCode::cancelled, "cancelled while reading from a pipe");
+    if (!co_await reader_.wait()) co_return make_error(ErrorCode::cancelled, "cancelled while reading from a pipe");
   }
   if (closed_) co_return make_error(ErrorCode::disconnected, "the pipe is closed");
   std::size_t copied = 0;
@@ -65,7 +53,7 @@ io::Task<Result<std::size_t>> Pipe::read(Bytes out) {
     }
   }
   taken_ += copied;
-  wake(writer_);
+  writer_.notify();
   co_return copied;
 }
 

@@ -14,7 +14,7 @@
 #include <vector>
 
 #include "base/io/byte_source.h"
-#include "base/io/wait.h"
+#include "base/io/wakeup.h"
 #include "store/blob/fetch/partial_blob.h"
 #include "store/blob/store.h"
 
@@ -48,10 +48,6 @@ class Pipe final : public Feed {
   bool starved() const override { return buffered_ == 0 && !ended_; }
 
  private:
-  using Waiter = std::optional<io::Completion<bool>>;
-  static io::Task<bool> wait(Waiter* waiter);
-  static void wake(Waiter& waiter);
-
   const std::size_t capacity_;
   std::deque<std::vector<std::byte>> pieces_;
   std::size_t at_ = 0;  // The read offset in the first piece.
@@ -59,8 +55,8 @@ class Pipe final : public Feed {
   std::uint64_t taken_ = 0;
   bool ended_ = false;
   bool closed_ = false;
-  Waiter reader_;
-  Waiter writer_;
+  io::Wakeup reader_;
+  io::Wakeup writer_;
 };
 
 class Follower final : public Feed {

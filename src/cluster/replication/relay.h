@@ -33,6 +33,7 @@
 #include "base/io/random.h"
 #include "base/io/scope.h"
 #include "base/io/wait.h"
+#include "base/io/wakeup.h"
 #include "base/log.h"
 #include "base/mutex.h"
 #include "catalog/records/records.h"
@@ -206,7 +207,6 @@ class Relays {
     // One task has exclusive use of this entry.
     bool busy = true;
     std::atomic<bool> interrupted = false;  // Set by take_over() to interrupt the running append.
-    std::vector<io::Completion<bool>> waiting;
     io::MonotonicTime used;
   };
 
@@ -217,7 +217,6 @@ class Relays {
   io::Task<Result<std::shared_ptr<Received>>> acquire(io::NodeId from, RelayedUpload upload, std::uint64_t offset);
   io::Task<Result<void>> create_staged_file(std::shared_ptr<Received> received, std::uint64_t offset);
   Result<std::shared_ptr<Received>> acquire_existing(const io::NodeId& from, const std::string& id);
-  io::Task<Result<void>> interrupt_and_wait(std::string id);
   io::Task<Result<void>> append_body(std::shared_ptr<Received> received, std::shared_ptr<io::ByteSource> body);
   void release(Received& received);
   void forget(const std::string& id);
@@ -230,6 +229,7 @@ class Relays {
   const RelayOptions options_;
   mutable Mutex mutex_;
   std::map<std::string, std::shared_ptr<Received>> received_ HANSA_GUARDED_BY(mutex_);  // By upload id.
+  io::Condition released_{mutex_, "a relay to stop"};  // An entry of received_ was released or removed.
   ConflictCheck conflict_check_;
   io::NodeId chosen_ HANSA_GUARDED_BY(mutex_);  // The peer of the most recent relay.
   io::MonotonicTime chosen_at_ HANSA_GUARDED_BY(mutex_);

@@ -177,28 +177,20 @@ Result<std::shared_ptr<Relays::Received>> Relays::acquire_existing(const io::Nod
 }
 
 void Relays::release(Received& received) {
-  std::vector<io::Completion<bool>> waiting;
-  {
-    const MutexLock guard(mutex_);
-    received.busy = false;
-    // The waiters are woken below or have timed out, so the next append must not be interrupted.
-    received.interrupted = false;
-    received.size = received.staged->size();
-    received.used = ports_.clock.monotonic();
-    waiting.swap(received.waiting);
-  }
-  for (const auto& one : waiting) one.complete(true);
+  const MutexLock guard(mutex_);
+  received.busy = false;
+  // The waiters are woken below or have timed out, so the next append must not be interrupted.
+  received.interrupted = false;
+  received.size = received.staged->size();
+  received.used = ports_.clock.monotonic();
+  released_.notify();
 }
 
 void Relays::forget(const std::string& id) {
-  std::shared_ptr<Received> removed;
-  {
-    const MutexLock guard(mutex_);
-    const auto known = received_.find(id);
-    removed = std::move(known->second);
-    received_.erase(known);
-  }
-  for (const auto& one : removed->waiting) one.complete(true);
+  std::shared_ptr<Received> removed;  // It is destroyed after the lock is released.
+  const MutexLock guard(mutex_);
+  removed = std::move(received_.extract(id).mapped());
+  released_.notify();
 }
 
 // The caller must have marked the entry busy.
@@ -223,6 +215,11 @@ io::Task<Result<void>> Relays::append_body(std::shared_ptr<Received> received, s
 }
 
 io::Task<Result<Relays::TakenUpload>> Relays::take_over(std::string id) {
+  const auto has_stopped = [this, &id] {
+    mutex_.assume_held();
+    const auto known = received_.find(id);
+    return known == received_.end() || !known->second->interrupted;
+  };
   while (true) {
     {
       const MutexLock guard(mutex_);
@@ -234,27 +231,10 @@ io::Task<Result<Relays::TakenUpload>> Relays::take_over(std::string id) {
         co_return TakenUpload{.staged = std::move(slot->staged),
                               .place = {slot.get(), [this, id](const void*) { forget(id); }}};
       }
+      slot->interrupted = true;  // Interrupts a running append.
     }
-    HANSA_CO_CHECK(co_await io::with_deadline(options_.take_over_timeout, interrupt_and_wait(id)));
+    HANSA_CO_CHECK(co_await io::with_deadline(options_.take_over_timeout, released_.wait(has_stopped)));
   }
-}
-
-// Interrupts a running append and waits until the entry is no longer busy.
-io::Task<Result<void>> Relays::interrupt_and_wait(std::string id) {
-  auto wait = io::wait_for<bool>([this, &id](io::Completion<bool> done) -> io::Work {
-    const MutexLock guard(mutex_);
-    const auto known = received_.find(id);
-    if (known == received_.end() || !known->second->busy) {
-      done.complete(true);
-      return nullptr;
-    }
-    known->second->interrupted = true;
-    known->second->waiting.push_back(done);
-    return [done] { done.complete(false); };
-  });
-  const bool done = co_await wait;
-  if (!done) co_return make_error(ErrorCode::cancelled, "cancelled while waiting for a relay to stop");
-  co_return Result<void>{};
 }
 
 // ---- Verb handlers ----------------------------------------------------------------------------------------------

@@ -18,10 +18,6 @@ Error probe_not_confirmed() {
   return make_error(ErrorCode::unavailable, "the member did not answer the probe as ready");
 }
 
-io::Work end_probe_wait_on_cancel(io::Completion<Result<void>> waiter) {
-  return [waiter] { waiter.complete(make_error(ErrorCode::cancelled, "cancelled while waiting for a probe")); };
-}
-
 }  // namespace
 
 ProbeVerdict judge_probe(const Result<ProbeAnswer>& answer, const io::NodeId& id, bool identifies) {
@@ -49,7 +45,7 @@ io::Task<void> ClientUrlMonitor::discover(io::TaskScope& scope, UrlProber& probe
       if (!is_current(member.id, url)) continue;
       {
         const MutexLock guard(mutex_);
-        const auto [entry, inserted] = targets_.try_emplace(member.id);
+        const auto [entry, inserted] = targets_.try_emplace(member.id, mutex_);
         if (!inserted) continue;
         entry->second.url = url;
       }
@@ -73,9 +69,8 @@ io::Task<void> ClientUrlMonitor::watch(io::NodeId id, std::string url, UrlProber
   const io::TaskContext& context = co_await io::current_context();
   while (!context.cancelled() && is_current(id, url)) {
     co_await probe_once(id, url, prober);
-    auto pause = wait_for_request(id);
     // Both a request and the deadline start the next probe.
-    [[maybe_unused]] const auto woken = co_await io::with_deadline(pause_after_probe(id), std::move(pause));
+    [[maybe_unused]] const auto woken = co_await wait_for_request(id, pause_after_probe(id));
   }
   const MutexLock guard(mutex_);
   for (const Waiter& waiter : targets_.at(id).waiters) waiter.complete(probe_not_confirmed());
@@ -151,15 +146,10 @@ io::Duration ClientUrlMonitor::pause_after_probe(const io::NodeId& id) const {
   return probe_interval + added + added * part / (4 * probe_pause_steps);
 }
 
-io::Task<Result<void>> ClientUrlMonitor::wait_for_request(io::NodeId id) {
-  auto wait = io::wait_for<Result<void>>([this, &id](Waiter wake) -> io::Work {
-    const MutexLock guard(mutex_);
-    Target& target = targets_.at(id);
-    if (!target.waiters.empty()) wake.complete({});
-    target.wake = wake;
-    return end_probe_wait_on_cancel(std::move(wake));
-  });
-  co_return co_await wait;
+io::Task<Result<bool>> ClientUrlMonitor::wait_for_request(const io::NodeId& id, io::Duration limit) {
+  const MutexLock guard(mutex_);  // The wait begins only when the task is awaited.
+  Target& target = targets_.at(id);
+  return target.requested.wait([&target] { return !target.waiters.empty(); }, limit);
 }
 
 io::Task<Result<void>> ClientUrlMonitor::wait_for_probe(io::NodeId id, std::string url) {
@@ -171,8 +161,8 @@ io::Task<Result<void>> ClientUrlMonitor::wait_for_probe(io::NodeId id, std::stri
       return nullptr;
     }
     target->second.waiters.push_back(waiter);
-    if (target->second.wake) target->second.wake->complete({});
-    return end_probe_wait_on_cancel(std::move(waiter));
+    target->second.requested.notify();
+    return [waiter] { waiter.complete(make_error(ErrorCode::cancelled, "cancelled while waiting for a probe")); };
   });
   co_return co_await wait;
 }

@@ -13,7 +13,7 @@
 #include <string>
 #include <vector>
 
-#include "base/io/wait.h"
+#include "base/io/wakeup.h"
 #include "base/log.h"
 #include "base/mutex.h"
 #include "cluster/membership/heartbeat_monitor.h"
@@ -66,6 +66,7 @@ class ClientUrlMonitor {
  private:
   using Waiter = io::Completion<Result<void>>;
   struct Target {
+    explicit Target(Mutex& mutex) : requested(mutex, "the next probe") {}
     std::string url;
     bool ready = false;
     std::optional<io::MonotonicTime> probing_since;
@@ -73,13 +74,13 @@ class ClientUrlMonitor {
     std::size_t failures = 0;     // Consecutive failed probes while the member responded to heartbeats.
     std::string failure;          // The reason for the last of them.
     std::vector<Waiter> waiters;  // Requests that wait for the next probe.
-    std::optional<Waiter> wake;   // Ends the pause between two probes.
+    io::Condition requested;      // Ends the pause between two probes.
     bool reported() const { return failures >= probe_failures_to_report; }
   };
   io::Task<void> discover(io::TaskScope& scope, UrlProber& prober);
   io::Task<void> watch(io::NodeId id, std::string url, UrlProber& prober);
   io::Task<void> probe_once(io::NodeId id, std::string url, UrlProber& prober);
-  io::Task<Result<void>> wait_for_request(io::NodeId id);
+  io::Task<Result<bool>> wait_for_request(const io::NodeId& id, io::Duration limit);
   io::Task<Result<void>> wait_for_probe(io::NodeId id, std::string url);
   void record(const io::NodeId& id, const ProbeVerdict& verdict, bool member_responds);
   io::Duration pause_after_probe(const io::NodeId& id) const;

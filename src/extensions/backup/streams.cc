@@ -64,9 +64,7 @@ io::Task<Result<std::size_t>> VerifiedStream::read_and_hash(Bytes out) {
 }
 
 io::Task<void> clean_up(io::Task<Result<void>> cleanup) {
-  io::TaskContext& caller = co_await io::current_context();
-  io::TaskContext own(caller.executor());
-  const auto done = co_await io::with_deadline(cleanup_limit, std::move(cleanup)).in(own);
+  const auto done = co_await io::uncancelled(io::with_deadline(cleanup_limit, std::move(cleanup)));
   static_cast<void>(done.has_value());
 }
 

@@ -36,7 +36,7 @@ io::Task<void> SinkWorker::run() {
   while (!context.cancelled()) {
     const std::optional<Position> position = backlog_.next(sink_);
     if (!position) {
-      co_await wait_for_records();
+      co_await grown_.wait();
       continue;
     }
     const auto delivered = co_await deliver_record(*position);
@@ -44,19 +44,6 @@ io::Task<void> SinkWorker::run() {
     if (delivered && backlog_.contains(*position)) backlog_.set_delivered(sink_, *position);
     if (!delivered) static_cast<void>(co_await io::sleep_for(first_retry_delay));
   }
-}
-
-void SinkWorker::wake() {
-  if (waiter_) waiter_->complete(true);
-  waiter_.reset();
-}
-
-io::Task<void> SinkWorker::wait_for_records() {
-  auto woken = io::wait_for<bool>([this](io::Completion<bool> completion) -> io::Work {
-    waiter_ = completion;
-    return [completion] { completion.complete(false); };
-  });
-  co_await woken;
 }
 
 io::Task<Result<void>> SinkWorker::deliver_record(Position position) {

@@ -6,10 +6,9 @@
 
 #include <chrono>
 #include <cstddef>
-#include <optional>
 
 #include "base/io/log_rate_limiter.h"
-#include "base/io/wait.h"
+#include "base/io/wakeup.h"
 #include "extensions/events/backlog.h"
 #include "extensions/events/delivery.h"
 
@@ -31,10 +30,9 @@ class SinkWorker {
   // Runs until it is cancelled.
   io::Task<void> run();
   // Reports that the backlog has grown.
-  void wake();
+  void wake() { grown_.notify(); }
 
  private:
-  io::Task<void> wait_for_records();
   io::Task<Result<void>> deliver_record(Position position);
   // These two fail only with ErrorCode::cancelled.
   io::Task<Result<void>> load_manifest(Record& record);
@@ -44,7 +42,7 @@ class SinkWorker {
   Backlog& backlog_;
   const std::size_t sink_;
   SinkStatistics& statistics_;
-  std::optional<io::Completion<bool>> waiter_;
+  io::Wakeup grown_;
   io::LogRateLimiter failure_log_;
   io::LogRateLimiter refusal_log_;
 };

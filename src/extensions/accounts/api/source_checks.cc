@@ -111,8 +111,7 @@ io::Task<Result<Presence>> SourceChecks::ask_provider(std::string user, std::str
     co_return stored_presence(record.binding_of(origin), since_ms);
   }
   // A client that leaves must not make this node lose the provider's new token. Each step has its own time limit.
-  io::TaskContext uncancelled((co_await io::current_context()).executor(), nullptr);
-  co_return co_await use_token(user, origin, *std::move(reserved)).in(uncancelled);
+  co_return co_await io::uncancelled(use_token(user, origin, *std::move(reserved)));
 }
 
 io::Task<Result<Presence>> SourceChecks::use_token(const std::string& user, const std::string& origin,

@@ -9,9 +9,8 @@
 #include <memory>
 #include <optional>
 #include <utility>
-#include <vector>
 
-#include "base/io/wait.h"
+#include "base/io/wakeup.h"
 #include "base/mutex.h"
 #include "store/blob/fetch/partial_blob.h"
 
@@ -59,28 +58,23 @@ class Arrival {
 
   // Waits for `stage` or a later one. Fails only with ErrorCode::cancelled.
   io::Task<Result<State>> wait(Stage stage) {
-    auto reached = io::wait_for<bool>([this, stage](io::Completion<bool> done) -> io::Work {
-      const MutexLock guard(mutex_);
-      waiters_.emplace_back(stage, done);
-      advance(state_.stage);
-      return [done] { done.complete(false); };
-    });
-    if (!co_await reached) co_return make_error(ErrorCode::cancelled, "cancelled while a blob was being mirrored");
+    const auto is_reached = [this, stage] {
+      mutex_.assume_held();
+      return state_.stage >= stage;
+    };
+    HANSA_CO_CHECK(co_await advanced_.wait(is_reached));
     co_return state();
   }
 
  private:
   void advance(Stage stage) HANSA_REQUIRES(mutex_) {
     state_.stage = stage;
-    std::erase_if(waiters_, [stage](const auto& waiter) {
-      if (waiter.first <= stage) waiter.second.complete(true);
-      return waiter.second.is_done();
-    });
+    advanced_.notify();
   }
 
   mutable Mutex mutex_;
   State state_ HANSA_GUARDED_BY(mutex_);
-  std::vector<std::pair<Stage, io::Completion<bool>>> waiters_ HANSA_GUARDED_BY(mutex_);
+  io::Condition advanced_{mutex_, "a blob that is being mirrored"};
 };
 
 }  // namespace hansa::mirror

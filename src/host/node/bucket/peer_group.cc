@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "base/io/wait.h"
+#include "base/io/wakeup.h"
 
 namespace hansa::node {
 
@@ -23,10 +23,11 @@ class PeerGroup::RunningRequests {
     const MutexLock guard(mutex_);
     closed_ = true;
   }
-  void when_idle(io::Completion<bool> done) {
-    const MutexLock guard(mutex_);
-    if (running_ == 0) done.complete(true);
-    idle_ = std::move(done);
+  io::Task<Result<void>> until_idle() {
+    return left_.wait([this] {
+      mutex_.assume_held();
+      return running_ == 0;
+    });
   }
 
  private:
@@ -37,13 +38,14 @@ class PeerGroup::RunningRequests {
   }
   void leave() {
     const MutexLock guard(mutex_);
-    if (--running_ == 0 && idle_) idle_->complete(true);
+    --running_;
+    left_.notify();
   }
 
   Mutex mutex_;
   bool closed_ HANSA_GUARDED_BY(mutex_) = false;
   std::size_t running_ HANSA_GUARDED_BY(mutex_) = 0;
-  std::optional<io::Completion<bool>> idle_ HANSA_GUARDED_BY(mutex_);
+  io::Condition left_{mutex_, "the requests of peers"};
 };
 
 Result<std::unique_ptr<PeerGroup>> PeerGroup::open(Parts parts, catalog::NodeRecord record) {
@@ -128,11 +130,7 @@ void PeerGroup::stop_serving() {
 }
 
 io::Task<void> PeerGroup::await_requests() {
-  auto idle = io::wait_for<bool>([this](io::Completion<bool> done) -> io::Work {
-    requests_->when_idle(std::move(done));
-    return nullptr;
-  });
-  co_await idle;
+  [[maybe_unused]] const auto idle = co_await io::uncancelled(requests_->until_idle());
 }
 
 cluster::MemberLoad PeerGroup::sample_load() const {

@@ -12,38 +12,17 @@ Error fetch_interrupted() {
 
 }  // namespace
 
-// Also drops the waiters that were cancelled.
-std::vector<io::Completion<bool>> PartialBlob::take_ready_waiters() {
-  std::vector<io::Completion<bool>> ready;
-  std::erase_if(waiters_, [this, &ready](const Waiter& waiter) {
-    mutex_.assume_held();
-    if (waiter.completion.is_done()) return true;
-    if (!ended_ && available(waiter.limit) <= waiter.offset) return false;
-    ready.push_back(waiter.completion);
-    return true;
-  });
-  return ready;
-}
-
 void PartialBlob::advance(std::uint64_t written) {
-  std::vector<io::Completion<bool>> ready;
-  {
-    const MutexLock guard(mutex_);
-    written_ = std::max(written_, written);
-    ready = take_ready_waiters();
-  }
-  for (const auto& completion : ready) completion.complete(true);
+  const MutexLock guard(mutex_);
+  written_ = std::max(written_, written);
+  advanced_.notify();
 }
 
 void PartialBlob::end(bool verified) {
-  std::vector<io::Completion<bool>> ready;
-  {
-    const MutexLock guard(mutex_);
-    ended_ = true;
-    verified_ = verified_ || verified;
-    ready = take_ready_waiters();
-  }
-  for (const auto& completion : ready) completion.complete(true);
+  const MutexLock guard(mutex_);
+  ended_ = true;
+  verified_ = verified_ || verified;
+  advanced_.notify();
 }
 
 bool PartialBlob::is_verified() const {
@@ -65,24 +44,16 @@ io::Task<Result<std::uint64_t>> PartialBlob::wait_for_releasable(std::uint64_t o
 }
 
 io::Task<Result<std::uint64_t>> PartialBlob::wait_beyond(std::uint64_t offset, Limit limit) {
+  const auto has_arrived = [this, offset, limit] {
+    mutex_.assume_held();
+    return available(limit) > offset || ended_;
+  };
   while (true) {
     {
       const MutexLock guard(mutex_);
-      const std::uint64_t bytes = available(limit);
-      if (bytes > offset || ended_) co_return bytes;
+      if (has_arrived()) co_return available(limit);
     }
-    auto wait = io::wait_for<bool>([this, offset, limit](io::Completion<bool> done) -> io::Work {
-      {
-        const MutexLock guard(mutex_);
-        if (available(limit) <= offset && !ended_) {
-          waiters_.push_back({.offset = offset, .limit = limit, .completion = done});
-          return [done] { done.complete(false); };
-        }
-      }
-      done.complete(true);
-      return nullptr;
-    });
-    if (!co_await wait) co_return make_error(ErrorCode::cancelled, "cancelled while waiting for more bytes of a blob");
+    HANSA_CO_CHECK(co_await advanced_.wait(has_arrived));
   }
 }
 

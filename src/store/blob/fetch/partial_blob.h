@@ -9,9 +9,8 @@
 #include <memory>
 #include <string>
 #include <utility>
-#include <vector>
 
-#include "base/io/wait.h"
+#include "base/io/wakeup.h"
 #include "base/mutex.h"
 #include "store/blob/store.h"
 
@@ -44,13 +43,7 @@ class PartialBlob {
 
  private:
   enum class Limit : std::uint8_t { written, releasable };
-  struct Waiter {
-    std::uint64_t offset = 0;
-    Limit limit = Limit::written;
-    io::Completion<bool> completion;
-  };
   std::uint64_t available(Limit limit) const HANSA_REQUIRES(mutex_);
-  std::vector<io::Completion<bool>> take_ready_waiters() HANSA_REQUIRES(mutex_);
   io::Task<Result<std::uint64_t>> wait_beyond(std::uint64_t offset, Limit limit);
 
   const std::string staged_id_;
@@ -59,7 +52,7 @@ class PartialBlob {
   std::uint64_t written_ HANSA_GUARDED_BY(mutex_) = 0;
   bool ended_ HANSA_GUARDED_BY(mutex_) = false;
   bool verified_ HANSA_GUARDED_BY(mutex_) = false;
-  std::vector<Waiter> waiters_ HANSA_GUARDED_BY(mutex_);
+  io::Condition advanced_{mutex_, "more bytes of a blob"};
 };
 
 // Reads a PartialBlob for a client. verify() and read() wait until the requested bytes may be released. They fail with

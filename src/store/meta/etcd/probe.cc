@@ -30,7 +30,6 @@ bool is_refusal(const Error& error) {
 }  // namespace
 
 void EtcdStore::set_reachable(bool reachable) {
-  std::vector<io::Completion<Result<bool>>> waiting;
   bool changed = false;
   {
     const MutexLock guard(health_mutex_);
@@ -41,22 +40,18 @@ void EtcdStore::set_reachable(bool reachable) {
     } else if (!unreachable_since_) {
       unreachable_since_ = clock_.boot();
     }
-    if (reachable) waiting.swap(wait_reachable_);
     if (reachable) refusal_.reset();
-    if (!reachable && probe_wakeup_) waiting.push_back(*std::exchange(probe_wakeup_, std::nullopt));
+    if (!reachable) probe_requested_ = true;
+    health_changed_.notify();
   }
-  for (const auto& one : waiting) one.complete(true);
   if (changed && reachable) log_.info("the metadata store is reachable");
   if (changed && !reachable) log_.warn("the metadata store is unreachable");
 }
 
 void EtcdStore::wake_probe() {
-  std::optional<io::Completion<Result<bool>>> wakeup;
-  {
-    const MutexLock guard(health_mutex_);
-    wakeup.swap(probe_wakeup_);
-  }
-  if (wakeup) wakeup->complete(true);
+  const MutexLock guard(health_mutex_);
+  probe_requested_ = true;
+  health_changed_.notify();
 }
 
 std::optional<Result<void>> EtcdStore::known_availability() const {
@@ -73,20 +68,12 @@ std::optional<Result<void>> EtcdStore::known_availability() const {
 
 io::Task<Result<void>> EtcdStore::wait_until_available() {
   if (auto known = known_availability()) co_return *std::move(known);
-  auto wait = io::wait_for<Result<bool>>([this](io::Completion<Result<bool>> done) -> io::Work {
-    const MutexLock guard(health_mutex_);
-    if (health_.reachable) {
-      done.complete(true);
-      return nullptr;
-    }
-    std::erase_if(wait_reachable_, [](const auto& one) { return one.is_done(); });
-    wait_reachable_.push_back(done);
-    return [done] { done.complete(make_error(ErrorCode::cancelled, "the wait for the metadata was cancelled")); };
-  });
-  auto waiting = [](auto waited) -> io::Task<Result<bool>> { co_return co_await waited; };
-  auto reached = co_await io::with_deadline(options_.fast_fail, waiting(std::move(wait)));
+  const auto is_reachable = [this] {
+    health_mutex_.assume_held();
+    return health_.reachable;
+  };
+  HANSA_CO_TRY(const bool reached, co_await health_changed_.wait(is_reachable, options_.fast_fail));
   if (reached) co_return Result<void>{};
-  if (reached.error().code == ErrorCode::cancelled) co_return std::move(reached).error();
   co_return make_error(ErrorCode::unavailable, "the metadata store is unreachable; try again later");
 }
 
@@ -107,16 +94,16 @@ io::Task<void> EtcdStore::probe_loop() {
 // The interval is long while etcd is healthy. A failed barrier or commit ends it early.
 io::Task<Result<void>> EtcdStore::wait_for_next_probe(bool healthy) {
   if (healthy) {
-    auto wait = io::wait_for<Result<bool>>([this](io::Completion<Result<bool>> done) -> io::Work {
+    {
       const MutexLock guard(health_mutex_);
-      if (!health_.reachable) done.complete(true);
-      probe_wakeup_ = done;
-      return [done] { done.complete(make_error(ErrorCode::cancelled, "the wait for the next probe was cancelled")); };
-    });
-    auto waiting = [](auto waited) -> io::Task<Result<bool>> { co_return co_await waited; };
-    auto woken = co_await io::with_deadline(healthy_probe_interval, waiting(std::move(wait)));
-    if (!woken && woken.error().code == ErrorCode::timeout) co_return Result<void>{};
-    if (!woken) co_return std::move(woken).error();
+      probe_requested_ = !health_.reachable;
+    }
+    const auto is_requested = [this] {
+      health_mutex_.assume_held();
+      return probe_requested_;
+    };
+    HANSA_CO_TRY(const bool requested, co_await health_changed_.wait(is_requested, healthy_probe_interval));
+    if (!requested) co_return Result<void>{};
   }
   co_return co_await io::sleep_for(options_.probe_interval);
 }

@@ -10,6 +10,7 @@
 #include "base/io/log_rate_limiter.h"
 #include "base/io/scope.h"
 #include "base/io/wait.h"
+#include "base/io/wakeup.h"
 #include "base/mutex.h"
 #include "store/meta/etcd/commit_batcher.h"
 #include "store/meta/etcd/endpoints.h"
@@ -189,8 +190,8 @@ class EtcdStore final : public Store {
   std::string persisted_alarm_ HANSA_GUARDED_BY(health_mutex_);
   std::uint64_t alarms_raised_ HANSA_GUARDED_BY(health_mutex_) = 0;
   std::optional<io::BootTime> unreachable_since_ HANSA_GUARDED_BY(health_mutex_);
-  std::vector<io::Completion<Result<bool>>> wait_reachable_ HANSA_GUARDED_BY(health_mutex_);
-  std::optional<io::Completion<Result<bool>>> probe_wakeup_ HANSA_GUARDED_BY(health_mutex_);
+  bool probe_requested_ HANSA_GUARDED_BY(health_mutex_) = false;
+  io::Condition health_changed_{health_mutex_, "the metadata store"};  // For `reachable` and probe_requested_.
   // Set if etcd cannot be used at all, because it is too old or rejects the credentials.
   std::optional<Error> refusal_ HANSA_GUARDED_BY(health_mutex_);
   io::LogRateLimiter write_error_log_;  // Used only on the executor.

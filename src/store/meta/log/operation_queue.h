@@ -45,7 +45,7 @@ using QueuedOperations = std::vector<std::shared_ptr<QueuedOperation>>;
 class OperationQueue {
  public:
   // `wakeup` is notified of every urgent operation.
-  OperationQueue(Wakeup& wakeup, std::size_t limit) : wakeup_(wakeup), limit_(limit) {}
+  OperationQueue(io::Wakeup& wakeup, std::size_t limit) : wakeup_(wakeup), limit_(limit) {}
 
   // Queues the operation and waits for its outcome, with the meaning that it has for MetadataStore::commit().
   io::Task<Result<CommitOutcome>> submit(Operation operation, io::Duration deadline);
@@ -60,7 +60,7 @@ class OperationQueue {
  private:
   Result<void> push(std::shared_ptr<QueuedOperation> operation);
 
-  Wakeup& wakeup_;
+  io::Wakeup& wakeup_;
   const std::size_t limit_;
   mutable Mutex mutex_;
   std::deque<std::shared_ptr<QueuedOperation>> queue_ HANSA_GUARDED_BY(mutex_);

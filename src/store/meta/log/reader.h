@@ -93,8 +93,8 @@ class Reader {
   LogClient& client_;
   View& view_;
   BarrierQueue waiting_;
-  Wakeup wakeup_;
-  Wakeup round_began_;
+  io::Wakeup wakeup_;
+  io::Wakeup round_began_;
   std::uint64_t rounds_ = 0;  // The number of successful rounds.
   std::uint64_t expected_ = 0;
   std::uint64_t expected_trim_point_ = 0;

@@ -55,7 +55,7 @@ class Rescuer {
 
   const Parts parts_;
   io::Semaphore inspecting_{"inspections of the commit log", 1};
-  Wakeup wakeup_;
+  io::Wakeup wakeup_;
   std::uint64_t probed_ = 0;  // In a log that cannot be listed, the next inspection reads the entries after this one.
   bool woken_ = false;
   bool found_loss_ = false;  // And it is not repaired yet.

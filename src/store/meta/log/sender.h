@@ -57,7 +57,7 @@ class Sender {
   Reader& reader_;
   Writer& writer_;
   PeerExchange& peers_;
-  Wakeup wakeup_;
+  io::Wakeup wakeup_;
   OperationQueue queue_;
   const std::shared_ptr<LocalLeases> leases_;
   ExpiryTimers timers_;

@@ -296,7 +296,7 @@ class LogStore final : public Store {
 
   BarrierQueue started_;  // The callers of ready().
   BarrierQueue joined_;   // The callers of join().
-  Wakeup may_join_;
+  io::Wakeup may_join_;
   std::shared_ptr<const Peers> members_;  // The argument of join().
   std::atomic<Progress> progress_ = Progress::none;
   std::atomic<Phase> phase_ = Phase::starting;

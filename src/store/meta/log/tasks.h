@@ -4,34 +4,17 @@
 #include <algorithm>
 #include <functional>
 #include <memory>
-#include <optional>
 #include <utility>
 #include <vector>
 
 #include "base/io/scope.h"
-#include "base/io/wait.h"
-#include "base/mutex.h"
+#include "base/io/wakeup.h"
 
 namespace hansa::meta::log {
 
 inline Error stopping_error() {
   return make_error(ErrorCode::unavailable, "this node is stopping");
 }
-
-// Wakes one task. A notification is remembered until the task waits.
-//
-// Thread safety: notify() may be called from any thread.
-class Wakeup {
- public:
-  void notify();
-  // Returns after a notification, after `limit` or on cancellation.
-  io::Task<void> wait(io::Duration limit);
-
- private:
-  Mutex mutex_;
-  bool notified_ HANSA_GUARDED_BY(mutex_) = false;
-  std::optional<io::Completion<bool>> waiter_ HANSA_GUARDED_BY(mutex_);
-};
 
 // Delays that double from `first` up to eight times that value.
 class Backoff {

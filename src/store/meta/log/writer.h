@@ -46,7 +46,7 @@ class Writer {
   View& view_;
   Reader& reader_;
   std::deque<Queued> queue_;
-  Wakeup wakeup_;
+  io::Wakeup wakeup_;
   io::MonotonicTime last_append_ended_;
   io::Duration last_append_took_{};
   // The slot after which the writer last found no entry, and when that read began.
