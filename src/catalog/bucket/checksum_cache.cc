@@ -31,25 +31,9 @@ class HashedBlob final : public blob::StagedBlob {
 
 }  // namespace
 
-ChecksumCache::Sums ChecksumCache::find(const oci::Digest& digest) {
-  const MutexLock guard(mutex_);
-  const auto found = entries_.find(digest);
-  if (found == entries_.end()) return nullptr;
-  oldest_first_.splice(oldest_first_.end(), oldest_first_, found->second);
-  return found->second->second;
-}
-
 ChecksumCache::Sums ChecksumCache::insert(const oci::Digest& digest, ChunkSums sums) {
   auto shared = std::make_shared<const ChunkSums>(std::move(sums));
-  const MutexLock guard(mutex_);
-  if (entries_.contains(digest)) return shared;
-  entries_.emplace(digest, oldest_first_.emplace(oldest_first_.end(), digest, shared));
-  memory_ += memory_of(*shared);
-  while (memory_ > max_checksum_memory && oldest_first_.size() > 1) {
-    memory_ -= memory_of(*oldest_first_.front().second);
-    entries_.erase(oldest_first_.front().first);
-    oldest_first_.pop_front();
-  }
+  sums_.put(digest, shared, memory_of(*shared));
   return shared;
 }
 

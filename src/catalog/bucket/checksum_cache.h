@@ -4,13 +4,10 @@
 #pragma once
 
 #include <cstddef>
-#include <list>
 #include <memory>
 #include <string>
-#include <unordered_map>
-#include <utility>
 
-#include "base/mutex.h"
+#include "base/lru.h"
 #include "catalog/bucket/checksums.h"
 #include "store/blob/fetch/fetcher.h"
 
@@ -23,7 +20,8 @@ class ChecksumCache final : public blob::FetchStore {
  public:
   using Sums = std::shared_ptr<const ChunkSums>;
 
-  Sums find(const oci::Digest& digest);  // Returns null if the digest is not known.
+  // Returns null if the digest is not known.
+  Sums find(const oci::Digest& digest) { return sums_.find(digest); }
   Sums insert(const oci::Digest& digest, ChunkSums sums);
 
   io::Task<bool> contains(oci::Digest digest) override { co_return find(digest) != nullptr; }
@@ -36,12 +34,7 @@ class ChecksumCache final : public blob::FetchStore {
   io::Task<Result<std::shared_ptr<blob::StagedReader>>> read_staged(std::string id) override;
 
  private:
-  using List = std::list<std::pair<oci::Digest, Sums>>;
-
-  Mutex mutex_;
-  List oldest_first_ HANSA_GUARDED_BY(mutex_);
-  std::unordered_map<oci::Digest, List::iterator> entries_ HANSA_GUARDED_BY(mutex_);
-  std::size_t memory_ HANSA_GUARDED_BY(mutex_) = 0;
+  LruCache<oci::Digest, const ChunkSums> sums_{{.weight = max_checksum_memory, .keep_oversized = true}};
 };
 
 }  // namespace hansa::bucket

@@ -66,7 +66,7 @@ class Downloader {
   io::Semaphore large_fills_{"fetching large blobs from the bucket", max_large_fills};
   io::Semaphore small_fills_{"fetching small blobs from the bucket", max_small_fills};
   io::Semaphore background_fills_{"filling the cache in the background", max_background_fills};
-  blob::MemoryBudget direct_memory_{"blobs read from the bucket without the cache", max_direct_memory};
+  ResourceBudget direct_memory_{"blobs read from the bucket without the cache", max_direct_memory};
 };
 
 }  // namespace hansa::bucket

@@ -23,7 +23,7 @@ std::optional<std::uint64_t> part_size(std::uint32_t number, std::uint64_t first
   return first_size << std::min(max_doublings, (number - equal_parts - 1) / parts_per_doubling + 1);
 }
 
-PartBuffer::PartBuffer(PartMemory& owner, std::size_t capacity, blob::MemoryBudget::Reservation reservation)
+PartBuffer::PartBuffer(PartMemory& owner, std::size_t capacity, ResourceBudget::Handle reservation)
     : owner_(owner), capacity_(capacity), reservation_(std::move(reservation)), bytes_(owner.take_bytes(capacity)) {}
 
 PartBuffer::~PartBuffer() {
@@ -67,7 +67,7 @@ io::Task<Result<std::shared_ptr<PartBuffer>>> PartMemory::allocate_for_loading(s
   co_return std::make_shared<PartBuffer>(*this, capacity, std::make_shared<io::Semaphore::Permit>(std::move(permit)));
 }
 
-blob::MemoryBudget::Reservation PartMemory::try_keep_idle(const PartBuffer& buffer) {
+ResourceBudget::Handle PartMemory::try_keep_idle(const PartBuffer& buffer) {
   return idle_.reserve(buffer.capacity()).value_or(nullptr);
 }
 

@@ -36,7 +36,7 @@ class PartMemory;
 
 class PartBuffer {
  public:
-  PartBuffer(PartMemory& owner, std::size_t capacity, blob::MemoryBudget::Reservation reservation);
+  PartBuffer(PartMemory& owner, std::size_t capacity, ResourceBudget::Handle reservation);
   ~PartBuffer();
   PartBuffer(const PartBuffer&) = delete;
   PartBuffer& operator=(const PartBuffer&) = delete;
@@ -54,7 +54,7 @@ class PartBuffer {
  private:
   PartMemory& owner_;
   const std::size_t capacity_;
-  const blob::MemoryBudget::Reservation reservation_;
+  const ResourceBudget::Handle reservation_;
   std::shared_ptr<std::string> bytes_;
   std::size_t size_ = 0;
 };
@@ -68,7 +68,7 @@ class PartMemory {
   // Waits for a buffer that the caller fills from a file and holds only while it hashes or sends the content.
   io::Task<Result<std::shared_ptr<PartBuffer>>> allocate_for_loading(std::size_t capacity);
   // Permits a buffer to stay allocated between requests. Returns null if too many already do.
-  blob::MemoryBudget::Reservation try_keep_idle(const PartBuffer& buffer);
+  ResourceBudget::Handle try_keep_idle(const PartBuffer& buffer);
 
  private:
   friend class PartBuffer;
@@ -76,8 +76,8 @@ class PartMemory {
   void give_back(std::shared_ptr<std::string> bytes, std::size_t capacity);
 
   const UploadOptions options_;
-  blob::MemoryBudget receiving_;
-  blob::MemoryBudget idle_;
+  ResourceBudget receiving_;
+  ResourceBudget idle_;
   io::Semaphore loaded_{"sending parts of uploads to the bucket", max_loaded_parts};
   io::Semaphore loaded_large_{"sending parts of very large uploads to the bucket", max_loaded_large_parts};
   Mutex mutex_;

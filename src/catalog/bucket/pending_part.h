@@ -41,7 +41,7 @@ class PendingPart {
   Environment& environment_;
   PartMemory& memory_;
   std::shared_ptr<PartBuffer> buffer_;  // At most one of buffer_ and file_ is set.
-  blob::MemoryBudget::Reservation idle_;
+  ResourceBudget::Handle idle_;
   std::unique_ptr<io::File> file_;
   std::uint64_t file_size_ = 0;
   std::uint32_t file_sum_ = 0;  // CRC32C. The content may have been hashed before it was written to the file.

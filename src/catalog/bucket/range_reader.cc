@@ -17,8 +17,7 @@ constexpr std::uint64_t read_ahead_growth = 4;
 }  // namespace
 
 RangeReader::RangeReader(object_store::ObjectStore& store, Object object, std::shared_ptr<const ChunkSums> sums,
-                         Span expected, std::atomic<std::uint64_t>& downloaded_bytes,
-                         blob::MemoryBudget::Reservation memory)
+                         Span expected, std::atomic<std::uint64_t>& downloaded_bytes, ResourceBudget::Handle memory)
     : store_(store),
       object_(std::move(object)),
       sums_(std::move(sums)),

@@ -29,7 +29,7 @@ class RangeReader final : public blob::BlobReader {
  public:
   // One request covers `expected`. Reads outside it request more and more at a time while they are sequential.
   RangeReader(object_store::ObjectStore& store, Object object, std::shared_ptr<const ChunkSums> sums, Span expected,
-              std::atomic<std::uint64_t>& downloaded_bytes, blob::MemoryBudget::Reservation memory);
+              std::atomic<std::uint64_t>& downloaded_bytes, ResourceBudget::Handle memory);
 
   // Reads and verifies the chunks from the one that contains `offset` on, as far as the buffer allows.
   io::Task<Result<void>> load(std::uint64_t offset);
@@ -48,7 +48,7 @@ class RangeReader final : public blob::BlobReader {
   const std::shared_ptr<const ChunkSums> sums_;
   const Span expected_;
   std::atomic<std::uint64_t>& downloaded_bytes_;
-  const blob::MemoryBudget::Reservation memory_;
+  const ResourceBudget::Handle memory_;
   std::optional<ObjectSource> source_;
   std::uint64_t read_ahead_ = 0;
   std::vector<std::byte> buffer_;

@@ -9,7 +9,7 @@
 namespace hansa::cluster {
 
 io::Task<Result<std::shared_ptr<blob::PassThroughReader>>> PassThroughFetcher::open_at(
-    io::NodeId source, oci::Digest digest, blob::MemoryBudget::Reservation reservation) {
+    io::NodeId source, oci::Digest digest, ResourceBudget::Handle reservation) {
   auto response = co_await call_peer(ports_.peers, options_.request_timeout, std::move(source), "blob.get",
                                      wire::encode_get_arguments(digest, 0, {}));
   if (!response) co_return blob::as_origin_error(response.error());

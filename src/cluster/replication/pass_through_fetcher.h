@@ -39,13 +39,13 @@ class PassThroughFetcher {
 
  private:
   io::Task<Result<std::shared_ptr<blob::PassThroughReader>>> open_at(io::NodeId source, oci::Digest digest,
-                                                                     blob::MemoryBudget::Reservation reservation);
+                                                                     ResourceBudget::Handle reservation);
 
   const ReplicationPorts ports_;
   const ReplicationOptions options_;
   PeerSelector& selector_;
-  blob::MemoryBudget memory_{"blobs buffered in memory while the disk is full", max_uncached_memory};
-  blob::MemoryBudget streams_{"large blobs streamed from peers while the disk is full", max_pass_through_streams};
+  ResourceBudget memory_{"blobs buffered in memory while the disk is full", max_uncached_memory};
+  ResourceBudget streams_{"large blobs streamed from peers while the disk is full", max_pass_through_streams};
 };
 
 }  // namespace hansa::cluster

@@ -1,6 +1,5 @@
 #include "extensions/trust/evidence_cache.h"
 
-#include <iterator>
 #include <utility>
 #include <variant>
 
@@ -23,34 +22,10 @@ std::size_t memory_of(const Evidence& evidence) {
 
 }  // namespace
 
-std::shared_ptr<const Examined> EvidenceCache::find(std::string_view key) {
-  const MutexLock lock(mutex_);
-  const auto found = index_.find(key);
-  if (found == index_.end()) return nullptr;
-  newest_first_.splice(newest_first_.begin(), newest_first_, found->second);
-  return found->second->examined;
-}
-
 void EvidenceCache::put(std::string key, std::shared_ptr<const Examined> examined) {
   std::size_t bytes = cache_entry_overhead + key.capacity();
   for (const Evidence& evidence : examined->evidence) bytes += memory_of(evidence);
-  const MutexLock lock(mutex_);
-  if (const auto found = index_.find(key); found != index_.end()) erase(found->second);
-  newest_first_.push_front({.key = std::move(key), .examined = std::move(examined), .bytes = bytes});
-  index_.emplace(newest_first_.front().key, newest_first_.begin());
-  bytes_ += bytes;
-  while (bytes_ > max_bytes_) erase(std::prev(newest_first_.end()));
-}
-
-std::size_t EvidenceCache::bytes() const {
-  const MutexLock lock(mutex_);
-  return bytes_;
-}
-
-void EvidenceCache::erase(std::list<Entry>::iterator entry) {
-  bytes_ -= entry->bytes;
-  index_.erase(entry->key);
-  newest_first_.erase(entry);
+  entries_.put(std::move(key), std::move(examined), bytes);
 }
 
 }  // namespace hansa::trust

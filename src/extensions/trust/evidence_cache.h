@@ -5,14 +5,11 @@
 #pragma once
 
 #include <cstddef>
-#include <list>
 #include <memory>
 #include <string>
-#include <string_view>
-#include <unordered_map>
 #include <vector>
 
-#include "base/mutex.h"
+#include "base/lru.h"
 #include "extensions/trust/claims.h"
 #include "extensions/trust/judge.h"
 
@@ -27,25 +24,15 @@ struct Examined {
 
 class EvidenceCache {
  public:
-  explicit EvidenceCache(std::size_t max_bytes) : max_bytes_(max_bytes) {}
+  explicit EvidenceCache(std::size_t max_bytes) : entries_({.weight = max_bytes}) {}
 
-  std::shared_ptr<const Examined> find(std::string_view key);  // Returns null if there is no entry.
+  // Returns null if there is no entry.
+  std::shared_ptr<const Examined> find(const std::string& key) { return entries_.find(key); }
   void put(std::string key, std::shared_ptr<const Examined> examined);
-  std::size_t bytes() const;
+  std::size_t bytes() const { return entries_.weight(); }
 
  private:
-  struct Entry {
-    std::string key;
-    std::shared_ptr<const Examined> examined;
-    std::size_t bytes = 0;
-  };
-  void erase(std::list<Entry>::iterator entry) HANSA_REQUIRES(mutex_);
-
-  const std::size_t max_bytes_;
-  mutable Mutex mutex_;
-  std::list<Entry> newest_first_ HANSA_GUARDED_BY(mutex_);
-  std::unordered_map<std::string_view, std::list<Entry>::iterator> index_ HANSA_GUARDED_BY(mutex_);
-  std::size_t bytes_ HANSA_GUARDED_BY(mutex_) = 0;
+  LruCache<std::string, const Examined> entries_;
 };
 
 }  // namespace hansa::trust

@@ -64,7 +64,7 @@ class ResumingBody final : public io::ByteSource {
 class ReportingReader final : public blob::BlobReader {
  public:
   ReportingReader(const oci::Digest& digest, std::uint64_t size, std::shared_ptr<ResumingBody> body,
-                  blob::MemoryBudget::Reservation reservation)
+                  ResourceBudget::Handle reservation)
       : body_(std::move(body)), reader_(digest, size, body_, pass_through_timeout, std::move(reservation)) {}
 
   std::uint64_t size() const override { return reader_.size(); }
@@ -135,7 +135,7 @@ io::Task<Result<void>> BlobSource::recover(Error error, blob::FetchStatus) {
 
 io::Task<Result<std::shared_ptr<blob::BlobReader>>> pass_through(std::unique_ptr<blob::BlobOrigin> origin,
                                                                  oci::Digest digest,
-                                                                 blob::MemoryBudget::Reservation reservation) {
+                                                                 ResourceBudget::Handle reservation) {
   const auto body = std::make_shared<ResumingBody>(std::move(origin));
   HANSA_CO_TRY(const std::uint64_t size, co_await body->connect());
   co_return std::make_shared<ReportingReader>(digest, size, body, std::move(reservation));

@@ -63,6 +63,6 @@ class BlobSource final : public blob::BlobOrigin {
 // does. Fails if no source begins a transfer.
 io::Task<Result<std::shared_ptr<blob::BlobReader>>> pass_through(std::unique_ptr<blob::BlobOrigin> origin,
                                                                  oci::Digest digest,
-                                                                 blob::MemoryBudget::Reservation reservation);
+                                                                 ResourceBudget::Handle reservation);
 
 }  // namespace hansa::cache

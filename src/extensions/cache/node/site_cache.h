@@ -54,7 +54,7 @@ class SiteCache {
   // Downloads from peers wait for those from store nodes, so the two must not share their permits (T8).
   io::Semaphore store_fills_{"downloading blobs from the store nodes", max_fills};
   io::Semaphore peer_fills_{"downloading blobs from other cache nodes", max_fills};
-  blob::MemoryBudget pass_throughs_{"blobs that pass through without being stored", max_pass_throughs};
+  ResourceBudget pass_throughs_{"blobs that pass through without being stored", max_pass_throughs};
 };
 
 }  // namespace hansa::cache

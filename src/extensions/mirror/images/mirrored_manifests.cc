@@ -67,9 +67,9 @@ io::Task<Result<Document>> parse_document(oci::Digest digest, std::string media_
 io::Task<Result<Document>> MirroredManifests::fetch(Target target, oci::Reference reference) {
   HANSA_CO_TRY(auto fetched, co_await target.client().get_manifest(target.source, reference));
   context_.count(target.name(), &Counters::fetched_bytes, fetched.body.size());
-  ByteBudget::Reservation reservation;
+  ResourceBudget::Handle reservation;
   if (fetched.body.size() > catalog::max_incomplete_body) {
-    reservation = held_.reserve(target.name(), fetched.body.size());
+    reservation = held_.reserve(fetched.body.size(), 0, target.name()).value_or(nullptr);
     if (!reservation) {
       co_return make_error(ErrorCode::too_many, Subject::manifest,
                            "too many large manifests of " + target.name() + " are being mirrored; try again later");

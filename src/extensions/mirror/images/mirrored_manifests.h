@@ -14,9 +14,9 @@
 #include <string>
 #include <vector>
 
+#include "base/resource_budget.h"
 #include "catalog/plan/plan_mirror.h"
 #include "extensions/mirror/blobs/mirrored_blobs.h"
-#include "extensions/mirror/images/byte_budget.h"
 
 namespace hansa::mirror {
 
@@ -30,7 +30,7 @@ struct Document {
   oci::Digest digest;
   std::shared_ptr<const std::string> body;
   std::shared_ptr<const oci::Manifest> manifest;
-  ByteBudget::Reservation reservation = nullptr;
+  ResourceBudget::Handle reservation = nullptr;
 };
 io::Task<Result<Document>> parse_document(oci::Digest digest, std::string media_type, std::string body);
 
@@ -65,7 +65,7 @@ class MirroredManifests {
 
   Context& context_;
   MirroredBlobs& blobs_;
-  ByteBudget held_{max_held_manifest_bytes};
+  ResourceBudget held_{"large manifests", ResourceBudget::no_total_limit, PerClientQuota(max_held_manifest_bytes)};
 };
 
 }  // namespace hansa::mirror

@@ -14,9 +14,9 @@ constexpr io::Duration max_report_wait = std::chrono::seconds(30);
 }  // namespace
 
 io::Task<Result<std::shared_ptr<const Report>>> ReportReader::read(Content report) {
-  if (auto cached = find(report.digest)) co_return cached;
+  if (auto cached = recent_.find(report.digest)) co_return cached;
   HANSA_CO_TRY(const auto permit, co_await loads_.take(max_report_wait));
-  if (auto cached = find(report.digest)) co_return cached;
+  if (auto cached = recent_.find(report.digest)) co_return cached;
   auto stored = co_await read_whole_blob(plane_, catalog::internal_repository(), report.digest, max_report_bytes);
   // A caller must not take a lost report for a missing image.
   if (!stored && stored.error().code == ErrorCode::not_found) {
@@ -26,29 +26,8 @@ io::Task<Result<std::shared_ptr<const Report>>> ReportReader::read(Content repor
   auto decode = [&stored] { return decode_report(*stored); };
   HANSA_CO_TRY(Report decoded, co_await io::blocking(io::Pool::metadata, std::move(decode)));
   auto shared = std::make_shared<const Report>(std::move(decoded));
-  remember({report, shared});
+  recent_.put(report.digest, shared, report.size);
   co_return shared;
-}
-
-std::shared_ptr<const Report> ReportReader::find(const oci::Digest& digest) {
-  const MutexLock lock(mutex_);
-  const auto found = by_digest_.find(digest);
-  if (found == by_digest_.end()) return nullptr;
-  recent_.splice(recent_.begin(), recent_, found->second);
-  return found->second->report;
-}
-
-void ReportReader::remember(Entry entry) {
-  const MutexLock lock(mutex_);
-  if (entry.content.size > cache_bytes_ || by_digest_.contains(entry.content.digest)) return;
-  bytes_ += entry.content.size;
-  recent_.push_front(std::move(entry));
-  by_digest_.emplace(recent_.front().content.digest, recent_.begin());
-  while (bytes_ > cache_bytes_) {
-    bytes_ -= recent_.back().content.size;
-    by_digest_.erase(recent_.back().content.digest);
-    recent_.pop_back();
-  }
 }
 
 }  // namespace hansa::scan

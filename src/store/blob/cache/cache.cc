@@ -61,7 +61,7 @@ class Cache::NewFile {
     if (const auto replaced = cache_.index_.commit(entry)) cache_.remove_file(*replaced);
     auto blob = std::make_shared<disk::OpenBlob>(digest, std::move(file_), entry.size, std::move(sums));
     blob->mark_verified(cache_.ports_.clock.boot());
-    cache_.open_files_.insert(std::move(blob));
+    cache_.open_files_.insert(blob);
     return {};
   }
 

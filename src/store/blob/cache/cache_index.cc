@@ -55,22 +55,22 @@ std::vector<CacheEntry> CacheIndex::load(std::vector<CacheEntry> entries) {
 
 bool CacheIndex::contains(const oci::Digest& digest) const {
   const MutexLock guard(mutex_);
-  return entries_.contains(digest);
+  return entries_.peek(digest) != nullptr;
 }
 
 std::optional<CacheEntry> CacheIndex::use(const oci::Digest& digest) {
   const MutexLock guard(mutex_);
-  const auto found = entries_.find(digest);
-  if (found == entries_.end()) return std::nullopt;
-  oldest_first_.splice(oldest_first_.end(), oldest_first_, found->second);
-  found->second->idle = false;
-  return *found->second;
+  CacheEntry* found = entries_.use(digest);
+  if (found == nullptr) return std::nullopt;
+  found->idle = false;
+  return *found;
 }
 
 std::optional<std::vector<CacheEntry>> CacheIndex::reserve(std::uint64_t size, std::uint64_t min_freed) {
   const std::uint64_t bytes = cached_file_size(size);
   const MutexLock guard(mutex_);
-  if (reserved_bytes_ + bytes > max_bytes_ || reserved_files_ >= max_files_ || min_freed > bytes_) return std::nullopt;
+  if (reserved_bytes_ + bytes > max_bytes_ || reserved_files_ >= max_files_ || min_freed > entries_.weight())
+    return std::nullopt;
   reserved_bytes_ += bytes;
   ++reserved_files_;
   std::vector<CacheEntry> evicted;
@@ -98,30 +98,28 @@ std::optional<CacheEntry> CacheIndex::commit(const CacheEntry& entry) {
 
 bool CacheIndex::remove(const CacheEntry& entry) {
   const MutexLock guard(mutex_);
-  const auto found = entries_.find(entry.digest);
-  if (found == entries_.end() || found->second->sequence != entry.sequence) return false;
-  take(found->second);
-  return true;
+  const CacheEntry* found = entries_.peek(entry.digest);
+  return found != nullptr && found->sequence == entry.sequence && entries_.take(entry.digest).has_value();
 }
 
 std::vector<CacheEntry> CacheIndex::take_idle() {
   std::vector<CacheEntry> idle;
   const MutexLock guard(mutex_);
-  while (!oldest_first_.empty() && oldest_first_.front().idle) idle.push_back(take(oldest_first_.begin()));
-  for (CacheEntry& entry : oldest_first_) entry.idle = true;
+  while (entries_.size() > 0 && entries_.oldest().idle) idle.push_back(entries_.take_oldest());
+  entries_.for_each([](CacheEntry& entry) { entry.idle = true; });
   return idle;
 }
 
 std::vector<CacheEntry> CacheIndex::shrink(std::uint64_t bytes) {
   std::vector<CacheEntry> evicted;
   const MutexLock guard(mutex_);
-  evict(std::min(bytes, bytes_), evicted);
+  evict(std::min(bytes, entries_.weight()), evicted);
   return evicted;
 }
 
 std::uint64_t CacheIndex::bytes() const {
   const MutexLock guard(mutex_);
-  return bytes_;
+  return entries_.weight();
 }
 
 std::uint64_t CacheIndex::files() const {
@@ -130,25 +128,13 @@ std::uint64_t CacheIndex::files() const {
 }
 
 std::optional<CacheEntry> CacheIndex::insert(const CacheEntry& entry) {
-  std::optional<CacheEntry> replaced;
-  if (const auto found = entries_.find(entry.digest); found != entries_.end()) replaced = take(found->second);
-  entries_.emplace(entry.digest, oldest_first_.insert(oldest_first_.end(), entry));
-  bytes_ += cached_file_size(entry.size);
-  return replaced;
-}
-
-CacheEntry CacheIndex::take(List::iterator at) {
-  const CacheEntry entry = *at;
-  oldest_first_.erase(at);
-  entries_.erase(entry.digest);
-  bytes_ -= cached_file_size(entry.size);
-  return entry;
+  return entries_.put(entry.digest, entry, cached_file_size(entry.size));
 }
 
 void CacheIndex::evict(std::uint64_t min_freed, std::vector<CacheEntry>& evicted) {
-  const std::uint64_t target = std::min(bytes_ - min_freed, max_bytes_ - reserved_bytes_);
-  while (bytes_ > target || entries_.size() + reserved_files_ > max_files_) {
-    evicted.push_back(take(oldest_first_.begin()));
+  const std::uint64_t target = std::min(entries_.weight() - min_freed, max_bytes_ - reserved_bytes_);
+  while (entries_.weight() > target || entries_.size() + reserved_files_ > max_files_) {
+    evicted.push_back(entries_.take_oldest());
   }
 }
 

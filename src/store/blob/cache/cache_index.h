@@ -3,13 +3,12 @@
 #pragma once
 
 #include <cstdint>
-#include <list>
 #include <optional>
 #include <string>
 #include <string_view>
-#include <unordered_map>
 #include <vector>
 
+#include "base/lru.h"
 #include "base/mutex.h"
 #include "base/oci/digest.h"
 
@@ -59,17 +58,13 @@ class CacheIndex {
   std::uint64_t files() const;
 
  private:
-  using List = std::list<CacheEntry>;
   std::optional<CacheEntry> insert(const CacheEntry& entry) HANSA_REQUIRES(mutex_);
-  CacheEntry take(List::iterator at) HANSA_REQUIRES(mutex_);
   void evict(std::uint64_t min_freed, std::vector<CacheEntry>& evicted) HANSA_REQUIRES(mutex_);
 
   const std::uint64_t max_bytes_;
   const std::size_t max_files_;
   mutable Mutex mutex_;
-  List oldest_first_ HANSA_GUARDED_BY(mutex_);
-  std::unordered_map<oci::Digest, List::iterator> entries_ HANSA_GUARDED_BY(mutex_);
-  std::uint64_t bytes_ HANSA_GUARDED_BY(mutex_) = 0;
+  Lru<oci::Digest, CacheEntry> entries_ HANSA_GUARDED_BY(mutex_);  // Weighted by cached_file_size().
   std::uint64_t reserved_bytes_ HANSA_GUARDED_BY(mutex_) = 0;
   std::size_t reserved_files_ HANSA_GUARDED_BY(mutex_) = 0;
   std::uint64_t last_sequence_ HANSA_GUARDED_BY(mutex_) = 0;

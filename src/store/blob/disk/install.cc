@@ -174,7 +174,7 @@ Result<DurabilityReceipt> Store::install_locked(DiskStaged& staged, const oci::D
   }
   auto blob = std::make_shared<OpenBlob>(digest, std::move(file), size, sums);
   blob->mark_verified(clock_.boot());
-  open_blobs_.insert(std::move(blob));
+  open_blobs_.insert(blob);
   {
     const MutexLock inner(mutex_);
     undurable_.erase(digest);

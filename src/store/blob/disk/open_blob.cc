@@ -106,34 +106,4 @@ void OpenBlob::mark_verified(io::BootTime now) {
   }
 }
 
-std::shared_ptr<OpenBlob> OpenBlobs::find(const oci::Digest& digest) {
-  const MutexLock guard(mutex_);
-  const auto known = index_.find(digest);
-  if (known == index_.end()) return nullptr;
-  newest_first_.splice(newest_first_.begin(), newest_first_, known->second);
-  return *known->second;
-}
-
-void OpenBlobs::insert(std::shared_ptr<OpenBlob> blob) {
-  const MutexLock guard(mutex_);
-  if (const auto known = index_.find(blob->digest()); known != index_.end()) drop_at(known->second);
-  memory_ += blob->memory();
-  newest_first_.push_front(std::move(blob));
-  index_.emplace(newest_first_.front()->digest(), newest_first_.begin());
-  while (newest_first_.size() > max_blobs_ || (memory_ > max_memory_ && newest_first_.size() > 1)) {
-    drop_at(std::prev(newest_first_.end()));
-  }
-}
-
-void OpenBlobs::drop(const oci::Digest& digest) {
-  const MutexLock guard(mutex_);
-  if (const auto known = index_.find(digest); known != index_.end()) drop_at(known->second);
-}
-
-void OpenBlobs::drop_at(List::iterator at) {
-  memory_ -= (*at)->memory();
-  index_.erase((*at)->digest());
-  newest_first_.erase(at);
-}
-
 }  // namespace hansa::blob::disk

@@ -3,12 +3,11 @@
 
 #include <atomic>
 #include <cstdint>
-#include <list>
 #include <memory>
-#include <unordered_map>
 
 #include "base/io/clock.h"
 #include "base/io/disk.h"
+#include "base/lru.h"
 #include "base/mutex.h"
 #include "base/oci/digest.h"
 #include "base/result.h"
@@ -57,23 +56,11 @@ class OpenBlob {
 };
 
 // An LRU cache of open blobs. An evicted blob stays open while readers use it. Thread-safe.
-class OpenBlobs {
+class OpenBlobs : public LruCache<oci::Digest, OpenBlob> {
  public:
-  OpenBlobs(std::size_t max_blobs, std::size_t max_memory) : max_blobs_(max_blobs), max_memory_(max_memory) {}
-  std::shared_ptr<OpenBlob> find(const oci::Digest& digest);
-  void insert(std::shared_ptr<OpenBlob> blob);  // Replaces any entry with the same digest.
-  void drop(const oci::Digest& digest);
-
- private:
-  using List = std::list<std::shared_ptr<OpenBlob>>;
-  void drop_at(List::iterator at) HANSA_REQUIRES(mutex_);
-
-  std::size_t max_blobs_;
-  std::size_t max_memory_;
-  Mutex mutex_;
-  List newest_first_ HANSA_GUARDED_BY(mutex_);
-  std::unordered_map<oci::Digest, List::iterator> index_ HANSA_GUARDED_BY(mutex_);
-  std::size_t memory_ HANSA_GUARDED_BY(mutex_) = 0;
+  OpenBlobs(std::size_t max_blobs, std::size_t max_memory)
+      : LruCache({.weight = max_memory, .entries = max_blobs, .keep_oversized = true}) {}
+  void insert(const std::shared_ptr<OpenBlob>& blob) { put(blob->digest(), blob, blob->memory()); }
 };
 
 }  // namespace hansa::blob::disk

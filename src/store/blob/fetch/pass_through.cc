@@ -9,13 +9,6 @@
 
 namespace hansa::blob {
 
-Result<MemoryBudget::Reservation> MemoryBudget::reserve(std::uint64_t amount, std::uint64_t spare) {
-  const std::uint64_t before = reserved_->fetch_add(amount);
-  Reservation held(reserved_.get(), [reserved = reserved_, amount](const void*) { *reserved -= amount; });
-  if (before + amount + spare <= limit_) return held;
-  return make_error(ErrorCode::too_many, "limit reached: " + std::string(what_) + "; try again later");
-}
-
 std::uint64_t PassThroughReader::releasable() const {
   if (verified_) return size_;
   return std::min(start_ + buffer_.size(), size_ - std::min(size_, withheld_tail));
@@ -66,7 +59,7 @@ io::Task<Result<std::size_t>> MemoryReader::read(std::uint64_t offset, Bytes out
 }
 
 io::Task<Result<std::shared_ptr<BlobReader>>> read_whole(std::shared_ptr<PassThroughReader> source,
-                                                         MemoryBudget::Reservation memory) {
+                                                         ResourceBudget::Handle memory) {
   std::vector<std::byte> bytes(static_cast<std::size_t>(source->size()));
   for (std::size_t at = 0; at < bytes.size();) {
     HANSA_CO_TRY(const std::size_t got, co_await source->read(at, Bytes(bytes).subspan(at)));

@@ -1,37 +1,18 @@
 // Readers for blobs that pass from their origin to a client through memory, because they cannot be stored locally.
 #pragma once
 
-#include <atomic>
 #include <cstdint>
 #include <memory>
-#include <string_view>
 #include <utility>
 #include <vector>
 
 #include "base/io/byte_source.h"
 #include "base/io/time.h"
 #include "base/oci/digest.h"
+#include "base/resource_budget.h"
 #include "store/blob/store.h"
 
 namespace hansa::blob {
-
-// Limits the total amount of a resource that is in use.
-//
-// Thread safety: all methods are thread-safe. A reservation may outlive the budget.
-class MemoryBudget {
- public:
-  // Returns the reserved amount to the budget when its last copy is destroyed.
-  using Reservation = std::shared_ptr<const void>;
-  // `what` describes the resource in error messages and must be a string literal.
-  MemoryBudget(std::string_view what, std::uint64_t limit) : what_(what), limit_(limit) {}
-  // Reserves `amount`. Fails with ErrorCode::too_many unless at least `spare` remains afterwards.
-  Result<Reservation> reserve(std::uint64_t amount, std::uint64_t spare = 0);
-
- private:
-  const std::string_view what_;
-  const std::uint64_t limit_;
-  const std::shared_ptr<std::atomic<std::uint64_t>> reserved_ = std::make_shared<std::atomic<std::uint64_t>>(0);
-};
 
 // Streams a blob from its origin and hashes it on the way. It serves one caller, which may start at any offset but can
 // only read forwards. The last withheld_tail bytes are released only after the digest is verified (H11). read() fails
@@ -42,7 +23,7 @@ class MemoryBudget {
 class PassThroughReader final : public BlobReader {
  public:
   PassThroughReader(oci::Digest digest, std::uint64_t size, std::shared_ptr<io::ByteSource> body,
-                    io::Duration stall_timeout, MemoryBudget::Reservation reservation)
+                    io::Duration stall_timeout, ResourceBudget::Handle reservation)
       : digest_(digest),
         size_(size),
         body_(std::move(body)),
@@ -64,7 +45,7 @@ class PassThroughReader final : public BlobReader {
   const std::uint64_t size_;
   const std::shared_ptr<io::ByteSource> body_;
   const io::Duration stall_timeout_;
-  const MemoryBudget::Reservation reservation_;
+  const ResourceBudget::Handle reservation_;
   oci::Hasher hasher_;
   std::vector<std::byte> buffer_;  // Holds the bytes from offset start_ on.
   std::uint64_t start_ = 0;
@@ -74,7 +55,7 @@ class PassThroughReader final : public BlobReader {
 // A verified blob in memory. Any number of callers may read it concurrently.
 class MemoryReader final : public BlobReader {
  public:
-  MemoryReader(std::vector<std::byte> bytes, MemoryBudget::Reservation memory)
+  MemoryReader(std::vector<std::byte> bytes, ResourceBudget::Handle memory)
       : bytes_(std::move(bytes)), memory_(std::move(memory)) {}
   std::uint64_t size() const override { return bytes_.size(); }
   io::Task<Result<void>> verify(std::uint64_t, std::uint64_t) override { co_return Result<void>{}; }
@@ -84,11 +65,11 @@ class MemoryReader final : public BlobReader {
 
  private:
   const std::vector<std::byte> bytes_;
-  const MemoryBudget::Reservation memory_;
+  const ResourceBudget::Handle memory_;
 };
 
 // Reads all of `source` into a MemoryReader. Fails with the errors of PassThroughReader.
 io::Task<Result<std::shared_ptr<BlobReader>>> read_whole(std::shared_ptr<PassThroughReader> source,
-                                                         MemoryBudget::Reservation memory);
+                                                         ResourceBudget::Handle memory);
 
 }  // namespace hansa::blob

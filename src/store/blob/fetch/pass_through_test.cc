@@ -58,16 +58,5 @@ TEST_F(PassThroughReaderTest, WithholdsTheTailIfDigestOrSizeDoNotMatch) {
   EXPECT_EQ(read(make_reader(right, text.size() - 1), 0).error, ErrorCode::invalid);
 }
 
-TEST(MemoryBudget, ReservationIsReleasedWithItsHandle) {
-  MemoryBudget budget("tests", 10);
-  auto reservation = budget.reserve(8);
-  ASSERT_TRUE(reservation);
-  EXPECT_EQ(budget.reserve(3).error().code, ErrorCode::too_many);
-  EXPECT_EQ(budget.reserve(1, 2).error().code, ErrorCode::too_many) << "too little would remain";
-  EXPECT_TRUE(budget.reserve(2));
-  reservation->reset();
-  EXPECT_TRUE(budget.reserve(10));
-}
-
 }  // namespace
 }  // namespace hansa::blob
