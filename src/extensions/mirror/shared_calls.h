@@ -5,12 +5,12 @@
 
 #include <cstddef>
 #include <functional>
-#include <map>
+#include <memory>
 #include <string>
 #include <utility>
-#include <vector>
 
-#include "base/io/wait.h"
+#include "base/io/single_flight.h"
+#include "base/resource_budget.h"
 #include "extensions/mirror/context.h"
 
 namespace hansa::mirror {
@@ -26,43 +26,26 @@ class SharedCalls {
   // ErrorCode::too_many if max_shared_calls of the group are running. `group` names the upstreams that the call asks,
   // so that one that hangs cannot use up the limit of the others.
   io::Task<Result<void>> run(std::string group, std::string key, Call call) {
-    auto wait = io::wait_for<Result<void>>([&](Waiter waiter) -> io::Work {
-      if (join(group, key, waiter)) {
-        context_.spawn("mirror call", [this, group, key, call] { return lead(group, key, call); });
-      }
-      return [waiter] { waiter.complete(make_error(ErrorCode::cancelled, "cancelled while asking an upstream")); };
-    });
-    co_return co_await wait;
+    const auto place = std::make_shared<ResourceBudget::Handle>();  // The call keeps it until it ends.
+    const auto admit = [this, place, group](std::size_t callers) -> Result<void> {
+      if (callers > 0) return {};
+      HANSA_TRY(*place, running_.reserve(1, 0, group));
+      return {};
+    };
+    const auto counted = [place, call = std::move(call)]() -> io::Task<Result<void>> {
+      const ResourceBudget::Handle held = std::move(*place);
+      co_return co_await call();
+    };
+    const auto spawn = [this](std::function<io::Task<void>()> task) { context_.spawn("mirror call", std::move(task)); };
+    return calls_.run({std::move(group), std::move(key)}, counted, admit, spawn);
   }
 
  private:
-  using Waiter = io::Completion<Result<void>>;
-  using Calls = std::map<std::string, std::vector<Waiter>>;
-
-  // Returns true if the caller must start the call.
-  bool join(const std::string& group, const std::string& key, const Waiter& waiter) {
-    const MutexLock guard(mutex_);
-    Calls& calls = groups_[group];
-    if (calls.size() >= max_shared_calls && !calls.contains(key)) {
-      waiter.complete(make_error(ErrorCode::too_many, "too many requests are waiting for upstreams; try again later"));
-      return false;
-    }
-    const auto [entry, is_new] = calls.try_emplace(key);
-    std::erase_if(entry->second, [](const Waiter& other) { return other.is_done(); });
-    entry->second.push_back(waiter);
-    return is_new;
-  }
-
-  io::Task<void> lead(std::string group, std::string key, Call call) {
-    const Result<void> result = co_await call();
-    const MutexLock guard(mutex_);
-    const auto entry = groups_[group].extract(key);
-    for (const Waiter& waiter : entry.mapped()) waiter.complete(result);
-  }
-
   Context& context_;
-  Mutex mutex_;
-  std::map<std::string, Calls> groups_ HANSA_GUARDED_BY(mutex_);
+  ResourceBudget running_{
+      make_error(ErrorCode::too_many, "too many requests are waiting for upstreams; try again later"),
+      ResourceBudget::no_total_limit, PerClientQuota(max_shared_calls)};
+  io::SingleFlight<std::pair<std::string, std::string>, void> calls_;
 };
 
 }  // namespace hansa::mirror

@@ -3,15 +3,11 @@
 #pragma once
 
 #include <cstddef>
-#include <map>
 #include <optional>
 #include <string>
-#include <vector>
 
-#include "base/io/task.h"
-#include "base/io/wait.h"
-#include "base/mutex.h"
-#include "base/per_client_quota.h"
+#include "base/io/single_flight.h"
+#include "base/resource_budget.h"
 #include "registry/auth/method.h"
 
 namespace hansa::auth {
@@ -28,15 +24,8 @@ class CheckLimiter {
   io::Task<Verdict> run(std::string key, std::string client, io::Task<Verdict> check);
 
  private:
-  using Waiter = io::Completion<std::optional<Verdict>>;  // nullopt tells the request to run the check itself.
-
-  void join(const std::string& key, const std::string& client, const Waiter& waiter);
-  void finish(const std::string& key, const std::string& client, const Verdict& verdict);
-
-  const std::size_t max_checks_;
-  Mutex mutex_;
-  std::map<std::string, std::vector<Waiter>> running_ HANSA_GUARDED_BY(mutex_);
-  PerClientQuota per_client_ HANSA_GUARDED_BY(mutex_);
+  ResourceBudget running_;
+  io::SingleFlight<std::string, std::optional<Login>> checks_;
 };
 
 }  // namespace hansa::auth

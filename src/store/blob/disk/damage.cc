@@ -139,34 +139,7 @@ Result<void> Store::repair_sidecar_locked(const oci::Digest& digest, const Hashe
 
 // Hashes the whole file. Concurrent callers share one pass.
 io::Task<Result<void>> Store::hash_shared(oci::Digest digest) {
-  io::TaskContext& context = co_await io::current_context();
-  while (!context.cancelled()) {
-    const bool first = [&] {
-      const MutexLock guard(mutex_);
-      return hash_waiters_.try_emplace(digest).second;
-    }();
-    if (first) {
-      auto outcome = co_await scrub_on(io::Pool::disk, digest);
-      const auto waiting = [&] {
-        const MutexLock guard(mutex_);
-        return std::move(hash_waiters_.extract(digest).mapped());
-      }();
-      for (const auto& one : waiting) one.complete(outcome);
-      co_return outcome;
-    }
-    const Result<void> ended = make_error(ErrorCode::cancelled, "cancelled while another request hashed a blob");
-    auto wait = io::wait_for<Result<void>>([&](io::Completion<Result<void>> completion) -> io::Work {
-      const MutexLock guard(mutex_);
-      const auto under_way = hash_waiters_.find(digest);
-      if (under_way == hash_waiters_.end()) completion.complete(ended);
-      if (under_way != hash_waiters_.end()) under_way->second.push_back(completion);
-      return [completion, ended] { completion.complete(ended); };
-    });
-    auto outcome = co_await wait;
-    // If the request that was hashing the file was cancelled, one of the waiters starts over.
-    if (outcome || outcome.error().code != ErrorCode::cancelled) co_return outcome;
-  }
-  co_return make_error(ErrorCode::cancelled, "cancelled while a blob was hashed");
+  return hashes_.run(digest, [this, digest] { return scrub_on(io::Pool::disk, digest); });
 }
 
 // Reads the range from the current file, because the reader's file may have been replaced since it was opened.

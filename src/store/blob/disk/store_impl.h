@@ -14,6 +14,7 @@
 #include <vector>
 
 #include "base/io/executor.h"
+#include "base/io/single_flight.h"
 #include "base/io/wait.h"
 #include "base/mutex.h"
 #include "store/blob/disk/blob_paths.h"
@@ -191,7 +192,7 @@ class Store final : public DiskBlobStore {
   std::set<oci::Digest> unreadable_ HANSA_GUARDED_BY(mutex_);
   std::set<Scrubbing*> scrubbing_ HANSA_GUARDED_BY(mutex_);
   // Blobs that are being hashed for a reader, with the other readers that wait for the result.
-  std::map<oci::Digest, std::vector<io::Completion<Result<void>>>> hash_waiters_ HANSA_GUARDED_BY(mutex_);
+  io::SingleFlight<oci::Digest, void> hashes_;
   // The tick of each blob's latest receipt, for recent ticks only.
   std::map<oci::Digest, TickNumber> receipts_ HANSA_GUARDED_BY(mutex_);
   TickNumber pruned_at_ HANSA_GUARDED_BY(mutex_) = 0;
