@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "base/io/backoff.h"
 #include "base/io/wait.h"
 #include "base/mutant.h"
 #include "catalog/records/backup_records.h"
@@ -295,9 +296,8 @@ Result<meta::CommitOutcome> Catalog::resolve_outcome(const meta::Commit& commit,
 }
 
 io::Task<Result<void>> Catalog::backoff(int attempt) {
-  const io::Duration most = std::min(max_backoff, base_backoff * (1 << std::min(attempt, 20)));
-  const auto drawn = random_.below(static_cast<std::uint64_t>(most.count()));
-  return io::sleep_for(io::Duration(static_cast<io::Duration::rep>(drawn)));
+  return io::sleep_for(
+      io::full_jitter(io::doubled(base_backoff, static_cast<unsigned>(attempt), max_backoff), random_));
 }
 
 }  // namespace hansa::catalog

@@ -1,8 +1,9 @@
 #include "base/io/http_retry.h"
 
-#include <algorithm>
 #include <charconv>
 #include <cstdint>
+
+#include "base/io/backoff.h"
 
 namespace hansa::io {
 
@@ -25,10 +26,7 @@ std::optional<Duration> retry_after(const HttpHeaders& headers) {
 }
 
 Duration backoff_delay(const RetryPolicy& policy, int failures, Random& random) {
-  Duration bound = policy.first_delay;
-  for (int failure = 1; failure < failures && bound < policy.max_delay; ++failure) bound *= 2;
-  const auto nanoseconds = static_cast<std::uint64_t>(std::min(bound, policy.max_delay).count());
-  return Duration(static_cast<Duration::rep>(random.below(nanoseconds + 1)));
+  return full_jitter(doubled(policy.first_delay, static_cast<std::uint64_t>(failures - 1), policy.max_delay), random);
 }
 
 }  // namespace hansa::io

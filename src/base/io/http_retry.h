@@ -1,5 +1,4 @@
-// Retries with exponential backoff and full jitter for requests to outside servers (Brooker, "Exponential Backoff and
-// Jitter", 2015).
+// Retries with exponential backoff and full jitter for requests to outside servers.
 //
 // Thread safety: the functions keep no state.
 #pragma once

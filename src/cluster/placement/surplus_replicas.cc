@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/io/backoff.h"
+
 namespace hansa::cluster {
 
 void SurplusReplicas::add(const blob::StoredBlob& blob, io::MonotonicTime due) {
@@ -66,7 +68,7 @@ void SurplusReplicas::postpone(const Attempt& attempt, io::MonotonicTime now) {
   bytes_ = bytes_ - entry.size + attempt.blob.size;
   entry.size = attempt.blob.size;
   entry.due = now + entry.retry_delay;
-  entry.retry_delay = std::min(2 * entry.retry_delay, max_drop_retry_delay);
+  entry.retry_delay = io::doubled(entry.retry_delay, 1, max_drop_retry_delay);
 }
 
 void SurplusReplicas::clear() {

@@ -1,18 +1,14 @@
 #include "extensions/events/sink_worker.h"
 
-#include <algorithm>
 #include <memory>
 #include <string>
 #include <utility>
 
+#include "base/io/backoff.h"
 #include "registry/manifest_loader.h"
 
 namespace hansa::events {
 namespace {
-
-io::Duration next_retry_delay(io::Duration delay) {
-  return std::min(2 * delay, max_retry_delay);
-}
 
 bool is_refusal(const Error& error) {
   return error.code == ErrorCode::too_large || error.code == ErrorCode::unsupported;
@@ -69,8 +65,8 @@ io::Task<Result<void>> SinkWorker::load_manifest(Record& record) {
   const auto repository = oci::RepositoryName::parse(record.repository);
   const auto digest = oci::Digest::parse(record.digest);
   if (!repository || !digest || record.stored_size > oci::max_manifest_size) co_return Result<void>{};
-  io::Duration delay = first_retry_delay;
-  for (int attempt = 1;; ++attempt, delay = next_retry_delay(delay)) {
+  io::Backoff backoff(first_retry_delay, max_retry_delay);
+  for (int attempt = 1;; ++attempt) {
     auto body = co_await ports_.read_manifest(*repository, *digest, record.stored_size);
     if (body) {
       record.manifest = *std::move(body);
@@ -82,13 +78,13 @@ io::Task<Result<void>> SinkWorker::load_manifest(Record& record) {
                       {{"repository", record.repository}, {"digest", record.digest}, {"error", body.error().message}});
       co_return Result<void>{};
     }
-    HANSA_CO_CHECK(co_await io::sleep_for(delay));
+    HANSA_CO_CHECK(co_await io::sleep_for(backoff.next()));
   }
 }
 
 io::Task<Result<void>> SinkWorker::deliver_event(const Position& position, CloudEvent event) {
   int refusals = 0;
-  for (io::Duration delay = first_retry_delay; backlog_.contains(position); delay = next_retry_delay(delay)) {
+  for (io::Backoff backoff(first_retry_delay, max_retry_delay); backlog_.contains(position);) {
     const auto sent = co_await ports_.sinks.at(sink_).sink.send(event);
     if (sent) {
       ++statistics_.delivered;
@@ -109,7 +105,7 @@ io::Task<Result<void>> SinkWorker::deliver_event(const Position& position, Cloud
       ports_.log.warn("failed to deliver an event; trying again",
                       {{"sink", sink_}, {"error", sent.error().message}, {"count", *count}});
     }
-    HANSA_CO_CHECK(co_await io::sleep_for(delay));
+    HANSA_CO_CHECK(co_await io::sleep_for(backoff.next()));
   }
   co_return Result<void>{};
 }

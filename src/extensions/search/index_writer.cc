@@ -4,6 +4,7 @@
 #include <memory>
 #include <utility>
 
+#include "base/io/backoff.h"
 #include "catalog/internal_repository.h"
 #include "extensions/accounts/preferences.h"
 #include "extensions/scan/results/records.h"
@@ -147,9 +148,8 @@ bool affects_index(std::string_view key) {
 }
 
 Retry next_retry(io::WallTime now, std::int64_t attempts) {
-  constexpr std::int64_t max_doublings = 20;
-  const io::Duration delay = min_retry_delay * (1 << std::min(attempts, max_doublings));
-  return {.due = instant_of(now + std::min(delay, max_retry_delay)), .attempts = attempts + 1};
+  const io::Duration delay = io::doubled(min_retry_delay, static_cast<std::uint64_t>(attempts), max_retry_delay);
+  return {.due = instant_of(now + delay), .attempts = attempts + 1};
 }
 
 Result<Update> IndexWriter::prepare(const std::vector<std::string>& keys) {

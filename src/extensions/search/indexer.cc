@@ -5,6 +5,7 @@
 #include <string_view>
 #include <utility>
 
+#include "base/io/backoff.h"
 #include "base/io/wait.h"
 
 namespace hansa::search {
@@ -58,17 +59,17 @@ void Indexer::run(io::TaskScope& scope) {
 
 io::Task<void> Indexer::follow_loop() {
   const io::TaskContext& context = co_await io::current_context();
-  io::Duration backoff = min_backoff;
+  io::Backoff backoff(min_backoff, max_backoff);
   while (!context.cancelled()) {
     const auto done = co_await step();
     if (done) {
-      backoff = min_backoff;
+      backoff.reset();
       set_failure(std::nullopt);
       continue;
     }
-    if (backoff >= min_reported_backoff && !context.cancelled()) set_failure(done.error().message);
-    if (!co_await io::sleep_for(backoff)) break;
-    backoff = std::min(2 * backoff, max_backoff);
+    const io::Duration pause = backoff.next();
+    if (pause >= min_reported_backoff && !context.cancelled()) set_failure(done.error().message);
+    if (!co_await io::sleep_for(pause)) break;
   }
 }
 
@@ -214,7 +215,7 @@ io::Task<void> Indexer::close() {
 io::Task<Result<bool>> Indexer::await(meta::Revision revision) const {
   constexpr io::Duration max_poll_interval = std::chrono::milliseconds(20);
   const io::MonotonicTime deadline = ports_.clock.monotonic() + max_index_wait;
-  for (io::Duration pause = std::chrono::milliseconds(1);; pause = std::min(2 * pause, max_poll_interval)) {
+  for (io::Backoff polls(std::chrono::milliseconds(1), max_poll_interval);;) {
     // A rescan is acknowledged after the state has changed, so the state must be read second.
     const bool processed = feed_.has_processed(revision);
     const io::MonotonicTime now = ports_.clock.monotonic();
@@ -224,7 +225,7 @@ io::Task<Result<bool>> Indexer::await(meta::Revision revision) const {
       if (processed && !building) co_return true;
       if (failure_ || now >= deadline || (processed && now >= build_began_ + max_awaited_build)) co_return false;
     }
-    HANSA_CO_CHECK(co_await io::sleep_for(pause));
+    HANSA_CO_CHECK(co_await io::sleep_for(polls.next()));
   }
 }
 

@@ -5,6 +5,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/io/backoff.h"
 #include "base/io/every.h"
 
 namespace hansa::mirror {
@@ -68,8 +69,12 @@ io::Task<void> Completer::attempt(catalog::IncompleteId id) {
     co_return;
   }
   Backoff& backoff = backoffs_[key_of(id)];
-  backoff.until = context_.ports.clock.monotonic() + backoff.delay;
-  backoff.delay = std::min(max_completion_backoff, std::max(interval_, 2 * backoff.delay));
+  // The first failure causes no delay.
+  const io::Duration delay = backoff.failures == 0
+                                 ? io::Duration::zero()
+                                 : io::doubled(interval_, backoff.failures - 1, max_completion_backoff);
+  backoff.until = context_.ports.clock.monotonic() + delay;
+  ++backoff.failures;
   context_.ports.log.warn(
       "failed to complete a mirrored manifest",
       {{"repository", id.repository.text()}, {"digest", id.digest.text()}, {"error", done.error().message}});

@@ -28,7 +28,7 @@ class Completer {
 
  private:
   struct Backoff {
-    io::Duration delay = {};
+    std::size_t failures = 0;
     io::MonotonicTime until;
   };
 

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "base/io/backoff.h"
 #include "base/io/wait.h"
 #include "catalog/jobs/parallel.h"
 
@@ -9,7 +10,7 @@ namespace hansa::mirror::periodic {
 namespace {
 
 io::Duration longer_pause(io::Duration pause) {
-  return std::clamp(2 * pause, check_interval, max_failure_pause);
+  return std::max(check_interval, io::doubled(pause, 1, max_failure_pause));
 }
 
 std::size_t first_shard(const Shards& shards) {

@@ -4,6 +4,7 @@
 #include <string_view>
 #include <utility>
 
+#include "base/io/backoff.h"
 #include "catalog/plan/plan_parts.h"
 #include "extensions/mirror/periodic/report_json.h"
 
@@ -92,10 +93,7 @@ Shards shards_of_node(const std::string& key, const std::string& self, const std
 }
 
 io::Duration round_delay(const RoundRecord& record, io::Duration interval) {
-  if (record.retries == 0) return interval;
-  io::Duration delay = first_retry_delay;
-  for (std::uint64_t i = 1; i < record.retries && delay < interval; ++i) delay += std::min(delay, interval - delay);
-  return std::min(delay, interval);
+  return record.retries == 0 ? interval : io::doubled(first_retry_delay, record.retries - 1, interval);
 }
 
 bool is_due(const RoundRecord& record, io::Duration interval, std::int64_t now_ms) {

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/io/backoff.h"
 #include "base/io/http_retry.h"
 #include "base/io/wait.h"
 
@@ -10,9 +11,7 @@ namespace hansa::upstream::remote {
 
 io::Duration retry_delay(const Settings& settings, int failures) {
   const io::Duration limit = std::max(settings.max_retry_delay.value_or(settings.retry_delay), settings.retry_delay);
-  io::Duration delay = settings.retry_delay;
-  for (int failure = 1; failure < failures && delay < limit; ++failure) delay += std::min(delay, limit - delay);
-  return delay;
+  return io::doubled(settings.retry_delay, static_cast<std::uint64_t>(std::max(failures, 1) - 1), limit);
 }
 
 // The state of one call of send().

@@ -4,6 +4,7 @@
 #include <memory>
 #include <set>
 
+#include "base/io/backoff.h"
 #include "base/io/wait.h"
 
 namespace hansa::maintenance {
@@ -21,7 +22,7 @@ io::Task<void> ReferenceLoader::run() {
     const auto failed = co_await load_all();
     if (!failed && failed.error().code == ErrorCode::cancelled) co_return;
     // Back off, so that a permanently lost body is not fetched and logged every second.
-    pause = failed && *failed != 0 ? std::min(2 * pause, max_backoff) : poll_interval;
+    pause = failed && *failed != 0 ? io::doubled(pause, 1, max_backoff) : poll_interval;
   }
 }
 

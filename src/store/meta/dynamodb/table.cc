@@ -5,6 +5,7 @@
 #include <optional>
 #include <utility>
 
+#include "base/io/backoff.h"
 #include "base/io/wait.h"
 #include "net/aws/json_text.h"
 #include "net/cloud/exchange.h"
@@ -53,7 +54,7 @@ io::Task<Result<std::string>> await_table(Client& client, std::string name, Miss
       // DescribeTable is eventually consistent, so it can still miss a table that has been created.
       if (!std::exchange(requested, true)) HANSA_CO_CHECK(co_await create_table(client, name));
     }
-    pause = std::min(pause * 2, max_poll_interval);
+    pause = io::doubled(pause, 1, max_poll_interval);
     HANSA_CO_CHECK(co_await io::sleep_for(pause));
   }
   co_return make_error(ErrorCode::unavailable, "it is still being created; start again once it is ACTIVE");

@@ -90,7 +90,7 @@ io::Task<Result<void>> LogClient::remove(ItemName name) {
 }
 
 io::Task<Result<bool>> LogClient::create_and_confirm(ItemName name, io::SharedBytes value) {
-  Backoff backoff(options_.timings.retry_interval);
+  io::Backoff backoff = log_backoff(options_.timings.retry_interval, random_);
   for (int attempt = 1;; ++attempt) {
     auto created = co_await create(name, value);
     if (created) co_return true;

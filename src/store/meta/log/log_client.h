@@ -31,8 +31,8 @@ enum class Relation : std::uint8_t {
 
 class LogClient {
  public:
-  LogClient(CommitLog& log, const StoreOptions& options, Health& health)
-      : log_(log), options_(options), health_(health) {}
+  LogClient(const StorePorts& ports, const StoreOptions& options, Health& health)
+      : log_(ports.commit_log), random_(ports.random), options_(options), health_(health) {}
 
   io::Task<Result<std::optional<std::string>>> get(ItemName name) { return get(name, options_.timings.read_timeout); }
   io::Task<Result<std::optional<std::string>>> get(ItemName name, io::Duration limit);
@@ -81,6 +81,7 @@ class LogClient {
   Result<void> adopt(std::uint64_t number, std::string bytes);
 
   CommitLog& log_;
+  io::Random& random_;
   const StoreOptions& options_;
   Health& health_;
   TrimPoint trim_point_;

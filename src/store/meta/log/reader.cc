@@ -30,7 +30,7 @@ void Reader::start(io::TaskScope& scope) {
 
 io::Task<void> Reader::round_loop(io::TaskScope& scope) {
   io::TaskContext& context = co_await io::current_context();
-  Backoff backoff(timings_.retry_interval);
+  io::Backoff backoff = log_backoff(timings_.retry_interval, ports_.random);
   while (!context.cancelled() && !health_.stopped()) {
     const BarrierQueue::Ticket last = waiting_.newest();
     const io::BootTime began = ports_.clock.boot();

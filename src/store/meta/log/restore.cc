@@ -409,7 +409,7 @@ class Restorer {
   const StoreOptions& options_;
   FeedThread thread_{false};
   Health health_{ports_, options_.timings};
-  LogClient client_{ports_.commit_log, options_, health_};
+  LogClient client_{ports_, options_, health_};
   Checkpoints checkpoints_{ports_, options_};
   std::deque<RestoreSource> sources_;
   std::vector<RestoreSource*> usable_;  // Those that could be loaded.

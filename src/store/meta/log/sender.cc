@@ -64,7 +64,7 @@ void Sender::fail_fast() {
 
 io::Task<void> Sender::run() {
   io::TaskContext& context = co_await io::current_context();
-  Backoff backoff(timings_.retry_interval);
+  io::Backoff backoff = log_backoff(timings_.retry_interval, ports_.random);
   while (!context.cancelled() && !health_.stopped()) {
     // After an outage the reader first checks that the log is still the same.
     if (!view_.ready() || health_.is_failing(Health::Access::read)) {

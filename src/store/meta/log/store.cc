@@ -226,7 +226,7 @@ class LogStore final : public Store {
 
   io::Task<Result<void>> start_until(Progress goal) {
     io::LogRateLimiter limiter(start_log_interval);
-    Backoff backoff(options_.timings.retry_interval);
+    io::Backoff backoff = log_backoff(options_.timings.retry_interval, ports_.random);
     while (true) {
       Result<void> done;
       while (done && progress_ < goal && !health_.damage()) done = co_await take_start_step();
@@ -283,7 +283,7 @@ class LogStore final : public Store {
   const StoreOptions options_;
   StoreTasks tasks_{ports_.executor};
   Health health_{ports_, options_.timings};
-  LogClient client_{ports_.commit_log, options_, health_};
+  LogClient client_{ports_, options_, health_};
   Checkpoints checkpoints_{ports_, options_};
   View view_;
   Reader reader_{ports_, options_, health_, client_, view_};

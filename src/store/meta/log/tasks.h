@@ -1,12 +1,12 @@
 // Tools with which the tasks of the store wait for each other. Private to this module.
 #pragma once
 
-#include <algorithm>
 #include <functional>
 #include <memory>
 #include <utility>
 #include <vector>
 
+#include "base/io/backoff.h"
 #include "base/io/scope.h"
 #include "base/io/wakeup.h"
 
@@ -16,18 +16,12 @@ inline Error stopping_error() {
   return make_error(ErrorCode::unavailable, "this node is stopping");
 }
 
-// Delays that double from `first` up to eight times that value.
-class Backoff {
- public:
-  explicit Backoff(io::Duration first) : first_(first), next_(first) {}
-  io::Duration next() { return std::exchange(next_, std::min(2 * next_, max_factor * first_)); }
-  void reset() { next_ = first_; }
-
- private:
-  static constexpr int max_factor = 8;
-  const io::Duration first_;
-  io::Duration next_;
-};
+// Returns delays that double from `first` up to eight times that value. They have jitter, because an outage of the log
+// hits all nodes at once.
+inline io::Backoff log_backoff(io::Duration first, io::Random& random) {
+  constexpr int max_factor = 8;
+  return {first, max_factor * first, &random};
+}
 
 // Runs the tasks concurrently, waits for all of them and returns the first error.
 io::Task<Result<void>> run_all(std::vector<io::Task<Result<void>>> tasks);

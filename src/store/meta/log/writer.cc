@@ -68,7 +68,7 @@ std::vector<Writer::Queued> Writer::take_group() {
 }
 
 io::Task<Result<void>> Writer::write(const std::vector<Queued>& group) {
-  Backoff backoff(options_.timings.retry_interval);
+  io::Backoff backoff = log_backoff(options_.timings.retry_interval, ports_.random);
   int failed_creates = 0;
   for (int attempt = 0; attempt < max_lost_slots; ++attempt) {
     if (const auto damage = health_.damage()) co_return *damage;
