@@ -6,6 +6,8 @@
 #include <map>
 #include <utility>
 
+#include "base/rendezvous.h"
+
 namespace hansa::catalog {
 namespace {
 
@@ -41,19 +43,6 @@ std::uint64_t negative_log2(std::uint64_t hash) {
   return (std::uint64_t{zeros + 1} << fraction_bits) - log2_table[index] - (step * rest >> rest_bits);
 }
 
-// The finalizer of SplitMix64 (Steele, Lea and Flood, 2014).
-std::uint64_t mix_bits(std::uint64_t x) {
-  x = (x ^ (x >> 30)) * 0xbf58476d1ce4e5b9;
-  x = (x ^ (x >> 27)) * 0x94d049bb133111eb;
-  return x ^ (x >> 31);
-}
-
-std::uint64_t seed_of_member(std::string_view id) {
-  std::uint64_t seed = id.size();
-  for (const char c : id) seed = mix_bits(seed ^ static_cast<unsigned char>(c));
-  return seed;
-}
-
 std::uint64_t key_of_digest(const oci::Digest& digest) {
   std::uint64_t key = 0;
   for (const std::byte byte : digest.hash().first(sizeof key)) key = key << 8 | std::to_integer<std::uint64_t>(byte);
@@ -73,7 +62,7 @@ Placement::Ranking::Ranking(const std::vector<std::string>& members, const Attri
       count_(ranked_ ? std::min<std::size_t>(replicas, members.size()) : members.size()) {
   std::map<std::string_view, std::size_t> zones;
   for (const std::string& id : members) {
-    Candidate candidate{.id = id, .seed = seed_of_member(id), .zone = candidates_.size()};
+    Candidate candidate{.id = id, .seed = rendezvous::seed(id), .zone = candidates_.size()};
     if (const auto found = attributes.find(id); found != attributes.end()) {
       candidate.weight = std::clamp(found->second.weight, min_weight, max_weight);
       const std::string& zone = found->second.zone;
@@ -99,7 +88,7 @@ std::vector<std::string> Placement::Ranking::choose(const oci::Digest& digest,
     const Candidate& candidate = candidates_[i];
     if (skipped.contains(candidate.id)) continue;
     if (ranked_) {
-      const std::uint64_t draw = negative_log2(mix_bits(key ^ candidate.seed));
+      const std::uint64_t draw = negative_log2(rendezvous::score(key, candidate.seed));
       open.push_back({.cost = (draw << weight_shift) / candidate.weight, .index = i});
     } else {
       chosen.push_back(candidate.id);

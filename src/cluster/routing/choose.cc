@@ -5,27 +5,13 @@
 #include <limits>
 #include <tuple>
 
+#include "base/rendezvous.h"
+
 namespace hansa::cluster {
 namespace {
 
-// FNV-1a with the SplitMix64 finalizer. Rendezvous hashing needs evenly distributed weights, not a cryptographic hash.
 std::uint64_t weight_of(std::string_view key, std::string_view id) {
-  std::uint64_t hash = 0xcbf29ce484222325;
-  const auto mix = [&hash](std::string_view text) {
-    for (const char c : text) {
-      hash ^= static_cast<unsigned char>(c);
-      hash *= 0x100000001b3;
-    }
-    hash ^= 0xff;
-    hash *= 0x100000001b3;
-  };
-  mix(key);
-  mix(id);
-  hash ^= hash >> 30;
-  hash *= 0xbf58476d1ce4e5b9;
-  hash ^= hash >> 27;
-  hash *= 0x94d049bb133111eb;
-  return hash ^ (hash >> 31);
+  return rendezvous::score(rendezvous::seed(key), rendezvous::seed(id));
 }
 
 }  // namespace

@@ -11,7 +11,6 @@
 #include <vector>
 
 #include "extensions/cache/join_url.h"
-#include "extensions/cache/rendezvous.h"
 
 namespace hansa::cache {
 namespace {
@@ -45,19 +44,6 @@ TEST(Grant, HoldsOnlyForItsRegistryItsSiteAndItsLifetime) {
   EXPECT_FALSE(verify_grant(field, "s", "here", at(100)));
   EXPECT_FALSE(verify_grant(field, "s", "there", at(99)));
   EXPECT_FALSE(verify_grant(field, "other", "here", at(99)));
-}
-
-TEST(Rendezvous, SpreadsKeysEvenlyAndANewNodeMovesOnlyItsOwn) {
-  std::map<std::string, int> owned;
-  for (int key = 0; key < 2000; ++key) {
-    const auto owner = [key](std::vector<std::string> nodes) {
-      return ranked(std::move(nodes), std::to_string(key), std::identity()).front();
-    };
-    const std::string after = owner({"d", "c", "b", "a"});
-    EXPECT_TRUE(after == "d" || after == owner({"a", "b", "c"}));
-    ++owned[after];
-  }
-  for (const char* node : {"a", "b", "c", "d"}) EXPECT_NEAR(owned[node], 500, 75);
 }
 
 }  // namespace

@@ -8,8 +8,8 @@
 
 #include "base/io/buffered_source.h"
 #include "base/io/wait.h"
+#include "base/rendezvous.h"
 #include "cluster/membership/heartbeat_monitor.h"
-#include "extensions/cache/rendezvous.h"
 #include "net/cloud/json_fields.h"
 
 namespace hansa::cache {
@@ -41,7 +41,7 @@ io::Task<std::optional<std::string>> SharedRoster::ask_members(std::string argum
   for (const auto members = cluster_->members.members(); const cluster::MemberState& member : members) {
     if (serves_caches(*cluster_, member)) order.push_back(member.id);
   }
-  order = ranked(std::move(order), verb_, [](const io::NodeId& id) { return id.value(); });
+  order = rendezvous::ranked(std::move(order), verb_, [](const io::NodeId& id) { return id.value(); });
   order.resize(std::min(order.size(), max_roster_attempts));
   for (const io::NodeId& member : order) {
     if (member == cluster_->members.self()) break;

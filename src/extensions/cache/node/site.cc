@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <string>
 
-#include "extensions/cache/rendezvous.h"
+#include "base/rendezvous.h"
 
 namespace hansa::cache {
 
@@ -32,7 +32,7 @@ std::vector<Server> Site::owners(const oci::Digest& digest, io::MonotonicTime no
       if (now >= peer.suspended_until) order.push_back(peer.server);
     }
   }
-  order = ranked(std::move(order), digest.text(), &Server::url);
+  order = rendezvous::ranked(std::move(order), digest.text(), &Server::url);
   order.erase(std::ranges::find(order, self_), order.end());
   order.resize(std::min(order.size(), max_peer_attempts));
   return order;

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "extensions/cache/rendezvous.h"
+#include "base/rendezvous.h"
 
 namespace hansa::cache {
 
@@ -24,7 +24,7 @@ StoreList::Order StoreList::order(std::string_view key) const {
       }
     }
   }
-  Order order{.servers = ranked(std::move(reachable), key, &Server::address)};
+  Order order{.servers = rendezvous::ranked(std::move(reachable), key, &Server::address)};
   order.reachable = std::min(order.servers.size(), max_reachable_attempts);
   order.servers.resize(order.reachable);
   order.servers.insert(order.servers.end(), others.begin(), others.end());

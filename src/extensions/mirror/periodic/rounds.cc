@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/io/backoff.h"
+#include "base/rendezvous.h"
 #include "catalog/plan/plan_parts.h"
 #include "extensions/mirror/periodic/report_json.h"
 
@@ -84,10 +85,9 @@ std::size_t shard_of(const oci::RepositoryName& remote) {
 Shards shards_of_node(const std::string& key, const std::string& self, const std::vector<std::string>& peers) {
   Shards own;
   for (std::size_t shard = 0; shard < shard_count; ++shard) {
-    const std::string prefix = key + "/" + std::to_string(shard) + "/";
-    const std::uint64_t score = stable_hash(prefix + self);
-    own[shard] =
-        std::ranges::none_of(peers, [&](const std::string& peer) { return stable_hash(prefix + peer) > score; });
+    const std::uint64_t seed = rendezvous::seed(key + "/" + std::to_string(shard));
+    const auto score = [seed](const std::string& node) { return rendezvous::score(seed, rendezvous::seed(node)); };
+    own[shard] = std::ranges::none_of(peers, [&](const std::string& peer) { return score(peer) > score(self); });
   }
   return own;
 }
