@@ -14,6 +14,7 @@
 #include <charconv>
 #include <cstdlib>
 #include <cstring>
+#include <functional>
 #include <iterator>
 #include <nlohmann/json.hpp>
 #include <set>
@@ -117,6 +118,36 @@ std::vector<char*> environment_of_etcd() {
   }
   out.push_back(nullptr);
   return out;
+}
+
+// Starts etcd in a session of its own. io::Process cannot do that, because it ends a program with this process.
+// `redirect` adds the actions that set up the output.
+Result<pid_t> spawn_etcd(std::vector<std::string> arguments, std::size_t cores,
+                         const std::function<void(posix_spawn_file_actions_t*)>& redirect) {
+  std::vector<char*> words;
+  for (auto& word : arguments) words.push_back(word.data());
+  words.push_back(nullptr);
+  posix_spawn_file_actions_t actions;
+  ::posix_spawn_file_actions_init(&actions);
+  redirect(&actions);
+  ::posix_spawn_file_actions_addopen(&actions, STDIN_FILENO, "/dev/null", O_RDONLY, 0);
+  // etcd outlives this process, so it must not inherit locks or pipes from the process that launched Hansa.
+  ::posix_spawn_file_actions_addclosefrom_np(&actions, STDERR_FILENO + 1);
+  posix_spawnattr_t attributes;
+  ::posix_spawnattr_init(&attributes);
+  ::posix_spawnattr_setflags(&attributes, POSIX_SPAWN_SETSID | POSIX_SPAWN_SETSIGMASK);
+  sigset_t none;
+  ::sigemptyset(&none);
+  ::posix_spawnattr_setsigmask(&attributes, &none);
+  auto environment = environment_of_etcd();
+  std::string limit = "GOMAXPROCS=" + std::to_string(cores);
+  if (cores > 0 && std::getenv("GOMAXPROCS") == nullptr) environment.insert(environment.begin(), limit.data());
+  pid_t pid = 0;
+  const int error = ::posix_spawn(&pid, words.front(), &actions, &attributes, words.data(), environment.data());
+  ::posix_spawn_file_actions_destroy(&actions);
+  ::posix_spawnattr_destroy(&attributes);
+  if (error != 0) return errno_error(error, arguments.front());
+  return pid;
 }
 
 // The pause of a blocking wait.
@@ -224,20 +255,14 @@ EtcdProcess::EtcdProcess(io::Disk& disk, io::Clock& clock, EtcdSettings settings
 Result<std::string> EtcdProcess::version() {
   std::array<int, 2> ends{};
   if (::pipe2(ends.data(), O_CLOEXEC) != 0) return errno_error(errno, "pipe");
-  posix_spawn_file_actions_t actions;
-  ::posix_spawn_file_actions_init(&actions);
-  ::posix_spawn_file_actions_adddup2(&actions, ends[1], STDOUT_FILENO);
-  ::posix_spawn_file_actions_addclosefrom_np(&actions, STDERR_FILENO + 1);
-  std::array<char*, 3> words{settings_.binary.data(), const_cast<char*>("--version"), nullptr};
-  auto environment = environment_of_etcd();
-  pid_t pid = 0;
-  const int error = ::posix_spawn(&pid, settings_.binary.c_str(), &actions, nullptr, words.data(), environment.data());
-  ::posix_spawn_file_actions_destroy(&actions);
+  const auto pid = spawn_etcd({settings_.binary, "--version"}, 0, [&ends](posix_spawn_file_actions_t* actions) {
+    ::posix_spawn_file_actions_adddup2(actions, ends[1], STDOUT_FILENO);
+  });
   ::close(ends[1]);
   std::string text(KiB, '\0');
-  const ssize_t got = error == 0 ? ::read(ends[0], text.data(), text.size()) : 0;
+  const ssize_t got = pid ? ::read(ends[0], text.data(), text.size()) : 0;
   ::close(ends[0]);
-  if (error == 0) ::waitpid(pid, nullptr, 0);
+  if (pid) ::waitpid(*pid, nullptr, 0);
   text.resize(got > 0 ? static_cast<std::size_t>(got) : 0);
   constexpr std::string_view start = "etcd Version: ";
   const auto at = text.find(start);
@@ -305,33 +330,11 @@ Result<void> EtcdProcess::start(EtcdStart start, const std::string& members) {
   // A failure to rotate the log must not prevent etcd from starting.
   if (log && log->size > rotate_log_size)
     static_cast<void>(disk_.rename(path("etcd.log"), path("etcd.log.1")).has_value());
-  std::vector<char*> words;
-  for (auto& word : arguments) words.push_back(word.data());
-  words.push_back(nullptr);
-  posix_spawn_file_actions_t actions;
-  ::posix_spawn_file_actions_init(&actions);
-  ::posix_spawn_file_actions_addopen(&actions, STDIN_FILENO, "/dev/null", O_RDONLY, 0);
-  ::posix_spawn_file_actions_addopen(&actions, STDOUT_FILENO, path("etcd.log").c_str(), O_WRONLY | O_CREAT | O_APPEND,
-                                     0640);
-  ::posix_spawn_file_actions_adddup2(&actions, STDOUT_FILENO, STDERR_FILENO);
-  // etcd outlives this process, so it must not inherit locks or pipes from the process that launched Hansa.
-  ::posix_spawn_file_actions_addclosefrom_np(&actions, STDERR_FILENO + 1);
-  posix_spawnattr_t attributes;
-  ::posix_spawnattr_init(&attributes);
-  ::posix_spawnattr_setflags(&attributes, POSIX_SPAWN_SETSID | POSIX_SPAWN_SETSIGMASK);
-  sigset_t none;
-  ::sigemptyset(&none);
-  ::posix_spawnattr_setsigmask(&attributes, &none);
-  auto environment = environment_of_etcd();
-  std::string cores = "GOMAXPROCS=" + std::to_string(settings_.cores);
-  if (settings_.cores > 0 && std::getenv("GOMAXPROCS") == nullptr)
-    environment.insert(environment.begin(), cores.data());
-  pid_t pid = 0;
-  const int error =
-      ::posix_spawn(&pid, settings_.binary.c_str(), &actions, &attributes, words.data(), environment.data());
-  ::posix_spawn_file_actions_destroy(&actions);
-  ::posix_spawnattr_destroy(&attributes);
-  if (error != 0) return errno_error(error, settings_.binary);
+  const auto to_log = [file = path("etcd.log")](posix_spawn_file_actions_t* actions) {
+    ::posix_spawn_file_actions_addopen(actions, STDOUT_FILENO, file.c_str(), O_WRONLY | O_CREAT | O_APPEND, 0640);
+    ::posix_spawn_file_actions_adddup2(actions, STDOUT_FILENO, STDERR_FILENO);
+  };
+  HANSA_TRY(const pid_t pid, spawn_etcd(std::move(arguments), settings_.cores, to_log));
   const auto stat = stat_of(pid);
   const std::string text = std::to_string(pid) + " " + (stat ? stat->started : "?") + "\n";
   // Without the pid file, running() could not find this etcd, and it would hold its ports forever.
