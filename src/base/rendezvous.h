@@ -35,7 +35,7 @@ std::vector<Candidate> ranked(std::vector<Candidate> candidates, std::string_vie
   const auto score_of = [&name_of, hash = seed(key)](const Candidate& candidate) {
     return score(hash, seed(std::invoke(name_of, candidate)));
   };
-  std::ranges::stable_sort(candidates, std::greater(), score_of);
+  std::ranges::sort(candidates, std::greater(), score_of);
   return candidates;
 }
 

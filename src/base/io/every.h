@@ -1,6 +1,6 @@
 // Periodic tasks.
 //
-//   scope.spawn("sweep", io::every(sweep_interval, [this] { return sweep(); }, {log_, LogLevel::warn, "failed to ..."}));
+//   io::every(sweep_interval, [this] { return sweep(); }, {log_, LogLevel::warn, "failed to sweep"})
 //
 // The interval is the pause between the end of one step and the start of the next, so steps never overlap. The task
 // ends only when it is cancelled. It owns `step`, which may therefore be a coroutine lambda.

@@ -191,7 +191,7 @@ class Store final : public DiskBlobStore {
   // Blobs with read errors. They are reported as absent so that a client or a peer sends them again.
   std::set<oci::Digest> unreadable_ HANSA_GUARDED_BY(mutex_);
   std::set<Scrubbing*> scrubbing_ HANSA_GUARDED_BY(mutex_);
-  // Blobs that are being hashed for a reader, with the other readers that wait for the result.
+  // Blobs that are being hashed for a reader, so that other readers can wait for the result.
   io::SingleFlight<oci::Digest, void> hashes_;
   // The tick of each blob's latest receipt, for recent ticks only.
   std::map<oci::Digest, TickNumber> receipts_ HANSA_GUARDED_BY(mutex_);

@@ -68,7 +68,7 @@ struct Timings {
   io::Duration renew_interval = std::chrono::seconds(45);        // An idle node appends an empty batch this often.
   io::Duration poll_interval = std::chrono::seconds(5);          // An idle node looks for new entries this often.
   io::Duration verify_interval = std::chrono::minutes(1);        // How often Store::verify() runs by itself.
-  io::Duration retry_interval = std::chrono::milliseconds(250);  // The first delay after a failure. It grows eightfold.
+  io::Duration retry_interval = std::chrono::milliseconds(250);  // The first delay after a failure; see log_backoff().
   io::Duration read_timeout = std::chrono::seconds(5);           // For one read of an item.
   // A node that has not seen the end of the log for this long looks behind an empty slot before it relies on it.
   io::Duration look_ahead_after = std::chrono::seconds(1);

@@ -1,0 +1,45 @@
+#include "base/lru.h"
+
+#include <gtest/gtest.h>
+
+#include <string>
+
+namespace hansa {
+namespace {
+
+TEST(Lru, OnlyUseAndPutChangeTheOrder) {
+  Lru<std::string, int> lru;
+  for (const int n : {1, 2, 3}) EXPECT_EQ(lru.put(std::to_string(n), n, 10), std::nullopt);
+  EXPECT_EQ(*lru.peek("1"), 1);
+  EXPECT_EQ(lru.oldest(), 1);
+  EXPECT_EQ(*lru.use("1"), 1);
+  EXPECT_EQ(lru.put("2", 20, 5), 2);
+  EXPECT_EQ(lru.weight(), 25U);
+  for (const int expected : {3, 1, 20}) EXPECT_EQ(lru.take_oldest(), expected);
+  EXPECT_EQ(lru.weight(), 0U);
+  EXPECT_EQ(lru.use("1"), nullptr);
+}
+
+TEST(LruCache, EvictsByWeightAndByCount) {
+  LruCache<int, int> cache({.weight = 10, .entries = 3});
+  for (const int key : {1, 2, 3, 4}) cache.put(key, std::make_shared<int>(key), 2);
+  EXPECT_FALSE(cache.find(1));
+  EXPECT_TRUE(cache.find(2));
+  cache.put(5, std::make_shared<int>(5), 8);
+  EXPECT_TRUE(cache.find(2));
+  EXPECT_FALSE(cache.find(4));
+  EXPECT_EQ(cache.weight(), 10U);
+}
+
+TEST(LruCache, KeepsAnOversizedEntryOnlyOnRequest) {
+  for (const bool keep : {false, true}) {
+    LruCache<int, int> cache({.weight = 10, .keep_oversized = keep});
+    cache.put(1, std::make_shared<int>(1), 1);
+    cache.put(2, std::make_shared<int>(2), 11);
+    EXPECT_EQ(cache.find(1) == nullptr, keep);
+    EXPECT_EQ(cache.find(2) != nullptr, keep);
+  }
+}
+
+}  // namespace
+}  // namespace hansa
