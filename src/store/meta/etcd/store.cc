@@ -15,7 +15,6 @@ EtcdStore::EtcdStore(io::Disk& disk, io::Clock& clock, io::Random& random, Logge
                      ChannelFactory channels, StoreOptions options, std::unique_ptr<sqlite::Replica> replica)
     : disk_(disk),
       clock_(clock),
-      random_(random),
       log_(log),
       executor_(executor),
       options_(std::move(options)),

@@ -174,7 +174,6 @@ class EtcdStore final : public Store {
 
   io::Disk& disk_;
   io::Clock& clock_;
-  io::Random& random_;
   Logger& log_;
   io::Executor& executor_;
   StoreOptions options_;
