@@ -1,10 +1,8 @@
 #include "registry/peer_manifest_lookup.h"
 
-#include <nlohmann/json.hpp>
-
 #include "base/io/scope.h"
 #include "base/io/wait.h"
-#include "cluster/json_fields.h"
+#include "base/json.h"
 #include "cluster/membership/scaling.h"
 
 namespace hansa::registry {
@@ -21,11 +19,10 @@ struct FirstAnswer {
 };
 
 std::optional<catalog::ManifestState> decode_manifest_state(const std::string& text) {
-  const auto json = nlohmann::json::parse(text, nullptr, false);
-  if (!json.is_object()) return std::nullopt;
-  auto media_type = cluster::text_in(json, "mediaType");
-  const auto size = cluster::number_in(json, "size");
-  const auto digest = oci::Digest::parse(cluster::text_in(json, "digest").value_or(""));
+  const auto json = parse_json(text);
+  auto media_type = find_json_string(json, "mediaType");
+  const auto size = find_json_number(json, "size");
+  const auto digest = oci::Digest::parse(json_string(json, "digest"));
   if (!digest || !media_type || !size) return std::nullopt;
   catalog::ManifestState state;
   state.digest = *digest;
@@ -55,7 +52,7 @@ io::Task<Result<std::optional<catalog::ManifestState>>> PeerManifestLookup::find
   // If no peer could answer a moment ago, asking again would only slow down every read.
   if (now() - last_failure_.load() < peer_lookup_backoff.count()) co_return std::optional<catalog::ManifestState>{};
   const std::string arguments =
-      nlohmann::json{{"repository", repository.text()}, {"reference", oci::to_string(reference)}}.dump();
+      Json{{"repository", repository.text()}, {"reference", oci::to_string(reference)}}.dump();
   io::TaskContext& context = co_await io::current_context();
   io::TaskScope scope(context.executor());
   FirstAnswer first;
@@ -70,16 +67,17 @@ io::Task<Result<std::optional<catalog::ManifestState>>> PeerManifestLookup::find
 }
 
 io::Task<Result<io::PeerResponse>> PeerManifestLookup::on_find(io::PeerRequest request) {
-  const auto json = nlohmann::json::parse(request.arguments, nullptr, false);
-  if (!json.is_object() || !json.contains("repository") || !json["repository"].is_string() ||
-      !json.contains("reference") || !json["reference"].is_string()) {
+  const auto json = parse_json(request.arguments);
+  const auto name = find_json_string(json, "repository");
+  const auto wanted = find_json_string(json, "reference");
+  if (!name || !wanted) {
     co_return make_error(ErrorCode::invalid, Subject::request, "malformed manifest.find request");
   }
-  HANSA_CO_TRY(const auto repository, oci::RepositoryName::parse(json["repository"].get<std::string>()));
-  HANSA_CO_TRY(const auto reference, oci::parse_reference(json["reference"].get<std::string>()));
+  HANSA_CO_TRY(const auto repository, oci::RepositoryName::parse(*name));
+  HANSA_CO_TRY(const auto reference, oci::parse_reference(*wanted));
   auto query = [&](ReadView& view) { return require_manifest(view, repository, reference); };
   HANSA_CO_TRY(const auto state, co_await reader_.read(repository.text(), Freshness::barrier, query));
-  const nlohmann::json found = {{"digest", state.digest.text()}, {"mediaType", state.media_type}, {"size", state.size}};
+  const Json found = {{"digest", state.digest.text()}, {"mediaType", state.media_type}, {"size", state.size}};
   co_return io::PeerResponse{.result = found.dump(), .body = nullptr};
 }
 

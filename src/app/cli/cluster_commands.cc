@@ -5,7 +5,6 @@
 #include <algorithm>
 #include <cstdio>
 #include <filesystem>
-#include <nlohmann/json.hpp>
 #include <utility>
 
 #include "app/cli/cache_command.h"
@@ -17,6 +16,7 @@
 #include "app/cli/quantities.h"
 #include "app/server/data_directory.h"
 #include "base/io/asio/posix_disk.h"
+#include "base/json.h"
 #include "host/admin/admin_socket.h"
 
 namespace hansa::cli {
@@ -40,18 +40,18 @@ Result<config::Config> target(const ClusterArguments& arguments) {
                                             "; give the configuration file of one, or --root " + running.front());
 }
 
-std::string text(const nlohmann::json& json, const char* name) {
+std::string text(const Json& json, const char* name) {
   const auto found = json.find(name);
   if (found == json.end()) return "-";
   if (found->is_string()) return found->get<std::string>().empty() ? "-" : found->get<std::string>();
   return found->dump();
 }
 
-std::string yes_no(const nlohmann::json& json, const char* name) {
+std::string yes_no(const Json& json, const char* name) {
   return json.value(name, false) ? "yes" : "no";
 }
 
-std::string percent_free(const nlohmann::json& member) {
+std::string percent_free(const Json& member) {
   const double total = member.value("disk_total", 0.0);
   if (total <= 0) return "-";
   constexpr double hundred = 100;
@@ -59,8 +59,8 @@ std::string percent_free(const nlohmann::json& member) {
 }
 
 // Describes the blobs that a member still has to fetch, such as "12 blobs, 3.4 MB, 5 s left".
-std::string missing_text(const nlohmann::json& member) {
-  const auto repair = member.value("repair", nlohmann::json::object());
+std::string missing_text(const Json& member) {
+  const auto repair = member.value("repair", Json::object());
   const auto pending = repair.value("pending", std::uint64_t{0});
   if (pending == 0) return "-";
   constexpr double megabyte = 1e6;
@@ -89,12 +89,12 @@ void print_rows(const std::vector<std::vector<std::string>>& rows) {
 }
 
 // Returns "healthy", "degraded" or "down". A server of an earlier version does not report it.
-std::string health_text(const nlohmann::json& status) {
-  const bool problems = !status.value("degraded", nlohmann::json::array()).empty();
+std::string health_text(const Json& status) {
+  const bool problems = !status.value("degraded", Json::array()).empty();
   return status.value("health", problems ? "degraded" : "healthy");
 }
 
-std::string member_name(const nlohmann::json& status, const std::string& id) {
+std::string member_name(const Json& status, const std::string& id) {
   if (const auto members = status.find("members"); members != status.end()) {  // value() would copy all of them.
     for (const auto& member : *members) {
       if (member.value("id", "") == id) return member.value("name", id);
@@ -104,13 +104,13 @@ std::string member_name(const nlohmann::json& status, const std::string& id) {
 }
 
 // Returns a line such as "healthy: 3 of 3 members are alive; the etcd leader is node1.example".
-std::string headline(const nlohmann::json& status) {
-  if (status.value("metadata", nlohmann::json::object()).empty()) return health_text(status) + ": single node";
-  const auto members = status.value("members", nlohmann::json::array());
+std::string headline(const Json& status) {
+  if (status.value("metadata", Json::object()).empty()) return health_text(status) + ": single node";
+  const auto members = status.value("members", Json::array());
   const auto alive = std::ranges::count_if(members, [](const auto& member) { return member.value("alive", false); });
   const std::string line = health_text(status) + ": " + std::to_string(alive) + " of " +
                            std::to_string(members.size()) + " members are alive";
-  const auto voters = status.value("voters", nlohmann::json::object()).value("members", nlohmann::json::array());
+  const auto voters = status.value("voters", Json::object()).value("members", Json::array());
   for (const auto& voter : voters) {
     if (voter.value("leader", false))
       return line + "; the etcd leader is " + member_name(status, voter.value("node", ""));
@@ -119,7 +119,7 @@ std::string headline(const nlohmann::json& status) {
 }
 
 // Returns groups of members such as "node1, node2 | node3".
-std::string drift_groups(const nlohmann::json& status, const nlohmann::json& rule) {
+std::string drift_groups(const Json& status, const Json& rule) {
   std::string out;
   for (const auto& group : rule.value("groups", std::vector<std::vector<std::string>>{})) {
     const char* separator = out.empty() ? "" : " | ";
@@ -128,23 +128,23 @@ std::string drift_groups(const nlohmann::json& status, const nlohmann::json& rul
   return out;
 }
 
-std::string voter_role(const nlohmann::json& voter) {
+std::string voter_role(const Json& voter) {
   if (voter.value("learner", false)) return "learner (not voting yet)";
   return voter.value("leader", false) ? "voter (leader)" : "voter";
 }
 
-void print_stateless_members(const nlohmann::json& status) {
+void print_stateless_members(const Json& status) {
   std::vector<std::vector<std::string>> rows{{"MEMBER", "ID", "ALIVE", "UPLOADS", "DISK FREE", "VERSION", "URL"}};
-  for (const auto& member : status.value("members", nlohmann::json::array())) {
+  for (const auto& member : status.value("members", Json::array())) {
     const bool alive = member.value("alive", false);
     rows.push_back({member_name(status, text(member, "id")), text(member, "id"), yes_no(member, "alive"),
                     alive ? text(member, "uploads") : "unknown", alive ? percent_free(member) : "unknown",
                     text(member, "version"), text(member, "url")});
   }
   print_rows(rows);
-  const auto bucket = status.value("bucket", nlohmann::json::object());
+  const auto bucket = status.value("bucket", Json::object());
   std::printf("\n");
-  for (const auto& store : bucket.value("stores", nlohmann::json::array())) {
+  for (const auto& store : bucket.value("stores", Json::array())) {
     std::printf("store %s: %s, %s\n", text(store, "name").c_str(), text(store, "location").c_str(),
                 store.value("reachable", false) ? "reachable" : "NOT reachable");
   }
@@ -153,10 +153,10 @@ void print_stateless_members(const nlohmann::json& status) {
               bucket.value("cache_limit", 0.0) / megabyte);
 }
 
-void print_storing_members(const nlohmann::json& status) {
+void print_storing_members(const Json& status) {
   std::vector<std::vector<std::string>> rows{
       {"MEMBER", "ID", "STATE", "ALIVE", "STORES BLOBS", "DISK FREE", "MISSING BLOBS", "VERSION", "URL"}};
-  for (const auto& member : status.value("members", nlohmann::json::array())) {
+  for (const auto& member : status.value("members", Json::array())) {
     const bool alive = member.value("alive", false);
     rows.push_back({member_name(status, text(member, "id")), text(member, "id"), text(member, "state"),
                     yes_no(member, "alive"), yes_no(member, "in_layout"), alive ? percent_free(member) : "unknown",
@@ -171,8 +171,8 @@ void print_storing_members(const nlohmann::json& status) {
 }
 
 // Prints how far an upgrade has come. A server of an earlier version reports no format.
-void print_format(const nlohmann::json& status) {
-  const auto members = status.value("members", nlohmann::json::array());
+void print_format(const Json& status) {
+  const auto members = status.value("members", Json::array());
   if (!status.contains("format") || members.empty()) return;
   std::vector<int> supported;
   for (const auto& member : members) supported.push_back(member.value("format", 0));
@@ -188,15 +188,15 @@ void print_format(const nlohmann::json& status) {
   std::printf("%s\n", line.c_str());
 }
 
-void print_unready_members(const nlohmann::json& status) {
-  for (const auto& member : status.value("members", nlohmann::json::array())) {
+void print_unready_members(const Json& status) {
+  for (const auto& member : status.value("members", Json::array())) {
     if (member.value("unready_reason", "").empty()) continue;
     std::printf("not ready: member %s %s\n", member_name(status, text(member, "id")).c_str(),
                 text(member, "unready_reason").c_str());
   }
 }
 
-void print_status(const nlohmann::json& status) {
+void print_status(const Json& status) {
   std::printf("%s\n\n", headline(status).c_str());
   if (status.contains("bucket")) {
     print_stateless_members(status);
@@ -220,7 +220,7 @@ void print_status(const nlohmann::json& status) {
   }
   if (status.contains("voters") && status["voters"].contains("members")) {
     std::vector<std::vector<std::string>> rows{{"MEMBER", "ETCD ID", "RESPONDS", "ROLE"}};
-    for (const auto& voter : status["voters"].value("members", nlohmann::json::array())) {
+    for (const auto& voter : status["voters"].value("members", Json::array())) {
       rows.push_back({member_name(status, voter.value("node", "")), text(voter, "member"), yes_no(voter, "answers"),
                       voter_role(voter)});
     }
@@ -234,7 +234,7 @@ void print_status(const nlohmann::json& status) {
     std::printf("degraded: %s\n", line.c_str());
   }
   print_unready_members(status);
-  for (const auto& rule : status.value("drift", nlohmann::json::array())) {
+  for (const auto& rule : status.value("drift", Json::array())) {
     std::printf("drift: %s differs between members: %s\n", text(rule, "rule").c_str(),
                 drift_groups(status, rule).c_str());
   }
@@ -247,13 +247,12 @@ int show_status(const ClusterArguments& arguments, const config::Config& config)
   const auto answer = admin::request_answer(server::node_directory(config), "cluster status");
   if (!answer && answer.error().code == ErrorCode::unavailable) {  // The server is starting.
     const std::string& reason = answer.error().message;
-    const nlohmann::json starting = {
-        {"health", "down"}, {"degraded", nlohmann::json::array({reason})}, {"members", nlohmann::json::array()}};
+    const Json starting = {{"health", "down"}, {"degraded", Json::array({reason})}, {"members", Json::array()}};
     std::printf("%s\n", (arguments.json ? starting.dump() : "down: " + reason).c_str());
     return status_down;
   }
   if (!answer) return fail(answer.error());
-  const auto status = nlohmann::json::parse(*answer, nullptr, false);
+  const auto status = parse_json(*answer);
   if (arguments.json || !status.is_object()) {
     std::printf("%s\n", answer->c_str());
   } else {
@@ -275,7 +274,7 @@ int show_answer(const config::Config& config, const std::string& command) {
 int forget_member(const ClusterArguments& arguments, const config::Config& config) {
   const auto answer = admin::request_answer(server::node_directory(config), "cluster status");
   if (!answer) return fail(answer.error());
-  const auto status = nlohmann::json::parse(*answer, nullptr, false);
+  const auto status = parse_json(*answer);
   const auto unavailable = status.is_object() ? status.value("unavailable_blobs", std::uint64_t{0}) : 0;
   const bool counting = status.is_object() && status.value("counting_blobs", false);
   if ((unavailable == 0 && !counting) || arguments.discard_blobs)
@@ -296,7 +295,7 @@ int forget_member(const ClusterArguments& arguments, const config::Config& confi
 int show_may_stop(const ClusterArguments& arguments, const config::Config& config) {
   const auto answer = admin::request_answer(server::node_directory(config), "cluster may-stop " + arguments.member);
   if (!answer) return fail(answer.error());
-  const auto json = nlohmann::json::parse(*answer, nullptr, false);
+  const auto json = parse_json(*answer);
   const bool may = json.is_object() && json.value("may_stop", false);
   if (arguments.json) {
     std::printf("%s\n", answer->c_str());
@@ -318,7 +317,7 @@ int run_init(const ClusterArguments& arguments, const config::Config& config) {
   const auto created = init_cluster(config);
   if (!created) return fail(created.error());
   if (arguments.json) {
-    std::printf("%s\n", nlohmann::json{{"join", created->join_url}, {"records", created->records}}.dump().c_str());
+    std::printf("%s\n", Json{{"join", created->join_url}, {"records", created->records}}.dump().c_str());
     return 0;
   }
   std::printf("%s\n", created->join_url.c_str());

@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <cstddef>
 #include <cstdio>
-#include <nlohmann/json.hpp>
 
+#include "base/json.h"
 #include "extensions/accounts/times.h"
 #include "host/admin/admin_socket.h"
 
@@ -12,7 +12,7 @@ namespace hansa::cli {
 namespace {
 
 // Labels and names come from users, so anything that a terminal could interpret is shown as a JSON escape.
-std::string table_cell(const nlohmann::json& value) {
+std::string table_cell(const Json& value) {
   if (value.is_null() || value.empty()) return "-";
   if (value == accounts::format_time(0)) return "never";
   if (value.is_array()) {
@@ -26,27 +26,26 @@ std::string table_cell(const nlohmann::json& value) {
 
 }  // namespace
 
-Result<nlohmann::json> ask_in_json(const std::string& root, const std::string& command, const nlohmann::json& request) {
-  auto answer = admin::request_answer(
-      root, command + " " + request.dump(-1, ' ', false, nlohmann::json::error_handler_t::replace));
+Result<Json> ask_in_json(const std::string& root, const std::string& command, const Json& request) {
+  auto answer = admin::request_answer(root, command + " " + format_json(request));
   if (!answer) {
     Error error = std::move(answer).error();
     if (error.code == ErrorCode::not_found)
       error.message += "; hansa " + command + " needs a running server (hansa serve)";
     return error;
   }
-  auto json = nlohmann::json::parse(*answer, nullptr, false);
+  auto json = parse_json(*answer);
   if (!json.is_object()) return make_error(ErrorCode::corrupt, "the server's answer is not a JSON object");
   return json;
 }
 
-void print_table(const nlohmann::json& items, const Columns& columns) {
+void print_table(const Json& items, const Columns& columns) {
   std::vector<std::string> lines(items.size() + 1);
   for (const auto& [heading, field] : columns) {
     const std::size_t longest = std::ranges::max(lines, {}, &std::string::size).size();
     for (std::size_t row = 0; row < lines.size(); ++row) {
       if (longest > 0) lines[row].resize(longest + 2, ' ');
-      lines[row] += row == 0 ? heading : table_cell(items[row - 1].value(field, nlohmann::json()));
+      lines[row] += row == 0 ? heading : table_cell(items[row - 1].value(field, Json()));
     }
   }
   for (const std::string& line : lines) std::puts(line.c_str());

@@ -1,9 +1,9 @@
 #include "app/cli/mirrors.h"
 
 #include <algorithm>
-#include <nlohmann/json.hpp>
 #include <tuple>
 
+#include "base/json.h"
 #include "base/oci/digest.h"
 
 namespace hansa::cli {
@@ -62,7 +62,7 @@ Result<MirrorFormat> parse_mirror_format(std::string_view text) {
 }
 
 Result<std::vector<std::string>> mirror_addresses(const std::string& status, const std::string& client) {
-  const auto json = nlohmann::json::parse(status, nullptr, false);
+  const auto json = parse_json(status);
   if (!json.is_object() || !json.contains("members") || !json["members"].is_array()) {
     return make_error(ErrorCode::corrupt, "the server returned a malformed member list");
   }

@@ -2,29 +2,27 @@
 
 #include <algorithm>
 #include <cstdint>
-#include <nlohmann/json.hpp>
 #include <set>
 
 #include "app/cli/quantities.h"
+#include "base/json.h"
 
 namespace hansa::cli {
 namespace {
 
 // Returns 0 for a field that is absent or null.
-std::uint64_t figure_at(const nlohmann::json& json, const char* object, const char* name) {
-  const auto parent = json.find(object);
-  if (parent == json.end() || !parent->contains(name) || !(*parent)[name].is_number_unsigned()) return 0;
-  return (*parent)[name].get<std::uint64_t>();
+std::uint64_t figure_at(const Json& json, const char* object, const char* name) {
+  return json_number(json_member(json, object), name);
 }
 
-std::set<std::string> zones_of(const nlohmann::json& status) {
+std::set<std::string> zones_of(const Json& status) {
   std::set<std::string> zones;
-  for (const auto& member : status.value("members", nlohmann::json::array())) zones.insert(member.value("zone", ""));
+  for (const auto& member : status.value("members", Json::array())) zones.insert(member.value("zone", ""));
   zones.erase("");
   return zones;
 }
 
-std::string share_text(const nlohmann::json& member) {
+std::string share_text(const Json& member) {
   if (!member.contains("share") || member["share"].is_null()) return "-";
   return format_size(figure_at(member, "share", "bytes")) + " in " +
          format_count(figure_at(member, "share", "blobs"), "blob", "blobs");
@@ -32,7 +30,7 @@ std::string share_text(const nlohmann::json& member) {
 
 }  // namespace
 
-std::vector<std::string> placement_lines(const nlohmann::json& status) {
+std::vector<std::string> placement_lines(const Json& status) {
   const std::uint64_t replicas = figure_at(status, "layout", "replicas");
   if (replicas == 0) return {};
   const std::size_t zones = zones_of(status).size();
@@ -41,7 +39,7 @@ std::vector<std::string> placement_lines(const nlohmann::json& status) {
   std::uint64_t to_fetch = 0;
   std::uint64_t to_drop = 0;
   std::uint64_t seconds = 0;
-  for (const auto& member : status.value("members", nlohmann::json::array())) {
+  for (const auto& member : status.value("members", Json::array())) {
     to_fetch += figure_at(member, "repair", "pending_bytes");
     to_drop += figure_at(member, "repair", "surplus_bytes");
     seconds = std::max(seconds, figure_at(member, "repair", "seconds_left"));
@@ -52,10 +50,10 @@ std::vector<std::string> placement_lines(const nlohmann::json& status) {
   return lines;
 }
 
-std::vector<std::vector<std::string>> placement_rows(const nlohmann::json& status) {
+std::vector<std::vector<std::string>> placement_rows(const Json& status) {
   if (figure_at(status, "layout", "replicas") == 0 && zones_of(status).empty()) return {};
   std::vector<std::vector<std::string>> rows{{"MEMBER", "ZONE", "WEIGHT", "SHARE", "TO DROP"}};
-  for (const auto& member : status.value("members", nlohmann::json::array())) {
+  for (const auto& member : status.value("members", Json::array())) {
     const std::string zone = member.value("zone", "");
     const std::uint64_t surplus = figure_at(member, "repair", "surplus_bytes");
     rows.push_back({member.value("name", "-"), zone.empty() ? "-" : zone, std::to_string(member.value("weight", 0)),

@@ -5,8 +5,8 @@
 
 #include "app/cli/command_parts.h"
 #include "app/server/data_directory.h"
+#include "base/json.h"
 #include "host/admin/admin_socket.h"
-#include "net/cloud/json_fields.h"
 
 namespace hansa::cli {
 namespace {
@@ -18,8 +18,8 @@ Examples:
   hansa scan retry config.json      Repeat all failed scans
   hansa scan update config.json     Look for new databases now)";
 
-std::string format_scan_database(const std::string& name, const nlohmann::json& database) {
-  const auto field = [&database](const char* key) { return cloud::json_text(database, key); };
+std::string format_scan_database(const std::string& name, const Json& database) {
+  const auto field = [&database](const char* key) { return json_text(database, key); };
   std::string text = "database " + name + ": " + (field("digest").empty() ? "none" : field("digest"));
   if (!field("updatedAt").empty()) text += ", built " + field("updatedAt");
   if (!field("checkedAt").empty()) text += "\n  checked " + field("source") + " at " + field("checkedAt");
@@ -27,22 +27,20 @@ std::string format_scan_database(const std::string& name, const nlohmann::json& 
   return text + "\n";
 }
 
-std::string format_scan_status(const nlohmann::json& status) {
-  const std::string trivy = cloud::json_text(status, "trivy");
-  std::string text =
-      trivy.empty() ? "this node has no trivy and scans nothing\n"
-                    : "this node scans with " + trivy + " (running: " + cloud::json_text(status, "running") + ")\n";
+std::string format_scan_status(const Json& status) {
+  const std::string trivy = json_text(status, "trivy");
+  std::string text = trivy.empty()
+                         ? "this node has no trivy and scans nothing\n"
+                         : "this node scans with " + trivy + " (running: " + json_text(status, "running") + ")\n";
   for (const char* name : {"vulnerabilities", "java"}) {
-    text += format_scan_database(name, cloud::json_member(cloud::json_member(status, "databases"), name));
+    text += format_scan_database(name, json_member(json_member(status, "databases"), name));
   }
-  const auto count = [&status](const char* state) {
-    return cloud::json_text(cloud::json_member(status, "images"), state);
-  };
+  const auto count = [&status](const char* state) { return json_text(json_member(status, "images"), state); };
   text += "images: " + count("scanned") + " scanned, " + count("outdated") + " scanned with an earlier database, " +
           count("pending") + " pending, " + count("failed") + " failed, " + count("not_scanned") +
           " waiting for a database\n";
-  for (const nlohmann::json& failure : cloud::json_member(status, "failures")) {
-    const auto field = [&failure](const char* key) { return cloud::json_text(failure, key); };
+  for (const Json& failure : json_member(status, "failures")) {
+    const auto field = [&failure](const char* key) { return json_text(failure, key); };
     text += field("repository") + "@" + field("digest") + "\n  attempt " + field("attempts") + " failed at " +
             field("failedAt") + ": " + field("reason") + "\n";
   }
@@ -71,7 +69,7 @@ int run_scan_command(const ScanArguments& arguments) {
   const auto answer = admin::request_answer(server::node_directory(*config), "scan " + verb);
   if (!answer) return fail(answer.error());
   const bool as_text = verb == "status" && !arguments.json;
-  std::fputs((as_text ? format_scan_status(cloud::parse_json(*answer)) : *answer + "\n").c_str(), stdout);
+  std::fputs((as_text ? format_scan_status(parse_json(*answer)) : *answer + "\n").c_str(), stdout);
   return 0;
 }
 

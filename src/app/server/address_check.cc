@@ -1,10 +1,10 @@
 #include "app/server/address_check.h"
 
 #include <algorithm>
-#include <nlohmann/json.hpp>
 
 #include "base/io/scope.h"
 #include "base/io/wait.h"
+#include "base/json_fields.h"
 #include "catalog/plan/addresses.h"
 
 namespace hansa::server {
@@ -22,20 +22,9 @@ constexpr std::size_t max_probed_addresses = 3;  // The peer address and the two
 
 // Returns the strings in the array `name` of a JSON object, or nothing if it is malformed.
 std::vector<std::string> strings_in(const std::string& text, const char* name) {
-  const auto json = nlohmann::json::parse(text, nullptr, false);
   std::vector<std::string> out;
-  if (!json.is_object() || !json.contains(name) || !json[name].is_array()) return out;
-  for (const auto& one : json[name]) {
-    if (!one.is_string()) return {};
-    out.push_back(one.get<std::string>());
-  }
+  if (!read_json(json_member(parse_json(text), name), out, Strictness::typed)) out.clear();
   return out;
-}
-
-std::string strings_as_json(const char* name, const std::vector<std::string>& strings) {
-  nlohmann::json out = nlohmann::json::object();
-  out[name] = strings;
-  return out.dump(-1, ' ', false, nlohmann::json::error_handler_t::replace);
 }
 
 // Sets `error` to the reason why `node` does not answer at `address`, if it does not.
@@ -60,7 +49,7 @@ io::Task<Result<io::PeerResponse>> on_address_probe(peer::HttpPeers& peers, io::
     scope.spawn("probe an address", echo_at(peers, addresses[i], from, &errors[i]));
   }
   co_await scope.join();
-  co_return io::PeerResponse{.result = strings_as_json("errors", errors), .body = nullptr};
+  co_return io::PeerResponse{.result = format_json(Json::object({{"errors", errors}})), .body = nullptr};
 }
 
 std::string member_and_address(const RosterMember& member) {
@@ -186,7 +175,7 @@ io::Task<void> AddressCheck::ask(RosterMember member, Answers* answers) {
   std::vector<std::string> addresses;
   for (const auto& target : targets_) addresses.push_back(target.address);
   io::PeerRequest request{
-      .verb = "address.probe", .arguments = strings_as_json("addresses", addresses), .body = nullptr};
+      .verb = "address.probe", .arguments = format_json(Json::object({{"addresses", addresses}})), .body = nullptr};
   auto call = ports_.peers.call_at(member.addresses.peer, io::NodeId(member.id), std::move(request));
   const auto answer = co_await io::with_deadline(probe_timeout, std::move(call));
   if (!answer && answer.error().code != ErrorCode::unsupported) {

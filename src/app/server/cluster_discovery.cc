@@ -1,7 +1,6 @@
 #include "app/server/cluster_discovery.h"
 
 #include <memory>
-#include <nlohmann/json.hpp>
 #include <utility>
 #include <vector>
 
@@ -12,7 +11,7 @@
 #include "base/io/log_rate_limiter.h"
 #include "base/io/scope.h"
 #include "base/io/wait.h"
-#include "net/cloud/json_fields.h"
+#include "base/json.h"
 #include "net/peer/http_peers.h"
 #include "net/pki/authority.h"
 #include "net/pki/discovery.h"
@@ -249,14 +248,14 @@ Result<std::string> reply_as_member(io::Disk& disk, const config::Config& config
 
 Result<std::string> list_members(const config::Config& config, std::string_view query, const std::string& status) {
   if (!config.cluster.discovery) return make_error(ErrorCode::denied, "this member has no cluster.discovery");
-  const auto document = nlohmann::json::parse(status, nullptr, false);
+  const auto document = parse_json(status);
   // A cluster that is down has nothing left to protect, and an update may be its repair.
-  const bool down = cloud::json_text(document, "health") == "down";
+  const bool down = json_text(document, "health") == "down";
   std::vector<pki::ListedMember> members;
-  for (const nlohmann::json& member : cloud::json_member(document, "members")) {
-    members.push_back({.address = cloud::json_text(member, "peer")});
+  for (const Json& member : json_member(document, "members")) {
+    members.push_back({.address = json_text(member, "peer")});
     if (down || !member.value("alive", false)) continue;
-    members.back().needed_for = cloud::json_text(member, "may_stop_reason").substr(0, max_stop_reason);
+    members.back().needed_for = json_text(member, "may_stop_reason").substr(0, max_stop_reason);
   }
   return config.cluster.discovery->secret.verify(
       [&](const std::string& secret) { return pki::reply_with_members(secret, query, members); });

@@ -6,10 +6,10 @@
 #include <algorithm>
 #include <array>
 #include <cstddef>
-#include <nlohmann/json.hpp>
 #include <utility>
 
 #include "app/server/data_directory.h"
+#include "base/json.h"
 #include "host/admin/admin_socket.h"
 
 namespace hansa::server {
@@ -19,7 +19,7 @@ constexpr std::string_view fixed_keys_verb = "fixed-keys";
 constexpr timeval fixed_keys_timeout{.tv_sec = 5, .tv_usec = 0};
 
 io::Task<Result<std::string>> answer_fixed_keys(const config::Fingerprints* fixed) {
-  co_return nlohmann::json(*fixed).dump(-1, ' ', false, nlohmann::json::error_handler_t::replace);
+  co_return format_json(*fixed);
 }
 
 // Unlike the other commands, `hansa verify` does not need the server, so it must not hang with it.
@@ -70,7 +70,7 @@ std::vector<std::string> keys_awaiting_restart_of_server(const config::Config& c
   constexpr std::string_view prefix = "answer ";
   const std::string response = config.cache ? std::string() : ask_for_fixed_keys(node_directory(config));
   if (!response.starts_with(prefix)) return {};
-  const auto values = nlohmann::json::parse(response.substr(prefix.size()), nullptr, /*allow_exceptions=*/false);
+  const auto values = parse_json(response.substr(prefix.size()));
   if (!values.is_object()) return {};
   config::Fingerprints running;
   for (const auto& entry : values.items()) {

@@ -3,6 +3,7 @@
 #include <chrono>
 #include <nlohmann/json.hpp>
 
+#include "base/json_fields.h"
 #include "net/pki/files.h"
 
 namespace hansa::server {
@@ -12,24 +13,23 @@ constexpr const char* last_contact_file = "/last-contact.json";
 
 }  // namespace
 
+void for_fields(Is<LastContact> auto& contact, auto field) {
+  field("cluster", contact.cluster);
+  field("places", contact.places);
+  field("revision", contact.revision);
+  auto at_ms = std::chrono::floor<std::chrono::milliseconds>(contact.at.time_since_epoch()).count();
+  field("at_ms", at_ms);
+  if constexpr (field.reads) contact.at = io::WallTime(std::chrono::milliseconds(at_ms));
+}
+
 std::optional<LastContact> read_last_contact(io::Disk& disk, const std::string& directory) {
-  auto json = nlohmann::json::parse(pki::read_file(disk, directory + last_contact_file).value_or(""), nullptr, false);
-  if (!json.is_object() || !json["cluster"].is_string() || !json["places"].is_string() ||
-      !json["at_ms"].is_number_unsigned() || !json["revision"].is_number_unsigned()) {
-    return std::nullopt;
-  }
-  return LastContact{.cluster = json["cluster"].get<std::string>(),
-                     .places = json["places"].get<std::string>(),
-                     .at = io::WallTime(std::chrono::milliseconds(json["at_ms"].get<std::int64_t>())),
-                     .revision = json["revision"].get<std::uint64_t>()};
+  const std::string text = pki::read_file(disk, directory + last_contact_file).value_or("");
+  auto contact = decode_fields<LastContact>(text, Strictness::complete);
+  return contact ? std::optional(*std::move(contact)) : std::nullopt;
 }
 
 Result<void> write_last_contact(io::Disk& disk, const std::string& directory, const LastContact& contact) {
-  const auto at = std::chrono::floor<std::chrono::milliseconds>(contact.at.time_since_epoch());
-  const nlohmann::json json = {
-      {"cluster", contact.cluster}, {"places", contact.places}, {"at_ms", at.count()}, {"revision", contact.revision}};
-  return pki::replace_file(disk, directory + last_contact_file,
-                           json.dump(-1, ' ', false, nlohmann::json::error_handler_t::replace), io::OpenMode::create);
+  return pki::replace_file(disk, directory + last_contact_file, encode_fields(contact), io::OpenMode::create);
 }
 
 }  // namespace hansa::server

@@ -1,20 +1,18 @@
 #include "app/server/login_rules.h"
 
-#include <nlohmann/json.hpp>
-
 #include "app/server/cluster_settings.h"
 #include "app/server/logins.h"
 #include "base/io/asio/posix_disk.h"
+#include "base/json.h"
 #include "net/cloud/exchange.h"
-#include "net/cloud/json_fields.h"
 
 namespace hansa::server {
 namespace {
 
-using Values = nlohmann::json;
+using Values = Json;
 
 std::string fingerprint_of_values(const Values& values) {
-  return values.empty() ? "" : rule_fingerprint(cloud::format_json(values));
+  return values.empty() ? "" : rule_fingerprint(format_json(values));
 }
 
 std::string content_of_file(const std::string& path) {

@@ -2,10 +2,10 @@
 
 #include <chrono>
 #include <cstdint>
-#include <nlohmann/json.hpp>
 #include <string>
 #include <utility>
 
+#include "base/json.h"
 #include "extensions/ui/caller.h"
 #include "extensions/ui/pages.h"
 #include "host/api/body.h"
@@ -39,7 +39,7 @@ io::Task<Result<http::Response>> mirror_status(api::Call& call, node::Node& node
   co_return status_response(mirror::periodic::to_json(upstreams));
 }
 
-nlohmann::json cycle_json(const maintenance::CycleReport& cycle, bool with_error) {
+Json cycle_json(const maintenance::CycleReport& cycle, bool with_error) {
   return {{"startedMs", whole_milliseconds(cycle.started.time_since_epoch())},
           {"finishedMs", whole_milliseconds(cycle.finished.time_since_epoch())},
           {"error", with_error || cycle.error.empty() ? cycle.error : "the log of the node has the reason"}};
@@ -48,20 +48,20 @@ nlohmann::json cycle_json(const maintenance::CycleReport& cycle, bool with_error
 io::Task<Result<http::Response>> collection_status(api::Call& call, node::Node& node, const config::Storage& storage) {
   const node::Status status = node.status();
   const auto& cycle = status.last_collection;
-  const nlohmann::json body = {{"enabled", storage.gc},
-                               {"dryRun", storage.retention.rules.dry_run},
-                               {"intervalMs", whole_milliseconds(storage.gc_interval)},
-                               {"delayMs", whole_milliseconds(storage.gc_delay)},
-                               {"window", storage.gc_window ? to_string(*storage.gc_window) : ""},
-                               {"lastCycle", cycle ? cycle_json(*cycle, may_see_errors(call)) : nlohmann::json()},
-                               {"removedRecords", status.swept_records},
-                               {"removedBlobs", status.swept_blobs},
-                               {"expiredTags", status.expired_tags},
-                               {"scrub",
-                                {{"verifiedBytes", status.scrubbed_bytes},
-                                 {"corruptBlobs", status.corrupt_blobs},
-                                 {"missingBlobs", status.missing_blobs}}}};
-  co_return status_response(body.dump(-1, ' ', false, nlohmann::json::error_handler_t::replace));
+  const Json body = {{"enabled", storage.gc},
+                     {"dryRun", storage.retention.rules.dry_run},
+                     {"intervalMs", whole_milliseconds(storage.gc_interval)},
+                     {"delayMs", whole_milliseconds(storage.gc_delay)},
+                     {"window", storage.gc_window ? to_string(*storage.gc_window) : ""},
+                     {"lastCycle", cycle ? cycle_json(*cycle, may_see_errors(call)) : Json()},
+                     {"removedRecords", status.swept_records},
+                     {"removedBlobs", status.swept_blobs},
+                     {"expiredTags", status.expired_tags},
+                     {"scrub",
+                      {{"verifiedBytes", status.scrubbed_bytes},
+                       {"corruptBlobs", status.corrupt_blobs},
+                       {"missingBlobs", status.missing_blobs}}}};
+  co_return status_response(format_json(body));
 }
 
 }  // namespace

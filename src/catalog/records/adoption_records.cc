@@ -12,37 +12,35 @@ std::string keys::adopted(std::string_view store, const oci::RepositoryName& nam
   return in_store("adopted/", store) + name.text();
 }
 
+void for_fields(Is<AdoptionRecord> auto& record, auto field) {
+  bool complete = record.state != AdoptionState::running;
+  bool released = record.state == AdoptionState::released;
+  field("complete", complete);
+  field("released", released);
+  if constexpr (field.reads) {
+    if (complete) record.state = released ? AdoptionState::released : AdoptionState::complete;
+  }
+}
+
 std::string encode(const AdoptionRecord& record) {
-  json::Json out = json::begin(record);
-  out["complete"] = record.state != AdoptionState::running;
-  out["released"] = record.state == AdoptionState::released;
-  return json::text_of(out);
+  return json::encode(record);
 }
 
 Result<AdoptionRecord> decode_adoption(std::string_view value) {
-  return json::decoded<AdoptionRecord>("adoption", value, [](json::Fields& fields, AdoptionRecord& record) {
-    bool complete = false;
-    bool released = false;
-    fields.take("complete", complete);
-    fields.take("released", released);
-    if (complete) record.state = released ? AdoptionState::released : AdoptionState::complete;
-    return Result<void>();
-  });
+  return json::decode<AdoptionRecord>("adoption", value);
+}
+
+void for_fields(Is<AdoptedRecord> auto& record, auto field) {
+  field("index", record.index_version);
+  field("problems", record.problems);
 }
 
 std::string encode(const AdoptedRecord& record) {
-  json::Json out = json::begin(record);
-  out["index"] = record.index_version;
-  out["problems"] = record.problems;
-  return json::text_of(out);
+  return json::encode(record);
 }
 
 Result<AdoptedRecord> decode_adopted(std::string_view value) {
-  return json::decoded<AdoptedRecord>("adopted repository", value, [](json::Fields& fields, AdoptedRecord& record) {
-    fields.take("index", record.index_version);
-    fields.take("problems", record.problems);
-    return Result<void>();
-  });
+  return json::decode<AdoptedRecord>("adopted repository", value);
 }
 
 }  // namespace hansa::catalog

@@ -14,20 +14,17 @@ Result<bool> backup_is_running(Snapshot& view) {
   return !tasks.empty();
 }
 
+void for_fields(Is<RestoreRecord> auto& record, auto field) {
+  field("run", record.run);
+  field("complete", record.complete);
+}
+
 std::string encode(const RestoreRecord& record) {
-  json::Json out = json::begin(record);
-  out["run"] = record.run;
-  out["complete"] = record.complete;
-  return json::text_of(out);
+  return json::encode(record);
 }
 
 Result<RestoreRecord> decode_restore(std::string_view value) {
-  const auto read = [](json::Fields& fields, RestoreRecord& record) -> Result<void> {
-    fields.take("run", record.run);
-    fields.take("complete", record.complete);
-    return {};
-  };
-  return json::decoded<RestoreRecord>("restore", value, read);
+  return json::decode<RestoreRecord>("restore", value);
 }
 
 Error unfinished_restore() {
@@ -37,16 +34,13 @@ Error unfinished_restore() {
 
 // Few records have a rank and only retention reads it, so it stays among the fields that the decoders do not interpret.
 std::uint64_t restored_rank(const RecordBase& record) {
-  if (record.extra.empty()) return 0;
-  const json::Json extra = json::Json::parse(record.extra, nullptr, false);
-  const auto rank = extra.find(rank_field);
-  return rank != extra.end() && rank->is_number_unsigned() ? rank->get<std::uint64_t>() : 0;
+  return record.extra.empty() ? 0 : json_number(parse_json(record.extra), rank_field);
 }
 
 void set_restored_rank(RecordBase& record, std::uint64_t rank) {
-  json::Json extra = record.extra.empty() ? json::Json::object() : json::Json::parse(record.extra, nullptr, false);
+  Json extra = record.extra.empty() ? Json::object() : parse_json(record.extra);
   extra[rank_field] = rank;
-  record.extra = json::text_of(extra);
+  record.extra = format_json(extra);
 }
 
 }  // namespace hansa::catalog

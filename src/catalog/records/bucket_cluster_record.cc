@@ -4,21 +4,19 @@
 
 namespace hansa::catalog {
 
+void for_fields(Is<BucketClusterRecord> auto& record, auto field) {
+  field("id", record.id);
+  field("secret", record.secret);
+}
+
 std::string encode(const BucketClusterRecord& record) {
-  json::Json out = json::begin(record);
-  out["id"] = record.id;
-  out["secret"] = record.secret;
-  return json::text_of(out);
+  return json::encode(record);
 }
 
 Result<BucketClusterRecord> decode_bucket_cluster(std::string_view value) {
-  const auto read = [](json::Fields& fields, BucketClusterRecord& record) -> Result<void> {
-    fields.take("id", record.id);
-    fields.take("secret", record.secret);
-    if (record.id.empty() || record.secret.empty()) return json::damaged("cluster", "it lacks the id or the secret");
-    return {};
-  };
-  return json::decoded<BucketClusterRecord>("cluster", value, read);
+  HANSA_TRY(auto record, json::decode<BucketClusterRecord>("cluster", value));
+  if (record.id.empty() || record.secret.empty()) return json::damaged("cluster", "it lacks the id or the secret");
+  return record;
 }
 
 }  // namespace hansa::catalog

@@ -4,17 +4,16 @@
 
 namespace hansa::catalog {
 
+void for_fields(Is<FormatRecord> auto& record, auto field) {
+  field("number", record.number);
+}
+
 std::string encode(const FormatRecord& record) {
-  json::Json out = json::begin(record);
-  out["number"] = record.number;
-  return json::text_of(out);
+  return json::encode(record);
 }
 
 Result<FormatRecord> decode_format(std::string_view value) {
-  return json::decoded<FormatRecord>("format", value, [](json::Fields& fields, FormatRecord& record) -> Result<void> {
-    fields.take("number", record.number);
-    return {};
-  });
+  return json::decode<FormatRecord>("format", value);
 }
 
 Result<void> check_format(std::string_view what, std::uint64_t format, std::uint32_t supported) {

@@ -21,40 +21,32 @@ std::string pending_tag(const oci::RepositoryName& name, const oci::Tag& tag) {
 
 }  // namespace keys
 
+void for_fields(Is<IncompleteManifest> auto& record, auto field) {
+  field("from", record.upstream);
+  field("mt", record.media_type);
+  field("body", record.body);  // A manifest that parses is valid UTF-8, so every byte is preserved.
+}
+
 std::string encode(const IncompleteManifest& record) {
-  json::Json out = json::begin(record);
-  out["from"] = record.upstream;
-  out["mt"] = record.media_type;
-  out["body"] = record.body;  // A manifest that parses is valid UTF-8, so every byte is preserved.
-  return json::text_of(out);
+  return json::encode(record);
 }
 
 Result<IncompleteManifest> decode_incomplete(std::string_view value) {
-  const auto read = [](json::Fields& fields, IncompleteManifest& record) -> Result<void> {
-    fields.take("from", record.upstream);
-    fields.take("mt", record.media_type);
-    fields.take("body", record.body);
-    return {};
-  };
-  return json::decoded<IncompleteManifest>("incomplete manifest", value, read);
+  return json::decode<IncompleteManifest>("incomplete manifest", value);
+}
+
+void for_fields(Is<PendingTag> auto& record, auto field) {
+  field("from", record.upstream);
+  field.required("d", record.digest);
+  field("replaces", record.replaces);
 }
 
 std::string encode(const PendingTag& record) {
-  json::Json out = json::begin(record);
-  out["from"] = record.upstream;
-  out["d"] = record.digest.text();
-  out["replaces"] = record.replaces;
-  return json::text_of(out);
+  return json::encode(record);
 }
 
 Result<PendingTag> decode_pending_tag(std::string_view value) {
-  const auto read = [](json::Fields& fields, PendingTag& record) -> Result<void> {
-    fields.take("from", record.upstream);
-    HANSA_TRY(record.digest, json::digest_of(fields.take_json("d")));
-    fields.take("replaces", record.replaces);
-    return {};
-  };
-  return json::decoded<PendingTag>("pending tag", value, read);
+  return json::decode<PendingTag>("pending tag", value);
 }
 
 }  // namespace hansa::catalog

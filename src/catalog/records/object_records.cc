@@ -8,24 +8,6 @@ namespace {
 constexpr std::string_view escaped_slash = "%2F";
 constexpr std::string_view escaped_percent = "%25";
 
-void write_object(const BucketObject& object, json::Json& out) {
-  out["key"] = object.key;
-  out["size"] = object.size;
-  if (object.tick != 0) out["tick"] = object.tick;
-  if (object.adopted) out["adopted"] = true;
-  if (!object.checksums.empty()) out["sums"] = object.checksums;
-}
-
-Result<void> read_object(json::Fields& fields, BucketObject& object) {
-  fields.take("key", object.key);
-  fields.take("size", object.size);
-  fields.take("tick", object.tick);
-  fields.take("adopted", object.adopted);
-  fields.take("sums", object.checksums);
-  if (object.key.empty()) return json::damaged("object", "it has no key");
-  return {};
-}
-
 }  // namespace
 
 namespace keys {
@@ -64,47 +46,55 @@ Result<StoreKey> split_store_key(std::string_view key) {
   return parts;
 }
 
+void for_fields(Is<BucketObject> auto& object, auto field) {
+  field("key", object.key);
+  field("size", object.size);
+  field.sparse("tick", object.tick);
+  field.sparse("adopted", object.adopted);
+  field.sparse("sums", object.checksums);
+}
+
+void for_fields(Is<ObjectRecord> auto& record, auto field) {
+  field.sparse("damaged", record.damaged);
+  for_fields(record.object, field);
+}
+
 std::string encode(const ObjectRecord& record) {
-  json::Json out = json::begin(record);
-  write_object(record.object, out);
-  if (record.damaged) out["damaged"] = true;
-  return json::text_of(out);
+  return json::encode(record);
 }
 
 Result<ObjectRecord> decode_object(std::string_view value) {
-  return json::decoded<ObjectRecord>("object", value, [](json::Fields& fields, ObjectRecord& record) {
-    fields.take("damaged", record.damaged);
-    return read_object(fields, record.object);
-  });
+  HANSA_TRY(auto record, json::decode<ObjectRecord>("object", value));
+  if (record.object.key.empty()) return json::damaged("object", "it has no key");
+  return record;
+}
+
+void for_fields(Is<TrashRecord> auto& record, auto field) {
+  field.required("d", record.digest);
+  field.sparse("deleted", record.deleted);
+  for_fields(record.object, field);
 }
 
 std::string encode(const TrashRecord& record) {
-  json::Json out = json::begin(record);
-  out["d"] = record.digest.text();
-  write_object(record.object, out);
-  if (record.deleted) out["deleted"] = true;
-  return json::text_of(out);
+  return json::encode(record);
 }
 
 Result<TrashRecord> decode_trash(std::string_view value) {
-  return json::decoded<TrashRecord>("trash", value, [](json::Fields& fields, TrashRecord& record) -> Result<void> {
-    HANSA_TRY(record.digest, json::digest_of(fields.take_json("d")));
-    fields.take("deleted", record.deleted);
-    return read_object(fields, record.object);
-  });
+  HANSA_TRY(auto record, json::decode<TrashRecord>("trash", value));
+  if (record.object.key.empty()) return json::damaged("object", "it has no key");
+  return record;
+}
+
+void for_fields(Is<HorizonRecord> auto& record, auto field) {
+  field("tick", record.tick);
 }
 
 std::string encode(const HorizonRecord& record) {
-  json::Json out = json::begin(record);
-  out["tick"] = record.tick;
-  return json::text_of(out);
+  return json::encode(record);
 }
 
 Result<HorizonRecord> decode_horizon(std::string_view value) {
-  return json::decoded<HorizonRecord>("horizon", value, [](json::Fields& fields, HorizonRecord& record) {
-    fields.take("tick", record.tick);
-    return Result<void>();
-  });
+  return json::decode<HorizonRecord>("horizon", value);
 }
 
 }  // namespace hansa::catalog

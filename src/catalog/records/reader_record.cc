@@ -6,24 +6,23 @@
 
 namespace hansa::catalog {
 
+void for_fields(Is<ReaderRecord> auto& record, auto field) {
+  field("node", record.node);
+  field.sparse("revoked", record.revoked);
+  auto span_ms = static_cast<std::uint32_t>(std::chrono::ceil<std::chrono::milliseconds>(record.span).count());
+  field.required("span_ms", span_ms);
+  if constexpr (field.reads) record.span = std::chrono::milliseconds(span_ms);
+}
+
 std::string encode(const ReaderRecord& record) {
-  json::Json out = json::begin(record);
-  out["node"] = record.node;
-  out["span_ms"] = std::chrono::ceil<std::chrono::milliseconds>(record.span).count();
-  if (record.revoked) out["revoked"] = true;
-  return json::text_of(out);
+  return json::encode(record);
 }
 
 Result<ReaderRecord> decode_reader(std::string_view value) {
-  return json::decoded<ReaderRecord>("reader", value, [](json::Fields& fields, ReaderRecord& record) -> Result<void> {
-    std::uint32_t span_ms = 0;
-    fields.take("node", record.node);
-    fields.take("span_ms", span_ms);
-    fields.take("revoked", record.revoked);
-    record.span = std::chrono::milliseconds(span_ms);
-    if (span_ms == 0 || record.span > max_read_lease) return json::damaged("reader", "its span is out of range");
-    return {};
-  });
+  HANSA_TRY(auto record, json::decode<ReaderRecord>("reader", value));
+  if (record.span == record.span.zero() || record.span > max_read_lease)
+    return json::damaged("reader", "its span is out of range");
+  return record;
 }
 
 }  // namespace hansa::catalog

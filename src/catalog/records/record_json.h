@@ -1,18 +1,16 @@
-// Helpers for encoding and decoding records as JSON. They preserve unknown fields, reject newer formats and convert
-// nlohmann exceptions to errors. Only for the source files that define records.
+// Encodes and decodes records by their lists of fields (base/json_fields.h). Adds the format number and the operation id,
+// preserves unknown fields and rejects newer formats. Only for the source files that define records.
 #pragma once
 
-#include <nlohmann/json.hpp>
 #include <string>
 #include <string_view>
 #include <utility>
 
+#include "base/json_fields.h"
 #include "base/mutant.h"
 #include "catalog/records/records.h"
 
 namespace hansa::catalog::json {
-
-using Json = nlohmann::json;
 
 inline Error damaged(std::string_view what, std::string_view detail) {
   return make_error(ErrorCode::corrupt, "the stored " + std::string(what) + " record cannot be read (" +
@@ -23,7 +21,7 @@ inline Error damaged(std::string_view what, std::string_view detail) {
 inline Json begin(const RecordBase& base) {
   Json json = Json::object();
   if (!base.extra.empty()) {
-    Json extra = Json::parse(base.extra, nullptr, false);
+    Json extra = parse_json(base.extra);
     if (extra.is_object()) json = std::move(extra);
   }
   json["f"] = record_format;
@@ -31,70 +29,35 @@ inline Json begin(const RecordBase& base) {
   return json;
 }
 
-inline std::string text_of(const Json& json) {
-  return json.dump(-1, ' ', false, Json::error_handler_t::replace);
+template <class Record>
+std::string encode(const Record& record) {
+  return format_json(with_fields(begin(record), record));
 }
 
-// Extracts known fields from an object. finish() saves the remaining ones in RecordBase::extra.
-class Fields {
- public:
-  explicit Fields(Json json) : json_(std::move(json)) {}
-
-  template <class T>
-  void take(const char* name, T& out) {
-    const auto found = json_.find(name);
-    if (found == json_.end()) return;
-    out = found->get<T>();
-    json_.erase(found);
+// Saves the fields that are not in the record's list in RecordBase::extra.
+template <class Record>
+Result<Record> decode_parsed(std::string_view what, Json json) {
+  int format = 0;
+  Record record;
+  if (json.contains("f") && !read_json(json["f"], format, Strictness::typed)) return damaged(what, "invalid format");
+  if (format > record_format) {
+    return make_error(ErrorCode::unsupported, "the " + std::string(what) +
+                                                  " record was written by a newer version of Hansa; upgrade this node");
   }
-  Json take_json(const char* name) {
-    const auto found = json_.find(name);
-    if (found == json_.end()) return nullptr;
-    Json value = std::move(*found);
-    json_.erase(found);
-    return value;
+  if (const auto read = read_fields(json, record, Strictness::typed); !read) return damaged(what, read.error().message);
+  if (json.contains("op") && !read_json(json["op"], record.operation, Strictness::typed)) {
+    return damaged(what, "invalid operation id");
   }
-  void take_object(const char* name, std::string& out) {
-    const Json value = take_json(name);
-    if (value.is_object() && !value.empty()) out = text_of(value);
-  }
-  void finish(RecordBase& base) {
-    take("op", base.operation);
-    json_.erase("f");
-    if (!json_.empty() && !mutant(Mutant::unknown_fields_dropped)) base.extra = text_of(json_);
-  }
-
- private:
-  Json json_;
-};
-
-inline Result<oci::Digest> digest_of(const Json& json) {
-  return oci::Digest::parse(json.get_ref<const std::string&>());
+  json.erase("f");
+  json.erase("op");
+  visit_fields(std::as_const(record), [&json](const char* name, const auto&, FieldPresence) { json.erase(name); });
+  if (!json.empty() && !mutant(Mutant::unknown_fields_dropped)) record.extra = format_json(json);
+  return record;
 }
 
-// Checks the format number and calls `read_fields(fields, record)`, converting exceptions to errors.
-template <class Record, class ReadFields>
-Result<Record> decoded_json(std::string_view what, Json json, ReadFields read_fields) {
-  if (!json.is_object()) return damaged(what, "not a JSON object");
-  try {
-    if (json.value("f", 0) > record_format) {
-      return make_error(
-          ErrorCode::unsupported,
-          "the " + std::string(what) + " record was written by a newer version of Hansa; upgrade this node");
-    }
-    Record record;
-    Fields fields(std::move(json));
-    HANSA_CHECK(read_fields(fields, record));
-    fields.finish(record);
-    return record;
-  } catch (const Json::exception& error) {
-    return damaged(what, error.what());
-  }
-}
-
-template <class Record, class ReadFields>
-Result<Record> decoded(std::string_view what, std::string_view value, ReadFields read_fields) {
-  return decoded_json<Record>(what, Json::parse(value, nullptr, false), read_fields);
+template <class Record>
+Result<Record> decode(std::string_view what, std::string_view value) {
+  return decode_parsed<Record>(what, parse_json(value));
 }
 
 }  // namespace hansa::catalog::json

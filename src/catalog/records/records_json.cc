@@ -6,260 +6,172 @@
 
 namespace hansa::catalog {
 
-using json::begin;
-using json::damaged;
-using json::decoded;
-using json::decoded_json;
-using json::digest_of;
-using json::Fields;
-using json::Json;
-using json::text_of;
-
-namespace {
-
-Json to_json(const ManifestRecord& record) {
-  Json json = begin(record);
-  json["mt"] = record.media_type;
-  json["size"] = record.size;
-  if (record.kind == oci::ManifestKind::index) json["index"] = true;
-  if (!record.artifact_type.empty()) json["at"] = record.artifact_type;
-  if (record.subject) json["subject"] = record.subject->text();
-  if (record.alone) json["alone"] = true;
-  if (record.details_in_body) json["body"] = true;
-  if (!record.annotations.empty()) json["ann"] = record.annotations;
-  if (record.pushed_ms != 0) json["when"] = record.pushed_ms;
-  if (!record.pushed_by.empty()) json["by"] = record.pushed_by;
-  if (record.pushed_mod != 0) json["pushed"] = record.pushed_mod;
-  if (!record.upstream.empty()) json["from"] = record.upstream;
-  if (record.references.empty()) return json;
-  Json references = Json::array();
-  for (const ReferenceItem& item : record.references) {
-    references.push_back(Json::array({static_cast<int>(item.kind), item.descriptor.digest.text(), item.descriptor.size,
-                                      item.descriptor.media_type}));
+void for_fields(Is<RepositoryRecord> auto& record, auto field) {
+  field("created", record.created_ms);
+  Json settings = record.settings.empty() ? Json() : parse_json(record.settings);
+  if (!settings.is_object()) settings = nullptr;
+  field.sparse("settings", settings, nullptr);
+  if constexpr (field.reads) {
+    if (settings.is_object() && !settings.empty()) record.settings = format_json(settings);
   }
-  json["refs"] = std::move(references);
-  return json;
 }
-
-Result<void> read_references(const Json& references, ManifestRecord& record) {
-  if (!references.is_array()) return {};
-  record.references.reserve(references.size());
-  for (const Json& entry : references) {
-    ReferenceItem item;
-    const int kind = entry.at(0).get<int>();
-    if (kind < 0 || kind > static_cast<int>(ReferenceKind::foreign)) return damaged("manifest", "unknown reference");
-    item.kind = static_cast<ReferenceKind>(kind);
-    HANSA_TRY(item.descriptor.digest, digest_of(entry.at(1)));
-    item.descriptor.size = entry.at(2).get<std::uint64_t>();
-    item.descriptor.media_type = entry.at(3).get<std::string>();
-    record.references.push_back(std::move(item));
-  }
-  return {};
-}
-
-Result<void> read_manifest(Fields& fields, ManifestRecord& record) {
-  fields.take("mt", record.media_type);
-  fields.take("size", record.size);
-  fields.take("alone", record.alone);
-  bool index = false;
-  fields.take("index", index);
-  record.kind = index ? oci::ManifestKind::index : oci::ManifestKind::image;
-  fields.take("at", record.artifact_type);
-  if (const Json subject = fields.take_json("subject"); !subject.is_null()) {
-    HANSA_TRY(record.subject, digest_of(subject));
-  }
-  fields.take("body", record.details_in_body);
-  fields.take("ann", record.annotations);
-  fields.take("when", record.pushed_ms);
-  fields.take("by", record.pushed_by);
-  fields.take("pushed", record.pushed_mod);
-  fields.take("from", record.upstream);
-  return read_references(fields.take_json("refs"), record);
-}
-
-Json to_json(const TickEntry& entry) {
-  return Json::array({entry.number, entry.mod, entry.wall_ms, entry.measured_ms});
-}
-
-}  // namespace
 
 std::string encode(const RepositoryRecord& record) {
-  Json json = begin(record);
-  json["created"] = record.created_ms;
-  if (Json settings = Json::parse(record.settings, nullptr, false); settings.is_object()) {
-    json["settings"] = std::move(settings);
-  }
-  return text_of(json);
+  return json::encode(record);
 }
 
 Result<RepositoryRecord> decode_repository(std::string_view value) {
-  return decoded<RepositoryRecord>("repository", value, [](Fields& fields, RepositoryRecord& record) -> Result<void> {
-    fields.take("created", record.created_ms);
-    fields.take_object("settings", record.settings);
-    return {};
-  });
+  return json::decode<RepositoryRecord>("repository", value);
+}
+
+auto for_items(Is<ReferenceItem> auto& item) {
+  return std::tie(item.kind, item.descriptor.digest, item.descriptor.size, item.descriptor.media_type);
+}
+
+void for_fields(Is<ManifestRecord> auto& record, auto field) {
+  field("mt", record.media_type);
+  field("size", record.size);
+  field.sparse("at", record.artifact_type);
+  field.sparse("subject", record.subject);
+  field.sparse("alone", record.alone);
+  field.sparse("body", record.details_in_body);
+  field.sparse("ann", record.annotations);
+  field.sparse("when", record.pushed_ms);
+  field.sparse("by", record.pushed_by);
+  field.sparse("pushed", record.pushed_mod);
+  field.sparse("from", record.upstream);
+  field.sparse("refs", record.references);
+  bool index = record.kind == oci::ManifestKind::index;
+  field.sparse("index", index);
+  if constexpr (field.reads) record.kind = index ? oci::ManifestKind::index : oci::ManifestKind::image;
+}
+
+static Result<ManifestRecord> decode_parsed_manifest(std::string_view what, Json json) {
+  HANSA_TRY(auto record, json::decode_parsed<ManifestRecord>(what, std::move(json)));
+  for (const ReferenceItem& item : record.references) {
+    if (item.kind > ReferenceKind::foreign) return json::damaged("manifest", "unknown reference");
+  }
+  return record;
 }
 
 std::string encode(const ManifestRecord& record) {
-  return text_of(to_json(record));
+  return json::encode(record);
 }
 
 Result<ManifestRecord> decode_manifest(std::string_view value) {
-  return decoded<ManifestRecord>("manifest", value, read_manifest);
+  return decode_parsed_manifest("manifest", parse_json(value));
+}
+
+// The field "was" is a record of its own, with its operation id and unknown fields.
+void for_fields(Is<ManifestTombstone> auto& record, auto field) {
+  field.sparse("swept", record.swept);
+  field.sparse("buried", record.deleted_mod);
 }
 
 std::string encode(const ManifestTombstone& record) {
-  Json json = begin(record);
-  json["was"] = to_json(record.manifest);
-  if (record.swept) json["swept"] = true;
-  if (record.deleted_mod != 0) json["buried"] = record.deleted_mod;  // Stored name.
-  return text_of(json);
+  Json object = with_fields(json::begin(record), record);
+  object["was"] = with_fields(json::begin(record.manifest), record.manifest);
+  return format_json(object);
 }
 
 Result<ManifestTombstone> decode_tombstone(std::string_view value) {
-  return decoded<ManifestTombstone>(
-      "manifest tombstone", value, [](Fields& fields, ManifestTombstone& record) -> Result<void> {
-        HANSA_TRY(record.manifest,
-                  decoded_json<ManifestRecord>("manifest tombstone", fields.take_json("was"), read_manifest));
-        fields.take("swept", record.swept);
-        fields.take("buried", record.deleted_mod);  // Stored name.
-        return {};
-      });
+  Json object = parse_json(value);
+  Json was;
+  if (object.contains("was")) {
+    was = std::move(object["was"]);
+    object.erase("was");
+  }
+  HANSA_TRY(auto record, json::decode_parsed<ManifestTombstone>("manifest tombstone", std::move(object)));
+  HANSA_TRY(record.manifest, decode_parsed_manifest("manifest tombstone", std::move(was)));
+  return record;
+}
+
+void for_fields(Is<TagRecord> auto& record, auto field) {
+  field.required("d", record.digest);
+  field("mt", record.media_type);
+  field.sparse("when", record.pushed_ms);
+  field.sparse("by", record.pushed_by);
+  field.sparse("pushed", record.pushed_mod);
+  field.sparse("from", record.upstream);
 }
 
 std::string encode(const TagRecord& record) {
-  Json json = begin(record);
-  json["d"] = record.digest.text();
-  json["mt"] = record.media_type;
-  if (record.pushed_ms != 0) json["when"] = record.pushed_ms;
-  if (!record.pushed_by.empty()) json["by"] = record.pushed_by;
-  if (record.pushed_mod != 0) json["pushed"] = record.pushed_mod;
-  if (!record.upstream.empty()) json["from"] = record.upstream;
-  return text_of(json);
+  return json::encode(record);
 }
 
 Result<TagRecord> decode_tag(std::string_view value) {
-  return decoded<TagRecord>("tag", value, [](Fields& fields, TagRecord& record) -> Result<void> {
-    HANSA_TRY(record.digest, digest_of(fields.take_json("d")));
-    fields.take("mt", record.media_type);
-    fields.take("when", record.pushed_ms);
-    fields.take("by", record.pushed_by);
-    fields.take("pushed", record.pushed_mod);
-    fields.take("from", record.upstream);
-    return {};
-  });
+  return json::decode<TagRecord>("tag", value);
+}
+
+void for_fields(Is<LinkRecord> auto& record, auto field) {
+  field("size", record.size);
+  field.sparse("gone", record.gone);
+  field.sparse("on", record.on);
+  field.sparse("from", record.upstream);
 }
 
 std::string encode(const LinkRecord& record) {
-  Json json = begin(record);
-  json["size"] = record.size;
-  if (record.gone) json["gone"] = true;
-  if (!record.on.empty()) json["on"] = record.on;
-  if (!record.upstream.empty()) json["from"] = record.upstream;
-  return text_of(json);
+  return json::encode(record);
 }
 
 Result<LinkRecord> decode_link(std::string_view value) {
-  return decoded<LinkRecord>("link", value, [](Fields& fields, LinkRecord& record) -> Result<void> {
-    fields.take("size", record.size);
-    fields.take("gone", record.gone);
-    fields.take("on", record.on);
-    fields.take("from", record.upstream);
-    return {};
-  });
+  return json::decode<LinkRecord>("link", value);
+}
+
+auto for_items(Is<TickEntry> auto& entry) {
+  return std::tie(entry.number, entry.mod, entry.wall_ms, entry.measured_ms);
+}
+
+void for_fields(Is<TickRecord> auto& record, auto field) {
+  field("n", record.number);
+  field("wall", record.wall_ms);
+  field("len", record.length_ms);
+  field("measured", record.measured_ms);
+  field("past", record.past);
 }
 
 std::string encode(const TickRecord& record) {
-  Json json = begin(record);
-  json["n"] = record.number;
-  json["wall"] = record.wall_ms;
-  json["len"] = record.length_ms;
-  json["measured"] = record.measured_ms;
-  Json past = Json::array();
-  for (const TickEntry& entry : record.past) past.push_back(to_json(entry));
-  json["past"] = std::move(past);
-  return text_of(json);
+  return json::encode(record);
 }
 
 Result<TickRecord> decode_tick(std::string_view value) {
-  return decoded<TickRecord>("tick", value, [](Fields& fields, TickRecord& record) -> Result<void> {
-    fields.take("n", record.number);
-    fields.take("wall", record.wall_ms);
-    fields.take("len", record.length_ms);
-    fields.take("measured", record.measured_ms);
-    for (const Json& item : fields.take_json("past")) {
-      TickEntry entry{item.at(0).get<TickNumber>(), item.at(1).get<Revision>(), item.at(2).get<std::int64_t>()};
-      if (item.size() > 3) entry.measured_ms = item.at(3).get<std::int64_t>();
-      record.past.push_back(entry);
-    }
-    return {};
-  });
+  return json::decode<TickRecord>("tick", value);
 }
 
-namespace {
-
-void put_attributes(Json& json, const char* name, const AttributesByMember& attributes) {
-  for (const auto& [id, member] : attributes) json[name][id] = Json::array({member.zone, member.weight});
+auto for_items(Is<MemberAttributes> auto& member) {
+  return std::tie(member.zone, member.weight);
 }
 
-AttributesByMember attributes_of(const Json& json) {
-  AttributesByMember attributes;
-  for (const auto& [id, member] : json.items()) {
-    attributes[id] = {.zone = member.at(0).get<std::string>(), .weight = member.at(1).get<std::uint32_t>()};
-  }
-  return attributes;
+void for_fields(Is<ClusterLayout> auto& record, auto field) {
+  field("n", record.number);
+  field("members", record.members);
+  field("previous", record.previous);
+  field("r", record.replicas);
+  field("w", record.write_copies);
+  field.sparse("attributes", record.attributes);
+  field.sparse("previous_attributes", record.previous_attributes);
+  field.sparse("assigned_since", record.assigned_since);
+  field.sparse("planned_at", record.planned_at);
+  field.sparse("previous_r", record.previous_replicas, all_replicas);
 }
-
-}  // namespace
 
 std::string encode(const ClusterLayout& record) {
-  Json json = begin(record);
-  json["n"] = record.number;
-  json["members"] = record.members;
-  json["previous"] = record.previous;
-  json["r"] = record.replicas;
-  json["w"] = record.write_copies;
-  put_attributes(json, "attributes", record.attributes);
-  put_attributes(json, "previous_attributes", record.previous_attributes);
-  if (record.previous_replicas != all_replicas) json["previous_r"] = record.previous_replicas;
-  if (record.assigned_since != 0) json["assigned_since"] = record.assigned_since;
-  if (record.planned_at != 0) json["planned_at"] = record.planned_at;
-  return text_of(json);
+  return json::encode(record);
 }
 
 Result<ClusterLayout> decode_layout(std::string_view value) {
-  return decoded<ClusterLayout>("layout", value, [](Fields& fields, ClusterLayout& record) -> Result<void> {
-    fields.take("n", record.number);
-    fields.take("members", record.members);
-    fields.take("previous", record.previous);
-    fields.take("r", record.replicas);
-    fields.take("w", record.write_copies);
-    record.attributes = attributes_of(fields.take_json("attributes"));
-    record.previous_attributes = attributes_of(fields.take_json("previous_attributes"));
-    fields.take("previous_r", record.previous_replicas);
-    fields.take("assigned_since", record.assigned_since);
-    fields.take("planned_at", record.planned_at);
-    return {};
-  });
+  return json::decode<ClusterLayout>("layout", value);
 }
 
 std::string encode_operation_id(std::string_view operation) {
   RecordBase base;
   base.operation = operation;
-  return text_of(begin(base));
+  return format_json(json::begin(base));
 }
 
 bool written_by(std::string_view value, std::string_view operation) {
-  const Json json = Json::parse(value, nullptr, false);
-  const auto matches = [operation](const Json& object) {
-    if (!object.is_object()) return false;
-    const auto found = object.find("op");
-    return found != object.end() && found->is_string() && found->get_ref<const std::string&>() == operation;
-  };
-  if (matches(json)) return true;
-  if (!json.is_object()) return false;
-  const auto was = json.find("was");
-  return was != json.end() && matches(*was);
+  const Json object = parse_json(value);
+  return find_json_string(object, "op") == operation || find_json_string(json_member(object, "was"), "op") == operation;
 }
 
 }  // namespace hansa::catalog

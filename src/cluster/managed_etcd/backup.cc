@@ -1,10 +1,10 @@
 #include "cluster/managed_etcd/backup.h"
 
 #include <algorithm>
-#include <nlohmann/json.hpp>
 
 #include "base/crypto/sha256.h"
 #include "base/io/wait.h"
+#include "base/json_fields.h"
 #include "cluster/managed_etcd/program.h"
 #include "cluster/managed_etcd/renew_cluster.h"
 #include "net/pki/cluster_directory.h"
@@ -30,41 +30,26 @@ std::string directory_of(const std::string& path) {
 
 }  // namespace
 
+void for_fields(Is<BackupInfo> auto& info, auto field) {
+  field("cluster", info.cluster);
+  field("revision", info.revision);
+  field("head", info.head);
+  field("size", info.size);
+  field("etcd", info.version);
+  field("wall_ms", info.wall_ms);
+}
+
 std::string encode(const BackupInfo& info) {
-  return nlohmann::json({{"format", backup_format},
-                         {"cluster", info.cluster},
-                         {"revision", info.revision},
-                         {"head", info.head},
-                         {"size", info.size},
-                         {"etcd", info.version},
-                         {"wall_ms", info.wall_ms}})
-             .dump(1) +
-         "\n";
+  return format_json_file(with_fields({{"format", backup_format}}, info));
 }
 
 Result<BackupInfo> decode_backup(std::string_view text) {
-  const auto json = nlohmann::json::parse(text, nullptr, false);
-  if (!json.is_object()) return invalid_backup_info("it is not a JSON object");
-  const auto has = [&json](const char* name, bool (nlohmann::json::*is)() const noexcept) {
-    const auto field = json.find(name);
-    return field != json.end() && ((*field).*is)();
-  };
-  if (!has("format", &nlohmann::json::is_number) || json["format"] != backup_format) {
+  const Json json = parse_json(text);
+  if (json.is_object() && json_member(json, "format") != backup_format)
     return invalid_backup_info("its format is unknown");
-  }
-  for (const char* name : {"cluster", "head", "etcd"}) {
-    if (!has(name, &nlohmann::json::is_string)) return invalid_backup_info(std::string("missing field ") + name);
-  }
-  for (const char* name : {"revision", "size"}) {
-    if (!has(name, &nlohmann::json::is_number_unsigned))
-      return invalid_backup_info(std::string("missing field ") + name);
-  }
-  BackupInfo out{.cluster = json["cluster"],
-                 .revision = json["revision"],
-                 .head = json["head"],
-                 .size = json["size"],
-                 .version = json["etcd"]};
-  if (has("wall_ms", &nlohmann::json::is_number_integer)) out.wall_ms = json["wall_ms"];
+  BackupInfo out;
+  if (const auto read = read_fields(json, out, Strictness::complete); !read)
+    return invalid_backup_info(read.error().message);
   return out;
 }
 

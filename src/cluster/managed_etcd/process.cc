@@ -16,9 +16,9 @@
 #include <cstring>
 #include <functional>
 #include <iterator>
-#include <nlohmann/json.hpp>
 #include <set>
 
+#include "base/json_fields.h"
 #include "net/pki/files.h"
 
 extern char** environ;
@@ -170,30 +170,27 @@ std::string peer_url(const EtcdSettings& settings) {
   return "https://" + settings.host + ":" + std::to_string(settings.peer_port);
 }
 
+void for_fields(Is<EtcdMarker> auto& marker, auto field) {
+  field("member", marker.member);
+  field("disk", marker.disk);
+  field("cluster", marker.cluster);
+}
+
 Result<std::optional<EtcdMarker>> read_marker(io::Disk& disk, const std::string& data_dir) {
   const std::string path = data_dir + "/marker.json";
   auto text = read_small(disk, path);
   if (!text && text.error().code == ErrorCode::not_found) return std::optional<EtcdMarker>{};
   if (!text) return std::move(text).error();
-  const auto json = nlohmann::json::parse(*text, nullptr, false);
-  EtcdMarker marker;
-  const std::pair<const char*, std::string*> fields[] = {
-      {"member", &marker.member}, {"disk", &marker.disk}, {"cluster", &marker.cluster}};
-  for (const auto& [name, out] : fields) {
-    if (!json.is_object() || !json.contains(name) || !json[name].is_string()) {
-      return make_error(ErrorCode::corrupt, Subject::file,
-                        path +
-                            " cannot be parsed; it records the owner of the etcd data in this directory. Restore the "
-                            "file, or move the directory away so that this node joins etcd as a new member");
-    }
-    *out = json[name].get<std::string>();
-  }
-  return std::optional<EtcdMarker>(std::move(marker));
+  auto marker = decode_fields<EtcdMarker>(*text, Strictness::complete);
+  if (marker) return std::optional(*std::move(marker));
+  return make_error(ErrorCode::corrupt, Subject::file,
+                    path +
+                        " cannot be parsed; it records the owner of the etcd data in this directory. Restore the "
+                        "file, or move the directory away so that this node joins etcd as a new member");
 }
 
 Result<void> write_marker(io::Disk& disk, const std::string& data_dir, const EtcdMarker& marker) {
-  const nlohmann::json json = {{"member", marker.member}, {"disk", marker.disk}, {"cluster", marker.cluster}};
-  return pki::replace_file(disk, data_dir + "/marker.json", json.dump(1) + "\n", io::OpenMode::create);
+  return pki::replace_file(disk, data_dir + "/marker.json", format_json_file(json_of(marker)), io::OpenMode::create);
 }
 
 bool log_shows_lost_entries(std::string_view log) {

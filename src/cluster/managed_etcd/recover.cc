@@ -3,6 +3,7 @@
 #include <nlohmann/json.hpp>
 
 #include "base/io/wait.h"
+#include "base/json_fields.h"
 #include "cluster/managed_etcd/backup.h"
 #include "cluster/managed_etcd/renew_cluster.h"
 #include "net/pki/cluster_directory.h"
@@ -26,18 +27,20 @@ struct RecoveryIntent {
   std::string to;
   bool changed = false;  // Whether the new CA exists. If so, etcd may already have been forced into a new cluster.
 };
+
+void for_fields(Is<RecoveryIntent> auto& intent, auto field) {
+  field("from", intent.from);
+  field("to", intent.to);
+}
+
 Result<RecoveryIntent> read_intent(io::Disk& disk, const EtcdSettings& settings) {
   const auto text = pki::read_file(disk, intent_path(settings));
   if (!text && text.error().code == ErrorCode::not_found) return RecoveryIntent{};
   if (!text) return text.error();
-  const auto json = nlohmann::json::parse(*text, nullptr, false);
-  const bool valid = json.is_object() && json.contains("from") && json["from"].is_string() && json.contains("to") &&
-                     json["to"].is_string();
-  if (!valid) {
-    return make_error(ErrorCode::corrupt, Subject::file,
-                      intent_path(settings) + " cannot be parsed; remove it to start the recovery again");
-  }
-  return RecoveryIntent{.from = json["from"], .to = json["to"], .changed = false};
+  auto intent = decode_fields<RecoveryIntent>(*text, Strictness::complete);
+  if (intent) return intent;
+  return make_error(ErrorCode::corrupt, Subject::file,
+                    intent_path(settings) + " cannot be parsed; remove it to start the recovery again");
 }
 
 // Chooses the nonce of the new cluster and makes the intent durable before anything else is changed.
@@ -58,8 +61,7 @@ Result<RecoveryIntent> begin_recovery(io::Disk& disk, io::Random& random, const 
   if (intent.to.empty()) {
     if (marker->cluster != directory->cluster) return refuse("its etcd data belongs to another cluster");
     intent = {.from = directory->cluster, .to = random.hex(nonce_bytes), .changed = false};
-    const nlohmann::json json = {{"from", intent.from}, {"to", intent.to}};
-    HANSA_CHECK(pki::replace_file(disk, intent_path(settings), json.dump() + "\n", io::OpenMode::create));
+    HANSA_CHECK(pki::replace_file(disk, intent_path(settings), encode_fields(intent) + "\n", io::OpenMode::create));
   }
   for (const auto& nonce : {marker->cluster, directory->cluster}) {
     if (nonce != intent.from && nonce != intent.to) return refuse("its etcd data belongs to another cluster");

@@ -1,6 +1,6 @@
 #include "cluster/managed_etcd/voter_registration.h"
 
-#include <nlohmann/json.hpp>
+#include "base/json_fields.h"
 
 namespace hansa::managed_etcd {
 namespace {
@@ -47,28 +47,26 @@ std::string member_text(std::uint64_t id) {
   return out;
 }
 
+void for_fields(Is<VoterRegistration> auto& record, auto field) {
+  field("op", record.operation);
+  field("disk", record.disk);
+  field("peer", record.peer_url);
+  field("client", record.client_url);
+  field("member", record.member);
+  field("initial", record.initial);
+  std::string state(stored_name(record.state));
+  field("state", state);
+  if constexpr (field.reads) record.state = parse_state(state);
+}
+
 std::string encode(const VoterRegistration& record) {
-  return nlohmann::json{{"f", catalog::record_format}, {"op", record.operation},   {"state", stored_name(record.state)},
-                        {"disk", record.disk},         {"peer", record.peer_url},  {"client", record.client_url},
-                        {"member", record.member},     {"initial", record.initial}}
-      .dump();
+  return format_json(with_fields({{"f", catalog::record_format}}, record));
 }
 
 Result<VoterRegistration> decode_registration(std::string_view value) {
-  const auto json = nlohmann::json::parse(value, nullptr, false);
-  VoterRegistration out;
-  std::string state;
-  const std::pair<const char*, std::string*> fields[] = {
-      {"op", &out.operation},      {"state", &state},       {"disk", &out.disk},      {"peer", &out.peer_url},
-      {"client", &out.client_url}, {"member", &out.member}, {"initial", &out.initial}};
-  for (const auto& [name, field] : fields) {
-    if (!json.is_object() || !json.contains(name) || !json[name].is_string()) {
-      return make_error(ErrorCode::corrupt, "failed to parse a stored voter registration");
-    }
-    *field = json[name].get<std::string>();
-  }
-  out.state = parse_state(state);
-  return out;
+  auto record = decode_fields<VoterRegistration>(value, Strictness::complete);
+  if (!record) return make_error(ErrorCode::corrupt, "failed to parse a stored voter registration");
+  return record;
 }
 
 Result<std::vector<RegistrationEntry>> read_registrations(catalog::Snapshot& view) {

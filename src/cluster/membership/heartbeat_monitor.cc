@@ -2,15 +2,24 @@
 
 #include <algorithm>
 #include <iterator>
-#include <nlohmann/json.hpp>
 #include <utility>
 
 #include "base/io/wait.h"
-#include "cluster/json_fields.h"
+#include "base/json_fields.h"
 #include "cluster/membership/scaling.h"
 #include "cluster/status/condition.h"
 
 namespace hansa::cluster {
+
+void for_fields(Is<MemberLoad> auto& load, auto field) {
+  field("uploads", load.uploads);
+  field("disk_total", load.disk_total);
+  field("disk_available", load.disk_available);
+  field("applied", load.applied);
+  field("sent", load.sent);
+  field("received", load.received);
+}
+
 namespace {
 
 constexpr std::size_t max_ping_error_bytes = 512;
@@ -23,28 +32,6 @@ io::Duration heartbeat_validity(std::size_t peers) {
   return heartbeat_ttl + heartbeat_interval * static_cast<std::int64_t>(2 * max_skipped_rounds(peers));
 }
 
-nlohmann::json encode_load(const MemberLoad& load) {
-  return {{"uploads", load.uploads},
-          {"disk_total", load.disk_total},
-          {"disk_available", load.disk_available},
-          {"applied", load.applied},
-          {"sent", load.sent},
-          {"received", load.received}};
-}
-
-MemberLoad load_in(const nlohmann::json& pong) {
-  MemberLoad load;
-  const auto figures = pong.find("load");
-  if (figures == pong.end() || !figures->is_object()) return load;
-  load.uploads = number_in(*figures, "uploads").value_or(0);
-  load.disk_total = number_in(*figures, "disk_total").value_or(0);
-  load.disk_available = number_in(*figures, "disk_available").value_or(0);
-  load.applied = number_in(*figures, "applied").value_or(0);
-  load.sent = number_in(*figures, "sent").value_or(0);
-  load.received = number_in(*figures, "received").value_or(0);
-  return load;
-}
-
 }  // namespace
 
 void HeartbeatMonitor::serve(PeerDispatch& dispatch, std::string boot) {
@@ -55,11 +42,11 @@ void HeartbeatMonitor::serve(PeerDispatch& dispatch, std::string boot) {
 }
 
 std::string HeartbeatMonitor::encode_pong(const io::NodeId& from) {
-  nlohmann::json out = {{"node", members_.self().value()},
-                        {"boot", boot_},
-                        {"identifies", true},
-                        {"sending", sending_->load(std::memory_order_relaxed)},
-                        {"leaving", leaving_.load(std::memory_order_relaxed)}};
+  Json out = {{"node", members_.self().value()},
+              {"boot", boot_},
+              {"identifies", true},
+              {"sending", sending_->load(std::memory_order_relaxed)},
+              {"leaving", leaving_.load(std::memory_order_relaxed)}};
   const MemberList members = members_.members();
   if (members.size() > small_cluster_members) {
     if (report(from).failed_pings > 0) compare_state(from, State::responding);
@@ -68,7 +55,7 @@ std::string HeartbeatMonitor::encode_pong(const io::NodeId& from) {
     }
   }
   if (sample_load_) {
-    out["load"] = encode_load(report(members_.self()).load);
+    out["load"] = json_of(report(members_.self()).load);
     if (members.find(from) == nullptr) unknown_caller_ = true;
   }
   if (const Report caller = report(from); caller.failed_pings >= failed_pings_to_report) out["error"] = caller.error;
@@ -82,7 +69,7 @@ std::string HeartbeatMonitor::encode_pong(const io::NodeId& from) {
     if (const Heartbeat* last = last_heartbeat(from); last != nullptr && reaches_caller) out["reached"] = last->boot;
   }
   if (condition) out["condition"] = encode_condition(*condition);
-  return out.dump(-1, ' ', false, nlohmann::json::error_handler_t::replace);
+  return format_json(out);
 }
 
 void HeartbeatMonitor::set_condition(std::shared_ptr<const Condition> condition) {
@@ -188,25 +175,26 @@ io::Task<void> HeartbeatMonitor::ping(io::NodeId id) {
 // Older versions do not send the fields "sending", "leaving", "identifies" and "changes", or those of the
 // health model.
 void HeartbeatMonitor::receive_pong(const io::NodeId& id, const std::string& text) {
-  const auto pong = nlohmann::json::parse(text, nullptr, false);
-  if (!pong.is_object() || text_in(pong, "node") != id.value()) return;
-  Report report{.load = load_in(pong),
+  const auto pong = parse_json(text);
+  if (find_json_string(pong, "node") != id.value()) return;
+  Report report{.load = {},
                 .failed_pings = 0,
                 .error = {},
-                .reverse_error = text_in(pong, "error").value_or(""),
+                .reverse_error = json_string(pong, "error"),
                 .received = clock_.monotonic(),
-                .reaches_this_node = text_in(pong, "reached") == boot_,
-                .reaches_others = flag_in(pong, "reaches_others")};
+                .reaches_this_node = find_json_string(pong, "reached") == boot_,
+                .reaches_others = json_flag(pong, "reaches_others")};
+  read_json(json_member(pong, "load"), report.load, Strictness::lenient);
   if (const auto condition = pong.find("condition"); condition != pong.end() && condition->is_object()) {
     report.condition = std::make_shared<const Condition>(decode_condition(*condition));
   }
   record(id,
          {.at = clock_.monotonic(),
           .validity = heartbeat_validity(std::max<std::size_t>(members_.members().size(), 1) - 1),
-          .sending = number_in(pong, "sending").value_or(0),
-          .leaving = flag_in(pong, "leaving"),
-          .identifies = flag_in(pong, "identifies"),
-          .boot = text_in(pong, "boot").value_or("")},
+          .sending = json_number(pong, "sending"),
+          .leaving = json_flag(pong, "leaving"),
+          .identifies = json_flag(pong, "identifies"),
+          .boot = json_string(pong, "boot")},
          std::move(report));
   const auto changes = pong.find("changes");
   if (changes == pong.end() || !changes->is_object()) return;

@@ -1,11 +1,10 @@
 #include "cluster/placement/replica_confirmer.h"
 
 #include <algorithm>
-#include <nlohmann/json.hpp>
 #include <string>
 #include <utility>
 
-#include "cluster/json_fields.h"
+#include "base/json.h"
 #include "cluster/replication/blob_transfer.h"
 
 namespace hansa::cluster {
@@ -22,21 +21,20 @@ Error malformed_confirmation(const std::string& what) {
   return make_error(ErrorCode::invalid, Subject::request, "a peer sent a malformed blob.confirm " + what);
 }
 
-Result<oci::Digest> confirmed_digest(const nlohmann::json& json) {
+Result<oci::Digest> confirmed_digest(const Json& json) {
   if (!json.is_string()) return malformed_confirmation("digest");
   return oci::Digest::parse(json.get_ref<const std::string&>());
 }
 
 Result<ReplicaConfirmer::Confirmations> decode_confirmations(const io::NodeId& member, const std::string& text) {
-  const auto json = nlohmann::json::parse(text, nullptr, false);
+  const auto json = parse_json(text);
   if (!json.is_array()) return malformed_confirmation("response");
   ReplicaConfirmer::Confirmations confirmations;
-  for (const nlohmann::json& entry : json) {
+  for (const Json& entry : json) {
     if (!entry.is_object()) return malformed_confirmation("response");
-    HANSA_TRY(const auto digest, oci::Digest::parse(text_in(entry, "digest").value_or("")));
-    confirmations[digest] = {.node = member.value(),
-                             .disk = text_in(entry, "disk").value_or(""),
-                             .tick = number_in(entry, "tick").value_or(0)};
+    HANSA_TRY(const auto digest, oci::Digest::parse(json_string(entry, "digest")));
+    confirmations[digest] = {
+        .node = member.value(), .disk = json_string(entry, "disk"), .tick = json_number(entry, "tick")};
   }
   return confirmations;
 }
@@ -54,7 +52,7 @@ io::Task<Result<ReplicaConfirmer::Confirmations>> ReplicaConfirmer::ask(io::Node
                                                                         const catalog::ClusterLayout& layout,
                                                                         std::vector<blob::StoredBlob> blobs) {
   // The operation id identifies the layout even after a restore of the metadata, which may repeat a number.
-  nlohmann::json arguments = {{"layout", layout.operation}, {"digests", nlohmann::json::array()}};
+  Json arguments = {{"layout", layout.operation}, {"digests", Json::array()}};
   std::uint64_t bytes = 0;
   for (const blob::StoredBlob& blob : blobs) {
     arguments["digests"].push_back(blob.digest.text());
@@ -67,7 +65,7 @@ io::Task<Result<ReplicaConfirmer::Confirmations>> ReplicaConfirmer::ask(io::Node
 }
 
 io::Task<Result<io::PeerResponse>> ReplicaConfirmer::on_confirm(io::PeerRequest request) {
-  const auto json = nlohmann::json::parse(request.arguments, nullptr, false);
+  const auto json = parse_json(request.arguments);
   const auto digests = json.find("digests");
   if (digests == json.end() || !digests->is_array() || digests->size() > max_confirmed_blobs) {
     co_return malformed_confirmation("request");
@@ -76,11 +74,11 @@ io::Task<Result<io::PeerResponse>> ReplicaConfirmer::on_confirm(io::PeerRequest 
   // The layout is read before the files. A drop that this node decided under an older layout has then either happened
   // or will be refused.
   HANSA_CO_TRY(const auto placement, selector_.placement());
-  if (text_in(json, "layout") != placement->layout().operation) {
+  if (find_json_string(json, "layout") != placement->layout().operation) {
     co_return make_error(ErrorCode::conflict, "the two members do not have the same layout yet");
   }
-  nlohmann::json confirmed = nlohmann::json::array();
-  for (const nlohmann::json& entry : *digests) {
+  Json confirmed = Json::array();
+  for (const Json& entry : *digests) {
     HANSA_CO_TRY(const auto digest, confirmed_digest(entry));
     if (!placement->assigns(ports_.members.self().value(), digest)) continue;
     const auto receipt = co_await confirm(digest);

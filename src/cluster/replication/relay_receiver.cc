@@ -1,11 +1,10 @@
 // The receiver's side of relays. It stages the uploads of peers on this node.
 #include <algorithm>
 #include <cstring>
-#include <nlohmann/json.hpp>
 
 #include "base/io/every.h"
 #include "base/io/stall_timeout.h"
-#include "cluster/json_fields.h"
+#include "base/json.h"
 #include "cluster/replication/blob_transfer.h"
 #include "cluster/replication/blob_wire.h"
 #include "cluster/replication/relay.h"
@@ -25,22 +24,22 @@ struct RelayArguments {
 };
 
 Result<RelayArguments> decode_relay_arguments(std::string_view text, const char* number) {
-  const auto json = nlohmann::json::parse(text, nullptr, false);
-  auto id = json.is_object() ? text_in(json, "id") : std::nullopt;
+  const auto json = parse_json(text);
+  auto id = find_json_string(json, "id");
   if (!id || id->empty() || id->size() > max_upload_id_length) {
     return make_error(ErrorCode::invalid, Subject::request, "a peer sent a malformed relay request");
   }
   RelayArguments arguments;
   arguments.upload.id = *std::move(id);
-  arguments.upload.term = number_in(json, "term").value_or(0);
-  arguments.upload.keep = flag_in(json, "keep");
+  arguments.upload.term = json_number(json, "term");
+  arguments.upload.keep = json_flag(json, "keep");
   if (json.contains("algorithm")) {
-    HANSA_TRY(arguments.upload.algorithm, oci::parse_algorithm(text_in(json, "algorithm").value_or("")));
+    HANSA_TRY(arguments.upload.algorithm, oci::parse_algorithm(json_string(json, "algorithm")));
   }
   if (json.contains("digest")) {
-    HANSA_TRY(arguments.digest, oci::Digest::parse(text_in(json, "digest").value_or("")));
+    HANSA_TRY(arguments.digest, oci::Digest::parse(json_string(json, "digest")));
   }
-  arguments.number = number_in(json, number).value_or(0);
+  arguments.number = json_number(json, number);
   return arguments;
 }
 

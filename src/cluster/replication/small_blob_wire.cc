@@ -1,9 +1,8 @@
 #include "cluster/replication/small_blob_wire.h"
 
-#include <nlohmann/json.hpp>
 #include <utility>
 
-#include "cluster/json_fields.h"
+#include "base/json.h"
 
 namespace hansa::cluster::wire {
 namespace {
@@ -22,15 +21,15 @@ Error malformed_batch() {
   return make_error(ErrorCode::invalid, Subject::request, "a peer sent a malformed batch of blobs");
 }
 
-std::string object_with(const char* name, nlohmann::json array) {
-  auto json = nlohmann::json::object();
+std::string object_with(const char* name, Json array) {
+  auto json = Json::object();
   json[name] = std::move(array);
   return json.dump();
 }
 
 // Returns the array in the field `name` of the JSON object `text`.
-Result<nlohmann::json> array_in(std::string_view text, const char* name) {
-  auto json = nlohmann::json::parse(text, nullptr, false);
+Result<Json> array_in(std::string_view text, const char* name) {
+  auto json = parse_json(text);
   if (!json.is_object() || !json[name].is_array() || json[name].size() > max_batch_blobs) return malformed_batch();
   return std::move(json[name]);
 }
@@ -38,24 +37,21 @@ Result<nlohmann::json> array_in(std::string_view text, const char* name) {
 }  // namespace
 
 std::string encode_blob_list(std::span<const SizedBlob> blobs) {
-  auto list = nlohmann::json::array();
+  auto list = Json::array();
   for (const SizedBlob& blob : blobs) list.push_back({{"digest", blob.digest.text()}, {"size", blob.size}});
   return object_with("blobs", std::move(list));
 }
 
 std::string encode_receipts(std::span<const std::optional<blob::DurabilityReceipt>> receipts) {
-  auto list = nlohmann::json::array();
+  auto list = Json::array();
   for (const auto& receipt : receipts) {
-    list.push_back(receipt ? nlohmann::json{{"node", receipt->node}, {"disk", receipt->disk}, {"tick", receipt->tick}}
-                           : nlohmann::json());
+    list.push_back(receipt ? Json{{"node", receipt->node}, {"disk", receipt->disk}, {"tick", receipt->tick}} : Json());
   }
   return object_with("receipts", std::move(list));
 }
 
 std::string encode_found(const std::vector<bool>& found) {
-  auto list = nlohmann::json::array();
-  for (const bool one : found) list.push_back(one);
-  return object_with("found", std::move(list));
+  return object_with("found", found);
 }
 
 Result<std::vector<SizedBlob>> decode_blob_list(std::string_view text) {
@@ -63,9 +59,8 @@ Result<std::vector<SizedBlob>> decode_blob_list(std::string_view text) {
   std::vector<SizedBlob> blobs;
   std::uint64_t remaining = max_batch_bytes;
   for (const auto& entry : list) {
-    if (!entry.is_object()) return malformed_batch();
-    const auto name = text_in(entry, "digest");
-    const auto size = number_in(entry, "size");
+    const auto name = find_json_string(entry, "digest");
+    const auto size = find_json_number(entry, "size");
     if (!name || !size || *size > remaining) return malformed_batch();
     remaining -= *size;
     HANSA_TRY(auto digest, oci::Digest::parse(*name));
@@ -81,9 +76,9 @@ Result<std::vector<std::optional<catalog::ReplicaReceipt>>> decode_receipts(std:
   for (const auto& entry : list) {
     auto& receipt = receipts.emplace_back();
     if (!entry.is_object()) continue;
-    auto node = text_in(entry, "node");
-    auto disk = text_in(entry, "disk");
-    const auto tick = number_in(entry, "tick");
+    auto node = find_json_string(entry, "node");
+    auto disk = find_json_string(entry, "disk");
+    const auto tick = find_json_number(entry, "tick");
     if (!node || !disk || !tick) return malformed_batch();
     receipt = {.node = *std::move(node), .disk = *std::move(disk), .tick = *tick};
   }

@@ -2,11 +2,19 @@
 
 #include <algorithm>
 #include <chrono>
-#include <nlohmann/json.hpp>
 
-#include "cluster/json_fields.h"
+#include "base/json_fields.h"
 
 namespace hansa::cluster {
+
+// The field "abilities" is added separately.
+void for_fields(Is<Condition> auto& condition, auto field) {
+  field("ready", condition.ready);
+  field.sparse("reason", condition.reason);
+  field.sparse("share_layout", condition.share_layout);
+  field.sparse("unobtainable_blobs", condition.unobtainable_blobs);
+}
+
 namespace {
 
 struct AbilityWords {
@@ -46,13 +54,10 @@ bool Condition::lacks(Ability ability) const {
   return found != abilities.end() && !found->second.error.empty();
 }
 
-nlohmann::json encode_condition(const Condition& condition) {
-  nlohmann::json out = {{"ready", condition.ready}, {"abilities", nlohmann::json::object()}};
-  if (!condition.reason.empty()) out["reason"] = condition.reason;
-  if (condition.share_layout != 0) out["share_layout"] = condition.share_layout;
-  if (condition.unobtainable_blobs != 0) out["unobtainable_blobs"] = condition.unobtainable_blobs;
+Json encode_condition(const Condition& condition) {
+  Json out = with_fields({{"abilities", Json::object()}}, condition);
   for (const auto& [ability, state] : condition.abilities) {
-    nlohmann::json& one = out["abilities"][std::string(to_string(ability))];
+    Json& one = out["abilities"][std::string(to_string(ability))];
     one["age_ms"] = static_cast<std::uint64_t>(std::chrono::ceil<std::chrono::milliseconds>(state.age).count());
     if (!state.error.empty()) one["error"] = state.error;
     if (state.in_doubt) one["in_doubt"] = true;
@@ -60,19 +65,15 @@ nlohmann::json encode_condition(const Condition& condition) {
   return out;
 }
 
-Condition decode_condition(const nlohmann::json& json) {
-  Condition condition{.ready = flag_in(json, "ready"),
-                      .reason = text_in(json, "reason").value_or(""),
-                      .share_layout = number_in(json, "share_layout").value_or(0),
-                      .unobtainable_blobs = number_in(json, "unobtainable_blobs").value_or(0)};
-  const auto abilities = json.find("abilities");
-  if (abilities == json.end() || !abilities->is_object()) return condition;
+Condition decode_condition(const Json& json) {
+  Condition condition;
+  read_json(json, condition, Strictness::lenient);
   for (const AbilityWords& words : ability_words) {
-    const auto one = abilities->find(std::string(words.name));
-    if (one == abilities->end() || !one->is_object()) continue;
-    const std::uint64_t age = std::min(number_in(*one, "age_ms").value_or(max_age_ms), max_age_ms);
-    condition.abilities[words.ability] = {.error = text_in(*one, "error").value_or(""),
-                                          .in_doubt = flag_in(*one, "in_doubt"),
+    const Json& one = json_member(json_member(json, "abilities"), words.name);
+    if (!one.is_object()) continue;
+    const std::uint64_t age = std::min(find_json_number(one, "age_ms").value_or(max_age_ms), max_age_ms);
+    condition.abilities[words.ability] = {.error = json_string(one, "error"),
+                                          .in_doubt = json_flag(one, "in_doubt"),
                                           .age = std::chrono::milliseconds(static_cast<std::int64_t>(age))};
   }
   return condition;

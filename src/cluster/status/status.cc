@@ -1,8 +1,8 @@
 #include "cluster/status/status.h"
 
 #include <algorithm>
-#include <nlohmann/json.hpp>
 
+#include "base/json.h"
 #include "catalog/plan/format_plan.h"
 #include "cluster/membership/alive_hints.h"
 #include "cluster/membership/members.h"
@@ -10,10 +10,8 @@
 namespace hansa::cluster {
 namespace {
 
-using Json = nlohmann::json;
-
 Json object_of(const std::string& text) {
-  Json json = Json::parse(text, nullptr, false);
+  Json json = parse_json(text);
   return json.is_object() ? json : Json::object();
 }
 
@@ -208,7 +206,7 @@ std::string status_json(const StatusInput& input) {
               {"voters", voters_of(input)},
               {"history", history_of(input)}};
   if (input.bucket) describe_bucket(out, *input.bucket);
-  return out.dump(-1, ' ', false, Json::error_handler_t::replace);
+  return format_json(out);
 }
 
 }  // namespace hansa::cluster

@@ -1,9 +1,8 @@
 #include "extensions/accounts/management.h"
 
-#include <nlohmann/json.hpp>
 #include <utility>
 
-#include "catalog/records/record_json.h"
+#include "base/json.h"
 #include "extensions/accounts/login_requirement.h"
 #include "extensions/accounts/suspension.h"
 #include "extensions/accounts/times.h"
@@ -11,7 +10,7 @@
 namespace hansa::accounts {
 namespace {
 
-nlohmann::json description_of(const SessionRecord& session, const std::string& current) {
+Json description_of(const SessionRecord& session, const std::string& current) {
   return {{"id", session.id},
           {"user", session.user},
           {"origin", session.origin},
@@ -23,18 +22,18 @@ nlohmann::json description_of(const SessionRecord& session, const std::string& c
 }
 
 // zot's fields, followed by Hansa's.
-nlohmann::json description_of(const ApiKeyRecord& key, std::int64_t now_ms) {
-  nlohmann::json json = {{"createdAt", format_time(key.created_ms)},
-                         {"expirationDate", format_time(key.expires_ms)},
-                         {"isExpired", key.expired_at(now_ms)},
-                         {"creatorUa", key.user_agent},
-                         {"generatedBy", "manual"},
-                         {"lastUsed", format_time(key.last_used_ms)},
-                         {"label", key.label},
-                         {"scopes", key.scopes},
-                         {"uuid", key.id},
-                         {"user", key.user},
-                         {"origin", key.origin}};
+Json description_of(const ApiKeyRecord& key, std::int64_t now_ms) {
+  Json json = {{"createdAt", format_time(key.created_ms)},
+               {"expirationDate", format_time(key.expires_ms)},
+               {"isExpired", key.expired_at(now_ms)},
+               {"creatorUa", key.user_agent},
+               {"generatedBy", "manual"},
+               {"lastUsed", format_time(key.last_used_ms)},
+               {"label", key.label},
+               {"scopes", key.scopes},
+               {"uuid", key.id},
+               {"user", key.user},
+               {"origin", key.origin}};
   if (key.suspended || (key.suspends_ms != 0 && now_ms >= key.suspends_ms)) json["suspended"] = true;
   if (key.suspends_ms != 0) json["loginNeededBy"] = format_time(key.suspends_ms);
   if (!key.parent.empty()) json["parent"] = key.parent;
@@ -44,14 +43,14 @@ nlohmann::json description_of(const ApiKeyRecord& key, std::int64_t now_ms) {
 
 template <class Record, class Context>
 std::string page_text(const char* name, const Page<Record>& page, const Context& context) {
-  nlohmann::json json = {{name, nlohmann::json::array()}};
+  Json json = {{name, Json::array()}};
   for (const Record& record : page.records) json[name].push_back(description_of(record, context));
   if (!page.next.empty()) json["next"] = page.next;
-  return catalog::json::text_of(json);
+  return format_json(json);
 }
 
 std::string revoked_text(std::size_t count) {
-  return nlohmann::json{{"revoked", count}}.dump();
+  return Json{{"revoked", count}}.dump();
 }
 
 }  // namespace
@@ -96,13 +95,13 @@ io::Task<Result<std::string>> Management::release_name(std::string user, Actor a
   HANSA_CO_CHECK(co_await revoke(CredentialKind::session, {.user = user}, actor));
   HANSA_CO_CHECK(co_await revoke(CredentialKind::api_key, {.user = user}, actor));
   HANSA_CO_TRY(const UserRecord stored, co_await accounts_.bindings().current(user));
-  nlohmann::json origins = nlohmann::json::array();
+  Json origins = Json::array();
   for (const auto& [origin, binding] : stored.bindings) {
     HANSA_CO_CHECK(co_await accounts_.bindings().release({.user = user, .origin = origin}));
     record("name_released", actor, user, origin);
     origins.push_back(origin);
   }
-  co_return catalog::json::text_of({{"released", std::move(origins)}});
+  co_return format_json({{"released", std::move(origins)}});
 }
 
 io::Task<Result<std::string>> Management::allow_anonymous(Actor actor) {
@@ -114,26 +113,26 @@ io::Task<Result<std::string>> Management::allow_anonymous(Actor actor) {
 io::Task<Result<std::string>> Management::enable_keys(Selection selection, Actor actor) {
   HANSA_CO_TRY(const auto ids, co_await enable_api_keys(accounts_.catalog(), selection.id, selection.user));
   for (const std::string& id : ids) record("api_key_enabled", actor, id, selection.user);
-  co_return nlohmann::json{{"enabled", ids.size()}}.dump();
+  co_return Json{{"enabled", ids.size()}}.dump();
 }
 
 io::Task<Result<std::string>> Management::create_api_key(KeyRequest request, std::string address) {
   const Actor actor{.identity = request.creator, .address = std::move(address)};
   HANSA_CO_TRY(const CreatedKey created, co_await accounts_.api_keys().create(std::move(request)));
   record("api_key_created", actor, created.record.id, created.record.label);
-  nlohmann::json json = description_of(created.record, created.record.created_ms);
+  Json json = description_of(created.record, created.record.created_ms);
   json["apiKey"] = created.secret;
-  co_return catalog::json::text_of(json);
+  co_return format_json(json);
 }
 
 io::Task<Result<std::string>> Management::list_signing_keys() {
   HANSA_CO_TRY(const auto entries, co_await accounts_.signing_keys().list());
-  nlohmann::json listed = nlohmann::json::array();
+  Json listed = Json::array();
   for (const SigningKeysRecord::Key& key : entries) {
     listed.push_back({{"id", key.id}, {"createdAt", format_time(key.created_ms)}, {"current", key.retired_ms == 0}});
     if (key.retired_ms != 0) listed.back()["retiredAt"] = format_time(key.retired_ms);
   }
-  co_return nlohmann::json{{"signingKeys", std::move(listed)}}.dump();
+  co_return Json{{"signingKeys", std::move(listed)}}.dump();
 }
 
 io::Task<Result<std::string>> Management::rotate_signing_key(bool revoke_old, Actor actor) {

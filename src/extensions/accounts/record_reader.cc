@@ -1,10 +1,8 @@
 #include "extensions/accounts/record_reader.h"
 
-#include <nlohmann/json.hpp>
-
 #include "base/io/scope.h"
 #include "base/io/wait.h"
-#include "cluster/json_fields.h"
+#include "base/json.h"
 #include "cluster/membership/scaling.h"
 
 namespace hansa::accounts {
@@ -14,17 +12,12 @@ constexpr std::string_view get_verb = "account.get";
 constexpr io::Duration peer_timeout = std::chrono::seconds(1);
 constexpr io::Duration peer_backoff = std::chrono::seconds(2);
 
-std::optional<std::string> text_field_of(const std::string& message, const char* name) {
-  const auto json = nlohmann::json::parse(message, nullptr, false);
-  return json.is_object() ? cluster::text_in(json, name) : std::nullopt;
-}
-
 io::Task<void> ask_peer_for_record(io::PeerNetwork* peers, io::NodeId peer, std::string arguments,
                                    std::optional<std::string>* first, io::TaskScope* scope) {
   io::PeerRequest request{.verb = std::string(get_verb), .arguments = std::move(arguments), .body = nullptr};
   const auto answer = co_await io::with_deadline(peer_timeout, peers->call(std::move(peer), std::move(request)));
   if (!answer || *first) co_return;
-  *first = text_field_of(answer->result, "value");
+  *first = find_json_string(parse_json(answer->result), "value");
   if (*first) scope->cancel();
 }
 
@@ -146,8 +139,7 @@ io::Task<std::optional<std::string>> RecordReader::ask_peers(const std::string& 
   const auto now = [this] { return catalog_.boot_time().since_boot.count(); };
   // If no peer could answer a moment ago, asking again would only slow down every request.
   if (cluster_->peers == nullptr || now() - last_peer_failure_.load() < peer_backoff.count()) co_return std::nullopt;
-  const std::string arguments =
-      nlohmann::json{{"key", key}}.dump(-1, ' ', false, nlohmann::json::error_handler_t::replace);
+  const std::string arguments = format_json({{"key", key}});
   io::TaskContext& context = co_await io::current_context();
   io::TaskScope scope(context.executor());
   std::optional<std::string> first;
@@ -164,7 +156,7 @@ io::Task<std::optional<std::string>> RecordReader::ask_peers(const std::string& 
 }
 
 io::Task<Result<io::PeerResponse>> RecordReader::on_get(io::PeerRequest request) {
-  const auto key = text_field_of(request.arguments, "key");
+  const auto key = find_json_string(parse_json(request.arguments), "key");
   if (!key || !key->starts_with("account/")) {
     co_return make_error(ErrorCode::invalid, Subject::request, "malformed account.get request");
   }
@@ -175,7 +167,7 @@ io::Task<Result<io::PeerResponse>> RecordReader::on_get(io::PeerRequest request)
     HANSA_CO_TRY(stored, view.get(*key));
   }
   HANSA_CO_CHECK(co_await catalog_.await_stable(*key));
-  const nlohmann::json result = {{"value", stored ? stored->value : std::string()}};
+  const Json result = {{"value", stored ? stored->value : std::string()}};
   co_return io::PeerResponse{.result = result.dump(), .body = nullptr};
 }
 

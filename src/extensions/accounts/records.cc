@@ -16,15 +16,13 @@ std::string user_id(std::string_view name) {
   return hex_encode(as_bytes(crypto::sha256(name)));
 }
 
-// Each of these calls `field(stored name, member)` for the members of a record, which may be const.
-template <class R, class Record>
-concept Is = std::is_same_v<std::remove_const_t<R>, Record>;
+}  // namespace
 
 void for_fields(Is<UserRecord> auto& record, auto field) {
   field("groups", record.groups);
   field("sessions", record.sessions);
   field("keys", record.api_keys);
-  field("bindings", record.bindings);
+  field.sparse("bindings", record.bindings);
   field("importedOrigin", record.imported_origin);
   field("unboundSince", record.unbound_since_ms);
 }
@@ -83,8 +81,15 @@ void for_fields(Is<KeyHashRecord> auto& record, auto field) {
   field("id", record.id);
 }
 
+void for_fields(Is<SigningKeysRecord::Key> auto& key, auto field) {
+  field.required("id", key.id);
+  field.required("salt", key.salt);
+  field.required("created", key.created_ms);
+  field.required("retired", key.retired_ms);
+}
+
 void for_fields(Is<SigningKeysRecord> auto& record, auto field) {
-  field("keys", record.keys);
+  field.sparse("keys", record.keys);
 }
 
 void for_fields(Is<CacheCredentialRecord> auto& record, auto field) {
@@ -104,42 +109,6 @@ void for_fields(Is<MarksRecord> auto& record, auto field) {
 void for_fields(Is<StarCountRecord> auto& record, auto field) {
   field("n", record.count);
 }
-
-struct FieldWriter {
-  nlohmann::json& json;
-  void operator()(const char* name, const auto& value) const { json[name] = value; }
-  void operator()(const char* name, const std::map<std::string, Binding>& bindings) const {
-    for (const auto& [origin, binding] : bindings) for_fields(binding, FieldWriter{json[name][origin]});
-  }
-  void operator()(const char* name, const std::vector<SigningKeysRecord::Key>& list) const {
-    for (const auto& key : list) {
-      json[name].push_back(
-          {{"id", key.id}, {"salt", key.salt}, {"created", key.created_ms}, {"retired", key.retired_ms}});
-    }
-  }
-};
-
-struct FieldReader {
-  catalog::json::Fields& fields;
-  void operator()(const char* name, auto& value) const { fields.take(name, value); }
-  void operator()(const char* name, std::map<std::string, Binding>& bindings) const {
-    const nlohmann::json stored = fields.take_json(name);
-    for (const auto& entry : stored.items()) {
-      catalog::json::Fields own(entry.value());
-      for_fields(bindings[entry.key()], FieldReader{own});
-    }
-  }
-  void operator()(const char* name, std::vector<SigningKeysRecord::Key>& list) const {
-    for (const nlohmann::json& key : fields.take_json(name)) {
-      list.push_back({.id = key.at("id").get<std::string>(),
-                      .salt = key.at("salt").get<std::string>(),
-                      .created_ms = key.at("created").get<std::int64_t>(),
-                      .retired_ms = key.at("retired").get<std::int64_t>()});
-    }
-  }
-};
-
-}  // namespace
 
 std::string keys::session(std::string_view id) {
   return std::string(session_prefix).append(id);
@@ -166,22 +135,17 @@ std::string keys::totals(std::string_view name) {
 
 template <class Record>
 std::string encode(const Record& record) {
-  nlohmann::json json = catalog::json::begin(record);
-  for_fields(record, FieldWriter{json});
-  return catalog::json::text_of(json);
+  return catalog::json::encode(record);
 }
 
 template <class Record>
 Result<Record> decode(std::string_view value) {
-  const auto read_fields = [](catalog::json::Fields& fields, Record& record) -> Result<void> {
-    for_fields(record, FieldReader{fields});
-    if constexpr (std::is_same_v<Record, ApiKeyRecord>) record.policy = ScopePolicy::of_stored(record.scopes);
-    if constexpr (std::is_same_v<Record, SigningKeysRecord>) {
-      if (record.keys.empty()) return catalog::json::damaged("account", "it lists no signing key");
-    }
-    return {};
-  };
-  return catalog::json::decoded<Record>("account", value, read_fields);
+  HANSA_TRY(auto record, catalog::json::decode<Record>("account", value));
+  if constexpr (std::is_same_v<Record, ApiKeyRecord>) record.policy = ScopePolicy::of_stored(record.scopes);
+  if constexpr (std::is_same_v<Record, SigningKeysRecord>) {
+    if (record.keys.empty()) return catalog::json::damaged("account", "it lists no signing key");
+  }
+  return record;
 }
 
 template std::string encode(const UserRecord&);
@@ -208,7 +172,7 @@ template Result<StarCountRecord> decode(std::string_view);
 Result<void> check_user_name(std::string_view name) {
   // The encoder replaces invalid UTF-8, which would turn the name into that of another user.
   if (!name.empty() && name.size() <= max_user_name &&
-      nlohmann::json::parse(catalog::json::text_of(std::string(name))).get<std::string>() == name) {
+      parse_json(format_json(std::string(name))).get<std::string>() == name) {
     return {};
   }
   return make_error(ErrorCode::invalid, Subject::request,

@@ -2,13 +2,25 @@
 
 #include <algorithm>
 #include <charconv>
-#include <nlohmann/json.hpp>
 #include <utility>
 
-namespace hansa::backup {
-namespace {
+#include "base/json_fields.h"
 
-using Json = nlohmann::json;
+namespace hansa::backup {
+
+void for_fields(Is<Generation> auto& generation, auto field) {
+  field("created", generation.created);
+  field("records", generation.contents.records);
+  field("blobs", generation.contents.blobs);
+  field("bytes", generation.contents.bytes);
+  field("repositories", generation.contents.repositories);
+  field("tags", generation.contents.tags);
+  field("gcClockMs", generation.contents.gc_clock_ms);
+  field("missing", generation.missing);
+  field("segments", generation.segments);
+}
+
+namespace {
 
 constexpr const char* format_file = "hansa-backup.json";
 constexpr const char* generations_prefix = "generations/";
@@ -42,45 +54,21 @@ std::string checksum_of(const Json& json) {
   return oci::Digest::compute(oci::Algorithm::sha256, as_bytes(json.dump())).text();
 }
 
-// Calls `field` with the name and a reference of each number in a generation's file.
-template <class Field>
-void each_number(Generation& generation, Field field) {
-  field("records", generation.contents.records);
-  field("blobs", generation.contents.blobs);
-  field("bytes", generation.contents.bytes);
-  field("repositories", generation.contents.repositories);
-  field("tags", generation.contents.tags);
-  field("gcClockMs", generation.contents.gc_clock_ms);
-  field("missing", generation.missing);
-}
-
-std::string encode_generation(Generation generation) {
-  Json json{{"format", backup_format}, {"created", generation.created}, {"segments", Json::array()}};
-  each_number(generation, [&json](const char* name, std::uint64_t number) { json[name] = number; });
-  for (const oci::Digest& segment : generation.segments) json["segments"].push_back(segment.text());
+std::string encode_generation(const Generation& generation) {
+  Json json = with_fields({{"format", backup_format}}, generation);
   const std::string checksum = checksum_of(json);
   json["checksum"] = checksum;
-  return json.dump(1) + "\n";
+  return format_json_file(json);
 }
 
 Result<Generation> decode_generation(const std::string& location, const std::string& text) {
   HANSA_TRY(Json json, parse_with_format(location, text));
-  try {
-    const auto checksum = json.at("checksum").get<std::string>();
-    json.erase("checksum");
-    if (checksum != checksum_of(json)) return damaged_file(location);
-    Generation generation;
-    json.at("created").get_to(generation.created);
-    each_number(generation, [&json](const char* name, std::uint64_t& number) { json.at(name).get_to(number); });
-    for (const Json& segment : json.at("segments")) {
-      const auto digest = oci::Digest::parse(segment.get<std::string>());
-      if (!digest) return damaged_file(location);
-      generation.segments.push_back(*digest);
-    }
-    return generation;
-  } catch (const Json::exception&) {
+  const std::string checksum = json_string(json, "checksum");
+  json.erase("checksum");
+  Generation generation;
+  if (checksum != checksum_of(json) || !read_fields(json, generation, Strictness::complete))
     return damaged_file(location);
-  }
+  return generation;
 }
 
 }  // namespace

@@ -2,12 +2,11 @@
 
 #include <algorithm>
 #include <functional>
-#include <nlohmann/json.hpp>
 #include <set>
 #include <utility>
 
+#include "base/json.h"
 #include "base/oci/name.h"
-#include "net/cloud/json_fields.h"
 #include "net/jose/token.h"
 
 namespace hansa::bearer {
@@ -57,19 +56,19 @@ class WholeCatalogPolicy final : public auth::AccessPolicy {
   bool reads_everything(const auth::Identity&) const override { return true; }
 };
 
-bool is_well_formed(const nlohmann::json& entry) {
-  const nlohmann::json& actions = cloud::json_member(entry, "actions");
-  const nlohmann::json& expiry = cloud::json_member(entry, "exp");
+bool is_well_formed(const Json& entry) {
+  const Json& actions = json_member(entry, "actions");
+  const Json& expiry = json_member(entry, "exp");
   // A missing name must not count as the empty one, which grants the catalog.
-  return cloud::json_member(entry, "name").is_string() && (actions.is_array() || actions.is_null()) &&
+  return json_member(entry, "name").is_string() && (actions.is_array() || actions.is_null()) &&
          (expiry.is_number() || expiry.is_null());
 }
 
-void add_entry(const nlohmann::json& entry, Granted& granted) {
-  const std::string type = cloud::json_text(entry, "type");
-  const std::string name = cloud::json_text(entry, "name");
+void add_entry(const Json& entry, Granted& granted) {
+  const std::string type = json_text(entry, "type");
+  const std::string name = json_text(entry, "name");
   const bool repository = type == "repository" && oci::RepositoryName::parse(name);
-  for (const nlohmann::json& action : cloud::json_member(entry, "actions")) {
+  for (const Json& action : json_member(entry, "actions")) {
     if (repository && (action == "pull" || action == "*")) granted.pull.insert(name);
     if (repository && (action == "push" || action == "*")) granted.push.insert(name);
     if (repository && (action == "delete" || action == "*")) granted.remove.insert(name);
@@ -81,17 +80,17 @@ void add_entry(const nlohmann::json& entry, Granted& granted) {
 }  // namespace
 
 Result<Grants> read_grants(const std::string& claims, io::WallTime now) {
-  const nlohmann::json parsed = cloud::parse_json(claims);
-  const nlohmann::json& entries = cloud::json_member(parsed, "access");
+  const Json parsed = parse_json(claims);
+  const Json& entries = json_member(parsed, "access");
   if (!(entries.is_array() || entries.is_null()) || !std::all_of(entries.begin(), entries.end(), is_well_formed)) {
     return make_error(ErrorCode::unauthenticated, "the token has a malformed access claim");
   }
   Grants grants;
   Granted current;
   Granted ever;  // Includes the expired entries, because an expiry must not widen the catalog.
-  for (const nlohmann::json& entry : entries) {
+  for (const Json& entry : entries) {
     add_entry(entry, ever);
-    if (const nlohmann::json& expiry = cloud::json_member(entry, "exp"); expiry.is_number()) {
+    if (const Json& expiry = json_member(entry, "exp"); expiry.is_number()) {
       const io::WallTime end = jose::numeric_date(expiry.get<double>());
       if (end <= now) continue;
       grants.valid_until = std::min(grants.valid_until, end);

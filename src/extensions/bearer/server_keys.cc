@@ -3,8 +3,8 @@
 #include <string>
 #include <utility>
 
+#include "base/json.h"
 #include "net/aws/json_client.h"
-#include "net/cloud/json_fields.h"
 #include "net/jose/refreshing_cache.h"
 
 namespace hansa::bearer {
@@ -43,20 +43,20 @@ class SecretKeys final : public ServerKeys {
 
  private:
   io::Task<Result<jose::KeySet>> fetch() {
-    nlohmann::json input = {{"SecretId", name_}};
-    HANSA_CO_TRY(const nlohmann::json output, co_await service_.call("GetSecretValue", std::move(input), {}));
-    co_return parse_secret(cloud::json_text(output, "SecretString"));
+    Json input = {{"SecretId", name_}};
+    HANSA_CO_TRY(const Json output, co_await service_.call("GetSecretValue", std::move(input), {}));
+    co_return parse_secret(json_text(output, "SecretString"));
   }
 
   Result<jose::KeySet> parse_secret(const std::string& text) const {
-    const nlohmann::json entries = cloud::parse_json(text);
+    const Json entries = parse_json(text);
     if (!entries.is_object() || entries.size() > jose::max_keys) {
       return make_error(ErrorCode::invalid, "the secret " + name_ + " must be a JSON object that maps at most " +
                                                 std::to_string(jose::max_keys) + " key ids to public keys");
     }
     jose::KeySet all;
     for (const auto& entry : entries.items()) {
-      Result<jose::KeySet> keys = jose::parse_keys(cloud::json_text(entries, entry.key()));
+      Result<jose::KeySet> keys = jose::parse_keys(json_text(entries, entry.key()));
       if (!keys) {
         // Failing would keep the previous keys, including one that the same change withdraws.
         log_.warn("skipped a key of the token server",

@@ -7,16 +7,49 @@
 #include "base/crypto/base64.h"
 #include "base/crypto/digest.h"
 #include "base/crypto/mac.h"
+#include "base/json_fields.h"
 #include "extensions/cache/join_url.h"
-#include "net/cloud/json_fields.h"
 #include "net/http/protocol/text.h"
 
 namespace hansa::cache {
-namespace {
 
-using cloud::json_member;
-using cloud::json_text;
-using Json = nlohmann::json;
+void for_fields(Is<Client> auto& client, auto field) {
+  field("address", client.address);
+  field("host", client.host);
+  field("tls", client.tls_version);
+  field("secure", client.secure);
+}
+
+void for_fields(Is<Grant> auto& grant, auto field) {
+  field("site", grant.site);
+  field.required("repository", grant.repository);
+  field.required("digest", grant.digest);
+  field("size", grant.size);
+  field("ns", grant.registry);
+  field("via", grant.via);
+  field("expires", grant.expires);
+}
+
+// Lists of reports omit the field "leaving".
+void for_fields(Is<Report> auto& report, auto field) {
+  field("site", report.site);
+  field("url", report.url);
+  field("credential", report.credential_id);
+  field("version", report.version);
+  field("cache_bytes", report.cache_bytes);
+  field("cache_limit", report.cache_limit);
+  field("hits", report.hits);
+  field("misses", report.misses);
+}
+
+void for_fields(Is<SiteView> auto& view, auto field) {
+  field("site", view.site);
+  field("nodes", view.nodes);
+  field("complete", view.complete);
+  field("stores", view.stores);
+}
+
+namespace {
 
 constexpr std::size_t max_short_text = 64;  // Of an address or a version, in bytes.
 
@@ -25,29 +58,11 @@ Error malformed(std::string_view what) {
 }
 
 std::string to_field(const Json& json) {
-  return crypto::base64url_encode(cloud::format_json(json));
+  return crypto::base64url_encode(format_json(json));
 }
 
 Json from_field(std::string_view field) {
-  return cloud::parse_json(crypto::base64url_decode(field).value_or(""));
-}
-
-std::uint64_t number_of(const Json& json, const char* name) {
-  const Json& value = json_member(json, name);
-  return value.is_number_unsigned() ? value.get<std::uint64_t>() : 0;
-}
-
-bool flag_of(const Json& json, const char* name) {
-  const Json& value = json_member(json, name);
-  return value.is_boolean() && value.get<bool>();
-}
-
-std::vector<std::string> texts_of(const Json& json, const char* name) {
-  std::vector<std::string> texts;
-  for (const Json& item : json_member(json, name)) {
-    if (item.is_string()) texts.push_back(item.get<std::string>());
-  }
-  return texts;
+  return parse_json(crypto::base64url_decode(field).value_or(""));
 }
 
 // Such text is safe in a log, in a list and between quotes.
@@ -62,22 +77,10 @@ std::string mac_of_grant(std::string_view payload, std::string_view secret) {
   return crypto::hmac_sha256_hex(secret, "cache grant\n" + std::string(payload));
 }
 
-Json json_of(const Report& report) {
-  return {{"site", report.site},
-          {"url", report.url},
-          {"credential", report.credential_id},
-          {"version", report.version},
-          {"cache_bytes", report.cache_bytes},
-          {"cache_limit", report.cache_limit},
-          {"hits", report.hits},
-          {"misses", report.misses}};
-}
-
 }  // namespace
 
 std::string encode(const Client& client) {
-  Json json = {
-      {"address", client.address}, {"host", client.host}, {"tls", client.tls_version}, {"secure", client.secure}};
+  Json json = json_of(client);
   if (const auto& certificate = client.certificate) {
     json["certificate"] = {{"cn", certificate->common_name}, {"subject", certificate->subject},
                            {"uris", certificate->uris},      {"dns", certificate->dns_names},
@@ -88,20 +91,18 @@ std::string encode(const Client& client) {
 
 Result<Client> decode_client(std::string_view field) {
   const Json json = from_field(field);
-  Client client{.address = json_text(json, "address"),
-                .host = json_text(json, "host"),
-                .tls_version = json_text(json, "tls"),
-                .secure = flag_of(json, "secure")};
-  if (client.address.empty() || client.address.size() > max_short_text || !is_plain(client.address)) {
+  Client client;
+  if (!read_fields(json, client, Strictness::lenient) || client.address.empty() ||
+      client.address.size() > max_short_text || !is_plain(client.address)) {
     return malformed("the description of the client");
   }
   if (!is_plain(client.host)) client.host.clear();  // The client has chosen it.
   if (const Json& names = json_member(json, "certificate"); names.is_object()) {
     client.certificate = ClientCertificate{.common_name = json_text(names, "cn"),
                                            .subject = json_text(names, "subject"),
-                                           .uris = texts_of(names, "uris"),
-                                           .dns_names = texts_of(names, "dns"),
-                                           .emails = texts_of(names, "emails")};
+                                           .uris = json_strings(names, "uris"),
+                                           .dns_names = json_strings(names, "dns"),
+                                           .emails = json_strings(names, "emails")};
     client.authority = json_text(names, "authority");
   }
   return client;
@@ -112,28 +113,15 @@ std::string authority_fingerprint(std::string_view content) {
 }
 
 std::string sign_grant(const Grant& grant, std::string_view secret) {
-  const std::string payload = to_field({{"site", grant.site},
-                                        {"repository", grant.repository.text()},
-                                        {"digest", grant.digest.text()},
-                                        {"size", grant.size},
-                                        {"ns", grant.registry},
-                                        {"via", grant.via},
-                                        {"expires", grant.expires}});
+  const std::string payload = to_field(json_of(grant));
   return payload + "." + mac_of_grant(payload, secret);
 }
 
 Result<Grant> decode_grant(std::string_view field) {
-  const Json json = from_field(field.substr(0, field.find('.')));
-  auto repository = oci::RepositoryName::parse(json_text(json, "repository"));
-  const auto digest = oci::Digest::parse(json_text(json, "digest"));
-  if (!repository || !digest) return malformed("the grant");
-  return Grant{.site = json_text(json, "site"),
-               .repository = *std::move(repository),
-               .digest = *digest,
-               .size = number_of(json, "size"),
-               .registry = json_text(json, "ns"),
-               .via = json_text(json, "via"),
-               .expires = number_of(json, "expires")};
+  Grant grant;
+  if (!read_fields(from_field(field.substr(0, field.find('.'))), grant, Strictness::lenient))
+    return malformed("the grant");
+  return grant;
 }
 
 Result<Grant> verify_grant(std::string_view field, std::string_view secret, std::string_view site, io::WallTime now) {
@@ -160,15 +148,9 @@ std::string encode(const Report& report) {
 
 Result<Report> decode_report(std::string_view field) {
   const Json json = from_field(field);
-  Report report{.url = json_text(json, "url"),
-                .version = json_text(json, "version"),
-                .cache_bytes = number_of(json, "cache_bytes"),
-                .cache_limit = number_of(json, "cache_limit"),
-                .hits = number_of(json, "hits"),
-                .misses = number_of(json, "misses"),
-                .leaving = flag_of(json, "leaving"),
-                .site = json_text(json, "site"),
-                .credential_id = json_text(json, "credential")};
+  Report report;
+  if (!read_fields(json, report, Strictness::lenient)) return malformed("the report of the cache node");
+  report.leaving = json_flag(json, "leaving");
   const auto server = parse_server(report.url);
   if (!server || server->url() != report.url || report.version.size() > max_short_text || !is_plain(report.version)) {
     return malformed("the report of the cache node");
@@ -177,22 +159,15 @@ Result<Report> decode_report(std::string_view field) {
 }
 
 std::string reports_json(const std::vector<Report>& reports) {
-  Json list = Json::array();
-  for (const Report& report : reports) list.push_back(json_of(report));
-  return cloud::format_json(list);
+  return encode_fields(reports);
 }
 
 std::string encode(const SiteView& view) {
-  return cloud::format_json(
-      {{"site", view.site}, {"nodes", view.nodes}, {"complete", view.complete}, {"stores", view.stores}});
+  return encode_fields(view);
 }
 
 Result<SiteView> decode_site_view(std::string_view text) {
-  const Json json = cloud::parse_json(text);
-  SiteView view{.site = json_text(json, "site"),
-                .nodes = texts_of(json, "nodes"),
-                .complete = flag_of(json, "complete"),
-                .stores = texts_of(json, "stores")};
+  SiteView view = decode_fields<SiteView>(text, Strictness::lenient).value_or(SiteView{});
   if (view.site.empty() || view.nodes.size() > max_site_nodes) return malformed("the response to a heartbeat");
   return view;
 }

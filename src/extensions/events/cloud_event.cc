@@ -4,8 +4,8 @@
 
 #include "base/bytes.h"
 #include "base/crypto/digest.h"
+#include "base/json.h"
 #include "extensions/events/event_json.h"
-#include "net/cloud/json_fields.h"
 #include "net/cloud/timestamp.h"
 
 namespace hansa::events {
@@ -33,29 +33,29 @@ std::string event_time(io::WallTime time) {
 
 CloudEvent make_event(const Record& record, std::size_t index, const Producer& producer) {
   const bool is_creation = record.created && index == 0;
-  nlohmann::json data = {{"name", record.repository}};
+  Json data = {{"name", record.repository}};
   add_cause(data, record.cause);
   if (!is_creation) {
     data["reference"] = record.references.at(record.created ? index - 1 : index);
     data["digest"] = record.digest;
     data["mediaType"] = record.media_type;
     if (record.kind == Kind::updated || record.kind == Kind::lint_failed) data["manifest"] = record.manifest;
-    if (record.kind == Kind::scanned) data["summary"] = summary_json(record.summary);
+    if (record.kind == Kind::scanned) data["summary"] = json_of(record.summary);
   }
   return {.id = event_id(record.operation, index),
           .source = producer.source,
           .type = producer.type_prefix + "." + std::string(is_creation ? "repository.created" : to_string(record.kind)),
           .time = event_time(record.time),
-          .data = cloud::format_json(data)};
+          .data = format_json(data)};
 }
 
 std::string format_structured(const CloudEvent& event) {
-  std::string text = cloud::format_json({{"specversion", std::string(cloud_events_version)},
-                                         {"id", event.id},
-                                         {"source", event.source},
-                                         {"type", event.type},
-                                         {"datacontenttype", std::string(data_content_type)},
-                                         {"time", event.time}});
+  std::string text = format_json({{"specversion", std::string(cloud_events_version)},
+                                  {"id", event.id},
+                                  {"source", event.source},
+                                  {"type", event.type},
+                                  {"datacontenttype", std::string(data_content_type)},
+                                  {"time", event.time}});
   text.insert(text.size() - 1, ",\"data\":" + event.data);  // Parsing the data again could take milliseconds.
   return text;
 }

@@ -7,7 +7,7 @@
 #include "base/crypto/base64.h"
 #include "base/io/buffered_source.h"
 #include "base/io/wait.h"
-#include "net/cloud/json_fields.h"
+#include "base/json.h"
 #include "net/http/protocol/text.h"
 #include "net/jose/sign.h"
 
@@ -27,7 +27,7 @@ std::string basic_authorization(const ProviderSettings& settings) {
 // A request about a spent code is not repeated, because a provider may then revoke the tokens that it issued for it.
 bool refuses_client(const cloud::Response& response) {
   return response.status >= 400 && response.status < 500 &&
-         cloud::json_text(cloud::parse_json(response.body), "error") != "invalid_grant";
+         json_text(parse_json(response.body), "error") != "invalid_grant";
 }
 
 }  // namespace
@@ -44,10 +44,9 @@ std::string with_query(std::string_view endpoint, const cloud::Query& query) {
 }
 
 Error provider_error(std::string_view source, const cloud::Response& response) {
-  const nlohmann::json body = cloud::parse_json(response.body);
-  const std::string reason =
-      cloud::quote_provider(cloud::json_text(body, "error") + ' ' + cloud::json_text(body, "error_description") +
-                            cloud::json_text(body, "message"));
+  const Json body = parse_json(response.body);
+  const std::string reason = cloud::quote_provider(json_text(body, "error") + ' ' +
+                                                   json_text(body, "error_description") + json_text(body, "message"));
   const bool transient = cloud::error_code_of(response.status) == ErrorCode::unavailable;
   return make_error(transient ? ErrorCode::unavailable : ErrorCode::unauthenticated,
                     std::string(source) + " responded with status " + std::to_string(response.status) +
@@ -97,10 +96,10 @@ io::Task<Result<Tokens>> Client::redeem(std::string token_url, std::string code,
 io::Task<Result<Refreshed>> Client::refresh(std::string token_url, std::string refresh_token) const {
   cloud::Query form = {{"grant_type", "refresh_token"}, {"refresh_token", refresh_token}};
   HANSA_CO_TRY(const auto response, co_await post_authenticated(std::move(token_url), std::move(form)));
-  const nlohmann::json body = cloud::parse_json(response.body);
+  const Json body = parse_json(response.body);
   // Any other error is about this client or the provider, and says nothing about the person.
-  if (response.status < 500 && cloud::json_text(body, "error") == "invalid_grant") {
-    co_return Refreshed{.reason = cloud::quote_provider(cloud::json_text(body, "error_description"))};
+  if (response.status < 500 && json_text(body, "error") == "invalid_grant") {
+    co_return Refreshed{.reason = cloud::quote_provider(json_text(body, "error_description"))};
   }
   HANSA_CO_TRY(Tokens tokens, read_tokens(response));
   if (tokens.refresh.token.empty()) tokens.refresh.token = std::move(refresh_token);
@@ -108,18 +107,18 @@ io::Task<Result<Refreshed>> Client::refresh(std::string token_url, std::string r
 }
 
 Result<Tokens> Client::read_tokens(const cloud::Response& response) const {
-  const nlohmann::json body = cloud::parse_json(response.body);
-  Tokens tokens{.access_token = cloud::json_text(body, "access_token"), .id_token = cloud::json_text(body, "id_token")};
+  const Json body = parse_json(response.body);
+  Tokens tokens{.access_token = json_text(body, "access_token"), .id_token = json_text(body, "id_token")};
   // GitHub reports a refusal with status 200.
   if (!cloud::is_success(response.status) || tokens.access_token.empty() ||
       !http::is_valid_field("Authorization", tokens.access_token)) {
     return provider_error("the token endpoint", response);
   }
   // The lifetime is an extension of Keycloak. The granted scopes are omitted if they are the requested ones.
-  const std::uint64_t seconds = http::parse_decimal(cloud::json_text(body, "refresh_expires_in")).value_or(0);
+  const std::uint64_t seconds = http::parse_decimal(json_text(body, "refresh_expires_in")).value_or(0);
   const bool offline = std::ranges::count(settings().scopes, "offline_access") > 0 &&
-                       (!body.contains("scope") || cloud::json_text(body, "scope").contains("offline_access"));
-  tokens.refresh = {.token = cloud::json_text(body, "refresh_token"),
+                       (!body.contains("scope") || json_text(body, "scope").contains("offline_access"));
+  tokens.refresh = {.token = json_text(body, "refresh_token"),
                     .lifetime = std::chrono::seconds(std::min(seconds, max_refresh_seconds)),
                     .offline = offline};
   return tokens;
@@ -171,10 +170,10 @@ Result<std::string> Client::make_assertion() const {
   const ClientKey& key = *registration_.key;
   const auto now = std::chrono::floor<std::chrono::seconds>(ports_.clock.wall()).time_since_epoch();
   // The audience is the issuer, because a provider could name another one's token endpoint as its own.
-  const nlohmann::json claims = {{"iss", settings().client_id}, {"sub", settings().client_id},
-                                 {"aud", settings().issuer},    {"jti", ports_.random.hex(assertion_id_bytes)},
-                                 {"iat", now.count()},          {"exp", (now + assertion_lifetime).count()}};
-  return jose::sign_token(key.algorithm, key.pem, key.id, cloud::format_json(claims));
+  const Json claims = {{"iss", settings().client_id}, {"sub", settings().client_id},
+                       {"aud", settings().issuer},    {"jti", ports_.random.hex(assertion_id_bytes)},
+                       {"iat", now.count()},          {"exp", (now + assertion_lifetime).count()}};
+  return jose::sign_token(key.algorithm, key.pem, key.id, format_json(claims));
 }
 
 }  // namespace hansa::openid

@@ -1,9 +1,9 @@
 #include <cstddef>
 #include <utility>
 
+#include "base/json.h"
 #include "extensions/openid/provider.h"
 #include "extensions/openid/return_url.h"
-#include "net/cloud/json_fields.h"
 
 namespace hansa::openid {
 namespace {
@@ -13,28 +13,28 @@ constexpr std::string_view github_token_url = "https://github.com/login/oauth/ac
 constexpr std::size_t github_page_size = 100;  // The largest that the API permits.
 constexpr std::size_t max_github_pages = 20;   // Of one list.
 
-void read_primary_email(const nlohmann::json& address, Profile& profile) {
-  if (cloud::json_member(address, "primary") != true) return;
-  profile.email = cloud::json_text(address, "email");
-  profile.email_verified = cloud::json_member(address, "verified") == true;
+void read_primary_email(const Json& address, Profile& profile) {
+  if (json_member(address, "primary") != true) return;
+  profile.email = json_text(address, "email");
+  profile.email_verified = json_member(address, "verified") == true;
 }
 
-void read_organization(const nlohmann::json& organization, Profile& profile) {
-  if (std::string name = cloud::json_text(organization, "login"); !name.empty()) {
+void read_organization(const Json& organization, Profile& profile) {
+  if (std::string name = json_text(organization, "login"); !name.empty()) {
     profile.groups.push_back(std::move(name));
   }
 }
 
-void read_team(const nlohmann::json& team, Profile& profile) {
-  const std::string organization = cloud::json_text(cloud::json_member(team, "organization"), "login");
-  const std::string slug = cloud::json_text(team, "slug");
+void read_team(const Json& team, Profile& profile) {
+  const std::string organization = json_text(json_member(team, "organization"), "login");
+  const std::string slug = json_text(team, "slug");
   if (!organization.empty() && !slug.empty()) profile.groups.push_back(organization + '/' + slug);
 }
 
 // A list of the REST API about the authenticated user.
 struct GithubList {
   std::string_view path;
-  void (*read)(const nlohmann::json& item, Profile& profile);
+  void (*read)(const Json& item, Profile& profile);
   bool optional;  // Whether the login continues if the scopes do not permit this list.
 };
 
@@ -85,7 +85,7 @@ class GithubProvider final : public Provider {
     const std::string site = github_api_url(token_url_);
     HANSA_CO_TRY(const auto response, co_await client_.get(site + "/user", access_token));
     if (is_rate_limited(response)) co_return make_error(ErrorCode::unavailable, site + " is rate-limited");
-    const std::string id = cloud::json_text(cloud::parse_json(response.body), "id");
+    const std::string id = json_text(parse_json(response.body), "id");
     if (!cloud::is_success(response.status) || id.empty()) co_return provider_error(site + "/user", response);
     co_return subject_of(site, id);
   }
@@ -98,9 +98,9 @@ class GithubProvider final : public Provider {
       HANSA_CO_TRY(const auto response, co_await client_.get(with_query(url, query), access_token));
       if (is_rate_limited(response)) co_return make_error(ErrorCode::unavailable, url + " is rate-limited");
       if (list.optional && (response.status == 403 || response.status == 404)) co_return Result<void>{};
-      const nlohmann::json items = cloud::parse_json(response.body);
+      const Json items = parse_json(response.body);
       if (!cloud::is_success(response.status) || !items.is_array()) co_return provider_error(url, response);
-      for (const nlohmann::json& item : items) list.read(item, profile);
+      for (const Json& item : items) list.read(item, profile);
       if (!io::find_header(response.headers, "Link").value_or("").contains("rel=\"next\"")) co_return Result<void>{};
     }
     co_return make_error(ErrorCode::unauthenticated,

@@ -6,8 +6,8 @@
 #include <vector>
 
 #include "base/io/wait.h"
+#include "base/json.h"
 #include "extensions/openid/provider.h"
-#include "net/cloud/json_fields.h"
 #include "net/jose/issuer.h"
 #include "net/jose/token.h"
 
@@ -16,27 +16,27 @@ namespace {
 
 // Many providers that support PKCE do not say so, and the others ignore it (RFC 7636, section 5).
 bool permits_pkce(const jose::Provider& published) {
-  const nlohmann::json document = cloud::parse_json(published.document);
-  const nlohmann::json& methods = cloud::json_member(document, "code_challenge_methods_supported");
+  const Json document = parse_json(published.document);
+  const Json& methods = json_member(document, "code_challenge_methods_supported");
   return !methods.is_array() || methods.empty() ||
-         std::ranges::any_of(methods, [](const nlohmann::json& method) { return method == "S256"; });
+         std::ranges::any_of(methods, [](const Json& method) { return method == "S256"; });
 }
 
 // Detects a code of another provider before it is sent to this one (RFC 9207, section 2.4).
 Result<void> check_response_issuer(const Grant& grant, const std::string& issuer, const jose::Provider& published) {
-  const nlohmann::json document = cloud::parse_json(published.document);
-  const bool promised = cloud::json_member(document, "authorization_response_iss_parameter_supported") == true;
+  const Json document = parse_json(published.document);
+  const bool promised = json_member(document, "authorization_response_iss_parameter_supported") == true;
   if (grant.issuer ? *grant.issuer == issuer : !promised) return {};
   return make_error(ErrorCode::unauthenticated, "the parameter \"iss\" of the callback does not name " + issuer);
 }
 
 // Checks that an ID token was issued for this login and this client (OpenID Connect Core 1.0, section 3.1.3.7).
 Result<void> check_recipient(const jose::Claims& claims, const std::string& nonce, const std::string& client_id) {
-  const nlohmann::json all = cloud::parse_json(claims.json);
-  if (cloud::json_text(all, "nonce") != nonce) {
+  const Json all = parse_json(claims.json);
+  if (json_text(all, "nonce") != nonce) {
     return make_error(ErrorCode::unauthenticated, "the nonce of the ID token is not that of this login");
   }
-  if ((all.contains("azp") || claims.audiences.size() > 1) && cloud::json_text(all, "azp") != client_id) {
+  if ((all.contains("azp") || claims.audiences.size() > 1) && json_text(all, "azp") != client_id) {
     return make_error(ErrorCode::unauthenticated, "the authorized party of the ID token is not this client");
   }
   return {};
@@ -105,10 +105,9 @@ class OidcProvider final : public Provider {
 
   io::Task<Result<Logout>> read_logout(std::string token) override {
     HANSA_CO_TRY(const jose::Claims claims, co_await verify_id_token(std::move(token)));
-    const nlohmann::json all = cloud::parse_json(claims.json);
-    const nlohmann::json& event =
-        cloud::json_member(cloud::json_member(all, "events"), "http://schemas.openid.net/event/backchannel-logout");
-    const std::string session = cloud::json_text(all, "sid");
+    const Json all = parse_json(claims.json);
+    const Json& event = json_member(json_member(all, "events"), "http://schemas.openid.net/event/backchannel-logout");
+    const std::string session = json_text(all, "sid");
     if (!event.is_object() || all.contains("nonce") || (claims.subject.empty() && session.empty())) {
       co_return make_error(ErrorCode::unauthenticated, "the token is not a logout token for a subject or a session");
     }

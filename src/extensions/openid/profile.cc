@@ -3,42 +3,42 @@
 #include <algorithm>
 #include <utility>
 
-#include "net/cloud/json_fields.h"
+#include "base/json.h"
 
 namespace hansa::openid {
 namespace {
 
 // Amazon Cognito sends the flag as a string.
-bool confirms_email(const nlohmann::json& claims, const std::string& email) {
-  const nlohmann::json& flag = cloud::json_member(claims, "email_verified");
-  return cloud::json_text(claims, "email") == email && (flag == true || flag == "true");
+bool confirms_email(const Json& claims, const std::string& email) {
+  const Json& flag = json_member(claims, "email_verified");
+  return json_text(claims, "email") == email && (flag == true || flag == "true");
 }
 
 // Returns the claim of this name or, for a name such as "realm_access.roles", the nested one. A name may itself
 // contain dots, as URLs do.
-const nlohmann::json& find_claim(const nlohmann::json& claims, const std::string& name) {
+const Json& find_claim(const Json& claims, const std::string& name) {
   if (claims.contains(name)) return claims[name];
   for (std::size_t dot = name.find('.'); dot != std::string::npos; dot = name.find('.', dot + 1)) {
-    const nlohmann::json& outer = cloud::json_member(claims, name.substr(0, dot));
+    const Json& outer = json_member(claims, name.substr(0, dot));
     if (outer.is_object()) return find_claim(outer, name.substr(dot + 1));
   }
-  return cloud::json_member(claims, name);
+  return json_member(claims, name);
 }
 
-std::string claim_text(const nlohmann::json& claims, const std::string& name) {
-  const nlohmann::json& value = find_claim(claims, name);
+std::string claim_text(const Json& claims, const std::string& name) {
+  const Json& value = find_claim(claims, name);
   if (value.is_number_integer()) return value.dump();
   return value.is_string() ? value.get<std::string>() : std::string();
 }
 
-void append_group(const nlohmann::json& value, std::vector<std::string>& groups) {
+void append_group(const Json& value, std::vector<std::string>& groups) {
   if (value.is_number_integer()) groups.push_back(value.dump());
   if (value.is_string() && value != "") groups.push_back(value.get<std::string>());
 }
 
-void append_groups(const nlohmann::json& claim, std::vector<std::string>& groups) {
+void append_groups(const Json& claim, std::vector<std::string>& groups) {
   if (!claim.is_array()) return append_group(claim, groups);
-  for (const nlohmann::json& value : claim) append_group(value, groups);
+  for (const Json& value : claim) append_group(value, groups);
 }
 
 // A name with a colon could not use its API keys (RFC 7617, section 2), and could be that of a workload.
@@ -50,13 +50,13 @@ bool is_usable_name(std::string_view name) {
 }  // namespace
 
 Result<Profile> read_profile(std::string_view id_token_claims, std::string_view userinfo, const ClaimMapping& mapping) {
-  const nlohmann::json token = cloud::parse_json(id_token_claims);
-  const nlohmann::json info = cloud::parse_json(userinfo.empty() ? id_token_claims : userinfo);
+  const Json token = parse_json(id_token_claims);
+  const Json info = parse_json(userinfo.empty() ? id_token_claims : userinfo);
   if (!info.is_object()) {
     return make_error(ErrorCode::unauthenticated, "the UserInfo response is not JSON; turn off its signing");
   }
-  const std::string subject = cloud::json_text(token, "sub");
-  if (subject.empty() || cloud::json_text(info, "sub") != subject) {
+  const std::string subject = json_text(token, "sub");
+  if (subject.empty() || json_text(info, "sub") != subject) {
     return make_error(ErrorCode::unauthenticated, "the ID token and the UserInfo response lack a common subject");
   }
   const auto text_of = [&](const std::string& claim) {
@@ -68,7 +68,7 @@ Result<Profile> read_profile(std::string_view id_token_claims, std::string_view 
   append_groups(find_claim(token, mapping.groups), profile.groups);
   append_groups(find_claim(info, mapping.groups), profile.groups);
   profile.subject = subject;
-  profile.session = cloud::json_text(token, "sid");
+  profile.session = json_text(token, "sid");
   return profile;
 }
 

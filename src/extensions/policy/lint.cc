@@ -2,10 +2,10 @@
 
 #include <algorithm>
 #include <cstdint>
-#include <nlohmann/json.hpp>
 #include <string_view>
 #include <utility>
 
+#include "base/json.h"
 #include "extensions/events/request_cause.h"
 #include "extensions/policy/attachments.h"
 #include "registry/maintenance/retention/retention.h"
@@ -49,9 +49,9 @@ Result<bool> changes_nothing(catalog::Snapshot& view, const registry::ManifestWr
 }
 
 void erase_labelled(const std::string& config, std::vector<std::string>& names) {
-  const auto document = nlohmann::json::parse(config, nullptr, /*allow_exceptions=*/false);
+  const auto document = parse_json(config);
   if (!document.contains("config") || !document["config"].contains("Labels")) return;
-  const nlohmann::json& labels = document["config"]["Labels"];
+  const Json& labels = document["config"]["Labels"];
   std::erase_if(names, [&labels](const std::string& name) { return labels.contains(name); });
 }
 

@@ -4,7 +4,7 @@
 #include <bit>
 #include <optional>
 
-#include "net/cloud/json_fields.h"
+#include "base/json.h"
 #include "net/cloud/timestamp.h"
 
 namespace hansa::scan {
@@ -62,8 +62,8 @@ Result<oci::Descriptor> database_layer(DatabaseKind kind, const oci::Manifest& m
 Result<std::string> check_database(DatabaseKind kind, std::string_view metadata, std::string_view head,
                                    std::uint64_t size) {
   const DatabaseFormat format = format_of(kind);
-  const nlohmann::json fields = cloud::parse_json(metadata);
-  if (cloud::json_member(fields, "Version") != format.schema) {
+  const Json fields = parse_json(metadata);
+  if (json_member(fields, "Version") != format.schema) {
     return make_error(ErrorCode::invalid, "metadata.json does not have the Version " + std::to_string(format.schema));
   }
   const auto read_pages = kind == DatabaseKind::java ? sqlite_pages : bolt_pages;
@@ -71,7 +71,7 @@ Result<std::string> check_database(DatabaseKind kind, std::string_view metadata,
   if (!pages || pages->size == 0 || pages->count > size / pages->size) {
     return make_error(ErrorCode::invalid, std::string(format.file) + " is truncated or is not a database");
   }
-  const auto updated = cloud::parse_rfc3339(cloud::json_text(fields, "UpdatedAt"));
+  const auto updated = cloud::parse_rfc3339(json_text(fields, "UpdatedAt"));
   return updated ? cloud::format_rfc3339(*updated) : std::string();
 }
 

@@ -8,9 +8,9 @@
 #include <vector>
 
 #include "base/io/wait.h"
+#include "base/json.h"
 #include "extensions/scan/needs.h"
 #include "extensions/scan/results/status.h"
-#include "net/cloud/json_fields.h"
 #include "net/cloud/timestamp.h"
 #include "registry/consistent_reader.h"
 
@@ -83,7 +83,7 @@ std::string image_json(const oci::Digest& digest, const Status& status, const st
   }
   // An empty list would read as "no vulnerabilities".
   if (status.state == State::scanned) out.update(json::parse(encode_report(merge_reports(reports))));
-  return cloud::format_json(out);
+  return format_json(out);
 }
 
 }  // namespace
@@ -102,7 +102,7 @@ io::Task<Result<std::string>> describe_scans(const Ports& ports, std::string tri
     HANSA_CO_TRY(const auto stored, read_database(view, kind));
     out["databases"][std::string(to_string(kind))] = database_json(stored.record);
   }
-  co_return cloud::format_json(out);
+  co_return format_json(out);
 }
 
 io::Task<Result<std::string>> describe_image(const Ports& ports, ReportReader& reports, oci::RepositoryName repository,

@@ -5,9 +5,9 @@
 #include <tuple>
 #include <utility>
 
+#include "base/json.h"
 #include "extensions/trust/cosign.h"
 #include "extensions/trust/notation.h"
-#include "net/cloud/json_fields.h"
 
 namespace hansa::trust {
 namespace {
@@ -78,19 +78,19 @@ Result<Attachments> find_attachments(catalog::Snapshot& view, const oci::Reposit
 }
 
 Result<SignatureLayers> read_layers(Format format, std::string_view manifest) {
-  const nlohmann::json json = cloud::parse_json(manifest);
-  const nlohmann::json& layers = cloud::json_member(json, "layers");
+  const Json json = parse_json(manifest);
+  const Json& layers = json_member(json, "layers");
   if (!layers.is_array() || layers.empty()) return invalid_signature("its manifest has no layer");
   if (format != Format::simple_signing && layers.size() > 1)
     return invalid_signature("its manifest has several layers");
   SignatureLayers found{.list = {}, .truncated = layers.size() > max_signatures_per_manifest};
   for (auto layer = layers.rbegin(); layer != layers.rend() && found.list.size() < max_signatures_per_manifest;
        ++layer) {
-    const auto digest = oci::Digest::parse(cloud::json_text(*layer, "digest"));
-    const nlohmann::json& annotations = cloud::json_member(*layer, "annotations");
+    const auto digest = oci::Digest::parse(json_text(*layer, "digest"));
+    const Json& annotations = json_member(*layer, "annotations");
     found.list.push_back({.digest = digest ? std::optional(*digest) : std::nullopt,
-                          .media_type = cloud::json_text(*layer, "mediaType"),
-                          .signature = cloud::json_text(annotations, "dev.cosignproject.cosign/signature")});
+                          .media_type = json_text(*layer, "mediaType"),
+                          .signature = json_text(annotations, "dev.cosignproject.cosign/signature")});
   }
   return found;
 }

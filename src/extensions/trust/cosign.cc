@@ -7,8 +7,8 @@
 #include <utility>
 
 #include "base/crypto/base64.h"
+#include "base/json.h"
 #include "extensions/trust/openssl.h"
-#include "net/cloud/json_fields.h"
 
 namespace hansa::trust {
 namespace {
@@ -24,12 +24,12 @@ Result<CosignClaim> cosign_claim(std::string message, std::string_view encoded_s
   return CosignClaim{.message = std::move(message), .signature = *std::move(signature)};
 }
 
-bool names_subject(const nlohmann::json& statement, const oci::Digest& subject) {
-  const nlohmann::json& subjects = cloud::json_member(statement, "subject");
+bool names_subject(const Json& statement, const oci::Digest& subject) {
+  const Json& subjects = json_member(statement, "subject");
   const std::string algorithm(to_string(subject.algorithm()));
   const std::string hex = subject.hex();
-  return subjects.is_array() && std::any_of(subjects.begin(), subjects.end(), [&](const nlohmann::json& entry) {
-           return cloud::json_text(cloud::json_member(entry, "digest"), algorithm) == hex;
+  return subjects.is_array() && std::any_of(subjects.begin(), subjects.end(), [&](const Json& entry) {
+           return json_text(json_member(entry, "digest"), algorithm) == hex;
          });
 }
 
@@ -44,30 +44,30 @@ bool verifies_der(const CosignClaim& claim, EVP_PKEY* key, const char* hash) {
 }  // namespace
 
 Result<CosignClaim> read_bundle(std::string_view bundle, const oci::Digest& subject) {
-  const nlohmann::json json = cloud::parse_json(bundle);
-  const nlohmann::json& envelope = cloud::json_member(json, "dsseEnvelope");
-  const nlohmann::json& signatures = cloud::json_member(envelope, "signatures");
-  const auto payload = crypto::base64_decode(cloud::json_text(envelope, "payload"));
-  if (!payload || cloud::json_text(envelope, "payloadType") != in_toto_type || !signatures.is_array() ||
+  const Json json = parse_json(bundle);
+  const Json& envelope = json_member(json, "dsseEnvelope");
+  const Json& signatures = json_member(envelope, "signatures");
+  const auto payload = crypto::base64_decode(json_text(envelope, "payload"));
+  if (!payload || json_text(envelope, "payloadType") != in_toto_type || !signatures.is_array() ||
       signatures.size() != 1) {
     return invalid_signature("it is not a Sigstore bundle with one signature of an in-toto statement");
   }
-  const nlohmann::json statement = cloud::parse_json(*payload);
-  if (cloud::json_text(statement, "predicateType") != cosign_predicate) {
+  const Json statement = parse_json(*payload);
+  if (json_text(statement, "predicateType") != cosign_predicate) {
     return invalid_signature("it is an attestation, not a signature");
   }
   if (!names_subject(statement, subject)) return wrong_digest();
   // This is the pre-authentication encoding of the DSSE protocol.
   std::string message = "DSSEv1 " + std::to_string(in_toto_type.size()) + ' ' + std::string(in_toto_type) + ' ' +
                         std::to_string(payload->size()) + ' ' + *payload;
-  return cosign_claim(std::move(message), cloud::json_text(signatures.front(), "sig"));
+  return cosign_claim(std::move(message), json_text(signatures.front(), "sig"));
 }
 
 Result<CosignClaim> read_simple_signing(std::string_view payload, std::string_view signature,
                                         const oci::Digest& subject) {
-  const nlohmann::json json = cloud::parse_json(payload);
-  const nlohmann::json& image = cloud::json_member(cloud::json_member(json, "critical"), "image");
-  const std::string digest = cloud::json_text(image, "docker-manifest-digest");
+  const Json json = parse_json(payload);
+  const Json& image = json_member(json_member(json, "critical"), "image");
+  const std::string digest = json_text(image, "docker-manifest-digest");
   if (digest.empty()) return invalid_signature("its payload names no manifest");
   if (digest != subject.text()) return wrong_digest();
   return cosign_claim(std::string(payload), signature);

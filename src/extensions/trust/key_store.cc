@@ -3,8 +3,8 @@
 #include <utility>
 
 #include "base/io/wait.h"
+#include "base/json.h"
 #include "extensions/trust/records.h"
-#include "net/cloud/json_fields.h"
 
 namespace hansa::trust {
 
@@ -88,9 +88,9 @@ void KeyStore::record(std::string_view action, const Actor& actor, const std::ve
 }
 
 std::string keys_json(const std::vector<Key>& keys) {
-  nlohmann::json list = nlohmann::json::array();
+  Json list = Json::array();
   for (const Key& key : keys) {
-    nlohmann::json& entry = list.emplace_back();
+    Json& entry = list.emplace_back();
     entry = {{"id", key.id},
              {"name", key.name},
              {"store", to_string(key.store)},
@@ -100,7 +100,7 @@ std::string keys_json(const std::vector<Key>& keys) {
              {"pem", key.pem()}};
     if (key.store != Store::cosign) entry.update({{"subject", key.subject}, {"expiresAt", key.expires}});
   }
-  return cloud::format_json({{"keys", std::move(list)}});
+  return format_json({{"keys", std::move(list)}});
 }
 
 }  // namespace hansa::trust

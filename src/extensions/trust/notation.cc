@@ -8,11 +8,11 @@
 #include <utility>
 #include <vector>
 
+#include "base/json.h"
 #include "extensions/trust/certificate.h"
 #include "extensions/trust/envelope.h"
 #include "extensions/trust/openssl.h"
 #include "extensions/trust/timestamp.h"
-#include "net/cloud/json_fields.h"
 
 namespace hansa::trust {
 namespace {
@@ -42,12 +42,12 @@ Result<Store> check_attributes(const Envelope& envelope) {
 }
 
 Result<void> check_target(std::string_view payload, const oci::Descriptor& subject) {
-  const nlohmann::json json = cloud::parse_json(payload);
-  const nlohmann::json& target = cloud::json_member(json, "targetArtifact");
+  const Json json = parse_json(payload);
+  const Json& target = json_member(json, "targetArtifact");
   if (!target.is_object()) return invalid_signature("its payload names no manifest");
-  const bool same = cloud::json_text(target, "digest") == subject.digest.text() &&
-                    cloud::json_text(target, "mediaType") == subject.media_type &&
-                    cloud::json_text(target, "size") == std::to_string(subject.size);
+  const bool same = json_text(target, "digest") == subject.digest.text() &&
+                    json_text(target, "mediaType") == subject.media_type &&
+                    json_text(target, "size") == std::to_string(subject.size);
   if (!same) return wrong_digest();
   return {};
 }

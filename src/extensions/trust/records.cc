@@ -5,10 +5,22 @@
 #include <utility>
 
 #include "base/crypto/base64.h"
-#include "net/cloud/json_fields.h"
+#include "base/json_fields.h"
 #include "net/cloud/timestamp.h"
 
 namespace hansa::trust {
+
+// The store and the key itself have other forms in a record.
+void for_fields(Is<Key> auto& key, auto field) {
+  field("id", key.id);
+  field("algorithm", key.algorithm);
+  field("subject", key.subject);
+  field("expires", key.expires);
+  field("name", key.name);
+  field("added_at", key.added_at);
+  field("added_by", key.added_by);
+}
+
 namespace {
 
 constexpr std::string_view key_prefix = "trust/key/";
@@ -22,33 +34,20 @@ std::string path_of(std::string_view prefix, const Key& key) {
   return std::string(prefix).append(to_string(key.store)).append("/").append(key.id);
 }
 
-nlohmann::json record_fields(const Key& key) {
-  return {{"store", to_string(key.store)},
-          {"id", key.id},
-          {"der", crypto::base64_encode(key.der)},
-          {"algorithm", key.algorithm},
-          {"subject", key.subject},
-          {"expires", key.expires},
-          {"name", key.name},
-          {"added_at", key.added_at},
-          {"added_by", key.added_by}};
+Json record_fields(const Key& key) {
+  return with_fields({{"store", to_string(key.store)}, {"der", crypto::base64_encode(key.der)}}, key);
 }
 
 std::optional<Key> decode_key(std::string_view value) {
-  const nlohmann::json json = cloud::parse_json(value);
-  const auto text = [&json](const char* name) { return cloud::json_text(json, name); };
-  const auto store = parse_store(text("store"));
-  auto der = crypto::base64_decode(text("der"));
-  if (text("f") != std::to_string(key_record_format) || !store || !der) return std::nullopt;
-  return Key{.store = *store,
-             .id = text("id"),
-             .der = *std::move(der),
-             .algorithm = text("algorithm"),
-             .subject = text("subject"),
-             .expires = text("expires"),
-             .name = text("name"),
-             .added_at = text("added_at"),
-             .added_by = text("added_by")};
+  const Json json = parse_json(value);
+  const auto store = parse_store(json_string(json, "store"));
+  auto der = crypto::base64_decode(json_string(json, "der"));
+  Key key;
+  if (json_member(json, "f") != key_record_format || !store || !der || !read_fields(json, key, Strictness::lenient))
+    return std::nullopt;
+  key.store = *store;
+  key.der = *std::move(der);
+  return key;
 }
 
 // Collects the writes of one commit. The version record stands in for the compares of all other keys.
@@ -59,14 +58,14 @@ class KeyCommit {
   }
 
   // Keeps the fields that a later version has added to the record (H17).
-  Result<void> put(std::string path, const nlohmann::json& fields = nlohmann::json::object()) {
+  Result<void> put(std::string path, const Json& fields = Json::object()) {
     HANSA_TRY(const auto stored, view_.get(path));
-    nlohmann::json record = stored ? cloud::parse_json(stored->value) : nlohmann::json();
-    if (!record.is_object()) record = nlohmann::json::object();
+    Json record = stored ? parse_json(stored->value) : Json();
+    if (!record.is_object()) record = Json::object();
     record.update(fields);
     record["f"] = key_record_format;
     record["op"] = commit_.operation;
-    commit_.puts.push_back({.key = std::move(path), .value = cloud::format_json(record)});
+    commit_.puts.push_back({.key = std::move(path), .value = format_json(record)});
     return {};
   }
   void remove(std::string path) { commit_.deletes.push_back(std::move(path)); }

@@ -1,7 +1,6 @@
 #include "extensions/ui/caller.h"
 
-#include <nlohmann/json.hpp>
-
+#include "base/json.h"
 #include "host/api/body.h"
 #include "registry/auth/audit.h"
 
@@ -11,12 +10,11 @@ namespace {
 io::Task<Result<http::Response>> describe_caller(Call& call) {
   const auth::Identity& identity = call.access.identity();
   const auth::Privileges& may = call.caller.privileges;
-  const nlohmann::json body = {
-      {"user", identity.user},
-      {"groups", identity.groups},
-      {"method", auth::to_string(identity.method)},
-      {"privileges", {{"account", may.account}, {"status", may.status}, {"admin", may.admin}}}};
-  http::Response response = json_response(body.dump(-1, ' ', false, nlohmann::json::error_handler_t::replace));
+  const Json body = {{"user", identity.user},
+                     {"groups", identity.groups},
+                     {"method", auth::to_string(identity.method)},
+                     {"privileges", {{"account", may.account}, {"status", may.status}, {"admin", may.admin}}}};
+  http::Response response = json_response(format_json(body));
   response.headers.set("Cache-Control", "no-store");
   co_return response;
 }

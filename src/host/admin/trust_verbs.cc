@@ -1,18 +1,17 @@
 #include "host/admin/trust_verbs.h"
 
-#include <nlohmann/json.hpp>
 #include <utility>
 #include <vector>
 
 #include "base/crypto/base64.h"
-#include "cluster/json_fields.h"
+#include "base/json.h"
 
 namespace hansa::admin {
 
 io::Task<Result<std::string>> answer_trust(trust::KeyStore& keys, std::string request) {
-  const auto json = nlohmann::json::parse(request, nullptr, false);
+  const auto json = parse_json(request);
   if (!json.is_object()) co_return make_error(ErrorCode::invalid, "the request is malformed or too long");
-  const auto text = [&json](const char* name) { return cluster::text_in(json, name).value_or(""); };
+  const auto text = [&json](const char* name) { return json_string(json, name); };
   const trust::Actor actor{.address = "admin socket"};
   const std::string verb = text("verb");
   const auto store = trust::parse_store(text("store"));

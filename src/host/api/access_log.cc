@@ -3,8 +3,8 @@
 #include <array>
 #include <cstdio>
 #include <map>
-#include <nlohmann/json.hpp>
 
+#include "base/json.h"
 #include "net/http/protocol/text.h"
 
 namespace hansa::api {
@@ -45,7 +45,7 @@ std::string headers_text(const http::Headers& headers) {
     }
   }
   if (omitted > 0) fields["..."].push_back(std::to_string(omitted));
-  return nlohmann::json(fields).dump(-1, ' ', false, nlohmann::json::error_handler_t::replace);
+  return format_json(fields);
 }
 
 std::string seconds_text(io::Duration latency) {

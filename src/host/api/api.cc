@@ -1,9 +1,9 @@
 #include "host/api/api.h"
 
 #include <algorithm>
-#include <nlohmann/json.hpp>
 #include <utility>
 
+#include "base/json.h"
 #include "host/api/access_log.h"
 #include "host/api/canonical_path.h"
 #include "host/api/conditions.h"
@@ -288,14 +288,14 @@ class Api {
 }  // namespace
 
 std::string describe_routes(const Options& options, const std::vector<Route>& routes) {
-  nlohmann::json listed = nlohmann::json::array();
+  Json listed = Json::array();
   for (const auto& some : {operation_routes(options.metrics_path), routes}) {
     for (const Route& route : some) {
       listed.push_back(
           {{"method", http::to_string(route.method)}, {"path", route.pattern}, {"needs", to_string(route.need)}});
     }
   }
-  return nlohmann::json{{"routes", std::move(listed)}}.dump(-1, ' ', false, nlohmann::json::error_handler_t::replace);
+  return format_json({{"routes", std::move(listed)}});
 }
 
 http::Handler make_handler(Services services, std::vector<Route> routes) {

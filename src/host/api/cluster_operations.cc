@@ -2,9 +2,10 @@
 
 #include <algorithm>
 #include <array>
-#include <nlohmann/json.hpp>
 #include <string_view>
 #include <utility>
+
+#include "base/json.h"
 
 namespace hansa::api {
 namespace {
@@ -21,7 +22,7 @@ io::Task<Result<http::Response>> run_cluster_operation(ClusterOperation run, Cal
   std::string argument(call.request.query.get(call.parameter == "replicas" ? "count" : "member").value_or(""));
   HANSA_CO_TRY(std::string answer, co_await run(call.parameter, std::move(argument)));
   if (call.parameter != "may-stop") {
-    answer = nlohmann::json{{"message", answer}}.dump(-1, ' ', false, nlohmann::json::error_handler_t::replace);
+    answer = format_json({{"message", answer}});
   }
   http::Response response;
   response.headers.add("Content-Type", "application/json");

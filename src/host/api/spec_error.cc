@@ -1,7 +1,6 @@
 #include "host/api/spec_error.h"
 
-#include <nlohmann/json.hpp>
-
+#include "base/json.h"
 #include "base/redact.h"
 #include "registry/refusals.h"
 
@@ -148,13 +147,13 @@ http::Response error_response(const Error& error, ErrorDetail detail) {
   detail["description"] = description_of(error, spec.status);
   // Most clients print only the message.
   const std::string_view message = registry::is_policy_refusal(error) ? std::string_view(error.message) : spec.message;
-  const nlohmann::json body = {{"errors", {{{"code", spec.code}, {"message", message}, {"detail", detail}}}}};
+  const Json body = {{"errors", {{{"code", spec.code}, {"message", message}, {"detail", detail}}}}};
   http::Response response;
   response.status = spec.status;
   response.headers.add("Content-Type", "application/json");
   if (spec.status == 429 || spec.status == 503) response.headers.add("Retry-After", std::string(retry_after_seconds));
   // The message may quote client input, so replace invalid UTF-8 with U+FFFD.
-  response.body = body.dump(-1, ' ', false, nlohmann::json::error_handler_t::replace);
+  response.body = format_json(body);
   return response;
 }
 

@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <cstdint>
-#include <nlohmann/json.hpp>
 #include <ranges>
 #include <string>
 #include <string_view>
@@ -10,6 +9,7 @@
 #include <vector>
 
 #include "base/bytes.h"
+#include "base/json.h"
 #include "host/config/driver_section.h"
 
 namespace hansa::config {
@@ -140,9 +140,9 @@ GcsSettings read_gcs(const DriverSection& in) {
     in.warn("credentials", "has no effect while keyfile is set");
     return out;
   }
-  nlohmann::json key = nlohmann::json::object();
+  Json key = Json::object();
   for (const auto& [name, value] : *fields) key[lower(name)] = value.text;
-  out.credentials = key.dump(-1, ' ', false, nlohmann::json::error_handler_t::replace);
+  out.credentials = format_json(key);
   return out;
 }
 

@@ -1,10 +1,10 @@
 #include "host/config/store_url.h"
 
 #include <algorithm>
-#include <nlohmann/json.hpp>
 #include <ranges>
 #include <utility>
 
+#include "base/json.h"
 #include "host/config/config.h"
 #include "host/config/value.h"
 #include "net/http/protocol/text.h"
@@ -15,7 +15,7 @@ namespace {
 constexpr std::string_view scheme_end = "://";
 constexpr std::string_view secret_driver_keys[] = {"secretkey", "sessiontoken", "accountkey", "connectionstring"};
 
-Result<void> add_query(std::string_view query, nlohmann::json& driver) {
+Result<void> add_query(std::string_view query, Json& driver) {
   for (const auto part : std::views::split(query, '&')) {
     const std::string_view item(part);
     const std::size_t equals = std::min(item.find('='), item.size());
@@ -44,7 +44,7 @@ Result<object_store::Settings> parse_store_url(std::string_view url) {
     return make_error(ErrorCode::invalid, Subject::config, "the URL of a bucket begins with s3://, gs:// or azure://");
   }
   std::string_view rest = url.substr(end + scheme_end.size());
-  nlohmann::json driver = nlohmann::json::object();
+  Json driver = Json::object();
   if (const std::size_t mark = rest.find('?'); mark != std::string_view::npos) {
     HANSA_CHECK(add_query(rest.substr(mark + 1), driver));
     rest = rest.substr(0, mark);
@@ -54,9 +54,9 @@ Result<object_store::Settings> parse_store_url(std::string_view url) {
   driver["name"] = scheme == "gs" ? "gcs" : scheme;
   driver[scheme == "azure" ? "container" : "bucket"] = std::string(rest.substr(0, slash));
   driver["rootdirectory"] = std::string(path);
-  nlohmann::json file;
+  Json file;
   file["storage"] = {{"rootDirectory", "/"}, {"storageDriver", driver}};
-  HANSA_TRY(Config config, parse("the URL", file.dump(-1, ' ', false, nlohmann::json::error_handler_t::replace)));
+  HANSA_TRY(Config config, parse("the URL", format_json(file)));
   // zot's default directory does not apply here.
   if (path.find_first_not_of('/') == std::string_view::npos) config.storage.bucket->root.clear();
   return *std::move(config.storage.bucket);

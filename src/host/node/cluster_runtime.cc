@@ -1,9 +1,9 @@
 #include "host/node/cluster_runtime.h"
 
 #include <algorithm>
-#include <nlohmann/json.hpp>
 
 #include "base/io/wait.h"
+#include "base/json.h"
 #include "catalog/internal_repository.h"
 #include "cluster/membership/alive_hints.h"
 #include "cluster/placement/free_space.h"
@@ -307,17 +307,17 @@ Result<cluster::StatusInput> ClusterRuntime::collect_status() {
     input.also_degraded.push_back(std::move(problem));
   add_routing_status(input);
   const auto replication = replicator_->progress();
-  const nlohmann::json metadata = {{"reachable", health.reachable},
-                                   {"version", health.version},
-                                   {"applied", health.applied},
-                                   {"target", health.target},
-                                   {"loading", health.loading},
-                                   {"loaded_keys", health.loaded_keys},
-                                   {"alarm", health.alarm},
-                                   {"db_size", health.db_size},
-                                   {"out_of_space", health.out_of_space},
-                                   {"blobs_pending", replication.pending},
-                                   {"watermark_exceptions", replication.exceptions}};
+  const Json metadata = {{"reachable", health.reachable},
+                         {"version", health.version},
+                         {"applied", health.applied},
+                         {"target", health.target},
+                         {"loading", health.loading},
+                         {"loaded_keys", health.loaded_keys},
+                         {"alarm", health.alarm},
+                         {"db_size", health.db_size},
+                         {"out_of_space", health.out_of_space},
+                         {"blobs_pending", replication.pending},
+                         {"watermark_exceptions", replication.exceptions}};
   input.metadata = metadata.dump();
   if (traffic_) input.history = traffic_->show();
   for (auto& member : input.members) {
@@ -353,12 +353,12 @@ io::Task<Result<std::string>> ClusterRuntime::may_stop(std::string id) {
   auto answer = cluster::may_stop(id, input);
   if (node && node->record.drained && !input.needed_voters.contains(id))
     answer = {.may = true, .reason = "it was drained and has left the cluster"};
-  const nlohmann::json out = {{"id", id},
-                              {"name", input.names.of(id)},
-                              {"may_stop", answer.may},
-                              {"reason", input.names.in_text(answer.reason)}};
+  const Json out = {{"id", id},
+                    {"name", input.names.of(id)},
+                    {"may_stop", answer.may},
+                    {"reason", input.names.in_text(answer.reason)}};
   // The id is operator input and may not be valid UTF-8.
-  co_return out.dump(-1, ' ', false, nlohmann::json::error_handler_t::replace);
+  co_return format_json(out);
 }
 
 io::Task<Result<std::string>> ClusterRuntime::drain(std::string id) {

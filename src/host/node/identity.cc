@@ -1,12 +1,27 @@
 #include "host/node/identity.h"
 
-#include <nlohmann/json.hpp>
-
 #include "base/bytes.h"
+#include "base/json_fields.h"
 #include "base/mutant.h"
 #include "catalog/records/format_record.h"
 
 namespace hansa::node {
+
+void for_fields(Is<Identity> auto& identity, auto field) {
+  field("format", identity.format);
+  field("cluster", identity.cluster);
+  field("node", identity.node);
+  field("disk", identity.disk);
+  field("boot", identity.boot);
+  field("next", identity.next);
+  field("at", identity.at);
+  field("marks", identity.marks);
+  field("unchecked", identity.unchecked);
+  field("filling", identity.filling);
+  field("secret", identity.secret);
+  field("measured_ms", identity.measured_ms);
+}
+
 namespace {
 
 constexpr std::size_t max_identity_bytes = 64 * KiB;
@@ -44,43 +59,17 @@ Result<std::optional<Identity>> read_identity(io::Disk& disk, const std::string&
   if (size > max_identity_bytes) return malformed_identity(root, "it is too large");
   std::string text(size, '\0');
   HANSA_TRY(const auto got, (*file)->read(0, Bytes(reinterpret_cast<std::byte*>(text.data()), text.size())));
-  const auto json = nlohmann::json::parse(text.substr(0, got), nullptr, false);
-  if (!json.is_object()) return malformed_identity(root, "it is not a JSON object");
+  const auto json = parse_json(text.substr(0, got));
+  // A newer format may have other fields.
+  HANSA_CHECK(catalog::check_format(identity_path(root), json_number(json, "format")));
   Identity identity;
-  const std::pair<const char*, std::string*> fields[] = {{"cluster", &identity.cluster}, {"node", &identity.node},
-                                                         {"disk", &identity.disk},       {"boot", &identity.boot},
-                                                         {"next", &identity.next},       {"secret", &identity.secret}};
-  const auto format = json.find("format");
-  if (format == json.end() || !format->is_number_unsigned()) return malformed_identity(root, "no format");
-  HANSA_CHECK(catalog::check_format(identity_path(root), format->get<std::uint64_t>()));
-  identity.format = format->get<std::uint32_t>();
-  for (const auto& [name, out] : fields) {
-    const auto field = json.find(name);
-    if (field == json.end() || !field->is_string()) return malformed_identity(root, std::string("no ") + name);
-    *out = field->get<std::string>();
-  }
-  // Files written by older versions lack the remaining fields.
-  for (const auto& [name, out] : {std::pair("at", &identity.at), std::pair("marks", &identity.marks)}) {
-    const auto field = json.find(name);
-    if (field != json.end() && field->is_number_unsigned()) *out = field->get<std::uint64_t>();
-  }
-  for (const auto& [name, out] :
-       {std::pair("unchecked", &identity.unchecked), std::pair("filling", &identity.filling)}) {
-    const auto field = json.find(name);
-    if (field != json.end() && field->is_boolean()) *out = field->get<bool>();
-  }
-  const auto measured = json.find("measured_ms");
-  if (measured != json.end() && measured->is_number_integer()) identity.measured_ms = measured->get<std::int64_t>();
+  if (const auto read = read_fields(json, identity, Strictness::complete); !read)
+    return malformed_identity(root, read.error().message);
   return std::optional<Identity>(std::move(identity));
 }
 
 Result<void> write_identity(io::Disk& disk, const std::string& root, const Identity& identity) {
-  const nlohmann::json json = {
-      {"format", identity.format},   {"cluster", identity.cluster}, {"node", identity.node},
-      {"disk", identity.disk},       {"boot", identity.boot},       {"next", identity.next},
-      {"at", identity.at},           {"marks", identity.marks},     {"unchecked", identity.unchecked},
-      {"filling", identity.filling}, {"secret", identity.secret},   {"measured_ms", identity.measured_ms}};
-  const std::string text = json.dump(1) + "\n";
+  const std::string text = format_json_file(json_of(identity));
   const std::string fresh = identity_path(root) + ".new";
   HANSA_TRY(auto file, disk.open(fresh, io::OpenMode::create));
   HANSA_CHECK(file->truncate(0));

@@ -3,12 +3,12 @@
 #include <algorithm>
 #include <charconv>
 #include <map>
-#include <nlohmann/json.hpp>
 #include <optional>
 #include <set>
 #include <vector>
 
 #include "base/io/every.h"
+#include "base/json.h"
 #include "cluster/membership/scaling.h"
 #include "store/meta/sqlite/replica.h"
 
@@ -39,17 +39,17 @@ class FileSource final : public io::ByteSource {
   std::uint64_t at_ = 0;
 };
 
-nlohmann::json json_of(const meta::ViewSums& sums) {
-  nlohmann::json json = {{"head", sums.head_version}, {"revision", sums.revision}, {"sums", nlohmann::json::object()}};
+Json sums_json(const meta::ViewSums& sums) {
+  Json json = {{"head", sums.head_version}, {"revision", sums.revision}, {"sums", Json::object()}};
   for (const auto& [prefix, sum] : sums.sums) json["sums"][prefix] = sum;
   return json;
 }
 
 // Keys are hex-encoded, because they may contain bytes that JSON strings cannot.
-std::optional<std::string> key_in(const nlohmann::json& json, const char* name) {
-  const auto field = json.find(name);
-  if (field == json.end() || !field->is_string()) return std::nullopt;
-  const auto& text = field->get_ref<const std::string&>();
+std::optional<std::string> key_in(const Json& json, const char* name) {
+  const auto found = find_json_string(json, name);
+  if (!found) return std::nullopt;
+  const std::string& text = *found;
   if (text.size() % 2 != 0) return std::nullopt;
   std::string key;
   for (const char* at = text.data(); at != text.data() + text.size(); at += 2) {
@@ -63,18 +63,18 @@ std::optional<std::string> key_in(const nlohmann::json& json, const char* name) 
 }  // namespace
 
 std::string encode_sums(const meta::ViewSums& sums) {
-  return json_of(sums).dump();
+  return sums_json(sums).dump();
 }
 
 Result<meta::ViewSums> decode_sums(std::string_view text) {
-  const auto json = nlohmann::json::parse(text, nullptr, false);
+  const auto json = parse_json(text);
+  const auto head = find_json_number(json, "head");
+  const auto revision = find_json_number(json, "revision");
+  if (!head || !revision || !json_member(json, "sums").is_object())
+    return make_error(ErrorCode::corrupt, "a peer sent malformed view checksums");
   meta::ViewSums out;
-  const bool understood = json.is_object() && json.contains("head") && json["head"].is_number_unsigned() &&
-                          json.contains("revision") && json["revision"].is_number_unsigned() && json.contains("sums") &&
-                          json["sums"].is_object();
-  if (!understood) return make_error(ErrorCode::corrupt, "a peer sent malformed view checksums");
-  out.head_version = json["head"].get<std::uint64_t>();
-  out.revision = json["revision"].get<std::uint64_t>();
+  out.head_version = *head;
+  out.revision = *revision;
   for (const auto& [prefix, sum] : json["sums"].items()) {
     if (sum.is_string()) out.sums.emplace_back(prefix, sum.get<std::string>());
   }
@@ -82,7 +82,7 @@ Result<meta::ViewSums> decode_sums(std::string_view text) {
 }
 
 std::string encode_part_request(const ViewPartRequest& question) {
-  auto json = json_of(question.sums);
+  auto json = sums_json(question.sums);
   json["after"] = hex_encode(as_bytes(question.part.after));
   json["to"] = hex_encode(as_bytes(question.part.to));
   return json.dump();
@@ -93,7 +93,7 @@ Result<ViewPartRequest> decode_part_request(std::string_view text) {
   if (text.size() > max_question_bytes) return malformed();
   auto sums = decode_sums(text);
   if (!sums) return malformed();
-  const auto json = nlohmann::json::parse(text, nullptr, false);
+  const auto json = parse_json(text);
   auto after = key_in(json, "after");
   auto to = key_in(json, "to");
   if (!after || !to || (!to->empty() && *to <= *after)) return malformed();

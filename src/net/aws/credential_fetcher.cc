@@ -9,8 +9,8 @@
 
 #include "base/io/http_retry.h"
 #include "base/io/wait.h"
+#include "base/json.h"
 #include "net/aws/credential_plan.h"
-#include "net/aws/json_text.h"
 #include "net/aws/provider_error.h"
 #include "net/aws/signature.h"
 #include "net/aws/target.h"
@@ -39,17 +39,17 @@ Fetched checked_credentials(Credentials keys, const std::string& expiration) {
 }
 
 Fetched parse_json_credentials(const std::string& body, std::string origin) {
-  const auto document = nlohmann::json::parse(body, nullptr, false);
+  const auto document = parse_json(body);
   // The metadata service reports some failures with status 200.
-  if (const auto code = json_text(document, "Code"); !code.empty() && code != "Success") {
+  if (const auto code = json_string(document, "Code"); !code.empty() && code != "Success") {
     return make_error(ErrorCode::unauthenticated,
-                      origin + ": " + cloud::quote_provider(code + ": " + json_text(document, "Message")));
+                      origin + ": " + cloud::quote_provider(code + ": " + json_string(document, "Message")));
   }
-  return checked_credentials({.access_key = json_text(document, "AccessKeyId"),
-                              .secret_key = json_text(document, "SecretAccessKey"),
-                              .session_token = json_text(document, "Token"),
+  return checked_credentials({.access_key = json_string(document, "AccessKeyId"),
+                              .secret_key = json_string(document, "SecretAccessKey"),
+                              .session_token = json_string(document, "Token"),
                               .origin = std::move(origin)},
-                             json_text(document, "Expiration"));
+                             json_string(document, "Expiration"));
 }
 
 Fetched parse_sts_credentials(const std::string& body, const std::string& action, const Role& role) {
@@ -97,15 +97,15 @@ class Fetcher {
       co_return make_error(ErrorCode::unauthenticated,
                            process.origin + " failed: " + cloud::quote_provider(ended->diagnostics));
     }
-    const auto document = nlohmann::json::parse(ended->output, nullptr, false);
-    if (!document.is_object() || document.value("Version", nlohmann::json()) != 1) {
+    const auto document = parse_json(ended->output);
+    if (!document.is_object() || document.value("Version", Json()) != 1) {
       co_return make_error(ErrorCode::unauthenticated, process.origin + R"( must print JSON with "Version": 1)");
     }
-    co_return checked_credentials({.access_key = json_text(document, "AccessKeyId"),
-                                   .secret_key = json_text(document, "SecretAccessKey"),
-                                   .session_token = json_text(document, "SessionToken"),
+    co_return checked_credentials({.access_key = json_string(document, "AccessKeyId"),
+                                   .secret_key = json_string(document, "SecretAccessKey"),
+                                   .session_token = json_string(document, "SessionToken"),
                                    .origin = std::move(process.origin)},
-                                  json_text(document, "Expiration"));
+                                  json_string(document, "Expiration"));
   }
 
   io::Task<Fetched> fetch(ContainerEndpoint container) {

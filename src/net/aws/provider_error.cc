@@ -5,7 +5,7 @@
 #include <pugixml.hpp>
 #include <string_view>
 
-#include "net/aws/json_text.h"
+#include "base/json.h"
 
 namespace hansa::aws {
 namespace {
@@ -20,11 +20,11 @@ void read_xml_error(const std::string& body, ProviderError& error) {
 }
 
 void read_json_error(const std::string& body, ProviderError& error) {
-  const auto document = nlohmann::json::parse(body, nullptr, false);
+  const auto document = parse_json(body);
   // A type looks like "com.amazonaws.dynamodb.v20120810#ResourceNotFoundException".
-  const std::string type = json_text(document, "__type");
+  const std::string type = json_string(document, "__type");
   error.code = type.substr(type.find('#') + 1);
-  error.message = json_text(document, document.contains("message") ? "message" : "Message");
+  error.message = json_string(document, document.contains("message") ? "message" : "Message");
 }
 
 bool has_code(const ProviderError& error, std::initializer_list<std::string_view> codes) {

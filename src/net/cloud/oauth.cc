@@ -7,8 +7,8 @@
 #include <utility>
 
 #include "base/io/http_retry.h"
+#include "base/json.h"
 #include "net/cloud/exchange.h"
-#include "net/cloud/json_fields.h"
 #include "net/cloud/timestamp.h"
 #include "net/http/protocol/text.h"
 
@@ -21,7 +21,7 @@ constexpr std::uint64_t max_token_lifetime_seconds = 24 * 3600;
 
 // Quotes only the fields that describe an error. Any other body could repeat the request, which contains a secret.
 std::string describe_refusal(const std::string& body) {
-  const nlohmann::json json = parse_json(body);
+  const Json json = parse_json(body);
   std::string text;
   for (const std::string& part : {json_text(json, "error"), json_text(json, "error_description"),
                                   json_text(json_member(json, "error"), "message"), json_text(json, "message")}) {
@@ -52,7 +52,7 @@ io::Task<Result<std::string>> call_once(io::HttpClient& http, const TokenRequest
 }
 
 // Azure's metadata service returns a cached token with its original expires_in, so the shortest statement counts.
-std::chrono::seconds token_lifetime(const nlohmann::json& json, io::WallTime now, std::chrono::seconds assumed) {
+std::chrono::seconds token_lifetime(const Json& json, io::WallTime now, std::chrono::seconds assumed) {
   std::optional<std::uint64_t> seconds = http::parse_decimal(json_text(json, "expires_in"));
   std::optional<std::uint64_t> end = http::parse_decimal(json_text(json, "expires_on"));
   if (const auto time = parse_rfc3339(json_text(json, "expireTime"))) end = unix_seconds(*time);
@@ -83,7 +83,7 @@ io::Task<Result<AccessToken>> request_token(const DriverPorts& ports, TokenReque
   const io::WallTime now = ports.clock.wall();
   const std::chrono::seconds assumed = request.assumed_lifetime;
   HANSA_CO_TRY(const std::string body, co_await call_token_service(ports, std::move(request)));
-  const nlohmann::json json = parse_json(body);
+  const Json json = parse_json(body);
   std::string token = json_text(json, "access_token");
   if (token.empty()) token = json_text(json, "accessToken");  // The form of Google's IAM service.
   if (token.empty()) co_return make_error(ErrorCode::unauthenticated, "the token service returned no access token");

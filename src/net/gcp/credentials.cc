@@ -2,13 +2,12 @@
 
 #include <chrono>
 #include <cstdint>
-#include <nlohmann/json.hpp>
 #include <utility>
 #include <variant>
 
 #include "base/crypto/base64.h"
 #include "base/io/wait.h"
-#include "net/cloud/json_fields.h"
+#include "base/json.h"
 #include "net/cloud/timestamp.h"
 #include "net/http/protocol/text.h"
 
@@ -32,15 +31,15 @@ cloud::TokenRequest metadata_request(const MetadataServer& server, const char* e
 io::Task<Result<cloud::TokenRequest>> assertion_request(const ServiceAccount& account, const char* scope,
                                                         io::WallTime now) {
   const std::int64_t issued = cloud::unix_seconds(now) - assertion_backdating_seconds;
-  nlohmann::json header = {{"alg", "RS256"}, {"typ", "JWT"}};
+  Json header = {{"alg", "RS256"}, {"typ", "JWT"}};
   if (!account.key_id.empty()) header["kid"] = account.key_id;
-  const nlohmann::json claims = {{"iss", account.email},
-                                 {"scope", scope},
-                                 {"aud", account.token_url},
-                                 {"iat", issued},
-                                 {"exp", issued + assertion_lifetime_seconds}};
+  const Json claims = {{"iss", account.email},
+                       {"scope", scope},
+                       {"aud", account.token_url},
+                       {"iat", issued},
+                       {"exp", issued + assertion_lifetime_seconds}};
   const std::string content =
-      crypto::base64url_encode(cloud::format_json(header)) + "." + crypto::base64url_encode(cloud::format_json(claims));
+      crypto::base64url_encode(format_json(header)) + "." + crypto::base64url_encode(format_json(claims));
   HANSA_CO_TRY(const std::string signature, co_await sign_on_pool(account.key, content));
   co_return cloud::form_request(account.token_url,
                                 {{"grant_type", "urn:ietf:params:oauth:grant-type:jwt-bearer"},
@@ -57,7 +56,7 @@ io::Task<Result<std::string>> subject_token(const cloud::DriverPorts& ports, con
                                 .local = account.subject_url.starts_with("http://169.254.")};
     HANSA_CO_TRY(text, co_await cloud::call_token_service(ports, std::move(request)));
   }
-  if (!account.subject_field.empty()) text = cloud::json_text(cloud::parse_json(text), account.subject_field);
+  if (!account.subject_field.empty()) text = json_text(parse_json(text), account.subject_field);
   if (text.empty()) co_return make_error(ErrorCode::unauthenticated, "credential_source supplied no token");
   co_return text;
 }
@@ -73,7 +72,7 @@ io::Task<Result<cloud::TokenRequest>> exchange_request(const cloud::DriverPorts&
                        {"subject_token_type", account.subject_token_type},
                        {"subject_token", subject}};
   if (!account.user_project.empty() && account.client_id.empty()) {
-    form.emplace_back("options", cloud::format_json({{"userProject", account.user_project}}));
+    form.emplace_back("options", format_json({{"userProject", account.user_project}}));
   }
   cloud::TokenRequest request = cloud::form_request(account.token_url, form);
   if (!account.client_id.empty()) {
@@ -114,10 +113,9 @@ io::Task<Result<cloud::AccessToken>> Credentials::fetch_source_token() {
 io::Task<Result<cloud::AccessToken>> Credentials::fetch_token() {
   if (!identity_.impersonation) co_return co_await fetch_source_token();
   HANSA_CO_TRY(const std::string source, co_await source_token_.get());
-  const nlohmann::json body = {{"scope", nlohmann::json::array({scope_})},
-                               {"delegates", identity_.impersonation->delegates}};
+  const Json body = {{"scope", Json::array({scope_})}, {"delegates", identity_.impersonation->delegates}};
   const std::string url = identity_.impersonation->url + ":generateAccessToken";
-  auto token = co_await cloud::request_token(ports_, cloud::json_request(url, source, cloud::format_json(body)));
+  auto token = co_await cloud::request_token(ports_, cloud::json_request(url, source, format_json(body)));
   if (!token && token.error().code == ErrorCode::unauthenticated) source_token_.invalidate();
   co_return token;
 }
@@ -149,21 +147,21 @@ io::Task<Result<std::string>> Credentials::sign(std::string message) {
 
   HANSA_CO_TRY(const std::string email, co_await signer());
   std::string url = "https://iamcredentials.googleapis.com/v1/projects/-/serviceAccounts/" + email;
-  nlohmann::json body = {{"payload", crypto::base64_encode(message)}};
+  Json body = {{"payload", crypto::base64_encode(message)}};
   if (identity_.impersonation) {
     url = identity_.impersonation->url;
     body["delegates"] = identity_.impersonation->delegates;
   }
   cloud::CredentialCache<std::string>& caller = identity_.impersonation ? source_token_ : token_;
   HANSA_CO_TRY(const std::string token, co_await caller.get());
-  const auto answer = co_await cloud::call_token_service(
-      ports_, cloud::json_request(url + ":signBlob", token, cloud::format_json(body)));
+  const auto answer =
+      co_await cloud::call_token_service(ports_, cloud::json_request(url + ":signBlob", token, format_json(body)));
   if (!answer && answer.error().code == ErrorCode::unauthenticated) {
     co_return make_error(ErrorCode::unsupported, "signing URLs needs the permission iam.serviceAccounts.signBlob on " +
                                                      email + ": " + answer.error().message);
   }
   if (!answer) co_return answer.error();
-  auto signature = crypto::base64_decode(cloud::json_text(cloud::parse_json(*answer), "signedBlob"));
+  auto signature = crypto::base64_decode(json_text(parse_json(*answer), "signedBlob"));
   if (!signature || signature->empty()) co_return make_error(ErrorCode::invalid, "signBlob returned no signature");
   co_return std::move(*signature);
 }

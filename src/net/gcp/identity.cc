@@ -1,49 +1,45 @@
 #include "net/gcp/identity.h"
 
 #include <initializer_list>
-#include <nlohmann/json.hpp>
 #include <string_view>
 #include <utility>
 
+#include "base/json.h"
 #include "net/cloud/exchange.h"
-#include "net/cloud/json_fields.h"
 
 namespace hansa::gcp {
 namespace {
 
-using cloud::json_member;
-using cloud::json_text;
-
 constexpr const char* default_token_url = "https://oauth2.googleapis.com/token";
 
-std::string text_or(const nlohmann::json& json, const std::string& name, const char* fallback) {
+std::string text_or(const Json& json, const std::string& name, const char* fallback) {
   const std::string text = json_text(json, name);
   return text.empty() ? fallback : text;
 }
 
-Result<void> require_fields(const nlohmann::json& json, std::initializer_list<std::string> names) {
+Result<void> require_fields(const Json& json, std::initializer_list<std::string> names) {
   for (const std::string& name : names) {
     if (json_text(json, name).empty()) return make_error(ErrorCode::invalid, "the field " + name + " is missing");
   }
   return {};
 }
 
-Result<Identity> parse_service_account(const nlohmann::json& json) {
+Result<Identity> parse_service_account(const Json& json) {
   HANSA_CHECK(require_fields(json, {"client_email", "private_key"}));
   HANSA_TRY(SigningKey key, SigningKey::parse(json_text(json, "private_key")));
   return Identity{ServiceAccount{json_text(json, "client_email"), json_text(json, "private_key_id"), std::move(key),
                                  text_or(json, "token_uri", default_token_url)}};
 }
 
-Result<Identity> parse_authorized_user(const nlohmann::json& json) {
+Result<Identity> parse_authorized_user(const Json& json) {
   HANSA_CHECK(require_fields(json, {"client_id", "client_secret", "refresh_token"}));
   return Identity{AuthorizedUser{json_text(json, "client_id"), json_text(json, "client_secret"),
                                  json_text(json, "refresh_token"), text_or(json, "token_uri", default_token_url)}};
 }
 
-Result<Identity> parse_external_account(const nlohmann::json& json) {
+Result<Identity> parse_external_account(const Json& json) {
   HANSA_CHECK(require_fields(json, {"audience", "subject_token_type"}));
-  const nlohmann::json& source = json_member(json, "credential_source");
+  const Json& source = json_member(json, "credential_source");
   ExternalAccount account{.audience = json_text(json, "audience"),
                           .subject_token_type = json_text(json, "subject_token_type"),
                           .token_url = text_or(json, "token_url", "https://sts.googleapis.com/v1/token"),
@@ -59,18 +55,18 @@ Result<Identity> parse_external_account(const nlohmann::json& json) {
                       "credential_source must name a file or a url that supplies a token; the sources for AWS, "
                       "executables and certificates are not supported");
   }
-  const nlohmann::json& headers = json_member(source, "headers");
+  const Json& headers = json_member(source, "headers");
   for (const auto& header : headers.items()) {
     account.subject_headers.emplace_back(header.key(), json_text(headers, header.key()));
   }
-  if (const nlohmann::json& format = json_member(source, "format"); json_text(format, "type") == "json") {
+  if (const Json& format = json_member(source, "format"); json_text(format, "type") == "json") {
     HANSA_CHECK(require_fields(format, {"subject_token_field_name"}));
     account.subject_field = json_text(format, "subject_token_field_name");
   }
   return Identity{std::move(account)};
 }
 
-Result<Identity> parse_source(const nlohmann::json& json) {
+Result<Identity> parse_source(const Json& json) {
   if (text_or(json, "universe_domain", "googleapis.com") != "googleapis.com") {
     return make_error(ErrorCode::invalid, "a universe_domain other than googleapis.com is not supported");
   }
@@ -84,7 +80,7 @@ Result<Identity> parse_source(const nlohmann::json& json) {
 }
 
 Result<Identity> parse_identity(std::string_view text) {
-  const nlohmann::json json = cloud::parse_json(text);
+  const Json json = parse_json(text);
   if (!json.is_object()) return make_error(ErrorCode::invalid, "the credentials are not a JSON object");
   const bool impersonated = json_text(json, "type") == "impersonated_service_account";
   HANSA_TRY(Identity identity, parse_source(impersonated ? json_member(json, "source_credentials") : json));
@@ -96,7 +92,7 @@ Result<Identity> parse_identity(std::string_view text) {
     return make_error(ErrorCode::invalid, "service_account_impersonation_url must end with " + std::string(method));
   }
   identity.impersonation = Impersonation{url.substr(0, url.size() - method.size()), {}};
-  for (const nlohmann::json& delegate : json_member(json, "delegates")) {
+  for (const Json& delegate : json_member(json, "delegates")) {
     if (delegate.is_string()) identity.impersonation->delegates.push_back(delegate.get<std::string>());
   }
   return identity;

@@ -2,8 +2,8 @@
 #include <optional>
 #include <utility>
 
+#include "base/json.h"
 #include "net/cloud/exchange.h"
-#include "net/cloud/json_fields.h"
 #include "net/cloud/url_reference.h"
 #include "net/jose/issuer.h"
 #include "net/jose/json.h"
@@ -34,25 +34,25 @@ Result<Provider> parse_discovery(std::string_view document, const IssuerOptions&
     return make_error(ErrorCode::invalid, "the discovery document " + std::move(reason));
   };
   HANSA_TRY(const cloud::Url source, cloud::parse_url(discovery_url(options)));
-  const std::optional<nlohmann::json> fields = parse_object(document);
+  const std::optional<Json> fields = parse_object(document);
   if (!fields) return unusable("is not a JSON object");
-  if (const std::string named = cloud::json_text(*fields, "issuer"); named != options.issuer) {
-    return unusable("names the issuer " + cloud::format_json(named.substr(0, cloud::max_quoted_bytes)) +
+  if (const std::string named = json_text(*fields, "issuer"); named != options.issuer) {
+    return unusable("names the issuer " + format_json(named.substr(0, cloud::max_quoted_bytes)) +
                     "; the configured issuer must be exactly the same");
   }
   Provider provider;
-  provider.document = cloud::format_json(*fields);
+  provider.document = format_json(*fields);
   for (const auto& [name, url] : {std::pair{"authorization_endpoint", &provider.authorization_endpoint},
                                   {"token_endpoint", &provider.token_endpoint},
                                   {"userinfo_endpoint", &provider.userinfo_endpoint},
                                   {"end_session_endpoint", &provider.end_session_endpoint},
                                   {"jwks_uri", &provider.jwks_uri}}) {
     // Providers for workloads fill the fields that they do not need with values such as "urn:kubernetes:...".
-    const Result<cloud::Url> parsed = cloud::parse_url(cloud::json_text(*fields, name));
+    const Result<cloud::Url> parsed = cloud::parse_url(json_text(*fields, name));
     if (parsed && (parsed->is_https() || !source.is_https())) *url = parsed->text();
   }
   if (provider.jwks_uri.empty()) return unusable("has no jwks_uri, or one that does not use https");
-  for (const nlohmann::json& name : cloud::json_member(*fields, "id_token_signing_alg_values_supported")) {
+  for (const Json& name : json_member(*fields, "id_token_signing_alg_values_supported")) {
     const auto algorithm = name.is_string() ? parse_algorithm(name.get<std::string>()) : std::nullopt;
     if (algorithm) provider.algorithms.push_back(*algorithm);
   }

@@ -3,23 +3,23 @@
 #include <algorithm>
 #include <utility>
 
-#include "net/cloud/json_fields.h"
+#include "base/json.h"
 
 namespace hansa::jose {
 namespace {
 
-bool fits_depth(const nlohmann::json& value, std::size_t levels) {
+bool fits_depth(const Json& value, std::size_t levels) {
   if (!value.is_structured()) return true;
-  return levels > 0 && std::all_of(value.begin(), value.end(),
-                                   [levels](const nlohmann::json& child) { return fits_depth(child, levels - 1); });
+  return levels > 0 &&
+         std::all_of(value.begin(), value.end(), [levels](const Json& child) { return fits_depth(child, levels - 1); });
 }
 
 }  // namespace
 
-std::optional<nlohmann::json> parse_object(std::string_view text) {
-  nlohmann::json value = cloud::parse_json(text);  // Neither the parser nor the destructor is recursive.
+std::optional<Json> parse_object(std::string_view text) {
+  Json value = parse_json(text);  // Neither the parser nor the destructor is recursive.
   if (!value.is_object() || !fits_depth(value, max_nesting)) return std::nullopt;
-  return std::optional<nlohmann::json>(std::in_place, std::move(value));
+  return std::optional<Json>(std::in_place, std::move(value));
 }
 
 }  // namespace hansa::jose

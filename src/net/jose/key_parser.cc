@@ -10,7 +10,7 @@
 #include <utility>
 
 #include "base/crypto/base64.h"
-#include "net/cloud/json_fields.h"
+#include "base/json.h"
 #include "net/jose/json.h"
 #include "net/jose/key.h"
 #include "net/jose/pem.h"
@@ -30,13 +30,13 @@ KeyMaterial own_key(EVP_PKEY* key) {
 }
 
 // Returns a binary member of a JWK, or empty text. Some issuers add the padding that RFC 7515 omits.
-std::string binary_member(const nlohmann::json& jwk, const std::string& name) {
-  std::string text = cloud::json_text(jwk, name);
+std::string binary_member(const Json& jwk, const std::string& name) {
+  std::string text = json_text(jwk, name);
   while (text.ends_with('=')) text.pop_back();
   return crypto::base64url_decode(text).value_or("");
 }
 
-BigNumber number_member(const nlohmann::json& jwk, const std::string& name) {
+BigNumber number_member(const Json& jwk, const std::string& name) {
   const std::string bytes = binary_member(jwk, name);
   return {BN_bin2bn(reinterpret_cast<const unsigned char*>(bytes.data()), static_cast<int>(bytes.size()), nullptr),
           BN_free};
@@ -56,7 +56,7 @@ KeyMaterial import_key(const char* type, const ParameterBuilder& builder) {
 }
 
 // RFC 7518, section 6.3.1.
-KeyMaterial rsa_key(const nlohmann::json& jwk) {
+KeyMaterial rsa_key(const Json& jwk) {
   const BigNumber modulus = number_member(jwk, "n");
   const BigNumber exponent = number_member(jwk, "e");
   const ParameterBuilder builder(OSSL_PARAM_BLD_new(), OSSL_PARAM_BLD_free);
@@ -69,8 +69,8 @@ KeyMaterial rsa_key(const nlohmann::json& jwk) {
 }
 
 // RFC 7518, section 6.2.1. OpenSSL refuses a point that is not on the curve.
-KeyMaterial elliptic_key(const nlohmann::json& jwk) {
-  const std::string curve = cloud::json_text(jwk, "crv");
+KeyMaterial elliptic_key(const Json& jwk) {
+  const std::string curve = json_text(jwk, "crv");
   const std::string point = '\x04' + binary_member(jwk, "x") + binary_member(jwk, "y");  // The uncompressed form.
   const ParameterBuilder builder(OSSL_PARAM_BLD_new(), OSSL_PARAM_BLD_free);
   if (!builder || (curve != "P-256" && curve != "P-384" && curve != "P-521")) return nullptr;
@@ -80,26 +80,26 @@ KeyMaterial elliptic_key(const nlohmann::json& jwk) {
 }
 
 // RFC 8037, section 2.
-KeyMaterial edwards_key(const nlohmann::json& jwk) {
-  if (cloud::json_text(jwk, "crv") != "Ed25519") return nullptr;
+KeyMaterial edwards_key(const Json& jwk) {
+  if (json_text(jwk, "crv") != "Ed25519") return nullptr;
   const std::string point = binary_member(jwk, "x");
   return own_key(EVP_PKEY_new_raw_public_key(EVP_PKEY_ED25519, nullptr,
                                              reinterpret_cast<const unsigned char*>(point.data()), point.size()));
 }
 
-bool is_for_verification(const nlohmann::json& jwk) {
-  const std::string use = cloud::json_text(jwk, "use");
-  const nlohmann::json& operations = cloud::json_member(jwk, "key_ops");
+bool is_for_verification(const Json& jwk) {
+  const std::string use = json_text(jwk, "use");
+  const Json& operations = json_member(jwk, "key_ops");
   const bool verifies =
       !operations.is_array() || std::find(operations.begin(), operations.end(), "verify") != operations.end();
   // Anyone who can read a set that includes the private part can sign with it.
   return (use.empty() || use == "sig") && verifies && !jwk.contains("d");
 }
 
-std::optional<PublicKey> parse_jwk(const nlohmann::json& jwk) {
-  const std::string type = cloud::json_text(jwk, "kty");
-  const std::string algorithm = cloud::json_text(jwk, "alg");
-  PublicKey key{.id = cloud::json_text(jwk, "kid"), .algorithm = parse_algorithm(algorithm), .material = nullptr};
+std::optional<PublicKey> parse_jwk(const Json& jwk) {
+  const std::string type = json_text(jwk, "kty");
+  const std::string algorithm = json_text(jwk, "alg");
+  PublicKey key{.id = json_text(jwk, "kid"), .algorithm = parse_algorithm(algorithm), .material = nullptr};
   if (!is_for_verification(jwk) || (!algorithm.empty() && !key.algorithm)) return std::nullopt;
   if (type == "RSA") key.material = rsa_key(jwk);
   if (type == "EC") key.material = elliptic_key(jwk);
@@ -161,14 +161,14 @@ std::shared_ptr<EVP_PKEY> key_of(const PemBlock& block) {
 
 Result<KeySet> parse_jwks(std::string_view json) {
   if (json.size() > max_key_set_bytes) return too_many_keys();
-  const std::optional<nlohmann::json> set = parse_object(json);
-  if (!set || !cloud::json_member(*set, "keys").is_array()) {
+  const std::optional<Json> set = parse_object(json);
+  if (!set || !json_member(*set, "keys").is_array()) {
     return make_error(ErrorCode::invalid, "the key set is not a JSON object with a list named \"keys\"");
   }
-  const nlohmann::json& listed = cloud::json_member(*set, "keys");
+  const Json& listed = json_member(*set, "keys");
   if (listed.size() > max_keys) return too_many_keys();
   KeySet keys;
-  for (const nlohmann::json& jwk : listed) {
+  for (const Json& jwk : listed) {
     if (std::optional<PublicKey> key = parse_jwk(jwk)) keys.push_back(std::move(*key));
   }
   ERR_clear_error();

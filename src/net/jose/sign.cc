@@ -14,7 +14,7 @@
 #include <utility>
 
 #include "base/crypto/base64.h"
-#include "net/cloud/json_fields.h"
+#include "base/json.h"
 #include "net/jose/scheme.h"
 
 namespace hansa::jose {
@@ -81,10 +81,9 @@ Result<std::string> sign_jws(std::string_view algorithm, std::string_view pem, s
 
 Result<std::string> sign_token(std::string_view algorithm, std::string_view pem, std::string_view key_id,
                                std::string_view claims) {
-  nlohmann::json header = {{"alg", algorithm}, {"typ", "JWT"}};
+  Json header = {{"alg", algorithm}, {"typ", "JWT"}};
   if (!key_id.empty()) header["kid"] = key_id;
-  const std::string content =
-      crypto::base64url_encode(cloud::format_json(header)) + "." + crypto::base64url_encode(claims);
+  const std::string content = crypto::base64url_encode(format_json(header)) + "." + crypto::base64url_encode(claims);
   HANSA_TRY(const std::string signature, sign_jws(algorithm, pem, content));
   return content + "." + crypto::base64url_encode(signature);
 }

@@ -4,8 +4,8 @@
 #include <utility>
 
 #include "base/crypto/base64.h"
+#include "base/json.h"
 #include "base/mutant.h"
-#include "net/cloud/json_fields.h"
 #include "net/jose/json.h"
 
 namespace hansa::jose {
@@ -29,24 +29,24 @@ std::optional<Parts> split_token(std::string_view compact) {
   return Parts{compact.substr(0, first), compact.substr(first + 1, second - first - 1), compact.substr(second + 1)};
 }
 
-std::optional<nlohmann::json> decode_object(std::string_view encoded) {
+std::optional<Json> decode_object(std::string_view encoded) {
   return parse_object(crypto::base64url_decode(encoded).value_or(""));
 }
 
 // Each reader returns false if the member is present with the wrong type.
-bool read_member(const nlohmann::json& value, std::string& out) {
+bool read_member(const Json& value, std::string& out) {
   if (value.is_string()) out = value.get<std::string>();
   return value.is_string() || value.is_null();
 }
 
-bool read_member(const nlohmann::json& value, std::optional<io::WallTime>& out) {
+bool read_member(const Json& value, std::optional<io::WallTime>& out) {
   if (value.is_number()) out = numeric_date(value.get<double>());
   return value.is_number() || value.is_null();
 }
 
-bool read_member(const nlohmann::json& value, std::vector<std::string>& out) {
+bool read_member(const Json& value, std::vector<std::string>& out) {
   if (value.is_object()) return false;
-  for (const nlohmann::json& element : value) {  // A scalar is its own only element, and null has none.
+  for (const Json& element : value) {  // A scalar is its own only element, and null has none.
     if (!element.is_string()) return false;
     out.push_back(element.get<std::string>());
   }
@@ -54,18 +54,16 @@ bool read_member(const nlohmann::json& value, std::vector<std::string>& out) {
 }
 
 std::optional<Claims> decode_claims(std::string_view payload) {
-  const std::optional<nlohmann::json> object = decode_object(payload);
+  const std::optional<Json> object = decode_object(payload);
   if (!object) return std::nullopt;
-  const auto read = [&object](const char* name, auto& out) {
-    return read_member(cloud::json_member(*object, name), out);
-  };
+  const auto read = [&object](const char* name, auto& out) { return read_member(json_member(*object, name), out); };
   Claims claims;
   if (!read("iss", claims.issuer) || !read("sub", claims.subject) || !read("aud", claims.audiences) ||
       !read("exp", claims.expires) || !read("nbf", claims.not_before) || !read("iat", claims.issued)) {
     return std::nullopt;
   }
   // Every later reader sees exactly the values that were checked here, even if the token repeats a name.
-  claims.json = cloud::format_json(*object);
+  claims.json = format_json(*object);
   return claims;
 }
 
@@ -80,11 +78,10 @@ io::WallTime numeric_date(double seconds) {
 Result<Token> parse_token(std::string_view compact) {
   const std::optional<Parts> parts = split_token(compact);
   if (!parts) return refusal("is not a signed JWT of at most " + std::to_string(max_token_bytes) + " bytes");
-  const std::optional<nlohmann::json> header = decode_object(parts->header);
+  const std::optional<Json> header = decode_object(parts->header);
   Token token;
-  if (!header || !read_member(cloud::json_member(*header, "kid"), token.key_id))
-    return refusal("has a malformed header");
-  const std::optional<Algorithm> algorithm = parse_algorithm(cloud::json_text(*header, "alg"));
+  if (!header || !read_member(json_member(*header, "kid"), token.key_id)) return refusal("has a malformed header");
+  const std::optional<Algorithm> algorithm = parse_algorithm(json_text(*header, "alg"));
   if (!algorithm) return refusal("is not signed with RSA, ECDSA or EdDSA");
   if (header->contains("crit")) return refusal("requires an extension of JWS");
   std::optional<Claims> claims = decode_claims(parts->payload);

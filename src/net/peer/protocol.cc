@@ -1,9 +1,9 @@
 #include "net/peer/protocol.h"
 
 #include <algorithm>
-#include <nlohmann/json.hpp>
 
 #include "base/crypto/mac.h"
+#include "base/json.h"
 #include "net/http/protocol/text.h"
 
 namespace hansa::peer {
@@ -158,21 +158,17 @@ bool has_valid_mac(const Reply& reply, const http::Headers& headers, std::string
 
 std::string error_text(const Error& error) {
   const ErrorCode code = error.code == ErrorCode::cancelled ? ErrorCode::ambiguous : error.code;
-  const nlohmann::json json{{"code", to_string(code)},
-                            {"subject", to_string(error.subject)},
-                            {"message", error.message.substr(0, max_message_bytes)}};
-  return json.dump(-1, ' ', false, nlohmann::json::error_handler_t::replace);
+  const Json json{{"code", to_string(code)},
+                  {"subject", to_string(error.subject)},
+                  {"message", error.message.substr(0, max_message_bytes)}};
+  return format_json(json);
 }
 
 Error read_error(std::string_view text) {
-  const auto json = nlohmann::json::parse(text, nullptr, false);
-  const auto field = [&json](const char* name) {
-    if (!json.is_object() || !json.contains(name) || !json[name].is_string()) return std::string();
-    return json[name].get<std::string>();
-  };
-  const std::string message = field("message");
-  return make_error(parse_enum(field("code"), ErrorCode::internal, ErrorCode::internal),
-                    parse_enum(field("subject"), Subject::file, Subject::none),
+  const auto json = parse_json(text);
+  const std::string message = json_string(json, "message");
+  return make_error(parse_enum(json_string(json, "code"), ErrorCode::internal, ErrorCode::internal),
+                    parse_enum(json_string(json, "subject"), Subject::file, Subject::none),
                     message.empty() ? "a peer sent a malformed error" : message);
 }
 

@@ -1,10 +1,18 @@
 #include "net/pki/cluster_directory.h"
 
-#include <nlohmann/json.hpp>
-
+#include "base/json_fields.h"
 #include "net/pki/files.h"
 
 namespace hansa::pki {
+
+void for_fields(Is<ClusterDirectory> auto& directory, auto field) {
+  field("managed", directory.managed);
+  field("cluster", directory.cluster);
+  field("secret", directory.secret);
+  field("endpoints", directory.endpoints);
+  field("peers", directory.peers);
+}
+
 namespace {
 
 constexpr int directory_format = 1;
@@ -14,23 +22,6 @@ Error malformed_state(const std::string& path, const std::string& problem) {
                     path + " is malformed (" + problem +
                         "); it identifies this machine's cluster, so restore the file, or move its directory away and "
                         "join the cluster again");
-}
-
-bool read_strings(const nlohmann::json& json, const char* name, std::vector<std::string>& out) {
-  const auto field = json.find(name);
-  if (field == json.end() || !field->is_array()) return false;
-  for (const auto& one : *field) {
-    if (!one.is_string()) return false;
-    out.push_back(one.get<std::string>());
-  }
-  return true;
-}
-
-bool read_string(const nlohmann::json& json, const char* name, std::string& out) {
-  const auto field = json.find(name);
-  if (field == json.end() || !field->is_string()) return false;
-  out = field->get<std::string>();
-  return true;
 }
 
 }  // namespace
@@ -71,28 +62,21 @@ Result<std::optional<ClusterDirectory>> read_cluster_directory(io::Disk& disk, c
   if (!text && text.error().code == ErrorCode::not_found) return std::optional<ClusterDirectory>{};
   if (!text && text.error().code == ErrorCode::too_large) return malformed_state(path, "it is too large");
   if (!text) return text.error();
-  const auto json = nlohmann::json::parse(*text, nullptr, false);
+  const auto json = parse_json(*text);
   if (!json.is_object()) return malformed_state(path, "it is not a JSON object");
-  const auto format = json.find("format");
-  if (format == json.end() || *format != directory_format) return malformed_state(path, "its format is unknown");
+  if (json_member(json, "format") != directory_format) return malformed_state(path, "its format is unknown");
   ClusterDirectory out;
-  const auto managed = json.find("managed");
-  if (managed == json.end() || !managed->is_boolean()) return malformed_state(path, "no \"managed\"");
-  out.managed = managed->get<bool>();
-  if (!read_string(json, "cluster", out.cluster)) return malformed_state(path, "no \"cluster\"");
-  if (!read_string(json, "secret", out.secret) || out.secret.empty()) return malformed_state(path, "no \"secret\"");
-  if (!read_strings(json, "endpoints", out.endpoints)) return malformed_state(path, "no \"endpoints\"");
-  if (!read_strings(json, "peers", out.peers)) return malformed_state(path, "no \"peers\"");
+  if (const auto read = read_fields(json, out, Strictness::complete); !read)
+    return malformed_state(path, read.error().message);
+  if (out.secret.empty()) return malformed_state(path, "no \"secret\"");
   return std::optional<ClusterDirectory>(std::move(out));
 }
 
 Result<void> write_cluster_directory(io::Disk& disk, const std::string& root, const ClusterDirectory& directory) {
   const ClusterPaths paths = cluster_paths(root);
-  const nlohmann::json json = {{"format", directory_format},       {"cluster", directory.cluster},
-                               {"secret", directory.secret},       {"managed", directory.managed},
-                               {"endpoints", directory.endpoints}, {"peers", directory.peers}};
+  const Json json = with_fields({{"format", directory_format}}, directory);
   HANSA_CHECK(disk.make_directories(paths.directory));
-  return replace_file(disk, paths.state, json.dump(1) + "\n", io::OpenMode::create_private);
+  return replace_file(disk, paths.state, format_json_file(json), io::OpenMode::create_private);
 }
 
 }  // namespace hansa::pki

@@ -2,67 +2,24 @@
 
 #include <nlohmann/json.hpp>
 
+#include "base/json_fields.h"
 #include "net/pki/files.h"
 #include "net/pki/join_token.h"
 
 namespace hansa::pki {
 namespace {
 
-using Json = nlohmann::json;
-
 constexpr std::size_t max_node_id = 64;
 
-// Reads the fields of a JSON message and records an error if one is invalid.
-class FieldReader {
- public:
-  FieldReader(std::string_view text, std::string_view what) : what_(what) {
-    if (text.size() <= max_join_message) json_ = Json::parse(text, nullptr, false);
-    if (!json_.is_object()) error_ = "it is too large or not a JSON object";
-  }
-  FieldReader& read(const char* name, std::string& out) {
-    if (const Json* field = find(name, &Json::is_string)) out = field->get<std::string>();
-    return *this;
-  }
-  FieldReader& read(const char* name, bool& out) {
-    if (const Json* field = find(name, &Json::is_boolean)) out = field->get<bool>();
-    return *this;
-  }
-  template <std::unsigned_integral Unsigned>
-  FieldReader& read(const char* name, Unsigned& out) {
-    const Json* field = find(name, &Json::is_number_unsigned);
-    if (field == nullptr) return *this;
-    const auto value = field->get<std::uint64_t>();
-    if (value > std::numeric_limits<Unsigned>::max()) error_ = std::string(name) + " is too large";
-    out = static_cast<Unsigned>(value);
-    return *this;
-  }
-  FieldReader& read(const char* name, std::vector<std::string>& out) {
-    const Json* field = find(name, &Json::is_array);
-    if (field == nullptr) return *this;
-    for (const Json& one : *field) {
-      if (!one.is_string()) error_ = std::string(name) + " contains a value that is not a string";
-      if (error_.empty()) out.push_back(one.get<std::string>());
-    }
-    return *this;
-  }
-  Result<void> outcome() const {
-    if (error_.empty()) return {};
-    return make_error(ErrorCode::invalid, Subject::request,
-                      "the " + what_ + " is malformed (" + error_ + "); do both machines run the same version?");
-  }
-
- private:
-  const Json* find(const char* name, bool (Json::*is)() const noexcept) {
-    if (!error_.empty()) return nullptr;
-    const auto field = json_.find(name);
-    if (field != json_.end() && ((*field).*is)()) return &*field;
-    error_ = std::string("missing or invalid \"") + name + "\"";
-    return nullptr;
-  }
-  Json json_;
-  std::string what_;
-  std::string error_;
-};
+template <class Message>
+Result<Message> decode_join_message(std::string_view text, const std::string& what) {
+  Result<Message> message = make_error(ErrorCode::invalid, "it is too large");
+  if (text.size() <= max_join_message) message = decode_fields<Message>(text, Strictness::complete);
+  if (message) return message;
+  return make_error(
+      ErrorCode::invalid, Subject::request,
+      "the " + what + " is malformed (" + message.error().message + "); do both machines run the same version?");
+}
 
 bool is_node_id(std::string_view id) {
   constexpr std::string_view allowed = "abcdefghijklmnopqrstuvwxyz0123456789-";
@@ -71,52 +28,43 @@ bool is_node_id(std::string_view id) {
 
 }  // namespace
 
+void for_fields(Is<JoinRequest> auto& request, auto field) {
+  field("token", request.token);
+  field("node", request.node);
+  field("publicKey", request.public_key);
+  field("hosts", request.hosts);
+  field("peer", request.peer);
+  field("url", request.url);
+  field("etcdHost", request.etcd_host);
+  field("etcdPeerPort", request.etcd_peer_port);
+}
+
 std::string encode(const JoinRequest& request) {
-  return Json({{"token", request.token},
-               {"node", request.node},
-               {"publicKey", request.public_key},
-               {"hosts", request.hosts},
-               {"peer", request.peer},
-               {"url", request.url},
-               {"etcdHost", request.etcd_host},
-               {"etcdPeerPort", request.etcd_peer_port}})
-      .dump();
+  return encode_fields(request);
 }
 
 Result<JoinRequest> decode_join_request(std::string_view text) {
-  JoinRequest out;
-  FieldReader fields(text, "join request");
-  fields.read("token", out.token).read("node", out.node).read("publicKey", out.public_key).read("hosts", out.hosts);
-  fields.read("peer", out.peer).read("url", out.url).read("etcdHost", out.etcd_host);
-  fields.read("etcdPeerPort", out.etcd_peer_port);
-  HANSA_CHECK(fields.outcome());
-  return out;
+  return decode_join_message<JoinRequest>(text, "join request");
+}
+
+void for_fields(Is<JoinResponse> auto& answer, auto field) {
+  field("cluster", answer.directory.cluster);
+  field("secret", answer.directory.secret);
+  field("managed", answer.directory.managed);
+  field("endpoints", answer.directory.endpoints);
+  field("peers", answer.directory.peers);
+  field("ca", answer.authority.certificate);
+  field("caKey", answer.authority.key);
+  field("certificate", answer.certificate);
+  field("etcdQuota", answer.etcd_quota);
 }
 
 std::string encode(const JoinResponse& answer) {
-  return Json({{"cluster", answer.directory.cluster},
-               {"secret", answer.directory.secret},
-               {"managed", answer.directory.managed},
-               {"endpoints", answer.directory.endpoints},
-               {"peers", answer.directory.peers},
-               {"ca", answer.authority.certificate},
-               {"caKey", answer.authority.key},
-               {"certificate", answer.certificate},
-               {"etcdQuota", answer.etcd_quota}})
-      .dump();
+  return encode_fields(answer);
 }
 
 Result<JoinResponse> decode_join_response(std::string_view text) {
-  JoinResponse out;
-  FieldReader fields(text, "join response");
-  fields.read("cluster", out.directory.cluster)
-      .read("secret", out.directory.secret)
-      .read("managed", out.directory.managed);
-  fields.read("endpoints", out.directory.endpoints).read("peers", out.directory.peers);
-  fields.read("ca", out.authority.certificate).read("caKey", out.authority.key);
-  fields.read("certificate", out.certificate).read("etcdQuota", out.etcd_quota);
-  HANSA_CHECK(fields.outcome());
-  return out;
+  return decode_join_message<JoinResponse>(text, "join response");
 }
 
 Result<JoinResponse> handle_join(const JoinContext& terms, const JoinRequest& request) {

@@ -2,9 +2,9 @@
 
 #include <algorithm>
 #include <array>
-#include <nlohmann/json.hpp>
 
 #include "base/bytes.h"
+#include "base/json.h"
 #include "registry/cel/compare.h"
 
 namespace hansa::cel {
@@ -34,7 +34,7 @@ bool key_precedes(const Value& a, const Value& b) {
   return order ? *order < 0 : a.kind() < b.kind();
 }
 
-Result<Value> converted_json(const nlohmann::json& json, std::size_t depth) {
+Result<Value> converted_json(const Json& json, std::size_t depth) {
   if (json.is_boolean()) return Value::boolean(json.get<bool>());
   if (json.is_number()) return Value::real(json.get<double>());
   if (json.is_string()) return Value::string(json.get<std::string>());
@@ -146,7 +146,7 @@ const Value* Map::find(const Value& key) const {
 }
 
 Result<Value> from_json(std::string_view json) {
-  const auto parsed = nlohmann::json::parse(json, nullptr, false);
+  const auto parsed = parse_json(json);
   if (parsed.is_discarded()) return make_error(ErrorCode::invalid, "the JSON text is malformed");
   return converted_json(parsed, 0);
 }

@@ -1,10 +1,9 @@
 #include "registry/upload/session_handover.h"
 
 #include <algorithm>
-#include <nlohmann/json.hpp>
 
 #include "base/io/wait.h"
-#include "cluster/json_fields.h"
+#include "base/json.h"
 
 namespace hansa::registry {
 namespace {
@@ -31,27 +30,27 @@ struct AdoptRequest {
 };
 
 std::string encode_adopt_request(const UploadSession& session) {
-  nlohmann::json out = {{"session", session.id()},
-                        {"client", session.client()},
-                        {"algorithm", oci::to_string(session.algorithm())},
-                        {"term", session.term() + 1},
-                        {"size", session.size()}};
+  Json out = {{"session", session.id()},
+              {"client", session.client()},
+              {"algorithm", oci::to_string(session.algorithm())},
+              {"term", session.term() + 1},
+              {"size", session.size()}};
   for (const auto& [state, name] : movable_states) {
     if (state == session.state()) out["state"] = name;
   }
-  return out.dump(-1, ' ', false, nlohmann::json::error_handler_t::replace);
+  return format_json(out);
 }
 
 Result<AdoptRequest> decode_adopt_request(const std::string& text) {
-  const auto json = nlohmann::json::parse(text, nullptr, false);
+  const auto json = parse_json(text);
   if (!json.is_object()) return make_error(ErrorCode::invalid, Subject::request, "malformed upload.adopt request");
-  AdoptRequest out{.id = cluster::text_in(json, "session").value_or(""),
-                   .client = cluster::text_in(json, "client").value_or(""),
-                   .term = cluster::number_in(json, "term").value_or(0),
-                   .size = cluster::number_in(json, "size").value_or(0)};
-  HANSA_TRY(out.algorithm, oci::parse_algorithm(cluster::text_in(json, "algorithm").value_or("")));
+  AdoptRequest out{.id = json_string(json, "session"),
+                   .client = json_string(json, "client"),
+                   .term = json_number(json, "term"),
+                   .size = json_number(json, "size")};
+  HANSA_TRY(out.algorithm, oci::parse_algorithm(json_string(json, "algorithm")));
   for (const auto& [state, name] : movable_states) {
-    if (cluster::text_in(json, "state").value_or("") == name) out.state = state;
+    if (json_string(json, "state") == name) out.state = state;
   }
   return out;
 }

@@ -1,14 +1,20 @@
 #include "registry/upload/session_search.h"
 
 #include <algorithm>
-#include <nlohmann/json.hpp>
 #include <tuple>
 
 #include "base/io/scope.h"
-#include "cluster/json_fields.h"
+#include "base/json_fields.h"
 #include "registry/permissions.h"
 
 namespace hansa::registry {
+
+void for_fields(Is<SessionClaim> auto& claim, auto field) {
+  field.required("term", claim.term);
+  field("open", claim.open);
+  field.required("received", claim.received);
+}
+
 namespace {
 
 Error no_claim_error() {
@@ -28,13 +34,9 @@ bool is_any_draining(const cluster::Membership& members) {
 }
 
 std::optional<SessionClaim> decode_claim(io::NodeId node, const std::string& text) {
-  const auto json = nlohmann::json::parse(text, nullptr, false);
-  if (!json.is_object()) return std::nullopt;
-  const auto term = cluster::number_in(json, "term");
-  const auto received = cluster::number_in(json, "received");
-  if (!term || !received) return std::nullopt;
-  return SessionClaim{
-      .node = std::move(node), .term = *term, .open = cluster::flag_in(json, "open"), .received = *received};
+  SessionClaim claim{.node = std::move(node)};
+  if (!read_fields(parse_json(text), claim, Strictness::lenient)) return std::nullopt;
+  return claim;
 }
 
 }  // namespace
@@ -102,21 +104,19 @@ io::Task<std::optional<SessionClaim>> SessionSearch::local_claim(std::string id)
 }
 
 io::Task<Result<io::PeerResponse>> SessionSearch::on_find(io::PeerRequest request) {
-  const auto json = nlohmann::json::parse(request.arguments, nullptr, false);
+  const auto json = parse_json(request.arguments);
   if (!json.is_object()) co_return make_error(ErrorCode::invalid, Subject::request, "malformed upload.find request");
-  HANSA_CO_TRY(const auto repository, oci::RepositoryName::parse(cluster::text_in(json, "repository").value_or("")));
-  std::string id = cluster::text_in(json, "session").value_or("");
-  if (!deps_.sessions.ids().opened_by(repository, cluster::text_in(json, "user").value_or(""), id))
-    co_return no_claim_error();
+  HANSA_CO_TRY(const auto repository, oci::RepositoryName::parse(json_string(json, "repository")));
+  std::string id = json_string(json, "session");
+  if (!deps_.sessions.ids().opened_by(repository, json_string(json, "user"), id)) co_return no_claim_error();
   const auto claim = co_await local_claim(std::move(id));
   if (!claim) co_return no_claim_error();
-  const nlohmann::json answer = {{"term", claim->term}, {"open", claim->open}, {"received", claim->received}};
-  co_return io::PeerResponse{.result = answer.dump(), .body = nullptr};
+  co_return io::PeerResponse{.result = encode_fields(*claim), .body = nullptr};
 }
 
 io::Task<SessionSearch::PeerClaims> SessionSearch::collect_claims(Query query, bool only_live) {
   const std::string arguments =
-      nlohmann::json{{"repository", query.repository.text()}, {"user", query.user}, {"session", query.id}}.dump();
+      Json{{"repository", query.repository.text()}, {"user", query.user}, {"session", query.id}}.dump();
   PeerClaims replies;
   io::TaskContext& context = co_await io::current_context();
   io::TaskScope scope(context.executor());

@@ -1,10 +1,9 @@
 #include "registry/upload/upload_router.h"
 
 #include <algorithm>
-#include <nlohmann/json.hpp>
 
 #include "base/io/stall_timeout.h"
-#include "cluster/json_fields.h"
+#include "base/json.h"
 #include "registry/permissions.h"
 #include "registry/upload/borrowed_source.h"
 #include "registry/upload/rewind_source.h"
@@ -52,22 +51,17 @@ Error to_client_error(Error error, const io::NodeId& owner) {
   }
 }
 
-std::string text_or_empty(const nlohmann::json& json, const char* name) {
-  return cluster::text_in(json, name).value_or("");
-}
-
 bool is_unreachable(ErrorCode code) {
   return code == ErrorCode::unavailable || code == ErrorCode::timeout || code == ErrorCode::disconnected ||
          code == ErrorCode::ambiguous;
 }
 
 io::PeerResponse received_response(std::uint64_t received) {
-  return {.result = nlohmann::json{{"received", received}}.dump(), .body = nullptr};
+  return {.result = Json{{"received", received}}.dump(), .body = nullptr};
 }
 
 io::PeerRequest encode_upload_request(const UploadRequest& request) {
-  nlohmann::json arguments = {
-      {"user", request.user}, {"repository", request.repository.text()}, {"session", request.session}};
+  Json arguments = {{"user", request.user}, {"repository", request.repository.text()}, {"session", request.session}};
   if (request.range) {
     arguments["first"] = request.range->first;
     arguments["last"] = request.range->last;
@@ -77,18 +71,18 @@ io::PeerRequest encode_upload_request(const UploadRequest& request) {
 }
 
 Result<UploadRequest> decode_upload_request(UploadVerb verb, const std::string& arguments) {
-  const auto json = nlohmann::json::parse(arguments, nullptr, false);
+  const auto json = parse_json(arguments);
   if (!json.is_object()) return make_error(ErrorCode::invalid, Subject::request, "malformed forwarded upload request");
-  HANSA_TRY(auto repository, oci::RepositoryName::parse(text_or_empty(json, "repository")));
+  HANSA_TRY(auto repository, oci::RepositoryName::parse(json_string(json, "repository")));
   UploadRequest request{.verb = verb,
                         .repository = std::move(repository),
-                        .user = text_or_empty(json, "user"),
-                        .session = text_or_empty(json, "session")};
-  if (const auto first = cluster::number_in(json, "first")) {
-    request.range = ChunkRange{.first = *first, .last = cluster::number_in(json, "last").value_or(*first)};
+                        .user = json_string(json, "user"),
+                        .session = json_string(json, "session")};
+  if (const auto first = find_json_number(json, "first")) {
+    request.range = ChunkRange{.first = *first, .last = find_json_number(json, "last").value_or(*first)};
   }
   if (verb == UploadVerb::finish) {
-    HANSA_TRY(request.digest, oci::Digest::parse(text_or_empty(json, "digest")));
+    HANSA_TRY(request.digest, oci::Digest::parse(json_string(json, "digest")));
   }
   return request;
 }
@@ -128,13 +122,13 @@ io::Task<ForwardResult> forward_request(io::PeerNetwork& peers, io::NodeId owner
                             .unavailable = response.error().code == ErrorCode::unavailable,
                             .body_consumed = progress.consumed};
   }
-  const auto json = nlohmann::json::parse(response->result, nullptr, false);
-  const auto received = json.is_object() ? cluster::number_in(json, "received") : std::nullopt;
+  const auto json = parse_json(response->result);
+  const auto received = find_json_number(json, "received");
   if (received) {
     co_return ForwardResult{.response = UploadStatus{.session = request.session, .received = *received},
                             .body_consumed = progress.consumed};
   }
-  std::string actual_owner = json.is_object() ? text_or_empty(json, "elsewhere") : std::string();
+  std::string actual_owner = json_string(json, "elsewhere");
   if (actual_owner.empty()) co_return ForwardResult{.response = unavailable("its response is malformed")};
   co_return ForwardResult{.response = unavailable("the upload has moved to " + actual_owner),
                           .actual_owner = io::NodeId(std::move(actual_owner)),
@@ -317,7 +311,7 @@ io::Task<Result<io::PeerResponse>> UploadRouter::on_forwarded(UploadVerb verb, i
     HANSA_CO_TRY(const auto owner, co_await find_owner(request, io::NodeId(*std::move(opened_by))));
     if (!owner) co_return received_response(0);
     if (*owner != cluster_->members.self()) {
-      co_return io::PeerResponse{.result = nlohmann::json{{"elsewhere", owner->value()}}.dump(), .body = nullptr};
+      co_return io::PeerResponse{.result = Json{{"elsewhere", owner->value()}}.dump(), .body = nullptr};
     }
   }
   HANSA_CO_TRY(const auto result, co_await local_.execute(std::move(request), *peer_request.body));

@@ -8,9 +8,9 @@
 
 #include "base/io/buffered_source.h"
 #include "base/io/wait.h"
+#include "base/json.h"
 #include "base/rendezvous.h"
 #include "cluster/membership/heartbeat_monitor.h"
-#include "net/cloud/json_fields.h"
 
 namespace hansa::cache {
 namespace {
@@ -54,7 +54,7 @@ io::Task<std::optional<std::string>> SharedRoster::ask_members(std::string argum
 
 io::Task<SiteView> SharedRoster::record(Report report) {
   bool failed_over = false;
-  const auto answer = co_await ask_members(cloud::format_json({{"report", encode(report)}}), failed_over);
+  const auto answer = co_await ask_members(format_json({{"report", encode(report)}}), failed_over);
   auto remote = decode_site_view(answer.value_or(""));
   SiteView view = remote ? *std::move(remote) : own_.record(report, clock_.monotonic());
   if (failed_over) view.complete = false;  // The other reports of the site may still reach the first member.
@@ -68,12 +68,12 @@ io::Task<SiteView> SharedRoster::record(Report report) {
 io::Task<std::string> SharedRoster::list_json() {
   bool failed_over = false;
   auto answer = co_await ask_members("{}", failed_over);
-  if (answer && cloud::parse_json(*answer).is_array()) co_return *std::move(answer);
+  if (answer && parse_json(*answer).is_array()) co_return *std::move(answer);
   co_return reports_json(own_.list(clock_.monotonic()));
 }
 
 io::Task<Result<io::PeerResponse>> SharedRoster::serve(io::PeerRequest request) {
-  const std::string field = cloud::json_text(cloud::parse_json(request.arguments), "report");
+  const std::string field = json_text(parse_json(request.arguments), "report");
   std::string answer;
   if (field.empty()) {
     answer = reports_json(own_.list(clock_.monotonic()));

@@ -4,7 +4,6 @@
 #include <cstdint>
 #include <filesystem>
 #include <map>
-#include <nlohmann/json.hpp>
 #include <optional>
 #include <set>
 #include <string_view>
@@ -12,6 +11,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/json.h"
 #include "extensions/migrate/importer/registry_writer.h"
 #include "extensions/migrate/importer/source_files.h"
 #include "extensions/migrate/layout/importer.h"
@@ -112,7 +112,7 @@ io::Task<Result<oci::Digest>> DistributionLayouts::resolve_tag(std::string name,
 io::Task<Result<std::string>> DistributionLayouts::read_index(OciLayout layout) {
   HANSA_CO_TRY(const TagLinks tags,
                co_await list_links(std::string(repositories_directory) + layout.repository.text() + "/"));
-  nlohmann::json rows = nlohmann::json::array();
+  Json rows = Json::array();
   for (const auto& [name, link] : tags) {
     const auto digest = co_await resolve_tag(name, link.path);
     if (!digest) {
@@ -123,12 +123,12 @@ io::Task<Result<std::string>> DistributionLayouts::read_index(OciLayout layout) 
     rows.push_back({{"digest", digest->text()}, {"annotations", {{"org.opencontainers.image.ref.name", name}}}});
   }
   for (const auto& [digest, time] : pushed_) rows.push_back({{"digest", digest.text()}});
-  co_return nlohmann::json{{"manifests", std::move(rows)}}.dump();
+  co_return Json{{"manifests", std::move(rows)}}.dump();
 }
 
 io::Task<Result<std::string>> DistributionLayouts::read_manifest(OciLayout /*layout*/, oci::Digest digest) {
   HANSA_CO_TRY(auto body, co_await source_.read(data_path(digest), oci::max_manifest_size));
-  if (body.contains("\"fsLayers\"") && nlohmann::json::parse(body, nullptr, false).contains("fsLayers")) {
+  if (body.contains("\"fsLayers\"") && parse_json(body).contains("fsLayers")) {
     co_return make_error(ErrorCode::unsupported, Subject::manifest,
                          "it has Docker's obsolete schema 1; convert the image with `skopeo copy --format v2s2`");
   }

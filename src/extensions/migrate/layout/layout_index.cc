@@ -1,28 +1,16 @@
 #include "extensions/migrate/layout/layout_index.h"
 
-#include <nlohmann/json.hpp>
-
+#include "base/json.h"
 #include "base/oci/manifest.h"
 
 namespace hansa::importer {
 namespace {
 
-// Returns a discarded value instead of throwing if `text` is not JSON.
-nlohmann::json parse_text(std::string_view text) {
-  return nlohmann::json::parse(text, nullptr, false);
-}
-
-std::string text_of(const nlohmann::json& object, const char* key) {
-  const auto found = object.find(key);
-  return found != object.end() && found->is_string() ? found->get<std::string>() : std::string();
-}
-
 // Returns the name of an entry, or an empty string.
-std::string name_of(const nlohmann::json& row) {
-  const auto annotations = row.find("annotations");
-  if (annotations == row.end() || !annotations->is_object()) return {};
-  const std::string name = text_of(*annotations, "org.opencontainers.image.ref.name");
-  return name.empty() ? text_of(*annotations, "io.containerd.image.name") : name;
+std::string name_of(const Json& row) {
+  const Json& annotations = json_member(row, "annotations");
+  const std::string name = json_string(annotations, "org.opencontainers.image.ref.name");
+  return name.empty() ? json_string(annotations, "io.containerd.image.name") : name;
 }
 
 }  // namespace
@@ -47,7 +35,7 @@ Result<std::optional<oci::Tag>> tag_in_name(std::string_view name) {
 }
 
 Result<LayoutIndex> parse_layout_index(std::string_view text) {
-  const auto json = parse_text(text);
+  const auto json = parse_json(text);
   if (!json.is_object()) return make_error(ErrorCode::invalid, Subject::file, "is not a JSON object");
   LayoutIndex index;
   const auto rows = json.find("manifests");
@@ -56,14 +44,14 @@ Result<LayoutIndex> parse_layout_index(std::string_view text) {
   std::map<oci::Tag, oci::Digest> taken;
   for (const auto& row : *rows) {
     const auto digest = row.is_object()
-                            ? oci::Digest::parse(text_of(row, "digest"))
+                            ? oci::Digest::parse(json_string(row, "digest"))
                             : Result<oci::Digest>(make_error(ErrorCode::invalid, "the entry is not an object"));
     if (!digest) {
       index.problems.push_back("skipped an entry of \"manifests\": " + digest.error().message);
       continue;
     }
     LayoutEntry& entry = index.entries.try_emplace(*digest, LayoutEntry{.row = index.entries.size()}).first->second;
-    entry.media_type = text_of(row, "mediaType");
+    entry.media_type = json_string(row, "mediaType");
     const std::string name = name_of(row);
     if (name.empty()) continue;
     entry.named = true;
@@ -79,9 +67,9 @@ Result<LayoutIndex> parse_layout_index(std::string_view text) {
 }
 
 std::string guess_media_type(std::string_view body) {
-  const auto json = parse_text(body);
+  const auto json = parse_json(body);
   if (!json.is_object()) return {};
-  if (auto type = text_of(json, "mediaType"); !type.empty()) return type;
+  if (auto type = json_string(json, "mediaType"); !type.empty()) return type;
   return std::string(json.contains("manifests") ? oci::media_type::image_index : oci::media_type::image_manifest);
 }
 

@@ -3,8 +3,8 @@
 #include <utility>
 
 #include "base/crypto/base64.h"
+#include "base/json.h"
 #include "net/aws/json_client.h"
-#include "net/cloud/json_fields.h"
 #include "net/pki/files.h"
 
 namespace hansa::importer::zot {
@@ -23,24 +23,24 @@ Error too_many_trust_entries(const std::string& where) {
 }
 
 // The service's filters match words and prefixes. Only an exact match shows that zot created the secret.
-bool belongs_to(const nlohmann::json& secret, trust::Store store) {
-  if (store == trust::Store::cosign) return cloud::json_text(secret, "Description") == cosign_secret_description;
-  return cloud::json_text(secret, "Name").starts_with(notation_store_path(store) + "/");
+bool belongs_to(const Json& secret, trust::Store store) {
+  if (store == trust::Store::cosign) return json_text(secret, "Description") == cosign_secret_description;
+  return json_text(secret, "Name").starts_with(notation_store_path(store) + "/");
 }
 
 io::Task<Result<std::vector<std::string>>> list_trust_secrets(aws::JsonClient& service, trust::Store store) {
   const bool cosign = store == trust::Store::cosign;
-  nlohmann::json filter = {{"Key", cosign ? "description" : "name"}};
+  Json filter = {{"Key", cosign ? "description" : "name"}};
   filter["Values"].push_back(cosign ? std::string(cosign_secret_description) : notation_store_path(store));
-  nlohmann::json input = {{"MaxResults", 100}};
+  Json input = {{"MaxResults", 100}};
   input["Filters"].push_back(std::move(filter));
   std::vector<std::string> names;
   for (std::size_t pages = 0; pages < max_secret_pages && names.size() <= max_trust_entries; ++pages) {
-    HANSA_CO_TRY(const nlohmann::json page, co_await service.call("ListSecrets", input, {}));
-    for (const nlohmann::json& secret : cloud::json_member(page, "SecretList")) {
-      if (belongs_to(secret, store)) names.push_back(cloud::json_text(secret, "Name"));
+    HANSA_CO_TRY(const Json page, co_await service.call("ListSecrets", input, {}));
+    for (const Json& secret : json_member(page, "SecretList")) {
+      if (belongs_to(secret, store)) names.push_back(json_text(secret, "Name"));
     }
-    const std::string token = cloud::json_text(page, "NextToken");
+    const std::string token = json_text(page, "NextToken");
     if (token.empty()) co_return names;
     input["NextToken"] = token;
   }
@@ -76,9 +76,9 @@ io::Task<Result<std::vector<TrustEntry>>> read_trust_secrets(const cloud::Driver
   HANSA_CO_TRY(const auto names, co_await list_trust_secrets(service, store));
   std::vector<TrustEntry> entries;
   for (const std::string& name : names) {
-    nlohmann::json input = {{"SecretId", name}};
-    HANSA_CO_TRY(const nlohmann::json secret, co_await service.call("GetSecretValue", std::move(input), {}));
-    auto content = crypto::base64_decode(cloud::json_text(secret, "SecretString"));
+    Json input = {{"SecretId", name}};
+    HANSA_CO_TRY(const Json secret, co_await service.call("GetSecretValue", std::move(input), {}));
+    auto content = crypto::base64_decode(json_text(secret, "SecretString"));
     entries.push_back({.location = name, .content = make_error(ErrorCode::invalid, "the secret is not in base64")});
     if (content) entries.back().content = *std::move(content);
   }

@@ -2,11 +2,10 @@
 
 #include <algorithm>
 #include <memory>
-#include <nlohmann/json.hpp>
 #include <utility>
 
 #include "base/io/stall_timeout.h"
-#include "cluster/json_fields.h"
+#include "base/json.h"
 #include "cluster/routing/choose.h"
 
 namespace hansa::mirror {
@@ -48,48 +47,42 @@ class OwnerBody final : public io::ByteSource {
   const std::shared_ptr<io::ByteSource> body_;
 };
 
-std::string wire_text(const nlohmann::json& json) {
-  return json.dump(-1, ' ', false, nlohmann::json::error_handler_t::replace);
-}
-
 std::string encode_owner_request(const BlobRequest& request, std::uint64_t offset) {
   const Target& target = request.target;
-  nlohmann::json json = {{"identity", target.client().identity()},
-                         {"local", target.local.text()},
-                         {"remote", target.source.repository.text()},
-                         {"digest", request.digest.text()},
-                         {"via", target.source.via},
-                         {"background", target.source.background},
-                         {"separate", request.separate},
-                         {"offset", offset}};
+  Json json = {{"identity", target.client().identity()},
+               {"local", target.local.text()},
+               {"remote", target.source.repository.text()},
+               {"digest", request.digest.text()},
+               {"via", target.source.via},
+               {"background", target.source.background},
+               {"separate", request.separate},
+               {"offset", offset}};
   if (request.size) json["size"] = *request.size;
-  return wire_text(json);
+  return format_json(json);
 }
 
-Error decode_owner_error(const nlohmann::json& json) {
-  ErrorCode code = cluster::flag_in(json, "denied") ? ErrorCode::denied : ErrorCode::unavailable;
-  if (cluster::flag_in(json, "missing")) code = ErrorCode::not_found;
-  return make_error(code, Subject::blob, cluster::text_in(json, "error").value_or(""));
+Error decode_owner_error(const Json& json) {
+  ErrorCode code = json_flag(json, "denied") ? ErrorCode::denied : ErrorCode::unavailable;
+  if (json_flag(json, "missing")) code = ErrorCode::not_found;
+  return make_error(code, Subject::blob, json_string(json, "error"));
 }
 
 }  // namespace
 
 Result<OwnerRequest> decode_owner_request(std::string_view arguments, const Upstreams& upstreams) {
-  const auto json = nlohmann::json::parse(arguments, nullptr, false);
+  const auto json = parse_json(arguments);
   if (!json.is_object()) return make_error(ErrorCode::invalid, "the arguments of a mirror request are malformed");
   OwnerRequest request;
   Target& target = request.blob.target;
-  HANSA_TRY(target.local, oci::RepositoryName::parse(cluster::text_in(json, "local").value_or("")));
-  HANSA_TRY(target.source.repository, oci::RepositoryName::parse(cluster::text_in(json, "remote").value_or("")));
-  HANSA_TRY(request.blob.digest, oci::Digest::parse(cluster::text_in(json, "digest").value_or("")));
-  for (const auto& id : json.value("via", nlohmann::json::array())) {
-    if (id.is_string()) target.source.via.push_back(id.get<std::string>());
-  }
-  target.source.background = cluster::flag_in(json, "background");
-  request.blob.size = cluster::number_in(json, "size");
-  request.blob.separate = cluster::flag_in(json, "separate");
-  request.offset = cluster::number_in(json, "offset").value_or(0);
-  const auto identity = cluster::text_in(json, "identity");
+  HANSA_TRY(target.local, oci::RepositoryName::parse(json_string(json, "local")));
+  HANSA_TRY(target.source.repository, oci::RepositoryName::parse(json_string(json, "remote")));
+  HANSA_TRY(request.blob.digest, oci::Digest::parse(json_string(json, "digest")));
+  target.source.via = json_strings(json, "via");
+  target.source.background = json_flag(json, "background");
+  request.blob.size = find_json_number(json, "size");
+  request.blob.separate = json_flag(json, "separate");
+  request.offset = json_number(json, "offset");
+  const auto identity = find_json_string(json, "identity");
   const auto known =
       std::ranges::find_if(upstreams, [&](const auto& one) { return one->client->identity() == identity; });
   if (known == upstreams.end()) return make_error(ErrorCode::unsupported, "this member has no such upstream");
@@ -98,17 +91,17 @@ Result<OwnerRequest> decode_owner_request(std::string_view arguments, const Upst
 }
 
 std::string encode_owner_size(std::uint64_t size) {
-  return wire_text({{"size", size}});
+  return format_json({{"size", size}});
 }
 
 std::string encode_owner_wait() {
-  return wire_text({{"wait", true}});
+  return format_json({{"wait", true}});
 }
 
 std::string encode_owner_error(const Error& error) {
-  return wire_text({{"error", error.message},
-                    {"missing", error.code == ErrorCode::not_found},
-                    {"denied", error.code == ErrorCode::denied}});
+  return format_json({{"error", error.message},
+                      {"missing", error.code == ErrorCode::not_found},
+                      {"denied", error.code == ErrorCode::denied}});
 }
 
 std::vector<io::NodeId> Owners::before_self(const oci::Digest& digest) const {
@@ -133,11 +126,11 @@ io::Task<Owners::Answer> Owners::ask(io::NodeId owner, std::string_view verb, st
   while (true) {
     auto call = cluster_->peers.call(owner, {.verb = std::string(verb), .arguments = arguments, .body = nullptr});
     HANSA_CO_TRY(auto response, co_await while_responding(cluster_->heartbeats, owner, std::move(call)));
-    const auto json = nlohmann::json::parse(response.result, nullptr, false);
+    const auto json = parse_json(response.result);
     if (!json.is_object()) co_return make_error(ErrorCode::invalid, "the answer to a mirror request is malformed");
-    if (cluster::flag_in(json, "wait")) continue;
+    if (json_flag(json, "wait")) continue;
     if (json.contains("error")) co_return Answer(std::in_place, decode_owner_error(json));
-    blob::Transfer transfer{.size = cluster::number_in(json, "size").value_or(0), .body = nullptr};
+    blob::Transfer transfer{.size = json_number(json, "size"), .body = nullptr};
     if (response.body)
       transfer.body = std::make_shared<OwnerBody>(cluster_->heartbeats, owner, std::move(response.body));
     co_return Answer(std::in_place, std::move(transfer));

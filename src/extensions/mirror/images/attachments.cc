@@ -2,18 +2,17 @@
 
 #include <algorithm>
 #include <map>
-#include <nlohmann/json.hpp>
 #include <set>
 #include <string>
 
-#include "cluster/json_fields.h"
+#include "base/json.h"
 
 namespace hansa::mirror {
 namespace {
 
-std::string nested_text(const nlohmann::json& entry, const char* object, const char* name) {
+std::string nested_text(const Json& entry, const char* object, const char* name) {
   const auto found = entry.find(object);
-  return found != entry.end() && found->is_object() ? cluster::text_in(*found, name).value_or("") : "";
+  return found != entry.end() && found->is_object() ? json_string(*found, name) : "";
 }
 
 bool is_signature_type(std::string_view type) {
@@ -35,16 +34,16 @@ bool is_attachment_tag(const oci::Tag& tag) {
 }
 
 std::vector<oci::Digest> selected_children(const Document& index, const PlatformFilter& platforms) {
-  const auto json = nlohmann::json::parse(*index.body, nullptr, false);
+  const auto json = parse_json(*index.body);
   if (!json.is_object()) return {};
   std::set<std::string> selected;
   std::map<std::string, std::string> attested;
-  for (const auto& entry : json.value("manifests", nlohmann::json::array())) {
+  for (const auto& entry : json.value("manifests", Json::array())) {
     if (!entry.is_object()) continue;
-    const std::string digest = cluster::text_in(entry, "digest").value_or("");
+    const std::string digest = json_string(entry, "digest");
     const Platform platform{nested_text(entry, "platform", "os"), nested_text(entry, "platform", "architecture"),
                             nested_text(entry, "platform", "variant"), nested_text(entry, "platform", "os.version")};
-    const auto kind = oci::manifest_kind(cluster::text_in(entry, "mediaType").value_or(""));
+    const auto kind = oci::manifest_kind(json_string(entry, "mediaType"));
     const bool nested = kind && *kind == oci::ManifestKind::index && platform == Platform{};
     if (nested || platforms.selects(platform)) selected.insert(digest);
     attested[digest] = nested_text(entry, "annotations", "vnd.docker.reference.digest");

@@ -1,22 +1,22 @@
 // The JSON form of a round, which the status and the stored record share. Private to the module.
 #pragma once
 
-#include <nlohmann/json.hpp>
-#include <optional>
-#include <string>
-
+#include "base/json_fields.h"
 #include "extensions/mirror/periodic/report.h"
 
 namespace hansa::mirror::periodic {
 
-using Json = nlohmann::json;
-
-Json round_to_json(const std::optional<RoundSummary>& round);
-std::optional<RoundSummary> round_from_json(const Json& json);  // Throws Json::exception.
-
-// Replaces invalid UTF-8, which an upstream's error message may contain.
-inline std::string json_line(const Json& json) {
-  return json.dump(-1, ' ', false, Json::error_handler_t::replace);
+void for_fields(Is<RoundSummary> auto& round, auto field) {
+  field("startedMs", round.started_ms);
+  field("finishedMs", round.finished_ms);
+  field("repositories", round.tally.repositories);
+  field("copied", round.tally.copied);
+  field("unchanged", round.tally.unchanged);
+  field("skipped", round.tally.skipped);
+  field("failed", round.tally.failed);
+  field("fetchedBytes", round.tally.fetched_bytes);
+  field("retry", round.tally.retry);
+  field("errors", round.tally.errors);
 }
 
 }  // namespace hansa::mirror::periodic

@@ -5,11 +5,24 @@
 #include <utility>
 
 #include "base/io/backoff.h"
+#include "base/json_fields.h"
 #include "base/rendezvous.h"
 #include "catalog/plan/plan_parts.h"
 #include "extensions/mirror/periodic/report_json.h"
 
 namespace hansa::mirror::periodic {
+
+void for_fields(Is<RoundRecord> auto& record, auto field) {
+  field("number", record.number);
+  field("running", record.running);
+  field("last", record.last);
+  field("retries", record.retries);
+  field("expiresMs", record.expires_ms);
+  std::uint64_t done = record.done.to_ullong();
+  field("done", done);
+  if constexpr (field.reads) record.done = Shards(done);
+}
+
 namespace {
 
 constexpr std::string_view round_prefix = "sync/";
@@ -37,27 +50,11 @@ Json value_or_null(const std::optional<T>& value) {
 }
 
 RoundRecord decode_round(std::string_view value) {
-  try {
-    const Json json = Json::parse(value);
-    return {.number = json.at("number").get<std::uint64_t>(),
-            .done = Shards(json.at("done").get<std::uint64_t>()),
-            .running = round_from_json(json.at("running")),
-            .last = round_from_json(json.at("last")),
-            .retries = json.at("retries").get<std::uint64_t>(),
-            .expires_ms = json.at("expiresMs").get<std::int64_t>()};
-  } catch (const Json::exception&) {
-    return {};
-  }
+  return decode_fields<RoundRecord>(value, Strictness::complete).value_or(RoundRecord{});
 }
 
 std::string encode_round(const RoundRecord& record, const std::string& operation) {
-  return json_line({{"op", operation},
-                    {"number", record.number},
-                    {"done", record.done.to_ullong()},
-                    {"running", round_to_json(record.running)},
-                    {"last", round_to_json(record.last)},
-                    {"retries", record.retries},
-                    {"expiresMs", record.expires_ms}});
+  return format_json(with_fields({{"op", operation}}, record));
 }
 
 }  // namespace
@@ -75,7 +72,7 @@ std::string round_key(const Upstream& upstream) {
                                value_or_null(entry.semver), entry.destination, entry.strip_prefix,
                                value_or_null(entry.platforms)}));
   }
-  return std::string(round_prefix) + sha256_of(json_line(all)).hex().substr(0, round_id_digits);
+  return std::string(round_prefix) + sha256_of(format_json(all)).hex().substr(0, round_id_digits);
 }
 
 std::size_t shard_of(const oci::RepositoryName& remote) {

@@ -1,76 +1,73 @@
 #include "extensions/scan/results/records.h"
 
-#include <nlohmann/json.hpp>
 #include <utility>
 
+#include "base/json_fields.h"
 #include "catalog/records/record_json.h"
 
 namespace hansa::scan {
+
+void for_fields(Is<Content> auto& content, auto field) {
+  field("digest", content.digest);
+  field("size", content.size);
+  field("manifest", content.manifest);
+}
+
+void for_fields(Is<Summary> auto& summary, auto field) {
+  field("all", summary.counts.all);
+  field("fixable", summary.counts.fixable);
+  field("report", summary.report);
+  field("databases", summary.databases);
+  field("version", summary.database_version);
+  field("options", summary.options);
+  field("at", summary.scanned_ms);
+}
+
+void for_fields(Is<Failure> auto& failure, auto field) {
+  field("reason", failure.reason);
+  field("databases", failure.databases);
+  field("options", failure.options);
+  field("attempts", failure.attempts);
+  field("at", failure.failed_ms);
+  field("not_scannable", failure.not_scannable);
+}
+
+void for_fields(Is<ResultRecord> auto& record, auto field) {
+  field.sparse("summary", record.summary);
+  field.sparse("failure", record.failure);
+}
+
+void for_fields(Is<DatabaseVersion> auto& version, auto field) {
+  field("archive", version.archive);
+  field("updated", version.updated_at);
+}
+
+void for_fields(Is<DatabaseRecord> auto& record, auto field) {
+  field.sparse("current", record.current);
+  field("source", record.source);
+  field("checked", record.checked_ms);
+  field("error", record.error);
+  field("failures", record.failures);
+  field("offered", record.offered);
+}
+
 namespace {
 
-using catalog::json::Json;
-
-Json content_json(const Content& content) {
-  return {{"digest", content.digest.text()}, {"size", content.size}, {"manifest", content.manifest.text()}};
-}
-
-// The functions that read JSON throw if a field is missing or has another type.
-Result<Content> content_in(const Json& json) {
-  Content content;
-  HANSA_TRY(content.digest, catalog::json::digest_of(json.at("digest")));
-  HANSA_TRY(content.manifest, catalog::json::digest_of(json.at("manifest")));
-  json.at("size").get_to(content.size);
-  return content;
-}
-
-Result<ResultRecord> result_in(const Json& json) {
-  ResultRecord record;
-  if (const auto found = json.find("summary"); found != json.end()) {
-    Summary& summary = record.summary.emplace();
-    found->at("all").get_to(summary.counts.all);
-    found->at("fixable").get_to(summary.counts.fixable);
-    HANSA_TRY(summary.report, content_in(found->at("report")));
-    found->at("databases").get_to(summary.databases);
-    found->at("version").get_to(summary.database_version);
-    found->at("options").get_to(summary.options);
-    found->at("at").get_to(summary.scanned_ms);
-  }
-  if (const auto found = json.find("failure"); found != json.end()) {
-    Failure& failure = record.failure.emplace();
-    found->at("reason").get_to(failure.reason);
-    found->at("databases").get_to(failure.databases);
-    found->at("options").get_to(failure.options);
-    found->at("attempts").get_to(failure.attempts);
-    found->at("at").get_to(failure.failed_ms);
-    found->at("not_scannable").get_to(failure.not_scannable);
-  }
-  return record;
-}
-
-Result<DatabaseRecord> database_in(const Json& json) {
-  DatabaseRecord record;
-  if (const auto found = json.find("current"); found != json.end()) {
-    DatabaseVersion& version = record.current.emplace();
-    HANSA_TRY(version.archive, content_in(found->at("archive")));
-    found->at("updated").get_to(version.updated_at);
-  }
-  json.at("source").get_to(record.source);
-  json.at("checked").get_to(record.checked_ms);
-  json.at("error").get_to(record.error);
-  json.at("failures").get_to(record.failures);
-  json.at("offered").get_to(record.offered);
-  return record;
+template <class Record>
+std::string encode_with_id(const Record& record, std::string_view operation) {
+  return format_json(with_fields(catalog::json::begin({.operation = std::string(operation), .extra = {}}), record));
 }
 
 template <class Record>
-Result<Record> decode_with(Result<Record> (*read)(const Json&), std::string_view what, std::string_view value) {
-  try {
-    const Json json = Json::parse(value);
-    if (json.at("f").get<int>() > catalog::record_format) return catalog::json::damaged(what, "a newer format");
-    return read(json);
-  } catch (const Json::exception& error) {
-    return catalog::json::damaged(what, error.what());
-  }
+Result<Record> decode_complete(std::string_view what, std::string_view value) {
+  const Json json = parse_json(value);
+  const auto format = find_json_number(json, "f");
+  if (!format || std::cmp_greater(*format, catalog::record_format))
+    return catalog::json::damaged(what, "an unknown format");
+  Record record;
+  const auto read = read_fields(json, record, Strictness::complete);
+  if (!read) return catalog::json::damaged(what, read.error().message);
+  return record;
 }
 
 template <class Record>
@@ -79,10 +76,6 @@ Result<catalog::Stored<Record>> read_with(Result<Record> (*decode)(std::string_v
   HANSA_TRY(const auto stored, view.get(key));
   if (!stored) return catalog::Stored<Record>{};
   return catalog::Stored<Record>{decode(stored->value).value_or(Record{}), stored->create, stored->mod};
-}
-
-Json record_json(std::string_view operation) {
-  return catalog::json::begin({.operation = std::string(operation), .extra = {}});
 }
 
 }  // namespace
@@ -114,43 +107,19 @@ std::string Databases::fingerprint() const {
 }
 
 std::string encode(const ResultRecord& record, std::string_view operation) {
-  Json json = record_json(operation);
-  if (const auto& summary = record.summary) {
-    json["summary"] = {{"all", summary->counts.all},
-                       {"fixable", summary->counts.fixable},
-                       {"report", content_json(summary->report)},
-                       {"databases", summary->databases},
-                       {"version", summary->database_version},
-                       {"options", summary->options},
-                       {"at", summary->scanned_ms}};
-  }
-  if (const auto& failure = record.failure) {
-    json["failure"] = {{"reason", failure->reason},   {"databases", failure->databases},
-                       {"options", failure->options}, {"attempts", failure->attempts},
-                       {"at", failure->failed_ms},    {"not_scannable", failure->not_scannable}};
-  }
-  return catalog::json::text_of(json);
+  return encode_with_id(record, operation);
 }
 
 std::string encode(const DatabaseRecord& record, std::string_view operation) {
-  Json json = record_json(operation);
-  if (const auto& version = record.current) {
-    json["current"] = {{"archive", content_json(version->archive)}, {"updated", version->updated_at}};
-  }
-  json["source"] = record.source;
-  json["checked"] = record.checked_ms;
-  json["error"] = record.error;
-  json["failures"] = record.failures;
-  json["offered"] = record.offered;
-  return catalog::json::text_of(json);
+  return encode_with_id(record, operation);
 }
 
 Result<ResultRecord> decode_result(std::string_view value) {
-  return decode_with(result_in, "scan result", value);
+  return decode_complete<ResultRecord>("scan result", value);
 }
 
 Result<DatabaseRecord> decode_database(std::string_view value) {
-  return decode_with(database_in, "scan database", value);
+  return decode_complete<DatabaseRecord>("scan database", value);
 }
 
 Result<catalog::Stored<ResultRecord>> read_result(catalog::Snapshot& view, const oci::Digest& manifest) {

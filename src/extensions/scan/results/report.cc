@@ -6,9 +6,10 @@
 #include <cctype>
 #include <iterator>
 #include <map>
-#include <nlohmann/json.hpp>
 #include <numeric>
 #include <utility>
+
+#include "base/json_fields.h"
 
 namespace hansa::scan {
 namespace {
@@ -146,25 +147,26 @@ Report merge_reports(const std::vector<const Report*>& reports) {
   return std::move(all).report();
 }
 
+void for_fields(Is<AffectedPackage> auto& package, auto field) {
+  field("name", package.name);
+  field("path", package.path);
+  field("installed", package.installed_version);
+  field("fixed", package.fixed_version);
+}
+
+// Only for writing. Reports are large, so simdjson reads them.
+void for_fields(Is<Finding> auto& finding, auto field) {
+  field("id", finding.id);
+  field("title", finding.title);
+  field("description", finding.description);
+  field("reference", finding.reference);
+  field("packages", finding.packages);
+  const std::string severity(to_string(finding.severity));
+  field("severity", severity);
+}
+
 std::string encode_report(const Report& report) {
-  using nlohmann::json;
-  json findings = json::array();
-  for (const Finding& finding : report.findings) {
-    json packages = json::array();
-    for (const AffectedPackage& package : finding.packages) {
-      packages.push_back({{"name", package.name},
-                          {"path", package.path},
-                          {"installed", package.installed_version},
-                          {"fixed", package.fixed_version}});
-    }
-    findings.push_back({{"id", finding.id},
-                        {"severity", to_string(finding.severity)},
-                        {"title", finding.title},
-                        {"description", finding.description},
-                        {"reference", finding.reference},
-                        {"packages", std::move(packages)}});
-  }
-  return json{{"findings", std::move(findings)}}.dump(-1, ' ', false, json::error_handler_t::replace);
+  return format_json({{"findings", json_of(report.findings)}});
 }
 
 Result<Report> decode_report(std::string_view stored) {

@@ -1,17 +1,17 @@
 #include "extensions/search/api/server_info.h"
 
-#include <nlohmann/json.hpp>
+#include "base/json.h"
 
 namespace hansa::api::search {
 namespace {
 
-nlohmann::json logins_json(const ServerInfo::Logins& logins) {
-  auto json = nlohmann::json::object();
-  if (logins.passwords) json["htpasswd"] = nlohmann::json::object();
+Json logins_json(const ServerInfo::Logins& logins) {
+  auto json = Json::object();
+  if (logins.passwords) json["htpasswd"] = Json::object();
   if (logins.api_keys) json["apikey"] = true;
   if (logins.bearer) json["bearer"] = {{"realm", logins.bearer->realm}, {"service", logins.bearer->service}};
   for (const auto& [key, name] : logins.openid_providers) {
-    nlohmann::json& provider = json["openid"]["providers"][key] = nlohmann::json::object();
+    Json& provider = json["openid"]["providers"][key] = Json::object();
     if (!name.empty()) provider["name"] = name;
   }
   if (logins.anonymous_access) json["allowAnonymousAccess"] = true;
@@ -23,13 +23,13 @@ nlohmann::json logins_json(const ServerInfo::Logins& logins) {
 std::string mgmt_json(const ServerInfo& info) {
   std::string binary_type;
   for (const std::string& extension : info.extensions) binary_type += '-' + extension;
-  nlohmann::json json{{"distSpecVersion", info.spec_version},
-                      {"commit", ""},
-                      {"releaseTag", 'v' + info.version},
-                      {"binaryType", binary_type},
-                      {"http", nlohmann::json::object()}};
+  Json json{{"distSpecVersion", info.spec_version},
+            {"commit", ""},
+            {"releaseTag", 'v' + info.version},
+            {"binaryType", binary_type},
+            {"http", Json::object()}};
   if (info.logins) json["http"]["auth"] = logins_json(*info.logins);
-  return json.dump(-1, ' ', false, nlohmann::json::error_handler_t::replace);
+  return format_json(json);
 }
 
 }  // namespace hansa::api::search

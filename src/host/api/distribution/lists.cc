@@ -1,8 +1,8 @@
 #include <algorithm>
-#include <nlohmann/json.hpp>
 
 #include "base/assert.h"
 #include "base/io/wait.h"
+#include "base/json.h"
 #include "host/api/api.h"
 #include "host/api/distribution/common.h"
 #include "host/api/distribution/handlers.h"
@@ -18,10 +18,6 @@ constexpr std::size_t max_names = 100'000;
 constexpr std::size_t uncounted_bytes = 64 * KiB;
 // The specification recommends responses of at most 4 MiB. A descriptor with annotations has a few hundred bytes.
 constexpr std::size_t max_referrers = registry::max_page;
-
-std::string dump(const nlohmann::json& value) {
-  return value.dump(-1, ' ', false, nlohmann::json::error_handler_t::replace);
-}
 
 struct ListRequest {
   std::size_t limit = max_names;
@@ -122,18 +118,18 @@ ResponseTask list_referrers(Call& call) {
   HANSA_CO_TRY(const auto list, co_await call.services.registry.list_referrers(
                                     call.access, call.repository, subject, std::move(types),
                                     registry::Page{.limit = count, .after = std::move(after)}));
-  nlohmann::json manifests = nlohmann::json::array();
+  Json manifests = Json::array();
   for (const auto& referrer : list.referrers) {
-    nlohmann::json descriptor = {{"mediaType", referrer.descriptor.media_type},
-                                 {"digest", referrer.descriptor.digest.text()},
-                                 {"size", referrer.descriptor.size}};
+    Json descriptor = {{"mediaType", referrer.descriptor.media_type},
+                       {"digest", referrer.descriptor.digest.text()},
+                       {"size", referrer.descriptor.size}};
     if (!referrer.artifact_type.empty()) descriptor["artifactType"] = referrer.artifact_type;
     if (!referrer.annotations.empty()) descriptor["annotations"] = referrer.annotations;
     manifests.push_back(std::move(descriptor));
   }
-  const nlohmann::json body = {
+  const Json body = {
       {"schemaVersion", 2}, {"mediaType", oci::media_type::image_index}, {"manifests", std::move(manifests)}};
-  auto response = json_response(dump(body));
+  auto response = json_response(format_json(body));
   response.headers.set("Content-Type", std::string(oci::media_type::image_index));
   mark_stale(response, list.stale, call.services.metrics);
   if (filtered) response.headers.add("OCI-Filters-Applied", "artifactType");

@@ -1,8 +1,8 @@
 // Status reports and commands of a node on a bucket.
 #include <algorithm>
-#include <nlohmann/json.hpp>
 #include <string_view>
 
+#include "base/json.h"
 #include "catalog/plan/format_plan.h"
 #include "catalog/records/format_record.h"
 #include "cluster/status/status.h"
@@ -11,11 +11,6 @@
 
 namespace hansa::node {
 namespace {
-
-// Operator input and the answers of providers may not be valid UTF-8.
-std::string lenient_json(const nlohmann::json& json) {
-  return json.dump(-1, ' ', false, nlohmann::json::error_handler_t::replace);
-}
 
 Error not_on_a_bucket(std::string_view advice) {
   return make_error(ErrorCode::unsupported, Subject::request,
@@ -34,9 +29,8 @@ void BucketNode::add_status(Status& status) {
 
 void BucketNode::describe_metadata(cluster::StatusInput& input) const {
   const meta::StoreHealth health = store_->health();
-  nlohmann::json json = {{"reachable", health.reachable},     {"applied", health.applied},
-                         {"target", health.target},           {"loading", health.loading},
-                         {"loaded_keys", health.loaded_keys}, {"alarm", health.alarm}};
+  Json json = {{"reachable", health.reachable}, {"applied", health.applied},         {"target", health.target},
+               {"loading", health.loading},     {"loaded_keys", health.loaded_keys}, {"alarm", health.alarm}};
   if (log_store_ != nullptr) {
     const meta::log::LogStatus log = log_store_->status();
     json.update({{"kind", "log"},
@@ -54,7 +48,7 @@ void BucketNode::describe_metadata(cluster::StatusInput& input) const {
                  {"db_size", health.db_size},
                  {"out_of_space", health.out_of_space}});
   }
-  input.metadata = lenient_json(json);
+  input.metadata = format_json(json);
   input.metadata_writable = health.reachable && !health.out_of_space;
   if (!health.reachable) {
     const std::string store = log_store_ != nullptr ? "the commit log at " + ports_.commit_log->location() : "etcd";
@@ -70,7 +64,7 @@ void BucketNode::describe_metadata(cluster::StatusInput& input) const {
 }
 
 void BucketNode::describe_stores(cluster::StatusInput& input) const {
-  nlohmann::json stores = nlohmann::json::array();
+  Json stores = Json::array();
   for (const auto& [name, store] : bucket_options().stores) {
     const std::string location = ports_.stores.at(name)->location("");
     const std::string outage = store.outage ? store.outage() : std::string();
@@ -79,9 +73,9 @@ void BucketNode::describe_stores(cluster::StatusInput& input) const {
     if (name == default_store) input.bucket_writable = false;
     input.also_degraded.push_back("requests to " + location + " fail: " + outage);
   }
-  input.bucket = lenient_json({{"stores", std::move(stores)},
-                               {"cache_bytes", storage_->stats().cache_bytes},
-                               {"cache_limit", bucket_options().storage.cache.max_bytes}});
+  input.bucket = format_json({{"stores", std::move(stores)},
+                              {"cache_bytes", storage_->stats().cache_bytes},
+                              {"cache_limit", bucket_options().storage.cache.max_bytes}});
 }
 
 Result<cluster::StatusInput> BucketNode::collect_status() {
@@ -106,10 +100,10 @@ io::Task<Result<std::string>> BucketNode::member_operation(std::string verb, std
   if (verb == "may-stop") {
     const std::string& which = id.empty() ? input.self : id;
     const cluster::MayStop answer = cluster::may_stop(which, input);
-    co_return lenient_json({{"id", which},
-                            {"name", input.names.of(which)},
-                            {"may_stop", answer.may},
-                            {"reason", input.names.in_text(answer.reason)}});
+    co_return format_json({{"id", which},
+                           {"name", input.names.of(which)},
+                           {"may_stop", answer.may},
+                           {"reason", input.names.in_text(answer.reason)}});
   }
   auto answer = co_await group_->forget(id);
   if (answer) co_return input.names.in_text(*answer);

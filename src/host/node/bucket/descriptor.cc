@@ -2,16 +2,26 @@
 
 #include <algorithm>
 #include <cctype>
-#include <nlohmann/json.hpp>
 #include <set>
 #include <utility>
 #include <vector>
 
 #include "base/io/scope.h"
 #include "base/io/wait.h"
-#include "cluster/json_fields.h"
+#include "base/json_fields.h"
 
 namespace hansa::node {
+
+void for_fields(Is<MetadataLocation> auto& location, auto field) {
+  field("kind", location.kind);
+  field("name", location.name);
+}
+
+void for_fields(Is<Descriptor> auto& descriptor, auto field) {
+  field("cluster", descriptor.cluster);
+  field.required("metadata", descriptor.metadata);
+}
+
 namespace {
 
 constexpr std::uint64_t descriptor_format = 1;
@@ -25,25 +35,18 @@ constexpr std::size_t writers_per_race = 2;
 constexpr std::string_view hansa_directory = "_hansa/";
 
 std::string encode_descriptor(const Descriptor& descriptor) {
-  const nlohmann::json json = {{"format", descriptor_format},
-                               {"cluster", descriptor.cluster},
-                               {"metadata", {{"kind", descriptor.metadata.kind}, {"name", descriptor.metadata.name}}}};
-  return json.dump(1, ' ', false, nlohmann::json::error_handler_t::replace) + "\n";
+  return format_json_file(with_fields({{"format", descriptor_format}}, descriptor));
 }
 
 Result<Descriptor> decode_descriptor(const std::string& text, const std::string& location) {
   const Error damaged = make_error(ErrorCode::corrupt, location + " is damaged; replace it with its copy, which is " +
                                                            "cluster.json in the cluster's directory beside it");
-  const auto json = nlohmann::json::parse(text, nullptr, false);
-  if (!json.is_object()) return damaged;
-  if (cluster::number_in(json, "format").value_or(0) > descriptor_format) {
+  const auto json = parse_json(text);
+  if (json_number(json, "format") > descriptor_format) {
     return make_error(ErrorCode::unsupported, location + " was written by a newer version of Hansa; upgrade this node");
   }
-  const auto metadata = json.find("metadata");
-  if (metadata == json.end() || !metadata->is_object()) return damaged;
-  Descriptor out{.cluster = cluster::text_in(json, "cluster").value_or(""),
-                 .metadata = {.kind = cluster::text_in(*metadata, "kind").value_or(""),
-                              .name = cluster::text_in(*metadata, "name").value_or("")}};
+  Descriptor out;
+  if (!read_fields(json, out, Strictness::lenient)) return damaged;
   const bool valid_id = !out.cluster.empty() && out.cluster.size() <= max_cluster_id_length &&
                         std::ranges::all_of(out.cluster, [](unsigned char c) { return std::isalnum(c) != 0; });
   if (!valid_id) return damaged;

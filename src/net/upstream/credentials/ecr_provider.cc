@@ -3,15 +3,14 @@
 #include <chrono>
 #include <cstdint>
 #include <map>
-#include <nlohmann/json.hpp>
 #include <utility>
 
 #include "base/crypto/base64.h"
+#include "base/json.h"
 #include "net/aws/environment.h"
 #include "net/aws/json_client.h"
 #include "net/aws/target.h"
 #include "net/cloud/credential_cache.h"
-#include "net/cloud/json_fields.h"
 #include "net/cloud/timestamp.h"
 #include "net/upstream/credentials/providers.h"
 
@@ -20,12 +19,12 @@ namespace {
 
 constexpr double max_ecr_lifetime_seconds = 12 * 3600;
 
-Result<cloud::Expiring<Login>> parse_authorization(const nlohmann::json& output, io::WallTime now) {
-  const nlohmann::json& list = cloud::json_member(output, "authorizationData");
-  const nlohmann::json& data = list.is_array() && !list.empty() ? list.front() : list;
-  const std::string pair = crypto::base64_decode(cloud::json_text(data, "authorizationToken")).value_or("");
+Result<cloud::Expiring<Login>> parse_authorization(const Json& output, io::WallTime now) {
+  const Json& list = json_member(output, "authorizationData");
+  const Json& data = list.is_array() && !list.empty() ? list.front() : list;
+  const std::string pair = crypto::base64_decode(json_text(data, "authorizationToken")).value_or("");
   const std::size_t colon = pair.find(':');
-  const nlohmann::json& expires = cloud::json_member(data, "expiresAt");
+  const Json& expires = json_member(data, "expiresAt");
   if (colon == std::string::npos || !expires.is_number()) {
     return make_error(ErrorCode::invalid, "GetAuthorizationToken returned no usable token");
   }
@@ -46,7 +45,7 @@ class EcrRegion {
 
  private:
   io::Task<Result<cloud::Expiring<Login>>> fetch() {
-    HANSA_CO_TRY(const auto output, co_await service_.call("GetAuthorizationToken", nlohmann::json::object(), {}));
+    HANSA_CO_TRY(const auto output, co_await service_.call("GetAuthorizationToken", Json::object(), {}));
     co_return parse_authorization(output, clock_.wall());
   }
 

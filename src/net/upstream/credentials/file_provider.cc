@@ -1,11 +1,10 @@
 #include <chrono>
 #include <map>
-#include <nlohmann/json.hpp>
 #include <utility>
 
+#include "base/json.h"
 #include "base/mutex.h"
 #include "net/cloud/exchange.h"
-#include "net/cloud/json_fields.h"
 #include "net/http/protocol/text.h"
 #include "net/upstream/credentials/providers.h"
 #include "net/upstream/docker_hub.h"
@@ -24,7 +23,7 @@ Result<Logins> parse_logins(const Result<std::string>& text, const std::string& 
   };
   if (!text) return malformed(text.error().message);
   const std::string expected = R"(expected {"HOST": {"username": "...", "password": "..."}})";
-  const nlohmann::json json = cloud::parse_json(*text);
+  const Json json = parse_json(*text);
   if (!json.is_object()) return malformed(expected);
   Logins logins;
   for (const auto& entry : json.items()) {

@@ -3,15 +3,14 @@
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
-#include <nlohmann/json.hpp>
 #include <string_view>
 #include <utility>
 
 #include "base/io/http_retry.h"
 #include "base/io/wait.h"
+#include "base/json.h"
 #include "net/cloud/credential_cache.h"
 #include "net/cloud/exchange.h"
-#include "net/cloud/json_fields.h"
 #include "net/cloud/oauth.h"
 #include "net/cloud/timestamp.h"
 #include "net/jose/sign.h"
@@ -31,20 +30,19 @@ std::string or_default(const std::string& value, std::string_view otherwise) {
 // Blocks.
 Result<std::string> mint_assertion(const cloud::DriverPorts& ports, const OAuth2Settings& settings) {
   HANSA_TRY(const std::string text, cloud::read_credential_file_now(ports.disk, settings.signing_file));
-  const nlohmann::json file = cloud::parse_json(text);
-  const std::string key_file = cloud::json_text(file, "privateKeyFile");
+  const Json file = parse_json(text);
+  const std::string key_file = json_text(file, "privateKeyFile");
   if (key_file.empty()) return make_error(ErrorCode::invalid, "expected a JSON object with the key privateKeyFile");
   HANSA_TRY(const std::string pem, cloud::read_credential_file_now(ports.disk, key_file));
 
   const std::int64_t now = cloud::unix_seconds(ports.clock.wall());
-  const nlohmann::json claims = {{"iss", or_default(cloud::json_text(file, "issuer"), settings.client_id)},
-                                 {"sub", or_default(cloud::json_text(file, "subject"), settings.client_id)},
-                                 {"aud", or_default(cloud::json_text(file, "audience"), settings.token_url)},
-                                 {"iat", now},
-                                 {"exp", now + assertion_seconds},
-                                 {"jti", ports.random.hex(assertion_id_bytes)}};
-  return jose::sign_token(cloud::json_text(file, "algorithm"), pem, cloud::json_text(file, "keyId"),
-                          cloud::format_json(claims));
+  const Json claims = {{"iss", or_default(json_text(file, "issuer"), settings.client_id)},
+                       {"sub", or_default(json_text(file, "subject"), settings.client_id)},
+                       {"aud", or_default(json_text(file, "audience"), settings.token_url)},
+                       {"iat", now},
+                       {"exp", now + assertion_seconds},
+                       {"jti", ports.random.hex(assertion_id_bytes)}};
+  return jose::sign_token(json_text(file, "algorithm"), pem, json_text(file, "keyId"), format_json(claims));
 }
 
 cloud::Query grant_form(const OAuth2Settings& settings, const std::string& assertion, const std::string& secret) {

@@ -3,12 +3,11 @@
 #include <algorithm>
 #include <cstddef>
 #include <cstdint>
-#include <nlohmann/json.hpp>
 #include <utility>
 #include <variant>
 
+#include "base/json.h"
 #include "net/cloud/exchange.h"
-#include "net/cloud/json_fields.h"
 #include "net/http/protocol/text.h"
 
 namespace hansa::upstream::remote {
@@ -19,20 +18,20 @@ constexpr std::ptrdiff_t max_json_values = 1'000'000;
 // RFC 6838, section 4.2. With max_listed_referrers, this bounds the memory of a list.
 constexpr std::size_t max_listed_type_bytes = 255;
 
-Result<nlohmann::json> parse_object(std::string_view body) {
+Result<Json> parse_object(std::string_view body) {
   if (std::ranges::count_if(body, [](char c) { return c == ',' || c == '[' || c == '{'; }) > max_json_values) {
     return make_error(ErrorCode::too_large,
                       "the response has more than " + std::to_string(max_json_values) + " values");
   }
-  nlohmann::json json = cloud::parse_json(body);
+  Json json = parse_json(body);
   if (!json.is_object()) return make_error(ErrorCode::invalid, "the response is not a JSON object");
-  return Result<nlohmann::json>(std::in_place, std::move(json));
+  return Result<Json>(std::in_place, std::move(json));
 }
 
 // The mediaType field is optional in OCI manifests, and Helm omits it.
 Result<std::string> media_type_in(std::string_view body) {
   HANSA_TRY(const auto json, parse_object(body));
-  if (std::string type = cloud::json_text(json, "mediaType"); !type.empty()) return type;
+  if (std::string type = json_text(json, "mediaType"); !type.empty()) return type;
   if (json.contains("manifests")) return std::string(oci::media_type::image_index);
   if (json.contains("config")) return std::string(oci::media_type::image_manifest);
   return make_error(ErrorCode::unsupported, Subject::media_type,
@@ -69,11 +68,11 @@ Result<FetchedManifest> check_manifest(const oci::Reference& reference, const io
 
 Result<std::vector<std::string>> parse_names(std::string_view body, const std::string& member) {
   HANSA_TRY(const auto json, parse_object(body));
-  const nlohmann::json& list = cloud::json_member(json, member);
+  const Json& list = json_member(json, member);
   // Registries that are written in Go send null for an empty list.
   if (!list.is_array() && !list.is_null()) return make_error(ErrorCode::invalid, member + " is not a list");
   std::vector<std::string> names;
-  for (const nlohmann::json& name : list) {
+  for (const Json& name : list) {
     if (name.is_string()) names.push_back(name.get<std::string>());
   }
   return names;
@@ -81,17 +80,17 @@ Result<std::vector<std::string>> parse_names(std::string_view body, const std::s
 
 Result<std::vector<ListedReferrer>> parse_referrers(std::string_view body) {
   HANSA_TRY(const auto json, parse_object(body));
-  const nlohmann::json& list = cloud::json_member(json, "manifests");
+  const Json& list = json_member(json, "manifests");
   if (!list.is_array() && !(list.is_null() && json.contains("schemaVersion"))) {
     return make_error(ErrorCode::invalid, "the list of referrers is not an index");
   }
   std::vector<ListedReferrer> referrers;
-  for (const nlohmann::json& entry : list) {
-    const auto digest = oci::Digest::parse(cloud::json_text(entry, "digest"));
-    const nlohmann::json& size = cloud::json_member(entry, "size");
+  for (const Json& entry : list) {
+    const auto digest = oci::Digest::parse(json_text(entry, "digest"));
+    const Json& size = json_member(entry, "size");
     if (!digest || !size.is_number_unsigned()) continue;
-    std::string media_type = cloud::json_text(entry, "mediaType");
-    std::string artifact_type = cloud::json_text(entry, "artifactType");
+    std::string media_type = json_text(entry, "mediaType");
+    std::string artifact_type = json_text(entry, "artifactType");
     if (std::max(media_type.size(), artifact_type.size()) > max_listed_type_bytes) continue;
     referrers.push_back({.descriptor = {std::move(media_type), *digest, size.get<std::uint64_t>()},
                          .artifact_type = std::move(artifact_type)});
@@ -100,11 +99,10 @@ Result<std::vector<ListedReferrer>> parse_referrers(std::string_view body) {
 }
 
 std::string describe_errors(std::string_view body) {
-  const nlohmann::json json = cloud::parse_json(body);
-  const nlohmann::json& errors = cloud::json_member(json, "errors");
+  const Json json = parse_json(body);
+  const Json& errors = json_member(json, "errors");
   if (!errors.is_array() || errors.empty()) return {};
-  const std::string text =
-      cloud::json_text(errors.front(), "code") + ": " + cloud::json_text(errors.front(), "message");
+  const std::string text = json_text(errors.front(), "code") + ": " + json_text(errors.front(), "message");
   return " (" + cloud::quote_provider(text) + ")";
 }
 

@@ -4,14 +4,13 @@
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
-#include <nlohmann/json.hpp>
 #include <ranges>
 #include <string_view>
 #include <utility>
 
 #include "base/crypto/base64.h"
+#include "base/json.h"
 #include "net/cloud/exchange.h"
-#include "net/cloud/json_fields.h"
 #include "net/http/protocol/text.h"
 
 namespace hansa::upstream::remote {
@@ -87,14 +86,14 @@ io::Task<Result<cloud::Expiring<std::string>>> fetch_token(const Transport& tran
   }
   const auto body = co_await transport.read(answer, max_token_response_bytes);
   if (!body && body.error().code != ErrorCode::too_large) co_return body.error();
-  const nlohmann::json json = cloud::parse_json(body.value_or(""));
-  std::string token = cloud::json_text(json, "token");
-  if (token.empty()) token = cloud::json_text(json, "access_token");
+  const Json json = parse_json(body.value_or(""));
+  std::string token = json_text(json, "token");
+  if (token.empty()) token = json_text(json, "access_token");
   if (token.empty() || !http::is_valid_field("Authorization", token)) {
     co_return make_error(ErrorCode::unavailable, service + " returned no usable token");
   }
   // issued_at is ignored, because it would make the lifetime depend on two clocks.
-  const auto seconds = http::parse_decimal(cloud::json_text(json, "expires_in")).value_or(default_token_seconds);
+  const auto seconds = http::parse_decimal(json_text(json, "expires_in")).value_or(default_token_seconds);
   co_return cloud::Expiring<std::string>{std::move(token),
                                          now + std::chrono::seconds(std::min(seconds, max_token_seconds))};
 }

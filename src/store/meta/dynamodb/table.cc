@@ -7,7 +7,7 @@
 
 #include "base/io/backoff.h"
 #include "base/io/wait.h"
-#include "net/aws/json_text.h"
+#include "base/json.h"
 #include "net/cloud/exchange.h"
 
 namespace hansa::meta::dynamodb {
@@ -20,7 +20,7 @@ constexpr io::Duration max_poll_interval = std::chrono::seconds(2);
 // The table is the same as zot's, so that zot can still be started with the same configuration.
 io::Task<Result<void>> create_table(Client& client, std::string table) {
   constexpr const char* key = "TableKey";
-  nlohmann::json input = {{"TableName", table}, {"BillingMode", "PAY_PER_REQUEST"}};
+  Json input = {{"TableName", table}, {"BillingMode", "PAY_PER_REQUEST"}};
   input["AttributeDefinitions"][0] = {{"AttributeName", key}, {"AttributeType", "S"}};
   input["KeySchema"][0] = {{"AttributeName", key}, {"KeyType", "HASH"}};
   auto created = co_await client.call("CreateTable", std::move(input));
@@ -30,10 +30,10 @@ io::Task<Result<void>> create_table(Client& client, std::string table) {
 
 // Returns the name of the partition key, or nullopt while the table is being created.
 io::Task<Result<std::optional<std::string>>> inspect_table(Client& client, std::string name) {
-  nlohmann::json input = {{"TableName", name}};
+  Json input = {{"TableName", name}};
   HANSA_CO_TRY(const auto output, co_await client.call("DescribeTable", std::move(input)));
-  const auto& table = aws::json_member(output, "Table");
-  const std::string status = aws::json_text(table, "TableStatus");
+  const auto& table = json_member(output, "Table");
+  const std::string status = json_string(table, "TableStatus");
   if (status == "CREATING") co_return std::nullopt;
   if (status != "ACTIVE" && status != "UPDATING") {
     co_return make_error(ErrorCode::invalid,
@@ -62,17 +62,17 @@ io::Task<Result<std::string>> await_table(Client& client, std::string name, Miss
 
 }  // namespace
 
-Result<std::string> partition_key_of(const nlohmann::json& table) {
-  if (!aws::json_member(table, "Replicas").empty() || !aws::json_text(table, "GlobalTableVersion").empty()) {
+Result<std::string> partition_key_of(const Json& table) {
+  if (!json_member(table, "Replicas").empty() || !json_string(table, "GlobalTableVersion").empty()) {
     return make_error(ErrorCode::invalid,
                       "it is a global table, in which two regions can both accept a write of the same log entry; use a "
                       "table without replicas");
   }
-  const auto& schema = aws::json_member(table, "KeySchema");
-  const std::string key = schema.is_array() && schema.size() == 1 ? aws::json_text(schema[0], "AttributeName") : "";
-  for (const auto& attribute : aws::json_member(table, "AttributeDefinitions")) {
-    if (!key.empty() && key != value_attribute && aws::json_text(attribute, "AttributeName") == key &&
-        aws::json_text(attribute, "AttributeType") == "S") {
+  const auto& schema = json_member(table, "KeySchema");
+  const std::string key = schema.is_array() && schema.size() == 1 ? json_string(schema[0], "AttributeName") : "";
+  for (const auto& attribute : json_member(table, "AttributeDefinitions")) {
+    if (!key.empty() && key != value_attribute && json_string(attribute, "AttributeName") == key &&
+        json_string(attribute, "AttributeType") == "S") {
       return key;
     }
   }

@@ -5,8 +5,8 @@
 
 #include "base/crypto/base64.h"
 #include "base/io/wait.h"
+#include "base/json.h"
 #include "base/mutex.h"
-#include "net/aws/json_text.h"
 #include "store/meta/dynamodb/client.h"
 #include "store/meta/dynamodb/table.h"
 
@@ -25,11 +25,11 @@ class TableLog final : public log::CommitLog {
 
   io::Task<Result<std::optional<std::string>>> get(log::ItemName name) override {
     HANSA_CO_TRY(const std::string attribute, co_await key_attribute());
-    nlohmann::json input = {{"TableName", settings_.table}, {"Key", key_of(attribute, name)}, {"ConsistentRead", true}};
+    Json input = {{"TableName", settings_.table}, {"Key", key_of(attribute, name)}, {"ConsistentRead", true}};
     auto output = co_await client_->call("GetItem", std::move(input));
     if (!output) co_return table_error(std::move(output).error(), settings_);
     if (!output->contains("Item")) co_return std::nullopt;
-    const auto& encoded = aws::json_member(aws::json_member(output->at("Item"), value_attribute), "B");
+    const auto& encoded = json_member(json_member(output->at("Item"), value_attribute), "B");
     auto value = encoded.is_string() ? crypto::base64_decode(encoded.get_ref<const std::string&>()) : std::nullopt;
     if (!value) {
       co_return make_error(ErrorCode::corrupt, location() + to_string(name) + " has no binary attribute " +
@@ -40,9 +40,9 @@ class TableLog final : public log::CommitLog {
 
   io::Task<Result<void>> create(log::ItemName name, io::SharedBytes value) override {
     HANSA_CO_TRY(const std::string attribute, co_await key_attribute());
-    nlohmann::json input = {{"TableName", settings_.table},
-                            {"Item", key_of(attribute, name)},
-                            {"ConditionExpression", "attribute_not_exists(#key)"}};
+    Json input = {{"TableName", settings_.table},
+                  {"Item", key_of(attribute, name)},
+                  {"ConditionExpression", "attribute_not_exists(#key)"}};
     input["ExpressionAttributeNames"]["#key"] = attribute;
     input["Item"][value_attribute]["B"] = crypto::base64_encode(*value);
     auto output = co_await client_->call_once("PutItem", std::move(input));
@@ -53,7 +53,7 @@ class TableLog final : public log::CommitLog {
 
   io::Task<Result<void>> remove(log::ItemName name) override {
     HANSA_CO_TRY(const std::string attribute, co_await key_attribute());
-    nlohmann::json input = {{"TableName", settings_.table}, {"Key", key_of(attribute, name)}};
+    Json input = {{"TableName", settings_.table}, {"Key", key_of(attribute, name)}};
     auto output = co_await client_->call("DeleteItem", std::move(input));
     if (!output) co_return table_error(std::move(output).error(), settings_);
     co_return Result<void>{};
@@ -71,8 +71,8 @@ class TableLog final : public log::CommitLog {
     co_return found;
   }
 
-  nlohmann::json key_of(const std::string& attribute, log::ItemName name) const {
-    nlohmann::json key;
+  Json key_of(const std::string& attribute, log::ItemName name) const {
+    Json key;
     key[attribute]["S"] = prefix_ + to_string(name);
     return key;
   }

@@ -1,11 +1,10 @@
 #include "store/object_store/gcs/api.h"
 
 #include <algorithm>
-#include <nlohmann/json.hpp>
 #include <utility>
 
 #include "base/io/http_retry.h"
-#include "net/cloud/json_fields.h"
+#include "base/json.h"
 #include "net/http/protocol/text.h"
 #include "store/object_store/http_ranges.h"
 
@@ -42,19 +41,19 @@ Error foreign_response(const std::string& location, const std::string& section) 
                     location + ": the response is not one of Cloud Storage; check " + section + ".endpoint");
 }
 
-std::optional<ObjectInfo> parse_object(const nlohmann::json& json) {
+std::optional<ObjectInfo> parse_object(const Json& json) {
   // Emulators omit a size of 0.
-  const auto size = http::parse_decimal(json.contains("size") ? cloud::json_text(json, "size") : "0");
-  ObjectInfo info{cloud::json_text(json, "name"), size.value_or(0), cloud::json_text(json, "generation")};
+  const auto size = http::parse_decimal(json.contains("size") ? json_text(json, "size") : "0");
+  ObjectInfo info{json_text(json, "name"), size.value_or(0), json_text(json, "generation")};
   if (!size || info.key.empty() || info.version.empty()) return std::nullopt;
   return info;
 }
 
 std::optional<Page<ObjectInfo>> parse_listing(const std::string& body) {
-  const nlohmann::json json = cloud::parse_json(body);
-  if (cloud::json_text(json, "kind") != "storage#objects") return std::nullopt;
-  Page<ObjectInfo> page{{}, cloud::json_text(json, "nextPageToken")};
-  for (const nlohmann::json& item : cloud::json_member(json, "items")) {
+  const Json json = parse_json(body);
+  if (json_text(json, "kind") != "storage#objects") return std::nullopt;
+  Page<ObjectInfo> page{{}, json_text(json, "nextPageToken")};
+  for (const Json& item : json_member(json, "items")) {
     auto info = parse_object(item);
     if (!info) return std::nullopt;
     page.items.push_back(std::move(*info));
@@ -64,7 +63,7 @@ std::optional<Page<ObjectInfo>> parse_listing(const std::string& body) {
 
 // Downloads report errors as plain text, and all other requests as JSON.
 std::string provider_message(const std::string& body) {
-  const std::string message = cloud::json_text(cloud::json_member(cloud::parse_json(body), "error"), "message");
+  const std::string message = json_text(json_member(parse_json(body), "error"), "message");
   return cloud::quote_provider(message.empty() ? body : message);
 }
 
@@ -165,10 +164,10 @@ std::string Api::advice(ErrorCode code) const {
 }
 
 io::Task<Result<void>> Api::insert(std::string name, io::SharedBytes body, bool create_only) {
-  const nlohmann::json metadata = {{"name", name}, {"md5Hash", co_await cloud::content_md5(body)}};
+  const Json metadata = {{"name", name}, {"md5Hash", co_await cloud::content_md5(body)}};
   const std::string boundary = ports_.random.hex(boundary_bytes);
   const std::string before = "--" + boundary + "\r\nContent-Type: application/json; charset=UTF-8\r\n\r\n" +
-                             cloud::format_json(metadata) + "\r\n--" + boundary + "\r\nContent-Type: " + content_type +
+                             format_json(metadata) + "\r\n--" + boundary + "\r\nContent-Type: " + content_type +
                              "\r\n\r\n";
   const Call call{.method = "POST",
                   .name = name,
@@ -179,7 +178,7 @@ io::Task<Result<void>> Api::insert(std::string name, io::SharedBytes body, bool 
                   .reads_object = false};
   auto request = create_only ? fetch_once(call) : fetch(call);
   HANSA_CO_TRY(const std::string answer, co_await std::move(request));
-  const auto stored = parse_object(cloud::parse_json(answer));
+  const auto stored = parse_object(parse_json(answer));
   if (!stored || stored->size != body->size()) co_return foreign_response(location(name), connection_.section);
   co_return Result<void>{};
 }
@@ -200,7 +199,7 @@ io::Task<Result<ObjectBody>> Api::download(std::string name, std::optional<ByteR
 
 io::Task<Result<ObjectInfo>> Api::describe(std::string name) {
   HANSA_CO_TRY(const std::string body, co_await fetch({.name = name, .target = object_target(name)}));
-  auto info = parse_object(cloud::parse_json(body));
+  auto info = parse_object(parse_json(body));
   if (!info) co_return foreign_response(location(name), connection_.section);
   co_return std::move(*info);
 }
@@ -221,15 +220,15 @@ io::Task<Result<Page<ObjectInfo>>> Api::list(std::string prefix, std::string tok
 }
 
 io::Task<Result<void>> Api::compose(std::string name, std::vector<std::string> sources) {
-  nlohmann::json request = {{"destination", {{"contentType", content_type}}}};
+  Json request = {{"destination", {{"contentType", content_type}}}};
   for (const std::string& source : sources) request["sourceObjects"].push_back({{"name", source}});
   Call call{.method = "POST",
             .name = name,
             .target = object_target(name) + "/compose",
             .headers = {{"Content-Type", "application/json"}},
-            .body = {io::share_bytes(cloud::format_json(request))}};
+            .body = {io::share_bytes(format_json(request))}};
   HANSA_CO_TRY(const std::string answer, co_await fetch(std::move(call)));
-  if (!parse_object(cloud::parse_json(answer))) co_return foreign_response(location(name), connection_.section);
+  if (!parse_object(parse_json(answer))) co_return foreign_response(location(name), connection_.section);
   co_return Result<void>{};
 }
 

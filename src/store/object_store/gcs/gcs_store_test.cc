@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "base/crypto/base64.h"
-#include "net/cloud/json_fields.h"
+#include "base/json.h"
 #include "net/cloud/testing/driver_fixture.h"
 #include "net/cloud/timestamp.h"
 #include "net/gcp/signing.h"
@@ -177,8 +177,8 @@ TEST_F(GcsCredentialsTest, AKeyFileIsExchangedForATokenThatIsReusedAndRenewed) {
   const std::size_t last = jwt.rfind('.');
   EXPECT_TRUE(is_signed(jwt.substr(0, last), decode_base64url(jwt.substr(last + 1))));
   const json claims = json::parse(decode_base64url(jwt.substr(first + 1, last - first - 1)));
-  EXPECT_EQ(cloud::json_text(claims, "iss"), "sa@project.test");
-  EXPECT_EQ(cloud::json_text(claims, "aud"), seen[0].url);
+  EXPECT_EQ(json_text(claims, "iss"), "sa@project.test");
+  EXPECT_EQ(json_text(claims, "aud"), seen[0].url);
   EXPECT_EQ(seen[1].url, "https://storage.googleapis.com/storage/v1/b/images/o/zot%2Fkey");
   EXPECT_EQ(seen[1].header("Authorization"), "Bearer first");
 
