@@ -8,7 +8,7 @@
 
 namespace hansa::catalog {
 
-// This is a valid repository name, because earlier versions parse every name in the catalog.
+// This is a valid repository name, because readers parse every name in the catalog.
 inline constexpr std::string_view internal_repository_name = "hansa__internal";
 
 inline bool is_internal(std::string_view repository) {

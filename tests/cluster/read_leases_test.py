@@ -1,5 +1,4 @@
 """Tests read leases on real processes, on etcd and on a bucket. The simulator covers their races."""
-import base64
 import json
 
 import pytest
@@ -107,7 +106,7 @@ class WarmPull(bt.TestCase):
 
 @pytest.mark.slow
 class Conditions(ct.TestCase):
-    def test_leases_need_the_setting_and_format_2(self):
+    def test_leases_need_the_setting(self):
         cluster = self.cluster(kind=ct.DisposableCluster, nodes=1, extra={'cluster': {'readLease': 0, 'stopDelay': '0s'}})
         node, client = cluster.nodes[0], ct.Node(cluster.urls[0], 30.0)
         digest, _ = client.push_image(REPOSITORY, 'v1')
@@ -115,14 +114,10 @@ class Conditions(ct.TestCase):
 
         client.close()
         cluster.terminate(1)
-        self.return_to_format_1(cluster)
         config = json.loads(node.config.read_text())
         del config['cluster']['readLease']
         node.config.write_text(json.dumps(config))
         cluster.start(1)
-        self.assert_a_barrier_for_every_read(client, digest)
-
-        self.assertIn('raised the format', cluster.hansa('cluster', 'raise-format', node.config).stdout)
         cluster.wait_leases()
 
     def assert_a_barrier_for_every_read(self, client, digest):
@@ -133,11 +128,3 @@ class Conditions(ct.TestCase):
         after = client.metrics()
         self.assertGreaterEqual(after['hansa_metadata_barriers_total'] - before, reads)
         self.assertEqual((client.leased_reads(), after['hansa_read_lease_readers']), (0, 0))
-
-    def return_to_format_1(self, cluster):
-        """Deletes the format record in a commit like a member's, which leaves the registry of an earlier version."""
-        def encoded(data):
-            return base64.b64encode(data).decode()
-        cluster.etcd_any('/v3/kv/txn', {'success': [
-            {'request_delete_range': {'key': encoded(ct.PREFIX + b'format')}},
-            {'request_put': {'key': encoded(ct.HEAD_KEY), 'value': encoded(b'{"op":"test","n":1}')}}]})

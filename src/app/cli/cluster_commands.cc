@@ -88,10 +88,9 @@ void print_rows(const std::vector<std::vector<std::string>>& rows) {
   }
 }
 
-// Returns "healthy", "degraded" or "down". A server of an earlier version does not report it.
+// Returns "healthy", "degraded" or "down".
 std::string health_text(const Json& status) {
-  const bool problems = !status.value("degraded", Json::array()).empty();
-  return status.value("health", problems ? "degraded" : "healthy");
+  return status.value("health", "down");
 }
 
 std::string member_name(const Json& status, const std::string& id) {
@@ -170,10 +169,10 @@ void print_storing_members(const Json& status) {
   print_rows(shares);
 }
 
-// Prints how far an upgrade has come. A server of an earlier version reports no format.
+// Prints how far an upgrade has come.
 void print_format(const Json& status) {
   const auto members = status.value("members", Json::array());
-  if (!status.contains("format") || members.empty()) return;
+  if (members.empty()) return;
   std::vector<int> supported;
   for (const auto& member : members) supported.push_back(member.value("format", 0));
   const auto [lowest, highest] = std::ranges::minmax(supported);

@@ -7,7 +7,7 @@
 
 namespace hansa::cli {
 
-// Both functions take the status document (cluster/status/status.h), which may come from an earlier version.
+// Both functions take the status document (cluster/status/status.h).
 
 // Returns the lines that state the number of replicas and the progress of rebalancing.
 std::vector<std::string> placement_lines(const nlohmann::json& status);

@@ -32,8 +32,7 @@ io::Task<void> echo_at(peer::HttpPeers& peers, std::string address, io::NodeId n
   io::PeerRequest request{.verb = "address.echo", .arguments = "{}", .body = nullptr};
   const auto answer =
       co_await io::with_deadline(echo_timeout, peers.call_at(std::move(address), std::move(node), std::move(request)));
-  // An older version lacks the verb, but only the called node can say so.
-  if (answer || answer.error().code == ErrorCode::unsupported) co_return;
+  if (answer) co_return;
   *error = answer.error().code == ErrorCode::timeout ? "no response in time" : answer.error().message;
 }
 
@@ -137,8 +136,7 @@ io::Task<Result<bool>> AddressCheck::examine_until_decided() {
 // The registration repeats this comparison atomically. Here it protects the local etcd and gives a prompt answer.
 io::Task<std::optional<AddressCheck::Objection>> AddressCheck::find_duplicate(const Roster& roster) {
   for (const auto& member : roster.others) {
-    const auto distinct =
-        catalog::check_distinct(catalog::addresses_to_claim(query_.addresses, roster.own), member.id, member.addresses);
+    const auto distinct = catalog::check_distinct(query_.addresses, member.id, member.addresses);
     if (distinct || !member.alive) continue;
     std::string error;
     co_await echo_at(ports_.peers, member.addresses.peer, io::NodeId(member.id), &error);
@@ -178,14 +176,13 @@ io::Task<void> AddressCheck::ask(RosterMember member, Answers* answers) {
       .verb = "address.probe", .arguments = format_json(Json::object({{"addresses", addresses}})), .body = nullptr};
   auto call = ports_.peers.call_at(member.addresses.peer, io::NodeId(member.id), std::move(request));
   const auto answer = co_await io::with_deadline(probe_timeout, std::move(call));
-  if (!answer && answer.error().code != ErrorCode::unsupported) {
+  if (!answer) {
     if (!member.alive) co_return;
     answers->unanswered = "this node cannot reach " + member_and_address(member) + ": " + answer.error().message +
                           "; check that member's cluster.node.peer and the firewall";
     co_return;
   }
-  // An older version cannot probe, so its response is the only evidence that it can give.
-  const auto errors = answer ? strings_in(answer->result, "errors") : std::vector<std::string>();
+  const auto errors = strings_in(answer->result, "errors");
   for (std::size_t i = 0; i < std::min(errors.size(), targets_.size()); ++i) {
     if (errors[i].empty()) continue;
     answers->failure = member_and_address(member) + " cannot reach this node at " + targets_[i].address + " (" +

@@ -51,7 +51,6 @@ io::Task<Result<Roster>> read_roster_at(const RosterQuery& query, meta::etcd::Ch
     if (record.state == catalog::NodeState::gone) continue;
     const std::string id = entry.key.substr(node_prefix.size());
     if (id == query.node) {
-      roster.own = record.addresses;
       roster.unchanged = record.addresses == query.addresses;
       continue;
     }

@@ -19,7 +19,6 @@ struct RosterMember {
 
 struct Roster {
   std::vector<RosterMember> others;  // The other members that have not left.
-  catalog::NodeAddresses own;        // The addresses with which this node last started. Empty for a new node.
   // Whether this node is a member already and the cluster knows it by its configured addresses, including etcd's.
   bool unchanged = false;
 };

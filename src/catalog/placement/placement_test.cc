@@ -9,7 +9,6 @@
 #include <string>
 #include <vector>
 
-#include "catalog/plan/format_plan.h"
 #include "catalog/plan/member_plan.h"
 #include "catalog/plan/placement_plan.h"
 #include "catalog/testing/fixture.h"
@@ -126,14 +125,13 @@ TEST(PlacementTest, ProblemsNameWhatIsLacking) {
   EXPECT_TRUE(problem(2, {{"a"}, {"b"}, {}}).contains("member m2 has no zone"));
 }
 
-// Starts with member n1, which has no zone, in a registry of the first format.
+// Starts with member n1, which has no zone.
 class PlacedLayouts : public ::testing::Test {
  protected:
   void SetUp() override { start("n1", ""); }
 
   void start(const std::string& id, const std::string& zone) {
     NodeRecord record = fixture.node_record();
-    record.format = scale_out_format;
     record.attributes.zone = zone;
     fixture.must([=](const Planning& p) { return plan_node_start(p, id, record); });
   }
@@ -154,7 +152,6 @@ class PlacedLayouts : public ::testing::Test {
   }
   // Forms a cluster in which member n<i> has the i-th zone.
   void form(std::uint64_t replicas, const std::vector<std::string>& zones) {
-    fixture.must([](const Planning& p) { return plan_raise_format(p, scale_out_format); });
     fixture.must(setting(replicas, TooFewMembers::accept));
     stop("n1");
     for (std::size_t i = 0; i < zones.size(); ++i) start("n" + std::to_string(i + 1), zones[i]);
@@ -169,13 +166,6 @@ class PlacedLayouts : public ::testing::Test {
 
   testing::Fixture fixture;
 };
-
-TEST_F(PlacedLayouts, FirstFormatHasNeitherReplicasNorZones) {
-  EXPECT_EQ(fixture.refusal(setting(2, TooFewMembers::accept)), ErrorCode::precondition);
-  start("n2", "a");
-  EXPECT_EQ(change(), (Ids{"n1", "n2"}));
-  EXPECT_TRUE(layout().attributes.empty());
-}
 
 TEST_F(PlacedLayouts, NumberOfReplicasMustBePossible) {
   form(2, {"", "", ""});

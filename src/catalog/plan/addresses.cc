@@ -29,11 +29,6 @@ bool is_same_address(std::string_view a, std::string_view b) {
   return !a.empty() && canonical_address(a) == canonical_address(b);
 }
 
-NodeAddresses addresses_to_claim(NodeAddresses configured, const NodeAddresses& previous) {
-  if (is_same_address(configured.client, previous.client)) configured.client.clear();
-  return configured;
-}
-
 Result<void> check_distinct(const NodeAddresses& own, std::string_view id, const NodeAddresses& other) {
   if (is_same_address(own.client, other.client)) return address_taken("cluster.node.url", own.client, id);
   if (is_same_address(own.peer, other.peer)) return address_taken("cluster.node.peer", own.peer, id);

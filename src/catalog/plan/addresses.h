@@ -20,8 +20,4 @@ bool is_same_address(std::string_view a, std::string_view b);
 // Fails with ErrorCode::conflict and advice for the operator if `own` shares an address with the live member `id`.
 Result<void> check_distinct(const NodeAddresses& own, std::string_view id, const NodeAddresses& other);
 
-// Returns the addresses that a starting node may not share with a live member. A client URL that the node already had
-// is omitted, because members of earlier versions could share one and must still be able to restart.
-NodeAddresses addresses_to_claim(NodeAddresses configured, const NodeAddresses& previous);
-
 }  // namespace hansa::catalog

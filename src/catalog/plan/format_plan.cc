@@ -34,7 +34,7 @@ Result<void> require_format(const Planning& planning, const NodeRecord& node, Dr
 }
 
 void put_initial_format(const Planning& planning, std::uint32_t format, Draft& draft) {
-  if (format != first_format) put_format(planning, format, 0, draft);
+  put_format(planning, format, 0, draft);
 }
 
 Result<Plan> plan_raise_format(const Planning& planning, std::uint32_t format) {

@@ -11,7 +11,7 @@ namespace hansa::catalog {
 
 class Draft;
 
-// Returns the registry's format. It is first_format until it has been raised.
+// Returns the registry's format. It is first_format until the registry has been created.
 Result<std::uint32_t> format_of(Snapshot& view);
 
 // Fails as check_format() does if `node` lacks the registry's format. Otherwise makes the commit fail if the format is

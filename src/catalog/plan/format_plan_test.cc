@@ -17,10 +17,10 @@ namespace {
 using ::testing::HasSubstr;
 using ::testing::Not;
 
-// Starts with member n1, which supports format 2.
+// Starts with member n1, which supports format 3.
 class Formats : public ::testing::Test {
  protected:
-  Formats() { fixture.must(starting("n1", 2)); }
+  Formats() { fixture.must(starting("n1", 3)); }
 
   static NodeRecord supporting(const std::string& id, std::uint32_t format) {
     NodeRecord record;
@@ -56,58 +56,58 @@ class Formats : public ::testing::Test {
 };
 
 TEST_F(Formats, RaiseWaitsForAMemberThatIsDown) {
-  fixture.must(starting("n2", 1));
-  stop("n2");
-  const auto refused = fixture.submit(raising(2));
-  ASSERT_FALSE(refused);
-  EXPECT_THAT(refused.error().message, HasSubstr("n2 (version v1)"));
-  EXPECT_THAT(refused.error().message, Not(HasSubstr("n1")));
   fixture.must(starting("n2", 2));
-  EXPECT_EQ(format(), 1U) << "an upgrade alone raises nothing";
-  fixture.must(raising(2));
-  EXPECT_EQ(format(), 2U);
+  stop("n2");
+  const auto refused = fixture.submit(raising(3));
+  ASSERT_FALSE(refused);
+  EXPECT_THAT(refused.error().message, HasSubstr("n2 (version v2)"));
+  EXPECT_THAT(refused.error().message, Not(HasSubstr("n1")));
+  fixture.must(starting("n2", 3));
+  EXPECT_EQ(format(), 2U) << "an upgrade alone raises nothing";
+  fixture.must(raising(3));
+  EXPECT_EQ(format(), 3U);
 }
 
 TEST_F(Formats, RaiseIgnoresAForgottenMember) {
-  fixture.must(starting("n2", 1));
+  fixture.must(starting("n2", 2));
   stop("n2");
   fixture.must([](const Planning& p) { return plan_forget(p, "n2"); });
-  fixture.must(raising(2));
-  EXPECT_EQ(fixture.refusal(starting("n2", 1)), ErrorCode::unsupported);
+  fixture.must(raising(3));
+  EXPECT_EQ(fixture.refusal(starting("n2", 2)), ErrorCode::unsupported);
 }
 
 TEST_F(Formats, RollBackWithdrawsTheSupport) {
   stop("n1");
-  fixture.must(starting("n1", 1));
-  EXPECT_EQ(fixture.refusal(raising(2)), ErrorCode::precondition);
+  fixture.must(starting("n1", 2));
+  EXPECT_EQ(fixture.refusal(raising(3)), ErrorCode::precondition);
 }
 
 TEST_F(Formats, FormatIsNeverLowered) {
-  fixture.must(raising(2));
-  EXPECT_FALSE(fixture.submit(raising(1)).value().changed);
-  EXPECT_EQ(format(), 2U);
+  fixture.must(raising(3));
+  EXPECT_FALSE(fixture.submit(raising(2)).value().changed);
+  EXPECT_EQ(format(), 3U);
 }
 
 TEST_F(Formats, OlderNodeLosesAgainstAnEarlierRaise) {
-  const Plan on_disk = planned(starting("n2", 1));
-  const Plan on_bucket = planned(registering("n2", 1));
-  fixture.must(raising(2));
+  const Plan on_disk = planned(starting("n2", 2));
+  const Plan on_bucket = planned(registering("n2", 2));
+  fixture.must(raising(3));
   EXPECT_TRUE(fixture.conflicts(on_disk));
   EXPECT_TRUE(fixture.conflicts(on_bucket));
-  EXPECT_EQ(fixture.refusal(starting("n2", 1)), ErrorCode::unsupported);
-  EXPECT_EQ(fixture.refusal(registering("n2", 1)), ErrorCode::unsupported);
+  EXPECT_EQ(fixture.refusal(starting("n2", 2)), ErrorCode::unsupported);
+  EXPECT_EQ(fixture.refusal(registering("n2", 2)), ErrorCode::unsupported);
 }
 
 TEST_F(Formats, RaiseLosesAgainstAnEarlierRollBack) {
   stop("n1");
-  const Plan raise = planned(raising(2));
-  fixture.must(starting("n1", 1));
+  const Plan raise = planned(raising(3));
+  fixture.must(starting("n1", 2));
   EXPECT_TRUE(fixture.conflicts(raise));
 }
 
 TEST_F(Formats, RaiseLosesAgainstAnEarlierStatelessNode) {
-  const Plan raise = planned(raising(2));
-  fixture.must(registering("n2", 1));
+  const Plan raise = planned(raising(3));
+  fixture.must(registering("n2", 2));
   EXPECT_TRUE(fixture.conflicts(raise));
 }
 

@@ -162,13 +162,6 @@ TEST_F(Members, AddressOfALiveMemberIsRefused) {
   EXPECT_EQ(fixture.refusal(starting("n2", first)), ErrorCode::conflict) << "its replacement is running";
 }
 
-TEST(MemberAddresses, RestartMayKeepASharedClientUrlButNotASharedPeerAddress) {
-  const NodeAddresses own{"https://balancer", "n2:5001"};
-  EXPECT_TRUE(check_distinct(addresses_to_claim(own, own), "n3", {own.client, "n3:5001"}));
-  EXPECT_FALSE(check_distinct(addresses_to_claim(own, {}), "n3", {own.client, "n3:5001"}));
-  EXPECT_FALSE(check_distinct(addresses_to_claim(own, own), "n3", own));
-}
-
 TEST_F(Members, LiveMemberLeavesOnlyWithItsConsentToThisDrain) {
   drain_third();
   EXPECT_TRUE(changes());
@@ -346,15 +339,6 @@ TEST_F(Members, ReferencedSinceIsRevisionOfFirstReference) {
     seen += page->digests.size();
   }
   EXPECT_EQ(seen, 2U);
-}
-
-TEST(MemberRecords, DecodesLegacyAddressList) {
-  const auto old = decode_node(R"({"f":1,"op":"o","disk":"d","boot":"b","addresses":["http://a:1"],"role":"store"})");
-  ASSERT_TRUE(old);
-  EXPECT_EQ(old->addresses.client, "http://a:1");
-  EXPECT_EQ(old->addresses.peer, "");
-  const auto again = decode_node(encode(*old));
-  EXPECT_EQ(again->addresses, old->addresses);
 }
 
 TEST(MemberRecords, UnknownRoleAndStateAreWrittenBackUnchanged) {

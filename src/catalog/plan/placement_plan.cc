@@ -4,7 +4,6 @@
 #include <utility>
 
 #include "catalog/placement/placement.h"
-#include "catalog/plan/format_plan.h"
 #include "catalog/plan/member_plan.h"
 #include "catalog/plan/plan_parts.h"
 
@@ -26,22 +25,17 @@ Result<void> check_enough_members(const Planning& planning, const ClusterLayout&
 
 }  // namespace
 
-Result<void> check_replicas(std::uint64_t replicas, std::uint32_t format) {
+Result<void> check_replicas(std::uint64_t replicas) {
   if (replicas == all_replicas) return {};
   if (replicas < durable_copies || replicas > max_replicas) {
     return make_error(ErrorCode::invalid, "the number of replicas must be `all` or between 2 and " +
                                               std::to_string(max_replicas) + ", not " + std::to_string(replicas));
   }
-  // An older version would take a member with a share of the blobs for one with all of them.
-  if (format >= scale_out_format) return {};
-  return make_error(ErrorCode::precondition, "a number of replicas needs format " + std::to_string(scale_out_format) +
-                                                 ", but this registry has format " + std::to_string(format) +
-                                                 "; upgrade all members and run `hansa cluster raise-format`");
+  return {};
 }
 
 Result<Plan> plan_set_replicas(const Planning& planning, std::uint64_t replicas, TooFewMembers too_few) {
-  HANSA_TRY(const std::uint32_t format, format_of(planning.view));
-  HANSA_CHECK(check_replicas(replicas, format));
+  HANSA_CHECK(check_replicas(replicas));
   HANSA_TRY(const auto layout, require_layout(planning));
   if (layout.record.replicas == replicas) return Plan{};
   if (too_few == TooFewMembers::refuse) HANSA_CHECK(check_enough_members(planning, layout.record, replicas));
@@ -67,8 +61,6 @@ Result<ClusterLayout> next_layout(const Planning& planning, const ClusterLayout&
   if (reassigns) next.assigned_since = next.number;
   next.planned_at = reassigns ? planning.view.revision() : 0;
   next.attributes.clear();
-  HANSA_TRY(const std::uint32_t format, format_of(planning.view));
-  if (format < scale_out_format) return next;
   for (const std::string& id : next.members) {
     HANSA_TRY(const auto node, planning.view.node(id));
     if (node && node->record.attributes != MemberAttributes{}) next.attributes[id] = node->record.attributes;

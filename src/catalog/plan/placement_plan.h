@@ -16,17 +16,16 @@ enum class TooFewMembers : std::uint8_t {
   accept,  // Every member stores every blob until enough have joined, and placement_problems() says so.
 };
 
-// Fails with ErrorCode::invalid if `replicas` is 1, because a push needs two (P1), or exceeds max_replicas. Fails with
-// ErrorCode::precondition if it is a number and `format` is older than scale_out_format.
-Result<void> check_replicas(std::uint64_t replicas, std::uint32_t format);
+// Fails with ErrorCode::invalid if `replicas` is 1, because a push needs two (P1), or exceeds max_replicas.
+Result<void> check_replicas(std::uint64_t replicas);
 
 // Sets the number of replicas of each blob, or `all_replicas`. The plan is empty if that changes nothing. Fails as
 // check_replicas() does, and with ErrorCode::precondition for too few members.
 Result<Plan> plan_set_replicas(const Planning& planning, std::uint64_t replicas,
                                TooFewMembers too_few = TooFewMembers::refuse);
 
-// Returns the layout that follows `layout` with these members and replicas. From scale_out_format on, it has the zones
-// and weights that the members have registered.
+// Returns the layout that follows `layout` with these members and replicas. It has the zones and weights that
+// the members have registered.
 Result<ClusterLayout> next_layout(const Planning& planning, const ClusterLayout& layout,
                                   std::vector<std::string> members, std::uint64_t replicas);
 

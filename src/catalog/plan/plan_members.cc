@@ -51,7 +51,7 @@ Result<Plan> plan_bootstrap(const Planning& planning, std::string_view id, const
   HANSA_TRY(const auto self, planning.view.node(id));
   if (tick || layout || self)
     return make_error(ErrorCode::exists, "the catalog is already bootstrapped; join the cluster instead");
-  HANSA_CHECK(check_replicas(replicas, node.format));
+  HANSA_CHECK(check_replicas(replicas));
   TickRecord first;
   first.operation = planning.operation;
   first.number = 1;
@@ -99,8 +99,7 @@ Result<Plan> plan_node_start(const Planning& planning, std::string_view id, cons
   Draft draft(planning.operation);
   HANSA_CHECK(require_format(planning, node, draft));
   draft.same(keys::node(id), before ? before->mod : 0).put(keys::node(id), encode(record));
-  const NodeAddresses previous = before ? before->record.addresses : NodeAddresses{};
-  HANSA_CHECK(claim_addresses(planning, id, addresses_to_claim(node.addresses, previous), draft));
+  HANSA_CHECK(claim_addresses(planning, id, node.addresses, draft));
   AliveRecord first;
   first.operation = planning.operation;
   first.boot = node.boot;

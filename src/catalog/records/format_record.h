@@ -9,10 +9,8 @@
 
 namespace hansa::catalog {
 
-// From this format on, every member waits for the nodes with read leases and honours the placement of replicas.
-inline constexpr std::uint32_t scale_out_format = 2;
 // The newest format that this version supports.
-inline constexpr std::uint32_t newest_format = scale_out_format;
+inline constexpr std::uint32_t newest_format = first_format;
 
 inline constexpr std::string_view format_key = "format";
 

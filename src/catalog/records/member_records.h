@@ -27,7 +27,7 @@ struct AliveRecord : RecordBase {
   std::uint64_t sent = 0;      // Payload bytes sent to clients and peers during this run (base/io/traffic.h).
   std::uint64_t received = 0;  // Payload bytes received from them.
   // The revision of the node record for whose drain the node no longer serves clients that depend on it, or 0. A drain
-  // ends only when this matches. Older versions do not publish it, and their drain does not wait.
+  // ends only when this matches. The first record of an active node omits it, and a drain does not wait for that.
   std::optional<Revision> may_leave_at;
   // The remaining fields are set only under a layout with a number of replicas.
   bool full = false;          // The disk has too little free space for new replicas.

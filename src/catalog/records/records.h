@@ -29,8 +29,8 @@ using TickNumber = std::uint64_t;
 
 // The format that this version writes. Records with a newer format are rejected.
 inline constexpr int record_format = 1;
-// The format of a registry that has no format record (format_record.h).
-inline constexpr std::uint32_t first_format = 1;
+// The format of the registries that the first release creates (format_record.h).
+inline constexpr std::uint32_t first_format = 2;
 // Maximum bytes of references and annotations stored inline in a manifest record (H15).
 inline constexpr std::size_t max_record_details = 32 * 1024;
 
@@ -184,8 +184,7 @@ struct TickRecord : RecordBase {
 // Returns the number of ticks that began after revision `mod`. `tick_mod` is the mod revision of `tick`. Where the
 // history is sparse, the result errs on the low side.
 std::uint64_t age_of(const TickRecord& tick, Revision tick_mod, Revision mod);
-// Like age_of(), but in milliseconds of the GC clock. Ticks written by a version that did not record their length count
-// as zero.
+// Like age_of(), but in milliseconds of the GC clock.
 std::int64_t measured_since(const TickRecord& tick, Revision tick_mod, Revision mod);
 
 inline constexpr std::uint64_t all_replicas = 0;  // The value of ClusterLayout::replicas for `replicas: all`.
@@ -210,7 +209,6 @@ struct ClusterLayout : RecordBase {
   std::vector<std::string> previous;      // Members of the previous layout.
   std::uint64_t replicas = all_replicas;  // Replicas per blob.
   std::uint64_t write_copies = 1;         // The write quorum W: the number of receipts that a push needs.
-  // The remaining fields keep their defaults in a registry of the first format.
   AttributesByMember attributes = {};
   AttributesByMember previous_attributes = {};
   std::uint64_t previous_replicas = all_replicas;

@@ -107,9 +107,6 @@ TEST(Records, MeasuredAgeIsLowerBound) {
   EXPECT_EQ(measured_since(tick, mod, 285), 600);
   EXPECT_EQ(measured_since(tick, mod, 110), 1000);
   EXPECT_EQ(measured_since(tick, mod, 50), 7000);
-  for (TickEntry& entry : tick.past) entry.measured_ms = 0;  // As written by a version that did not record lengths.
-  tick.measured_ms = 500;
-  EXPECT_EQ(measured_since(tick, mod, 50), 500) << "only time since the upgrade counts";
 }
 
 TEST(Records, TickAdvancesClockByShorterOfOldAndNewLength) {

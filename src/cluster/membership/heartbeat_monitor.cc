@@ -44,7 +44,6 @@ void HeartbeatMonitor::serve(PeerDispatch& dispatch, std::string boot) {
 std::string HeartbeatMonitor::encode_pong(const io::NodeId& from) {
   Json out = {{"node", members_.self().value()},
               {"boot", boot_},
-              {"identifies", true},
               {"sending", sending_->load(std::memory_order_relaxed)},
               {"leaving", leaving_.load(std::memory_order_relaxed)}};
   const MemberList members = members_.members();
@@ -99,10 +98,7 @@ io::Task<void> HeartbeatMonitor::loop(io::TaskScope& scope) {
     Report own;
     if (sample_load_) own.load = sample_load_();
     record(members_.self(),
-           {.at = clock_.monotonic(),
-            .sending = sending_->load(std::memory_order_relaxed),
-            .leaving = leaving_,
-            .identifies = true},
+           {.at = clock_.monotonic(), .sending = sending_->load(std::memory_order_relaxed), .leaving = leaving_},
            std::move(own));
     for (io::NodeId& id : begin_round(members_.members())) scope.spawn("ping", ping(std::move(id)));
   } while (co_await io::sleep_for(heartbeat_interval));
@@ -172,8 +168,6 @@ io::Task<void> HeartbeatMonitor::ping(io::NodeId id) {
   known_.at(id).in_flight = false;
 }
 
-// Older versions do not send the fields "sending", "leaving", "identifies" and "changes", or those of the
-// health model.
 void HeartbeatMonitor::receive_pong(const io::NodeId& id, const std::string& text) {
   const auto pong = parse_json(text);
   if (find_json_string(pong, "node") != id.value()) return;
@@ -193,7 +187,6 @@ void HeartbeatMonitor::receive_pong(const io::NodeId& id, const std::string& tex
           .validity = heartbeat_validity(std::max<std::size_t>(members_.members().size(), 1) - 1),
           .sending = json_number(pong, "sending"),
           .leaving = json_flag(pong, "leaving"),
-          .identifies = json_flag(pong, "identifies"),
           .boot = json_string(pong, "boot")},
          std::move(report));
   const auto changes = pong.find("changes");
@@ -269,12 +262,6 @@ bool HeartbeatMonitor::leaving(const io::NodeId& id) const {
   const MutexLock guard(mutex_);
   const Heartbeat* last = last_heartbeat(id);
   return last != nullptr && last->leaving;
-}
-
-bool HeartbeatMonitor::identifies(const io::NodeId& id) const {
-  const MutexLock guard(mutex_);
-  const Heartbeat* last = last_heartbeat(id);
-  return last == nullptr || last->identifies;
 }
 
 std::optional<std::uint64_t> HeartbeatMonitor::fresh(const io::NodeId& id) const {

@@ -64,8 +64,6 @@ class HeartbeatMonitor {
   void begin_shutdown() { leaving_ = true; }
   // Returns true if the member announced its shutdown. It stays true until the member responds again after a restart.
   bool leaving(const io::NodeId& id) const;
-  // Returns false if the member is known to run a version whose /readyz does not name the member.
-  bool identifies(const io::NodeId& id) const;
 
   // What the pings of one member have shown.
   struct Report {
@@ -98,7 +96,6 @@ class HeartbeatMonitor {
     io::Duration validity = heartbeat_ttl;  // How long it stays valid if no ping fails.
     std::uint64_t sending = 0;
     bool leaving = false;
-    bool identifies = false;
     std::string boot = {};
     bool unreachable = false;  // The last ping was refused or disconnected.
   };

@@ -1,9 +1,7 @@
 #include "cluster/read_lease/plans.h"
 
-#include <cstdint>
 #include <utility>
 
-#include "catalog/plan/format_plan.h"
 #include "catalog/plan/plan_parts.h"
 #include "catalog/records/reader_record.h"
 
@@ -15,10 +13,6 @@ std::string reader_key(const std::string& boot) {
 
 Result<catalog::Plan> plan_enroll(const catalog::Planning& planning, const std::string& boot, const std::string& node,
                                   io::Duration span) {
-  HANSA_TRY(const std::uint32_t format, catalog::format_of(planning.view));
-  if (format < catalog::scale_out_format) {
-    return make_error(ErrorCode::unsupported, "read leases need a newer format; run `hansa cluster raise-format`");
-  }
   const std::string key = reader_key(boot);
   HANSA_TRY(const Revision mod, planning.view.mod_of(key));
   if (mod != 0) return catalog::Plan{};

@@ -10,8 +10,7 @@ namespace hansa::read_lease {
 
 std::string reader_key(const std::string& boot);
 
-// Registers the process `boot` of `node`. The plan is empty if it has a record. Fails with ErrorCode::unsupported if
-// the format of the registry admits nodes that do not wait for readers.
+// Registers the process `boot` of `node`. The plan is empty if it has a record.
 Result<catalog::Plan> plan_enroll(const catalog::Planning& planning, const std::string& boot, const std::string& node,
                                   io::Duration span);
 // Ends the renewals of a reader. The plan is empty if this registration is revoked or gone.

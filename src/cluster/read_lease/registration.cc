@@ -150,11 +150,6 @@ io::Task<Result<void>> Registration::enroll() {
   catalog::Planner planner = [this](const catalog::Planning& planning) {
     return plan_enroll(planning, ports_.boot, ports_.node, settings_.span);
   };
-  {
-    // A refusal is known without the probes, which peers of the previous version would not understand.
-    HANSA_CO_TRY(auto view, ports_.catalog.snapshot());
-    HANSA_CO_CHECK(planner({.view = view, .operation = {}}));
-  }
   HANSA_CO_CHECK(co_await probe_members());
   const std::string key = reader_key(ports_.boot);
   HANSA_CO_CHECK(co_await ports_.catalog.submit(std::move(planner), catalog::Weight::light, key));

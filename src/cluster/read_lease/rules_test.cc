@@ -3,7 +3,6 @@
 
 #include <gtest/gtest.h>
 
-#include "catalog/plan/format_plan.h"
 #include "catalog/records/reader_record.h"
 #include "catalog/testing/fixture.h"
 #include "cluster/read_lease/lease.h"
@@ -151,18 +150,8 @@ TEST(Lease, EndedRegistrationGetsNoFurtherLease) {
   EXPECT_EQ(lease.remaining({}), 2s);
 }
 
-TEST(Plans, NoReaderRegistersWhileOlderVersionsMayWrite) {
-  Fixture fixture;
-  const auto done = fixture.submit([](const catalog::Planning& now) { return plan_enroll(now, "boot", "n1", 2s); });
-  ASSERT_FALSE(done);
-  EXPECT_EQ(done.error().code, ErrorCode::unsupported);
-}
-
 TEST(Plans, LateRevocationOrRemovalSparesANewerRegistration) {
-  Fixture fixture(/*bootstrapped=*/false);
-  catalog::NodeRecord node = fixture.node_record();
-  node.format = catalog::scale_out_format;
-  ASSERT_TRUE(fixture.submit([&](const catalog::Planning& now) { return plan_bootstrap(now, "n1", node, 1min); }));
+  Fixture fixture;
   const auto enroll = [&fixture] {
     const auto done = fixture.submit([](const catalog::Planning& now) { return plan_enroll(now, "boot", "n1", 2s); });
     return Reader{.boot = "boot", .node = "n1", .span = 2s, .create = done.value().revision};

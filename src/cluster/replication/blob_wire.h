@@ -17,7 +17,7 @@ struct GetOptions {
   bool background = false;
   // The peer may serve a blob that it is still fetching if its distance is at most this (see in_flight_fetches.h).
   std::uint64_t distance = 0;
-  // The peer need not send more than this many bytes. 0 means up to the end, which older versions always assume.
+  // The peer need not send more than this many bytes. 0 means up to the end.
   std::uint64_t length = 0;
 };
 

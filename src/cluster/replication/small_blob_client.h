@@ -2,7 +2,7 @@
 // request (base/io/batcher.h), because a request costs more than the bytes of a small blob.
 //
 // It is only an optimization. After any failure the caller uses the verbs for single blobs, which have the longer
-// timeouts and report the reason. A peer that fails a whole request, as one of an earlier version does, receives no
+// timeouts and report the reason. A peer that fails a whole request receives no
 // such requests for a while.
 //
 // Thread safety: may be used from the thread of any executor.

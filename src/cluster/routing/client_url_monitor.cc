@@ -10,7 +10,6 @@ namespace hansa::cluster {
 namespace {
 
 constexpr int probe_status_ready = 200;
-constexpr int probe_status_not_ready = 503;
 constexpr std::size_t max_shown_node_id = 64;   // Any server may answer at a wrong URL, so its text is cut.
 constexpr std::int64_t probe_pause_steps = 64;  // The number of different pauses in a large cluster.
 
@@ -20,13 +19,9 @@ Error probe_not_confirmed() {
 
 }  // namespace
 
-ProbeVerdict judge_probe(const Result<ProbeAnswer>& answer, const io::NodeId& id, bool identifies) {
+ProbeVerdict judge_probe(const Result<ProbeAnswer>& answer, const io::NodeId& id) {
   if (!answer) return {.ready = false, .failure = answer.error().message};
-  const bool older_version = !identifies && answer->node.empty() &&
-                             (answer->status == probe_status_ready || answer->status == probe_status_not_ready);
-  if (answer->node == id.value() || older_version) {
-    return {.ready = answer->status == probe_status_ready, .failure = {}};
-  }
+  if (answer->node == id.value()) return {.ready = answer->status == probe_status_ready, .failure = {}};
   if (answer->node.empty()) {
     return {.ready = false,
             .failure = "/readyz returned status " + std::to_string(answer->status) + " without a member id"};
@@ -94,7 +89,7 @@ io::Task<void> ClientUrlMonitor::probe_once(io::NodeId id, std::string url, UrlP
   }
   const bool responded_before = responds(id);
   const auto answer = co_await prober.probe(std::move(url), connection);
-  const ProbeVerdict verdict = judge_probe(answer, id, ports_.heartbeats.identifies(id));
+  const ProbeVerdict verdict = judge_probe(answer, id);
   const bool cancelled = !answer && answer.error().code == ErrorCode::cancelled;
   if (!cancelled) record(id, verdict, responded_before && responds(id));
   for (const Waiter& waiter : waiters) {

@@ -36,8 +36,8 @@ struct ProbeVerdict {
   bool ready = false;   // Clients may be redirected to the member.
   std::string failure;  // Why the URL did not answer as the member. Empty if it did, even if the member is not ready.
 };
-// Judges a probe of member `id`. `identifies` is false for an older version, which does not name itself in the answer.
-ProbeVerdict judge_probe(const Result<ProbeAnswer>& answer, const io::NodeId& id, bool identifies);
+// Judges a probe of member `id`.
+ProbeVerdict judge_probe(const Result<ProbeAnswer>& answer, const io::NodeId& id);
 
 class ClientUrlMonitor {
  public:

@@ -65,16 +65,15 @@ TEST(ClientUrl, BalancingLimitsNameTheClientsAndUrls) {
   EXPECT_TRUE(limits[2].contains("TLS towards http://r3.example:"));
 }
 
-TEST(JudgeProbe, OnlyAnOlderVersionMayAnswerWithoutItsId) {
+TEST(JudgeProbe, OnlyTheMemberItselfCounts) {
   const io::NodeId id("n1");
   const ProbeAnswer anonymous{.status = 200, .node = ""};
-  EXPECT_TRUE(judge_probe(anonymous, id, false).ready);
-  EXPECT_FALSE(judge_probe(anonymous, id, true).ready);
-  EXPECT_FALSE(judge_probe(ProbeAnswer{.status = 200, .node = "n2"}, id, false).ready);
+  EXPECT_FALSE(judge_probe(anonymous, id).ready);
+  EXPECT_FALSE(judge_probe(ProbeAnswer{.status = 200, .node = "n2"}, id).ready);
 }
 
 TEST(JudgeProbe, MemberThatIsNotReadyHasNoWrongUrl) {
-  const auto verdict = judge_probe(ProbeAnswer{.status = 503, .node = "n1"}, io::NodeId("n1"), true);
+  const auto verdict = judge_probe(ProbeAnswer{.status = 503, .node = "n1"}, io::NodeId("n1"));
   EXPECT_FALSE(verdict.ready);
   EXPECT_EQ(verdict.failure, "");
 }

@@ -7,8 +7,6 @@
 #include "base/crypto/digest.h"
 #include "base/crypto/mac.h"
 #include "base/io/wait.h"
-#include "catalog/plan/format_plan.h"
-#include "catalog/records/format_record.h"
 #include "extensions/accounts/stored.h"
 #include "extensions/accounts/suspension.h"
 #include "extensions/accounts/times.h"
@@ -34,12 +32,6 @@ bool is_site_name(std::string_view site) {
 }
 
 Result<catalog::Plan> plan_cache_credential(const catalog::Planning& planning, const CacheCredentialRecord& record) {
-  HANSA_TRY(const auto format, catalog::format_of(planning.view));
-  if (format < catalog::scale_out_format) {
-    return make_error(ErrorCode::unsupported, Subject::request,
-                      "cache nodes need format " + std::to_string(catalog::scale_out_format) +
-                          " of the registry; upgrade all nodes and run hansa cluster raise-format");
-  }
   HANSA_TRY(const auto existing, planning.view.range(keys::cache_credential_prefix, "", max_cache_credentials));
   if (existing.size() >= max_cache_credentials) {
     return make_error(ErrorCode::too_many, Subject::request,

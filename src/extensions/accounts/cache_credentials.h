@@ -27,8 +27,7 @@ class CacheCredentials {
     CacheCredentialRecord record;
     std::string credential;  // It cannot be recovered later.
   };
-  // Fails with ErrorCode::invalid for a bad site name, with too_many, and with unsupported if the registry has a format
-  // that admits members which know no cache nodes.
+  // Fails with ErrorCode::invalid for a bad site name, and with too_many.
   io::Task<Result<Created>> create(std::string site, bool trusted);
   // Returns all credentials in the order of their ids.
   io::Task<Result<std::vector<CacheCredentialRecord>>> list();

@@ -27,7 +27,7 @@ class NoProgress final : public ProgressMeter {
   void advance(std::uint64_t) override {}
 };
 
-// Behaves as if garbage collection ignored the backup, as it does on a member of an earlier version.
+// Behaves as if garbage collection ignored the backup, as it does once the request has expired.
 class UnprotectedSource final : public Source {
  public:
   explicit UnprotectedSource(Source& source) : source_(source) {}

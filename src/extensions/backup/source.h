@@ -21,7 +21,7 @@ class Source {
   virtual ~Source() = default;
   // Returns the encoded entries of one revision, which includes every commit that was acknowledged before the call.
   // Contents come first, and the records are in key order. While the stream exists, garbage collection is asked to keep
-  // the data of all blobs. That is no guarantee: the request can expire, and earlier versions ignore it.
+  // the data of all blobs. That is no guarantee: the request can expire.
   virtual io::Task<Result<Stream>> open_snapshot() = 0;
   // Here and in the stream, ErrorCode::disconnected means that the source is gone. Other errors concern only the blob.
   virtual io::Task<Result<Stream>> open_blob(BlobEntry blob) = 0;

@@ -1,4 +1,4 @@
-// The records of the outbox in the metadata store. Other modules, and versions without events, ignore them.
+// The records of the outbox in the metadata store. Other modules ignore them.
 //
 //   event/<operation id>   The events of one commit. The create revisions of these records give their order.
 //   event-progress         For each sink, the last record that it has received.

@@ -21,7 +21,7 @@ io::Task<Result<void>> link_staged(registry::BlobPlane& plane, registry::StagedC
 }
 
 // The record names the manifest as its own subject. Every version of the garbage collector keeps a manifest whose
-// subject exists, whereas a retention policy of an earlier version could remove a tag.
+// subject exists, whereas a retention policy could remove a tag.
 Result<catalog::Plan> plan_keep(const catalog::Planning& planning, catalog::ManifestPut put) {
   auto manifest = std::make_shared<oci::Manifest>(*put.manifest);
   manifest->subject = oci::Descriptor{manifest->media_type, put.digest, manifest->size};

@@ -34,7 +34,7 @@ class ReportRows {
  public:
   explicit ReportRows(meta::sqlite::Connection& connection) : connection_(connection) {}
 
-  // Creates the tables unless they exist. A version that does not know them can still use the file.
+  // Creates the tables unless they exist.
   Result<void> create_tables();
   // Queues a report for reading, unless the file knows it.
   Result<void> want(const scan::Content& report);

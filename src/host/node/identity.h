@@ -1,7 +1,7 @@
 // Reads and writes <root>/disk.json, which identifies the node and the disk that a data directory belongs to. It lets a
 // node detect that its disk was cloned or restored (H4).
 //
-//   {"format":1,"cluster":..,"node":..,"disk":..,"boot":..,"next":..,"at":..,"marks":..,"unchecked":..,"secret":..,
+//   {"format":2,"cluster":..,"node":..,"disk":..,"boot":..,"next":..,"at":..,"marks":..,"unchecked":..,"secret":..,
 //    "measured_ms":..,"filling":..}
 //
 // All ids and nonces are random hexadecimal strings. The file contains a secret, and is readable at most by its owner's

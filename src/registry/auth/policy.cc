@@ -275,7 +275,6 @@ std::string ConfiguredPolicy::canonical() const {
   }
   add(out, options_.metrics_users);
   out += options_.metrics_anonymous ? "1" : "0";
-  // The default adds nothing, so that the encoding equals that of versions without this setting.
   if (!options_.anonymous_catalog) out += ";no anonymous catalog";
   return out;
 }

@@ -182,8 +182,6 @@ io::Task<Result<void>> SessionHandover::ask_to_adopt(UploadSession& session, io:
     if (adopted || !is_unanswered(adopted.error())) break;
     may_have_adopted = true;
   }
-  // A peer with an older version cannot adopt the session, so the client has to finish it here.
-  if (!adopted && adopted.error().code == ErrorCode::unsupported && !repeated) co_return std::move(adopted).error();
   const bool superseded = session.replica().superseded() || (!adopted && adopted.error().code == ErrorCode::conflict);
   // The peer must keep its bytes. After a failure, the next attempt starts a new relay, possibly to another peer.
   session.replica().release();

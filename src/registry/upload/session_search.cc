@@ -73,8 +73,7 @@ io::Task<void> SessionSearch::ask_peer(cluster::MemberState member, std::string 
     if (claim) replies->claims.push_back(*std::move(claim));
     co_return;
   }
-  // A peer with an older version does not support the verb, and has no data that could be taken over.
-  if (answer.error().code == ErrorCode::not_found || answer.error().code == ErrorCode::unsupported) co_return;
+  if (answer.error().code == ErrorCode::not_found) co_return;
   if (deps_.heartbeats.leaving(member.id)) replies->peer_restarting = true;
   const std::string what = member.id.value() + ": " + answer.error().message;
   if (deps_.heartbeats.fresh(member.id))

@@ -93,7 +93,7 @@ io::Task<Result<void>> BucketNode::join_log() {
   if (log_store_ == nullptr) co_return Result<void>{};
   HANSA_CO_CHECK(co_await log_store_->join(group_ ? group_->known_members() : meta::log::Peers{}));
   if (!group_) co_return Result<void>{};
-  // A new log begins with the first format. The record protects the registry even if this copy cannot be made now.
+  // A new log lacks the registry's format. The record protects the registry even if this copy cannot be made now.
   if (const auto copied = co_await copy_format_to_log(); !copied) {
     ports_.log.warn("could not raise the format of the commit log", {{"error", copied.error().message}});
   }

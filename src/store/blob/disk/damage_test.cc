@@ -161,23 +161,6 @@ TEST(Damage, SingleChunkBlobHasNoSidecarAndIsHashedOnOpen) {
   }
 }
 
-// Earlier versions wrote such sidecars. They are not read, and are removed with the blob.
-TEST(Damage, SidecarOfSingleChunkBlobIsIgnored) {
-  Harness harness;
-  const std::string text = sample(1000);
-  const auto sidecar = harness.paths().sidecar(digest_of(text));
-  ASSERT_TRUE(push(harness, "blob", text));
-  write_file(harness.disk(), sidecar, "no sums");
-  harness.restart();
-  EXPECT_TRUE(read_blob(harness, digest_of(text)).value() == text);
-  EXPECT_TRUE(await(harness, harness.store().scrub(digest_of(text))));
-  harness.set_tick(3);
-  EXPECT_EQ(
-      await(harness, harness.maintenance().sweep({digest_of(text)}, [](const oci::Digest&) { return true; })).value(),
-      1U);
-  EXPECT_FALSE(harness.disk().info(sidecar));
-}
-
 // Each file matches its sidecar, but both belong to another digest.
 TEST(Damage, BlobsThatWereSwappedWithTheirSidecarsAreNotServedAsEachOther) {
   Harness harness;
