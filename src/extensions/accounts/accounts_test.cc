@@ -223,7 +223,7 @@ TEST_F(AccountsTest, StarsAreCountedAndBookmarksAreNot) {
   Preferences& preferences = accounts.preferences();
   for (const char* user : {"ann", "bob"}) EXPECT_TRUE(run(preferences.toggle(user, Mark::star, name("app"))).value());
   EXPECT_TRUE(run(preferences.toggle("ann", Mark::bookmark, name("app"))).value());
-  EXPECT_EQ(preferences.star_count("app").value(), 2U);
+  EXPECT_EQ(decode_star_count(fixture.now().range(star_count_prefix, "", 1).value().at(0).value), 2U);
   for (const char* user : {"ann", "bob"}) EXPECT_FALSE(run(preferences.toggle(user, Mark::star, name("app"))).value());
   EXPECT_EQ(stored(star_count_prefix), 0U);
   EXPECT_TRUE(preferences.marks_of("ann").value().stars.empty());

@@ -125,10 +125,4 @@ Result<Marks> Preferences::marks_of(std::string_view user) {
   return record ? Marks{std::move(record->stars), std::move(record->bookmarks)} : Marks{};
 }
 
-Result<std::uint64_t> Preferences::star_count(std::string_view repository) {
-  HANSA_TRY(auto view, catalog_.snapshot());
-  HANSA_TRY(const auto stored, view.get(std::string(star_count_prefix).append(repository)));
-  return stored == nullptr ? 0 : decode_star_count(stored->value);
-}
-
 }  // namespace hansa::accounts

@@ -42,9 +42,8 @@ class Preferences {
   // Sets the marks that are absent, as far as the limit allows, and returns their number. Invalid names are skipped.
   io::Task<Result<std::size_t>> add(std::string user, Marks marks);
 
-  // These read the local view. Pass a barrier first for a current answer.
+  // Reads the local view. Pass a barrier first for a current answer.
   Result<Marks> marks_of(std::string_view user);
-  Result<std::uint64_t> star_count(std::string_view repository);
 
  private:
   catalog::Catalog& catalog_;

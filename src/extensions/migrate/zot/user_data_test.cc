@@ -40,7 +40,8 @@ TEST(UserData, AnImportFromAnotherCopyRestoresNoRevokedKeyAndCountsNoStarTwice) 
   OneUser copy;
   EXPECT_EQ(run(import_user_data(accounts, copy, "copy", {}, fixture.log)).api_keys, 0U);
   EXPECT_FALSE(run(accounts.api_keys().find_by_secret(api_key)));
-  EXPECT_EQ(accounts.preferences().star_count("app").value(), 1U);
+  EXPECT_EQ(accounts::decode_star_count(fixture.now().range(accounts::star_count_prefix, "", 1).value().at(0).value),
+            1U);
 }
 
 TEST(UserData, AnImportThatTheStoreWasTooBusyForIsRepeated) {

@@ -68,11 +68,6 @@ Statement& Statement::bind(int index, ConstBytes blob) {
   check_bound(sqlite3_bind_blob64(statement_, index, data, blob.size(), SQLITE_STATIC));
   return *this;
 }
-Statement& Statement::bind_null(int index) {
-  check_bound(sqlite3_bind_null(statement_, index));
-  return *this;
-}
-
 Result<bool> Statement::step() {
   const int code = sqlite3_step(statement_);
   if (code == SQLITE_ROW) return true;

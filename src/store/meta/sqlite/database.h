@@ -36,7 +36,6 @@ class Statement {
   Statement& bind(int index, std::int64_t value);
   Statement& bind(int index, std::string_view text);
   Statement& bind(int index, ConstBytes blob);
-  Statement& bind_null(int index);
 
   Result<bool> step();  // Returns true if a row is available and false at the end.
   Result<void> run();   // Runs to completion and discards the rows.
