@@ -17,16 +17,17 @@ SETTLE_SECONDS, ROUNDS, SECONDS = 3, 5, 1
 CPU_BAR = 1.5
 
 
-def table(memory, cpu, rate):
-    lines = ''.join(f'| {name} | {memory[name]:.1f} | {cpu[name]:.1f} | {cpu[name] / cpu["nginx"]:.2f}x | {rate[name]:,.0f} |\n'
-                    for name in memory)
+def table(memory, private, cpu, rate):
+    lines = ''.join(f'| {name} | {memory[name]:.1f} | {private[name]:.1f} | {cpu[name]:.1f} | '
+                    f'{cpu[name] / cpu["nginx"]:.2f}x | {rate[name]:,.0f} |\n' for name in memory)
     return f'''{HEADING}
 
-`./dev bench footprint` starts the complete program with no optional feature configured. It reads the resident memory
+`./dev bench footprint` starts the complete program with no optional feature configured. It reads the idle memory
 after {SETTLE_SECONDS} s, and then requests a manifest by tag on {loads.CONNECTIONS} connections. Results are medians of {ROUNDS} alternating rounds.
+Private memory (`RssAnon`) is the resident memory without the code of the program and its libraries.
 
-| server | idle memory, MiB (target {idle.BARS['rest']}) | CPU µs per GET | vs. nginx (target {CPU_BAR}x) | requests/s |
-|---|---|---|---|---|
+| server | resident, MiB | private, MiB | CPU µs per GET | vs. nginx (target {CPU_BAR}x) | requests/s |
+|---|---|---|---|---|---|
 {lines}'''
 
 
@@ -38,6 +39,7 @@ def measure(directory):
                 peers.append(start(directory))
         time.sleep(SETTLE_SECONDS)
         memory = {peer.name: peer.resident() / servers.MIB for peer in peers}
+        private = {peer.name: peer.private() / servers.MIB for peer in peers}
         paths = {peer.name: idle.store_manifest(peer, directory) for peer in peers}
         rounds = [{peer.name: loads.wrk(peer, paths[peer.name], SECONDS) for peer in peers} for _ in range(ROUNDS)]
     finally:
@@ -47,8 +49,10 @@ def measure(directory):
     rows = [summary.Row('CPU time to look up a tag', 'µs', cpu['hansa'], 'nginx', cpu['nginx'], more_is_better=False)]
     if 'zot' in memory:
         rows.append(summary.Row(f'Look up a tag, {loads.CONNECTIONS} clients', 'requests/s', rate['hansa'], 'zot', rate['zot']))
-        rows.append(summary.Row('Memory of an idle server', 'MiB', memory['hansa'], 'zot', memory['zot'], more_is_better=False))
-    return table(memory, cpu, rate), rows
+        for kind, size in (('Private', private), ('Resident', memory)):
+            rows.append(summary.Row(f'{kind} memory of an idle server', 'MiB', size['hansa'], 'zot', size['zot'],
+                                    more_is_better=False))
+    return table(memory, private, cpu, rate), rows
 
 
 if __name__ == '__main__':

@@ -56,7 +56,7 @@ def store_manifest(peer, directory):
 
 def one(peer, directory, connections):
     """Returns the measurements of one server."""
-    rest = peer.resident()
+    rest, private = peer.resident(), peer.private()
     path = store_manifest(peer, directory)
     alone = latency(peer, path)
     before = peer.resident()
@@ -77,8 +77,8 @@ def one(peer, directory, connections):
     finally:
         for sock in waiting:
             sock.close()
-    return {'server': peer.name, 'rest': rest / servers.MIB, 'connections': connections, 'each': each / 1024,
-            'p99 alone': alone, 'p99 beside': beside}
+    return {'server': peer.name, 'rest': rest / servers.MIB, 'private': private / servers.MIB,
+            'connections': connections, 'each': each / 1024, 'p99 alone': alone, 'p99 beside': beside}
 
 
 def latency(peer, path):
@@ -86,12 +86,13 @@ def latency(peer, path):
     return statistics.median(loads.latencies(peer.url + path, ACTIVE_CONNECTIONS, SECONDS)[1] for _ in range(ROUNDS))
 
 
-BARS = {'rest': 20, 'each': 8}
+EACH_BAR = 8  # KiB per idle connection.
 
 
 def line(row):
-    return (f'{row["server"]}: {row["rest"]:.1f} MiB at rest, {row["each"]:.1f} KiB for each of {row["connections"]} idle '
-            f'connections; p99 {row["p99 alone"]:.2f} ms alone, {row["p99 beside"]:.2f} ms with them')
+    return (f'{row["server"]}: {row["rest"]:.1f} MiB at rest, of which {row["private"]:.1f} are private; '
+            f'{row["each"]:.1f} KiB for each of {row["connections"]} idle connections; '
+            f'p99 {row["p99 alone"]:.2f} ms alone, {row["p99 beside"]:.2f} ms with them')
 
 
 def table(rows):
@@ -101,11 +102,11 @@ def table(rows):
 Each server is started fresh and then given {rows[0]["connections"]} connections that send one request and stay idle. Latency is
 measured with a closed loop of {ACTIVE_CONNECTIONS} connections.
 
-| server | idle memory, MiB (target) | per idle connection, KiB (target) | p99 alone, ms | p99 with idle connections, ms |
-|---|---|---|---|---|
+| server | resident, MiB | private, MiB | per idle connection, KiB (target) | p99 alone, ms | p99 with idle connections, ms |
+|---|---|---|---|---|---|
 '''
     for row in rows:
-        bars = {key: f' ({bar})' if row['server'] == 'hansa' else '' for key, bar in BARS.items()}
-        text += (f'| {row["server"]} | {row["rest"]:.1f}{bars["rest"]} | {row["each"]:.1f}{bars["each"]} | '
+        bar = f' ({EACH_BAR})' if row['server'] == 'hansa' else ''
+        text += (f'| {row["server"]} | {row["rest"]:.1f} | {row["private"]:.1f} | {row["each"]:.1f}{bar} | '
                  f'{row["p99 alone"]:.2f} | {row["p99 beside"]:.2f} |\n')
     return text

@@ -83,6 +83,10 @@ class Peer:
         pages = sum(int(pathlib.Path(f'/proc/{p}/statm').read_text().split()[1]) for p in tree(self.process.pid))
         return pages * os.sysconf('SC_PAGE_SIZE')
 
+    def private(self):
+        """Returns the resident bytes that no file backs, which leaves out the code of the program and its libraries."""
+        return sum(ht.resident(process, 'RssAnon') for process in tree(self.process.pid))
+
     # Requests.
 
     def connect(self):

@@ -27,7 +27,6 @@
 #include "app/server/service_manager.h"
 #include "app/server/signals.h"
 #include "app/server/socket_activation.h"
-#include "app/server/start_pages.h"
 #include "app/server/ui_routes.h"
 #include "app/server/zot_import.h"
 #include "base/io/asio/posix_disk.h"
@@ -412,7 +411,6 @@ void Application::run() {
   // Cluster members do not prioritize pulls, because peers wait for receipts and repairs with deadlines (ADR 14).
   if (!cluster_) loops_->prioritize_pulls();
   notify("READY=1");
-  release_startup_pages();
   std::array<pollfd, 3> waits{{{.fd = signals, .events = POLLIN, .revents = 0},
                                {.fd = admin_socket_ ? admin_socket_->descriptor() : -1, .events = POLLIN, .revents = 0},
                                {.fd = watch_->descriptor(), .events = POLLIN, .revents = 0}}};

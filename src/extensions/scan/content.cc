@@ -138,7 +138,7 @@ Result<void> compare_leadership(const catalog::Planning& planning, const catalog
 
 Result<void> release_content(const catalog::Planning& planning, const Content& content, meta::Commit& commit) {
   auto deletion = catalog::plan_delete_manifest(planning, catalog::internal_repository(), content.manifest);
-  // A client of an earlier version may have deleted it.
+  // Content that is already gone needs no release.
   if (!deletion && deletion.error().code == ErrorCode::not_found) return {};
   if (!deletion) return std::move(deletion).error();
   std::ranges::move(deletion->commit->compares, std::back_inserter(commit.compares));
