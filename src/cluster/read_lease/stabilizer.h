@@ -13,11 +13,32 @@
 
 #include "base/io/scope.h"
 #include "base/mutex.h"
-#include "cluster/read_lease/evictor.h"
 #include "cluster/read_lease/settings.h"
 #include "cluster/read_lease/tracker.h"
 
 namespace hansa::read_lease {
+
+// Evictor removes other readers in two commits. The first revokes a reader that has missed a confirmation or whose
+// process is no longer a member. The second deletes its record when its last lease has run out. Any node may make
+// either commit.
+//
+// Thread safety: use it on the node's executor. revocations() is thread-safe.
+class Evictor {
+ public:
+  Evictor(const Ports& ports, Tracker& tracker) : ports_(ports), tracker_(tracker) {}
+
+  io::Task<void> run();
+  // Revokes `reader` unless another node has done so. A failure is only logged, because waits end without it.
+  io::Task<void> revoke(Reader reader, std::string reason);
+  std::uint64_t revocations() const { return revocations_; }
+
+ private:
+  io::Task<void> check_readers();
+
+  const Ports& ports_;
+  Tracker& tracker_;
+  std::atomic<std::uint64_t> revocations_ = 0;
+};
 
 // With more readers than this, nodes that only read ask one reader whether a revision is stable. Otherwise a push to a
 // popular repository would make every node call every other.

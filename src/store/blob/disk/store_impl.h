@@ -1,6 +1,6 @@
 // The implementation of DiskBlobStore, private to this directory. It is split into disk_store.cc (request paths),
-// install.cc (durable renames and quarantine), damage.cc (corruption and read errors), maintenance.cc (listing, sweep
-// and trash) and adopt.cc (imports).
+// install.cc (durable renames and quarantine), damage.cc (corruption and read errors) and maintenance.cc (listing,
+// sweep and trash).
 #pragma once
 
 #include <array>
