@@ -1,5 +1,5 @@
-// Converts a struct to and from a JSON object, by one list of its fields. Define the list in the struct's own namespace,
-// so that argument-dependent lookup finds it:
+// Converts a struct to and from a JSON object, by one list of its fields. Define the list in the struct's own
+// namespace, so that argument-dependent lookup finds it:
 //
 //   void for_fields(Is<Link> auto& link, auto field) {
 //     field("size", link.size);

@@ -1,5 +1,5 @@
-// Encodes and decodes records by their lists of fields (base/json_fields.h). Adds the format number and the operation id,
-// preserves unknown fields and rejects newer formats. Only for the source files that define records.
+// Encodes and decodes records by their lists of fields (base/json_fields.h). Adds the format number and the operation
+// id, preserves unknown fields and rejects newer formats. Only for the source files that define records.
 #pragma once
 
 #include <string>

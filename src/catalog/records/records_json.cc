@@ -65,7 +65,7 @@ Result<ManifestRecord> decode_manifest(std::string_view value) {
 // The field "was" is a record of its own, with its operation id and unknown fields.
 void for_fields(Is<ManifestTombstone> auto& record, auto field) {
   field.sparse("swept", record.swept);
-  field.sparse("buried", record.deleted_mod);
+  field.sparse("buried", record.deleted_mod);  // Stored name.
 }
 
 std::string encode(const ManifestTombstone& record) {
