@@ -39,6 +39,7 @@ include(cmake/etcd_proto.cmake)
 include(cmake/precompiled_headers.cmake)
 include(cmake/modules.cmake)
 hansa_add_modules(tools/modules.txt)
+target_link_libraries(hansa_base PUBLIC fmt::fmt PkgConfig::ABSL)  # Every module may use these.
 include(cmake/search_schema.cmake)
 include(cmake/ui.cmake)
 include(cmake/install.cmake)

@@ -21,7 +21,7 @@ function(hansa_add_fuzz_target name file)
   list(FILTER sources EXCLUDE REGEX "_(test|fuzz)\\.cc$")
   add_executable(${name}_fuzz ${file} ${sources})
   target_link_libraries(${name}_fuzz PRIVATE hansa_base hansa_boost OpenSSL::Crypto simdjson::simdjson yaml-cpp
-                        nlohmann_json::nlohmann_json PkgConfig::RE2 PkgConfig::ABSL_TIME PkgConfig::CRYPT PkgConfig::CBOR)
+                        nlohmann_json::nlohmann_json PkgConfig::RE2 PkgConfig::CRYPT PkgConfig::CBOR)
   # The linker drops code that the target never calls, so its dependencies need not be listed.
   target_compile_options(${name}_fuzz PRIVATE -ffunction-sections -fdata-sections)
   target_link_options(${name}_fuzz PRIVATE -fsanitize=fuzzer LINKER:--gc-sections)

@@ -6,10 +6,10 @@ import sys
 
 ROOT = pathlib.Path(__file__).resolve().parent.parent
 INCLUDE = re.compile(r'^\s*#\s*include\s*([<"])([^>"]+)[>"]')
-# Every module may include the headers of C and POSIX.
+# Every module may include the headers of C and POSIX, and those of the libraries that `base` passes on.
 SYSTEM_HEADER = re.compile(r'(sys|arpa|netinet|linux|sanitizer)/|(ifaddrs|netdb|link|fcntl|unistd|signal|malloc|poll|'
                            r'immintrin|nmmintrin|cpuid|pthread|sched|pwd|spawn|dirent|stdlib|string|stdio|stdint|'
-                           r'errno|time)\.h')
+                           r'errno|time)\.h|absl/(strings|time)/|fmt/core\.h')
 TEST_FILE = re.compile(r'_(test|fuzz)\.cc$|/testing/')
 
 

@@ -2,6 +2,8 @@
 
 #include <utility>
 
+#include "base/strings.h"
+
 namespace hansa::registry {
 
 Error policy_refusal(std::string reason) {
@@ -26,8 +28,7 @@ bool is_quota_refusal(const Error& error) {
 }
 
 Error lint_refusal(const oci::Digest& manifest, const oci::Digest& config, const std::vector<std::string>& missing) {
-  std::string names;
-  for (const std::string& name : missing) names += (names.empty() ? "" : " ") + name;
+  const std::string names = strings::join(missing, " ");
   // This text has zot's format.
   const std::string report = "\nlinter: manifest " + manifest.text() + "\nor config " + config.text() +
                              "\nis missing the next annotations: [" + names + "]";

@@ -1,19 +1,15 @@
 #include "registry/ticket.h"
 
-#include <charconv>
-
 #include "base/crypto/mac.h"
+
+#include <fmt/core.h>
+
+#include "base/strings.h"
 
 namespace hansa::registry {
 namespace {
 
 constexpr int hexadecimal = 16;
-
-std::string to_hex_text(std::int64_t number) {
-  char text[20];
-  const auto [end, error] = std::to_chars(std::begin(text), std::end(text), number, hexadecimal);
-  return std::string(std::begin(text), end);
-}
 
 // No field contains a line break, so the concatenation is unambiguous.
 std::string ticket_mac(std::string_view secret, std::string_view expiry, const oci::RepositoryName& repository,
@@ -36,7 +32,7 @@ Error ticket_error(std::string_view problem) {
 
 std::string make_ticket(std::string_view secret, const oci::RepositoryName& repository, const oci::Digest& digest,
                         io::WallTime now) {
-  const std::string expiry = to_hex_text(unix_seconds(now + ticket_lifetime));
+  const std::string expiry = fmt::format("{:x}", unix_seconds(now + ticket_lifetime));
   return expiry + "." + ticket_mac(secret, expiry, repository, digest);
 }
 
@@ -49,10 +45,9 @@ Result<void> check_ticket(std::string_view secret, std::string_view ticket, cons
   if (!crypto::equal_in_constant_time(ticket_mac(secret, expiry, repository, digest), ticket.substr(dot + 1))) {
     return ticket_error("is not for this blob");
   }
-  std::int64_t until = 0;
-  const auto [end, error] = std::from_chars(expiry.data(), expiry.data() + expiry.size(), until, hexadecimal);
-  if (error != std::errc() || end != expiry.data() + expiry.size()) return ticket_error("is malformed");
-  const std::int64_t left = until - unix_seconds(now);
+  const auto until = strings::parse_number<std::int64_t>(expiry, hexadecimal);
+  if (!until) return ticket_error("is malformed");
+  const std::int64_t left = *until - unix_seconds(now);
   if (left < 0) return ticket_error("has expired");
   if (std::chrono::seconds(left) > max_ticket_lifetime)
     return ticket_error("was issued by a node whose clock is far ahead");

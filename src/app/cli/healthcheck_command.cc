@@ -11,6 +11,8 @@
 #include "host/config/value.h"
 #include "net/http/client/client.h"
 
+#include "net/cloud/url.h"
+
 namespace hansa::cli {
 namespace {
 
@@ -27,20 +29,11 @@ struct HealthTarget {
 
 // A URL without a path gets that of `endpoint`.
 Result<HealthTarget> health_target_of_url(std::string_view url, const std::string& endpoint) {
-  const Error invalid = make_error(ErrorCode::invalid, "--url must be http(s)://host[:port][/path], without a user");
-  url = url.substr(0, url.find('#'));
-  const std::size_t separator = url.find("://");
-  const std::string scheme = config::lower(url.substr(0, separator));
-  if (separator == std::string_view::npos || (scheme != "http" && scheme != "https")) return invalid;
-  url.remove_prefix(separator + 3);
-  HealthTarget target{
-      .tls = scheme == "https", .address = std::string(url.substr(0, url.find_first_of("/?"))), .path = {}};
-  if (target.address.empty() || target.address.contains('@')) return invalid;
-  url.remove_prefix(target.address.size());
-  if (target.address.ends_with(']') || !target.address.contains(':')) target.address += target.tls ? ":443" : ":80";
-  const std::string_view path = url.substr(0, url.find('?'));
-  target.path = path.size() > 1 ? std::string(url) : "/" + endpoint + std::string(url.substr(path.size()));
-  return target;
+  const auto parsed = cloud::parse_url(url);
+  if (!parsed) return make_error(ErrorCode::invalid, "--url must be http(s)://host[:port][/path], without a user");
+  return HealthTarget{.tls = parsed->is_https(),
+                      .address = parsed->server().address(),
+                      .path = (parsed->path == "/" ? "/" + endpoint : parsed->path) + parsed->query};
 }
 
 Result<HealthTarget> health_target_of_config(const std::string& file, const std::string& endpoint) {

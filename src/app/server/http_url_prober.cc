@@ -1,8 +1,9 @@
 #include "app/server/http_url_prober.h"
 
 #include "base/io/wait.h"
-#include "cluster/routing/client_url.h"
 #include "host/api/operations.h"
+
+#include "net/cloud/url.h"
 
 namespace hansa::server {
 namespace {
@@ -25,7 +26,7 @@ Result<std::unique_ptr<HttpUrlProber>> HttpUrlProber::make(io::asio::EventLoops&
 }
 
 io::Task<Result<cluster::ProbeAnswer>> HttpUrlProber::probe(std::string url, cluster::ProbeConnection connection) {
-  const auto parts = cluster::parse_client_url(url);
+  const auto parts = cloud::parse_endpoint(url, "");
   if (!parts) co_return make_error(ErrorCode::invalid, "the URL is not of the form http(s)://host:port");
   http::ClientRequest request;
   request.method = http::Method::head;
@@ -33,7 +34,7 @@ io::Task<Result<cluster::ProbeAnswer>> HttpUrlProber::probe(std::string url, clu
   request.headers.add("User-Agent", "hansa-probe");
   request.idempotent = true;
   request.pooled = connection == cluster::ProbeConnection::pooled;
-  auto sent = (parts->tls ? tls_ : plain_)->send(parts->address, std::move(request));
+  auto sent = (parts->is_https() ? tls_ : plain_)->send(parts->address(), std::move(request));
   HANSA_CO_TRY(const auto response, co_await io::with_deadline(probe_total_timeout, std::move(sent)));
   co_return cluster::ProbeAnswer{.status = response.status,
                                  .node = std::string(response.headers.get(api::node_header).value_or(""))};

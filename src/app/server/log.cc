@@ -12,6 +12,8 @@
 #include <cstdio>
 #include <nlohmann/json.hpp>
 
+#include <absl/time/time.h>
+
 namespace hansa::server {
 namespace {
 
@@ -80,15 +82,8 @@ Result<std::shared_ptr<spdlog::sinks::sink>> open_sink(const LogOptions& options
 }  // namespace
 
 std::string format_time(io::WallTime time) {
-  const auto day = std::chrono::floor<std::chrono::days>(time);
-  const std::chrono::year_month_day date(day);
-  const std::chrono::hh_mm_ss<io::Duration> clock(time - day);
-  std::array<char, 64> text{};
-  std::snprintf(text.data(), text.size(), "%04d-%02u-%02uT%02ld:%02ld:%02ld.%09ldZ", static_cast<int>(date.year()),
-                static_cast<unsigned>(date.month()), static_cast<unsigned>(date.day()),
-                static_cast<long>(clock.hours().count()), static_cast<long>(clock.minutes().count()),
-                static_cast<long>(clock.seconds().count()), static_cast<long>(clock.subseconds().count()));
-  return text.data();
+  const absl::Time instant = absl::FromUnixNanos(time.time_since_epoch().count());
+  return absl::FormatTime("%E4Y-%m-%dT%H:%M:%E9SZ", instant, absl::UTCTimeZone());
 }
 
 std::string json_string(std::string_view text) {

@@ -5,24 +5,19 @@
 #include <algorithm>
 #include <cstddef>
 
+#include <absl/strings/escaping.h>
+
 namespace hansa::crypto {
 
 std::string base64_encode(std::string_view bytes) {
-  std::string text((bytes.size() + 2) / 3 * 4 + 1, '\0');  // EVP_EncodeBlock appends a NUL.
-  EVP_EncodeBlock(reinterpret_cast<unsigned char*>(text.data()), reinterpret_cast<const unsigned char*>(bytes.data()),
-                  static_cast<int>(bytes.size()));
-  text.pop_back();
-  return text;
+  return absl::Base64Escape({bytes.data(), bytes.size()});
 }
 
 std::string base64url_encode(std::string_view bytes) {
-  std::string text = base64_encode(bytes);
-  std::erase(text, '=');
-  std::ranges::replace(text, '+', '-');
-  std::ranges::replace(text, '/', '_');
-  return text;
+  return absl::WebSafeBase64Escape({bytes.data(), bytes.size()});
 }
 
+// Abseil's decoder skips white space anywhere and accepts missing padding.
 std::optional<std::string> base64_decode(std::string_view text) {
   if (text.empty()) return std::string();
   // EVP_DecodeBlock accepts '=' anywhere and counts the padding as data.

@@ -1,9 +1,9 @@
 #include "base/io/http_retry.h"
 
-#include <charconv>
 #include <cstdint>
 
 #include "base/io/backoff.h"
+#include "base/strings.h"
 
 namespace hansa::io {
 
@@ -19,10 +19,9 @@ bool is_transient_status(int status) {
 std::optional<Duration> retry_after(const HttpHeaders& headers) {
   const auto text = find_header(headers, "Retry-After");
   if (!text) return std::nullopt;
-  std::uint32_t seconds = 0;
-  const auto [end, error] = std::from_chars(text->data(), text->data() + text->size(), seconds);
-  if (error != std::errc() || end != text->data() + text->size()) return std::nullopt;
-  return std::chrono::seconds(seconds);
+  const auto seconds = strings::parse_number<std::uint32_t>(*text);
+  if (!seconds) return std::nullopt;
+  return std::chrono::seconds(*seconds);
 }
 
 Duration backoff_delay(const RetryPolicy& policy, int failures, Random& random) {

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <optional>
 
+#include "base/strings.h"
+
 namespace hansa::oci {
 namespace {
 
@@ -180,16 +182,6 @@ bool glob_matches(const std::vector<Token>& tokens, std::string_view text) {
   return t == tokens.size();
 }
 
-std::vector<std::string_view> split(std::string_view text) {
-  std::vector<std::string_view> parts;
-  for (std::size_t start = 0;;) {
-    const std::size_t end = text.find('/', start);
-    parts.push_back(text.substr(start, end == std::string_view::npos ? end : end - start));
-    if (end == std::string_view::npos) return parts;
-    start = end + 1;
-  }
-}
-
 bool glob_matches(const std::vector<Component>& pattern, const std::vector<std::string_view>& parts) {
   // reach[j] is true if the components so far match the first j parts.
   std::vector<bool> reach(parts.size() + 1, false);
@@ -218,7 +210,7 @@ Result<Glob> Glob::compile(std::string_view pattern) {
   HANSA_TRY(const auto texts, expand(pattern));
   for (const auto& text : texts) {
     Pattern alternative;
-    for (const auto part : split(text)) {
+    for (const auto part : strings::split(text, '/')) {
       auto component = compile_component(part);
       if (!component) return bad_pattern(pattern, component.error().message);
       alternative.push_back(std::move(*component));
@@ -229,7 +221,7 @@ Result<Glob> Glob::compile(std::string_view pattern) {
 }
 
 bool Glob::matches(std::string_view name) const {
-  const auto parts = split(name);
+  const auto parts = strings::split(name, '/');
   return std::ranges::any_of(alternatives_, [&parts](const Pattern& pattern) { return glob_matches(pattern, parts); });
 }
 

@@ -5,6 +5,8 @@
 #include <algorithm>
 #include <array>
 
+#include "base/strings.h"
+
 namespace hansa::oci {
 
 std::size_t size_of(const Annotations& annotations) {
@@ -273,7 +275,7 @@ Result<ManifestKind> manifest_kind(std::string_view type) {
   std::string accepted;
   for (const auto known :
        {media_type::image_manifest, media_type::image_index, media_type::docker_manifest, media_type::docker_list}) {
-    accepted += (accepted.empty() ? "" : ", ") + std::string(known);
+    strings::append_item(accepted, ", ", known);
   }
   return make_error(ErrorCode::unsupported, Subject::media_type,
                     "a manifest of type \"" + std::string(type.substr(0, 160)) +

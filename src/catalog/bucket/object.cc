@@ -1,8 +1,8 @@
 #include "catalog/bucket/object.h"
 
-#include <charconv>
-
 #include "catalog/bucket/checksums.h"
+
+#include "base/strings.h"
 
 namespace hansa::bucket {
 namespace {
@@ -31,11 +31,7 @@ std::optional<std::uint64_t> tick_of_key(std::string_view key) {
   key.remove_prefix(slash + objects_directory.size());
   const std::size_t dash = key.find_first_not_of("0123456789abcdef");
   if (dash != 2 * random_key_bytes || key[dash] != '-') return std::nullopt;
-  std::uint64_t tick = 0;
-  const char* const end = key.data() + key.size();
-  const auto parsed = std::from_chars(key.data() + dash + 1, end, tick);
-  if (parsed.ec != std::errc() || parsed.ptr != end) return std::nullopt;
-  return tick;
+  return strings::parse_number<std::uint64_t>(key.substr(dash + 1));
 }
 
 std::string checksums_key(std::string_view key) {

@@ -1,15 +1,14 @@
 #include "catalog/plan/addresses.h"
 
 #include <algorithm>
-#include <cctype>
+
+#include "base/strings.h"
 
 namespace hansa::catalog {
 namespace {
 
 std::string canonical_address(std::string_view address) {
-  std::string out(address);
-  std::ranges::transform(out, out.begin(), [](unsigned char c) { return static_cast<char>(std::tolower(c)); });
-  while (out.ends_with('/')) out.pop_back();
+  std::string out = strings::lower(strings::trim_end(address, "/"));
   const bool default_port =
       (out.starts_with("http://") && out.ends_with(":80")) || (out.starts_with("https://") && out.ends_with(":443"));
   if (default_port) out.erase(out.rfind(':'));

@@ -6,6 +6,8 @@
 #include "catalog/plan/addresses.h"
 #include "catalog/plan/plan_parts.h"
 
+#include "base/strings.h"
+
 namespace hansa::catalog {
 namespace {
 
@@ -44,7 +46,7 @@ Result<Plan> plan_raise_format(const Planning& planning, std::uint32_t format) {
   HANSA_TRY(const auto nodes, planning.view.nodes());
   for (const Member& node : nodes) {
     if (node.record.format >= format || node.record.state == NodeState::gone) continue;
-    lacking += (lacking.empty() ? "" : ", ") + node.id + " (version " + node.record.version + ")";
+    strings::append_item(lacking, ", ", node.id + " (version " + node.record.version + ")");
   }
   if (!lacking.empty()) {
     return make_error(ErrorCode::precondition, "these members do not support format " + std::to_string(format) + ": " +

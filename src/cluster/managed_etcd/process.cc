@@ -9,7 +9,6 @@
 
 #include <algorithm>
 #include <array>
-#include <cctype>
 #include <cerrno>
 #include <charconv>
 #include <cstdlib>
@@ -20,6 +19,8 @@
 
 #include "base/json_fields.h"
 #include "net/pki/files.h"
+
+#include "base/strings.h"
 
 extern char** environ;
 
@@ -109,8 +110,7 @@ std::vector<std::string> address_arguments(const EtcdSettings& settings) {
 std::vector<char*> environment_of_etcd() {
   std::vector<char*> out;
   for (char** entry = environ; *entry != nullptr; ++entry) {
-    std::string name(*entry, std::strcspn(*entry, "="));
-    std::ranges::transform(name, name.begin(), [](unsigned char c) { return static_cast<char>(std::tolower(c)); });
+    const std::string name = strings::lower({*entry, std::strcspn(*entry, "=")});
     const bool needed = name == "etcd_unsupported_arch";  // Some builds exit without it.
     // systemd logs a warning if a process other than Hansa reports that it is ready.
     const bool unwanted = name.starts_with("etcd_") || name.ends_with("_proxy") || name == "notify_socket";

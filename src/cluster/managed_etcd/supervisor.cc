@@ -5,6 +5,8 @@
 
 #include "base/io/every.h"
 
+#include "base/strings.h"
+
 namespace hansa::managed_etcd {
 namespace {
 
@@ -329,7 +331,7 @@ io::Task<Result<std::string>> ManagedEtcd::initial_cluster(RegistrationEntry reg
     is_member = is_member || own;
     const std::string& name = own ? options_.node : member.name;
     if (name.empty() || member.peer_urls.empty()) continue;
-    initial += (initial.empty() ? "" : ",") + name + "=" + member.peer_urls.front();
+    strings::append_item(initial, ",", name + "=" + member.peer_urls.front());
   }
   if (!is_member) initial.clear();
   co_return initial;

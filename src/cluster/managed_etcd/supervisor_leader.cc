@@ -8,6 +8,8 @@
 #include "cluster/managed_etcd/supervisor.h"
 #include "store/meta/etcd/endpoints.h"
 
+#include "base/strings.h"
+
 namespace hansa::managed_etcd {
 namespace {
 
@@ -43,10 +45,8 @@ const Voter* best_other_voter(const ClusterState& cluster, std::uint64_t except)
 std::size_t configured_voters(const catalog::NodeRecord& node) {
   const auto setting = node.settings.find(std::string(voters_rule));
   if (setting == node.settings.end()) return 0;
-  std::size_t count = 0;
-  const char* const end = setting->second.data() + setting->second.size();
-  const auto read = std::from_chars(setting->second.data(), end, count);
-  return read.ec == std::errc{} && read.ptr == end && count <= max_voters ? count : 0;
+  const std::size_t count = strings::parse_number<std::size_t>(setting->second).value_or(0);
+  return count <= max_voters ? count : 0;
 }
 
 }  // namespace
@@ -249,7 +249,7 @@ io::Task<Result<void>> ManagedEtcd::execute(VoterStep step) {
   for (const auto& member : added.members) {
     const std::string name = member.id == added.added ? step.node : member.name;
     if (name.empty() || member.peer_urls.empty()) continue;
-    granted.initial += (granted.initial.empty() ? "" : ",") + name + "=" + member.peer_urls.front();
+    strings::append_item(granted.initial, ",", name + "=" + member.peer_urls.front());
   }
   // If this commit is lost, the learner is removed and added again.
   co_return co_await put_registration(step.node, std::move(granted), registration->mod);

@@ -4,14 +4,12 @@
 #include <array>
 #include <cctype>
 
+#include "net/cloud/url.h"
+
+#include "base/strings.h"
+
 namespace hansa::cluster {
 namespace {
-
-std::string in_lower_case(std::string_view text) {
-  std::string out(text);
-  for (char& c : out) c = static_cast<char>(std::tolower(static_cast<unsigned char>(c)));
-  return out;
-}
 
 bool is_word_character(char c) {
   return std::isalnum(static_cast<unsigned char>(c)) != 0;
@@ -27,16 +25,8 @@ bool is_first_label(std::string_view label, std::string_view host) {
 
 // Accepts a URL or HOST:PORT.
 MemberNames::Address MemberNames::parse(std::string_view text) {
-  constexpr std::string_view separator = "://";
-  const std::string_view default_port = text.starts_with("https://") ? ":443" : ":80";
-  if (const auto scheme = text.find(separator); scheme != std::string_view::npos) {
-    text.remove_prefix(scheme + separator.size());
-  }
-  const std::string authority = in_lower_case(text.substr(0, text.find('/')));
-  if (authority.empty()) return {};
-  const auto colon = authority.ends_with(']') ? std::string::npos : authority.rfind(':');
-  if (colon == std::string::npos) return {.host = authority, .host_port = authority + std::string(default_port)};
-  return {.host = authority.substr(0, colon), .host_port = authority};
+  const auto url = cloud::parse_endpoint(text, "http");
+  return url ? Address{.host = url->host(), .host_port = url->address()} : Address{};
 }
 
 void MemberNames::add(std::string id, const catalog::NodeRecord& record) {
@@ -77,7 +67,7 @@ std::string MemberNames::in_text(std::string_view text) const {
 }
 
 Result<std::string> MemberNames::resolve(std::string_view text) const {
-  const std::string wanted = in_lower_case(text);
+  const std::string wanted = strings::lower(text);
   // The matches in order of preference: members and drained nodes by their address, and then both by its first label.
   std::array<std::vector<const Entry*>, 4> ranks;
   for (const Entry& entry : entries_) {
@@ -96,7 +86,7 @@ Result<std::string> MemberNames::resolve(std::string_view text) const {
   const std::vector<const Entry*>& candidates = *best;
   if (candidates.size() == 1) return candidates.front()->id;
   std::string list;
-  for (const Entry* entry : candidates) list += (list.empty() ? "" : ", ") + name_of(*entry);
+  for (const Entry* entry : candidates) strings::append_item(list, ", ", name_of(*entry));
   return make_error(ErrorCode::invalid, Subject::request,
                     "\"" + std::string(text) + "\" matches several members; use one of these names: " + list);
 }

@@ -6,6 +6,10 @@
 #include <array>
 #include <cstdint>
 
+#include "net/cloud/url.h"
+
+#include "base/strings.h"
+
 namespace hansa::cluster {
 namespace {
 
@@ -26,7 +30,6 @@ HostKind host_kind(const std::string& host) {
   if (!host.starts_with('[')) {
     return ::inet_pton(AF_INET, host.c_str(), bytes.data()) == 1 ? ipv4_kind(bytes[0], bytes[1]) : HostKind::global;
   }
-  // This fails for an address with a zone, which is link-local.
   if (::inet_pton(AF_INET6, host.substr(1, host.size() - 2).c_str(), bytes.data()) != 1) return HostKind::local_address;
   if (std::ranges::all_of(std::span(bytes).first(10), [](std::uint8_t byte) { return byte == 0; })) {
     const bool mapped_ipv4 = bytes[10] == 0xff && bytes[11] == 0xff;
@@ -36,28 +39,7 @@ HostKind host_kind(const std::string& host) {
   return (bytes[0] & 0xfe) == 0xfc ? HostKind::private_address : HostKind::global;
 }
 
-void append_url(std::string& list, const std::string& url) {
-  list += (list.empty() ? "" : ", ") + url;
-}
-
 }  // namespace
-
-std::optional<ClientUrl> parse_client_url(std::string_view url) {
-  const bool tls = url.starts_with("https://");
-  if (!tls && !url.starts_with("http://")) return std::nullopt;
-  url.remove_prefix(url.find("//") + 2);
-  while (url.ends_with('/')) url.remove_suffix(1);
-  const std::string_view authority = url.substr(0, url.find('/'));
-  const std::size_t host_end = authority.starts_with('[') ? authority.find(']') + 1 : authority.find(':');
-  const std::string_view host = authority.substr(0, host_end);
-  if (host.empty()) return std::nullopt;
-  std::string address(authority);
-  if (host == authority) address += tls ? ":443" : ":80";
-  return ClientUrl{.tls = tls,
-                   .host = std::string(host),
-                   .address = std::move(address),
-                   .path = std::string(url.substr(authority.size()))};
-}
 
 // Programs that embed go-containerregistry can replace its User-Agent, and a refused redirect fails their pull. An
 // unknown client therefore counts as refusing.
@@ -70,9 +52,9 @@ bool follows_private_redirects(std::string_view user_agent) {
 }
 
 bool may_redirect_to(std::string_view url, ClientTraits client) {
-  const auto parts = parse_client_url(url);
-  if (!parts || (client.secure && !parts->tls)) return false;
-  const HostKind kind = host_kind(parts->host);
+  const auto parts = cloud::parse_url(url);
+  if (!parts || (client.secure && !parts->is_https())) return false;
+  const HostKind kind = host_kind(parts->server().host());
   if (kind == HostKind::global) return true;
   return client.follows_private && (kind == HostKind::private_address || client.on_this_machine);
 }
@@ -85,11 +67,12 @@ std::vector<std::string> balancing_limits(Route route, std::span<const std::stri
   std::string plain;
   for (const std::string& url : urls) {
     if (!may_redirect_to(url, {.secure = false, .follows_private = true})) {
-      append_url(local, url);
+      strings::append_item(local, ", ", url);
       continue;
     }
-    if (!may_redirect_to(url, {.secure = false, .follows_private = false})) append_url(private_only, url);
-    if (!may_redirect_to(url, {.secure = true, .follows_private = true})) append_url(plain, url);
+    if (!may_redirect_to(url, {.secure = false, .follows_private = false}))
+      strings::append_item(private_only, ", ", url);
+    if (!may_redirect_to(url, {.secure = true, .follows_private = true})) strings::append_item(plain, ", ", url);
   }
   std::vector<std::string> out;
   if (!local.empty()) {

@@ -1,8 +1,7 @@
-// Pure functions on the URL at which clients reach a member (cluster.node.url): its parts, and which clients follow a
-// redirect to it (ADR 18).
+// Pure functions on the URL at which clients reach a member (cluster.node.url): which clients follow a redirect to it
+// (ADR 18).
 #pragma once
 
-#include <optional>
 #include <span>
 #include <string>
 #include <string_view>
@@ -11,15 +10,6 @@
 #include "cluster/routing/route.h"
 
 namespace hansa::cluster {
-
-struct ClientUrl {
-  bool tls = false;
-  std::string host;     // A name or an IP address. An IPv6 address is in brackets.
-  std::string address;  // host:port, with the scheme's default port if the URL has none.
-  std::string path;     // Empty, or a prefix that starts with a slash and does not end with one.
-};
-// Returns nullopt unless `url` has the form http(s)://host[:port][/path].
-std::optional<ClientUrl> parse_client_url(std::string_view url);
 
 // Returns true if the client with this User-Agent is known to follow a redirect to a private IP address.
 bool follows_private_redirects(std::string_view user_agent);

@@ -10,13 +10,9 @@ namespace {
 constexpr ClientTraits refusing_client{.secure = false, .follows_private = false};
 constexpr ClientTraits following_client{.secure = false, .follows_private = true};
 
-TEST(ClientUrl, ParsesDefaultPortsPathsAndIpv6) {
-  EXPECT_EQ(parse_client_url("https://r1.example/")->address, "r1.example:443");
-  EXPECT_EQ(parse_client_url("http://[fd00::1]")->address, "[fd00::1]:80");
-  EXPECT_EQ(parse_client_url("http://[fd00::1]:5000")->host, "[fd00::1]");
-  EXPECT_EQ(parse_client_url("http://r1.example:5000/registry/")->path, "/registry");
+TEST(ClientUrl, NoClientIsRedirectedToAMalformedUrl) {
   for (const char* bad : {"", "ftp://r1.example", "http://", "http://:5000", "http://[::1", "r1.example"}) {
-    EXPECT_FALSE(parse_client_url(bad)) << bad;
+    EXPECT_FALSE(may_redirect_to(bad, {.follows_private = true, .on_this_machine = true})) << bad;
   }
 }
 

@@ -6,6 +6,8 @@
 #include "catalog/placement/placement.h"
 #include "catalog/plan/addresses.h"
 
+#include "base/strings.h"
+
 namespace hansa::cluster {
 namespace {
 
@@ -268,7 +270,7 @@ MayStop may_drain(std::string_view id, const StatusInput& input) {
     const auto& state = member.state;
     if (&member == leaver || !state.in_layout || state.alive || state.record.state != catalog::NodeState::active)
       continue;
-    down += (down.empty() ? "" : ", ") + id_of(member);
+    strings::append_item(down, ", ", id_of(member));
   }
   if (others.size() >= catalog::durable_copies || down.empty()) return {.may = true, .reason = {}};
   return refuse("pushes would fail while node " + std::string(id) + " drains: only " +

@@ -1,10 +1,11 @@
 #include "extensions/backup/entry.h"
 
 #include <array>
-#include <charconv>
 #include <ranges>
 #include <utility>
 #include <vector>
+
+#include "base/strings.h"
 
 namespace hansa::backup {
 namespace {
@@ -21,9 +22,9 @@ Result<std::array<std::uint64_t, count>> numbers_from(const Words& words, std::s
   if (words.size() != first + count) return malformed_entry();
   std::array<std::uint64_t, count> numbers{};
   for (std::size_t i = 0; i < count; ++i) {
-    const std::string_view word = words[first + i];
-    const auto [end, error] = std::from_chars(word.data(), word.data() + word.size(), numbers[i]);
-    if (error != std::errc{} || end != word.data() + word.size()) return malformed_entry();
+    const auto number = strings::parse_number<std::uint64_t>(words[first + i]);
+    if (!number) return malformed_entry();
+    numbers[i] = *number;
   }
   return numbers;
 }

@@ -8,6 +8,8 @@
 
 #include "net/http/protocol/text.h"
 
+#include "base/strings.h"
+
 namespace hansa::bearer {
 namespace {
 
@@ -19,13 +21,6 @@ constexpr std::array<std::string_view, 2> own_token_starts = {"hansa1.", "zot_cr
 // A shorter user name or parameter that begins like a key or a token is not one.
 constexpr std::size_t min_own_secret_bytes = 32;
 constexpr std::array<std::string_view, 4> token_parameters = {"id_token", "access_token", "refresh_token", "token"};
-
-// A token that was read from a file often ends with a line break.
-std::string stripped(std::string_view text) {
-  constexpr std::string_view space = " \t\r\n";
-  text.remove_prefix(std::min(text.find_first_not_of(space), text.size()));
-  return std::string(text.substr(0, text.find_last_not_of(space) + 1));
-}
 
 bool is_own_token(std::string_view secret) {
   return std::ranges::any_of(own_token_starts, [secret](std::string_view start) { return secret.starts_with(start); });
@@ -61,7 +56,8 @@ std::optional<std::vector<auth::UserPassword>> credentials_in(const ExchangeRequ
 
 // Returns nullopt unless the credential is meant for Hansa.
 std::optional<ExchangePlan> plan_for_own(const auth::UserPassword& sent, const ExchangeRules& rules) {
-  const std::string secret = stripped(sent.password);
+  // A token that was read from a file often ends with a line break.
+  const std::string secret(strings::trim(sent.password));
   if (secret.starts_with(api_key_start)) return ExchangePlan{Step::check_password, {sent.user, secret}};
   const std::optional<jose::Claims> claims = jose::peek_claims(secret);
   if (claims && is_one_of(rules.workload_tokens, *claims))

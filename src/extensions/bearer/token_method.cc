@@ -6,6 +6,8 @@
 #include "base/io/wait.h"
 #include "registry/auth/basic.h"
 
+#include "base/strings.h"
+
 namespace hansa::bearer {
 
 io::Task<auth::Verdict> TokenMethod::authenticate(const auth::Credentials& credentials) {
@@ -49,7 +51,7 @@ io::Task<Result<TokenMethod::Entry>> TokenMethod::ask_issuers(std::string_view c
     }
     if (verified.error().code == ErrorCode::cancelled) co_return std::move(verified).error();
     if (verified.error().code != ErrorCode::unauthenticated) outage = verified.error();
-    reasons += (reasons.empty() ? "" : "; ") + verified.error().message;
+    strings::append_item(reasons, "; ", verified.error().message);
   }
   if (outage) co_return *outage;
   co_return auth::unauthenticated_error(reasons.empty() ? "the token is not from a configured issuer" : reasons);

@@ -4,7 +4,7 @@
 #include <string>
 
 #include "base/io/wait.h"
-#include "net/cloud/url_reference.h"
+#include "net/cloud/url.h"
 #include "net/http/protocol/text.h"
 
 namespace hansa::bearer {

@@ -23,8 +23,7 @@ Result<Server> parse_server(std::string_view url) {
     return bad_url("a URL must start with http:// or https://");
   }
   HANSA_TRY(const cloud::Endpoint endpoint, cloud::parse_endpoint(url));
-  Server server{.tls = endpoint.scheme == "https", .address = endpoint.authority, .prefix = endpoint.path};
-  if (endpoint.authority == endpoint.host()) server.address += server.tls ? ":443" : ":80";
+  Server server{.tls = endpoint.is_https(), .address = endpoint.address(), .prefix = endpoint.path};
   if (server.url().size() > max_url_bytes || url.contains(',')) {
     return bad_url("a URL may have at most " + std::to_string(max_url_bytes) + " bytes, and no comma");
   }

@@ -19,16 +19,6 @@ std::string event_id(const std::string& operation, std::size_t index) {
          hex.substr(20, 12);
 }
 
-// Like Go's RFC3339Nano, this omits the trailing zeros of the fraction.
-std::string event_time(io::WallTime time) {
-  const io::Duration fraction = time - std::chrono::floor<std::chrono::seconds>(time);
-  std::string digits = std::to_string((fraction + std::chrono::seconds(1)).count()).substr(1);
-  digits.erase(digits.find_last_not_of('0') + 1);
-  std::string text = cloud::format_rfc3339(time);
-  if (!digits.empty()) text.insert(text.size() - 1, "." + digits);
-  return text;
-}
-
 }  // namespace
 
 CloudEvent make_event(const Record& record, std::size_t index, const Producer& producer) {
@@ -45,7 +35,7 @@ CloudEvent make_event(const Record& record, std::size_t index, const Producer& p
   return {.id = event_id(record.operation, index),
           .source = producer.source,
           .type = producer.type_prefix + "." + std::string(is_creation ? "repository.created" : to_string(record.kind)),
-          .time = event_time(record.time),
+          .time = cloud::format_rfc3339_nano(record.time),
           .data = format_json(data)};
 }
 

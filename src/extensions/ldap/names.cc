@@ -1,10 +1,11 @@
 #include "extensions/ldap/names.h"
 
 #include <algorithm>
-#include <cctype>
 #include <charconv>
 
 #include "base/bytes.h"
+
+#include "base/strings.h"
 
 namespace hansa::auth::ldap {
 
@@ -45,8 +46,7 @@ std::string search_filter(const LdapSettings& settings, std::string_view user) {
 
 std::optional<std::string> stored_name(std::string_view sent, const std::vector<std::string>& stored) {
   if (std::ranges::find(stored, sent) != stored.end()) return std::string(sent);
-  const auto lower = [](unsigned char c) { return std::tolower(c); };
-  const auto similar = [&](const std::string& name) { return std::ranges::equal(name, sent, {}, lower, lower); };
+  const auto similar = [&](const std::string& name) { return strings::equal_ignoring_case(name, sent); };
   if (std::ranges::count_if(stored, similar) != 1) return std::nullopt;
   return *std::ranges::find_if(stored, similar);
 }

@@ -4,7 +4,6 @@
 
 #include <algorithm>
 #include <array>
-#include <charconv>
 #include <cstddef>
 #include <cstdint>
 #include <string_view>
@@ -12,6 +11,8 @@
 
 #include "base/oci/glob.h"
 #include "catalog/internal_repository.h"
+
+#include "base/strings.h"
 
 namespace hansa::mirror {
 namespace {
@@ -29,30 +30,11 @@ Error bad_rule(std::string message) {
   return make_error(ErrorCode::invalid, Subject::config, std::move(message));
 }
 
-std::string_view without_outer(std::string_view text, std::string_view characters) {
-  const std::size_t first = text.find_first_not_of(characters);
-  if (first == std::string_view::npos) return {};
-  return text.substr(first, text.find_last_not_of(characters) - first + 1);
-}
-
-std::vector<std::string> split_rule(std::string_view text, char separator) {
-  std::vector<std::string> parts;
-  for (std::size_t at = 0; at <= text.size(); at += parts.back().size() + 1) {
-    parts.emplace_back(text.substr(at, text.find(separator, at) - at));
-  }
-  return parts;
-}
-
 bool is_rule_digit(char c) {
   return c >= '0' && c <= '9';
 }
 bool is_rule_alphanumeric(char c) {
   return is_rule_digit(c) || (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z');
-}
-
-std::string rule_lower_case(std::string text) {
-  for (char& c : text) c = c >= 'A' && c <= 'Z' ? static_cast<char>(c - 'A' + 'a') : c;
-  return text;
 }
 
 Platform canonical_platform(Platform platform) {
@@ -78,7 +60,8 @@ Platform canonical_platform(Platform platform) {
 std::optional<Platform> parse_platform_entry(std::string_view entry) {
   if (entry.empty()) return Platform{};
   const std::size_t comma = std::min(entry.find(','), entry.size());
-  std::vector<std::string> parts = split_rule(rule_lower_case(std::string(entry.substr(0, comma))), '/');
+  std::vector<std::string> parts;
+  for (const std::string_view part : strings::split(entry.substr(0, comma), '/')) parts.push_back(strings::lower(part));
   const auto is_word = [](const std::string& part) {
     return !part.empty() &&
            std::ranges::all_of(part, [](char c) { return is_rule_alphanumeric(c) || c == '_' || c == '-'; });
@@ -88,11 +71,11 @@ std::optional<Platform> parse_platform_entry(std::string_view entry) {
   parts.resize(3);
   Platform platform{.os = parts[0] == "local" ? "linux" : parts[0], .architecture = parts[1], .variant = parts[2]};
   if (comma < entry.size()) {
-    const std::vector<std::string> option = split_rule(entry.substr(comma + 1), '=');
+    const auto option = strings::split(entry.substr(comma + 1), '=');
     if (option.size() != 2) return std::nullopt;
-    const std::string key = rule_lower_case(std::string(without_outer(option[0], " ")));
+    const std::string key = strings::lower(strings::trim(option[0], " "));
     if (key != "osver" && key != "osversion") return std::nullopt;
-    platform.os_version = without_outer(option[1], " \"");
+    platform.os_version = strings::trim(option[1], " \"");
   }
   return canonical_platform(std::move(platform));
 }
@@ -101,16 +84,12 @@ std::optional<Platform> parse_platform_entry(std::string_view entry) {
 bool is_lenient_semver(std::string_view tag) {
   if (tag.starts_with('v')) tag.remove_prefix(1);
   const std::size_t dash = std::min(tag.find('-'), tag.size());
-  const std::vector<std::string> numbers = split_rule(tag.substr(0, dash), '.');
-  const auto is_number = [](const std::string& text) {
-    std::int64_t value = 0;
-    const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), value);
-    return error == std::errc{} && end == text.data() + text.size();
-  };
+  const auto numbers = strings::split(tag.substr(0, dash), '.');
+  const auto is_number = [](std::string_view text) { return strings::parse_number<std::int64_t>(text).has_value(); };
   if (numbers.size() > 3 || !std::ranges::all_of(numbers, is_number)) return false;
   if (dash == tag.size()) return true;
-  const std::vector<std::string> words = split_rule(tag.substr(dash + 1), '.');
-  return std::ranges::all_of(words, [](const std::string& word) { return !word.empty() && !word.contains('_'); });
+  const auto words = strings::split(tag.substr(dash + 1), '.');
+  return std::ranges::all_of(words, [](std::string_view word) { return !word.empty() && !word.contains('_'); });
 }
 
 // Returns null for an absent or empty expression.
@@ -149,7 +128,7 @@ void expand_literal_prefix(const std::string& pattern, std::vector<oci::Reposito
 }
 
 std::string join_name(std::string_view first, std::string_view second) {
-  return std::string(without_outer(std::string(first) + "/" + std::string(second), "/"));
+  return std::string(strings::trim(std::string(first) + "/" + std::string(second), "/"));
 }
 
 struct ContentEntry {
@@ -165,13 +144,13 @@ struct ContentEntry {
 
   std::string to_local(std::string_view upstream) const {
     if (upstream.starts_with(stripped)) upstream.remove_prefix(stripped.size());
-    return join_name(destination, without_outer(upstream, "/"));
+    return join_name(destination, strings::trim(upstream, "/"));
   }
 
   // Tries each name that to_local() could have mapped to `local`, so that the two directions always agree.
   std::optional<std::string> to_upstream(std::string_view local) const {
     if (!local.starts_with(destination)) return std::nullopt;
-    const std::string rest(without_outer(local.substr(destination.size()), "/"));
+    const std::string rest(strings::trim(local.substr(destination.size()), "/"));
     for (const std::string& name : {join_name(stripped, rest), stripped + rest, rest}) {
       if (prefix.matches(name) && to_local(name) == local) return name;
     }
@@ -181,14 +160,14 @@ struct ContentEntry {
 
 Result<ContentEntry> compile_content_entry(const ContentSettings& settings) {
   ContentEntry entry;
-  const std::string_view pattern = without_outer(settings.prefix, "/");
+  const std::string_view pattern = strings::trim(settings.prefix, "/");
   // zot accepts an empty prefix, which matches no repository. Neither does "-".
   auto prefix = oci::Glob::compile(pattern.empty() ? "-" : pattern);
   if (!prefix) return std::move(prefix).error().with_context("prefix");
   entry.prefix = std::move(*prefix);
   entry.literal = settings.prefix.find_first_of("*?[\\") == std::string::npos;
-  if (settings.strip_prefix) entry.stripped = without_outer(settings.prefix, "/*");
-  entry.destination = without_outer(settings.destination, "/");
+  if (settings.strip_prefix) entry.stripped = strings::trim(settings.prefix, "/*");
+  entry.destination = strings::trim(settings.destination, "/");
   if (!entry.destination.empty() && !oci::RepositoryName::parse(entry.destination)) {
     return bad_rule("destination: \"" + settings.destination + "\" is not a valid repository name");
   }

@@ -11,6 +11,8 @@
 #include "net/http/protocol/text.h"
 #include "net/jose/sign.h"
 
+#include "base/strings.h"
+
 namespace hansa::openid {
 namespace {
 
@@ -68,8 +70,7 @@ io::HttpTls Client::tls() const {
 }
 
 cloud::Query Client::authorization_query(const LoginState& login, bool pkce) const {
-  std::string scope;
-  for (const std::string& name : settings().scopes) scope += (scope.empty() ? "" : " ") + name;
+  const std::string scope = strings::join(settings().scopes, " ");
   cloud::Query query = {{"response_type", "code"},
                         {"client_id", settings().client_id},
                         {"redirect_uri", redirect_uri_},

@@ -1,5 +1,4 @@
 #include <algorithm>
-#include <cctype>
 #include <memory>
 #include <string>
 #include <utility>
@@ -10,6 +9,8 @@
 #include "extensions/openid/provider.h"
 #include "net/jose/issuer.h"
 #include "net/jose/token.h"
+
+#include "base/strings.h"
 
 namespace hansa::openid {
 namespace {
@@ -44,7 +45,7 @@ Result<void> check_recipient(const jose::Claims& claims, const std::string& nonc
 
 // RFC 6749 has one error for all invalid refresh tokens, so only the description tells a closed account from a logout.
 bool describes_closed_account(std::string description) {
-  std::ranges::transform(description, description.begin(), [](unsigned char c) { return std::tolower(c); });
+  description = strings::lower(description);
   // The first two are Keycloak's, and the others are codes of Microsoft Entra ID.
   for (const char* words : {"user disabled", "unknown user", "aadsts50057", "aadsts50034"}) {
     if (description.contains(words)) return true;

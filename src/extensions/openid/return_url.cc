@@ -7,10 +7,8 @@
 namespace hansa::openid {
 
 std::optional<std::string> canonical_origin(std::string_view url) {
-  const std::size_t separator = url.find("://");
-  if (separator == std::string_view::npos) return std::nullopt;
-  const auto endpoint = cloud::parse_endpoint(url.substr(0, url.find_first_of("/?#", separator + 3)), "");
-  return endpoint ? std::optional(endpoint->url()) : std::nullopt;
+  auto parsed = cloud::parse_url(url);
+  return parsed ? std::optional(std::move(parsed->origin)) : std::nullopt;
 }
 
 std::string safe_return_url(std::string_view requested, const std::vector<std::string>& origins) {

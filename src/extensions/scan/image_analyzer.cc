@@ -6,6 +6,8 @@
 #include "extensions/scan/results/report_reader.h"
 #include "extensions/scan/results/status.h"
 
+#include "base/strings.h"
+
 namespace hansa::scan {
 namespace {
 
@@ -88,7 +90,7 @@ io::Task<Result<std::string>> ImageAnalyzer::make_sbom(const Request& request, c
                                                        const std::string& report) {
   const std::string name =
       addresses_.registry + "/" + request.target.repository.text() + run.image.substr(run.image.find('@'));
-  auto rename = [&] { return replace_all(report, run.image, name); };
+  auto rename = [&] { return strings::replace_all(report, run.image, name); };
   const std::string renamed = co_await io::blocking(io::Pool::maintenance, std::move(rename));
   HANSA_CO_CHECK(co_await workspace_.write_file(run.directory + "/" + std::string(trivy_report_file), renamed));
   auto exit = co_await ports_.process.run(request.trivy->sbom_command(run, *request.sbom));

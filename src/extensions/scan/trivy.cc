@@ -7,6 +7,8 @@
 
 #include "base/oci/digest.h"
 
+#include "base/strings.h"
+
 namespace hansa::scan {
 namespace {
 
@@ -35,7 +37,7 @@ std::string condense_diagnostics(std::string_view diagnostics, const TrivyRun& r
     diagnostics.remove_prefix(at + fatal.size());
   }
   std::string line;
-  for (const char c : replace_all(replace_all(diagnostics, run.token, "TOKEN"), run.directory, ".")) {
+  for (const char c : strings::replace_all(strings::replace_all(diagnostics, run.token, "TOKEN"), run.directory, ".")) {
     const bool visible = c > ' ' && c <= '~';
     if (visible || (!line.empty() && line.back() != ' ')) line += visible ? c : ' ';
   }
@@ -48,15 +50,6 @@ std::string condense_diagnostics(std::string_view diagnostics, const TrivyRun& r
 }
 
 }  // namespace
-
-std::string replace_all(std::string_view text, std::string_view from, std::string_view to) {
-  std::string out;
-  for (std::size_t at = text.find(from); at != text.npos; at = text.find(from)) {
-    out.append(text.substr(0, at)).append(to);
-    text.remove_prefix(at + from.size());
-  }
-  return out.append(text);
-}
 
 Trivy::Trivy(std::string program, TrivySettings settings, std::string ignore_list)
     : program_(std::move(program)), settings_(std::move(settings)), ignore_list_(std::move(ignore_list)) {
@@ -123,7 +116,7 @@ Result<std::string> Trivy::output_of(Result<io::Exit> exit, const TrivyRun& run)
   if (code == ErrorCode::timeout) {
     return make_error(code, "trivy did not finish within " + seconds_text(settings_.timeout) + " (trivy.timeout)");
   }
-  return make_error(code, "failed to run trivy: " + replace_all(exit.error().message, program_, "trivy"));
+  return make_error(code, "failed to run trivy: " + strings::replace_all(exit.error().message, program_, "trivy"));
 }
 
 }  // namespace hansa::scan

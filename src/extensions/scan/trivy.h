@@ -50,7 +50,4 @@ class Trivy {
   std::string fingerprint_;
 };
 
-// Returns `text` with `to` in place of each `from`, which must not be empty.
-std::string replace_all(std::string_view text, std::string_view from, std::string_view to);
-
 }  // namespace hansa::scan

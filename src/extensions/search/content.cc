@@ -12,6 +12,8 @@
 
 #include "base/oci/manifest.h"
 
+#include <absl/time/time.h>
+
 namespace hansa::search {
 namespace {
 
@@ -196,19 +198,6 @@ bool has_shape(std::string_view text, std::string_view shape) {
   return std::ranges::equal(text, shape, [](char c, char s) { return s == '0' ? c >= '0' && c <= '9' : c == s; });
 }
 
-int number_at(std::string_view text, std::size_t at, std::size_t digits) {
-  int number = 0;
-  for (const char digit : text.substr(at, digits)) number = number * 10 + (digit - '0');
-  return number;
-}
-
-std::optional<std::chrono::minutes> parse_zone(std::string_view text) {
-  if (text == "Z") return std::chrono::minutes(0);
-  if (!has_shape(text, "+00:00") && !has_shape(text, "-00:00")) return std::nullopt;
-  const std::chrono::minutes offset(number_at(text, 1, 2) * 60 + number_at(text, 4, 2));
-  return text.front() == '+' ? offset : -offset;
-}
-
 }  // namespace
 
 Timestamp to_timestamp(Instant time) {
@@ -222,28 +211,16 @@ Instant from_milliseconds(std::int64_t milliseconds) {
 }
 
 Instant parse_time(std::string_view text) {
-  namespace chrono = std::chrono;
+  // Abseil accepts more than Go does, such as short fields, a leap second and an offset without minutes.
   constexpr std::string_view shape = "0000-00-00T00:00:00";
-  if (!has_shape(text.substr(0, shape.size()), shape)) return unknown_time;
-  const auto date = chrono::year(number_at(text, 0, 4)) / number_at(text, 5, 2) / number_at(text, 8, 2);
-  const int hour = number_at(text, 11, 2);
-  const int minute = number_at(text, 14, 2);
-  const int second = number_at(text, 17, 2);
-  if (!date.ok() || date.year() < chrono::year(1700) || date.year() > chrono::year(2200)) return unknown_time;
-  if (hour > 23 || minute > 59 || second > 59) return unknown_time;
-  text.remove_prefix(shape.size());
-  io::Duration fraction{};
-  if (text.starts_with('.')) {
-    constexpr std::size_t fraction_digits = 9;
-    const std::size_t end = std::min(text.find_first_not_of("0123456789", 1), text.size());
-    if (end == 1) return unknown_time;
-    fraction = io::Duration(number_at(std::string(text.substr(1, end - 1)) + "00000000", 0, fraction_digits));
-    text.remove_prefix(end);
-  }
-  const auto zone = parse_zone(text);
-  if (!zone) return unknown_time;
-  const chrono::seconds time_of_day(hour * 3600 + minute * 60 + second);
-  return (chrono::sys_days(date) + time_of_day - *zone + fraction).time_since_epoch().count();
+  if (!has_shape(text.substr(0, shape.size()), shape) || text.substr(shape.size() - 2).starts_with('6'))
+    return unknown_time;
+  const std::string_view zone = text.substr(std::min(text.find_first_not_of(".0123456789", shape.size()), text.size()));
+  if (zone != "Z" && !has_shape(zone, "+00:00") && !has_shape(zone, "-00:00")) return unknown_time;
+  if (const std::string_view year = text.substr(0, 4); year < "1700" || year > "2200") return unknown_time;
+  absl::Time time;
+  return absl::ParseTime(absl::RFC3339_full, std::string(text), &time, nullptr) ? absl::ToUnixNanos(time)
+                                                                                : unknown_time;
 }
 
 Fingerprint fingerprint_of(std::string_view digest) {

@@ -6,13 +6,10 @@
 #include <string_view>
 #include <utility>
 
+#include "base/strings.h"
+
 namespace hansa::search {
 namespace {
-
-std::string_view without_outer_slashes(std::string_view text) {
-  text.remove_prefix(std::min(text.find_first_not_of('/'), text.size()));
-  return text.substr(0, text.find_last_not_of('/') + 1);
-}
 
 Result<ManifestRow> resolve_existing(ImageReader& reader, const std::string& reference) {
   HANSA_CHECK(check_texts({reference}));
@@ -70,7 +67,7 @@ Result<Page<Repository>> QueryRunner::repositories(const RepositoryQuery& query)
   HANSA_CHECK(check_filter(query.filter));
   HANSA_CHECK(check_sort(query.page.sort));
   RepositoryQuery cleaned = query;
-  cleaned.text = without_outer_slashes(query.text);
+  cleaned.text = strings::trim(query.text, "/");
   ReadSet read_set = readable();
   HANSA_TRY(const auto matches, select_repositories(table_, read_set, cleaned, caller_.marks));
   Page<Repository> page{.items = {}, .total = matches.total};

@@ -9,6 +9,10 @@
 #include "extensions/search/image_tree.h"
 #include "extensions/search/scan_table.h"
 
+#include <absl/strings/ascii.h>
+
+#include "base/strings.h"
+
 namespace hansa::search {
 namespace {
 
@@ -90,12 +94,11 @@ std::int64_t sort_key(Sort sort, const Entry& entry) {
 }
 
 bool same_letter(char a, char b) {
-  const auto lower = [](char c) { return c >= 'A' && c <= 'Z' ? c - 'A' + 'a' : c; };
-  return lower(a) == lower(b);
+  return absl::ascii_tolower(static_cast<unsigned char>(a)) == absl::ascii_tolower(static_cast<unsigned char>(b));
 }
 
 bool accepts(const std::vector<std::string>& wanted, const std::string& value) {
-  const auto equals = [&value](const std::string& one) { return std::ranges::equal(one, value, same_letter); };
+  const auto equals = [&value](const std::string& one) { return strings::equal_ignoring_case(one, value); };
   return wanted.empty() || std::ranges::any_of(wanted, equals);
 }
 

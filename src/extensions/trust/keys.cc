@@ -15,6 +15,8 @@
 #include "net/jose/key.h"
 #include "net/jose/pem.h"
 
+#include <absl/time/time.h>
+
 namespace hansa::trust {
 namespace {
 
@@ -32,10 +34,7 @@ std::string algorithm_of(const jose::PublicKey& key) {
 }
 
 std::string format_seconds(std::time_t seconds) {
-  std::tm parts{};
-  std::array<char, 32> text{};
-  ::gmtime_r(&seconds, &parts);
-  return {text.data(), std::strftime(text.data(), text.size(), "%FT%TZ", &parts)};
+  return absl::FormatTime("%Y-%m-%dT%H:%M:%SZ", absl::FromTimeT(seconds), absl::UTCTimeZone());
 }
 
 Result<Key> public_key_in(const jose::PemBlock& block) {

@@ -1,11 +1,11 @@
 #include "host/api/access_log.h"
 
-#include <array>
-#include <cstdio>
 #include <map>
 
 #include "base/json.h"
 #include "net/http/protocol/text.h"
+
+#include <fmt/core.h>
 
 namespace hansa::api {
 namespace {
@@ -49,10 +49,7 @@ std::string headers_text(const http::Headers& headers) {
 }
 
 std::string seconds_text(io::Duration latency) {
-  std::array<char, 32> text{};
-  const double seconds = std::chrono::duration<double>(latency).count();
-  std::snprintf(text.data(), text.size(), "%.6fs", seconds);
-  return text.data();
+  return fmt::format("{:.6f}s", std::chrono::duration<double>(latency).count());
 }
 
 struct SizeOf {

@@ -5,6 +5,8 @@
 
 #include "net/http/protocol/text.h"
 
+#include "base/strings.h"
+
 namespace hansa::api {
 namespace {
 
@@ -26,10 +28,7 @@ std::string method_list(const std::vector<http::Method>& methods) {
   std::set<http::Method> all(methods.begin(), methods.end());
   all.insert(http::Method::options);
   std::string list;
-  for (const http::Method method : all) {
-    if (!list.empty()) list += ", ";
-    list += http::to_string(method);
-  }
+  for (const http::Method method : all) strings::append_item(list, ", ", http::to_string(method));
   return list;
 }
 

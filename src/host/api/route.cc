@@ -4,21 +4,12 @@
 
 #include "base/assert.h"
 
+#include "base/strings.h"
+
 namespace hansa::api {
 namespace {
 
 constexpr std::string_view parameter_placeholder = "{";  // No literal segment starts with a brace.
-
-std::vector<std::string> split(std::string_view path) {
-  std::vector<std::string> segments;
-  path.remove_prefix(1);  // Every pattern starts with '/'.
-  while (true) {
-    const std::size_t slash = path.find('/');
-    segments.emplace_back(path.substr(0, slash));
-    if (slash == std::string_view::npos) return segments;
-    path.remove_prefix(slash + 1);
-  }
-}
 
 // Returns whether `segment` matches `expected`, and stores it in `parameter` if `expected` is a parameter.
 bool fits_segment(const std::string& expected, const std::string& segment, std::string_view& parameter) {
@@ -58,7 +49,8 @@ RouteTable::RouteTable(std::vector<Route> routes) : routes_(std::move(routes)) {
 
 RouteTable::Pattern RouteTable::compile(std::string_view text) {
   Pattern pattern;
-  for (auto& segment : split(text)) {
+  for (const std::string_view part : strings::split(text.substr(1), '/')) {  // Every pattern starts with '/'.
+    std::string segment(part);
     if (segment == "{name}") {
       pattern.has_name = true;
       continue;

@@ -10,7 +10,7 @@ std::vector<std::string> read_allowed_hosts(const Section& section) {
     const auto url = cloud::parse_url("https://" + entry);
     const bool has_port = entry.contains(':') && !entry.ends_with(']');
     if (url && has_port && entry.find_first_of("/?#*") == std::string::npos) {
-      hosts.push_back(cloud::host_and_port(*url));
+      hosts.push_back(url->server().address());
     } else {
       section.error("allowedHosts", "must list a host and a port, such as \"s3.internal:9000\", not \"" + entry + "\"");
     }

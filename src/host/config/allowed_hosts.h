@@ -8,7 +8,7 @@
 
 namespace hansa::config {
 
-// Returns the entries in the form of cloud::host_and_port().
+// Returns the entries in the form of cloud::Endpoint::address().
 std::vector<std::string> read_allowed_hosts(const Section& section);
 
 }  // namespace hansa::config

@@ -8,7 +8,7 @@
 #include "extensions/bearer/claim_mapper.h"
 #include "host/config/allowed_hosts.h"
 #include "host/config/section.h"
-#include "net/cloud/url_reference.h"
+#include "net/cloud/url.h"
 #include "net/http/protocol/text.h"
 
 namespace hansa::config {

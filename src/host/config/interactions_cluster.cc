@@ -8,7 +8,7 @@
 
 #include "extensions/cache/join_url.h"
 #include "host/config/interactions.h"
-#include "net/cloud/url_reference.h"
+#include "net/cloud/url.h"
 
 namespace hansa::config {
 namespace {

@@ -12,6 +12,8 @@
 #include "cluster/membership/scaling.h"
 #include "store/meta/sqlite/replica.h"
 
+#include "base/strings.h"
+
 namespace hansa::node {
 namespace {
 
@@ -246,14 +248,14 @@ io::Task<Result<void>> ViewExchange::compare() {
     const auto prefixes = differing(mine, sums);
     if (prefixes.empty()) continue;
     ++differences_;
-    peers += (peers.empty() ? "" : ", ") + id;
+    strings::append_item(peers, ", ", id);
     records.insert(prefixes.begin(), prefixes.end());
   }
   const bool load = !peers.empty() && should_reload(members_.self().value(), mine, theirs, cursor_.differed());
   cursor_.compared(part.after, mine.last, !peers.empty());
   if (peers.empty()) co_return Result<void>{};
   std::string names;
-  for (const auto& prefix : records) names += (names.empty() ? "" : ", ") + prefix;
+  for (const auto& prefix : records) strings::append_item(names, ", ", prefix);
   log_.error(
       load ? "this node's view of the metadata differs from a peer's at the same version; reloading this node's view"
            : "this node's view of the metadata differs from a peer's at the same version; the peer is expected to "

@@ -9,6 +9,8 @@
 #include "net/cloud/exchange.h"
 #include "net/http/protocol/text.h"
 
+#include "base/strings.h"
+
 namespace hansa::aws {
 namespace {
 
@@ -63,7 +65,7 @@ void parse_profiles(std::string_view text, ProfileFile file, Profiles& profiles)
     const std::size_t equals = line.find('=');
     if (!section || equals == std::string_view::npos || indent > key_indent) continue;
     std::string key(http::trimmed(line.substr(0, equals)));
-    std::ranges::transform(key, key.begin(), http::lower);
+    key = strings::lower(key);
     const std::string_view value = without_comment(line.substr(equals + 1));
     // Only a key without a value has nested settings.
     key_indent = value.empty() ? indent : std::string_view::npos;

@@ -11,6 +11,8 @@
 #include "net/cloud/timestamp.h"
 #include "net/http/protocol/text.h"
 
+#include "base/strings.h"
+
 namespace hansa::aws {
 namespace {
 
@@ -46,7 +48,7 @@ struct CanonicalHeaders {
 CanonicalHeaders canonical_headers(const Request& request) {
   std::map<std::string, std::string> sorted = {{"host", request.endpoint.authority}};
   for (auto [name, value] : request.headers) {
-    std::ranges::transform(name, name.begin(), http::lower);
+    name = strings::lower(name);
     const auto repeated = std::ranges::unique(value, [](char a, char b) { return a == ' ' && b == ' '; });
     value.erase(repeated.begin(), repeated.end());
     sorted[name] = http::trimmed(value);
@@ -54,7 +56,7 @@ CanonicalHeaders canonical_headers(const Request& request) {
   CanonicalHeaders headers;
   for (const auto& [name, value] : sorted) {
     headers.lines += name + ":" + value + "\n";
-    headers.names += (headers.names.empty() ? "" : ";") + name;
+    strings::append_item(headers.names, ";", name);
   }
   return headers;
 }

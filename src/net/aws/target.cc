@@ -6,6 +6,8 @@
 
 #include "net/cloud/exchange.h"
 
+#include "base/strings.h"
+
 namespace hansa::aws {
 namespace {
 
@@ -22,8 +24,7 @@ Setting choose_endpoint(const TargetSettings& settings, const Environment& envir
       environment.is_enabled("AWS_IGNORE_CONFIGURED_ENDPOINT_URLS", "ignore_configured_endpoint_urls")) {
     return settings.endpoint;
   }
-  std::string variable = "AWS_ENDPOINT_URL_" + settings.service;
-  for (char& c : variable) c = static_cast<char>(std::toupper(static_cast<unsigned char>(c)));
+  const std::string variable = "AWS_ENDPOINT_URL_" + strings::upper(settings.service);
   if (std::string url = environment.variable(variable); !url.empty()) return {std::move(url), variable};
   const Setting shared = environment.setting("AWS_ENDPOINT_URL", "endpoint_url");
   return shared.value.empty() ? settings.endpoint : shared;

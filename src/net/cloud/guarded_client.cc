@@ -11,7 +11,7 @@ bool is_configured_origin(const Url& url, const OutgoingPolicy& policy) {
 }
 
 bool is_named_by_operator(const Url& url, const OutgoingPolicy& policy) {
-  return is_configured_origin(url, policy) || std::ranges::count(policy.allowed_hosts, host_and_port(url)) > 0;
+  return is_configured_origin(url, policy) || std::ranges::count(policy.allowed_hosts, url.server().address()) > 0;
 }
 
 // Returns true if no machine on the network path can have chosen `url` or can answer for it.
@@ -21,16 +21,10 @@ bool is_named_securely(const Url& url, const OutgoingPolicy& policy) {
 }
 
 std::string advice_to_allow(const Url& url, const OutgoingPolicy& policy) {
-  return "; if that is intended, add \"" + host_and_port(url) + "\" to " + policy.key;
+  return "; if that is intended, add \"" + url.server().address() + "\" to " + policy.key;
 }
 
 }  // namespace
-
-std::string host_and_port(const Url& url) {
-  const std::string authority = url.origin.substr(url.origin.find("//") + 2);
-  if (authority.contains(':') && !authority.ends_with(']')) return authority;
-  return authority + (url.is_https() ? ":443" : ":80");
-}
 
 io::AddressClass deepest_address_for(const Url& target, const OutgoingPolicy& policy,
                                      io::AddressClass service_address) {

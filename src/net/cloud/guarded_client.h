@@ -9,7 +9,7 @@
 #include <vector>
 
 #include "base/io/http_client.h"
-#include "net/cloud/url_reference.h"
+#include "net/cloud/url.h"
 
 namespace hansa::cloud {
 
@@ -17,12 +17,9 @@ namespace hansa::cloud {
 struct OutgoingPolicy {
   std::vector<std::string> origins;  // Of its configured URLs, in the form of Url::origin.
   bool verifies_tls = true;
-  std::vector<std::string> allowed_hosts = {};  // Results of host_and_port().
+  std::vector<std::string> allowed_hosts = {};  // Results of Endpoint::address().
   std::string key = {};                         // The configuration key of `allowed_hosts`, for messages.
 };
-
-// Returns "host:port" in lower case, with the scheme's default port written out.
-std::string host_and_port(const Url& url);
 
 // Returns which addresses `target` may have. `service_address` is the class of the configured server's own address.
 io::AddressClass deepest_address_for(const Url& target, const OutgoingPolicy& policy, io::AddressClass service_address);

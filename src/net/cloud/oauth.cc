@@ -12,6 +12,8 @@
 #include "net/cloud/timestamp.h"
 #include "net/http/protocol/text.h"
 
+#include "base/strings.h"
+
 namespace hansa::cloud {
 namespace {
 
@@ -93,10 +95,9 @@ io::Task<Result<AccessToken>> request_token(const DriverPorts& ports, TokenReque
 io::Task<Result<std::string>> read_token_file(io::Disk& disk, std::string path) {
   const auto text = co_await read_credential_file(disk, path);
   if (!text) co_return make_error(ErrorCode::unauthenticated, "failed to read a token: " + text.error().message);
-  constexpr const char* white_space = " \t\r\n";
-  const std::size_t first = text->find_first_not_of(white_space);
-  if (first == std::string::npos) co_return make_error(ErrorCode::unauthenticated, "the file " + path + " is empty");
-  co_return text->substr(first, text->find_last_not_of(white_space) + 1 - first);
+  const std::string_view token = strings::trim(*text);
+  if (token.empty()) co_return make_error(ErrorCode::unauthenticated, "the file " + path + " is empty");
+  co_return std::string(token);
 }
 
 }  // namespace hansa::cloud

@@ -1,28 +1,25 @@
 #include "net/cloud/timestamp.h"
 
+#include <absl/time/time.h>
+
 #include <algorithm>
-#include <array>
 #include <chrono>
-#include <ctime>
 
 #include "net/http/protocol/text.h"
 
 namespace hansa::cloud {
 namespace {
 
-std::string format_utc(io::WallTime time, bool with_separators) {
-  const std::time_t seconds = unix_seconds(time);
-  std::tm fields{};
-  ::gmtime_r(&seconds, &fields);
-  std::array<char, 32> text{};
-  const char* format = with_separators ? "%Y-%m-%dT%H:%M:%SZ" : "%Y%m%dT%H%M%SZ";
-  return {text.data(), std::strftime(text.data(), text.size(), format, &fields)};
+std::string format_utc(const char* format, io::WallTime time) {
+  return absl::FormatTime(format, absl::FromUnixNanos(time.time_since_epoch().count()), absl::UTCTimeZone());
 }
 
-// WallTime ends in the year 2262, and some services write the year 9999 for "never".
-io::WallTime to_wall_time(std::tm fields) {
-  constexpr std::time_t latest = 7'000'000'000;
-  return io::WallTime(std::chrono::seconds(std::clamp<std::time_t>(::timegm(&fields), 0, latest)));
+std::optional<io::WallTime> parse_utc(const char* format, std::string_view text) {
+  // WallTime ends in the year 2262, and some services write the year 9999 for "never".
+  constexpr std::int64_t latest = 7'000'000'000;
+  absl::Time time;
+  if (!absl::ParseTime(format, std::string(text), &time, nullptr)) return std::nullopt;
+  return io::WallTime(std::chrono::seconds(std::clamp<std::int64_t>(absl::ToUnixSeconds(time), 0, latest)));
 }
 
 }  // namespace
@@ -32,38 +29,30 @@ std::int64_t unix_seconds(io::WallTime time) {
 }
 
 std::string format_basic_time(io::WallTime time) {
-  return format_utc(time, false);
+  return format_utc("%Y%m%dT%H%M%SZ", time);
 }
 
 std::string format_rfc3339(io::WallTime time) {
-  return format_utc(time, true);
+  return format_utc("%Y-%m-%dT%H:%M:%SZ", time);
+}
+
+std::string format_rfc3339_nano(io::WallTime time) {
+  return format_utc("%Y-%m-%dT%H:%M:%E*SZ", time);
 }
 
 std::string format_http_date(io::WallTime time) {
   return http::http_date(unix_seconds(time));
 }
 
+// Abseil also accepts outer white space, years of any length and "infinite-future", which both parsers refuse first.
 std::optional<io::WallTime> parse_rfc3339(std::string_view text) {
-  const std::string terminated(text);
-  std::tm fields{};
-  const char* rest = ::strptime(terminated.c_str(), "%Y-%m-%dT%H:%M:%S", &fields);
-  if (rest == nullptr) return std::nullopt;
-  if (*rest == '.') {
-    ++rest;
-    while (http::is_digit(*rest)) ++rest;
-  }
-  std::tm zone{};
-  rest = ::strptime(rest, "%z", &zone);
-  if (rest == nullptr || *rest != '\0') return std::nullopt;
-  return to_wall_time(fields) - std::chrono::seconds(zone.tm_gmtoff);
+  if (text.find_first_not_of("0123456789") != 4 || !(text.ends_with('Z') || http::is_digit(text.back())))
+    return std::nullopt;
+  return parse_utc("%Y-%m-%dT%H:%M:%E*S%Ez", text);
 }
 
 std::optional<io::WallTime> parse_http_date(std::string_view text) {
-  const std::string terminated(text);
-  std::tm fields{};
-  const char* rest = ::strptime(terminated.c_str(), "%a, %d %b %Y %H:%M:%S GMT", &fields);
-  if (rest == nullptr || *rest != '\0') return std::nullopt;
-  return to_wall_time(fields);
+  return text.ends_with("GMT") ? parse_utc("%a, %d %b %E4Y %H:%M:%S GMT", text) : std::nullopt;
 }
 
 }  // namespace hansa::cloud

@@ -4,7 +4,7 @@
 
 #include "base/json.h"
 #include "net/cloud/exchange.h"
-#include "net/cloud/url_reference.h"
+#include "net/cloud/url.h"
 #include "net/jose/issuer.h"
 #include "net/jose/json.h"
 

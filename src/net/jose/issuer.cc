@@ -6,7 +6,7 @@
 
 #include "base/assert.h"
 #include "net/cloud/exchange.h"
-#include "net/cloud/url_reference.h"
+#include "net/cloud/url.h"
 
 namespace hansa::jose {
 namespace {

@@ -7,6 +7,8 @@
 
 #include "base/crypto/mac.h"
 
+#include "base/strings.h"
+
 // A message is one line of words. The last word is the MAC of those before it.
 //
 //   discover NONCE MAC
@@ -103,7 +105,7 @@ Result<DiscoveryReply> read_discovery_reply(std::string_view secret, std::string
 DiscoveryStep plan_discovery(const DiscoveryReply& own, const std::vector<DiscoveredNode>& others) {
   DiscoveryStep step;
   const auto wait_for = [&step](const std::string& address, const std::string& obstacle) {
-    if (!obstacle.empty()) step.reason += (step.reason.empty() ? "" : "; ") + address + ": " + obstacle;
+    if (!obstacle.empty()) strings::append_item(step.reason, "; ", address + ": " + obstacle);
   };
   wait_for(own.address, obstacle_of({.address = own.address, .reply = own}, own.first));
   for (const DiscoveredNode& node : others) {
@@ -154,7 +156,7 @@ Result<void> check_update(const std::vector<std::string>& nodes, const std::vect
   std::string unlisted;
   for (const ListedMember& member : members) {
     if (std::ranges::count(nodes, member.address) > 0) continue;
-    unlisted += (unlisted.empty() ? "" : ", ") + member.address;
+    strings::append_item(unlisted, ", ", member.address);
   }
   if (!unlisted.empty()) {
     return make_error(ErrorCode::conflict,

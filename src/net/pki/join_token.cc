@@ -1,10 +1,13 @@
 #include "net/pki/join_token.h"
 
 #include <algorithm>
-#include <charconv>
 #include <optional>
 
 #include "base/crypto/mac.h"
+
+#include "net/cloud/url.h"
+
+#include "base/strings.h"
 
 namespace hansa::pki {
 namespace {
@@ -18,12 +21,6 @@ struct Parts {
   std::string_view fingerprint;
   std::string_view mac;
 };
-
-template <class T>
-bool parse_number(std::string_view text, T& out) {
-  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), out);
-  return error == std::errc{} && end == text.data() + text.size() && !text.empty();
-}
 
 bool is_digest(std::string_view text) {
   return text.size() == digest_digits && text.find_first_not_of("0123456789abcdef") == std::string_view::npos;
@@ -39,8 +36,11 @@ std::string_view next_field(std::string_view& text) {
 std::optional<Parts> split_token(std::string_view token) {
   Parts out;
   if (token.size() > max_join_url) return std::nullopt;
-  if (!parse_number(next_field(token), out.generation) || !parse_number(next_field(token), out.expiry))
-    return std::nullopt;
+  const auto generation = strings::parse_number<std::uint64_t>(next_field(token));
+  const auto expiry = strings::parse_number<std::int64_t>(next_field(token));
+  if (!generation || !expiry) return std::nullopt;
+  out.generation = *generation;
+  out.expiry = *expiry;
   out.fingerprint = next_field(token);
   out.mac = token;
   if (!is_digest(out.fingerprint) || !is_digest(out.mac)) return std::nullopt;
@@ -94,13 +94,8 @@ Result<JoinUrl> parse_join_url(std::string_view url) {
   if (hash_sign == std::string_view::npos) return bad("it has no #TOKEN; quote it in a shell");
   std::string_view address = url.substr(0, hash_sign);
   if (address.ends_with('/')) address.remove_suffix(1);
-  const auto colon = address.rfind(':');
-  unsigned port = 0;
-  constexpr unsigned max_port = 65'535;
-  if (colon == std::string_view::npos || colon == 0 || !parse_number(address.substr(colon + 1), port) || port == 0 ||
-      port > max_port || address.find_first_of("/@? ") != std::string_view::npos) {
-    return bad("it has no HOST:PORT");
-  }
+  const auto server = cloud::parse_endpoint(address);
+  if (!server || address.contains('/') || address.size() == server->host().size()) return bad("it has no HOST:PORT");
   const std::string_view token = url.substr(hash_sign + 1);
   const auto parts = split_token(token);
   if (!parts) return bad("its token is truncated or modified");

@@ -6,6 +6,8 @@
 #include "base/crypto/base64.h"
 #include "registry/auth/htpasswd.h"
 
+#include "base/strings.h"
+
 namespace hansa::auth {
 
 Error unauthenticated_error(std::string_view message) {
@@ -13,14 +15,10 @@ Error unauthenticated_error(std::string_view message) {
 }
 
 std::optional<std::string_view> after_scheme(std::string_view field, std::string_view scheme) {
-  const auto lower = [](char c) { return c >= 'A' && c <= 'Z' ? static_cast<char>(c + ('a' - 'A')) : c; };
   const bool same = field.size() > scheme.size() && field[scheme.size()] == ' ' &&
-                    std::ranges::equal(field.substr(0, scheme.size()), scheme, {}, lower);
+                    strings::equal_ignoring_case(field.substr(0, scheme.size()), scheme);
   if (!same) return std::nullopt;
-  field.remove_prefix(scheme.size());
-  while (field.starts_with(' ')) field.remove_prefix(1);
-  while (field.ends_with(' ')) field.remove_suffix(1);
-  return field;
+  return strings::trim(field.substr(scheme.size()), " ");
 }
 
 Result<UserPassword> decode_basic(std::string_view field) {

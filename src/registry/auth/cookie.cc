@@ -3,13 +3,13 @@
 #include <algorithm>
 #include <cstddef>
 
+#include "base/strings.h"
+
 namespace hansa::auth {
 namespace {
 
 std::string_view without_blanks(std::string_view text) {
-  const std::size_t first = text.find_first_not_of(" \t");
-  if (first == std::string_view::npos) return {};
-  return text.substr(first, text.find_last_not_of(" \t") + 1 - first);
+  return strings::trim(text, " \t");
 }
 
 std::string as_cookie_octets(std::string_view text) {

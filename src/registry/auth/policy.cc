@@ -5,6 +5,8 @@
 #include "base/bytes.h"
 #include "base/crypto/digest.h"
 
+#include "base/strings.h"
+
 namespace hansa::auth {
 namespace {
 
@@ -30,8 +32,7 @@ std::string with_user(std::string pattern, std::string_view user) {
 }
 
 bool same_group(std::string_view a, std::string_view b) {
-  const auto lower = [](char c) { return c >= 'A' && c <= 'Z' ? static_cast<char>(c + ('a' - 'A')) : c; };
-  return std::ranges::equal(a, b, {}, lower, lower);
+  return strings::equal_ignoring_case(a, b);
 }
 
 bool lists(const std::vector<std::string>& names, std::string_view name) {

@@ -1,6 +1,5 @@
 #include "registry/auth/token.h"
 
-#include <charconv>
 #include <cstdint>
 #include <iterator>
 #include <optional>
@@ -12,6 +11,8 @@
 #include "base/mutant.h"
 #include "registry/auth/audit.h"
 #include "registry/auth/basic.h"
+
+#include "base/strings.h"
 
 namespace hansa::auth {
 namespace {
@@ -29,19 +30,12 @@ std::string token_signature(std::string_view signed_part, std::string_view secre
   return crypto::base64url_encode(crypto::hmac_sha256(crypto::hmac_sha256(secret, "hansa token"), signed_part));
 }
 
-template <class Number>
-std::optional<Number> whole_number(std::string_view text) {
-  Number value = 0;
-  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), value);
-  return error == std::errc() && end == text.data() + text.size() ? std::optional(value) : std::nullopt;
-}
-
 // Returns no fields if `text` is malformed.
 std::vector<std::string> split_claims(std::string_view text) {
   std::vector<std::string> fields;
   while (!text.empty()) {
     const std::size_t colon = text.find(':');
-    const auto length = whole_number<std::size_t>(text.substr(0, colon));
+    const auto length = strings::parse_number<std::size_t>(text.substr(0, colon));
     if (colon == std::string_view::npos || !length || *length > text.size() - colon - 1) return {};
     fields.emplace_back(text.substr(colon + 1, *length));
     text.remove_prefix(colon + 1 + *length);
@@ -59,7 +53,7 @@ std::optional<Method> token_method(std::string_view name) {
 Result<TokenClaims> parse_claims(std::string_view encoded, io::WallTime now) {
   auto fields = split_claims(crypto::base64url_decode(encoded).value_or(""));
   if (fields.size() < groups) return unauthenticated_error("the token is malformed");
-  const auto issued = whole_number<std::int64_t>(fields[issued_at]);
+  const auto issued = strings::parse_number<std::int64_t>(fields[issued_at]);
   const auto method = token_method(fields[method_name]);
   if (!issued || !method) return unauthenticated_error("the token is malformed");
   if (*issued < unix_milliseconds(now - token_lifetime - token_leeway)) {

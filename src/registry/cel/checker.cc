@@ -1,11 +1,12 @@
 #include "registry/cel/checker.h"
 
 #include <algorithm>
-#include <cctype>
 #include <optional>
 
 #include "registry/cel/function.h"
 #include "registry/cel/literals.h"
+
+#include "base/strings.h"
 
 namespace hansa::cel {
 namespace {
@@ -54,9 +55,8 @@ std::vector<const Function*> functions_named(std::string_view name) {
 
 // Suggests a function whose name differs only in case.
 std::string unsupported_function(const std::string& name) {
-  const auto lower = [](unsigned char c) { return std::tolower(c); };
   const auto similar =
-      functions_whose_name([&](std::string_view known) { return std::ranges::equal(known, name, {}, lower, lower); });
+      functions_whose_name([&](std::string_view known) { return strings::equal_ignoring_case(known, name); });
   const std::string text = "the function " + name + "() is not supported";
   return similar.empty() ? text : text + "; use " + std::string(similar.front()->name) + "()";
 }

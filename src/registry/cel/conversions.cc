@@ -11,6 +11,8 @@
 #include "registry/cel/function.h"
 #include "registry/cel/text.h"
 
+#include "base/strings.h"
+
 namespace hansa::cel {
 namespace {
 
@@ -29,7 +31,7 @@ std::string general_real(double number) {
 template <class Number>
 std::optional<Number> parse_signed(std::string_view text) {
   if (text.starts_with('+') && !text.starts_with("+-")) text.remove_prefix(1);
-  return parse_whole<Number>(text);
+  return strings::parse_number<Number>(text);
 }
 
 Result<Value> to_int(const Arguments& a) {
@@ -56,7 +58,7 @@ Result<Value> to_uint(const Arguments& a) {
   std::optional<std::uint64_t> result;
   switch (a[0].kind()) {
     case Kind::unsigned_integer: return a[0];
-    case Kind::string: result = parse_whole<std::uint64_t>(a.text(0)); break;
+    case Kind::string: result = strings::parse_number<std::uint64_t>(a.text(0)); break;
     case Kind::integer:
       if (a.integer(0) >= 0) result = static_cast<std::uint64_t>(a.integer(0));
       break;

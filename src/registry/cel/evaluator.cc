@@ -5,6 +5,8 @@
 
 #include "registry/cel/function.h"
 
+#include "base/strings.h"
+
 namespace hansa::cel {
 namespace {
 
@@ -186,7 +188,7 @@ class Evaluator {
       return result;
     }
     std::string kinds;
-    for (const Value& value : values) kinds += (kinds.empty() ? "" : ", ") + std::string(to_string(value.kind()));
+    for (const Value& value : values) strings::append_item(kinds, ", ", to_string(value.kind()));
     return failure("\"" + node.text + "\" does not accept (" + kinds + ")");
   }
 

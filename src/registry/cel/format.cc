@@ -5,6 +5,8 @@
 
 #include "registry/cel/text.h"
 
+#include "base/strings.h"
+
 namespace hansa::cel {
 namespace {
 
@@ -28,7 +30,8 @@ Result<std::vector<Clause>> clauses_of(std::string_view format) {
       clauses.push_back({.text = {}, .verb = format[1]});
     } else {
       const std::size_t end = format.starts_with("%.") ? format.find('f') : format.npos;
-      const int precision = end == format.npos ? -1 : parse_whole<int>(format.substr(2, end - 2)).value_or(-1);
+      const int precision =
+          end == format.npos ? -1 : strings::parse_number<int>(format.substr(2, end - 2)).value_or(-1);
       if (precision < 0 || precision > max_precision) {
         return failure("format() supports only the clauses %s, %d, %f, %.Nf and %%");
       }

@@ -2,6 +2,8 @@
 
 #include "registry/cel/text.h"
 
+#include "base/strings.h"
+
 namespace hansa::cel {
 namespace {
 
@@ -30,7 +32,7 @@ bool decode_escape(std::string_view& text, bool bytes, std::string& out) {
   const bool unicode = letter == 'u' || letter == 'U';
   const bool hexadecimal = remove_letter(text, "xXuU");
   const std::size_t digits = letter == 'U' ? 8 : letter == 'u' ? 4 : hexadecimal ? 2 : 3;
-  const auto code = parse_whole<std::uint32_t>(text.substr(0, digits), hexadecimal ? 16 : 8);
+  const auto code = strings::parse_number<std::uint32_t>(text.substr(0, digits), hexadecimal ? 16 : 8);
   if (!code || text.size() < digits || (bytes && unicode)) return false;
   if (*code > (unicode ? 0x10FFFFU : 0xFFU) || (*code >= 0xD800 && *code <= 0xDFFF)) return false;
   text.remove_prefix(digits);
@@ -52,10 +54,10 @@ Result<Value> number_literal(std::string_view text) {
   const int base = hexadecimal ? 16 : 10;
   if (digits.ends_with('u') || digits.ends_with('U')) {
     digits.pop_back();
-    if (const auto number = parse_whole<std::uint64_t>(digits, base)) return Value::unsigned_integer(*number);
+    if (const auto number = strings::parse_number<std::uint64_t>(digits, base)) return Value::unsigned_integer(*number);
   } else if (!hexadecimal && digits.find_first_of(".eE") != std::string::npos) {
-    if (const auto number = parse_whole<double>(digits)) return Value::real(*number);
-  } else if (const auto number = parse_whole<std::int64_t>(digits, base)) {
+    if (const auto number = strings::parse_number<double>(digits)) return Value::real(*number);
+  } else if (const auto number = strings::parse_number<std::int64_t>(digits, base)) {
     return Value::integer(*number);
   }
   return make_error(ErrorCode::invalid, "the number is malformed or out of range");

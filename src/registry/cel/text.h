@@ -1,7 +1,6 @@
 // Text helpers of the module. CEL counts the code points of a string, not its bytes.
 #pragma once
 
-#include <charconv>
 #include <cstddef>
 #include <optional>
 #include <string>
@@ -13,15 +12,6 @@ namespace hansa::cel {
 // These require valid UTF-8.
 std::size_t count_code_points(std::string_view text);
 std::string_view first_code_points(std::string_view text, std::size_t count);  // Returns all if there are fewer.
-
-// Parses the whole text with std::from_chars. Returns nullopt if it is malformed or out of range.
-template <class Number, class... Format>
-std::optional<Number> parse_whole(std::string_view text, Format... format) {
-  Number number{};
-  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), number, format...);
-  if (error != std::errc() || end != text.data() + text.size()) return std::nullopt;
-  return number;
-}
 
 // Formats a finite number with the fewest digits that identify it, or with `precision` digits after the point.
 std::string format_real(double number, std::chars_format format, std::optional<int> precision = std::nullopt);

@@ -19,6 +19,8 @@
 #include "sim/ports/network.h"
 #include "store/blob/disk/disk_store.h"
 
+#include "net/cloud/url.h"
+
 namespace hansa::registry::testing {
 
 using node::testing::digest;
@@ -68,7 +70,7 @@ class PeerProber final : public cluster::UrlProber {
 
   io::Task<Result<cluster::ProbeAnswer>> probe(std::string url, cluster::ProbeConnection connection) override {
     if (connection == cluster::ProbeConnection::pooled) ++pooled_probes;
-    const std::string host = cluster::parse_client_url(url).value_or(cluster::ClientUrl()).host;
+    const std::string host = cloud::parse_endpoint(url).value_or(cloud::Endpoint()).host();
     std::string id = host.substr(0, host.find('.'));
     if (misdirected.contains(id)) id = misdirected.at(id);
     auto call = peers_.call(io::NodeId(id), {.verb = "ping", .arguments = "{}", .body = nullptr});

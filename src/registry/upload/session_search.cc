@@ -7,6 +7,8 @@
 #include "base/json_fields.h"
 #include "registry/permissions.h"
 
+#include "base/strings.h"
+
 namespace hansa::registry {
 
 void for_fields(Is<SessionClaim> auto& claim, auto field) {
@@ -76,9 +78,8 @@ io::Task<void> SessionSearch::ask_peer(cluster::MemberState member, std::string 
   if (answer.error().code == ErrorCode::not_found) co_return;
   if (deps_.heartbeats.leaving(member.id)) replies->peer_restarting = true;
   const std::string what = member.id.value() + ": " + answer.error().message;
-  if (deps_.heartbeats.fresh(member.id))
-    replies->responsive_errors += (replies->responsive_errors.empty() ? "" : "; ") + what;
-  if (member.alive) replies->live_errors += (replies->live_errors.empty() ? "" : "; ") + what;
+  if (deps_.heartbeats.fresh(member.id)) strings::append_item(replies->responsive_errors, "; ", what);
+  if (member.alive) strings::append_item(replies->live_errors, "; ", what);
 }
 
 io::Task<std::optional<SessionClaim>> SessionSearch::local_claim(std::string id) {

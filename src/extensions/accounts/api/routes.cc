@@ -1,6 +1,5 @@
 #include "extensions/accounts/api/routes.h"
 
-#include <charconv>
 #include <nlohmann/json.hpp>
 #include <string_view>
 #include <utility>
@@ -9,6 +8,8 @@
 #include "host/api/api.h"
 #include "host/api/body.h"
 #include "host/api/credentials.h"
+
+#include "base/strings.h"
 
 namespace hansa::api {
 namespace {
@@ -132,9 +133,8 @@ Answer list_any(AccountRoutes ports, Call& call) {
                             .limit = default_admin_page};
   HANSA_CO_TRY(query.user, single_parameter(call, "user"));
   if (const auto count = call.request.query.get("n")) {
-    const char* const end = count->data() + count->size();
-    const auto parsed = std::from_chars(count->data(), end, query.limit);
-    if (parsed.ec != std::errc() || parsed.ptr != end || query.limit == 0) {
+    query.limit = strings::parse_number<decltype(query.limit)>(*count).value_or(0);
+    if (query.limit == 0) {
       co_return bad_request("the parameter n must be a positive number");
     }
   }

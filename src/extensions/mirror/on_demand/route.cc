@@ -7,6 +7,8 @@
 
 #include "net/upstream/docker_hub.h"
 
+#include "base/strings.h"
+
 namespace hansa::mirror {
 namespace {
 
@@ -31,7 +33,7 @@ std::optional<upstream::Via> extend_via(std::string_view header, const std::stri
 }
 
 std::string canonical_registry(std::string name) {
-  for (char& c : name) c = c >= 'A' && c <= 'Z' ? static_cast<char>(c - 'A' + 'a') : c;
+  name = strings::lower(name);
   if (name.ends_with(":443")) name.resize(name.rfind(':'));
   return upstream::is_docker_hub(name) ? std::string(upstream::docker_hub_name) : name;
 }

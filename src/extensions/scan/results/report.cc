@@ -3,13 +3,13 @@
 #include <simdjson.h>
 
 #include <algorithm>
-#include <cctype>
 #include <iterator>
 #include <map>
 #include <numeric>
 #include <utility>
 
 #include "base/json_fields.h"
+#include "base/strings.h"
 
 namespace hansa::scan {
 namespace {
@@ -103,9 +103,8 @@ std::string_view to_string(Severity severity) {
 }
 
 std::optional<Severity> parse_severity(std::string_view text) {
-  const auto upper = [](char c) { return static_cast<char>(std::toupper(static_cast<unsigned char>(c))); };
   for (std::size_t i = 0; i < severity_count; ++i) {
-    if (std::ranges::equal(text, severity_names[i], {}, upper)) return static_cast<Severity>(i);
+    if (strings::equal_ignoring_case(text, severity_names[i])) return static_cast<Severity>(i);
   }
   return std::nullopt;
 }

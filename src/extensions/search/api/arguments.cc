@@ -9,6 +9,8 @@
 
 #include "net/http/protocol/text.h"
 
+#include "base/strings.h"
+
 namespace hansa::api::search {
 namespace {
 
@@ -31,20 +33,13 @@ Error bad_argument(std::string message) {
   return make_error(ErrorCode::invalid, Subject::request, std::move(message));
 }
 
-std::string_view without_outer(std::string_view text, std::string_view characters) {
-  text.remove_prefix(std::min(text.find_first_not_of(characters), text.size()));
-  return text.substr(0, text.find_last_not_of(characters) + 1);
-}
-
 // Returns a search text or the value of a filter in lower case and without outer white space.
 Result<std::string> clean_text(std::string_view text, std::string_view parameter) {
   if (text.size() > hansa::search::max_text_bytes) {
     return bad_argument("max string size limit exceeded for " + std::string(parameter) + " parameter. max=" +
                         std::to_string(hansa::search::max_text_bytes) + " current=" + std::to_string(text.size()));
   }
-  std::string cleaned(without_outer(text, " \t\r\n"));
-  std::ranges::transform(cleaned, cleaned.begin(), http::lower);
-  return cleaned;
+  return strings::lower(strings::trim(text));
 }
 
 Result<std::vector<std::string>> filter_values(const graphql::Value& list, std::string_view parameter) {
@@ -121,7 +116,7 @@ Result<hansa::search::ImageQuery> image_query(const graphql::Field& field, Sort 
 
 Result<GlobalQuery> global_query(const graphql::Field& field) {
   HANSA_TRY(const std::string cleaned, clean_text(field.arguments["query"].text, "query"));
-  const std::string_view text = without_outer(cleaned, "/");
+  const std::string_view text = strings::trim(cleaned, "/");
   if (text.find_first_of(":@") == std::string_view::npos) {
     HANSA_TRY(auto repositories, repository_query(field, Sort::relevance));
     repositories.text = text;

@@ -118,14 +118,7 @@ std::string_view index_state_name(const results::Status& status) {
 // Writes the fraction of a second without trailing zeros, as Go does.
 Output time_output(const results::Timestamp& time) {
   if (!time) return {};
-  constexpr std::int64_t second = std::nano::den;
-  std::string text = cloud::format_rfc3339(*time);
-  const std::int64_t fraction = (time->time_since_epoch().count() % second + second) % second;
-  if (fraction != 0) {
-    const std::string digits = std::to_string(second + fraction);  // The leading 1 keeps the leading zeros.
-    text.insert(text.size() - 1, '.' + digits.substr(1, digits.find_last_not_of('0')));
-  }
-  return text;
+  return cloud::format_rfc3339_nano(*time);
 }
 
 Output platform_output(const results::Platform& platform) {

@@ -1,20 +1,19 @@
 #include "extensions/search/api/signatures.h"
 
 #include <algorithm>
-#include <cctype>
 #include <string_view>
 
 #include "base/io/wait.h"
 #include "catalog/jobs/parallel.h"
+
+#include "base/strings.h"
 
 namespace hansa::api::search {
 namespace {
 
 // Returns the value of the field Status.
 std::string status_value(trust::Status status) {
-  std::string name(to_string(status));
-  std::ranges::transform(name, name.begin(), [](unsigned char c) { return static_cast<char>(std::toupper(c)); });
-  return name;
+  return strings::upper(to_string(status));
 }
 
 std::vector<hansa::search::Signature> signatures_in(const trust::Verdict& verdict) {

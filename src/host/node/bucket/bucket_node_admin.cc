@@ -9,6 +9,8 @@
 #include "host/node/bucket/bucket_node.h"
 #include "host/node/bucket/descriptor.h"
 
+#include "base/strings.h"
+
 namespace hansa::node {
 namespace {
 
@@ -149,8 +151,7 @@ io::Task<Result<std::string>> BucketNode::adoption_operation(std::string verb) {
   auto work =
       verb == "adopt" ? adoption::adopt_changes(adoption_ports()) : adoption::remove_originals(adoption_ports());
   HANSA_CO_TRY(const auto outcome, co_await std::move(work));
-  std::string text;
-  for (const std::string& line : outcome.lines) text += (text.empty() ? "" : "\n") + line;
+  const std::string text = strings::join(outcome.lines, "\n");
   if (!outcome.complete) co_return make_error(ErrorCode::precondition, std::move(text));
   co_return text;
 }

@@ -6,6 +6,8 @@
 
 #include "net/http/protocol/text.h"
 
+#include "base/strings.h"
+
 namespace hansa::http::curl {
 namespace {
 
@@ -45,7 +47,7 @@ Result<Origin> parse_origin(const std::string& url) {
   }
   origin.host = url_part(parsed.get(), CURLUPART_HOST).value_or("");
   if (origin.host.starts_with('[')) origin.host = origin.host.substr(1, origin.host.size() - 2);
-  std::ranges::transform(origin.host, origin.host.begin(), lower);
+  origin.host = strings::lower(origin.host);
   const auto port = parse_decimal(url_part(parsed.get(), CURLUPART_PORT).value_or(""));
   origin.port = static_cast<std::uint16_t>(port.value_or(0));
   return origin;

@@ -1,10 +1,18 @@
 #include "net/http/protocol/text.h"
 
-#include <array>
-#include <chrono>
-#include <cstdio>
-
 #include "base/assert.h"
+
+#include <absl/time/time.h>
+
+#include <algorithm>
+
+#include <boost/url/encode.hpp>
+
+#include <boost/url/pct_string_view.hpp>
+
+#include <boost/url/rfc/unreserved_chars.hpp>
+
+#include "base/strings.h"
 
 namespace hansa::http {
 
@@ -62,41 +70,22 @@ std::optional<std::uint64_t> parse_decimal(std::string_view text) {
 }
 
 Result<std::string> percent_decode(std::string_view text) {
-  std::string decoded;
-  decoded.reserve(text.size());
-  for (std::size_t i = 0; i < text.size(); ++i) {
-    if (text[i] != '%') {
-      decoded += text[i];
-      continue;
-    }
-    const int high = i + 2 < text.size() ? hex_value(text[i + 1]) : -1;
-    const int low = i + 2 < text.size() ? hex_value(text[i + 2]) : -1;
-    if (high < 0 || low < 0) {
-      return make_error(ErrorCode::invalid, Subject::request, "the URL has a '%' without two hexadecimal digits");
-    }
-    const int byte = high * 16 + low;
-    if (byte == 0)
-      return make_error(ErrorCode::invalid, Subject::request, "the URL contains an encoded zero byte (%00)");
-    decoded += static_cast<char>(byte);
-    i += 2;
-  }
-  return decoded;
+  if (!text.contains('%')) return std::string(text);
+  const auto escaped = boost::urls::make_pct_string_view(text);
+  if (!escaped)
+    return make_error(ErrorCode::invalid, Subject::request, "the URL has a '%' without two hexadecimal digits");
+  if (text.contains("%00"))
+    return make_error(ErrorCode::invalid, Subject::request, "the URL contains an encoded zero byte (%00)");
+  return escaped->decode(boost::urls::encoding_opts(/*space_as_plus_=*/false));
 }
 
 std::string percent_encode(std::string_view text, std::string_view kept) {
-  constexpr std::string_view digits = "0123456789ABCDEF";
-  std::string encoded;
-  for (const char c : text) {
-    if (is_digit(c) || (lower(c) >= 'a' && lower(c) <= 'z') || std::string_view("-._~").contains(c) ||
-        kept.contains(c)) {
-      encoded += c;
-      continue;
-    }
-    const auto byte = static_cast<unsigned char>(c);
-    encoded += '%';
-    encoded += digits[byte >> 4U];
-    encoded += digits[byte & 15U];
-  }
+  // Boost.URL requires that '%' is escaped.
+  const auto is_kept = [kept](char c) {
+    return boost::urls::unreserved_chars(static_cast<unsigned char>(c)) || (c != '%' && kept.contains(c));
+  };
+  std::string encoded = boost::urls::encode(text, is_kept);
+  if (kept.contains('%') && text.contains('%')) return strings::replace_all(encoded, "%25", "%");
   return encoded;
 }
 
@@ -114,20 +103,7 @@ Result<std::vector<std::string>> split_path(std::string_view path) {
 }
 
 std::string http_date(std::int64_t unix_seconds) {
-  constexpr std::array<const char*, 7> days = {"Sun", "Mon", "Tue", "Wed", "Thu", "Fri", "Sat"};
-  constexpr std::array<const char*, 12> months = {"Jan", "Feb", "Mar", "Apr", "May", "Jun",
-                                                  "Jul", "Aug", "Sep", "Oct", "Nov", "Dec"};
-  const std::chrono::sys_seconds time{std::chrono::seconds(unix_seconds)};
-  const auto day = std::chrono::floor<std::chrono::days>(time);
-  const std::chrono::year_month_day date(day);
-  const std::chrono::hh_mm_ss clock(time - day);
-  const std::chrono::weekday weekday(day);
-  std::array<char, 64> text{};
-  std::snprintf(text.data(), text.size(), "%s, %02u %s %04d %02d:%02d:%02d GMT", days[weekday.c_encoding()],
-                static_cast<unsigned>(date.day()), months[static_cast<unsigned>(date.month()) - 1],
-                static_cast<int>(date.year()), static_cast<int>(clock.hours().count()),
-                static_cast<int>(clock.minutes().count()), static_cast<int>(clock.seconds().count()));
-  return text.data();
+  return absl::FormatTime("%a, %d %b %E4Y %H:%M:%S GMT", absl::FromUnixSeconds(unix_seconds), absl::UTCTimeZone());
 }
 
 std::string_view reason_phrase(int status) {

@@ -31,7 +31,7 @@ Result<void> check_oauth2(const OAuth2Settings& settings, const std::string& sec
     return make_error(ErrorCode::invalid, section + problem);
   };
   const std::string url = settings.token_url.substr(0, settings.token_url.find('?'));
-  if (!url.contains("://") || !cloud::parse_endpoint(url)) return wrong(".tokenURL must be an http or https URL");
+  if (!cloud::parse_endpoint(url, "")) return wrong(".tokenURL must be an http or https URL");
   if (settings.assertion_file.empty() == settings.signing_file.empty()) {
     return wrong(" needs exactly one of assertionFile and signingFile");
   }

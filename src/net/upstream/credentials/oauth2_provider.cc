@@ -16,6 +16,8 @@
 #include "net/jose/sign.h"
 #include "net/upstream/credentials/providers.h"
 
+#include "base/strings.h"
+
 namespace hansa::upstream::credentials {
 namespace {
 
@@ -59,8 +61,7 @@ cloud::Query grant_form(const OAuth2Settings& settings, const std::string& asser
     form.emplace_back("client_assertion_type", "urn:ietf:params:oauth:client-assertion-type:jwt-bearer");
     form.emplace_back("client_assertion", assertion);
   }
-  std::string scope;
-  for (const std::string& name : settings.scopes) scope += (scope.empty() ? "" : " ") + name;
+  const std::string scope = strings::join(settings.scopes, " ");
   if (!scope.empty()) form.emplace_back("scope", scope);
   if (!settings.client_id.empty()) form.emplace_back("client_id", settings.client_id);
   if (!secret.empty()) form.emplace_back("client_secret", secret);

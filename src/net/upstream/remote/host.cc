@@ -10,6 +10,8 @@
 #include "net/cloud/timestamp.h"
 #include "net/upstream/remote/documents.h"
 
+#include "base/strings.h"
+
 namespace hansa::upstream::remote {
 namespace {
 
@@ -46,8 +48,7 @@ Message make_message(const Request& request, const std::string& method, const Au
                      const std::string& authorization) {
   Message message{.method = method, .url = audience.url, .headers = request.headers, .trusted = audience.trusted};
   if (!authorization.empty()) message.headers.emplace_back("Authorization", authorization);
-  std::string via;
-  for (const std::string& id : request.via) via += (via.empty() ? "" : ", ") + id;
+  const std::string via = strings::join(request.via, ", ");
   if (audience.trusted && !via.empty()) message.headers.emplace_back(via_header, via);
   return message;
 }

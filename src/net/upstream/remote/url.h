@@ -9,7 +9,6 @@
 #include "base/io/http_client.h"
 #include "base/result.h"
 #include "net/cloud/url.h"
-#include "net/cloud/url_reference.h"
 #include "net/upstream/settings.h"
 
 namespace hansa::upstream::remote {

@@ -1,21 +1,18 @@
 #include "registry/maintenance/gc/time_window.h"
 
-#include <charconv>
+#include "base/strings.h"
 
 namespace hansa::maintenance {
 namespace {
 
 // Parses a whole string of digits whose value is less than `limit`.
 std::optional<unsigned> parse_clock_field(std::string_view text, unsigned limit) {
-  unsigned value = 0;
-  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), value);
-  if (error != std::errc() || end != text.data() + text.size() || value >= limit) return std::nullopt;
-  return value;
+  const auto value = strings::parse_number<unsigned>(text);
+  return value && *value < limit ? value : std::nullopt;
 }
 
 std::optional<std::chrono::minutes> parse_time_of_day(std::string_view text) {
-  while (text.starts_with(' ')) text.remove_prefix(1);
-  while (text.ends_with(' ')) text.remove_suffix(1);
+  text = strings::trim(text, " ");
   const std::size_t colon = text.find(':');
   if (colon > 2 || text.size() != colon + 3) return std::nullopt;
   const auto hour = parse_clock_field(text.substr(0, colon), 24);

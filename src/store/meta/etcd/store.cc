@@ -5,6 +5,8 @@
 #include "base/mutant.h"
 #include "store/meta/etcd/store_impl.h"
 
+#include "base/strings.h"
+
 namespace hansa::meta::etcd {
 
 Error view_loading_error() {
@@ -47,7 +49,7 @@ io::Task<Result<void>> EtcdStore::ready() {
   constexpr io::Duration log_interval = std::chrono::seconds(5);
   std::optional<io::MonotonicTime> logged;
   std::string endpoints;
-  for (const auto& settings : options_.endpoints) endpoints += (endpoints.empty() ? "" : ",") + settings.endpoint;
+  for (const auto& settings : options_.endpoints) strings::append_item(endpoints, ",", settings.endpoint);
   while (true) {
     auto passed = co_await barrier();
     if (passed) co_return Result<void>{};

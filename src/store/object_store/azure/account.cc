@@ -9,6 +9,8 @@
 #include "base/crypto/base64.h"
 #include "net/http/protocol/text.h"
 
+#include "base/strings.h"
+
 namespace hansa::object_store::azure {
 namespace {
 
@@ -44,7 +46,7 @@ std::map<std::string, std::string> connection_fields(std::string_view text) {
     const std::size_t equals = field.find('=');
     if (equals == std::string_view::npos) continue;
     std::string name(field.substr(0, equals));
-    std::ranges::transform(name, name.begin(), http::lower);
+    name = strings::lower(name);
     fields[name] = field.substr(equals + 1);
   }
   return fields;

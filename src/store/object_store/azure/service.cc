@@ -10,6 +10,8 @@
 #include "net/http/protocol/text.h"
 #include "store/object_store/azure/responses.h"
 
+#include "base/strings.h"
+
 namespace hansa::object_store::azure {
 namespace {
 
@@ -49,7 +51,7 @@ io::Task<Result<io::HttpAnswer>> Service::send(const Call& call) {
     request.headers.emplace_back("Authorization", shared_key_authorization(account_.name, key->bytes, request,
                                                                            account_.endpoint.path + path, call.query));
   } else if (const auto* signature = std::get_if<SharedAccessSignature>(&account_.credentials)) {
-    query += (query.empty() ? "" : "&") + signature->query;
+    strings::append_item(query, "&", signature->query);
   } else {
     auto token = co_await token_.get();
     if (!token) co_return std::move(token).error().with_context(location(call.resource) + ": " + account_.origin);
