@@ -1,5 +1,7 @@
 #include "base/error.h"
 
+#include <fmt/core.h>
+
 #include <cerrno>
 #include <cstring>
 #include <system_error>
@@ -110,7 +112,7 @@ std::string describe(const Error& error) {
   const auto slash = path.rfind('/');
   text += " [";
   text += slash == std::string_view::npos ? path : path.substr(slash + 1);
-  text += ':' + std::to_string(error.where.line()) + ']';
+  text += fmt::format(":{}]", error.where.line());
   return text;
 }
 

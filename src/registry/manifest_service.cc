@@ -1,5 +1,7 @@
 #include "registry/manifest_service.h"
 
+#include <fmt/core.h>
+
 #include <algorithm>
 
 #include "registry/permissions.h"
@@ -165,7 +167,7 @@ io::Task<Result<ManifestPushed>> ManifestService::put(auth::Access who, oci::Rep
   auto tags = distinct_tags(push);
   if (tags.size() > max_tags_per_push) {
     co_return make_error(ErrorCode::too_many, Subject::tag,
-                         "a push may set at most " + std::to_string(max_tags_per_push) + " tags");
+                         fmt::format("a push may set at most {} tags", max_tags_per_push));
   }
   auto body = std::make_shared<const std::string>(std::move(push.body));
   const std::uint64_t size = body->size();

@@ -1,5 +1,7 @@
 #include "base/io/buffered_source.h"
 
+#include <fmt/core.h>
+
 #include <algorithm>
 
 namespace hansa::io {
@@ -14,7 +16,7 @@ Task<Result<std::string>> read_to_end(std::shared_ptr<ByteSource> source, std::s
     if (count == 0) break;
     size += count;
     if (size > limit) {
-      co_return make_error(ErrorCode::too_large, "the body has more than " + std::to_string(limit) + " bytes");
+      co_return make_error(ErrorCode::too_large, fmt::format("the body has more than {} bytes", limit));
     }
   }
   text.resize(size);

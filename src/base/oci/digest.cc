@@ -1,5 +1,7 @@
 #include "base/oci/digest.h"
 
+#include <fmt/core.h>
+
 #include <openssl/evp.h>
 
 #include <algorithm>
@@ -69,8 +71,8 @@ Result<Digest> Digest::parse(std::string_view text) {
   if (!algorithm) return bad_digest(text, "the algorithm must be sha256, sha384 or sha512");
   const std::string_view hex = text.substr(colon + 1);
   if (hex.size() != 2 * hash_size(*algorithm)) {
-    return bad_digest(text, std::string(to_string(*algorithm)) + " needs " + std::to_string(2 * hash_size(*algorithm)) +
-                                " hexadecimal digits, not " + std::to_string(hex.size()));
+    return bad_digest(text, fmt::format("{} needs {} hexadecimal digits, not {}", to_string(*algorithm),
+                                        2 * hash_size(*algorithm), hex.size()));
   }
   Digest digest;
   digest.algorithm_ = *algorithm;

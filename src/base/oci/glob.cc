@@ -1,5 +1,7 @@
 #include "base/oci/glob.h"
 
+#include <fmt/core.h>
+
 #include <algorithm>
 #include <optional>
 
@@ -87,8 +89,7 @@ Result<std::vector<std::string>> expand(std::string_view pattern) {
       }
     }
     if (open.size() + done.size() > max_glob_alternatives) {
-      return bad_pattern(pattern,
-                         "its braces expand to more than " + std::to_string(max_glob_alternatives) + " patterns");
+      return bad_pattern(pattern, fmt::format("its braces expand to more than {} patterns", max_glob_alternatives));
     }
   }
   return done;
@@ -203,8 +204,7 @@ bool glob_matches(const std::vector<Component>& pattern, const std::vector<std::
 
 Result<Glob> Glob::compile(std::string_view pattern) {
   if (pattern.empty()) return bad_pattern(pattern, "it is empty");
-  if (pattern.size() > max_glob)
-    return bad_pattern(pattern, "it is longer than " + std::to_string(max_glob) + " bytes");
+  if (pattern.size() > max_glob) return bad_pattern(pattern, fmt::format("it is longer than {} bytes", max_glob));
   Glob glob;
   glob.text_ = pattern;
   HANSA_TRY(const auto texts, expand(pattern));

@@ -1,5 +1,7 @@
 #include "base/oci/manifest.h"
 
+#include <fmt/core.h>
+
 #include <simdjson.h>
 
 #include <algorithm>
@@ -40,7 +42,7 @@ bool is_foreign_layer(std::string_view type) {
 // Checks the depth and rejects duplicate keys, which different parsers could resolve differently.
 Result<void> check_structure(const element& value, std::size_t depth) {
   if (depth > max_json_depth) {
-    return invalid_manifest("it is nested deeper than " + std::to_string(max_json_depth) + " levels");
+    return invalid_manifest(fmt::format("it is nested deeper than {} levels", max_json_depth));
   }
   if (value.is_array()) {
     for (const element item : array(value)) HANSA_CHECK(check_structure(item, depth + 1));
@@ -170,9 +172,9 @@ Result<std::vector<Descriptor>> descriptors_of(const object& from, const std::st
   std::vector<Descriptor> out;
   for (const element item : items) {
     if (out.size() == max_references) {
-      return invalid_manifest(key + " has more than " + std::to_string(max_references) + " entries");
+      return invalid_manifest(fmt::format("{} has more than {} entries", key, max_references));
     }
-    HANSA_TRY(Descriptor descriptor, descriptor_of(item, key + "[" + std::to_string(out.size()) + "]", rule));
+    HANSA_TRY(Descriptor descriptor, descriptor_of(item, fmt::format("{}[{}]", key, out.size()), rule));
     out.push_back(std::move(descriptor));
   }
   return out;
@@ -202,7 +204,7 @@ Result<void> parse_image(const object& body, Manifest& manifest) {
   HANSA_TRY(manifest.config, descriptor_of(*config, "config"));
   HANSA_TRY(auto layers, descriptors_of(body, "layers", TypeRule::optional));
   if (layers.size() + 1 > max_references) {
-    return invalid_manifest("config and layers are more than " + std::to_string(max_references) + " references");
+    return invalid_manifest(fmt::format("config and layers are more than {} references", max_references));
   }
   manifest.blobs.reserve(layers.size() + 1);
   manifest.blobs.push_back(*manifest.config);
@@ -285,9 +287,9 @@ Result<ManifestKind> manifest_kind(std::string_view type) {
 Result<Manifest> parse_manifest(std::string_view type, ConstBytes body) {
   HANSA_TRY(const ManifestKind kind, manifest_kind(type));
   if (body.size() > max_manifest_size) {
-    return make_error(ErrorCode::too_large, Subject::manifest,
-                      "the manifest has " + std::to_string(body.size()) + " bytes, more than the limit of " +
-                          std::to_string(max_manifest_size));
+    return make_error(
+        ErrorCode::too_large, Subject::manifest,
+        fmt::format("the manifest has {} bytes, more than the limit of {}", body.size(), max_manifest_size));
   }
   if (body.empty()) return invalid_manifest("the body is empty");
   const simdjson::padded_string text(as_text(body));

@@ -1,5 +1,7 @@
 #include "base/oci/name.h"
 
+#include <fmt/core.h>
+
 #include <type_traits>
 
 namespace hansa::oci {
@@ -44,7 +46,7 @@ Result<RepositoryName> RepositoryName::parse(std::string_view text) {
   };
   if (text.empty()) return refuse("it is empty");
   if (text.size() > max_repository_name) {
-    return refuse("it is longer than " + std::to_string(max_repository_name) + " characters");
+    return refuse(fmt::format("it is longer than {} characters", max_repository_name));
   }
   std::size_t start = 0;
   while (true) {

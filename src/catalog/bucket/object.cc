@@ -1,5 +1,7 @@
 #include "catalog/bucket/object.h"
 
+#include <fmt/core.h>
+
 #include "catalog/bucket/checksums.h"
 
 #include "base/strings.h"
@@ -20,7 +22,7 @@ std::string objects_prefix(std::string_view cluster_id) {
 
 // The random part comes first, because providers partition their load by key prefix.
 std::string new_object_key(std::string_view cluster_id, std::uint64_t tick, io::Random& random) {
-  return objects_prefix(cluster_id) + random.hex(random_key_bytes) + "-" + std::to_string(tick);
+  return fmt::format("{}{}-{}", objects_prefix(cluster_id), random.hex(random_key_bytes), tick);
 }
 
 std::optional<std::uint64_t> tick_of_key(std::string_view key) {

@@ -1,5 +1,7 @@
 #include "catalog/bucket/object_source.h"
 
+#include <fmt/core.h>
+
 #include <algorithm>
 #include <optional>
 #include <utility>
@@ -30,8 +32,7 @@ io::Task<Result<void>> ObjectSource::connect() {
     co_return object_store::as_outage(std::move(body).error());
   }
   if (body->object_size != object_.size) {
-    co_return damaged_object(
-        store_, object_, "has " + std::to_string(body->object_size) + " bytes, not " + std::to_string(object_.size));
+    co_return damaged_object(store_, object_, fmt::format("has {} bytes, not {}", body->object_size, object_.size));
   }
   body_ = std::move(body->bytes);
   co_return Result<void>{};

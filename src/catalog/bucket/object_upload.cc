@@ -1,5 +1,7 @@
 #include "catalog/bucket/object_upload.h"
 
+#include <fmt/core.h>
+
 #include <algorithm>
 #include <array>
 #include <utility>
@@ -118,7 +120,7 @@ io::Task<Result<void>> ObjectUpload::receive(io::ByteSource& body, Pipeline& pip
     }
     if (free == 0 && parts_.size() + 1 == object_store::max_parts) {
       co_return make_error(ErrorCode::too_large, Subject::blob,
-                           "a blob in a bucket can have at most " + std::to_string(size()) + " bytes");
+                           fmt::format("a blob in a bucket can have at most {} bytes", size()));
     }
     if (free == 0) HANSA_CO_CHECK(co_await send_pending(pipeline));
     HANSA_CO_CHECK(co_await keep(buffer.first(count), pipeline));

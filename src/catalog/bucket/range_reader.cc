@@ -1,5 +1,7 @@
 #include "catalog/bucket/range_reader.h"
 
+#include <fmt/core.h>
+
 #include <algorithm>
 #include <string>
 #include <utility>
@@ -46,7 +48,7 @@ io::Task<Result<void>> RangeReader::load(std::uint64_t offset) {
     // The checksums may come from another store's object of this digest, and this one may be too long.
     const std::uint64_t index = (start + at) / blob::chunk_size;
     if (index >= sums_->size() || blob::crc32c(chunk) != (*sums_)[index]) {
-      co_return damaged_object(store_, object_, "does not match its checksum at offset " + std::to_string(start + at));
+      co_return damaged_object(store_, object_, fmt::format("does not match its checksum at offset {}", start + at));
     }
   }
   buffered_ = {.offset = start, .end = start + buffer_.size()};

@@ -1,5 +1,7 @@
 #include "catalog/placement/placement.h"
 
+#include <fmt/core.h>
+
 #include <algorithm>
 #include <array>
 #include <bit>
@@ -131,10 +133,11 @@ bool share_zone(const ClusterLayout& layout, std::string_view a, std::string_vie
 
 std::vector<std::string> placement_problems(const ClusterLayout& layout) {
   if (layout.replicas == all_replicas) return {};
-  const std::string wanted = "each blob should have " + std::to_string(layout.replicas) + " replicas";
+  const std::string wanted = fmt::format("each blob should have {} replicas", layout.replicas);
   if (layout.members.size() < layout.replicas) {
-    return {wanted + ", but the number of members that store blobs is " + std::to_string(layout.members.size()) +
-            "; add members, or lower the number of replicas"};
+    return {fmt::format(
+        "{}, but the number of members that store blobs is {}; add members, or lower the number of replicas", wanted,
+        layout.members.size())};
   }
   std::set<std::string_view> zones;
   std::vector<std::string_view> without_zone;
@@ -151,8 +154,10 @@ std::vector<std::string> placement_problems(const ClusterLayout& layout) {
             "a zone of its own; give every member a zone"};
   }
   if (zones.size() > 1 && zones.size() < layout.replicas) {
-    return {wanted + ", but there are only " + std::to_string(zones.size()) + " zones, so the loss of a zone can " +
-            "take several replicas of a blob; add a zone, or lower the number of replicas"};
+    return {
+        fmt::format("{}, but there are only {} zones, so the loss of a zone can take several replicas of a blob; add a "
+                    "zone, or lower the number of replicas",
+                    wanted, zones.size())};
   }
   return {};
 }

@@ -1,5 +1,7 @@
 #include "catalog/plan/counter_plan.h"
 
+#include <fmt/core.h>
+
 #include <algorithm>
 #include <tuple>
 
@@ -206,8 +208,8 @@ Result<Plan> plan_pulls(const Planning& planning, std::string_view node, std::st
   }
   std::string value = encode(record);
   if (value.size() > max_batch_bytes) {
-    return make_error(ErrorCode::too_many, "a pull batch of " + std::to_string(value.size()) +
-                                               " bytes exceeds the limit of " + std::to_string(max_batch_bytes));
+    return make_error(ErrorCode::too_many,
+                      fmt::format("a pull batch of {} bytes exceeds the limit of {}", value.size(), max_batch_bytes));
   }
   Draft draft(planning.operation);
   draft.same(keys::folded(node), folded ? folded->mod : 0);

@@ -1,5 +1,7 @@
 #include "catalog/plan/format_plan.h"
 
+#include <fmt/core.h>
+
 #include <string>
 #include <utility>
 
@@ -49,8 +51,10 @@ Result<Plan> plan_raise_format(const Planning& planning, std::uint32_t format) {
     strings::append_item(lacking, ", ", node.id + " (version " + node.record.version + ")");
   }
   if (!lacking.empty()) {
-    return make_error(ErrorCode::precondition, "these members do not support format " + std::to_string(format) + ": " +
-                                                   lacking + "; upgrade them, or forget those that are lost");
+    return make_error(
+        ErrorCode::precondition,
+        fmt::format("these members do not support format {}: {}; upgrade them, or forget those that are lost", format,
+                    lacking));
   }
   Draft draft(planning.operation);
   // Every registration in a cluster writes this guard. Comparing the records would miss a new node.

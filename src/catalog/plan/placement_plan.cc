@@ -1,5 +1,7 @@
 #include "catalog/plan/placement_plan.h"
 
+#include <fmt/core.h>
+
 #include <algorithm>
 #include <utility>
 
@@ -19,8 +21,9 @@ Result<void> check_enough_members(const Planning& planning, const ClusterLayout&
   const auto counts = [&](const Member& node) { return counts_for_pushes(node.id, node.record, layout); };
   const auto active = static_cast<std::uint64_t>(std::ranges::count_if(nodes, counts));
   if (active >= replicas) return {};
-  return make_error(ErrorCode::precondition, std::to_string(replicas) + " replicas need as many active members, but " +
-                                                 "the cluster has " + std::to_string(active) + "; add members first");
+  return make_error(ErrorCode::precondition,
+                    fmt::format("{} replicas need as many active members, but the cluster has {}; add members first",
+                                replicas, active));
 }
 
 }  // namespace
@@ -28,8 +31,9 @@ Result<void> check_enough_members(const Planning& planning, const ClusterLayout&
 Result<void> check_replicas(std::uint64_t replicas) {
   if (replicas == all_replicas) return {};
   if (replicas < durable_copies || replicas > max_replicas) {
-    return make_error(ErrorCode::invalid, "the number of replicas must be `all` or between 2 and " +
-                                              std::to_string(max_replicas) + ", not " + std::to_string(replicas));
+    return make_error(
+        ErrorCode::invalid,
+        fmt::format("the number of replicas must be `all` or between 2 and {}, not {}", max_replicas, replicas));
   }
   return {};
 }

@@ -1,4 +1,6 @@
 #include <algorithm>
+
+#include <fmt/core.h>
 #include <iterator>
 #include <tuple>
 
@@ -76,9 +78,9 @@ Result<Plan> plan_put_watermark(const Planning& planning, std::string_view id, s
     return make_error(ErrorCode::conflict, "node " + std::string(id) + " is registered with another disk; restart it");
   }
   if (watermark.exceptions.size() > max_exceptions) {
-    return make_error(ErrorCode::too_many, "the watermark of node " + std::string(id) + " would have " +
-                                               std::to_string(watermark.exceptions.size()) +
-                                               " exceptions; the limit is " + std::to_string(max_exceptions));
+    return make_error(ErrorCode::too_many,
+                      fmt::format("the watermark of node {} would have {} exceptions; the limit is {}", id,
+                                  watermark.exceptions.size(), max_exceptions));
   }
   HANSA_TRY(const auto before, planning.view.watermark(id));
   ReplicationWatermark record = watermark;
@@ -113,9 +115,9 @@ Result<Plan> plan_drain(const Planning& planning, std::string_view id) {
   }
   if (others < needed) {
     return make_error(ErrorCode::referenced,
-                      "without node " + std::string(id) + " too few active members would remain for " +
-                          std::to_string(needed) +
-                          " replicas; add another member first, or lower the number of replicas");
+                      fmt::format("without node {} too few active members would remain for {} replicas; add another "
+                                  "member first, or lower the number of replicas",
+                                  id, needed));
   }
   node.record.state = NodeState::draining;
   node.record.operation = planning.operation;
@@ -158,8 +160,7 @@ Result<void> check_exceptions(const Planning& planning, std::string_view id, con
                Holding::certain;
       });
       if (static_cast<std::uint64_t>(replicas) < needed) {
-        return cannot_leave(
-            id, std::to_string(replicas) + " of " + std::to_string(needed) + " required members have " + digest.text());
+        return cannot_leave(id, fmt::format("{} of {} required members have {}", replicas, needed, digest.text()));
       }
     }
   }

@@ -1,5 +1,7 @@
 #include "catalog/plan/plan_parts.h"
 
+#include <fmt/core.h>
+
 #include <algorithm>
 
 #include "base/mutant.h"
@@ -79,8 +81,8 @@ Result<std::vector<std::string>> count_receipts(const Planning& planning, const 
   }
   if (mutant(Mutant::one_receipt_too_few) && !on.empty() && on.size() + 1 >= layout.record.write_copies) return on;
   return make_error(ErrorCode::conflict, Subject::blob,
-                    std::to_string(counted.size()) + " of " + std::to_string(layout.record.write_copies) +
-                        " required replicas have a current receipt; renew the receipts and retry");
+                    fmt::format("{} of {} required replicas have a current receipt; renew the receipts and retry",
+                                counted.size(), layout.record.write_copies));
 }
 
 namespace {

@@ -1,5 +1,7 @@
 #include <algorithm>
 
+#include <fmt/core.h>
+
 #include "base/mutant.h"
 #include "catalog/plan/plan_parts.h"
 #include "catalog/records/mirror_records.h"
@@ -168,10 +170,10 @@ Result<void> check_sizes(const Planning& planning, const ManifestPut& put) {
     for (const oci::Descriptor& descriptor : *descriptors) {
       HANSA_TRY(const auto size, known_size(planning, put.repository, descriptor.digest));
       if (!size || *size == descriptor.size) continue;
-      return make_error(ErrorCode::invalid, Subject::manifest,
-                        "the manifest declares " + std::to_string(descriptor.size) + " bytes for " +
-                            descriptor.digest.text() + ", which has " + std::to_string(*size) +
-                            "; correct the size in the descriptor");
+      return make_error(
+          ErrorCode::invalid, Subject::manifest,
+          fmt::format("the manifest declares {} bytes for {}, which has {}; correct the size in the descriptor",
+                      descriptor.size, descriptor.digest.text(), *size));
     }
   }
   return {};
@@ -220,7 +222,7 @@ Result<Plan> plan_put_manifest(const Planning& planning, const ManifestPut& put)
   tags.erase(repeated.begin(), repeated.end());
   if (tags.size() > max_tags_per_commit) {
     return make_error(ErrorCode::too_many, Subject::tag,
-                      "one push may set at most " + std::to_string(max_tags_per_commit) + " tags");
+                      fmt::format("one push may set at most {} tags", max_tags_per_commit));
   }
   const std::string key = keys::manifest(put.repository, put.digest);
   HANSA_TRY(const Revision mod, planning.view.mod_of(key));

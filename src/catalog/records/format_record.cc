@@ -1,5 +1,7 @@
 #include "catalog/records/format_record.h"
 
+#include <fmt/core.h>
+
 #include "catalog/records/record_json.h"
 
 namespace hansa::catalog {
@@ -18,9 +20,10 @@ Result<FormatRecord> decode_format(std::string_view value) {
 
 Result<void> check_format(std::string_view what, std::uint64_t format, std::uint32_t supported) {
   if (format <= supported) return {};
-  return make_error(ErrorCode::unsupported, std::string(what) + " has format " + std::to_string(format) +
-                                                ", but this version supports formats up to " +
-                                                std::to_string(supported) + "; upgrade Hansa on this node");
+  return make_error(
+      ErrorCode::unsupported,
+      fmt::format("{} has format {}, but this version supports formats up to {}; upgrade Hansa on this node", what,
+                  format, supported));
 }
 
 }  // namespace hansa::catalog

@@ -1,5 +1,7 @@
 #include "cluster/managed_etcd/backup.h"
 
+#include <fmt/core.h>
+
 #include <algorithm>
 
 #include "base/crypto/sha256.h"
@@ -172,16 +174,19 @@ Result<NewCluster> restore(io::Disk& disk, io::Clock& clock, io::Random& random,
   HANSA_CHECK(write_new_cluster(disk, clock, random, place, settings, nonce));
   HANSA_CHECK(disk.rename(temporary, member));
   HANSA_CHECK(disk.sync_directory(settings.data_dir));
-  return NewCluster{.cluster = nonce,
-                    .notes = {"Restored the metadata at revision " + std::to_string(info.revision) + " of cluster " +
-                                  info.cluster + "; changes that were acknowledged later are lost.",
-                              "A backup does not contain blobs. Copy the blobs directory of a former member to this "
-                              "node, or let former members join with theirs. With a number of replicas, each has only "
-                              "a share of the blobs, so keep the directories of all of them.",
-                              "Members of the old cluster are now rejected. On each of them, move <root>/cluster away "
-                              "and join with a new token. Run `hansa cluster forget` for those that will not return. "
-                              "Members that rejoin raise the alarm `rewound`, because their view comes from the old "
-                              "cluster; run `hansa cluster clear-alarm` once you have checked the metadata."}};
+  return NewCluster{
+      .cluster = nonce,
+      .notes = {
+          fmt::format(
+              "Restored the metadata at revision {} of cluster {}; changes that were acknowledged later are lost.",
+              info.revision, info.cluster),
+          "A backup does not contain blobs. Copy the blobs directory of a former member to this "
+          "node, or let former members join with theirs. With a number of replicas, each has only "
+          "a share of the blobs, so keep the directories of all of them.",
+          "Members of the old cluster are now rejected. On each of them, move <root>/cluster away "
+          "and join with a new token. Run `hansa cluster forget` for those that will not return. "
+          "Members that rejoin raise the alarm `rewound`, because their view comes from the old "
+          "cluster; run `hansa cluster clear-alarm` once you have checked the metadata."}};
 }
 
 }  // namespace hansa::managed_etcd

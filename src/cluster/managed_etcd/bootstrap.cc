@@ -1,5 +1,7 @@
 #include "cluster/managed_etcd/bootstrap.h"
 
+#include <fmt/core.h>
+
 #include <algorithm>
 #include <memory>
 #include <optional>
@@ -88,7 +90,7 @@ class RecordCopier {
 
 // REQUIRES: the batch compares each key that it deletes, other than the RestoreRecord.
 io::Task<Result<meta::Revision>> RecordCopier::commit(meta::Commit batch) {
-  batch.operation = "take-over-" + std::to_string(batches_++);
+  batch.operation = fmt::format("take-over-{}", batches_++);
   if (restore_mod_ != 0) batch.compares.push_back({.key = std::string(catalog::restore_key), .equals = restore_mod_});
   const auto request = meta::etcd::to_transaction(batch, prefix_, nullptr);
   HANSA_CO_TRY(const auto reply, co_await to_.txn(request, batch_deadline));

@@ -1,5 +1,7 @@
 #include "cluster/managed_etcd/plan.h"
 
+#include <fmt/core.h>
+
 #include <algorithm>
 #include <utility>
 
@@ -232,8 +234,9 @@ std::vector<std::string> degraded(const ClusterState& cluster) {
   std::vector<std::string> out;
   const std::size_t voters = count_voters(cluster);
   if (voters < cluster.wanted) {
-    out.push_back(std::to_string(voters) + " of " + std::to_string(cluster.wanted) +
-                  " configured etcd voters are present; with fewer than three, the loss of one stops writes");
+    out.push_back(
+        fmt::format("{} of {} configured etcd voters are present; with fewer than three, the loss of one stops writes",
+                    voters, cluster.wanted));
   } else if (improves_zones(cluster, next_to_add(cluster))) {
     out.emplace_back("the etcd voters are not spread over the zones yet; one is moved while all of them respond");
   }

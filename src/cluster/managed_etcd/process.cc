@@ -1,5 +1,7 @@
 #include "cluster/managed_etcd/process.h"
 
+#include <fmt/core.h>
+
 #include <fcntl.h>
 #include <poll.h>
 #include <signal.h>
@@ -46,7 +48,7 @@ Result<std::string> read_small(io::Disk& disk, const std::string& path) {
 
 // Files in /proc report no size, but their content is small.
 std::string read_proc(int pid, const char* name) {
-  const std::string path = "/proc/" + std::to_string(pid) + "/" + name;
+  const std::string path = fmt::format("/proc/{}/{}", pid, name);
   const int file = ::open(path.c_str(), O_RDONLY | O_CLOEXEC);
   if (file < 0) return {};
   std::string text(max_small_file, '\0');
@@ -96,7 +98,7 @@ void add(std::vector<std::string>& out, std::string_view name, const std::string
 std::vector<std::string> address_arguments(const EtcdSettings& settings) {
   std::string listen = settings.listen.empty() ? settings.host : settings.listen;
   if (listen.contains(':') && !listen.starts_with('[')) listen = "[" + listen + "]";
-  const auto at = [&listen](std::uint16_t port) { return "https://" + listen + ":" + std::to_string(port); };
+  const auto at = [&listen](std::uint16_t port) { return fmt::format("https://{}:{}", listen, port); };
   std::vector<std::string> out;
   add(out, "listen-client-urls", at(settings.client_port));
   add(out, "advertise-client-urls", client_url(settings));
@@ -140,7 +142,7 @@ Result<pid_t> spawn_etcd(std::vector<std::string> arguments, std::size_t cores,
   ::sigemptyset(&none);
   ::posix_spawnattr_setsigmask(&attributes, &none);
   auto environment = environment_of_etcd();
-  std::string limit = "GOMAXPROCS=" + std::to_string(cores);
+  std::string limit = fmt::format("GOMAXPROCS={}", cores);
   if (cores > 0 && std::getenv("GOMAXPROCS") == nullptr) environment.insert(environment.begin(), limit.data());
   pid_t pid = 0;
   const int error = ::posix_spawn(&pid, words.front(), &actions, &attributes, words.data(), environment.data());
@@ -156,18 +158,18 @@ void sleep_briefly() {
 }
 
 std::string exit_text(int status) {
-  if (!WIFSIGNALED(status)) return "etcd exited with status " + std::to_string(WEXITSTATUS(status));
-  return "etcd was ended by signal " + std::to_string(WTERMSIG(status)) +
-         (WTERMSIG(status) == SIGKILL ? " (SIGKILL), which usually means that it ran out of memory" : "");
+  if (!WIFSIGNALED(status)) return fmt::format("etcd exited with status {}", WEXITSTATUS(status));
+  return fmt::format("etcd was ended by signal {}{}", WTERMSIG(status),
+                     WTERMSIG(status) == SIGKILL ? " (SIGKILL), which usually means that it ran out of memory" : "");
 }
 
 }  // namespace
 
 std::string client_url(const EtcdSettings& settings) {
-  return "https://" + settings.host + ":" + std::to_string(settings.client_port);
+  return fmt::format("https://{}:{}", settings.host, settings.client_port);
 }
 std::string peer_url(const EtcdSettings& settings) {
-  return "https://" + settings.host + ":" + std::to_string(settings.peer_port);
+  return fmt::format("https://{}:{}", settings.host, settings.peer_port);
 }
 
 void for_fields(Is<EtcdMarker> auto& marker, auto field) {
@@ -333,7 +335,7 @@ Result<void> EtcdProcess::start(EtcdStart start, const std::string& members) {
   };
   HANSA_TRY(const pid_t pid, spawn_etcd(std::move(arguments), settings_.cores, to_log));
   const auto stat = stat_of(pid);
-  const std::string text = std::to_string(pid) + " " + (stat ? stat->started : "?") + "\n";
+  const std::string text = fmt::format("{} {}\n", pid, stat ? stat->started : "?");
   // Without the pid file, running() could not find this etcd, and it would hold its ports forever.
   if (auto saved = pki::replace_file(disk_, path("etcd.pid"), text, io::OpenMode::create); !saved) {
     ::kill(pid, SIGKILL);
@@ -412,9 +414,10 @@ Result<std::string> EtcdProcess::copy_data() {
   HANSA_TRY(const std::uint64_t size, size_of_directory(disk_, path("member")));
   HANSA_TRY(const auto space, disk_.space(settings_.data_dir));
   if (space.available < size + copy_headroom) {
-    return make_error(ErrorCode::out_of_space, "not enough free space for a copy of etcd's data (" +
-                                                   std::to_string((size + copy_headroom) / MiB) + " MiB) in " +
-                                                   settings_.data_dir + "; free some space and try again");
+    return make_error(
+        ErrorCode::out_of_space,
+        fmt::format("not enough free space for a copy of etcd's data ({} MiB) in {}; free some space and try again",
+                    (size + copy_headroom) / MiB, settings_.data_dir));
   }
   for (unsigned i = 1;; ++i) {
     const std::string copy = path("member.copy-") + std::to_string(i);

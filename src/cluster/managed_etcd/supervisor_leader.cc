@@ -1,5 +1,7 @@
 // Cluster-wide supervision: membership changes, snapshots and status. The local voter is handled in supervisor.cc.
 #include <algorithm>
+
+#include <fmt/core.h>
 #include <charconv>
 #include <nlohmann/json.hpp>
 
@@ -322,8 +324,7 @@ io::Task<Result<void>> ManagedEtcd::snapshot_once() {
     return options_.check_space ? options_.check_space(largest) : Result<void>{};
   };
   HANSA_CO_CHECK(co_await io::blocking(io::Pool::maintenance, std::move(prepare)));
-  const std::string file =
-      directory + "/" + std::string(snapshot_prefix) + std::to_string(stamp) + std::string(snapshot_suffix);
+  const std::string file = fmt::format("{}/{}{}{}", directory, snapshot_prefix, stamp, snapshot_suffix);
   Result<BackupInfo> taken = make_error(ErrorCode::unavailable, "no etcd endpoint is known");
   for (const auto& settings : endpoints()) {
     BackupSource source;

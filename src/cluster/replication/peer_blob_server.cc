@@ -1,5 +1,7 @@
 #include "cluster/replication/peer_blob_server.h"
 
+#include <fmt/core.h>
+
 #include <algorithm>
 #include <utility>
 
@@ -79,8 +81,8 @@ io::Task<Result<io::PeerResponse>> PeerBlobServer::on_get(io::PeerRequest reques
   const std::uint64_t size = reader->size();
   if (arguments.offset > size) {
     co_return make_error(ErrorCode::range, Subject::blob,
-                         "offset " + std::to_string(arguments.offset) + " is beyond the end of blob " +
-                             arguments.digest.text() + " (" + std::to_string(size) + " bytes)");
+                         fmt::format("offset {} is beyond the end of blob {} ({} bytes)", arguments.offset,
+                                     arguments.digest.text(), size));
   }
   HANSA_CO_TRY(auto permit, co_await acquire_serve_permit(arguments.get, size));
   ++served_whole_;

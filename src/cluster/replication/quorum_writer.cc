@@ -1,5 +1,7 @@
 #include "cluster/replication/quorum_writer.h"
 
+#include <fmt/core.h>
+
 #include <algorithm>
 #include <memory>
 #include <string>
@@ -115,10 +117,10 @@ io::Task<Result<std::vector<catalog::ReplicaReceipt>>> QuorumWriter::replicate(
   }
   if (quorum.is_complete()) co_return receipts;
   const std::uint64_t stored = receipts.size() - 1;
-  co_return make_error(ErrorCode::unavailable, Subject::blob,
-                       "only " + std::to_string(stored) + " of " +
-                           std::to_string(stored + quorum.required() - quorum.size()) + " required replicas of " +
-                           digest.text() + " could be stored on other members; try again later" + failures);
+  co_return make_error(
+      ErrorCode::unavailable, Subject::blob,
+      fmt::format("only {} of {} required replicas of {} could be stored on other members; try again later{}", stored,
+                  stored + quorum.required() - quorum.size(), digest.text(), failures));
 }
 
 // Sends a small blob at once, and a larger one only if the peer does not have it yet.

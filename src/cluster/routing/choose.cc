@@ -1,5 +1,7 @@
 #include "cluster/routing/choose.h"
 
+#include <fmt/core.h>
+
 #include <algorithm>
 #include <functional>
 #include <limits>
@@ -17,7 +19,7 @@ std::uint64_t weight_of(std::string_view key, std::string_view id) {
 }  // namespace
 
 std::string source_key(const oci::Digest& digest, std::uint64_t offset) {
-  return digest.text() + ":" + std::to_string(offset / range_bucket);
+  return fmt::format("{}:{}", digest.text(), offset / range_bucket);
 }
 
 std::optional<std::size_t> choose_source(std::span<const Source> sources, std::string_view key, std::uint64_t bytes) {

@@ -1,5 +1,7 @@
 #include "cluster/routing/client_url_monitor.h"
 
+#include <fmt/core.h>
+
 #include <algorithm>
 #include <functional>
 #include <utility>
@@ -23,8 +25,7 @@ ProbeVerdict judge_probe(const Result<ProbeAnswer>& answer, const io::NodeId& id
   if (!answer) return {.ready = false, .failure = answer.error().message};
   if (answer->node == id.value()) return {.ready = answer->status == probe_status_ready, .failure = {}};
   if (answer->node.empty()) {
-    return {.ready = false,
-            .failure = "/readyz returned status " + std::to_string(answer->status) + " without a member id"};
+    return {.ready = false, .failure = fmt::format("/readyz returned status {} without a member id", answer->status)};
   }
   return {.ready = false, .failure = "member " + answer->node.substr(0, max_shown_node_id) + " answers there instead"};
 }

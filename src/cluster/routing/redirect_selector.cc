@@ -1,5 +1,7 @@
 #include "cluster/routing/redirect_selector.h"
 
+#include <fmt/core.h>
+
 #include <algorithm>
 #include <cmath>
 #include <utility>
@@ -81,7 +83,7 @@ Result<std::optional<RedirectSelector::Candidate>> RedirectSelector::choose(cata
   HANSA_TRY(const catalog::Revision since, view.referenced_since_estimate(wanted.digest));
   std::vector<Source> sources = find_sources(members, *placement, wanted, since);
   const auto now = clock_.monotonic();
-  const std::string request_key = wanted.client + " " + wanted.digest.text() + " " + std::to_string(wanted.offset);
+  const std::string request_key = fmt::format("{} {} {}", wanted.client, wanted.digest.text(), wanted.offset);
   const MutexLock guard(mutex_);
   if (const auto before = wanted.client.empty() ? std::nullopt : previous_target(request_key, now)) {
     std::erase_if(sources, [&](const Source& source) { return source.id == *before; });

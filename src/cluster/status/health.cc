@@ -1,5 +1,7 @@
 #include "cluster/status/health.h"
 
+#include <fmt/core.h>
+
 #include <algorithm>
 #include <map>
 
@@ -23,7 +25,7 @@ MayStop refuse(std::string reason) {
 }
 
 std::string counted(std::size_t have, std::uint64_t need) {
-  return std::to_string(have) + " of " + std::to_string(need);
+  return fmt::format("{} of {}", have, need);
 }
 
 const std::string& id_of(const MemberFigures& member) {
@@ -146,8 +148,9 @@ MayStop check_shares_stay_available(const StatusInput& input, const MemberFigure
   };
   const bool one_zone_down = absent == 1 || (in_other_zone == nullptr && !std::ranges::all_of(others, shares_zone));
   if (!one_zone_down && absent + catalog::durable_copies > input.layout.replicas) {
-    return refuse("some blobs would have fewer than two of their " + std::to_string(input.layout.replicas) +
-                  " replicas, because another member is down; start it first");
+    return refuse(fmt::format(
+        "some blobs would have fewer than two of their {} replicas, because another member is down; start it first",
+        input.layout.replicas));
   }
   for (const MemberFigures* other : others) {
     if (is_full(input, *other)) continue;
@@ -170,8 +173,8 @@ std::string content_problem(const StatusInput& input, const MemberFigures& membe
                              : "is backfilling: it does not have every blob yet";
   }
   if (member.watermark->exceptions.empty()) return {};
-  return "lacks " + std::to_string(member.watermark->exceptions.size()) +
-         " blobs that it has not been able to fetch from another member yet";
+  return fmt::format("lacks {} blobs that it has not been able to fetch from another member yet",
+                     member.watermark->exceptions.size());
 }
 
 // Adds what waits for the operator under a number of replicas, although no count shows it.
@@ -327,8 +330,10 @@ std::vector<std::string> degraded(const StatusInput& input) {
         "pushes fail: only one zone can store replicas; start a member of another zone, or forget them all");
   }
   if (const std::uint64_t count = unavailable_blobs(input); count > 0) {
-    out.push_back("pulls of " + std::to_string(count) + " blobs fail, because all members that store them are down; " +
-                  "start one of these members, and do not forget them");
+    out.push_back(
+        fmt::format("pulls of {} blobs fail, because all members that store them are down; start one of these members, "
+                    "and do not forget them",
+                    count));
   } else if (may_have_uncounted_losses(input)) {
     out.emplace_back("pulls of some blobs may fail, because too many members are down; the blobs are being counted");
   }

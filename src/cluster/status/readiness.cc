@@ -1,5 +1,7 @@
 #include "cluster/status/readiness.h"
 
+#include <fmt/core.h>
+
 #include <algorithm>
 
 namespace hansa::cluster {
@@ -64,7 +66,7 @@ std::string callback_error(std::span<const PeerEvidence> peers) {
     return peer.callback == PeerEvidence::Callback::failed && peer.reaches_others;
   });
   if (failed <= succeeded) return {};
-  return "the calls of " + std::to_string(failed) + " members fail; check cluster.node.peer, DNS and the firewall";
+  return fmt::format("the calls of {} members fail; check cluster.node.peer, DNS and the firewall", failed);
 }
 
 bool is_proof_wanted(Ability ability, const Condition& own, std::span<const PeerEvidence> peers) {

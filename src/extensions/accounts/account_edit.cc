@@ -1,5 +1,7 @@
 #include "extensions/accounts/account_edit.h"
 
+#include <fmt/core.h>
+
 #include <algorithm>
 #include <utility>
 
@@ -82,9 +84,10 @@ Result<void> AccountEdit::set_groups(const std::string& origin, std::vector<std:
   std::size_t bytes = 0;
   for (const std::string& group : groups) bytes += group.size() + std::string_view(R"("",)").size();
   if (bytes > max_groups_bytes) {
-    return make_error(ErrorCode::too_large, Subject::request,
-                      "the names of the user's groups exceed " + std::to_string(max_groups_bytes) +
-                          " bytes; make the identity provider send fewer groups");
+    return make_error(
+        ErrorCode::too_large, Subject::request,
+        fmt::format("the names of the user's groups exceed {} bytes; make the identity provider send fewer groups",
+                    max_groups_bytes));
   }
   // Imported keys follow any login of their owner, because their origin is unknown.
   if (const auto imported = record_.groups.find(std::string(zot_origin)); imported != record_.groups.end()) {

@@ -1,5 +1,7 @@
 #include "extensions/accounts/api_keys.h"
 
+#include <fmt/core.h>
+
 #include <algorithm>
 #include <set>
 #include <span>
@@ -33,7 +35,7 @@ Error refuse_key(ErrorCode code, std::string message) {
 
 Result<void> check_key_request(const KeyRequest& request, std::int64_t now_ms) {
   if (request.label.size() > max_label_bytes) {
-    return refuse_key(ErrorCode::invalid, "a label may have at most " + std::to_string(max_label_bytes) + " bytes");
+    return refuse_key(ErrorCode::invalid, fmt::format("a label may have at most {} bytes", max_label_bytes));
   }
   if (request.expires_ms != 0 && request.expires_ms <= now_ms) {
     return refuse_key(ErrorCode::invalid, "the expiration date has already passed");
@@ -92,7 +94,7 @@ Result<catalog::Plan> plan_import_keys(const catalog::Planning& planning, const 
     if (same_hash != 0 || same_id != 0 || !ids.insert(key.id).second) continue;
     if (edit.api_key_count() >= max_imported_keys_per_user) {
       return refuse_key(ErrorCode::too_many,
-                        "the user has more than " + std::to_string(max_imported_keys_per_user) + " API keys");
+                        fmt::format("the user has more than {} API keys", max_imported_keys_per_user));
     }
     key.user = user;
     if (key.origin.empty()) key.origin = zot_origin;
@@ -154,8 +156,8 @@ io::Task<Result<CreatedKey>> ApiKeys::create(KeyRequest request) {
     HANSA_CHECK(inherit_from_creator(planning.view, request, edit, created.record));
     created.record.expires_ms = expiry_of(created.record);
     if (edit.api_key_count() >= max_api_keys_per_user) {
-      return refuse_key(ErrorCode::too_many, "a user may have at most " + std::to_string(max_api_keys_per_user) +
-                                                 " API keys; revoke one first");
+      return refuse_key(ErrorCode::too_many,
+                        fmt::format("a user may have at most {} API keys; revoke one first", max_api_keys_per_user));
     }
     HANSA_CHECK(edit.add(created.record));
     return std::move(edit).finish();

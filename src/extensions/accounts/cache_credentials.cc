@@ -1,5 +1,7 @@
 #include "extensions/accounts/cache_credentials.h"
 
+#include <fmt/core.h>
+
 #include <string_view>
 #include <utility>
 
@@ -35,7 +37,7 @@ Result<catalog::Plan> plan_cache_credential(const catalog::Planning& planning, c
   HANSA_TRY(const auto existing, planning.view.range(keys::cache_credential_prefix, "", max_cache_credentials));
   if (existing.size() >= max_cache_credentials) {
     return make_error(ErrorCode::too_many, Subject::request,
-                      "there are " + std::to_string(max_cache_credentials) + " cache credentials; revoke unused ones");
+                      fmt::format("there are {} cache credentials; revoke unused ones", max_cache_credentials));
   }
   meta::Commit commit = empty_commit(planning);
   commit.compares.push_back({.key = cache_key(record.id), .equals = 0});
@@ -60,7 +62,7 @@ io::Task<Result<CacheCredentials::Created>> CacheCredentials::create(std::string
   if (!is_site_name(site)) {
     co_return make_error(
         ErrorCode::invalid, Subject::request,
-        "the name of a site must have 1 to " + std::to_string(max_site_name) + " lower-case letters, digits and -_.");
+        fmt::format("the name of a site must have 1 to {} lower-case letters, digits and -_.", max_site_name));
   }
   const std::string secret = random_.hex(cache_secret_bytes);
   CacheCredentialRecord record;

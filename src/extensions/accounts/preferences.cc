@@ -1,5 +1,7 @@
 #include "extensions/accounts/preferences.h"
 
+#include <fmt/core.h>
+
 #include <algorithm>
 #include <span>
 #include <utility>
@@ -96,8 +98,8 @@ io::Task<Result<bool>> Preferences::toggle(std::string user, Mark mark, oci::Rep
     set = !edit.has(repository.text());
     if (set && edit.is_full()) {
       return make_error(ErrorCode::too_many, Subject::request,
-                        "a user may have at most " + std::to_string(max_marks_per_user) +
-                            (mark == Mark::star ? " stars" : " bookmarks") + "; remove one first");
+                        fmt::format("a user may have at most {}{}; remove one first", max_marks_per_user,
+                                    mark == Mark::star ? " stars" : " bookmarks"));
     }
     HANSA_CHECK(edit.toggle(repository.text()));
     return std::move(edit).finish();

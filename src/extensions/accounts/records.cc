@@ -1,5 +1,7 @@
 #include "extensions/accounts/records.h"
 
+#include <fmt/core.h>
+
 #include <type_traits>
 #include <utility>
 
@@ -176,7 +178,7 @@ Result<void> check_user_name(std::string_view name) {
     return {};
   }
   return make_error(ErrorCode::invalid, Subject::request,
-                    "a user name must be UTF-8 text of at most " + std::to_string(max_user_name) + " bytes");
+                    fmt::format("a user name must be UTF-8 text of at most {} bytes", max_user_name));
 }
 
 }  // namespace hansa::accounts

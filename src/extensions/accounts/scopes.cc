@@ -1,5 +1,7 @@
 #include "extensions/accounts/scopes.h"
 
+#include <fmt/core.h>
+
 #include <algorithm>
 #include <optional>
 #include <ranges>
@@ -58,8 +60,7 @@ Result<void> ScopePolicy::check(const std::vector<std::string>& scopes) {
   for (const std::string& scope : scopes) bytes += scope.size();
   if (scopes.size() > max_scopes || bytes > max_scope_bytes) {
     return make_error(ErrorCode::invalid, Subject::request,
-                      "a key may have at most " + std::to_string(max_scopes) + " scopes of " +
-                          std::to_string(max_scope_bytes) + " bytes in all");
+                      fmt::format("a key may have at most {} scopes of {} bytes in all", max_scopes, max_scope_bytes));
   }
   ScopePolicy policy;
   for (const std::string& scope : scopes) HANSA_CHECK(policy.add(scope));
@@ -87,7 +88,7 @@ std::string ScopePolicy::read_set_key(const auth::Identity&) const {
   std::string key = "scopes";
   for (const Rule& rule : rules_) {
     if (!rule.actions.has(auth::Action::read)) continue;
-    key += " " + std::to_string(rule.pattern.text().size()) + ":" + rule.pattern.text();
+    key += fmt::format(" {}:{}", rule.pattern.text().size(), rule.pattern.text());
   }
   return key;
 }

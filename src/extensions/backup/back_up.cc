@@ -1,5 +1,7 @@
 #include "extensions/backup/back_up.h"
 
+#include <fmt/core.h>
+
 #include <algorithm>
 #include <array>
 #include <chrono>
@@ -53,7 +55,7 @@ class ListedBlobs {
  private:
   using Fingerprint = std::array<std::byte, 16>;
   static Fingerprint fingerprint_of(const std::string& key, std::uint64_t size) {
-    const auto digest = oci::Digest::compute(oci::Algorithm::sha256, as_bytes(key + " " + std::to_string(size)));
+    const auto digest = oci::Digest::compute(oci::Algorithm::sha256, as_bytes(fmt::format("{} {}", key, size)));
     Fingerprint fingerprint{};
     std::ranges::copy(digest.hash().first(fingerprint.size()), fingerprint.begin());
     return fingerprint;
@@ -141,8 +143,8 @@ class BlobCopier {
   Result<void> note_missing(const BlobEntry& blob, Error error) {
     if (error.code == ErrorCode::disconnected || error.code == ErrorCode::cancelled) return error;
     if (report_.missing.size() >= max_missing_blobs) {
-      return std::move(error).with_context("the registry failed to supply more than " +
-                                           std::to_string(max_missing_blobs) + " blobs");
+      return std::move(error).with_context(
+          fmt::format("the registry failed to supply more than {} blobs", max_missing_blobs));
     }
     report_.missing.emplace(blob.digest, "in " + blob.repository.text() + ": " + error.message);
     return {};

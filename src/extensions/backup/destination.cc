@@ -1,5 +1,7 @@
 #include "extensions/backup/destination.h"
 
+#include <fmt/core.h>
+
 #include <algorithm>
 #include <charconv>
 #include <utility>
@@ -141,8 +143,9 @@ io::Task<Result<Generation>> Destination::read_generation(std::optional<std::uin
   const std::string key = generation_key(*number);
   const auto text = co_await read_text(storage_, key, max_generation_bytes);
   if (!text && text.error().code == ErrorCode::not_found) {
-    co_return make_error(ErrorCode::not_found, storage_.location("") + " has no generation " + std::to_string(*number) +
-                                                   "; `hansa backup --list` shows the generations");
+    co_return make_error(ErrorCode::not_found,
+                         fmt::format("{} has no generation {}; `hansa backup --list` shows the generations",
+                                     storage_.location(""), *number));
   }
   if (!text) co_return text.error();
   HANSA_CO_TRY(Generation generation, decode_generation(storage_.location(key), *text));

@@ -1,5 +1,7 @@
 #include "extensions/backup/entry.h"
 
+#include <fmt/core.h>
+
 #include <array>
 #include <ranges>
 #include <utility>
@@ -58,7 +60,7 @@ Result<std::optional<Entry>> take_after_line(const Words& words, std::string_vie
 
 template <class... Numbers>
 std::string line_of(std::string start, Numbers... numbers) {
-  ((start += " " + std::to_string(numbers)), ...);
+  ((start += fmt::format(" {}", numbers)), ...);
   return start + "\n";
 }
 

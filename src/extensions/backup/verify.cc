@@ -1,5 +1,7 @@
 #include "extensions/backup/verify.h"
 
+#include <fmt/core.h>
+
 #include <algorithm>
 #include <unordered_set>
 #include <utility>
@@ -33,7 +35,7 @@ class BlobChecker {
     if (code != ErrorCode::not_found && code != ErrorCode::corrupt && code != ErrorCode::io) co_return read;
     if (damaged_.size() >= max_damaged_blobs) {
       co_return make_error(ErrorCode::corrupt,
-                           "more than " + std::to_string(max_damaged_blobs) + " blobs are missing or damaged");
+                           fmt::format("more than {} blobs are missing or damaged", max_damaged_blobs));
     }
     const std::string problem = code == ErrorCode::not_found ? "is missing" : "is damaged: " + read.error().message;
     damaged_.emplace(blob.digest, storage_.location(blob_key(blob.digest)) + ", a blob of " + blob.repository.text() +
@@ -67,7 +69,7 @@ class BlobChecker {
 }  // namespace
 
 io::Task<Result<VerifiedGeneration>> verify(Destination& destination, Generation generation, ProgressMeter& progress) {
-  progress.begin("verifying generation " + std::to_string(generation.number), generation.contents.bytes);
+  progress.begin(fmt::format("verifying generation {}", generation.number), generation.contents.bytes);
   VerifiedGeneration out;
   BlobChecker checker(destination.storage(), progress, out.damaged);
   for (const oci::Digest& digest : generation.segments) {

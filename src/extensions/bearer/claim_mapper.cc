@@ -1,5 +1,7 @@
 #include "extensions/bearer/claim_mapper.h"
 
+#include <fmt/core.h>
+
 #include <memory>
 
 namespace hansa::bearer {
@@ -21,13 +23,13 @@ Result<ClaimMapper> ClaimMapper::compile(const ClaimMapping& mapping) {
   HANSA_TRY(cel::Expression username, compile_at("username", mapping.username));
   ClaimMapper mapper(std::move(username));
   for (const auto& [name, source] : mapping.variables) {
-    const std::string key = "variables[" + std::to_string(mapper.variables_.size()) + "]";
+    const std::string key = fmt::format("variables[{}]", mapper.variables_.size());
     if (name.empty()) return make_error(ErrorCode::invalid, key + ".name is missing");
     HANSA_TRY(cel::Expression expression, compile_at(key + ".expression", source));
     mapper.variables_.push_back({name, std::move(expression)});
   }
   for (const auto& [source, message] : mapping.validations) {
-    const std::string key = "validations[" + std::to_string(mapper.validations_.size()) + "]";
+    const std::string key = fmt::format("validations[{}]", mapper.validations_.size());
     if (message.empty()) return make_error(ErrorCode::invalid, key + ".message is missing");
     HANSA_TRY(cel::Expression expression, compile_at(key + ".expression", source));
     mapper.validations_.push_back({message, std::move(expression)});

@@ -1,5 +1,7 @@
 #include "extensions/bearer/server_keys.h"
 
+#include <fmt/core.h>
+
 #include <string>
 #include <utility>
 
@@ -51,8 +53,9 @@ class SecretKeys final : public ServerKeys {
   Result<jose::KeySet> parse_secret(const std::string& text) const {
     const Json entries = parse_json(text);
     if (!entries.is_object() || entries.size() > jose::max_keys) {
-      return make_error(ErrorCode::invalid, "the secret " + name_ + " must be a JSON object that maps at most " +
-                                                std::to_string(jose::max_keys) + " key ids to public keys");
+      return make_error(ErrorCode::invalid,
+                        fmt::format("the secret {} must be a JSON object that maps at most {} key ids to public keys",
+                                    name_, jose::max_keys));
     }
     jose::KeySet all;
     for (const auto& entry : entries.items()) {

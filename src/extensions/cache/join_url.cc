@@ -1,5 +1,7 @@
 #include "extensions/cache/join_url.h"
 
+#include <fmt/core.h>
+
 #include <algorithm>
 #include <utility>
 
@@ -25,14 +27,14 @@ Result<Server> parse_server(std::string_view url) {
   HANSA_TRY(const cloud::Endpoint endpoint, cloud::parse_endpoint(url));
   Server server{.tls = endpoint.is_https(), .address = endpoint.address(), .prefix = endpoint.path};
   if (server.url().size() > max_url_bytes || url.contains(',')) {
-    return bad_url("a URL may have at most " + std::to_string(max_url_bytes) + " bytes, and no comma");
+    return bad_url(fmt::format("a URL may have at most {} bytes, and no comma", max_url_bytes));
   }
   return server;
 }
 
 Result<std::vector<Server>> parse_join_servers(const std::vector<std::string>& urls) {
   if (urls.empty() || urls.size() > max_join_servers) {
-    return bad_url("a join URL must name 1 to " + std::to_string(max_join_servers) + " servers");
+    return bad_url(fmt::format("a join URL must name 1 to {} servers", max_join_servers));
   }
   std::vector<Server> servers;
   for (const std::string& url : urls) {

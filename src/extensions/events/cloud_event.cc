@@ -1,5 +1,7 @@
 #include "extensions/events/cloud_event.h"
 
+#include <fmt/core.h>
+
 #include <chrono>
 
 #include "base/bytes.h"
@@ -13,7 +15,7 @@ namespace {
 
 // Operation ids are random, so the result is a random UUID (RFC 9562, section 5.4) that every node can compute.
 std::string event_id(const std::string& operation, std::size_t index) {
-  const std::string hash = crypto::sha256(operation + "/" + std::to_string(index));
+  const std::string hash = crypto::sha256(fmt::format("{}/{}", operation, index));
   const std::string hex = hex_encode(as_bytes(hash));
   return hex.substr(0, 8) + "-" + hex.substr(8, 4) + "-4" + hex.substr(13, 3) + "-8" + hex.substr(17, 3) + "-" +
          hex.substr(20, 12);

@@ -1,5 +1,7 @@
 #include "extensions/events/http_sink.h"
 
+#include <fmt/core.h>
+
 #include <string>
 #include <utility>
 
@@ -46,7 +48,7 @@ Result<void> check_status(int status) {
   if (cloud::is_success(status)) return {};
   const bool refused = status == 400 || status == 409 || status == 413 || status == 415 || status == 422;
   return make_error(refused ? ErrorCode::unsupported : ErrorCode::unavailable,
-                    "the receiver answered with status " + std::to_string(status));
+                    fmt::format("the receiver answered with status {}", status));
 }
 
 class HttpSink final : public Sink {

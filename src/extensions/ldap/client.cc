@@ -1,5 +1,7 @@
 #include "extensions/ldap/client.h"
 
+#include <fmt/core.h>
+
 #include <algorithm>
 #include <utility>
 
@@ -88,8 +90,8 @@ Result<void> Client::add_groups(Connection& connection, const std::string& dn, U
     std::erase_if(members, [&user](const std::string& group) { return std::ranges::count(user.groups, group) > 0; });
     user.groups.insert(user.groups.end(), members.begin(), members.end());
     if (user.groups.size() > max_groups) {
-      return make_error(ErrorCode::unavailable, user.name + " has more than " + std::to_string(max_groups) +
-                                                    " groups; choose a narrower groupBaseDN");
+      return make_error(ErrorCode::unavailable, fmt::format("{} has more than {} groups; choose a narrower groupBaseDN",
+                                                            user.name, max_groups));
     }
   }
   return {};

@@ -1,5 +1,7 @@
 #include "extensions/ldap/connection.h"
 
+#include <fmt/core.h>
+
 #include <fcntl.h>
 #include <ldap.h>
 #include <openldap.h>
@@ -80,7 +82,7 @@ Result<void> require_current_tls(LDAP* handle) {
 // libldap compares the host of this URL with the server's certificate.
 std::string url_of(const LdapSettings& settings) {
   const std::string host = settings.host.contains(':') ? "[" + settings.host + "]" : settings.host;
-  return "ldap://" + host + ":" + std::to_string(settings.port);
+  return fmt::format("ldap://{}:{}", host, settings.port);
 }
 
 Result<Handle> handle_for(int socket, const LdapSettings& settings) {

@@ -1,5 +1,7 @@
 #include "extensions/ldap/socket.h"
 
+#include <fmt/core.h>
+
 #include <fcntl.h>
 #include <netdb.h>
 #include <netinet/in.h>
@@ -70,7 +72,7 @@ Result<io::asio::Descriptor> connect_socket(const std::string& host, std::uint16
     auto socket = connect_address(*address, interruption);
     if (socket) return socket;
     if (address->ai_next == nullptr || interruption.triggered()) {
-      return make_error(socket.error().code, host + " port " + std::to_string(port) + ": " + socket.error().message);
+      return make_error(socket.error().code, fmt::format("{} port {}: {}", host, port, socket.error().message));
     }
   }
 }

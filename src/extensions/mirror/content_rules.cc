@@ -1,5 +1,7 @@
 #include "extensions/mirror/content_rules.h"
 
+#include <fmt/core.h>
+
 #include <re2/re2.h>
 
 #include <algorithm>
@@ -96,7 +98,7 @@ bool is_lenient_semver(std::string_view tag) {
 Result<std::shared_ptr<const re2::RE2>> compile_tag_regex(const std::optional<std::string>& text, const char* key) {
   if (!text || text->empty()) return std::shared_ptr<const re2::RE2>();
   if (text->size() > max_tag_regex_bytes) {
-    return bad_rule(std::string(key) + ": must not be longer than " + std::to_string(max_tag_regex_bytes) + " bytes");
+    return bad_rule(fmt::format("{}: must not be longer than {} bytes", key, max_tag_regex_bytes));
   }
   re2::RE2::Options options(re2::RE2::Quiet);
   options.set_max_mem(tag_regex_memory);
@@ -231,7 +233,7 @@ Result<ContentRules> ContentRules::compile(const std::vector<ContentSettings>& c
   compiled->platforms = std::move(*filter);
   for (std::size_t i = 0; i < content.size(); ++i) {
     auto entry = compile_content_entry(content[i]);
-    if (!entry) return bad_rule("content[" + std::to_string(i) + "]." + entry.error().message);
+    if (!entry) return bad_rule(fmt::format("content[{}].{}", i, entry.error().message));
     compiled->entries.push_back(std::move(*entry));
   }
   ContentRules rules;

@@ -1,5 +1,7 @@
 #include "extensions/openid/client.h"
 
+#include <fmt/core.h>
+
 #include <algorithm>
 #include <cstdint>
 #include <utility>
@@ -50,9 +52,9 @@ Error provider_error(std::string_view source, const cloud::Response& response) {
   const std::string reason = cloud::quote_provider(json_text(body, "error") + ' ' +
                                                    json_text(body, "error_description") + json_text(body, "message"));
   const bool transient = cloud::error_code_of(response.status) == ErrorCode::unavailable;
-  return make_error(transient ? ErrorCode::unavailable : ErrorCode::unauthenticated,
-                    std::string(source) + " responded with status " + std::to_string(response.status) +
-                        (reason.empty() ? "" : ": " + reason));
+  return make_error(
+      transient ? ErrorCode::unavailable : ErrorCode::unauthenticated,
+      fmt::format("{} responded with status {}{}", source, response.status, reason.empty() ? "" : ": " + reason));
 }
 
 Client::Client(Ports ports, Registration registration, std::string redirect_uri)

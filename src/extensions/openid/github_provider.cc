@@ -1,4 +1,6 @@
 #include <cstddef>
+
+#include <fmt/core.h>
 #include <utility>
 
 #include "base/json.h"
@@ -103,8 +105,7 @@ class GithubProvider final : public Provider {
       for (const Json& item : items) list.read(item, profile);
       if (!io::find_header(response.headers, "Link").value_or("").contains("rel=\"next\"")) co_return Result<void>{};
     }
-    co_return make_error(ErrorCode::unauthenticated,
-                         url + " has more than " + std::to_string(max_github_pages) + " pages");
+    co_return make_error(ErrorCode::unauthenticated, fmt::format("{} has more than {} pages", url, max_github_pages));
   }
 
   const Client client_;

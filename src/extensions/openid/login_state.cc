@@ -1,5 +1,7 @@
 #include "extensions/openid/login_state.h"
 
+#include <fmt/core.h>
+
 #include <algorithm>
 #include <cstdint>
 
@@ -46,8 +48,8 @@ std::string LoginState::code_challenge() const {
 }
 
 std::string seal(const LoginState& login, const auth::SigningKey& key) {
-  const std::string lines = std::to_string(login.expires.time_since_epoch().count()) + '\n' + login.provider + '\n' +
-                            login.seed + '\n' + login.return_to;
+  const std::string lines = fmt::format("{}\n{}\n{}\n{}", login.expires.time_since_epoch().count(), login.provider,
+                                        login.seed, login.return_to);
   const std::string content = key.id + '.' + crypto::base64url_encode(lines);
   return content + '.' + cookie_signature(key.secret.current, content);
 }

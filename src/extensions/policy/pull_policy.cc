@@ -1,5 +1,7 @@
 #include "extensions/policy/pull_policy.h"
 
+#include <fmt/core.h>
+
 #include <algorithm>
 #include <cstddef>
 #include <tuple>
@@ -71,7 +73,7 @@ std::string list_ids(const std::vector<const scan::Finding*>& findings) {
   const std::size_t named = std::min(findings.size(), max_named_vulnerabilities);
   std::string text;
   for (std::size_t i = 0; i < named; ++i) text += (i == 0 ? "" : ", ") + findings[i]->id;
-  return named == findings.size() ? text : text + " and " + std::to_string(findings.size() - named) + " more";
+  return named == findings.size() ? text : fmt::format("{} and {} more", text, findings.size() - named);
 }
 
 }  // namespace

@@ -1,5 +1,7 @@
 #include "extensions/scan/database_archive.h"
 
+#include <fmt/core.h>
+
 #include <archive.h>
 #include <archive_entry.h>
 
@@ -63,7 +65,7 @@ Result<bool> DatabaseArchive::step() {
   const ConstBytes data(buffer_.data(), static_cast<std::size_t>(count));
   total_ += data.size();
   if (total_ > max_database_file) {
-    return make_error(ErrorCode::invalid, "the archive has more than " + std::to_string(max_database_file) + " bytes");
+    return make_error(ErrorCode::invalid, fmt::format("the archive has more than {} bytes", max_database_file));
   }
   in_entry_ = !data.empty();
   if (!out_) return false;

@@ -1,5 +1,7 @@
 #include "extensions/scan/database_format.h"
 
+#include <fmt/core.h>
+
 #include <algorithm>
 #include <bit>
 #include <optional>
@@ -53,8 +55,7 @@ Result<oci::Descriptor> database_layer(DatabaseKind kind, const oci::Manifest& m
   const auto layer = std::ranges::find(manifest.blobs, type, &oci::Descriptor::media_type);
   if (layer == manifest.blobs.end()) return make_error(ErrorCode::invalid, "the artifact has no layer of type " + type);
   if (layer->size > max_database_archive) {
-    return make_error(ErrorCode::invalid,
-                      "the layer is larger than " + std::to_string(max_database_archive) + " bytes");
+    return make_error(ErrorCode::invalid, fmt::format("the layer is larger than {} bytes", max_database_archive));
   }
   return *layer;
 }
@@ -64,7 +65,7 @@ Result<std::string> check_database(DatabaseKind kind, std::string_view metadata,
   const DatabaseFormat format = format_of(kind);
   const Json fields = parse_json(metadata);
   if (json_member(fields, "Version") != format.schema) {
-    return make_error(ErrorCode::invalid, "metadata.json does not have the Version " + std::to_string(format.schema));
+    return make_error(ErrorCode::invalid, fmt::format("metadata.json does not have the Version {}", format.schema));
   }
   const auto read_pages = kind == DatabaseKind::java ? sqlite_pages : bolt_pages;
   const auto pages = head.size() < database_header_bytes ? std::nullopt : read_pages(head);

@@ -1,5 +1,7 @@
 #include "extensions/scan/image_analyzer.h"
 
+#include <fmt/core.h>
+
 #include <utility>
 
 #include "base/io/wait.h"
@@ -16,7 +18,7 @@ Result<Analysis> analysis_of(const std::string& output) {
   Analysis analysis;
   analysis.report = encode_report(report);
   if (analysis.report.size() > max_report_bytes) {
-    return make_error(ErrorCode::too_large, "the report is larger than " + std::to_string(max_report_bytes) + " bytes");
+    return make_error(ErrorCode::too_large, fmt::format("the report is larger than {} bytes", max_report_bytes));
   }
   analysis.report_digest = oci::Digest::compute(oci::Algorithm::sha256, as_bytes(analysis.report));
   analysis.counts = count_findings(report);

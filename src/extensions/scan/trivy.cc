@@ -1,5 +1,7 @@
 #include "extensions/scan/trivy.h"
 
+#include <fmt/core.h>
+
 #include <chrono>
 #include <cstddef>
 #include <utility>
@@ -18,7 +20,7 @@ constexpr std::size_t max_reason_bytes = 500;
 constexpr std::size_t fingerprint_digits = 16;
 
 std::string seconds_text(io::Duration duration) {
-  return std::to_string(std::chrono::ceil<std::chrono::seconds>(duration).count()) + "s";
+  return fmt::format("{}s", std::chrono::ceil<std::chrono::seconds>(duration).count());
 }
 
 // Returns the arguments that can change the findings, except the ignore list.
@@ -107,8 +109,8 @@ io::Command Trivy::sbom_command(const TrivyRun& run, SbomFormat format) const {
 Result<std::string> Trivy::output_of(Result<io::Exit> exit, const TrivyRun& run) const {
   if (exit && exit->succeeded()) return std::move(exit->output);
   if (exit) {
-    const std::string how = exit->signal != 0 ? "was killed by signal " + std::to_string(exit->signal)
-                                              : "failed with status " + std::to_string(exit->status);
+    const std::string how = exit->signal != 0 ? fmt::format("was killed by signal {}", exit->signal)
+                                              : fmt::format("failed with status {}", exit->status);
     const std::string detail = condense_diagnostics(exit->diagnostics, run);
     return make_error(ErrorCode::io, "trivy " + how + (detail.empty() ? "" : ": " + detail));
   }

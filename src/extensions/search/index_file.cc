@@ -1,5 +1,7 @@
 #include "extensions/search/index_file.h"
 
+#include <fmt/core.h>
+
 #include <string_view>
 #include <utility>
 
@@ -30,7 +32,7 @@ Result<std::shared_ptr<IndexFile>> IndexFile::open(io::Disk& disk, io::Clock& cl
   HANSA_CHECK(file->vfs_.rewrite_wal(path));
   HANSA_TRY(file->writer_,
             meta::sqlite::RealConnection::open(file->vfs_, options, meta::sqlite::RealConnection::Role::writer));
-  HANSA_CHECK(file->create_or_check(std::to_string(index_format) + " " + owner));
+  HANSA_CHECK(file->create_or_check(fmt::format("{} {}", index_format, owner)));
   HANSA_CHECK(ReportRows(*file->writer_).create_tables());
   return file;
 }

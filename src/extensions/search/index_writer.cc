@@ -1,5 +1,7 @@
 #include "extensions/search/index_writer.h"
 
+#include <fmt/core.h>
+
 #include <algorithm>
 #include <memory>
 #include <utility>
@@ -17,7 +19,7 @@ constexpr std::string_view stats_keys = "stats/";  // The prefix of catalog::key
 
 // A restored store can reuse revisions, but not the operation id in the value.
 Stamp stamp_of(const meta::KeyValue& record) {
-  const std::string revisions = std::to_string(record.create) + " " + std::to_string(record.mod);
+  const std::string revisions = fmt::format("{} {}", record.create, record.mod);
   return static_cast<Stamp>(std::hash<std::string>()(record.value + revisions));
 }
 

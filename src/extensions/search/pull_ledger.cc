@@ -1,5 +1,7 @@
 #include "extensions/search/pull_ledger.h"
 
+#include <fmt/core.h>
+
 #include <algorithm>
 #include <utility>
 
@@ -25,7 +27,7 @@ bool same_counts(const catalog::PullCounts& a, const catalog::PullCounts& b) {
 Result<PullLedger> PullLedger::refreshed(catalog::Snapshot& view) const {
   HANSA_TRY(const auto records, view.range(pull_batch_keys, "", max_unmerged_batches));
   PullLedger ledger;
-  for (const meta::KeyValue& record : records) ledger.batches_ += record.key + " " + std::to_string(record.mod) + " ";
+  for (const meta::KeyValue& record : records) ledger.batches_ += fmt::format("{} {} ", record.key, record.mod);
   if (ledger.batches_ == batches_) return *this;
   Sums sums;
   for (const meta::KeyValue& record : records) {

@@ -1,5 +1,7 @@
 #include "extensions/search/query_runner.h"
 
+#include <fmt/core.h>
+
 #include <algorithm>
 #include <initializer_list>
 #include <optional>
@@ -23,13 +25,13 @@ Result<ManifestRow> resolve_existing(ImageReader& reader, const std::string& ref
 Result<void> check_texts(std::initializer_list<std::string_view> texts) {
   if (std::ranges::all_of(texts, [](std::string_view text) { return text.size() <= max_text_bytes; })) return {};
   return make_error(ErrorCode::invalid, Subject::request,
-                    "a search text may have at most " + std::to_string(max_text_bytes) + " bytes");
+                    fmt::format("a search text may have at most {} bytes", max_text_bytes));
 }
 
 Result<void> check_filter(const Filter& filter) {
   if (std::max({filter.os.size(), filter.arch.size(), filter.kinds.size()}) > max_filter_values) {
     return make_error(ErrorCode::invalid, Subject::request,
-                      "a search filter may list at most " + std::to_string(max_filter_values) + " values");
+                      fmt::format("a search filter may list at most {} values", max_filter_values));
   }
   for (const auto* values : {&filter.os, &filter.arch}) {
     for (const std::string& value : *values) HANSA_CHECK(check_texts({value}));

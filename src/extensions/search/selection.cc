@@ -1,5 +1,7 @@
 #include "extensions/search/selection.h"
 
+#include <fmt/core.h>
+
 #include <algorithm>
 #include <cstdint>
 #include <limits>
@@ -42,8 +44,9 @@ class PageCollector {
     Page<Match> page{.items = {}, .total = static_cast<std::uint64_t>(total_)};
     if (items_.size() <= offset_) return page;
     if (items_.size() - offset_ > max_page_items) {
-      return make_error(ErrorCode::too_large, "a page of search results may have at most " +
-                                                  std::to_string(max_page_items) + " items; set a lower limit");
+      return make_error(
+          ErrorCode::too_large,
+          fmt::format("a page of search results may have at most {} items; set a lower limit", max_page_items));
     }
     const auto first = items_.begin() + static_cast<std::ptrdiff_t>(offset_);
     std::ranges::nth_element(items_, first, {}, &Item::order);

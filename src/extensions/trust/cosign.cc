@@ -1,5 +1,7 @@
 #include "extensions/trust/cosign.h"
 
+#include <fmt/core.h>
+
 #include <openssl/evp.h>
 
 #include <algorithm>
@@ -58,8 +60,7 @@ Result<CosignClaim> read_bundle(std::string_view bundle, const oci::Digest& subj
   }
   if (!names_subject(statement, subject)) return wrong_digest();
   // This is the pre-authentication encoding of the DSSE protocol.
-  std::string message = "DSSEv1 " + std::to_string(in_toto_type.size()) + ' ' + std::string(in_toto_type) + ' ' +
-                        std::to_string(payload->size()) + ' ' + *payload;
+  std::string message = fmt::format("DSSEv1 {} {} {} {}", in_toto_type.size(), in_toto_type, payload->size(), *payload);
   return cosign_claim(std::move(message), json_text(signatures.front(), "sig"));
 }
 

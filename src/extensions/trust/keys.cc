@@ -1,5 +1,7 @@
 #include "extensions/trust/keys.h"
 
+#include <fmt/core.h>
+
 #include <openssl/evp.h>
 #include <openssl/x509.h>
 
@@ -90,7 +92,7 @@ Result<std::vector<jose::PemBlock>> blocks_of(Store store, std::string_view cont
   for (auto at = content.find("-----BEGIN "); at != std::string_view::npos; at = content.find("-----BEGIN ", at + 1)) {
     ++begun;
   }
-  if (begun != blocks.size()) return bad_upload("PEM block " + std::to_string(blocks.size() + 1) + " is malformed");
+  if (begun != blocks.size()) return bad_upload(fmt::format("PEM block {} is malformed", blocks.size() + 1));
   if (blocks.empty())
     blocks.push_back({.label = store == Store::cosign ? "" : "CERTIFICATE", .der = std::string(content)});
   return blocks;
@@ -119,8 +121,8 @@ std::string Key::pem() const {
 Result<std::vector<Key>> parse_upload(Store store, std::string_view content) {
   const ErrorQueueGuard errors;
   const auto too_much = [] {
-    return bad_upload("one upload may have " + std::to_string(max_keys_per_upload) + " keys or certificates and " +
-                      std::to_string(max_upload_bytes) + " bytes; split it");
+    return bad_upload(fmt::format("one upload may have {} keys or certificates and {} bytes; split it",
+                                  max_keys_per_upload, max_upload_bytes));
   };
   if (content.size() > max_upload_bytes) return too_much();
   HANSA_TRY(const auto blocks, blocks_of(store, content));
@@ -146,8 +148,9 @@ Result<void> check_key_name(std::string_view name) {
       std::ranges::all_of(name, is_allowed)) {
     return {};
   }
-  return bad_upload("the name of a key has up to " + std::to_string(max_key_name_bytes) +
-                    " letters, digits and the characters . _ @ -, and starts with a letter or a digit");
+  return bad_upload(fmt::format(
+      "the name of a key has up to {} letters, digits and the characters . _ @ -, and starts with a letter or a digit",
+      max_key_name_bytes));
 }
 
 }  // namespace hansa::trust

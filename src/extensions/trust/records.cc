@@ -1,5 +1,7 @@
 #include "extensions/trust/records.h"
 
+#include <fmt/core.h>
+
 #include <algorithm>
 #include <cstddef>
 #include <utility>
@@ -128,8 +130,8 @@ Result<catalog::Plan> plan_addition(const catalog::Planning& planning, const Add
     HANSA_TRY(const meta::Revision removed, planning.view.mod_of(path_of(removed_prefix, key)));
     if (removed != 0 && addition.is_import) continue;
     if (std::cmp_greater_equal(std::ranges::count(stored, key.store, &Key::store), max_keys_per_store)) {
-      return refused_change("the store " + std::string(to_string(key.store)) + " may have " +
-                            std::to_string(max_keys_per_store) + " entries; remove those that are no longer needed");
+      return refused_change(fmt::format("the store {} may have {} entries; remove those that are no longer needed",
+                                        to_string(key.store), max_keys_per_store));
     }
     key.name = addition.name.empty() ? key.id.substr(0, short_id_digits) : addition.name;
     key.added_at = cloud::format_rfc3339(planning.wall);
@@ -145,8 +147,7 @@ Result<catalog::Plan> plan_addition(const catalog::Planning& planning, const Add
 Result<catalog::Plan> plan_removal(const catalog::Planning& planning, std::string_view id, std::optional<Store> store,
                                    std::vector<Key>& removed) {
   if (id.size() < short_id_digits) {
-    return refused_change("give the id of the key, or at least its first " + std::to_string(short_id_digits) +
-                          " digits");
+    return refused_change(fmt::format("give the id of the key, or at least its first {} digits", short_id_digits));
   }
   HANSA_TRY(removed, read_keys(planning.view));
   std::erase_if(removed,

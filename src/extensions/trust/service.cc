@@ -1,5 +1,7 @@
 #include "extensions/trust/service.h"
 
+#include <fmt/core.h>
+
 #include <algorithm>
 #include <atomic>
 #include <string>
@@ -80,8 +82,8 @@ struct Inquiry {
   // Names everything on which the evidence depends.
   std::string cache_key(const Attachment& attachment) const {
     const oci::Descriptor& subject = attachments.subject;
-    return repository.text() + ' ' + std::to_string(std::to_underlying(attachment.format)) + subject.media_type +
-           std::string(as_text(subject.digest.hash())) + std::string(as_text(attachment.digest.hash()));
+    return fmt::format("{} {}{}{}{}", repository.text(), std::to_underlying(attachment.format), subject.media_type,
+                       as_text(subject.digest.hash()), as_text(attachment.digest.hash()));
   }
 };
 

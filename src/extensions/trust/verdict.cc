@@ -1,5 +1,7 @@
 #include "extensions/trust/verdict.h"
 
+#include <fmt/core.h>
+
 #include <algorithm>
 #include <array>
 #include <utility>
@@ -37,9 +39,9 @@ std::string Verdict::explain(const std::vector<std::string>& keys) const {
     const auto pending = std::ranges::find(signatures, Status::pending, &SignatureVerdict::status);
     const SignatureVerdict& shown = pending != signatures.end() ? *pending : signatures.front();
     const std::string tool(to_string(shown.tool));
-    text = signatures.size() == 1 ? "its " + tool + " signature is not trusted: "
-                                  : "none of its " + std::to_string(signatures.size()) +
-                                        " signatures is trusted; of one by " + tool + ", ";
+    text = signatures.size() == 1
+               ? "its " + tool + " signature is not trusted: "
+               : fmt::format("none of its {} signatures is trusted; of one by {}, ", signatures.size(), tool);
     text += shown.reason;
   }
   return truncated ? text + "; it has more signatures than are examined, so delete the old ones" : text;

@@ -1,5 +1,7 @@
 #include "host/api/api.h"
 
+#include <fmt/core.h>
+
 #include <algorithm>
 #include <utility>
 
@@ -222,8 +224,8 @@ class Api {
     if (!permitted(call, route.need)) co_return not_permitted(call, route.need);
     if (route.body_limit && request.content_length.value_or(0) > *route.body_limit) {
       co_return make_error(ErrorCode::too_large, route.body_subject,
-                           "the body of this request may have at most " + std::to_string(*route.body_limit) +
-                               " bytes, not " + std::to_string(*request.content_length));
+                           fmt::format("the body of this request may have at most {} bytes, not {}", *route.body_limit,
+                                       *request.content_length));
     }
     co_return co_await route.handler(call);
   }

@@ -1,5 +1,7 @@
 #include "host/api/body.h"
 
+#include <fmt/core.h>
+
 #include <algorithm>
 #include <cstdint>
 #include <span>
@@ -28,8 +30,7 @@ io::Task<Result<std::string>> read_body(http::Request& request, std::size_t limi
     size += count;
     if (size > limit) {
       const std::string what = subject == Subject::manifest ? "a manifest" : "the body of this request";
-      co_return make_error(ErrorCode::too_large, subject,
-                           what + " may have at most " + std::to_string(limit) + " bytes");
+      co_return make_error(ErrorCode::too_large, subject, fmt::format("{} may have at most {} bytes", what, limit));
     }
     if (count == 0) break;
   }

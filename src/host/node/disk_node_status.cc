@@ -1,5 +1,7 @@
 // Status reports of a node.
 #include "cluster/status/status.h"
+
+#include <fmt/core.h>
 #include "host/node/disk_node.h"
 
 namespace hansa::node {
@@ -21,8 +23,8 @@ Result<cluster::StatusInput> DiskNode::collect_status() {
   }
   if (traffic_) input.history = traffic_->show();
   if (now.missing_blobs > 0) {
-    input.also_degraded.push_back("the last scrub found " + std::to_string(now.missing_blobs) +
-                                  " referenced blobs missing; `hansa scrub` lists them");
+    input.also_degraded.push_back(
+        fmt::format("the last scrub found {} referenced blobs missing; `hansa scrub` lists them", now.missing_blobs));
   }
   return input;
 }

@@ -1,5 +1,7 @@
 #include "net/aws/provider_error.h"
 
+#include <fmt/core.h>
+
 #include <algorithm>
 #include <initializer_list>
 #include <pugixml.hpp>
@@ -52,7 +54,7 @@ ProviderError parse_error(const cloud::Response& response) {
 }
 
 std::string to_string(const ProviderError& error) {
-  std::string text = "HTTP " + std::to_string(error.status);
+  std::string text = fmt::format("HTTP {}", error.status);
   if (!error.code.empty()) text += " " + error.code;
   if (!error.message.empty()) text += ": " + error.message;
   if (!error.request_id.empty()) text += " (request " + error.request_id + ")";

@@ -1,5 +1,7 @@
 #include "net/cloud/oauth.h"
 
+#include <fmt/core.h>
+
 #include <algorithm>
 #include <chrono>
 #include <cstdint>
@@ -49,8 +51,8 @@ io::Task<Result<std::string>> call_once(io::HttpClient& http, const TokenRequest
   if (is_success(response.status)) co_return std::move(response.body);
   const bool transient = error_code_of(response.status) == ErrorCode::unavailable;
   co_return make_error(transient ? ErrorCode::unavailable : ErrorCode::unauthenticated,
-                       token_request.url.substr(0, token_request.url.find('?')) + " answered HTTP " +
-                           std::to_string(response.status) + describe_refusal(response.body));
+                       fmt::format("{} answered HTTP {}{}", token_request.url.substr(0, token_request.url.find('?')),
+                                   response.status, describe_refusal(response.body)));
 }
 
 // Azure's metadata service returns a cached token with its original expires_in, so the shortest statement counts.

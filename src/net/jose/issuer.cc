@@ -1,5 +1,7 @@
 #include "net/jose/issuer.h"
 
+#include <fmt/core.h>
+
 #include <algorithm>
 #include <optional>
 #include <utility>
@@ -38,7 +40,7 @@ io::Task<Result<std::string>> fetch_document(io::HttpClient& http, std::string a
     if (answer.status == 200) co_return co_await io::read_to_end(std::move(answer.body), max_key_set_bytes);
     const std::optional<std::string> location = cloud::redirect_location(answer);
     if (!location) {
-      std::string problem = url.origin + url.path + " answered with status " + std::to_string(answer.status);
+      std::string problem = fmt::format("{}{} answered with status {}", url.origin, url.path, answer.status);
       if (answer.status == 401 || answer.status == 403) {
         problem += with_token ? " to the token of tokenFile" : " to a request without a token";
       }

@@ -1,5 +1,7 @@
 // The functions of key.h that read keys.
 #include <openssl/core_names.h>
+
+#include <fmt/core.h>
 #include <openssl/err.h>
 #include <openssl/evp.h>
 #include <openssl/param_build.h>
@@ -122,8 +124,8 @@ KeySet parse_pem(std::string_view text) {
 }
 
 Error too_many_keys() {
-  return make_error(ErrorCode::too_large, "the key set has more than " + std::to_string(max_keys) + " keys or " +
-                                              std::to_string(max_key_set_bytes) + " bytes");
+  return make_error(ErrorCode::too_large,
+                    fmt::format("the key set has more than {} keys or {} bytes", max_keys, max_key_set_bytes));
 }
 
 }  // namespace

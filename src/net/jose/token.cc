@@ -1,5 +1,7 @@
 #include "net/jose/token.h"
 
+#include <fmt/core.h>
+
 #include <algorithm>
 #include <utility>
 
@@ -77,7 +79,7 @@ io::WallTime numeric_date(double seconds) {
 
 Result<Token> parse_token(std::string_view compact) {
   const std::optional<Parts> parts = split_token(compact);
-  if (!parts) return refusal("is not a signed JWT of at most " + std::to_string(max_token_bytes) + " bytes");
+  if (!parts) return refusal(fmt::format("is not a signed JWT of at most {} bytes", max_token_bytes));
   const std::optional<Json> header = decode_object(parts->header);
   Token token;
   if (!header || !read_member(json_member(*header, "kid"), token.key_id)) return refusal("has a malformed header");

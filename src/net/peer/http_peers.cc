@@ -1,6 +1,8 @@
 // The calling side of HttpPeers. The serving side is in serve.cc.
 #include "net/peer/http_peers.h"
 
+#include <fmt/core.h>
+
 #include "net/peer/body_text.h"
 
 namespace hansa::peer {
@@ -120,7 +122,7 @@ io::Task<Result<std::string>> read_text(io::ByteSource& source, std::size_t limi
     if (bytes == 0) break;
     got += bytes;
     if (got > limit) {
-      co_return make_error(ErrorCode::too_large, "more than " + std::to_string(limit) + " bytes in a join message");
+      co_return make_error(ErrorCode::too_large, fmt::format("more than {} bytes in a join message", limit));
     }
   }
   text.resize(got);

@@ -1,5 +1,7 @@
 #include "net/pki/authority.h"
 
+#include <fmt/core.h>
+
 #include <openssl/err.h>
 #include <openssl/pem.h>
 #include <openssl/rand.h>
@@ -207,7 +209,7 @@ Result<CertificateAuthority> create_ca(io::WallTime now) {
 Result<std::string> issue_certificate(const CertificateAuthority& authority, const CertificateSubject& subject,
                                       const std::string& public_key, io::WallTime now) {
   if (subject.hosts.size() >= max_names) {
-    return make_error(ErrorCode::too_many, "a certificate has at most " + std::to_string(max_names) + " names");
+    return make_error(ErrorCode::too_many, fmt::format("a certificate has at most {} names", max_names));
   }
   HANSA_TRY(const Certificate issuer, parse_certificate(authority.certificate));
   HANSA_TRY(const Key issuer_key, parse_key(authority.key));

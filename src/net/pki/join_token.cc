@@ -1,5 +1,7 @@
 #include "net/pki/join_token.h"
 
+#include <fmt/core.h>
+
 #include <algorithm>
 #include <optional>
 
@@ -48,7 +50,7 @@ std::optional<Parts> split_token(std::string_view token) {
 }
 
 std::string signed_part(std::uint64_t generation, std::int64_t expiry, std::string_view fingerprint) {
-  return std::to_string(generation) + "." + std::to_string(expiry) + "." + std::string(fingerprint);
+  return fmt::format("{}.{}.{}", generation, expiry, fingerprint);
 }
 
 std::string mac_of(std::string_view secret, const std::string& text) {

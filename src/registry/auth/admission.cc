@@ -1,5 +1,7 @@
 #include "registry/auth/admission.h"
 
+#include <fmt/core.h>
+
 #include <algorithm>
 #include <string>
 #include <utility>
@@ -39,7 +41,7 @@ class NarrowedPolicy final : public AccessPolicy {
   std::string read_set_key(const Identity& caller) const override {
     const std::string limit = limit_->read_set_key(caller);
     const std::string base = limit.empty() ? limit : base_->read_set_key(caller);
-    return base.empty() ? base : "narrowed " + std::to_string(limit.size()) + " " + limit + base;
+    return base.empty() ? base : fmt::format("narrowed {} {}{}", limit.size(), limit, base);
   }
 
  private:

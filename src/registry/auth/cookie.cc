@@ -1,5 +1,7 @@
 #include "registry/auth/cookie.h"
 
+#include <fmt/core.h>
+
 #include <algorithm>
 #include <cstddef>
 
@@ -44,8 +46,8 @@ std::optional<std::string_view> find_cookie(std::string_view field, std::string_
 }
 
 std::string format_set_cookie(const Cookie& cookie) {
-  std::string field = cookie.name + "=" + as_cookie_octets(cookie.value) + "; Path=" + cookie.path +
-                      "; Max-Age=" + std::to_string(cookie.max_age.count());
+  std::string field = fmt::format("{}={}; Path={}; Max-Age={}", cookie.name, as_cookie_octets(cookie.value),
+                                  cookie.path, cookie.max_age.count());
   if (cookie.http_only) field += "; HttpOnly";
   if (cookie.secure) field += "; Secure";
   return field + "; SameSite=Lax";

@@ -1,5 +1,7 @@
 #include "registry/auth/own_tokens.h"
 
+#include <fmt/core.h>
+
 #include <algorithm>
 #include <iterator>
 #include <optional>
@@ -40,8 +42,9 @@ io::Task<Result<IssuedToken>> OwnTokens::issue(const Admission& caller, const st
   std::string token = sign_token(claims, key);
   if (token.size() > max_token) {
     co_return make_error(ErrorCode::invalid, Subject::request,
-                         "the scopes and the user's groups do not fit into a token of " + std::to_string(max_token) +
-                             " bytes; request fewer scopes, or log in with an API key");
+                         fmt::format("the scopes and the user's groups do not fit into a token of {} bytes; request "
+                                     "fewer scopes, or log in with an API key",
+                                     max_token));
   }
   co_return IssuedToken{.token = std::move(token), .expires_in = token_lifetime};
 }

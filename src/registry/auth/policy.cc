@@ -1,5 +1,7 @@
 #include "registry/auth/policy.h"
 
+#include <fmt/core.h>
+
 #include <algorithm>
 
 #include "base/bytes.h"
@@ -69,18 +71,18 @@ bool any_grant(const PolicyOptions& options, const std::function<bool(const Gran
 
 // The length prefix makes the concatenation unambiguous.
 void add(std::string& out, std::string_view text) {
-  out += std::to_string(text.size()) + ":" + std::string(text);
+  out += fmt::format("{}:{}", text.size(), text);
 }
 
 void add(std::string& out, const std::vector<std::string>& list) {
-  out += std::to_string(list.size()) + "[";
+  out += fmt::format("{}[", list.size());
   for (const auto& text : list) add(out, text);
 }
 
 void add(std::string& out, const Grant& grant) {
   add(out, grant.users);
   add(out, grant.groups);
-  out += std::to_string(grant.actions.bits) + ";";
+  out += fmt::format("{};", grant.actions.bits);
   for (const Condition& condition : grant.conditions) {
     out += "if";
     add(out, condition.expression.source());
@@ -266,8 +268,7 @@ std::string ConfiguredPolicy::canonical() const {
   for (const auto& entry : entries_) {
     add(out, entry.policy.pattern);
     for (const auto& grant : entry.policy.policies) add(out, grant);
-    out += "|" + std::to_string(entry.policy.default_actions.bits) + "," +
-           std::to_string(entry.policy.anonymous_actions.bits) + ";";
+    out += fmt::format("|{},{};", entry.policy.default_actions.bits, entry.policy.anonymous_actions.bits);
   }
   add(out, options_.admin);
   for (const auto& [group, users] : options_.groups) {

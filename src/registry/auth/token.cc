@@ -1,5 +1,7 @@
 #include "registry/auth/token.h"
 
+#include <fmt/core.h>
+
 #include <cstdint>
 #include <iterator>
 #include <optional>
@@ -76,7 +78,7 @@ Result<TokenClaims> parse_claims(std::string_view encoded, io::WallTime now) {
 
 std::string sign_token(const TokenClaims& claims, const SigningKey& key) {
   std::string text;
-  const auto add = [&text](std::string_view field) { text.append(std::to_string(field.size()) + ":").append(field); };
+  const auto add = [&text](std::string_view field) { text.append(fmt::format("{}:", field.size())).append(field); };
   add(std::to_string(unix_milliseconds(claims.issued)));
   add(to_string(claims.identity.method));
   add(claims.identity.user);

@@ -1,5 +1,7 @@
 #include "registry/cel/expression.h"
 
+#include <fmt/core.h>
+
 #include <algorithm>
 
 #include "base/bytes.h"
@@ -23,15 +25,12 @@ Error error_at(std::string_view source, std::size_t offset, std::string_view pro
   const std::string_view before = source.substr(0, offset);
   const auto line = std::ranges::count(before, '\n') + 1;
   const std::size_t column = count_code_points(before.substr(before.rfind('\n') + 1)) + 1;
-  return make_error(
-      ErrorCode::invalid, Subject::config,
-      "line " + std::to_string(line) + ", column " + std::to_string(column) + ": " + std::string(problem));
+  return make_error(ErrorCode::invalid, Subject::config, fmt::format("line {}, column {}: {}", line, column, problem));
 }
 
 Result<Expression> Expression::compile(std::string_view source, const Declarations& declarations) {
   if (source.size() > max_source_size) {
-    return error_at(source, max_source_size,
-                    "an expression may have at most " + std::to_string(max_source_size) + " bytes");
+    return error_at(source, max_source_size, fmt::format("an expression may have at most {} bytes", max_source_size));
   }
   if (!is_utf8(source)) return error_at(source, 0, "the expression is not valid UTF-8");
   HANSA_TRY(Node root, parse(source));

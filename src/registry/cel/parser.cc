@@ -1,5 +1,7 @@
 #include "registry/cel/parser.h"
 
+#include <fmt/core.h>
+
 #include <algorithm>
 #include <tao/pegtl/ascii.hpp>
 #include <tao/pegtl/memory_input.hpp>
@@ -46,7 +48,7 @@ class TreeBuilder {
 
  private:
   static SyntaxError too_deep(const char* position) {
-    return {position, "the expression is nested more than " + std::to_string(max_depth) + " levels deep"};
+    return {position, fmt::format("the expression is nested more than {} levels deep", max_depth)};
   }
 
   std::string_view source_;

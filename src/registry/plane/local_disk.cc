@@ -1,5 +1,7 @@
 #include "registry/plane/local_disk.h"
 
+#include <fmt/core.h>
+
 #include <algorithm>
 #include <utility>
 
@@ -74,8 +76,9 @@ io::Task<Result<void>> LocalDisk::commit(StoredBlob stored, PlannerFactory make_
     }
     HANSA_CO_TRY(stored, std::move(renewed));
   }
-  co_return make_error(ErrorCode::unavailable, "push not committed: replica acknowledgements expired " +
-                                                   std::to_string(max_commit_attempts) + " times; retry the push");
+  co_return make_error(ErrorCode::unavailable,
+                       fmt::format("push not committed: replica acknowledgements expired {} times; retry the push",
+                                   max_commit_attempts));
 }
 
 }  // namespace hansa::registry

@@ -1,5 +1,7 @@
 #include "registry/upload/sessions.h"
 
+#include <fmt/core.h>
+
 #include <algorithm>
 #include <utility>
 #include <vector>
@@ -21,26 +23,30 @@ Error unknown_upload() {
 }
 
 Error too_many_open_by_client(const std::string& client, std::size_t limit) {
-  return make_error(ErrorCode::too_many, Subject::upload,
-                    "the " + client + " has reached its quota of open uploads (at most " + std::to_string(limit) +
-                        "); finish or cancel some, or try again later");
+  return make_error(
+      ErrorCode::too_many, Subject::upload,
+      fmt::format(
+          "the {} has reached its quota of open uploads (at most {}); finish or cancel some, or try again later",
+          client, limit));
 }
 
 Error too_many_open(std::size_t limit) {
   return make_error(ErrorCode::too_many, Subject::upload,
-                    "too many uploads are open (" + std::to_string(limit) + "); try again later");
+                    fmt::format("too many uploads are open ({}); try again later", limit));
 }
 
 Error too_many_bytes(const std::string& client, std::uint64_t limit) {
-  return make_error(ErrorCode::too_many, Subject::upload,
-                    "the unfinished uploads of " + client + " would exceed the limit of " + std::to_string(limit) +
-                        " bytes; finish or cancel some, or try again later");
+  return make_error(
+      ErrorCode::too_many, Subject::upload,
+      fmt::format(
+          "the unfinished uploads of {} would exceed the limit of {} bytes; finish or cancel some, or try again later",
+          client, limit));
 }
 
 Error upload_too_large(std::uint64_t limit) {
-  return make_error(ErrorCode::too_large, Subject::upload,
-                    "this upload exceeds the limit of " + std::to_string(limit) +
-                        " bytes for unfinished uploads (http.limits.uploadBytes)");
+  return make_error(
+      ErrorCode::too_large, Subject::upload,
+      fmt::format("this upload exceeds the limit of {} bytes for unfinished uploads (http.limits.uploadBytes)", limit));
 }
 
 // Returns the size limit for a single upload of `client`, or 0 if there is none.

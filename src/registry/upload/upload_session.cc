@@ -1,5 +1,7 @@
 #include "registry/upload/upload_session.h"
 
+#include <fmt/core.h>
+
 #include "base/mutant.h"
 #include "registry/upload/sessions.h"
 
@@ -41,8 +43,9 @@ void UploadSession::confirm_offset() {
 
 Error UploadSession::offset_unconfirmed_error() const {
   return make_error(ErrorCode::range, Subject::upload,
-                    "this upload was interrupted or moved to another node, and " + std::to_string(size()) +
-                        " bytes have been received; resume from that offset");
+                    fmt::format("this upload was interrupted or moved to another node, and {} bytes have been "
+                                "received; resume from that offset",
+                                size()));
 }
 
 cluster::RelayedUpload UploadSession::relayed_upload(bool resumable) const {
@@ -60,9 +63,8 @@ io::Task<Result<void>> UploadSession::append(AppendOptions options, io::ByteSour
   const std::uint64_t start = size();
   if (has_range) {
     if (options.range->first != start) {
-      co_return make_error(
-          ErrorCode::range, Subject::upload,
-          "the next byte of this upload is " + std::to_string(start) + ", not " + std::to_string(options.range->first));
+      co_return make_error(ErrorCode::range, Subject::upload,
+                           fmt::format("the next byte of this upload is {}, not {}", start, options.range->first));
     }
     confirm_offset();
   }
@@ -107,8 +109,8 @@ io::Task<Result<void>> UploadSession::replicate_body(AppendOptions options, io::
   }
   if (const auto& range = options.range; outcome && range && size() != range->last + 1) {
     co_return make_error(ErrorCode::range, Subject::upload,
-                         "the chunk does not have the " + std::to_string(range->last - range->first + 1) +
-                             " bytes that its Content-Range declares");
+                         fmt::format("the chunk does not have the {} bytes that its Content-Range declares",
+                                     range->last - range->first + 1));
   }
   co_return outcome;
 }

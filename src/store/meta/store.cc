@@ -1,5 +1,7 @@
 #include "store/meta/store.h"
 
+#include <fmt/core.h>
+
 #include <algorithm>
 #include <charconv>
 
@@ -10,8 +12,7 @@ namespace {
 constexpr std::size_t max_operation_bytes = 256;
 
 Error over_limit(std::string_view what, std::size_t actual, std::size_t limit) {
-  return make_error(ErrorCode::invalid, "a commit has " + std::to_string(actual) + " " + std::string(what) +
-                                            "; the limit is " + std::to_string(limit));
+  return make_error(ErrorCode::invalid, fmt::format("a commit has {} {}; the limit is {}", actual, what, limit));
 }
 
 Result<void> check_keys(std::vector<std::string_view> written) {

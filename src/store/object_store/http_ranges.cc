@@ -1,5 +1,7 @@
 #include "store/object_store/http_ranges.h"
 
+#include <fmt/core.h>
+
 #include <algorithm>
 
 #include "net/http/protocol/text.h"
@@ -21,7 +23,7 @@ std::optional<std::uint64_t> size_if_matching(const io::HttpAnswer& answer, std:
   // Azurite answers a range that begins at the end with 206 and no bytes. The caller reports that as out of range.
   if (!size || range->offset >= *size) return size;
   const std::uint64_t last = range->offset + std::min(range->length, *size - range->offset) - 1;
-  if (!sent.starts_with("bytes " + std::to_string(range->offset) + "-" + std::to_string(last) + "/")) {
+  if (!sent.starts_with(fmt::format("bytes {}-{}/", range->offset, last))) {
     return std::nullopt;
   }
   return size;
@@ -32,16 +34,17 @@ std::optional<std::uint64_t> size_if_matching(const io::HttpAnswer& answer, std:
 std::string range_header(ByteRange range) {
   // Servers parse the positions as signed 64-bit numbers.
   constexpr std::uint64_t max_length = std::uint64_t{1} << 62U;
-  return "bytes=" + std::to_string(range.offset) + "-" +
-         std::to_string(range.offset + std::min(range.length, max_length) - 1);
+  return fmt::format("bytes={}-{}", range.offset, range.offset + std::min(range.length, max_length) - 1);
 }
 
 Result<ObjectBody> object_body(io::HttpAnswer answer, std::optional<ByteRange> range) {
   const auto size = size_if_matching(answer, range);
   if (!size) {
-    return make_error(ErrorCode::invalid, "the response (HTTP " + std::to_string(answer.status) +
-                                              ") has no size or not the requested range; check for a proxy that "
-                                              "changes responses");
+    return make_error(
+        ErrorCode::invalid,
+        fmt::format(
+            "the response (HTTP {}) has no size or not the requested range; check for a proxy that changes responses",
+            answer.status));
   }
   if (range && range->offset >= *size) return make_error(ErrorCode::range, "the range begins after the last byte");
   return ObjectBody{.object_size = *size, .bytes = std::move(answer.body)};

@@ -1,5 +1,7 @@
 #include "base/io/asio/event_loops.h"
 
+#include <fmt/core.h>
+
 #include <pthread.h>
 
 #include <array>
@@ -61,7 +63,7 @@ EventLoops::EventLoops(std::size_t threads, PoolSizes pools) : impl_(std::make_u
   }
   for (std::size_t i = 0; i < count; ++i) {
     impl_->threads.emplace_back([&loop = *impl_->loops[i]] { loop.run(); });
-    pthread_setname_np(impl_->threads.back().native_handle(), ("loop-" + std::to_string(i)).c_str());
+    pthread_setname_np(impl_->threads.back().native_handle(), (fmt::format("loop-{}", i)).c_str());
   }
 }
 

@@ -1,5 +1,7 @@
 #include "base/io/asio/posix_process.h"
 
+#include <fmt/core.h>
+
 #include <fcntl.h>
 #include <poll.h>
 #include <signal.h>
@@ -128,7 +130,7 @@ Result<void> collect_output(ChildSetup& setup, pid_t pid, const std::stop_token&
   if (::read(setup.failure.reader(), &error, sizeof error) == sizeof error) {
     return errno_error(error, "starting " + setup.command.program);
   }
-  std::ofstream("/proc/" + std::to_string(pid) + "/oom_score_adj") << "1000";
+  std::ofstream(fmt::format("/proc/{}/oom_score_adj", pid)) << "1000";
   const std::size_t limit = setup.command.max_output_bytes;
   while (!stop.stop_requested()) {
     const bool exited = has_exited(pid);
@@ -137,7 +139,7 @@ Result<void> collect_output(ChildSetup& setup, pid_t pid, const std::stop_token&
     if (pipes[0].revents != 0) setup.output.read_into(exit.output, limit + 1);
     if (pipes[1].revents != 0) setup.diagnostics.read_into(exit.diagnostics, max_diagnostic_bytes);
     if (exit.output.size() > limit) {
-      return make_error(ErrorCode::too_large, "the program wrote more than " + std::to_string(limit) + " bytes");
+      return make_error(ErrorCode::too_large, fmt::format("the program wrote more than {} bytes", limit));
     }
   }
   return make_error(ErrorCode::cancelled, "the program was stopped");

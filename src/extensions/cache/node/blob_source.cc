@@ -1,5 +1,7 @@
 #include "extensions/cache/node/blob_source.h"
 
+#include <fmt/core.h>
+
 #include "base/io/wait.h"
 
 namespace hansa::cache {
@@ -93,7 +95,7 @@ io::Task<Result<io::Semaphore::Permit>> BlobSource::admit() {
 
 io::Task<Result<http::ClientResponse>> BlobSource::send(std::uint64_t offset) {
   http::ClientRequest request;
-  request.target = std::string(blob_path) + "?offset=" + std::to_string(offset);
+  request.target = fmt::format("{}?offset={}", blob_path, offset);
   request.headers.add(std::string(grant_header), blob_.field);
   if (!at_owner()) {
     // Another key leads to another store node after a failed transfer.
@@ -113,8 +115,8 @@ io::Task<Result<blob::Transfer>> BlobSource::open(blob::FetchStatus status) {
   if (response.status != 200 || response.content_length != size - status.offset) {
     // This code tells recover() that the source works, but does not deliver this blob.
     co_return make_error(ErrorCode::precondition, Subject::blob,
-                         "the source answered with status " + std::to_string(response.status) +
-                             (response.status == 200 ? " and a wrong size" : ""));
+                         fmt::format("the source answered with status {}{}", response.status,
+                                     response.status == 200 ? " and a wrong size" : ""));
   }
   (at_owner() ? ports_.counters.peer_bytes : ports_.counters.store_bytes) += size - status.offset;
   co_return blob::Transfer{.size = size, .body = std::move(response.body)};

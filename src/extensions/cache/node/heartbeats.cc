@@ -1,5 +1,7 @@
 #include "extensions/cache/node/heartbeats.h"
 
+#include <fmt/core.h>
+
 #include <chrono>
 #include <cstddef>
 
@@ -27,8 +29,10 @@ io::Task<Result<SiteView>> Heartbeats::exchange() {
   request.headers.add(std::string(report_header), encode(report));
   HANSA_CO_TRY(auto response, co_await ports_.client.send(report.url, std::move(request), heartbeat_attempt_timeout));
   if (response.status != 200) {
-    co_return make_error(ErrorCode::unavailable, "the store node answered with " + std::to_string(response.status) +
-                                                     "; check that the join URL has the registry's client port");
+    co_return make_error(
+        ErrorCode::unavailable,
+        fmt::format("the store node answered with {}; check that the join URL has the registry's client port",
+                    response.status));
   }
   HANSA_CO_TRY(const std::string text, co_await io::read_to_end(std::move(response.body), max_view_bytes));
   co_return decode_site_view(text);

@@ -1,5 +1,7 @@
 #include "extensions/cache/node/store_client.h"
 
+#include <fmt/core.h>
+
 #include <cstddef>
 #include <memory>
 
@@ -39,7 +41,7 @@ Result<void> check_verdict(const http::ClientResponse& response, const Server& s
                       "revoked; get a new join URL with hansa cache create");
   }
   if (response.status / 100 == 4 && response.status != 401 && response.status != 404) return {};
-  const std::string what = store.url() + " answered with status " + std::to_string(response.status);
+  const std::string what = fmt::format("{} answered with status {}", store.url(), response.status);
   if (response.status == 503) return make_error(ErrorCode::unavailable, what);
   return make_error(ErrorCode::ambiguous, what + ", but not as a store node that supports cache nodes");
 }

@@ -1,5 +1,7 @@
 #include "extensions/migrate/adoption/adoption.h"
 
+#include <fmt/core.h>
+
 #include <chrono>
 #include <optional>
 #include <string_view>
@@ -102,8 +104,8 @@ Result<void> show_waiting(const Ports& ports) {
   if (!ports.on_activity) return {};
   HANSA_TRY(auto view, ports.catalog.snapshot());
   HANSA_TRY(const catalog::Totals totals, view.totals());
-  ports.on_activity("waiting for another node to import zot's images (" + std::to_string(totals.repositories) +
-                    " repositories so far)");
+  ports.on_activity(
+      fmt::format("waiting for another node to import zot's images ({} repositories so far)", totals.repositories));
   return {};
 }
 
@@ -159,8 +161,8 @@ io::Task<Result<Outcome>> adopt_changes(Ports ports) {
   Totals totals;
   HANSA_CO_CHECK(co_await adopt_stores(ports, std::move(stores), task, totals));
   Outcome outcome{.lines = std::move(totals.first_problems), .complete = totals.problems == 0};
-  outcome.lines.push_back("imported " + std::to_string(totals.repositories) + " repositories with " +
-                          std::to_string(totals.manifests) + " manifests and " + std::to_string(totals.tags) + " tags");
+  outcome.lines.push_back(fmt::format("imported {} repositories with {} manifests and {} tags", totals.repositories,
+                                      totals.manifests, totals.tags));
   co_return outcome;
 }
 

@@ -1,5 +1,7 @@
 #include "extensions/migrate/adoption/inventory.h"
 
+#include <fmt/core.h>
+
 #include <algorithm>
 #include <string_view>
 #include <utility>
@@ -24,7 +26,7 @@ io::Task<Result<Inventory>> Inventory::list(const Ports& ports, std::string stor
   std::string token;
   for (std::size_t pages = 1; pages == 1 || !token.empty(); ++pages) {
     if (ports.on_activity) {
-      ports.on_activity("listing zot's objects in " + location + " (" + std::to_string(inventory.keys_) + " so far)");
+      ports.on_activity(fmt::format("listing zot's objects in {} ({} so far)", location, inventory.keys_));
     }
     if (pages % pages_per_log_line == 0) {
       ports.log.info("listing zot's objects", {{"url", location}, {"count", inventory.keys_}});
@@ -32,8 +34,9 @@ io::Task<Result<Inventory>> Inventory::list(const Ports& ports, std::string stor
     HANSA_CO_TRY(auto page, co_await bucket.objects->list(bucket.zot_prefix, token));
     for (const object_store::ObjectInfo& object : page.items) inventory.add(object);
     if (inventory.keys_ > max_inventory_keys) {
-      co_return make_error(ErrorCode::too_many, location + " has more than " + std::to_string(max_inventory_keys) +
-                                                    " objects of zot; copy the images with a registry client");
+      co_return make_error(ErrorCode::too_many,
+                           fmt::format("{} has more than {} objects of zot; copy the images with a registry client",
+                                       location, max_inventory_keys));
     }
     token = std::move(page.next);
   }

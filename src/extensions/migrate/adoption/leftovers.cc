@@ -1,5 +1,7 @@
 #include "extensions/migrate/adoption/leftovers.h"
 
+#include <fmt/core.h>
+
 #include <algorithm>
 #include <set>
 #include <string_view>
@@ -37,8 +39,9 @@ class Leftovers {
     jobs::Step others = [this, &keys](std::size_t i) { return delete_key(keys[i]); };
     HANSA_CO_CHECK(co_await jobs::run_parallel(keys.size(), leftovers_in_flight, std::move(others)));
     HANSA_CO_CHECK(co_await abort_uploads());
-    outcome_.lines.push_back("removed " + std::to_string(deleted_) + " objects of zot from " + work_.location("") +
-                             "; the remaining ones hold image content, so do not delete them yourself");
+    outcome_.lines.push_back(fmt::format(
+        "removed {} objects of zot from {}; the remaining ones hold image content, so do not delete them yourself",
+        deleted_, work_.location("")));
     co_return Result<void>{};
   }
 
@@ -130,7 +133,7 @@ class Leftovers {
   io::Task<Result<void>> delete_key(std::string key) {
     HANSA_CO_CHECK(co_await work_.objects().remove(std::move(key)));
     if (++deleted_ % deletes_per_progress == 0 && work_.ports.on_activity) {
-      work_.ports.on_activity("removed " + std::to_string(deleted_) + " objects of zot from " + work_.location(""));
+      work_.ports.on_activity(fmt::format("removed {} objects of zot from {}", deleted_, work_.location("")));
     }
     co_return Result<void>{};
   }

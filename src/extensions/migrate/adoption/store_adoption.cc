@@ -1,5 +1,7 @@
 #include "extensions/migrate/adoption/store_adoption.h"
 
+#include <fmt/core.h>
+
 #include <algorithm>
 #include <utility>
 
@@ -78,8 +80,8 @@ io::Task<Result<void>> adopt_repositories(const StoreWork& work, Totals& totals)
   std::size_t finished = 0;
   const auto show_progress = [&work, &names, &finished] {
     if (!work.ports.on_activity) return;
-    work.ports.on_activity("importing zot's images from " + work.location("") + " (" + std::to_string(finished) +
-                           " of " + std::to_string(names.size()) + " repositories)");
+    work.ports.on_activity(fmt::format("importing zot's images from {} ({} of {} repositories)", work.location(""),
+                                       finished, names.size()));
   };
   show_progress();
   jobs::Step step = [&](std::size_t i) -> io::Task<Result<void>> {

@@ -1,5 +1,7 @@
 #include "extensions/migrate/importer/archive.h"
 
+#include <fmt/core.h>
+
 #include <archive.h>
 #include <archive_entry.h>
 #include <fcntl.h>
@@ -82,9 +84,10 @@ Result<void> UnpackedArchive::unpack(const std::string& file) {
     if (status == ARCHIVE_EOF) break;
     if (status != ARCHIVE_OK && status != ARCHIVE_WARN) return unreadable_archive(reader.get(), file);
     if (count == max_archive_entries) {
-      return make_error(ErrorCode::too_many, Subject::file,
-                        file + ": the archive has more than " + std::to_string(max_archive_entries) +
-                            " entries; unpack it with tar and import the directory");
+      return make_error(
+          ErrorCode::too_many, Subject::file,
+          fmt::format("{}: the archive has more than {} entries; unpack it with tar and import the directory", file,
+                      max_archive_entries));
     }
     const char* path = ::archive_entry_pathname(entry);
     std::string_view name = path != nullptr ? path : "";

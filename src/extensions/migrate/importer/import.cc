@@ -1,5 +1,7 @@
 #include "extensions/migrate/importer/import.h"
 
+#include <fmt/core.h>
+
 #include <fcntl.h>
 #include <sys/file.h>
 #include <unistd.h>
@@ -300,10 +302,11 @@ Result<void> import_at_start(registry::Registry& registry, io::Executor& executo
                                    {"problems", report.problems.size()}});
   if (!report.inaccessible.empty()) return inaccessible_error(options.source, report);
   if (report.transient_problems > 0) {
-    return make_error(ErrorCode::unavailable, Subject::file,
-                      options.source + ": " + std::to_string(report.transient_problems) +
-                          " manifests could not be imported because the disk is full or the cluster is unavailable; "
-                          "the log lists them. Fix the cause and start again. Imported images are kept");
+    return make_error(
+        ErrorCode::unavailable, Subject::file,
+        fmt::format("{}: {} manifests could not be imported because the disk is full or the cluster is unavailable; "
+                    "the log lists them. Fix the cause and start again. Imported images are kept",
+                    options.source, report.transient_problems));
   }
   return write_import_marker(options.source, report);
 }

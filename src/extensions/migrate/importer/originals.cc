@@ -1,5 +1,7 @@
 #include "extensions/migrate/importer/originals.h"
 
+#include <fmt/core.h>
+
 #include <filesystem>
 #include <fstream>
 #include <set>
@@ -78,9 +80,10 @@ void Remover::remove(const fs::path& layout) {
     fs::remove(layout / "blobs" / name, ignored);  // fs::remove() deletes a directory only if it is empty.
   }
   if (kept > 0) {
-    out_.kept.push_back((layout / "blobs").string() + ": " + std::to_string(kept) +
-                        " files that the registry does not have because they were deleted, are unreferenced, or are "
-                        "missing or corrupt there; run `hansa scrub` first and keep the files that it reports");
+    out_.kept.push_back(
+        fmt::format("{}: {} files that the registry does not have because they were deleted, are unreferenced, or are "
+                    "missing or corrupt there; run `hansa scrub` first and keep the files that it reports",
+                    (layout / "blobs").string(), kept));
     return;
   }
   for (const char* name : {"blobs", ".uploads", ".sync", "index.json", "oci-layout"})

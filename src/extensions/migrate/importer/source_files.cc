@@ -1,5 +1,7 @@
 #include "extensions/migrate/importer/source_files.h"
 
+#include <fmt/core.h>
+
 #include <fcntl.h>
 #include <unistd.h>
 
@@ -47,7 +49,7 @@ Result<std::string> read_whole(const std::string& path, std::size_t limit) {
   if (stream.bad()) return make_error(ErrorCode::io, Subject::file, path + ": cannot be read");
   text.resize(static_cast<std::size_t>(stream.gcount()));
   if (text.size() > limit) {
-    return make_error(ErrorCode::too_large, Subject::file, path + ": larger than " + std::to_string(limit) + " bytes");
+    return make_error(ErrorCode::too_large, Subject::file, fmt::format("{}: larger than {} bytes", path, limit));
   }
   text.shrink_to_fit();
   return text;

@@ -1,5 +1,7 @@
 #include "extensions/migrate/zot/trust_material.h"
 
+#include <fmt/core.h>
+
 #include <utility>
 
 #include "base/crypto/base64.h"
@@ -19,7 +21,7 @@ std::string notation_store_path(trust::Store store) {
 }
 
 Error too_many_trust_entries(const std::string& where) {
-  return make_error(ErrorCode::too_large, where + " has more than " + std::to_string(max_trust_entries) + " entries");
+  return make_error(ErrorCode::too_large, fmt::format("{} has more than {} entries", where, max_trust_entries));
 }
 
 // The service's filters match words and prefixes. Only an exact match shows that zot created the secret.

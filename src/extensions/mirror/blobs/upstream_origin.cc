@@ -1,5 +1,7 @@
 #include "extensions/mirror/blobs/upstream_origin.h"
 
+#include <fmt/core.h>
+
 #include <string>
 
 #include "base/io/stall_timeout.h"
@@ -63,8 +65,7 @@ io::Task<Result<io::Semaphore::Permit>> UpstreamOrigin::admit() {
 
 Result<void> UpstreamOrigin::accept_size(std::uint64_t size) {
   if (request_.size.value_or(size) != size) {
-    return make_error(ErrorCode::invalid,
-                      "it has " + std::to_string(size) + " bytes, not the expected " + std::to_string(*request_.size));
+    return make_error(ErrorCode::invalid, fmt::format("it has {} bytes, not the expected {}", size, *request_.size));
   }
   request_.size = size;
   began_ = true;

@@ -1,5 +1,7 @@
 #include "extensions/mirror/images/image_copy.h"
 
+#include <fmt/core.h>
+
 #include <algorithm>
 
 #include "extensions/mirror/images/attachments.h"
@@ -97,8 +99,8 @@ io::Task<Result<void>> ImageCopy::copy_tree(oci::Digest digest, const PlatformFi
   if (!visited_.insert(digest).second) co_return Result<void>{};
   if (visited_.size() > max_copied_manifests || depth > max_index_depth) {
     co_return make_error(ErrorCode::too_large, Subject::manifest,
-                         "an image of " + target_.name() + " has more than " + std::to_string(max_copied_manifests) +
-                             " manifests or more than " + std::to_string(max_index_depth) + " nested indexes");
+                         fmt::format("an image of {} has more than {} manifests or more than {} nested indexes",
+                                     target_.name(), max_copied_manifests, max_index_depth));
   }
   HANSA_CO_TRY(const auto stored, stored_manifest(context_, target_, digest));
   if (stored && stored->kind == oci::ManifestKind::image) {

@@ -1,5 +1,7 @@
 #include "extensions/mirror/periodic/rounds.h"
 
+#include <fmt/core.h>
+
 #include <algorithm>
 #include <string_view>
 #include <utility>
@@ -82,7 +84,7 @@ std::size_t shard_of(const oci::RepositoryName& remote) {
 Shards shards_of_node(const std::string& key, const std::string& self, const std::vector<std::string>& peers) {
   Shards own;
   for (std::size_t shard = 0; shard < shard_count; ++shard) {
-    const std::uint64_t seed = rendezvous::seed(key + "/" + std::to_string(shard));
+    const std::uint64_t seed = rendezvous::seed(fmt::format("{}/{}", key, shard));
     const auto score = [seed](const std::string& node) { return rendezvous::score(seed, rendezvous::seed(node)); };
     own[shard] = std::ranges::none_of(peers, [&](const std::string& peer) { return score(peer) > score(self); });
   }

@@ -1,5 +1,7 @@
 #include "extensions/search/api/arguments.h"
 
+#include <fmt/core.h>
+
 #include <algorithm>
 #include <array>
 #include <cstddef>
@@ -36,8 +38,8 @@ Error bad_argument(std::string message) {
 // Returns a search text or the value of a filter in lower case and without outer white space.
 Result<std::string> clean_text(std::string_view text, std::string_view parameter) {
   if (text.size() > hansa::search::max_text_bytes) {
-    return bad_argument("max string size limit exceeded for " + std::string(parameter) + " parameter. max=" +
-                        std::to_string(hansa::search::max_text_bytes) + " current=" + std::to_string(text.size()));
+    return bad_argument(fmt::format("max string size limit exceeded for {} parameter. max={} current={}", parameter,
+                                    hansa::search::max_text_bytes, text.size()));
   }
   return strings::lower(strings::trim(text));
 }

@@ -1,5 +1,7 @@
 #include "extensions/search/graphql/coercion.h"
 
+#include <fmt/core.h>
+
 #include <utility>
 
 #include "extensions/search/graphql/limits.h"
@@ -122,7 +124,7 @@ bool Coercer::reserve(std::size_t bytes) {
   if (bytes_ > max_argument_bytes) return false;
   bytes_ += bytes;
   if (bytes_ <= max_argument_bytes) return true;
-  errors_.add("the arguments need more than " + std::to_string(max_argument_bytes) + " bytes of memory", std::nullopt,
+  errors_.add(fmt::format("the arguments need more than {} bytes of memory", max_argument_bytes), std::nullopt,
               limit_exceeded);
   return false;
 }

@@ -1,5 +1,7 @@
 #include "extensions/search/graphql/grammar.h"
 
+#include <fmt/core.h>
+
 #include <algorithm>
 #include <cstddef>
 #include <limits>
@@ -52,15 +54,15 @@ class TreeBuilder {
 
   std::optional<SyntaxNode> finish(bool matched, ErrorList& errors) {
     if (too_deep_) {
-      errors.add("the document is nested more than " + std::to_string(max_nesting) + " levels deep", furthest_,
+      errors.add(fmt::format("the document is nested more than {} levels deep", max_nesting), furthest_,
                  limit_exceeded);
     } else if (tokens_ > token_limit_) {
-      errors.add("the document has more than " + std::to_string(token_limit_) + " tokens; divide it", furthest_,
+      errors.add(fmt::format("the document has more than {} tokens; divide it", token_limit_), furthest_,
                  limit_exceeded);
     } else if (!matched) {
       errors.add("syntax error: " + unexpected_token(), furthest_, parse_failed);
     } else if (long_name_) {
-      errors.add("a name has more than " + std::to_string(max_name_bytes) + " bytes", long_name_, limit_exceeded);
+      errors.add(fmt::format("a name has more than {} bytes", max_name_bytes), long_name_, limit_exceeded);
     } else {
       return std::move(open_.front());
     }
@@ -226,8 +228,7 @@ const SyntaxNode* SyntaxNode::child(Kind wanted) const {
 
 std::optional<SyntaxNode> parse_executable_syntax(std::string_view text, ErrorList& errors) {
   if (text.size() > max_request_bytes) {
-    errors.add("the document has more than " + std::to_string(max_request_bytes) + " bytes", std::nullopt,
-               limit_exceeded);
+    errors.add(fmt::format("the document has more than {} bytes", max_request_bytes), std::nullopt, limit_exceeded);
     return std::nullopt;
   }
   if (!is_utf8(text)) {

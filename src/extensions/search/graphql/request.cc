@@ -1,5 +1,7 @@
 #include "extensions/search/graphql/request.h"
 
+#include <fmt/core.h>
+
 #include <simdjson.h>
 
 #include <cmath>
@@ -58,7 +60,7 @@ Error bad_json(std::string_view what, const std::string& problem) {
 
 Result<Value> parse_json_object(std::string_view json, std::string_view what) {
   if (json.size() > max_request_bytes) {
-    return bad_json(what, "the limit is " + std::to_string(max_request_bytes) + " bytes");
+    return bad_json(what, fmt::format("the limit is {} bytes", max_request_bytes));
   }
   simdjson::dom::parser parser;
   simdjson::dom::element root;
@@ -69,7 +71,7 @@ Result<Value> parse_json_object(std::string_view json, std::string_view what) {
   if (!root.is_object() && !root.is_null()) return bad_json(what, "expected a JSON object");
   std::size_t count = 0;
   Value value = from_json(root, count);
-  if (count > max_tokens) return bad_json(what, "the limit is " + std::to_string(max_tokens) + " values");
+  if (count > max_tokens) return bad_json(what, fmt::format("the limit is {} values", max_tokens));
   return value;
 }
 

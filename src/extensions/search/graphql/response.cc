@@ -1,5 +1,7 @@
 #include "extensions/search/graphql/response.h"
 
+#include <fmt/core.h>
+
 #include <algorithm>
 #include <cstdint>
 #include <utility>
@@ -78,9 +80,10 @@ void ResponseWriter::add(const Field& field, const Output& output) {
 
 std::string ResponseWriter::finish() && {
   if (too_large_) {
-    return request_error_response({{"the response is too large (the limit is " + std::to_string(max_response_bytes) +
-                                        " bytes); request a smaller page or fewer fields",
-                                    limit_exceeded}});
+    return request_error_response(
+        {{fmt::format("the response is too large (the limit is {} bytes); request a smaller page or fewer fields",
+                      max_response_bytes),
+          limit_exceeded}});
   }
   if (failed_) return response_without_data(errors_);
   if (errors_.empty()) return std::move(data_ += "}}");

@@ -1,5 +1,7 @@
 #include "extensions/search/graphql/schema.h"
 
+#include <fmt/core.h>
+
 #include <algorithm>
 #include <utility>
 
@@ -113,7 +115,7 @@ Result<void> Schema::add_definitions(std::string_view text) {
   if (!document) {
     const QueryError error = errors.take().front();
     return make_error(ErrorCode::invalid,
-                      "line " + std::to_string(error.location->line) + " of the schema: " + error.message);
+                      fmt::format("line {} of the schema: {}", error.location->line, error.message));
   }
   for (const SyntaxNode& node : document->children) {
     if (node.kind == SyntaxNode::Kind::type_definition) {

@@ -1,5 +1,7 @@
 #include "extensions/search/graphql/validation.h"
 
+#include <fmt/core.h>
+
 #include <algorithm>
 #include <cstddef>
 #include <map>
@@ -244,8 +246,7 @@ void check_merging(const std::vector<FieldGroup>& groups, std::size_t depth, Fie
   for (const FieldGroup& group : groups) {
     const Selection& first = *group.front();
     if (depth > max_depth) {
-      errors.add("fields are nested more than " + std::to_string(max_depth) + " levels deep", first.offset,
-                 limit_exceeded);
+      errors.add(fmt::format("fields are nested more than {} levels deep", max_depth), first.offset, limit_exceeded);
       return;
     }
     const auto conflict = std::find_if(group.begin() + 1, group.end(), [&](const Selection* other) {
@@ -265,14 +266,15 @@ void check_expanded_operations(const Document& document, ErrorList& errors) {
   for (const OperationDefinition& operation : document.operations) {
     const std::vector<FieldGroup> roots = collector.collect(operation.selections);
     if (roots.size() > max_root_fields) {
-      errors.add("the operation has more than " + std::to_string(max_root_fields) + " top-level fields; divide it",
+      errors.add(fmt::format("the operation has more than {} top-level fields; divide it", max_root_fields),
                  operation.offset, limit_exceeded);
     }
     check_merging(roots, 1, collector, errors);
     if (collector.exhausted()) {
-      errors.add("the document has more than " + std::to_string(max_cost) +
-                     " selections after its fragments are expanded; select fewer fields",
-                 operation.offset, limit_exceeded);
+      errors.add(
+          fmt::format("the document has more than {} selections after its fragments are expanded; select fewer fields",
+                      max_cost),
+          operation.offset, limit_exceeded);
       return;
     }
   }

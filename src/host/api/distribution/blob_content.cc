@@ -1,5 +1,7 @@
 #include "host/api/distribution/blob_content.h"
 
+#include <fmt/core.h>
+
 #include <string>
 #include <utility>
 #include <variant>
@@ -13,8 +15,7 @@ namespace hansa::api::distribution {
 namespace {
 
 std::string content_range(const http::ByteRange& range, std::uint64_t size) {
-  return "bytes " + std::to_string(range.offset) + "-" + std::to_string(range.offset + range.length - 1) + "/" +
-         std::to_string(size);
+  return fmt::format("bytes {}-{}/{}", range.offset, range.offset + range.length - 1, size);
 }
 
 http::FileBody file_body(const std::shared_ptr<blob::BlobReader>& reader, std::uint64_t offset, std::uint64_t length) {
@@ -110,12 +111,12 @@ Result<http::Response> with_content(http::Response response, const http::Headers
   if (ranges.outcome == http::RangeOutcome::too_many) {
     return make_error(
         ErrorCode::invalid, Subject::request,
-        "the Range header has more than " + std::to_string(http::max_ranges) + " ranges; request fewer, larger ranges");
+        fmt::format("the Range header has more than {} ranges; request fewer, larger ranges", http::max_ranges));
   }
   if (ranges.outcome == http::RangeOutcome::ranges) return ranged(std::move(response), content, ranges);
   if (ranges.outcome == http::RangeOutcome::unsatisfiable) {
     response.status = 416;
-    response.headers.add("Content-Range", "bytes */" + std::to_string(content.head.size));
+    response.headers.add("Content-Range", fmt::format("bytes */{}", content.head.size));
   } else {
     response.body = body_of(content.reader, 0, content.head.size);
   }

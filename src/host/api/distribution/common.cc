@@ -1,5 +1,7 @@
 #include "host/api/distribution/common.h"
 
+#include <fmt/core.h>
+
 #include <algorithm>
 
 #include "net/http/protocol/text.h"
@@ -83,7 +85,7 @@ void add_next_link(http::Response& response, std::string_view path, std::size_t 
                    std::string_view rest) {
   std::string link = "<";
   link += path;
-  link += "?n=" + std::to_string(limit) + "&last=" + query_encode(last);
+  link += fmt::format("?n={}&last={}", limit, query_encode(last));
   link += rest;
   link += ">; rel=\"next\"";
   response.headers.add("Link", std::move(link));

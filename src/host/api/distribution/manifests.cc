@@ -1,5 +1,7 @@
 #include <algorithm>
 
+#include <fmt/core.h>
+
 #include "host/api/api.h"
 #include "host/api/distribution/common.h"
 #include "host/api/distribution/handlers.h"
@@ -39,7 +41,7 @@ Result<std::vector<oci::Tag>> tags_of(const http::Query& query) {
       if (std::ranges::find(tags, tag) == tags.end()) tags.push_back(std::move(tag));
       if (tags.size() > registry::max_tags_per_push) {
         return make_error(ErrorCode::too_many, Subject::tag,
-                          "one push may set at most " + std::to_string(registry::max_tags_per_push) + " tags");
+                          fmt::format("one push may set at most {} tags", registry::max_tags_per_push));
       }
     }
   }

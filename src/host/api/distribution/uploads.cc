@@ -1,5 +1,7 @@
 #include <algorithm>
 
+#include <fmt/core.h>
+
 #include "host/api/api.h"
 #include "host/api/distribution/common.h"
 #include "host/api/distribution/handlers.h"
@@ -32,7 +34,7 @@ class CountedBody final : public io::ByteSource {
 
 // Formats the received bytes as "0-99". An empty session gives "0-0", because the format cannot express an empty range.
 std::string received_range(std::uint64_t received) {
-  return "0-" + std::to_string(received == 0 ? 0 : received - 1);
+  return fmt::format("0-{}", received == 0 ? 0 : received - 1);
 }
 
 http::Response session_response(const Call& call, const registry::UploadStatus& status, int code) {
@@ -79,8 +81,7 @@ Result<std::optional<registry::ChunkRange>> chunk_range(const http::Request& req
     return bad_range("Content-Range must be <first byte>-<last byte>, for example 0-1023");
   }
   if (length && *last - *first != *length - 1) {
-    return bad_range("Content-Range " + std::string(text) + " does not match the " + std::to_string(*length) +
-                     " bytes of Content-Length");
+    return bad_range(fmt::format("Content-Range {} does not match the {} bytes of Content-Length", text, *length));
   }
   return registry::ChunkRange{.first = *first, .last = *last};
 }

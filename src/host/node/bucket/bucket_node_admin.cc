@@ -1,5 +1,7 @@
 // Status reports and commands of a node on a bucket.
 #include <algorithm>
+
+#include <fmt/core.h>
 #include <string_view>
 
 #include "base/json.h"
@@ -87,8 +89,8 @@ Result<cluster::StatusInput> BucketNode::collect_status() {
   describe_stores(input);
   if (group_) group_->add_status(input);
   if (const std::uint64_t missing = maintenance_->scrubber().missing_blobs(); missing > 0) {
-    input.also_degraded.push_back("the last scrub found " + std::to_string(missing) +
-                                  " referenced blobs missing; `hansa scrub` lists them");
+    input.also_degraded.push_back(
+        fmt::format("the last scrub found {} referenced blobs missing; `hansa scrub` lists them", missing));
   }
   return input;
 }

@@ -1,5 +1,7 @@
 #include "host/node/bucket/descriptor.h"
 
+#include <fmt/core.h>
+
 #include <algorithm>
 #include <cctype>
 #include <set>
@@ -108,7 +110,7 @@ struct CreateRace {
 };
 
 io::Task<void> enter_race(object_store::ObjectStore& store, CreateRace& race, std::size_t writer) {
-  auto created = co_await store.create(race.key, io::share_bytes("writer " + std::to_string(writer) + "\n"));
+  auto created = co_await store.create(race.key, io::share_bytes(fmt::format("writer {}\n", writer)));
   if (created) ++race.winners;
   if (!created && created.error().code != ErrorCode::exists) race.failure = std::move(created);
 }
@@ -206,7 +208,7 @@ io::Task<Result<void>> check_atomic_creates(object_store::ObjectStore& store, st
   io::Executor& executor = (co_await io::current_context()).executor();
   io::TaskScope writes(executor);
   for (std::size_t i = 0; i < races.size(); ++i) {
-    races[i].key = probe_key(nonce + "-race-" + std::to_string(i));
+    races[i].key = probe_key(fmt::format("{}-race-{}", nonce, i));
     for (std::size_t writer = 0; writer < writers_per_race; ++writer) {
       writes.spawn("race a create", enter_race(store, races[i], writer));
     }
@@ -218,10 +220,9 @@ io::Task<Result<void>> check_atomic_creates(object_store::ObjectStore& store, st
   const auto lost = std::ranges::count_if(races, [](const CreateRace& race) { return race.winners > 1; });
   if (lost > 0) {
     co_return make_error(ErrorCode::unsupported, Subject::config,
-                         "the create-only write of " + store.location("") + " is not atomic: in " +
-                             std::to_string(lost) + " of " + std::to_string(races.size()) +
-                             " races it accepted both writes of one key, so a commit log there can lose "
-                             "acknowledged pushes");
+                         fmt::format("the create-only write of {} is not atomic: in {} of {} races it accepted both "
+                                     "writes of one key, so a commit log there can lose acknowledged pushes",
+                                     store.location(""), lost, races.size()));
   }
   // A few throttled requests leave enough races to judge by.
   const auto has_failed = [](const CreateRace& race) { return !race.failure; };

@@ -1,5 +1,7 @@
 #include "net/http/client/client.h"
 
+#include <fmt/core.h>
+
 #include <pthread.h>
 #include <signal.h>
 
@@ -37,7 +39,7 @@ Result<std::string> request_head(const std::string& address, const ClientRequest
   if (request.body == nullptr) {
     if (request.method != Method::get && request.method != Method::head) head += "Content-Length: 0\r\n";
   } else if (request.length) {
-    head += "Content-Length: " + std::to_string(*request.length) + "\r\n";
+    head += fmt::format("Content-Length: {}\r\n", *request.length);
   } else {
     head += "Transfer-Encoding: chunked\r\n";
   }

@@ -1,5 +1,7 @@
 #include "net/http/curl/message_rules.h"
 
+#include <fmt/core.h>
+
 #include <algorithm>
 #include <memory>
 #include <optional>
@@ -55,7 +57,7 @@ Result<Origin> parse_origin(const std::string& url) {
 
 std::string to_string(const Origin& origin) {
   const std::string host = origin.host.contains(':') ? "[" + origin.host + "]" : origin.host;
-  return (origin.tls ? "https://" : "http://") + host + ":" + std::to_string(origin.port);
+  return fmt::format("{}{}:{}", origin.tls ? "https://" : "http://", host, origin.port);
 }
 
 Result<std::vector<std::string>> header_lines(const io::HttpExchange& request) {

@@ -1,5 +1,7 @@
 #include "net/http/curl/tls_material.h"
 
+#include <fmt/core.h>
+
 #include <curl/curl.h>
 #include <openssl/err.h>
 #include <openssl/pem.h>
@@ -35,7 +37,7 @@ Result<std::string> read_pem(const std::string& path) {
   std::string text(max_pem_bytes + 1, '\0');
   const std::size_t size = std::fread(text.data(), 1, text.size(), file.get());
   if (std::ferror(file.get()) != 0) return unreadable();
-  if (size > max_pem_bytes) return unusable_file(path, "is larger than " + std::to_string(max_pem_bytes) + " bytes");
+  if (size > max_pem_bytes) return unusable_file(path, fmt::format("is larger than {} bytes", max_pem_bytes));
   return text.substr(0, size);
 }
 

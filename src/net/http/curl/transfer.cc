@@ -1,5 +1,7 @@
 #include "net/http/curl/transfer.h"
 
+#include <fmt/core.h>
+
 #include <linux/sockios.h>
 #include <openssl/ssl.h>
 #include <sys/ioctl.h>
@@ -169,7 +171,7 @@ io::Task<void> Transfer::refill_upload() {
   if (inner.cancelled()) co_return;
   if (!count) co_return abort(std::move(count).error());
   if (*count == 0) {
-    co_return abort(failure(ErrorCode::invalid, "the request body ended " + std::to_string(unread_) + " bytes early"));
+    co_return abort(failure(ErrorCode::invalid, fmt::format("the request body ended {} bytes early", unread_)));
   }
   unread_ -= *count;
   unsent_ = {upload_buffer_.get(), *count};
@@ -219,8 +221,8 @@ io::Task<void> Transfer::await_progress() {
     ::ioctl(socket_, SIOCOUTQ, &queued);
     idle_ticks = std::exchange(unacknowledged_, queued) == queued ? idle_ticks + 1 : 0;
   }
-  abort(failure(ErrorCode::timeout, "the server made no progress for " +
-                                        std::to_string(whole_milliseconds(request_.idle_timeout)) + " ms"));
+  abort(failure(ErrorCode::timeout,
+                fmt::format("the server made no progress for {} ms", whole_milliseconds(request_.idle_timeout))));
 }
 
 // Behind a proxy the address is that of the proxy, which the operator has chosen.

@@ -1,5 +1,7 @@
 #include "net/http/server/listener.h"
 
+#include <fmt/core.h>
+
 #include <arpa/inet.h>
 #include <fcntl.h>
 #include <netdb.h>
@@ -32,7 +34,7 @@ void set_port(BindAddress& target, std::uint16_t port) {
 
 std::string format_address(const std::string& address, std::uint16_t port) {
   const bool v6 = address.find(':') != std::string::npos;
-  return (v6 ? "[" + address + "]" : address.empty() ? "*" : address) + ":" + std::to_string(port);
+  return fmt::format("{}:{}", v6 ? "[" + address + "]" : address.empty() ? "*" : address, port);
 }
 
 Error cannot_listen(const std::string& address, std::uint16_t port, int error) {

@@ -1,5 +1,7 @@
 #include "net/http/server/response.h"
 
+#include <fmt/core.h>
+
 #include <charconv>
 
 #include "net/http/protocol/text.h"
@@ -91,8 +93,7 @@ Response text_response(int status, std::string_view message) {
   Response response;
   response.status = status;
   response.headers.add("Content-Type", "text/plain; charset=utf-8");
-  response.body =
-      std::to_string(status) + " " + std::string(reason_phrase(status)) + ": " + std::string(message) + "\n";
+  response.body = fmt::format("{} {}: {}\n", status, reason_phrase(status), message);
   return response;
 }
 

@@ -1,5 +1,7 @@
 #include "net/http/transport/body.h"
 
+#include <fmt/core.h>
+
 #include <algorithm>
 #include <array>
 #include <cstring>
@@ -86,8 +88,8 @@ Tick IncomingBody::next_deadline() {
 Error IncomingBody::wait_error(Wake wake) const {
   Error error = wake_error(wake, what_);
   if (wake == Wake::timeout && progress_ > 0) {
-    error.message = std::string(what_) + " is arriving too slowly: " + std::to_string(progress_) +
-                    " bytes within the read timeout, but the minimum is " + std::to_string(min_progress_);
+    error.message = fmt::format("{} is arriving too slowly: {} bytes within the read timeout, but the minimum is {}",
+                                what_, progress_, min_progress_);
   }
   return error;
 }

@@ -1,5 +1,7 @@
 #include "net/upstream/remote/blob_body.h"
 
+#include <fmt/core.h>
+
 #include <algorithm>
 #include <cstddef>
 #include <memory>
@@ -82,7 +84,7 @@ Result<BlobDownload> make_download(Reply& reply, std::uint64_t offset, const io:
   const auto extent = extent_of(reply);
   if (!extent || extent->first > offset || extent->size.value_or(offset) < offset) {
     return make_error(ErrorCode::invalid, Subject::blob,
-                      "the response does not contain the bytes from offset " + std::to_string(offset));
+                      fmt::format("the response does not contain the bytes from offset {}", offset));
   }
   return BlobDownload{.size = extent->size,
                       .body = std::make_shared<BlobBody>(std::move(reply.stream), *extent, offset, clock, deadline,

@@ -1,5 +1,7 @@
 #include "net/upstream/remote/documents.h"
 
+#include <fmt/core.h>
+
 #include <algorithm>
 #include <cstddef>
 #include <cstdint>
@@ -20,8 +22,7 @@ constexpr std::size_t max_listed_type_bytes = 255;
 
 Result<Json> parse_object(std::string_view body) {
   if (std::ranges::count_if(body, [](char c) { return c == ',' || c == '[' || c == '{'; }) > max_json_values) {
-    return make_error(ErrorCode::too_large,
-                      "the response has more than " + std::to_string(max_json_values) + " values");
+    return make_error(ErrorCode::too_large, fmt::format("the response has more than {} values", max_json_values));
   }
   Json json = parse_json(body);
   if (!json.is_object()) return make_error(ErrorCode::invalid, "the response is not a JSON object");

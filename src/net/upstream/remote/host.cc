@@ -1,5 +1,7 @@
 #include "net/upstream/remote/host.h"
 
+#include <fmt/core.h>
+
 #include <algorithm>
 #include <memory>
 #include <utility>
@@ -69,7 +71,7 @@ struct Host::Exchange {
   Error explain_status(const std::string& body) const {
     const bool from_registry = audience.trusted || grant.challenge.has_value();
     const ErrorCode code = code_of_status(status, from_registry);
-    std::string text = audience.url.origin + " answered HTTP " + std::to_string(status);
+    std::string text = fmt::format("{} answered HTTP {}", audience.url.origin, status);
     // The error of a file server may repeat the signed URL, and that of a registry may repeat the header.
     const bool repeats_secret = !grant.header.empty() && body.contains(grant.header.substr(grant.header.find(' ') + 1));
     if (audience.trusted && audience.url.query.empty() && !repeats_secret) text += describe_errors(body);
@@ -161,7 +163,7 @@ io::Task<Result<io::HttpAnswer>> Host::follow_redirects(const Request& request, 
     if (next->origin != audience.url.origin) audience.trusted = false;
     audience.url = std::move(*next);
   }
-  co_return make_error(ErrorCode::invalid, "more than " + std::to_string(max_redirects) + " redirects");
+  co_return make_error(ErrorCode::invalid, fmt::format("more than {} redirects", max_redirects));
 }
 
 io::Task<Result<io::HttpAnswer>> Host::send_authorized(const Request& request, Exchange& exchange) {

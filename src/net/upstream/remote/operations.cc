@@ -1,5 +1,7 @@
 #include "net/upstream/remote/operations.h"
 
+#include <fmt/core.h>
+
 #include <algorithm>
 #include <functional>
 #include <iterator>
@@ -62,7 +64,7 @@ Result<void> add_names(const Reply& reply, const std::string& member, const std:
     if (!text.starts_with(prefix)) continue;
     if (auto name = Name::parse(text.substr(prefix.size()))) names.insert(std::move(*name));
     if (names.size() > max_listed_names) {
-      return make_error(ErrorCode::too_large, "the list has more than " + std::to_string(max_listed_names) + " names");
+      return make_error(ErrorCode::too_large, fmt::format("the list has more than {} names", max_listed_names));
     }
   }
   return {};
@@ -75,7 +77,7 @@ Result<void> add_referrers(std::string_view index, std::vector<ListedReferrer>& 
   std::ranges::sort(referrers, {}, digest);
   referrers.erase(std::ranges::unique(referrers, {}, digest).begin(), referrers.end());
   if (referrers.size() <= max_listed_referrers) return {};
-  return make_error(ErrorCode::too_large, "there are more than " + std::to_string(max_listed_referrers) + " referrers");
+  return make_error(ErrorCode::too_large, fmt::format("there are more than {} referrers", max_listed_referrers));
 }
 
 }  // namespace
@@ -129,7 +131,7 @@ io::Task<Result<BlobDownload>> Operations::open_blob(Source source, oci::Digest 
   BlobDownload download;
   Request request = request_for(source, "blobs/" + digest.text());
   request.kind = RequestKind::blob;
-  if (offset > 0) request.headers.emplace_back("Range", "bytes=" + std::to_string(offset) + "-");
+  if (offset > 0) request.headers.emplace_back("Range", fmt::format("bytes={}-", offset));
   request.accept = [&](Reply& reply) -> Result<void> {
     HANSA_TRY(download, make_download(reply, offset, clock_, deadline, context));
     return {};
@@ -156,7 +158,7 @@ io::Task<Result<void>> Operations::read_pages(Request request) {
       co_return make_error(ErrorCode::too_large, "the list does not end, because a page links to an earlier one");
     }
   }
-  co_return make_error(ErrorCode::too_large, "the list has more than " + std::to_string(max_pages) + " pages");
+  co_return make_error(ErrorCode::too_large, fmt::format("the list has more than {} pages", max_pages));
 }
 
 io::Task<Result<std::vector<oci::Tag>>> Operations::list_tags(Source source) {

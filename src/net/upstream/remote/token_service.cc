@@ -1,5 +1,7 @@
 #include "net/upstream/remote/token_service.h"
 
+#include <fmt/core.h>
+
 #include <algorithm>
 #include <chrono>
 #include <cstddef>
@@ -82,7 +84,7 @@ io::Task<Result<cloud::Expiring<std::string>>> fetch_token(const Transport& tran
     co_await transport.drain(answer);  // The body is not quoted, because it may repeat the credentials.
     const bool refused = answer.status == 400 || answer.status == 401 || answer.status == 403;
     co_return make_error(refused ? ErrorCode::unauthenticated : ErrorCode::unavailable,
-                         service + " answered HTTP " + std::to_string(answer.status));
+                         fmt::format("{} answered HTTP {}", service, answer.status));
   }
   const auto body = co_await transport.read(answer, max_token_response_bytes);
   if (!body && body.error().code != ErrorCode::too_large) co_return body.error();

@@ -1,5 +1,7 @@
 #include "net/upstream/remote/url.h"
 
+#include <fmt/core.h>
+
 #include <algorithm>
 #include <cstddef>
 #include <ranges>
@@ -72,7 +74,7 @@ Result<std::vector<Address>> parse_addresses(const Settings& settings) {
   std::vector<Address> addresses;
   for (const std::string& url : settings.urls) {
     auto address = Address::parse(url);
-    const std::string key = settings.section + ".urls[" + std::to_string(addresses.size()) + "]";
+    const std::string key = fmt::format("{}.urls[{}]", settings.section, addresses.size());
     if (!address) return std::move(address).error().with_context(key);
     addresses.push_back(std::move(*address));
   }

@@ -1,5 +1,7 @@
 #include "registry/maintenance/gc/record_remover.h"
 
+#include <fmt/core.h>
+
 #include <algorithm>
 #include <string>
 
@@ -16,7 +18,7 @@ constexpr io::Duration longest_pause = std::chrono::milliseconds(100);
 
 // The name differs between runs, because the record of the previous run may not have expired yet.
 void RecordRemover::begin_extra_run() {
-  extra_.emplace(store_, catalog_, "collect-" + std::to_string(clock_.wall().time_since_epoch().count()));
+  extra_.emplace(store_, catalog_, fmt::format("collect-{}", clock_.wall().time_since_epoch().count()));
 }
 
 io::Task<Result<std::size_t>> RecordRemover::remove(catalog::Planner plan) {

@@ -1,5 +1,7 @@
 #include "registry/maintenance/retention/retention.h"
 
+#include <fmt/core.h>
+
 #include <re2/re2.h>
 
 #include <algorithm>
@@ -16,8 +18,8 @@ constexpr std::int64_t pattern_memory = 1024 * 1024;  // The memory limit of one
 std::string format_rule_duration(io::Duration duration) {
   constexpr std::int64_t minutes_of_hour = 60;
   const auto minutes = std::chrono::duration_cast<std::chrono::minutes>(duration).count();
-  if (minutes % minutes_of_hour != 0) return std::to_string(minutes) + "m";
-  return std::to_string(minutes / minutes_of_hour) + "h";
+  if (minutes % minutes_of_hour != 0) return fmt::format("{}m", minutes);
+  return fmt::format("{}h", minutes / minutes_of_hour);
 }
 
 // Orders newest first: by the GC clock, then by revision or rank, and then by name to keep ties stable.
@@ -49,7 +51,7 @@ class RuleEvaluator {
     const std::span images(members_.begin(), children.begin());
     keep_top_pulled(images);
     keep_top(images, rules_.most_recently_pushed, pushed_later,
-             "mostRecentlyPushedCount " + std::to_string(rules_.most_recently_pushed));
+             fmt::format("mostRecentlyPushedCount {}", rules_.most_recently_pushed));
     if (rules_.most_recently_pulled != 0) keep_unknown_pulls(images);
     for (const std::size_t i : members_) {
       const Candidate& one = all_[i];
@@ -87,7 +89,7 @@ class RuleEvaluator {
   void keep_top_pulled(std::span<std::size_t> of) {
     const std::size_t count = rules_.most_recently_pulled;
     if (count == 0) return;
-    const std::string rule = "mostRecentlyPulledCount " + std::to_string(count);
+    const std::string rule = fmt::format("mostRecentlyPulledCount {}", count);
     const auto others = std::ranges::partition(of, [&](std::size_t i) { return all_[i].pulled_ms != 0; });
     const std::span pulled(of.begin(), others.begin());
     std::ranges::sort(pulled, [&](std::size_t a, std::size_t b) { return pulled_later(all_[a], all_[b]); });
@@ -122,7 +124,7 @@ class RuleEvaluator {
 Result<TagPattern> TagPattern::compile(std::string_view text) {
   if (text.size() > max_tag_pattern) {
     return make_error(ErrorCode::invalid, Subject::config,
-                      "a tag pattern must not be longer than " + std::to_string(max_tag_pattern) + " bytes");
+                      fmt::format("a tag pattern must not be longer than {} bytes", max_tag_pattern));
   }
   re2::RE2::Options options(re2::RE2::Quiet);
   options.set_max_mem(pattern_memory);

@@ -1,5 +1,7 @@
 #include "registry/maintenance/retention/retention_scan.h"
 
+#include <fmt/core.h>
+
 #include <initializer_list>
 #include <limits>
 #include <utility>
@@ -15,8 +17,10 @@ namespace {
 constexpr std::size_t page_rows = 1000;  // Rows that one read transaction examines, so that it stays short (T7).
 
 Error too_many(const oci::RepositoryName& name) {
-  return make_error(ErrorCode::too_many, "repository " + name.text() + " has more than " + std::to_string(max_scanned) +
-                                             " tags or untagged manifests, which is too many for retention");
+  return make_error(
+      ErrorCode::too_many,
+      fmt::format("repository {} has more than {} tags or untagged manifests, which is too many for retention",
+                  name.text(), max_scanned));
 }
 
 // A repository's pull statistics, if any, and the current time on the GC clock.

@@ -1,5 +1,7 @@
 #include "store/blob/cache/cache_index.h"
 
+#include <fmt/core.h>
+
 #include <algorithm>
 #include <charconv>
 
@@ -21,8 +23,7 @@ std::optional<std::uint64_t> take_number(std::string_view& text) {
 }  // namespace
 
 std::string CacheEntry::file_name() const {
-  return std::to_string(sequence) + "-" + std::to_string(size) + "-" + std::string(oci::to_string(digest.algorithm())) +
-         "-" + digest.hex();
+  return fmt::format("{}-{}-{}-{}", sequence, size, oci::to_string(digest.algorithm()), digest.hex());
 }
 
 std::optional<CacheEntry> CacheEntry::parse(std::string_view file_name) {

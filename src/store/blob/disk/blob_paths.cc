@@ -1,5 +1,7 @@
 #include "store/blob/disk/blob_paths.h"
 
+#include <fmt/core.h>
+
 #include <algorithm>
 #include <charconv>
 
@@ -18,8 +20,7 @@ std::string BlobPaths::file(const oci::Digest& digest) const {
 }
 
 std::string BlobPaths::trashed(const oci::Digest& digest, std::uint64_t tick) const {
-  return trash() + "/" + std::to_string(tick) + "-" + std::string(oci::to_string(digest.algorithm())) + "-" +
-         digest.hex();
+  return fmt::format("{}/{}-{}-{}", trash(), tick, oci::to_string(digest.algorithm()), digest.hex());
 }
 
 std::string BlobPaths::quarantined(const oci::Digest& digest, std::string_view nonce) const {

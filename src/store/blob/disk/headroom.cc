@@ -1,5 +1,7 @@
 #include "store/blob/disk/headroom.h"
 
+#include <fmt/core.h>
+
 #include <algorithm>
 
 namespace hansa::blob::disk {
@@ -15,10 +17,10 @@ Result<void> Headroom::check(std::uint64_t more) const {
   if (!space) return {};
   const std::uint64_t kept = std::min(bytes_, space->total / max_reserve_divisor);
   if (space->available >= kept && space->available - kept >= more) return {};
-  return make_error(ErrorCode::out_of_space, "the disk of " + path_ + " has " + std::to_string(space->available) +
-                                                 " bytes free; " + std::to_string(kept) + " are reserved for metadata" +
-                                                 (more > 0 ? ", and this upload needs " + std::to_string(more) : "") +
-                                                 "; free up space or delete images");
+  return make_error(
+      ErrorCode::out_of_space,
+      fmt::format("the disk of {} has {} bytes free; {} are reserved for metadata{}; free up space or delete images",
+                  path_, space->available, kept, more > 0 ? fmt::format(", and this upload needs {}", more) : ""));
 }
 
 }  // namespace hansa::blob::disk

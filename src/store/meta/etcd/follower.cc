@@ -2,6 +2,8 @@
 // necessary.
 #include <algorithm>
 
+#include <fmt/core.h>
+
 #include "base/mutant.h"
 #include "store/meta/etcd/load_pages.h"
 #include "store/meta/etcd/store_impl.h"
@@ -182,7 +184,7 @@ io::Task<Result<void>> EtcdStore::watch_events(sqlite::ReplicaPosition position)
   while (true) {
     HANSA_CO_TRY(WatchReply reply, co_await watch->next());
     if (reply.compacted != 0)
-      co_return make_error(ErrorCode::range, "compacted up to " + std::to_string(reply.compacted));
+      co_return make_error(ErrorCode::range, fmt::format("compacted up to {}", reply.compacted));
     if (reply.canceled) co_return make_error(ErrorCode::unavailable, "etcd cancelled the watch: " + reply.reason);
     if (cluster_ != 0 && reply.header.cluster != 0 && reply.header.cluster != cluster_) {
       must_discard_ = must_load_ = true;

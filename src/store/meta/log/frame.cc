@@ -1,5 +1,7 @@
 #include "store/meta/log/frame.h"
 
+#include <fmt/core.h>
+
 #include "base/crypto/sha256.h"
 #include "store/meta/log/store.h"
 
@@ -63,9 +65,9 @@ Error malformed_error() {
 }
 
 Error newer_format_error(std::uint32_t format) {
-  return make_error(ErrorCode::unsupported, "the cluster's metadata has format " + std::to_string(format) +
-                                                ", but this version supports formats up to " +
-                                                std::to_string(newest_format) + "; upgrade Hansa on this node");
+  return make_error(ErrorCode::unsupported, fmt::format("the cluster's metadata has format {}, but this version "
+                                                        "supports formats up to {}; upgrade Hansa on this node",
+                                                        format, newest_format));
 }
 
 }  // namespace hansa::meta::log

@@ -1,5 +1,7 @@
 #include "store/meta/log/log_client.h"
 
+#include <fmt/core.h>
+
 #include <algorithm>
 #include <utility>
 
@@ -133,7 +135,7 @@ io::Task<Result<LogClient::LastTrimPoint>> LogClient::find_last_trim_point(std::
 Result<void> LogClient::adopt(std::uint64_t number, std::string bytes) {
   HANSA_TRY(TrimPoint point, parse_trim_point(number, bytes));
   if (point.through < trim_point_.through) {
-    return health_.damaged(Damage::loss, "trim point " + std::to_string(number) + " is below an earlier one");
+    return health_.damaged(Damage::loss, fmt::format("trim point {} is below an earlier one", number));
   }
   trim_point_ = std::move(point);
   trim_point_bytes_ = std::move(bytes);
@@ -167,7 +169,7 @@ io::Task<Result<void>> LogClient::keep_trim_point() {
     co_return Result<void>{};
   }
   if (parse_trim_point(name.number, *stored)) co_return adopt(name.number, *std::move(stored));
-  co_return health_.damaged(Damage::loss, "trim point " + std::to_string(name.number) + " is damaged");
+  co_return health_.damaged(Damage::loss, fmt::format("trim point {} is damaged", name.number));
 }
 
 }  // namespace hansa::meta::log

@@ -1,5 +1,7 @@
 #include "store/meta/log/reader.h"
 
+#include <fmt/core.h>
+
 #include <numeric>
 #include <utility>
 
@@ -195,21 +197,20 @@ Result<Reader::Chain> Reader::parse_chain(std::uint64_t first, Run run, std::uin
     auto entry = client_.parse_entry(number, std::move(item));
     if (!entry && entry.error().code == ErrorCode::unsupported) return std::move(entry).error();
     if (!entry) {
-      chain.evidence = "entry " + std::to_string(number) + " is damaged";
+      chain.evidence = fmt::format("entry {} is damaged", number);
       return chain;
     }
     if (!chain.entries.empty() && entry->previous_hash != chain.entries.back().position.hash) {
       chain.entries.pop_back();  // A node may have written it into a gap, and then no node has applied it.
       chain.kind = Damage::fork;
-      chain.evidence = "entry " + std::to_string(number) + " does not continue the entry before it";
+      chain.evidence = fmt::format("entry {} does not continue the entry before it", number);
       return chain;
     }
     chain.entries.push_back(*std::move(entry));
     ++number;
   }
   if (run.reached_end && number <= expected) {
-    chain.evidence =
-        "entry " + std::to_string(number) + " is missing, although entry " + std::to_string(expected) + " has existed";
+    chain.evidence = fmt::format("entry {} is missing, although entry {} has existed", number, expected);
   }
   return chain;
 }
@@ -310,7 +311,7 @@ io::Task<Result<void>> Reader::verify() {
   const std::uint64_t existed = std::max(listed, entry < client_.trim_point().through ? 0 : in_view);
   if (client_.trim_point().number < existed) HANSA_CO_CHECK(co_await client_.refresh_trim_point(existed - 1));
   if (const std::uint64_t found = client_.trim_point().number; found < existed) {
-    co_return health_.damaged(Damage::loss, "trim point " + std::to_string(found + 1) + " is missing");
+    co_return health_.damaged(Damage::loss, fmt::format("trim point {} is missing", found + 1));
   }
   const Position current = view_.state().position;
   std::vector<Position> positions = sample_before(current.entry);
@@ -341,8 +342,8 @@ io::Task<Result<void>> Reader::report(Position wanted, bool is_different) {
   const bool is_last = wanted == view_.state().position;
   if (!is_different && wanted.entry + (is_last ? 1 : 0) <= point.checkpoint.entry) co_return Result<void>{};
   if (is_different && is_last) diverged_ = true;
-  const std::string evidence = "entry " + std::to_string(wanted.entry) + ", which this node has applied, is " +
-                               (is_different ? "different" : "missing or damaged");
+  const std::string evidence = fmt::format("entry {}, which this node has applied, is {}", wanted.entry,
+                                           is_different ? "different" : "missing or damaged");
   suspect(std::move(wanted));
   co_return health_.damaged(is_different ? Damage::fork : Damage::loss, evidence);
 }

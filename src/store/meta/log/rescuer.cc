@@ -1,5 +1,7 @@
 #include "store/meta/log/rescuer.h"
 
+#include <fmt/core.h>
+
 #include <algorithm>
 #include <numeric>
 #include <utility>
@@ -14,7 +16,7 @@ constexpr io::Duration max_last_repair = std::chrono::seconds(20);
 constexpr std::uint64_t max_probed_entries = 256;
 
 std::string entry_text(std::uint64_t number) {
-  return "entry " + std::to_string(number);
+  return fmt::format("entry {}", number);
 }
 
 }  // namespace
@@ -80,7 +82,7 @@ io::Task<Result<void>> Rescuer::repair() {
   HANSA_CO_TRY(std::string loss, co_await find_lost_suspect());
   if (missing_points > 0) {
     HANSA_CO_CHECK(co_await parts_.client.refresh_trim_point());
-    loss = "trim point " + std::to_string(parts_.client.trim_point().number + 1) + " is missing";
+    loss = fmt::format("trim point {} is missing", parts_.client.trim_point().number + 1);
     // A new trim point releases the same entries as the first that is missing. Later ones may have released more.
     if (parts_.reader.missing_trim_points() > 1) co_return parts_.health.damaged(Damage::loss, loss);
   }

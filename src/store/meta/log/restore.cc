@@ -1,5 +1,7 @@
 #include "store/meta/log/restore.h"
 
+#include <fmt/core.h>
+
 #include <algorithm>
 #include <deque>
 #include <memory>
@@ -22,7 +24,7 @@ bool is_first_of_epoch(std::uint64_t entry) {
 }
 
 std::string count_text(std::uint64_t count, const std::string& one, const std::string& many) {
-  return std::to_string(count) + " " + (count == 1 ? one : many);
+  return fmt::format("{} {}", count, count == 1 ? one : many);
 }
 
 // What a restore from one source would lose.
@@ -101,7 +103,7 @@ class Restorer {
   io::Task<Result<void>> load_source(std::string name) {
     RestoreSource source;
     source.name = name;
-    source.path = options_.view.path + ".restore-" + std::to_string(sources_.size());
+    source.path = fmt::format("{}.restore-{}", options_.view.path, sources_.size());
     HANSA_CO_TRY(source.replica, co_await open_replica(source.path, true));
     RestoreSource& added = sources_.emplace_back(std::move(source));
     auto loaded = co_await checkpoints_.load({.name = name, .entry = 0, .hash = {}}, *added.replica, thread_);
@@ -187,9 +189,9 @@ class Restorer {
     }
     losses.has_gap = remainder_->entries > 0;
     if (losses.has_gap) {
-      losses.add("at least " + count_text(remainder_->entries, "log entry", "log entries") + " with at least " +
-                 count_text(remainder_->tags, "tag", "tags") + ", because entry " + std::to_string(end + 1) +
-                 " is missing or damaged");
+      losses.add(fmt::format("at least {} with at least {}, because entry {} is missing or damaged",
+                             count_text(remainder_->entries, "log entry", "log entries"),
+                             count_text(remainder_->tags, "tag", "tags"), end + 1));
     }
     co_return losses;
   }

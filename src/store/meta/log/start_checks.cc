@@ -1,5 +1,7 @@
 #include "store/meta/log/start_checks.h"
 
+#include <fmt/core.h>
+
 #include <string>
 #include <utility>
 
@@ -49,11 +51,11 @@ Result<void> check_options(const StoreOptions& options) {
     return make_error(ErrorCode::invalid, "the commit log needs " + what);
   };
   if (options.cluster_id.empty() || options.cluster_id.size() > max_cluster_id_bytes) {
-    return invalid("a cluster id of 1 to " + std::to_string(max_cluster_id_bytes) + " bytes");
+    return invalid(fmt::format("a cluster id of 1 to {} bytes", max_cluster_id_bytes));
   }
   if (!options.prefix.ends_with('/')) return invalid("a prefix that ends with a slash");
   if (options.checkpoint_part_bytes == 0 || options.checkpoint_part_bytes > max_checkpoint_part_bytes) {
-    return invalid("checkpoint parts of at most " + std::to_string(max_checkpoint_part_bytes) + " bytes");
+    return invalid(fmt::format("checkpoint parts of at most {} bytes", max_checkpoint_part_bytes));
   }
   if (options.timings.renew_interval >= options.timings.lease_ttl) return invalid("a lease that outlasts its renewal");
   return {};
@@ -67,7 +69,7 @@ io::Task<Result<void>> probe_provider(const StorePorts& ports, const StoreOption
   HANSA_CO_CHECK(std::move(removed));
 
   const std::string directory = checkpoint_directory(options.prefix);
-  const std::string key = directory + "probe-" + std::to_string(name.number);
+  const std::string key = fmt::format("{}probe-{}", directory, name.number);
   HANSA_CO_CHECK(co_await ports.bucket.put(key, io::share_bytes("probe"), object_store::ObjectKind::metadata));
   auto is_public = co_await ports.bucket.is_public(key);
   removed = co_await ports.bucket.remove(key);

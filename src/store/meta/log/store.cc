@@ -1,5 +1,7 @@
 #include "store/meta/log/store.h"
 
+#include <fmt/core.h>
+
 #include <atomic>
 #include <utility>
 
@@ -105,8 +107,9 @@ class LogStore final : public Store {
 
   io::Task<Result<void>> raise_format(std::uint32_t format) override {
     if (format > newest_format) {
-      co_return make_error(ErrorCode::unsupported, "this version supports formats up to " +
-                                                       std::to_string(newest_format) + "; upgrade all nodes first");
+      co_return make_error(
+          ErrorCode::unsupported,
+          fmt::format("this version supports formats up to {}; upgrade all nodes first", newest_format));
     }
     co_return co_await execute(op::RaiseFormat{format});
   }

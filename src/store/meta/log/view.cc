@@ -1,5 +1,7 @@
 #include "store/meta/log/view.h"
 
+#include <fmt/core.h>
+
 #include <algorithm>
 #include <utility>
 
@@ -77,8 +79,9 @@ io::Task<Result<void>> View::apply(std::vector<Entry> entries) {
   const Position* last = &state_.position;
   for (const Entry& one : entries) {
     if (one.position.entry != last->entry + 1 || one.previous_hash != last->hash) {
-      co_return make_error(ErrorCode::conflict, "entry " + std::to_string(one.position.entry) +
-                                                    " does not continue the entries that this node has applied");
+      co_return make_error(
+          ErrorCode::conflict,
+          fmt::format("entry {} does not continue the entries that this node has applied", one.position.entry));
     }
     last = &one.position;
   }
@@ -193,7 +196,7 @@ void View::report() {
     health.applied = state_.revision;
     health.target = ready_ ? state_.revision : std::max(health.target, state_.revision);
     health.alarm = state_.alarm ? "rewound" : "";
-    health.version = "commit log format " + std::to_string(state_.format);
+    health.version = fmt::format("commit log format {}", state_.format);
     status.entry = entry();
     status.format = state_.format;
     status.common_format = common_format(state_);

@@ -1,5 +1,7 @@
 #include "store/meta/sqlite/database.h"
 
+#include <fmt/core.h>
+
 #include <sqlite3.h>
 
 #include <limits>
@@ -111,12 +113,12 @@ std::string pragmas(const DatabaseOptions& options, RealConnection::Role role) {
   // The writer gets half of the cache, because it reads every page that it changes. The readers share the other half.
   const std::int64_t parts = role == RealConnection::Role::writer ? 2 : 2 * static_cast<std::int64_t>(options.readers);
   const std::int64_t cache_kib = std::max<std::int64_t>(options.cache_bytes / parts / 1024, 256);
-  std::string text = "PRAGMA cache_size=-" + std::to_string(cache_kib) + ";PRAGMA temp_store=MEMORY;";
+  std::string text = fmt::format("PRAGMA cache_size=-{};PRAGMA temp_store=MEMORY;", cache_kib);
   if (role == RealConnection::Role::reader) return text + "PRAGMA query_only=1;";
-  text += "PRAGMA page_size=" + std::to_string(page_size) + ";PRAGMA journal_mode=WAL;";
+  text += fmt::format("PRAGMA page_size={};PRAGMA journal_mode=WAL;", page_size);
   const bool full_sync = options.full_sync && !mutant(Mutant::wal_not_synced);
   text += full_sync ? "PRAGMA synchronous=FULL;" : "PRAGMA synchronous=NORMAL;";
-  text += "PRAGMA wal_autocheckpoint=" + std::to_string(options.checkpoint_pages) + ";";
+  text += fmt::format("PRAGMA wal_autocheckpoint={};", options.checkpoint_pages);
   return text + "PRAGMA journal_size_limit=8388608;";
 }
 }  // namespace

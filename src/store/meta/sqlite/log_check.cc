@@ -1,5 +1,7 @@
 #include "store/meta/sqlite/log_check.h"
 
+#include <fmt/core.h>
+
 #include <array>
 #include <cstring>
 #include <map>
@@ -87,11 +89,12 @@ Sum sum_of(Sum before, ConstBytes frame) {
 }
 
 Error corruption_error(const std::string& path, std::uint64_t offset) {
-  return make_error(ErrorCode::corrupt, Subject::file,
-                    path + " is corrupt at byte " + std::to_string(offset) +
-                        ", and acknowledged commits follow that point. Restore the directory from a backup; or, to "
-                        "continue without those commits, keep a copy of the directory and run: truncate -s " +
-                        std::to_string(offset) + " " + path);
+  return make_error(
+      ErrorCode::corrupt, Subject::file,
+      fmt::format(
+          "{} is corrupt at byte {}, and acknowledged commits follow that point. Restore the directory from a backup; "
+          "or, to continue without those commits, keep a copy of the directory and run: truncate -s {} {}",
+          path, offset, offset, path));
 }
 
 // Follows the checksum chain of the frames and remembers the first break.

@@ -1,5 +1,7 @@
 #include "store/meta/sqlite/record_tables.h"
 
+#include <fmt/core.h>
+
 namespace hansa::meta::sqlite {
 namespace {
 
@@ -41,9 +43,10 @@ Result<void> create_record_tables(Connection& connection, std::string_view path)
       "COMMIT;"));
   HANSA_TRY(const auto format, get_meta(connection, "format"));
   if (format <= database_format) return {};
-  return make_error(ErrorCode::unsupported, "the database " + std::string(path) + " has format " +
-                                                std::to_string(format) +
-                                                " and was written by a newer version; upgrade Hansa on this node");
+  return make_error(
+      ErrorCode::unsupported,
+      fmt::format("the database {} has format {} and was written by a newer version; upgrade Hansa on this node", path,
+                  format));
 }
 
 Result<void> check_structure(Connection& connection) {

@@ -1,5 +1,7 @@
 #include "store/meta/sqlite/vfs.h"
 
+#include <fmt/core.h>
+
 #include <sqlite3.h>
 
 #include <algorithm>
@@ -326,7 +328,7 @@ Vfs::Vfs(io::Disk& disk, io::Clock& clock, LogWrites log_writes)
     : disk_(disk), clock_(clock), log_writes_(log_writes), vfs_(std::make_unique<sqlite3_vfs>()) {
   disable_memory_statistics();
   // The address makes the name unique among the registered VFSs.
-  name_ = "hansa-" + std::to_string(reinterpret_cast<std::uintptr_t>(this));
+  name_ = fmt::format("hansa-{}", reinterpret_cast<std::uintptr_t>(this));
   *vfs_ = sqlite3_vfs{};
   vfs_->iVersion = 2;
   vfs_->szOsFile = sizeof(Handle);

@@ -1,5 +1,7 @@
 #include "store/object_store/azure/responses.h"
 
+#include <fmt/core.h>
+
 #include <pugixml.hpp>
 #include <utility>
 
@@ -28,7 +30,7 @@ Error response_error(const cloud::Response& response) {
       io::find_header(response.headers, "x-ms-error-code").value_or(error.child_value("Code"));
   // The other elements can repeat a signature, and the message's other lines are only a request id and a time.
   const std::string_view message = error.child_value("Message");
-  std::string text = "Azure answered HTTP " + std::to_string(response.status);
+  std::string text = fmt::format("Azure answered HTTP {}", response.status);
   if (!reason.empty()) text += " " + cloud::quote_provider(reason);
   if (!message.empty()) text += ": " + cloud::quote_provider(message.substr(0, message.find('\n')));
   return make_error(classify(response.status, reason), std::move(text));

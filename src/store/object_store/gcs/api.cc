@@ -1,5 +1,7 @@
 #include "store/object_store/gcs/api.h"
 
+#include <fmt/core.h>
+
 #include <algorithm>
 #include <utility>
 
@@ -147,8 +149,8 @@ io::Task<Error> Api::explain(const Call& call, cloud::Response response) {
       if (!page->items.empty() && page->items.front().key == call.name) code = ErrorCode::unavailable;
     }
   }
-  co_return make_error(code, location(call.name) + ": Cloud Storage answered HTTP " + std::to_string(response.status) +
-                                 ": " + message + advice(code));
+  co_return make_error(code, fmt::format("{}: Cloud Storage answered HTTP {}: {}{}", location(call.name),
+                                         response.status, message, advice(code)));
 }
 
 std::string Api::advice(ErrorCode code) const {

@@ -1,5 +1,7 @@
 #include "store/object_store/s3/s3_store.h"
 
+#include <fmt/core.h>
+
 #include <atomic>
 #include <chrono>
 #include <cstddef>
@@ -38,7 +40,7 @@ io::Task<aws::Request> with_body(aws::Request request, io::SharedBytes body) {
 
 // The ETag of a multipart object ends with "-" and the number of parts, on servers that reveal it.
 bool could_consist_of(const ObjectInfo& object, std::size_t parts) {
-  return !object.version.contains('-') || object.version.ends_with("-" + std::to_string(parts));
+  return !object.version.contains('-') || object.version.ends_with(fmt::format("-{}", parts));
 }
 
 class S3Store final : public ObjectStore {
