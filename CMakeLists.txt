@@ -39,6 +39,7 @@ include(cmake/etcd_proto.cmake)
 include(cmake/precompiled_headers.cmake)
 include(cmake/modules.cmake)
 hansa_add_modules(tools/modules.txt)
+target_link_libraries(hansa PRIVATE hansa_extensions)
 target_link_libraries(hansa_base PUBLIC fmt::fmt PkgConfig::ABSL)  # Every module may use these.
 include(cmake/search_schema.cmake)
 include(cmake/ui.cmake)
@@ -46,7 +47,8 @@ include(cmake/install.cmake)
 
 # These modules are not on the path of a client request. Optimising them for size saves compile time and memory.
 if(CMAKE_BUILD_TYPE STREQUAL "Release")
-  foreach(module net_pki cluster_managed_etcd host_admin host_config extensions_migrate_importer app_server app_cli)
+  foreach(module net_pki cluster_managed_etcd host_admin host_config host_server host_cli
+                 extensions_migrate_importer extensions app)
     target_compile_options(hansa_${module} PRIVATE -Oz)
   endforeach()
 endif()

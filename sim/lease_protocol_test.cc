@@ -6,7 +6,7 @@
 #include <string>
 #include <vector>
 
-#include "extensions/accounts/accounts.h"
+#include "extensions/accounts/node_part.h"
 #include "sim/bucket_cluster.h"
 #include "sim/sim_cluster.h"
 #include "sim/workloads/image.h"
@@ -24,6 +24,7 @@ class LeaseProtocol : public ::testing::Test {
  protected:
   explicit LeaseProtocol(std::size_t nodes = 3) : cluster(world, {.nodes = nodes}) {
     cluster.set_read_leases({.settings = {.span = span, .idle_limit = 10s}});
+    cluster.customise([](std::size_t, node::Ports&, node::Options& options) { accounts::add_to(options); });
     cluster.start_all();
     EXPECT_TRUE(cluster.wait_until_joined(1min));
     EXPECT_TRUE(push(0, "app", "old"));
@@ -169,14 +170,14 @@ TYPED_TEST(LeaseProtocol, RefusalWaitsForTheChangeThatCausedIt) {
 TYPED_TEST(LeaseProtocol, RevokedSessionIsRefusedOnlyOnceNoLeaseAcceptsIt) {
   using Found = accounts::Credential<accounts::SessionRecord>;
   const auto secret = this->template call<std::string>(
-      0, [](node::Node& node) { return node.accounts().sessions().start({.user = "alice"}); });
+      0, [](node::Node& node) { return accounts::of(node).sessions().start({.user = "alice"}); });
   const std::string id = accounts::session_id_of(secret.value());
-  const auto find = [id](node::Node& node) { return node.accounts().sessions().find(id, ""); };
+  const auto find = [id](node::Node& node) { return accounts::of(node).sessions().find(id, ""); };
   this->take_leases();
   this->isolate(2);
   EXPECT_EQ(this->time_of([&] { EXPECT_NE(this->template call<Found>(2, find).value().record, nullptr); }), 0s);
   this->template begin<std::vector<accounts::SessionRecord>>(
-      0, [id](node::Node& node) { return node.accounts().sessions().revoke(id, ""); });
+      0, [id](node::Node& node) { return accounts::of(node).sessions().revoke(id, ""); });
   EXPECT_EQ(this->template call<Found>(1, find).value().record, nullptr);
   EXPECT_FALSE(this->statistics(2).held);
 }

@@ -142,7 +142,7 @@ TEST_F(SimClusterTest, ReplacementMachineIsBackfilled) {
   cluster.start(1);
   const auto forgotten = [&] {
     std::function<io::Task<Result<std::string>>(node::Node&)> action = [lost](node::Node& node) {
-      return node.cluster_operation("forget", lost);
+      return node.cluster_operation(node::parse_operation("forget", lost).value());
     };
     const auto answer = run(world, clients, cluster.call_node<Result<std::string>>(0, std::move(action)));
     return answer && answer->has_value();
@@ -172,7 +172,7 @@ TEST_F(SimClusterTest, RolledBackDiskCountsAsNewAndIsBackfilled) {
 TEST_F(SimClusterTest, InvalidUtf8NodeIdIsReportedAsUnknownMember) {
   start_all();
   std::function<io::Task<Result<std::string>>(node::Node&)> action = [](node::Node& node) {
-    return node.cluster_operation("may-stop", "\xe4");
+    return node.cluster_operation(node::parse_operation("may-stop", "\xe4").value());
   };
   const auto answer = run(world, clients, cluster.call_node<Result<std::string>>(0, std::move(action)));
   ASSERT_TRUE(answer && *answer);

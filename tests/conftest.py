@@ -24,7 +24,7 @@ def pytest_collection_modifyitems(config, items):
     slow = {item.parent for item in items if item.get_closest_marker('slow')}
     exclusive = {item.parent for item in items if item.get_closest_marker('exclusive')}
     items.sort(key=lambda item: (item.parent in exclusive, item.parent not in slow,
-                                 item.path.parent.name not in ('cluster', 'bucket')))
+                                 not {'cluster', 'bucket'} & {item.path.parent.name, *item.path.stem.split('_')}))
 
 
 @pytest.hookimpl(hookwrapper=True, tryfirst=True)

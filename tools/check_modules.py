@@ -10,6 +10,8 @@ INCLUDE = re.compile(r'^\s*#\s*include\s*([<"])([^>"]+)[>"]')
 SYSTEM_HEADER = re.compile(r'(sys|arpa|netinet|linux|sanitizer)/|(ifaddrs|netdb|link|fcntl|unistd|signal|malloc|poll|'
                            r'immintrin|nmmintrin|cpuid|pthread|sched|pwd|spawn|dirent|stdlib|string|stdio|stdint|'
                            r'errno|time)\.h|absl/(strings|time)/|fmt/core\.h')
+SETUP = re.compile(r'extensions/\w+/setup/')
+LAYERS = ['base', 'net', 'store', 'catalog', 'cluster', 'registry', 'host', 'extensions', 'app', 'sim']
 TEST_FILE = re.compile(r'_(test|fuzz)\.cc$|/testing/')
 
 
@@ -22,8 +24,11 @@ def read_modules():
         match = re.match(r'^([a-z0-9/_]+)\s*:([^|]*)\|\s*(?:third:(.*))?$', line)
         if not match:
             sys.exit(f'tools/modules.txt:{number}: expected "module : imports | third: prefixes"')
+        layer = match[1].split('/')[0]
+        if layer not in LAYERS or any(other.split('/')[0] in LAYERS[LAYERS.index(layer) + 1:] for other in modules):
+            sys.exit(f'tools/modules.txt:{number}: modules must be in these directories, in this order: {" ".join(LAYERS)}')
         for imported in match[2].split():
-            if imported not in modules:
+            if imported != '*' and imported not in modules:
                 sys.exit(f'tools/modules.txt:{number}: {match[1]} imports {imported}, which is not listed above it')
         modules[match[1]] = {*match[2].split(), *(match[3] or '').split()}
     return modules
@@ -31,6 +36,8 @@ def read_modules():
 
 def module_of(path, modules):
     """Returns the innermost module that contains `path`, which is written as in an #include."""
+    if SETUP.match(path):
+        return 'extensions'
     return max((module for module in modules if path.startswith(module + '/')), key=len, default=None)
 
 
@@ -47,7 +54,8 @@ def dependencies(file, modules):
 
 
 def problems(modules):
-    unused = {(module, allowed) for module in modules for allowed in modules[module]}
+    unused = {(module, allowed) for module in modules for allowed in modules[module] - {'*'}}
+    order = list(modules)
     for file in sorted([*(ROOT / 'src').rglob('*'), *(ROOT / 'sim').rglob('*')]):
         if file.suffix not in ('.h', '.cc'):
             continue
@@ -61,7 +69,8 @@ def problems(modules):
                 yield f'{name}:{number}: "{header}" is in no module; include project headers by their path under src/'
             elif dependency != module and not TEST_FILE.search(name):
                 unused.discard((module, dependency))
-                if dependency not in modules[module]:
+                earlier = order[:order.index(module)] if '*' in modules[module] else []
+                if dependency not in modules[module] and dependency not in earlier:
                     yield f'{name}:{number}: module {module} may not include {header}; see tools/modules.txt'
     for module, allowed in sorted(unused):
         yield f'tools/modules.txt: module {module} does not use {allowed}; remove it from the list'

@@ -26,8 +26,10 @@ BANNED = [
     (r'\bthis_thread::sleep|\busleep\(', ('src/base/io/asio/',), 'io::sleep_for, or wait for the event itself'),
     (r'\bvolatile\b', (), 'std::atomic'),
     (r'catch \(\.\.\.\)(?!.*throw)', ('src/base/io/', 'src/net/http/'), 'a handler for the exception that you expect'),
-    (r'std::filesystem::', ('src/base/io/asio/', 'src/app/server/', 'src/app/cli/', 'src/host/admin/', 'src/host/config/',
-                           'src/extensions/migrate/', 'tests/replay_main.cc'), 'io::Disk'),
+    (r'std::filesystem::', ('src/base/io/asio/', 'src/app/', 'src/host/admin/', 'src/host/config/', 'src/host/server/',
+                           'src/host/cli/', 'src/extensions/migrate/', 'src/extensions/backup/setup/',
+                           'src/extensions/mirror/setup/command.cc',
+                           'tests/replay_main.cc'), 'io::Disk'),
     (r'co_await[^;]*\?[^;]*co_await', (), 'one co_await per statement'),
     (r'\bstd::mutex\b', ('src/base/mutex.h',), 'hansa::Mutex, which -Wthread-safety can check'),
 ]

@@ -1,4 +1,4 @@
-// tests/ui/ui_test.py starts the servers and runs these tests.
+// tests/extensions/ui/ui_test.py starts the servers and runs these tests.
 import { defineConfig } from '@playwright/test';
 
 export default defineConfig({

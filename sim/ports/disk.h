@@ -1,5 +1,6 @@
 // SimDisk is an in-memory file system that loses data in a crash as a real one does. Writes are visible immediately,
-// but only synced data is sure to survive. File contents and directory entries are synced separately (see base/io/disk.h).
+// but only synced data is sure to survive. File contents and directory entries are synced separately (see
+// base/io/disk.h).
 //
 //   SimDisk disk(world, "node-1");
 //   disk.crash();                                    // power failure and immediate restart

@@ -1,5 +1,5 @@
-// Tests that SimDisk keeps what base/io/disk.h guarantees and can lose everything else. A fake that never loses data would
-// hide bugs, so each permitted loss must occur for some seed.
+// Tests that SimDisk keeps what base/io/disk.h guarantees and can lose everything else. A fake that never loses data
+// would hide bugs, so each permitted loss must occur for some seed.
 #include <gtest/gtest.h>
 
 #include <algorithm>

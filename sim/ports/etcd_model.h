@@ -1,6 +1,6 @@
 // EtcdModel simulates an etcd cluster with any number of endpoints, including the faults of real ones: those listed in
-// docs/design/hazards.md (H2, H3, H8, H15) and those in etcd's change log. It implements store/meta/etcd/channel.h, so the
-// real etcd store, and with it a whole node, runs on it unchanged.
+// docs/design/hazards.md (H2, H3, H8, H15) and those in etcd's change log. It implements store/meta/etcd/channel.h, so
+// the real etcd store, and with it a whole node, runs on it unchanged.
 //
 //   EtcdModel etcd(world);
 //   Store::open(..., etcd.channels("node-1"), ...);          // a named client can be cut off individually

@@ -125,7 +125,7 @@ io::Task<void> ClusterPushPull::operate(Client& client) {
 io::Task<bool> ClusterPushPull::run_operator_command(Client& client, std::string verb, std::string id) {
   const std::size_t member = draw_member(client);
   std::function<io::Task<Result<std::string>>(node::Node&)> action = [verb, id](node::Node& node) {
-    return node.cluster_operation(verb, id);
+    return node.cluster_operation(node::parse_operation(verb, id).value());
   };
   const auto answer = co_await cluster_.call_node<Result<std::string>>(member, std::move(action));
   if (!answer) co_return false;

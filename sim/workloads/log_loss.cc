@@ -59,7 +59,7 @@ bool LogLoss::delete_last_entry() {
 
 bool LogLoss::run_command(std::size_t member, const std::string& verb) {
   const std::function<io::Task<Result<std::string>>(node::Node&)> command = [verb](node::Node& node) {
-    return node.cluster_operation(verb, "");
+    return node.cluster_operation(node::parse_operation(verb, "").value());
   };
   const auto answer = run(world_, executor_, cluster_.call_node<Result<std::string>>(member, command));
   return answer && *answer;

@@ -1,6 +1,6 @@
 // The logging interface. There is no global logger. Each Node owns one and passes references to its components.
 //
-// A record has a level, a constant message and variable fields. The `server` module chooses the sink: JSON lines in
+// A record has a level, a constant message and variable fields. `host/server` chooses the sink: JSON lines in
 // zot's format, or text on a terminal. Never log a secret.
 //
 //   log.info("committed blob", {{"repository", name.text()}, {"bytes", size}});

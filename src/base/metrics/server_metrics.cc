@@ -128,13 +128,6 @@ void ServerMetrics::export_node(const NodeNumbers& now) {
             "Members that respond to heartbeats and, while the metadata store is reachable, hold their liveness lease");
   set_gauge("hansa_missing_blobs", now.replication.missing,
             "Referenced blobs that this node does not have; on a single node, as of the last scrub");
-  for (const auto& [name, upstream] : now.upstreams) export_upstream(name, upstream);
-  for (const auto& [outcome, count] : now.bearer_tokens) {
-    registry_
-        .counter("hansa_bearer_tokens_total", "Requests with the token of a token server or a workload, by outcome",
-                 {{"outcome", outcome}})
-        .advance_to(static_cast<double>(count));
-  }
   if (now.metadata) export_metadata(*now.metadata);
   if (now.metadata && !now.bucket) export_replication(now);
   if (now.bucket) export_bucket(*now.bucket);
@@ -234,50 +227,6 @@ void ServerMetrics::export_log(const LogNumbers& log) {
   set_counter("hansa_log_deletes_total", log.deletes, "Requests that deleted an item of the commit log");
   set_gauge("hansa_log_entries_since_checkpoint", log.entries_since_checkpoint,
             "Entries of the commit log that a new node must read after the newest checkpoint");
-}
-
-void ServerMetrics::export_upstream(const std::string& name, const UpstreamNumbers& upstream) {
-  const auto counter = [&](const std::string& metric, const std::string& help, std::uint64_t total,
-                           Labels labels = {}) {
-    labels.emplace("upstream", name);
-    registry_.counter(metric, help, labels).advance_to(static_cast<double>(total));
-  };
-  const auto gauge = [&](const std::string& metric, const std::string& help, auto value) {
-    registry_.gauge(metric, help, {{"upstream", name}}).set(static_cast<double>(value));
-  };
-  for (const auto& [request, count] : upstream.requests) {
-    counter("hansa_mirror_upstream_requests_total",
-            "HTTP requests for the upstream, including tokens, redirects and retries, by method and status code", count,
-            {{"method", request.first}, {"code", request.second}});
-  }
-  const std::string hits_help = "Requests for mirrored content that was stored already, by kind";
-  counter("hansa_mirror_hits_total", hits_help, upstream.manifest_hits, {{"kind", "manifest"}});
-  counter("hansa_mirror_hits_total", hits_help, upstream.blob_hits, {{"kind", "blob"}});
-  const std::string misses_help = "Requests for mirrored content that was not stored yet, by kind";
-  counter("hansa_mirror_misses_total", misses_help, upstream.manifest_misses, {{"kind", "manifest"}});
-  counter("hansa_mirror_misses_total", misses_help, upstream.blob_misses, {{"kind", "blob"}});
-  counter("hansa_mirror_saved_bytes_total", "Bytes served to clients without a download of their own",
-          upstream.saved_bytes);
-  counter("hansa_mirror_fallbacks_total", "Tags served without a check because the upstream failed",
-          upstream.fallbacks);
-  counter("hansa_mirror_upstream_bytes_total", "Bytes of content received from the upstream", upstream.fetched_bytes);
-  counter("hansa_mirror_upstream_failures_total", "Operations that the upstream did not answer usably",
-          upstream.failures);
-  counter("hansa_mirror_evicted_manifests_total", "Manifests evicted because of the size limit",
-          upstream.evicted_manifests);
-  counter("hansa_mirror_evicted_bytes_total", "Bytes evicted because of the size limit", upstream.evicted_bytes);
-  gauge("hansa_mirror_size_bytes", "Size of the cluster's mirrored content; measured only while there is a size limit",
-        upstream.size);
-  gauge("hansa_mirror_size_limit_bytes", "Configured size limit; 0 means none", upstream.size_limit);
-  const std::string tags_help = "Tags that periodic sync examined, by result";
-  counter("hansa_sync_tags_total", tags_help, upstream.copied_tags, {{"result", "copied"}});
-  counter("hansa_sync_tags_total", tags_help, upstream.unchanged_tags, {{"result", "unchanged"}});
-  counter("hansa_sync_tags_total", tags_help, upstream.skipped_tags, {{"result", "skipped"}});
-  counter("hansa_sync_failures_total", "Tags and lists that periodic sync failed to fetch", upstream.sync_failures);
-  gauge("hansa_sync_last_round_timestamp_seconds",
-        "Unix time at which the cluster last finished a round of periodic sync, or 0", upstream.last_round);
-  gauge("hansa_sync_last_round_failures", "Tags and lists that failed in the last finished round",
-        upstream.last_round_failures);
 }
 
 void ServerMetrics::set_source(std::function<NodeNumbers()> source) {

@@ -110,30 +110,6 @@ struct ReadLeaseNumbers {
   std::uint64_t revocations = 0;
 };
 
-// Figures of one upstream registry. All are cumulative, except for the last four.
-struct UpstreamNumbers {
-  using Requests = std::map<std::pair<std::string, std::string>, std::uint64_t>;  // By method and status code.
-  Requests requests;
-  std::uint64_t manifest_hits = 0;
-  std::uint64_t manifest_misses = 0;
-  std::uint64_t blob_hits = 0;
-  std::uint64_t blob_misses = 0;
-  std::uint64_t fetched_bytes = 0;
-  std::uint64_t saved_bytes = 0;
-  std::uint64_t failures = 0;
-  std::uint64_t fallbacks = 0;
-  std::uint64_t copied_tags = 0;
-  std::uint64_t unchanged_tags = 0;
-  std::uint64_t skipped_tags = 0;
-  std::uint64_t sync_failures = 0;
-  std::uint64_t evicted_manifests = 0;
-  std::uint64_t evicted_bytes = 0;
-  double last_round = 0;  // Seconds since 1970, or 0.
-  std::uint64_t last_round_failures = 0;
-  std::uint64_t size = 0;        // Bytes.
-  std::uint64_t size_limit = 0;  // Bytes, or 0.
-};
-
 // The figures that are read at each scrape. Cumulative ones count from the start of the process.
 struct NodeNumbers {
   bool ready = false;
@@ -169,8 +145,6 @@ struct NodeNumbers {
   std::optional<BucketNumbers> bucket = std::nullopt;
   std::optional<LogNumbers> log = std::nullopt;
   std::optional<ReadLeaseNumbers> read_leases = std::nullopt;
-  std::map<std::string, UpstreamNumbers> upstreams = {};    // By name.
-  std::map<std::string, std::uint64_t> bearer_tokens = {};  // Cumulative. Requests with a JWT, by outcome.
 };
 
 class ServerMetrics {
@@ -202,7 +176,6 @@ class ServerMetrics {
   void export_bucket(const BucketNumbers& bucket);
   void export_read_leases(const ReadLeaseNumbers& leases);
   void export_log(const LogNumbers& log);
-  void export_upstream(const std::string& name, const UpstreamNumbers& upstream);
   void set_gauge(const std::string& name, std::uint64_t value, const std::string& help);
   void set_counter(const std::string& name, std::uint64_t total, const std::string& help);
 

@@ -1,19 +1,70 @@
 #include "cluster/managed_etcd/backup.h"
 
+#include <fcntl.h>
 #include <fmt/core.h>
+#include <spawn.h>
+#include <sys/wait.h>
+#include <unistd.h>
 
 #include <algorithm>
+#include <array>
+#include <cerrno>
+#include <string>
+#include <vector>
 
+#include "base/bytes.h"
 #include "base/crypto/sha256.h"
 #include "base/io/wait.h"
 #include "base/json_fields.h"
-#include "cluster/managed_etcd/program.h"
+#include "base/result.h"
 #include "cluster/managed_etcd/renew_cluster.h"
 #include "net/pki/cluster_directory.h"
 #include "net/pki/files.h"
 
 namespace hansa::managed_etcd {
 namespace {
+
+// Runs etcd's command-line tools, for example to restore a snapshot.
+
+constexpr std::size_t max_output = 4 * KiB;  // Only the end of the output is kept.
+
+std::string read_to_end(int descriptor) {
+  std::string out;
+  std::array<char, KiB> piece{};
+  for (;;) {
+    const ssize_t got = ::read(descriptor, piece.data(), piece.size());
+    if (got < 0 && errno == EINTR) continue;
+    if (got <= 0) return out;
+    out.append(piece.data(), static_cast<std::size_t>(got));
+    if (out.size() > max_output) out.erase(0, out.size() - max_output);
+  }
+}
+
+// Runs a program and blocks until it exits. Fails with ErrorCode::not_found if the program does not exist, and with
+// ErrorCode::io and the end of its output if it exits with an error.
+Result<void> run_program(std::vector<std::string> command) {
+  std::array<int, 2> ends{};
+  if (::pipe2(ends.data(), O_CLOEXEC) != 0) return errno_error(errno, "pipe");
+  posix_spawn_file_actions_t actions;
+  ::posix_spawn_file_actions_init(&actions);
+  ::posix_spawn_file_actions_adddup2(&actions, ends[1], STDOUT_FILENO);
+  ::posix_spawn_file_actions_adddup2(&actions, ends[1], STDERR_FILENO);
+  std::vector<char*> arguments;
+  for (auto& word : command) arguments.push_back(word.data());
+  arguments.push_back(nullptr);
+  pid_t pid = 0;
+  const int error = ::posix_spawnp(&pid, command.front().c_str(), &actions, nullptr, arguments.data(), environ);
+  ::posix_spawn_file_actions_destroy(&actions);
+  ::close(ends[1]);
+  const std::string output = error == 0 ? read_to_end(ends[0]) : std::string();
+  ::close(ends[0]);
+  if (error != 0) return errno_error(error, "starting " + command.front());
+  int status = -1;
+  while (::waitpid(pid, &status, 0) < 0 && errno == EINTR) {
+  }
+  if (status == 0) return {};
+  return make_error(ErrorCode::io, command.front() + " failed with this output:\n" + output);
+}
 
 constexpr int backup_format = 1;
 constexpr io::Duration backup_call_deadline = std::chrono::seconds(5);

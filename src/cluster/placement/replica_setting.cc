@@ -97,18 +97,13 @@ io::Task<Result<void>> ReplicaSetting::apply_configured() {
   co_return Result<void>{};
 }
 
-io::Task<Result<std::string>> ReplicaSetting::set(std::string count) {
-  const auto replicas = parse_replicas(count);
-  if (!replicas) {
-    co_return make_error(ErrorCode::invalid, Subject::request,
-                         "the number of replicas must be " + std::string(replicas_syntax));
-  }
+io::Task<Result<std::string>> ReplicaSetting::set(std::uint64_t replicas) {
   HANSA_CO_CHECK(co_await catalog_.barrier());
   catalog::Planner plan = [replicas](const catalog::Planning& planning) {
-    return plan_commanded_replicas(planning, *replicas);
+    return plan_commanded_replicas(planning, replicas);
   };
   HANSA_CO_CHECK(co_await catalog_.submit(std::move(plan)));
-  std::string answer = "each blob is now assigned to " + replicas_text(*replicas) +
+  std::string answer = "each blob is now assigned to " + replicas_text(replicas) +
                        " members; `hansa cluster status` shows how far they have rebalanced";
   HANSA_CO_TRY(auto view, catalog_.snapshot());
   HANSA_CO_TRY(const auto layout, view.layout());

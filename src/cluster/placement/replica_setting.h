@@ -34,7 +34,7 @@ class ReplicaSetting {
 
   // Runs the command, and returns a message for the operator. Fails with ErrorCode::invalid if `count` is malformed,
   // with ErrorCode::precondition if the configuration decides, and like catalog::plan_set_replicas().
-  io::Task<Result<std::string>> set(std::string count);
+  io::Task<Result<std::string>> set(std::uint64_t replicas);
 
  private:
   io::Task<void> loop();

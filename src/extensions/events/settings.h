@@ -1,4 +1,4 @@
-// The settings of `extensions.events`. host/config/events.h reads and checks them.
+// The settings of `extensions.events`. setup/config.cc reads and checks them.
 #pragma once
 
 #include <chrono>

@@ -7,8 +7,8 @@
 #include <vector>
 
 #include "base/result.h"
+#include "extensions/ldap/settings.h"
 #include "extensions/ldap/socket.h"
-#include "registry/auth/ldap_settings.h"
 
 struct ldap;
 

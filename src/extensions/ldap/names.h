@@ -6,7 +6,7 @@
 #include <string_view>
 #include <vector>
 
-#include "registry/auth/ldap_settings.h"
+#include "extensions/ldap/settings.h"
 
 namespace hansa::auth::ldap {
 

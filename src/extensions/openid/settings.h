@@ -43,6 +43,7 @@ struct ProviderSettings {
 struct Settings {
   std::vector<ProviderSettings> providers;
   std::vector<std::string> callback_origins;  // Other origins to which a login may return, as "scheme://authority".
+  bool has_login_page = false;                // Whether the web UI is served.
   bool operator==(const Settings&) const = default;
 };
 

@@ -266,14 +266,14 @@ TEST_F(Queries, NothingRevealsAnUnreadableRepository) {
 }
 
 TEST_F(Queries, RequestsWaitForATurnAndPushesDoNot) {
-  Search& search = *node->search();
+  Search& search = of(*node);
   std::vector<io::Semaphore::Permit> turns;
   while (turns.size() < max_concurrent_queries) turns.push_back(run(search.take_turn()).value());
   push("app", "v1");
   const auto refused = run(search.take_turn());
   ASSERT_FALSE(refused);
   EXPECT_EQ(refused.error().code, ErrorCode::too_many);
-  EXPECT_EQ(node->search()->statistics().limited_queries, 1U);
+  EXPECT_EQ(of(*node).statistics().limited_queries, 1U);
   turns.pop_back();
   EXPECT_TRUE(run(search.take_turn()));
 }
@@ -303,7 +303,7 @@ class OwnPrefix final : public auth::AccessPolicy {
 TEST_F(Queries, ReadableRepositoriesAreRememberedForEachKey) {
   const auto policy = std::make_shared<OwnPrefix>();
   const auto list = [&](std::string who) {
-    const auto session = run(node->search()->open({{.user = who, .groups = {}}, policy})).value();
+    const auto session = run(of(*node).open({{.user = who, .groups = {}}, policy})).value();
     return names_of(run(session->repositories({})).value());
   };
   const std::string body = push("ann/app", "v1");

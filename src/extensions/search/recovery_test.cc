@@ -102,11 +102,11 @@ TEST_F(Recovery, UnreadableConfigurationIsReadLater) {
   restart(with_search());
   EXPECT_EQ(repositories().items.at(0).newest->manifests.at(0).config_state, ConfigState::pending);
   run_for(seconds(2));
-  EXPECT_EQ(node->search()->statistics().incomplete_manifests, 1U);
+  EXPECT_EQ(of(*node).statistics().incomplete_manifests, 1U);
   ASSERT_TRUE(disk.rename("/data/aside", path));
   run_for(seconds(10));
   EXPECT_EQ(names_of(repositories({.filter = {.arch = {"amd64"}}})), Names{"app"});
-  EXPECT_EQ(node->search()->statistics().incomplete_manifests, 0U);
+  EXPECT_EQ(of(*node).statistics().incomplete_manifests, 0U);
 }
 
 TEST_F(Recovery, UnreadableManifestIsDescribedByItsRecord) {

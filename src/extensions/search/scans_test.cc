@@ -19,8 +19,8 @@ using scan::Severity;
 using State = Scan::State;
 
 node::Options with_scans() {
-  node::Options options = with_search();
-  options.search_scans = true;
+  node::Options options = node::testing::small_options();
+  add_to(options, /*scans=*/true);
   return options;
 }
 

@@ -1,4 +1,5 @@
-// tests/server/trust_test.py and tests/cluster/trust_test.py compare the verdicts with those of the real tools.
+// tests/extensions/trust/trust_test.py and tests/extensions/trust/cluster_trust_test.py compare the verdicts with those
+// of the real tools.
 #include <gtest/gtest.h>
 
 #include <memory>

@@ -17,8 +17,6 @@ namespace {
 
 // Below /v2/, which every proxy forwards and with which no path prefix may begin.
 constexpr std::string_view asset_directory = "/v2/_hansa/assets/";
-// host/config/config.cc refuses a path prefix that begins like one of these.
-constexpr std::array page_paths = {"/home", "/explore", "/image", "/compare", "/login", "/user", "/admin", "/about"};
 
 constexpr std::string_view content_security_policy =
     "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; font-src 'self'; connect-src 'self'; "

@@ -4,12 +4,16 @@
 // and styles, frames and other origins. Paths that belong to no page keep their JSON 404.
 #pragma once
 
+#include <array>
 #include <cstdint>
 #include <vector>
 
 #include "host/api/route.h"
 
 namespace hansa::api::ui {
+
+inline constexpr std::array page_paths = {"/home",  "/explore", "/image", "/compare",
+                                          "/login", "/user",    "/admin", "/about"};
 
 enum class Pages : std::uint8_t {
   // Only /cluster, for a registry without extensions.ui. There is no login page then, so the page requires the same

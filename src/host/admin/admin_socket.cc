@@ -1,5 +1,7 @@
 #include "host/admin/admin_socket.h"
 
+#include <fmt/core.h>
+
 #include <fcntl.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
@@ -14,9 +16,6 @@
 #include <utility>
 
 #include "base/io/wait.h"
-#include "host/admin/account_verbs.h"
-#include "host/admin/backup_verbs.h"
-#include "host/admin/sync_verbs.h"
 
 namespace hansa::admin {
 namespace {
@@ -38,7 +37,7 @@ struct Address {
 Result<Address> address_in(const std::string& root) {
   Address address{.directory = Descriptor(::open(root.c_str(), O_PATH | O_DIRECTORY | O_CLOEXEC))};
   if (address.directory.get() < 0) return errno_error(errno, root);
-  const std::string path = "/proc/self/fd/" + std::to_string(address.directory.get()) + "/" + std::string(socket_name);
+  const std::string path = fmt::format("/proc/self/fd/{}/{}", address.directory.get(), socket_name);
   address.socket.sun_family = AF_UNIX;
   std::memcpy(static_cast<char*>(address.socket.sun_path), path.c_str(), path.size() + 1);
   return address;
@@ -75,9 +74,9 @@ std::string summary(const Result<blob::ScrubReport>& report) {
   for (const auto& digest : report->corrupt) text += "corrupt " + digest.text() + "\n";
   for (const auto& digest : report->unreadable) text += "unreadable " + digest.text() + "\n";
   for (const auto& digest : report->first_missing) text += "missing " + digest.text() + "\n";
-  if (report->missing > 0) text += "lost " + std::to_string(report->missing) + "\n";
-  if (report->unlisted > 0) text += "unlisted " + std::to_string(report->unlisted) + "\n";
-  return text + "done " + std::to_string(report->checked) + " " + std::to_string(report->checked_bytes) + "\n";
+  if (report->missing > 0) text += fmt::format("lost {}\n", report->missing);
+  if (report->unlisted > 0) text += fmt::format("unlisted {}\n", report->unlisted);
+  return fmt::format("{}done {} {}\n", text, report->checked, report->checked_bytes);
 }
 
 }  // namespace
@@ -122,7 +121,7 @@ io::Task<std::string> answer_scrub(int connection, const std::string& rate, Admi
                                                             &last](const blob::ScrubReport& now) {
     if (clock.monotonic() - last < progress_interval) return;
     last = clock.monotonic();
-    send_some(connection, "progress " + std::to_string(now.checked) + " " + std::to_string(now.checked_bytes) + "\n");
+    send_some(connection, fmt::format("progress {} {}\n", now.checked, now.checked_bytes));
   };
   const auto report = co_await services.node.scrub(std::move(progress), bytes);
   co_return summary(report);
@@ -156,9 +155,9 @@ io::Task<std::string> answer_gc_run(AdminServices& services) {
                                  ? ""
                                  : "; only one member at a time removes tags and records, so if none "
                                    "were removed here, run this on the other members";
-  co_return "answer retention removed " + std::to_string(after.expired_tags - before.expired_tags) +
-      " tags; garbage collection removed " + std::to_string(after.swept_records - before.swept_records) + " records, " +
-      std::to_string(after.swept_blobs - before.swept_blobs) + (after.bucket ? " objects" : " files") + others + "\n";
+  co_return fmt::format("answer retention removed {} tags; garbage collection removed {} records, {}{}{}\n",
+                        after.expired_tags - before.expired_tags, after.swept_records - before.swept_records,
+                        after.swept_blobs - before.swept_blobs, after.bucket ? " objects" : " files", others);
 }
 
 io::Task<std::string> answer_gc_dry_run(AdminServices& services) {
@@ -180,9 +179,9 @@ io::Task<std::string> answer_gc_undo(std::string repository, AdminServices& serv
   DetailLines details;
   const auto done = co_await services.node.undo_collection(std::move(only), details.sink());
   if (!done) co_return std::move(details).end_with("error " + done.error().message);
-  co_return std::move(details).end_with("answer restored " + std::to_string(done->manifests) + " manifests, " +
-                                        std::to_string(done->tags) + " tags, " + std::to_string(done->files) +
-                                        " files; not restorable: " + std::to_string(done->impossible));
+  co_return std::move(details).end_with(
+      fmt::format("answer restored {} manifests, {} tags, {} files; not restorable: {}", done->manifests, done->tags,
+                  done->files, done->impossible));
 }
 
 io::Task<std::string> answer_gc(std::string arguments, AdminServices& services) {
@@ -207,7 +206,8 @@ io::Task<std::string> answer_cluster(std::string arguments, AdminServices& servi
   co_return "answer " + *answer + "\n";
 }
 
-// Sends `text`. Returns false if the client has disconnected.
+}  // namespace
+
 io::Task<bool> send_while_connected(int connection, std::string text) {
   auto send = [connection, &text] {
     send_all(connection, text);
@@ -217,53 +217,28 @@ io::Task<bool> send_while_connected(int connection, std::string text) {
   co_return co_await io::blocking(io::Pool::programs, std::move(send));
 }
 
-io::Task<std::string> answer_sync(int connection, std::string command, AdminServices& services) {
-  constexpr std::string_view run_prefix = "sync run ";
-  mirror::periodic::Periodic* periodic = services.node.periodic_sync();
-  if (periodic == nullptr) co_return "error this server does not run sync\n";
-  if (command == "sync status") co_return co_await answer_sync_status(*periodic);
-  services.log.info("received an admin command", {{"command", command}});
-  SendLines send = [connection](std::string text) { return send_while_connected(connection, std::move(text)); };
-  std::string target = command.substr(std::min(command.size(), run_prefix.size()));
-  co_return co_await answer_sync_run(*periodic, std::move(target), std::move(send));
-}
-
-}  // namespace
-
 io::Task<void> serve_connection(int connection, AdminServices& services) {
-  constexpr std::string_view cluster_prefix = "cluster ";
-  constexpr std::string_view gc_prefix = "gc ";
-  constexpr std::string_view scrub_prefix = "scrub ";
-  constexpr std::string_view auth_prefix = "auth ";
   const Descriptor socket(connection);
   set_timeouts(socket.get());
   auto read = [fd = socket.get()] { return read_command(fd); };
   const std::string command = co_await io::blocking(io::Pool::metadata, std::move(read));
-  if (command.starts_with(read_verb)) {
-    if (command.ends_with(snapshot_request)) services.log.info("received an admin command", {{"command", command}});
-    co_return co_await answer_read(socket.get(), command.substr(read_verb.size()), *services.backup_source);
-  }
+  const std::string word = command.substr(0, command.find(' '));
+  const std::string rest = command.substr(std::min(command.size(), word.size() + 1));
   std::string answer = "error unknown command \"" + command + "\"\n";
-  if (command == "scrub" || command.starts_with(scrub_prefix)) {
-    answer =
-        co_await answer_scrub(socket.get(), command.substr(std::min(command.size(), scrub_prefix.size())), services);
-  } else if (command == "gc run" || command == "gc dry-run" || command == "gc undo" ||
-             command.starts_with("gc undo ")) {
-    answer = co_await answer_gc(command.substr(gc_prefix.size()), services);
-  } else if (command == "sync status" || command == "sync run" || command.starts_with("sync run ")) {
-    answer = co_await answer_sync(socket.get(), command, services);
-  } else if (command.starts_with(auth_prefix)) {
-    const accounts::Management management(services.node.accounts(), auth::Audit(services.audit));
-    answer = co_await answer_auth(management, command.substr(auth_prefix.size()));
-  } else if (command.starts_with(cluster_prefix)) {
-    answer = co_await answer_cluster(command.substr(cluster_prefix.size()), services);
-  } else if (const auto verb = services.verbs.find(command.substr(0, command.find(' ')));
-             verb != services.verbs.end()) {
-    const auto text = co_await verb->second(command.substr(std::min(command.size(), verb->first.size() + 1)));
+  if (word == "scrub") {
+    answer = co_await answer_scrub(socket.get(), rest, services);
+  } else if (word == "gc" && (rest == "run" || rest == "dry-run" || rest == "undo" || rest.starts_with("undo "))) {
+    answer = co_await answer_gc(rest, services);
+  } else if (word == "cluster") {
+    answer = co_await answer_cluster(rest, services);
+  } else if (const auto verb = services.verbs.find(word); verb != services.verbs.end()) {
+    const auto text = co_await verb->second(rest);
     answer = text ? "answer " + *text + "\n" : "error " + text.error().message + "\n";
+  } else if (const auto stream = services.streaming_verbs.find(word); stream != services.streaming_verbs.end()) {
+    answer = co_await stream->second(socket.get(), rest);
   }
   auto write = [fd = socket.get(), answer] { send_all(fd, answer); };
-  co_await io::blocking(io::Pool::metadata, std::move(write));
+  if (!answer.empty()) co_await io::blocking(io::Pool::metadata, std::move(write));
 }
 
 io::Task<void> answer_while_starting(const AdminSocket& socket, std::function<std::string()> explain) {

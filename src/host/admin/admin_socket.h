@@ -4,12 +4,8 @@
 // The client sends one request line:
 //   scrub [BYTES_PER_SECOND]
 //   gc run | gc dry-run | gc undo [REPOSITORY]
-//   read REQUEST             see backup_verbs.h
 //   cluster VERB [ARGUMENT]
-//   sync status | sync run [TARGET]
-//   auth REQUEST             see account_verbs.h
-//   trust REQUEST            see trust_verbs.h
-//   WORD [ARGUMENT]          see verbs.h
+//   WORD [ARGUMENT]          a command of an extension; see Verbs
 //
 // The server responds with these lines and closes the connection:
 //   progress BLOBS BYTES     scrub progress, at most a few lines per second
@@ -30,15 +26,14 @@
 #pragma once
 
 #include <functional>
+#include <map>
 #include <memory>
 #include <string>
 
 #include "base/io/scope.h"
 #include "base/log.h"
 #include "base/result.h"
-#include "extensions/backup/source.h"
 #include "host/admin/descriptor.h"
-#include "host/admin/verbs.h"
 #include "host/node/node.h"
 
 namespace hansa::admin {
@@ -64,16 +59,25 @@ class AdminSocket {
   const std::string path_;
 };
 
+// The commands of extensions, by the first word of the request. Each receives the rest of the request line, and runs on
+// the first event loop. A Verb returns one line of text or JSON. A StreamingVerb may write to the connection, and
+// returns the remaining lines of the response.
+using Verb = std::function<io::Task<Result<std::string>>(std::string argument)>;
+using StreamingVerb = std::function<io::Task<std::string>(int connection, std::string argument)>;
+using Verbs = std::map<std::string, Verb>;
+
+// Sends `text` from a pool thread. Returns false if the client has disconnected.
+io::Task<bool> send_while_connected(int connection, std::string text);
+
 // What the commands operate on. It must outlive all connections.
 struct AdminServices {
   node::Node& node;
   io::Clock& clock;
   Logger& log;
-  Logger* audit = nullptr;  // The audit log, or null.
   // Handles "cluster VERB ARGUMENT" and returns one line of text.
   std::function<io::Task<Result<std::string>>(std::string verb, std::string argument)> cluster;
   Verbs verbs = {};
-  std::unique_ptr<backup::Source> backup_source = nullptr;  // Required.
+  std::map<std::string, StreamingVerb> streaming_verbs = {};
 };
 
 // Handles the request on `connection` and closes it.

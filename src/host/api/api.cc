@@ -3,23 +3,126 @@
 #include <fmt/core.h>
 
 #include <algorithm>
+#include <memory>
+#include <string>
 #include <utility>
+#include <vector>
 
 #include "base/json.h"
 #include "host/api/access_log.h"
 #include "host/api/canonical_path.h"
-#include "host/api/conditions.h"
 #include "host/api/cors.h"
 #include "host/api/credentials.h"
-#include "host/api/error_detail.h"
 #include "host/api/external_url.h"
 #include "host/api/operations.h"
+#include "host/api/route.h"
 #include "host/api/spec_error.h"
+#include "net/http/protocol/text.h"
 #include "net/http/server/rate_limiter.h"
+#include "registry/auth/request_facts.h"
 #include "registry/refusals.h"
+#include "registry/registry.h"
 
 namespace hansa::api {
 namespace {
+
+// Connects requests to the conditions of the access policy (registry/auth/conditions.h).
+
+// Returns the facts of a request that matched a route.
+auth::RequestFacts request_facts(const http::Request& request, const RouteTable::Match& match, io::WallTime now,
+                                 Logger& log) {
+  auth::RequestFacts facts{.time = now,
+                           .method = std::string(http::to_string(request.method)),
+                           .user_agent = std::string(request.headers.get("User-Agent").value_or("")),
+                           .peer_address = request.connection.client,
+                           .tls_version = std::string(request.connection.tls_version),
+                           .log = &log};
+  for (const std::string_view field : request.headers.all("X-Forwarded-For")) {
+    for (const std::string_view address : http::split_list(field)) facts.forwarded_for.emplace_back(address);
+  }
+  if (request.relay) {
+    auth::RequestFacts relay = facts;
+    relay.peer_address = request.relay->address;
+    relay.forwarded_for = request.relay->forwarded_for;
+    relay.tls_version = request.relay->tls_version;
+    facts.relay = std::make_shared<const auth::RequestFacts>(std::move(relay));
+  }
+  const bool pushes = match.route->need == Need::push;
+  if (!match.route->pattern.ends_with("{reference}")) {
+    if (pushes) facts.mounted_digest = request.query.get("mount").value_or("");
+    return facts;
+  }
+  auto& references = facts.references;
+  references.push_back(match.parameter);
+  if (!pushes) return facts;
+  for (const std::string_view value : request.query.all("tag")) {
+    for (const std::string_view tag : http::split_list(value)) {
+      // The handler rejects a push with more tags than these.
+      if (references.size() > registry::max_tags_per_push + 1) return facts;
+      if (std::ranges::find(references, tag) == references.end()) references.emplace_back(tag);
+    }
+  }
+  return facts;
+}
+
+// Returns the message of the condition that refused a call, or an empty string if there is none.
+std::string denial_reason(const Call& call, Need need) {
+  const auto message = [&call](auth::Action action) {
+    return call.access.policy()->denial_message(call.access.identity(), action, call.repository);
+  };
+  switch (need) {
+    case Need::admin:  // These two have no repository, so the policy answers for adminPolicy.
+    case Need::status:
+    case Need::read:
+    case Need::read_or_ticket: return message(auth::Action::read);
+    case Need::remove: return message(auth::Action::remove);
+    case Need::push: {
+      std::string reason = message(auth::Action::create);
+      return reason.empty() ? message(auth::Action::update) : reason;
+    }
+    default: return {};
+  }
+}
+
+// Chooses the members of an error's "detail" object that name what the error is about. The keys are those of zot.
+
+constexpr std::size_t max_detail_value = 256;  // Bytes. Longer values are invalid input, and are cut.
+
+std::string joined_name(const std::vector<std::string_view>& segments) {
+  std::string name;
+  for (const auto segment : segments) name += "/" + std::string(segment);
+  return name.erase(0, 1);
+}
+
+// Returns the key for the last parameter of a route's pattern, or an empty string.
+std::string parameter_key(std::string_view pattern) {
+  if (pattern.ends_with("{reference}")) return "reference";
+  if (pattern.ends_with("{digest}")) return "digest";
+  return pattern.ends_with("{session}") ? "session_id" : "";
+}
+
+// Returns the error's own details and some of "name", "reference", "digest", "digest-algorithm", "session_id" and
+// "mediaType" for a request that matched a route. Adds none of these for 401 and 403, which must look the same for all
+// content, or for server errors.
+ErrorDetail error_detail(const Error& error, const http::Request& request, const RouteTable::Match& match) {
+  const SpecError spec = spec_error_of(error);
+  ErrorDetail detail = error.details ? *error.details : ErrorDetail();
+  if (registry::is_quota_refusal(error) || spec.status == 401 || spec.status == 403 || spec.status >= 500)
+    return detail;
+  const auto add = [&detail](const std::string& key, std::string_view value) {
+    if (!key.empty() && !value.empty()) detail.emplace(key, value.substr(0, max_detail_value));
+  };
+  if (spec.code.starts_with("NAME_")) {
+    add("name", joined_name(match.name));
+    return detail;
+  }
+  add(parameter_key(match.route->pattern), match.parameter);
+  if (error.subject == Subject::media_type) add("mediaType", request.headers.get("Content-Type").value_or(""));
+  if (spec.code == "DIGEST_INVALID") {
+    for (const char* key : {"digest", "digest-algorithm"}) add(key, request.query.get(key).value_or(""));
+  }
+  return detail;
+}
 
 // Denies everything. It is the policy of requests that have not been authenticated.
 class DenyAll final : public auth::AccessPolicy {

@@ -8,7 +8,7 @@
 
 namespace hansa::api {
 
-// See node::Node::cluster_operation(). It is called on any event loop.
+// Takes the words of the command line (host/node/operation.h). It is called on any event loop.
 using ClusterOperation = std::function<io::Task<Result<std::string>>(std::string operation, std::string argument)>;
 
 // Returns the route for POST /v2/_hansa/cluster/{operation}[?member=ID], or ?count=R for "replicas".

@@ -1,6 +1,7 @@
 #include "host/api/operations.h"
 
 #include "host/api/api.h"
+#include "host/api/body.h"
 #include "host/api/spec_error.h"
 #include "host/api/token.h"
 
@@ -70,6 +71,16 @@ std::vector<Route> operation_routes(const std::string& metrics_path) {
     routes.push_back({.pattern = metrics_path, .need = Need::metrics, .handler = scrape, .logged = false});
   }
   return routes;
+}
+
+http::Response status_response(std::string json) {
+  http::Response response = json_response(std::move(json));
+  response.headers.set("Cache-Control", "no-store");
+  return response;
+}
+
+bool may_see_errors(const Call& call) {
+  return call.caller.privileges.admin || call.access.policy()->reads_everything(call.access.identity());
 }
 
 }  // namespace hansa::api

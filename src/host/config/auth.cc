@@ -1,55 +1,79 @@
 #include "host/config/auth.h"
 
 #include <algorithm>
+#include <cstddef>
 #include <cstdint>
+#include <optional>
+#include <string>
 
-#include "host/config/bearer.h"
-#include "host/config/certificates.h"
 #include "host/config/config.h"
-#include "host/config/ldap.h"
-#include "host/config/openid.h"
-#include "host/config/reader.h"
 #include "host/config/section.h"
+#include "registry/auth/certificate_method.h"
+#include "registry/auth/certificate_settings.h"
 
 namespace hansa::config {
 namespace {
 
-io::Duration read_fail_delay(const Reader& in, Problems& problems) {
+// Reads http.auth.mtls.
+
+std::optional<auth::CertificateAttribute> parse_certificate_attribute(const std::string& name) {
+  using enum auth::CertificateAttribute;
+  if (name == "commonname" || name == "cn") return common_name;
+  if (name == "subject" || name == "dn") return subject;
+  if (name == "uri" || name == "url") return uri;
+  if (name == "dnsname" || name == "dns") return dns_name;
+  if (name == "email" || name == "rfc822name") return email;
+  return std::nullopt;
+}
+
+std::size_t read_name_index(const Section& in, std::string_view key) {
+  const std::int64_t index = in.integer(key);
+  if (index < 0) in.error(key, "must not be negative; the first name has the index 0");
+  return static_cast<std::size_t>(std::max<std::int64_t>(index, 0));
+}
+
+// `verified` tells whether the listener verifies client certificates.
+auth::CertificateSettings read_certificate_settings(const Section& in, bool verified) {
+  auth::CertificateSettings out;
+  if (!in.has("http.auth.mtls")) return out;
+  if (!verified) in.error("http.auth.mtls", "needs http.tls.cert, http.tls.key and http.tls.cacert");
+  const auto names = in.texts("http.auth.mtls.identityAttributes");
+  if (!names.empty()) out.attributes.clear();
+  for (const auto& name : names) {
+    if (const auto attribute = parse_certificate_attribute(lower(name))) {
+      out.attributes.push_back(*attribute);
+    } else {
+      in.error("http.auth.mtls.identityAttributes",
+               "\"" + name + "\" is unknown; use CommonName, Subject, URI, DNSName or Email");
+    }
+  }
+  out.uri_index = read_name_index(in, "http.auth.mtls.uriSanIndex");
+  out.dns_index = read_name_index(in, "http.auth.mtls.dnsSanIndex");
+  out.email_index = read_name_index(in, "http.auth.mtls.emailSanIndex");
+  out.uri_pattern = in.text("http.auth.mtls.uriSanPattern");
+  if (const auto method = auth::make_certificate_method(out); !method) {
+    in.error("http.auth.mtls.uriSanPattern", method.error().message);
+  }
+  if (!out.uri_pattern.empty() && std::ranges::count(out.attributes, auth::CertificateAttribute::uri) == 0) {
+    in.error("http.auth.mtls.uriSanPattern", "needs URI in http.auth.mtls.identityAttributes");
+  }
+  return out;
+}
+
+io::Duration read_fail_delay(const Section& in) {
   constexpr std::int64_t longest = 3600;
   const std::int64_t seconds = in.integer("http.auth.failDelay");
   if (seconds >= 0 && seconds <= longest) return std::chrono::seconds(seconds);
-  problems.error("http.auth.failDelay", "must be from 0 to 3600 seconds");
+  in.error("http.auth.failDelay", "must be from 0 to 3600 seconds");
   return {};
 }
 
-std::string read_htpasswd_path(const Reader& in, Problems& problems) {
+std::string read_htpasswd_path(const Section& in) {
   std::string path = in.text("http.auth.htpasswd.path");
   if (in.has("http.auth.htpasswd") && path.empty()) {
-    problems.error("http.auth.htpasswd.path", "is missing; set it to the password file (htpasswd -B)");
+    in.error("http.auth.htpasswd.path", "is missing; set it to the password file (htpasswd -B)");
   }
   return path;
-}
-
-io::Duration read_account_time(const Reader& in, const std::string& path, io::Duration least, Problems& problems) {
-  const io::Duration time = in.duration(path);
-  if (time >= least && time <= max_section_duration) return time;
-  problems.error(path, "must be from " + format_duration(least) + " to " + format_duration(max_section_duration));
-  return least;
-}
-
-std::vector<std::string> read_linked_sources(const Reader& in, const std::vector<std::string>& configured,
-                                             Problems& problems) {
-  const std::string path = "http.auth.linkedSources";
-  std::vector<std::string> linked = in.texts(path);
-  for (const std::string& source : linked) {
-    if (std::ranges::count(configured, source) > 0) continue;
-    std::string names;
-    for (const std::string& name : configured) names += (names.empty() ? "; those are " : ", ") + name;
-    problems.error(path, "names \"" + source + "\", which is not a configured source of users" + names);
-  }
-  if (linked.size() == 1) problems.warn(path, "has no effect with one source; name at least two, or remove it");
-  std::ranges::sort(linked);
-  return linked;
 }
 
 }  // namespace
@@ -57,63 +81,35 @@ std::vector<std::string> read_linked_sources(const Reader& in, const std::vector
 std::vector<std::string> user_sources_of(const Auth& auth, bool client_certificates) {
   std::vector<std::string> sources;
   if (!auth.htpasswd.empty()) sources.emplace_back("htpasswd");
-  if (auth.ldap) sources.emplace_back("ldap");
+  if (auth.directory) sources.emplace_back("ldap");
   if (client_certificates) sources.emplace_back("certificate");
-  if (!auth.bearer.workloads.empty()) sources.emplace_back("workload");
-  for (const openid::ProviderSettings& provider : auth.openid.providers) sources.push_back("openid:" + provider.key);
+  if (auth.workloads) sources.emplace_back("workload");
+  for (const IdentityProvider& provider : auth.providers) sources.push_back("openid:" + provider.key);
   return sources;
 }
 
 bool Auth::has_passwords() const {
-  return !htpasswd.empty() || ldap || api_keys;
+  return !htpasswd.empty() || directory || api_keys;
 }
 
 bool Auth::has_methods() const {
-  return has_passwords() || bearer.accepts_tokens();
-}
-
-std::vector<std::string> Auth::watched_files() const {
-  std::vector<std::string> files = {htpasswd};
-  files.push_back(bearer.key_file);
-  if (ldap) files.insert(files.end(), {ldap->credentials_file, ldap->ca_file});
-  for (const openid::ProviderSettings& provider : openid.providers) {
-    files.insert(files.end(), {provider.credentials_file, provider.key_file});
-  }
-  return files;
+  return has_passwords() || workloads || token_server;
 }
 
 void Auth::adopt_reloadable(const Auth& fresh) {
-  htpasswd = fresh.htpasswd;
-  fail_delay = fresh.fail_delay;
-  mtls = fresh.mtls;
-  ldap = fresh.ldap;
-  if (openid_routes) openid = fresh.openid;
-  secure_session = fresh.secure_session;
-  bearer = fresh.bearer;
-  max_key_lifetime = fresh.max_key_lifetime;
-  recheck_interval = fresh.recheck_interval;
-  linked_sources = fresh.linked_sources;
-  anonymous_fallback = fresh.anonymous_fallback;
+  Auth next = fresh;
+  next.api_keys = api_keys;
+  next.browser_login = browser_login;
+  if (!browser_login) next.providers.clear();
+  *this = std::move(next);
 }
 
-Auth read_auth(const Reader& in, const Http& http, Problems& problems) {
+Auth read_auth(const Section& in, const Http& http) {
   Auth out;
-  out.htpasswd = read_htpasswd_path(in, problems);
-  out.openid = read_openid(in, http, problems);
-  out.openid_routes = !out.openid.providers.empty();
-  // Registry clients cannot log in at an identity provider, so its users need API keys.
-  out.api_keys = in.flag("http.auth.apikey") || !out.openid.providers.empty();
-  out.secure_session = in.flag("http.auth.secureSession");
-  out.fail_delay = read_fail_delay(in, problems);
-  out.ldap = read_ldap(in, problems);
-  if (out.api_keys && out.htpasswd.empty() && !out.ldap && out.openid.providers.empty()) {
-    problems.warn("http.auth.apikey", "no user can create a key; configure htpasswd, ldap or openid in http.auth");
-  }
-  out.mtls = read_certificate_settings(in, http.client_certificates(), problems);
-  out.bearer = read_bearer(in, out.has_passwords(), problems);  // It depends on the other methods.
-  out.max_key_lifetime = read_account_time(in, "http.auth.apikeyMaxLifetime", {}, problems);
-  out.recheck_interval = read_account_time(in, "http.auth.recheckInterval", std::chrono::seconds(1), problems);
-  out.linked_sources = read_linked_sources(in, user_sources_of(out, http.client_certificates()), problems);
+  out.htpasswd = read_htpasswd_path(in);
+  out.files = {out.htpasswd};
+  out.fail_delay = read_fail_delay(in);
+  out.mtls = read_certificate_settings(in, http.client_certificates());
   out.anonymous_fallback = in.flag("http.auth.anonymousFallback");
   return out;
 }

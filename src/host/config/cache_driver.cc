@@ -5,7 +5,7 @@
 #include <string_view>
 #include <utility>
 
-#include "host/config/driver_section.h"
+#include "host/config/section.h"
 #include "host/config/units.h"
 #include "net/http/protocol/text.h"
 
@@ -77,14 +77,14 @@ std::optional<Redis> parse_redis_url(std::string_view url) {
   return out;
 }
 
-Redis read_redis(const Reader& in, const DriverSection& section) {
+Redis read_redis(const Section& in, const Section& section) {
   Redis out;
   if (const std::string url = section.text("url"); !url.empty()) {
     const auto parsed = parse_redis_url(url);
     if (!parsed) section.error("url", "must be like redis://[user:password@]host:port[/database], percent-encoded");
     out = parsed.value_or(Redis{});
   } else {
-    for (const auto& address : in.texts(section.path("addr"))) out.addresses.push_back(with_redis_port(address));
+    for (const auto& address : in.texts(section.path_of("addr"))) out.addresses.push_back(with_redis_port(address));
     if (out.addresses.empty()) out.addresses.push_back(with_redis_port(""));
     out.username = section.text("username");
     out.password = section.text("password");
@@ -97,9 +97,9 @@ Redis read_redis(const Reader& in, const DriverSection& section) {
   return out;
 }
 
-std::optional<DynamoDb> read_dynamodb(const Reader& in, const DriverSection& section, Problems& problems) {
+std::optional<DynamoDb> read_dynamodb(const Section& in, const Section& section) {
   if (!in.has("storage.storageDriver")) {
-    problems.error(cache_section, "dynamodb needs a bucket for the content; set storage.storageDriver, or remove it");
+    in.error(cache_section, "dynamodb needs a bucket for the content; set storage.storageDriver, or remove it");
     return std::nullopt;
   }
   DynamoDb out;
@@ -110,45 +110,45 @@ std::optional<DynamoDb> read_dynamodb(const Reader& in, const DriverSection& sec
   out.repo_meta_table = section.plain_name("repoMetaTablename");
   const std::string_view key = section.text("logTablename").empty() ? "versionTablename" : "logTablename";
   out.log_table = section.plain_name(key);
-  out.log_table_key = section.path(key);
+  out.log_table_key = section.path_of(key);
   if (!out.log_table.empty()) return out;
   // zot runs with cacheTablename alone, and the site's IAM policy then allows no table that could hold the log.
-  problems.warn(cache_section, "has no effect, because it names neither versionTablename nor logTablename");
+  in.warn(cache_section, "has no effect, because it names neither versionTablename nor logTablename");
   return std::nullopt;
 }
 
 // Returns whether zot uses the driver. logTablename is Hansa's key, so it shows the intent by itself.
-bool uses_cache_driver(const Reader& in) {
+bool uses_cache_driver(const Section& in) {
   if (in.has("storage.remoteCache")) return in.flag("storage.remoteCache");
   return (in.has("storage.storageDriver") && in.flag("storage.dedupe")) || in.has("storage.cacheDriver.logTablename");
 }
 
 }  // namespace
 
-CacheDriver read_cache_driver(const Reader& in, Problems& problems) {
+CacheDriver read_cache_driver(const Section& in) {
   if (!in.has(cache_section)) return {};
   if (!uses_cache_driver(in)) {
-    problems.warn(cache_section, "has no effect, as in zot, unless storage.remoteCache is true");
+    in.warn(cache_section, "has no effect, as in zot, unless storage.remoteCache is true");
     return {};
   }
-  const DriverSection section(in, cache_section, problems);
+  const Section section = in.object(cache_section);
   const std::string name = section.one_of("name", {"dynamodb", "redis"});
   if (name.empty()) return {};
   section.check_keys_of(name);
-  if (name == "dynamodb") return {.dynamodb = read_dynamodb(in, section, problems), .redis = std::nullopt};
-  problems.warn(cache_section,
-                "Hansa keeps its own metadata, because Redis may lose data; it reads Redis only to import zot's data");
+  if (name == "dynamodb") return {.dynamodb = read_dynamodb(in, section), .redis = std::nullopt};
+  in.warn(cache_section,
+          "Hansa keeps its own metadata, because Redis may lose data; it reads Redis only to import zot's data");
   return {.dynamodb = std::nullopt, .redis = read_redis(in, section)};
 }
 
-void check_session_driver(const Reader& in, Problems& problems) {
+void check_session_driver(const Section& in) {
   constexpr std::string_view key = "http.auth.sessionDriver";
   if (!in.has(key)) return;
   const Value* name = in.find("http.auth.sessionDriver.name");
   if (name == nullptr || (name->text != "redis" && name->text != "local")) {
-    problems.error(key, "must be an object whose name is redis or local");
+    in.error(key, "must be an object whose name is redis or local");
   } else if (name->text == "redis") {
-    problems.warn(key, "has no effect, because Redis may lose data; Hansa keeps sessions in its own metadata");
+    in.warn(key, "has no effect, because Redis may lose data; Hansa keeps sessions in its own metadata");
   }
 }
 

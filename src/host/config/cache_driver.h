@@ -2,12 +2,13 @@
 // Redis only to import what zot left. Empty text means that a setting is absent.
 #pragma once
 
+#include <cstdint>
 #include <optional>
 #include <string>
+#include <vector>
 
-#include "extensions/migrate/zot/redis_settings.h"
 #include "host/config/check.h"
-#include "host/config/reader.h"
+#include "host/config/section.h"
 
 namespace hansa::config {
 
@@ -24,7 +25,20 @@ struct DynamoDb {
 };
 
 // The connection settings, from `url` if it is present and otherwise from the separate keys.
-using Redis = importer::zot::RedisSettings;
+struct Redis {
+  // host:port, or the path of a Unix socket. They are sentinels if `master_name` is set, and otherwise a server or
+  // members of a Redis Cluster.
+  std::vector<std::string> addresses;
+  bool tls = false;  // The scheme is rediss.
+  std::string username;
+  std::string password;
+  std::int64_t database = 0;
+  std::string master_name;
+  std::string sentinel_username;
+  std::string sentinel_password;
+  std::string key_prefix = "zot";
+  bool operator==(const Redis&) const = default;
+};
 
 struct CacheDriver {
   std::optional<DynamoDb> dynamodb;
@@ -34,9 +48,9 @@ struct CacheDriver {
 
 // Reads remoteCache and cacheDriver of the store that `in` describes. The result is empty if zot would not use the
 // driver. Messages never contain a password or the URL of Redis.
-CacheDriver read_cache_driver(const Reader& in, Problems& problems);
+CacheDriver read_cache_driver(const Section& in);
 
 // Validates http.auth.sessionDriver, which has no effect.
-void check_session_driver(const Reader& in, Problems& problems);
+void check_session_driver(const Section& in);
 
 }  // namespace hansa::config

@@ -1,5 +1,7 @@
 #include "host/config/check.h"
 
+#include <fmt/core.h>
+
 #include <algorithm>
 #include <set>
 
@@ -100,7 +102,7 @@ class Checker {
     const std::vector<Value> single{value};
     const auto& items = value.kind == Value::Kind::list ? value.items : single;
     for (std::size_t i = 0; i < items.size(); ++i) {
-      const std::string place = path + "[" + std::to_string(i) + "]";
+      const std::string place = fmt::format("{}[{}]", path, i);
       if (expect_map(items[i], place)) out.items.push_back(object(items[i], schema, place));
     }
     return out;

@@ -13,7 +13,7 @@
 #include "cluster/remote/extra_copy_settings.h"
 #include "cluster/routing/route.h"
 #include "host/config/check.h"
-#include "host/config/reader.h"
+#include "host/config/section.h"
 
 namespace hansa::config {
 
@@ -97,7 +97,7 @@ struct ClusterDefaults {
   bool bucket = false;  // Whether the content is in a bucket.
 };
 
-Cluster read_cluster(const Reader& in, const ClusterDefaults& http, Problems& problems);
+Cluster read_cluster(const Section& in, const ClusterDefaults& http);
 
 // An IPv6 `host` keeps its brackets.
 struct HostPort {

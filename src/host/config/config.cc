@@ -8,37 +8,34 @@
 
 #include "base/assert.h"
 #include "host/config/check.h"
-#include "host/config/events.h"
-#include "host/config/interactions.h"
-#include "host/config/policy.h"
-#include "host/config/reader.h"
-#include "host/config/scan.h"
+#include "host/config/feature.h"
+#include "host/config/section.h"
 #include "host/config/units.h"
 
 namespace hansa::config {
 namespace {
 
 // Reads a timeout for which, as in zot, zero and negative values mean no limit.
-io::Duration read_timeout(const Reader& in, std::string_view key) {
+io::Duration read_timeout(const Section& in, std::string_view key) {
   constexpr io::Duration no_limit = std::chrono::hours(24 * 365);
   const io::Duration timeout = in.duration(key);
   return timeout <= io::Duration::zero() ? no_limit : std::min(timeout, no_limit);
 }
 
-std::optional<http::TlsFiles> read_tls(const Reader& in, Problems& problems) {
+std::optional<http::TlsFiles> read_tls(const Section& in) {
   if (!in.has("http.tls")) return std::nullopt;
   http::TlsFiles tls{
       .certificate = in.text("http.tls.cert"), .key = in.text("http.tls.key"), .client_ca = in.text("http.tls.cacert")};
-  if (tls.certificate.empty()) problems.error("http.tls.cert", "is missing; TLS needs both cert and key");
-  if (tls.key.empty()) problems.error("http.tls.key", "is missing; TLS needs both cert and key");
+  if (tls.certificate.empty()) in.error("http.tls.cert", "is missing; TLS needs both cert and key");
+  if (tls.key.empty()) in.error("http.tls.key", "is missing; TLS needs both cert and key");
   return tls;
 }
 
-void read_port(const Reader& in, Http& http, Problems& problems) {
+void read_port(const Section& in, Http& http) {
   const std::string text = in.text("http.port");
   const auto number = text.empty() ? std::optional<std::int64_t>(0) : parse_integer(text);
   if (!number || *number < 0 || *number > 65535) {
-    problems.error("http.port", "must be a number from 0 to 65535, not \"" + text + "\"");
+    in.error("http.port", "must be a number from 0 to 65535, not \"" + text + "\"");
     return;
   }
   http.port = static_cast<std::uint16_t>(*number);
@@ -56,7 +53,7 @@ bool is_plain_prefix(const std::string& path) {
 }
 
 // Returns the URL without a final slash.
-std::string read_external_url(const Reader& in, Problems& problems) {
+std::string read_external_url(const Section& in) {
   const std::string given = in.text("http.externalUrl");
   if (given.empty()) return {};
   const std::string url = given.substr(0, given.find_last_not_of('/') + 1);
@@ -65,7 +62,7 @@ std::string read_external_url(const Reader& in, Problems& problems) {
   const std::string path = url.substr(origin.size());
   if (host == 0 || origin.size() <= host || origin.find_first_of("\"\\ ,@?#") != std::string::npos ||
       !is_plain_prefix(path)) {
-    problems.error(
+    in.error(
         "http.externalUrl",
         "must be http(s)://host[:port][/path], with only letters, digits and -._~ in the path, not \"" + given + "\"");
     return {};
@@ -73,14 +70,14 @@ std::string read_external_url(const Reader& in, Problems& problems) {
   // The server could not tell whether a proxy has removed such a prefix.
   for (const std::string own : {"/v2", "/cluster", "/livez", "/readyz", "/startupz"}) {
     if (!(path + "/").starts_with(own + "/")) continue;
-    problems.error("http.externalUrl", "must not have a path that starts with " + own +
-                                           ", which Hansa serves itself; remove it or choose another path");
+    in.error("http.externalUrl", "must not have a path that starts with " + own +
+                                     ", which Hansa serves itself; remove it or choose another path");
     return {};
   }
   return url;
 }
 
-Http read_http(const Reader& in, Problems& problems) {
+Http read_http(const Section& in) {
   Http out;
   out.address = in.text("http.address");
   // As in zot, an explicitly empty address means all addresses.
@@ -89,35 +86,37 @@ Http read_http(const Reader& in, Problems& problems) {
   if (out.address.starts_with('[') && out.address.ends_with(']')) {
     out.address = out.address.substr(1, out.address.size() - 2);
   }
-  read_port(in, out, problems);
+  read_port(in, out);
   out.allow_origin = in.text("http.allowOrigin");
-  out.external_url = read_external_url(in, problems);
-  out.realm = in.text("http.realm");
-  if (out.realm.empty()) out.realm = Http{}.realm;
+  out.external_url = read_external_url(in);
+  out.realm = in.text_or_default("http.realm");
   out.transfer_timeout = std::max(read_timeout(in, "http.readTimeout"), read_timeout(in, "http.writeTimeout"));
   out.shutdown_timeout = read_timeout(in, "http.shutdownTimeout");
   for (const auto& name : in.texts("http.compat")) {
-    if (name != "docker2s2") problems.error("http.compat", "\"" + name + "\" is unknown; the only value is docker2s2");
+    if (name != "docker2s2") in.error("http.compat", "\"" + name + "\" is unknown; the only value is docker2s2");
   }
-  out.tls = read_tls(in, problems);
-  out.limits = read_limits(in, problems);
-  out.rate_limits = read_rate_limits(in, problems);
-  out.auth = read_auth(in, out, problems);
-  check_session_driver(in, problems);
-  out.policy = read_policy(in, problems);
+  out.tls = read_tls(in);
+  out.limits = read_limits(in);
+  out.rate_limits = read_rate_limits(in);
+  out.auth = read_auth(in, out);
+  check_session_driver(in);
+  out.policy = read_policy(in);
+  return out;
+}
+
+// Runs after the features have added their ways to log in.
+void check_access_control(const Section& in, const Http& out) {
   if (out.policy && !out.has_login() && !out.policy->only_anonymous()) {
-    problems.error(
-        "http.accessControl",
-        "names users, but there is no way to log in; set http.auth.htpasswd.path, or use anonymousPolicy alone");
+    in.error("http.accessControl",
+             "names users, but there is no way to log in; set http.auth.htpasswd.path, or use anonymousPolicy alone");
   }
   const bool mixed =
       out.auth.has_passwords() && out.policy && out.policy->admits_anonymous() && !out.policy->only_anonymous();
   if (mixed && out.external_url.empty()) {
-    problems.warn("http.externalUrl",
-                  "is missing; without it docker requires a login even for anonymously readable images; set it to the "
-                  "URL that clients use");
+    in.warn("http.externalUrl",
+            "is missing; without it docker requires a login even for anonymously readable images; set it to the "
+            "URL that clients use");
   }
-  return out;
 }
 
 ClusterDefaults cluster_defaults(const Config& config) {
@@ -128,64 +127,29 @@ ClusterDefaults cluster_defaults(const Config& config) {
           .bucket = config.storage.bucket.has_value()};
 }
 
-LogLevel read_level(const Reader& in, Problems& problems) {
+LogLevel read_level(const Section& in) {
   const std::string level = lower(in.text("log.level"));
   if (level == "debug" || level == "trace") return LogLevel::debug;
   if (level == "info" || level.empty()) return LogLevel::info;
   if (level == "warn" || level == "warning") return LogLevel::warn;
   if (level == "error" || level == "fatal" || level == "panic") return LogLevel::error;
-  problems.error("log.level", "must be debug, info, warn or error, not \"" + level + "\"");
+  in.error("log.level", "must be debug, info, warn or error, not \"" + level + "\"");
   return LogLevel::info;
 }
 
-Extensions read_search_and_ui(const Reader& in, Problems& problems) {
-  const auto enabled = [&](const std::string& section) { return in.has(section) && in.flag(section + ".enable"); };
-  const Extensions extensions{.search = enabled("extensions.search"), .ui = enabled("extensions.ui")};
-  if (extensions.ui && !extensions.search) {
-    problems.error("extensions.ui", R"(needs the search extension; add "search": {"enable": true} to "extensions")");
-  }
-  return extensions;
-}
-
-trust::Settings read_trust(const Reader& in, Problems& problems) {
-  if (!in.has("extensions.trust") || !in.flag("extensions.trust.enable")) return {};
-  const trust::Settings settings{.cosign = in.flag("extensions.trust.cosign"),
-                                 .notation = in.flag("extensions.trust.notation")};
-  if (!settings.enabled()) {
-    problems.warn("extensions.trust", R"(verifies nothing; add "cosign": true or "notation": true)");
-  }
-  return settings;
-}
-
-// The server could not tell such a path prefix from a page of the web UI (extensions/ui/pages.cc).
-void refuse_page_as_prefix(const std::string& external_url, Problems& problems) {
-  if (external_url.empty()) return;
-  const std::string url = external_url + "/";
-  const std::string path = url.substr(url.find('/', url.find("://") + 3));
-  for (const std::string page : {"/home", "/explore", "/image", "/compare", "/login", "/user", "/admin", "/about"}) {
-    if (!path.starts_with(page + "/")) continue;
-    problems.error("http.externalUrl", "must not have a path that starts with " + page +
-                                           ", which is a page of extensions.ui; choose another path");
-  }
-}
-
-void read_extensions(const Reader& in, Config& out, Problems& problems) {
-  out.extensions = read_search_and_ui(in, problems);
-  if (out.extensions.search) out.extensions.scan = read_scan(in, problems);
-  out.extensions.trust = read_trust(in, problems);
-  if (out.extensions.ui) refuse_page_as_prefix(out.http.external_url, problems);
-  if (in.has("extensions.metrics") && in.flag("extensions.metrics.enable")) {
+void read_metrics_and_scrub(const Section& in, Config& out) {
+  if (in.enabled("extensions.metrics")) {
     const std::string path = in.text("extensions.metrics.prometheus.path");
     const bool clean = path.starts_with('/') && std::filesystem::path(path).lexically_normal().string() == path;
     if (!clean || path == "/" || path == "/v2" || path.starts_with("/v2/") || path.ends_with('/')) {
-      problems.error("extensions.metrics.prometheus.path",
-                     "must be a plain path like /metrics, neither / nor below /v2, not \"" + path + "\"");
+      in.error("extensions.metrics.prometheus.path",
+               "must be a plain path like /metrics, neither / nor below /v2, not \"" + path + "\"");
     }
     out.metrics_path = path;
     const auto& policy = out.http.policy;
     if (policy && !policy->has_metrics_readers()) {
-      problems.warn("extensions.metrics",
-                    "no user may read the metrics; list the readers in http.accessControl.metrics.users");
+      in.warn("extensions.metrics",
+              "no user may read the metrics; list the readers in http.accessControl.metrics.users");
     }
   }
   if (!in.has("extensions.scrub")) return;
@@ -195,7 +159,7 @@ void read_extensions(const Reader& in, Config& out, Problems& problems) {
   } else if (interval == io::Duration::zero()) {
     out.scrub_interval = std::chrono::hours(24);  // As in zot, zero selects the key's default.
   } else if (interval < min_scrub_interval) {
-    problems.warn("extensions.scrub.interval", "is raised to " + format_duration(min_scrub_interval));
+    in.warn("extensions.scrub.interval", "is raised to " + format_duration(min_scrub_interval));
     out.scrub_interval = min_scrub_interval;
   } else {
     out.scrub_interval = interval;
@@ -203,13 +167,13 @@ void read_extensions(const Reader& in, Config& out, Problems& problems) {
 }
 
 // Returns storage.rootDirectory as an absolute path.
-std::string read_root(const Reader& in, Problems& problems) {
+std::string read_root(const Section& in) {
   std::string root = in.text("storage.rootDirectory");
   // A cache needs no particular directory. The name differs from that of a registry on the local disk.
   if (root.empty() && (in.has("storage.storageDriver") || in.text("role") == "cache")) {
     if (const auto state = default_state_directory()) root = *state + "-cache";
   }
-  if (root.empty()) problems.error("storage.rootDirectory", "is missing; set it to the data directory");
+  if (root.empty()) in.error("storage.rootDirectory", "is missing; set it to the data directory");
   return absolute_directory(root);
 }
 
@@ -228,7 +192,7 @@ Result<Config> parse(const std::string& file, std::string_view text, const Refer
   // Checking a value that was not expanded would only add misleading errors.
   if (!problems.errors.empty()) return make_error(ErrorCode::invalid, Subject::config, lines(file, problems.errors));
   const Value checked = check(tree, key_schema(), problems);
-  const Reader in(checked);
+  const Section in(checked, problems);
   Config out;
   out.file = file;
   for (const Reference& reference : references) {
@@ -238,26 +202,25 @@ Result<Config> parse(const std::string& file, std::string_view text, const Refer
     problems.warn("distSpecVersion",
                   "is \"" + in.text("distSpecVersion") + "\", but " + std::string(spec_version) + " is served");
   }
-  out.cache = read_cache_node(in, problems);
-  out.storage = read_storage(in, problems);
-  out.storage.root = read_root(in, problems);
-  out.http = read_http(in, problems);
-  out.cluster = read_cluster(in, cluster_defaults(out), problems);
+  out.cache_node = in.text("role") == "cache";
+  out.storage = read_storage(in);
+  out.storage.root = read_root(in);
+  out.http = read_http(in);
+  out.cluster = read_cluster(in, cluster_defaults(out));
   if (out.cluster.etcd && out.storage.dynamodb && in.has("storage.cacheDriver.logTablename")) {
     problems.error("storage.cacheDriver.logTablename", "conflicts with cluster.metadata.etcd; remove one of them");
   } else if (out.cluster.etcd && out.storage.dynamodb) {
     problems.warn("storage.cacheDriver", "is only read to import zot's data, because cluster.metadata.etcd is set");
   }
-  out.log_level = read_level(in, problems);
+  out.log_level = read_level(in);
   out.log_output = in.text("log.output");
   out.audit_output = in.text("log.audit");
-  read_extensions(in, out, problems);
-  out.policy = read_policy_settings(in, out.extensions, problems);
-  out.sync = read_sync(in, problems);
-  out.events = read_events(in, problems);
+  read_metrics_and_scrub(in, out);
+  for (const Feature* feature : features()) feature->read(in, out);
+  check_access_control(in, out.http);
   const Value given = without_defaults(checked, "");
   out.key_values = key_values_of(given);
-  if (problems.errors.empty()) warn_about_interactions({.config = out, .in = in, .given = given, .problems = problems});
+  if (problems.errors.empty()) warn_about_interactions({.config = out, .in = in, .given = {given, problems}});
   hide_referenced_values(references, problems);
   if (!problems.errors.empty()) return make_error(ErrorCode::invalid, Subject::config, lines(file, problems.errors));
   out.warnings = problems.warnings;
@@ -284,8 +247,12 @@ Result<Config> load(const std::string& file) {
 }
 
 Config built_in(const std::string& state) {
-  auto out = parse("", R"({"storage": {"rootDirectory": "/"}, "http": {"port": 5000},
-                           "extensions": {"metrics": {}, "search": {}, "ui": {}}})");
+  std::string extensions = R"("metrics": {})";
+  for (const std::string name : {"search", "ui"}) {
+    if (key_schema().children.at("extensions")->children.contains(name)) extensions += ", \"" + name + "\": {}";
+  }
+  auto out =
+      parse("", R"({"storage": {"rootDirectory": "/"}, "http": {"port": 5000}, "extensions": {)" + extensions + "}}");
   HANSA_ASSERT(out.has_value(), "the built-in configuration is invalid");
   out->storage.root = state;
   return *std::move(out);

@@ -4,24 +4,20 @@
 
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
 #include "base/io/time.h"
 #include "base/log.h"
 #include "base/result.h"
-#include "extensions/events/settings.h"
-#include "extensions/policy/settings.h"
-#include "extensions/scan/settings/settings.h"
-#include "extensions/trust/settings.h"
+#include "base/type_map.h"
 #include "host/config/auth.h"
-#include "host/config/cache_node.h"
 #include "host/config/cluster.h"
 #include "host/config/key_values.h"
 #include "host/config/limits.h"
 #include "host/config/references.h"
 #include "host/config/storage.h"
-#include "host/config/sync.h"
 #include "net/http/server/rate_limits.h"
 #include "net/http/server/server.h"
 #include "registry/auth/policy.h"
@@ -50,25 +46,15 @@ struct Http {
   bool has_login() const { return auth.has_methods() || client_certificates(); }
 };
 
-struct Extensions {
-  bool search = false;  // Also enables /v2/_zot/ext/mgmt.
-  bool ui = false;      // Also enables /v2/_zot/ext/userprefs. Implies `search`.
-  trust::Settings trust = {};
-  std::optional<scan::Settings> scan = std::nullopt;  // Implies `search`.
-  bool operator==(const Extensions&) const = default;
-};
-
 struct Config {
   std::string file;                           // Empty for the built-in configuration.
   std::vector<std::string> referenced_files;  // The paths in ${file:PATH}.
   Storage storage;
   Http http;
   Cluster cluster;
-  std::optional<CacheNode> cache;  // Set if this process is a cache node.
-  Sync sync;
-  events::Settings events;
-  Extensions extensions;
-  policy::Settings policy;  // Quotas, extensions.lint and extensions.policy.
+  bool cache_node = false;             // The process stores no registry, so most settings do not apply.
+  TypeMap extensions;                  // Their settings, apart from those in Auth::settings.
+  std::set<std::string> named_groups;  // The groups of http.accessControl that extensions use, in lower case.
   LogLevel log_level = LogLevel::info;
   std::string log_output;                                               // Path. Empty means standard output.
   std::string audit_output;                                             // Path. Empty disables the audit log.

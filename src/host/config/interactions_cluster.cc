@@ -1,4 +1,4 @@
-// The warnings about a node's own addresses and about the sections "cluster" and "cache".
+// The warnings about a node's own addresses and about the section "cluster".
 #include <algorithm>
 #include <cstdint>
 #include <string>
@@ -6,8 +6,7 @@
 #include <utility>
 #include <vector>
 
-#include "extensions/cache/join_url.h"
-#include "host/config/interactions.h"
+#include "host/config/feature.h"
 #include "net/cloud/url.h"
 
 namespace hansa::config {
@@ -20,32 +19,6 @@ bool is_loopback_host(std::string_view host) {
 
 bool is_wildcard_host(std::string_view host) {
   return host.empty() || host == "0.0.0.0" || host == "::" || host == "[::]";
-}
-
-// Checks a URL at which others reach the client listener. With another port than the listener's it may belong to a
-// proxy, which can add TLS and can forward to the loopback interface.
-void check_own_url(const ValidFile& file, const std::string& key, const std::string& text, bool names_this_node) {
-  const auto url = cloud::parse_url(text);
-  if (!url) return;
-  const Http& http = file.config.http;
-  const std::string authority = url->origin.substr(url->origin.find("//") + 2);
-  const std::uint16_t default_port = url->is_https() ? 443 : 80;
-  const HostPort address = parse_host_port(authority).value_or(HostPort{authority, default_port});
-  const bool direct = address.port == http.port;
-  if (http.tls && !url->is_https()) {
-    file.problems.warn(key,
-                       "starts with http://, but with http.tls this node speaks only HTTPS; change it to https://");
-  } else if (!http.tls && url->is_https() && direct && names_this_node) {
-    file.problems.warn(key,
-                       "starts with https://, but without http.tls this node speaks plain HTTP on that port; set "
-                       "http.tls, or change it to http://");
-  }
-  if (is_wildcard_host(address.host)) {
-    file.problems.warn(key, "names no machine; use the host name or the IP address that clients reach");
-  } else if (direct && names_this_node && is_loopback_host(http.address) && !is_loopback_host(address.host)) {
-    file.problems.warn(key, "cannot be reached from other machines while http.address is " + http.address +
-                                "; set http.address to 0.0.0.0");
-  }
 }
 
 void check_ports(const ValidFile& file) {
@@ -65,11 +38,11 @@ void check_ports(const ValidFile& file) {
   for (auto port = ports.begin(); port != ports.end(); ++port) {
     const auto first = std::ranges::find_if(ports, [&port](const auto& one) { return one.second == port->second; });
     if (first == port) continue;
-    file.problems.warn(port->first, "uses the same port as " + first->first + ", so one cannot be opened; change one");
+    file.in.warn(port->first, "uses the same port as " + first->first + ", so one cannot be opened; change one");
   }
   if (is_loopback_host(settings.listen) && !is_loopback_host(peer->host)) {
-    file.problems.warn("cluster.node.listen",
-                       "is a loopback address, so other machines cannot reach cluster.node.peer; remove it");
+    file.in.warn("cluster.node.listen",
+                 "is a loopback address, so other machines cannot reach cluster.node.peer; remove it");
   }
 }
 
@@ -125,44 +98,54 @@ void warn_about_external_etcd(const ClusterEtcd& etcd, const Section& section) {
   }
 }
 
-void warn_about_cache_node(const ValidFile& file) {
-  if (file.config.http.tls) return;
-  const Section section = file.section("cache");
-  section.warn_unused({"peerName"}, "without http.tls, because the cache nodes then use plain HTTP; remove it");
-  if (const auto join = cache::parse_join_url(file.config.cache->join); join && !join->servers.front().tls) {
-    section.warn_unused({"cacert"}, "without http.tls while cache.join names store nodes without TLS; remove it");
-  }
-}
-
 }  // namespace
 
 void warn_about_addresses(const ValidFile& file) {
   const Http& http = file.config.http;
-  for (const char* key : {"cluster.node.url", "cache.url"}) {
-    check_own_url(file, key, file.in.text(key), /*names_this_node=*/true);
-  }
+  check_own_url(file, "cluster.node.url", file.in.text("cluster.node.url"), /*names_this_node=*/true);
   check_own_url(file, "http.externalUrl", http.external_url, /*names_this_node=*/false);
-  if (http.auth.bearer.realm.ends_with("/zot/auth/token")) {
-    check_own_url(file, "http.auth.bearer.realm", http.auth.bearer.realm, /*names_this_node=*/false);
-  }
   check_ports(file);
   for (const char* own : {"/cluster", "/livez", "/readyz", "/startupz"}) {
     if (file.config.metrics_path != own) continue;
-    file.problems.warn("extensions.metrics.prometheus.path", "is a path that Hansa serves itself; choose another");
+    file.in.warn("extensions.metrics.prometheus.path", "is a path that Hansa serves itself; choose another");
   }
 }
 
 void warn_about_cluster(const ValidFile& file) {
-  const Section section = file.section("cluster");
-  if (file.config.cache) {
-    warn_about_cache_node(file);
-  } else if (file.config.storage.bucket) {
+  const Section section = file.given.object("cluster");
+  if (file.config.cache_node) return;
+  if (file.config.storage.bucket) {
     warn_about_bucket_nodes(file, section);
   } else {
     warn_about_disk_members(file, section);
   }
   if (const auto& etcd = file.config.cluster.etcd) {
     warn_about_external_etcd(*etcd, section.object("metadata").object("etcd"));
+  }
+}
+
+// With another port than the listener's, the URL may belong to a proxy,
+// which can add TLS and can forward to the loopback interface.
+void check_own_url(const ValidFile& file, const std::string& key, const std::string& text, bool names_this_node) {
+  const auto url = cloud::parse_url(text);
+  if (!url) return;
+  const Http& http = file.config.http;
+  const std::string authority = url->origin.substr(url->origin.find("//") + 2);
+  const std::uint16_t default_port = url->is_https() ? 443 : 80;
+  const HostPort address = parse_host_port(authority).value_or(HostPort{authority, default_port});
+  const bool direct = address.port == http.port;
+  if (http.tls && !url->is_https()) {
+    file.in.warn(key, "starts with http://, but with http.tls this node speaks only HTTPS; change it to https://");
+  } else if (!http.tls && url->is_https() && direct && names_this_node) {
+    file.in.warn(key,
+                 "starts with https://, but without http.tls this node speaks plain HTTP on that port; set "
+                 "http.tls, or change it to http://");
+  }
+  if (is_wildcard_host(address.host)) {
+    file.in.warn(key, "names no machine; use the host name or the IP address that clients reach");
+  } else if (direct && names_this_node && is_loopback_host(http.address) && !is_loopback_host(address.host)) {
+    file.in.warn(key, "cannot be reached from other machines while http.address is " + http.address +
+                          "; set http.address to 0.0.0.0");
   }
 }
 

@@ -1,5 +1,7 @@
 // The warnings about stores: their drivers, their retention policies, and what a sub-path does not inherit.
 #include <algorithm>
+
+#include <fmt/core.h>
 #include <cstddef>
 #include <string>
 #include <string_view>
@@ -7,7 +9,7 @@
 #include <vector>
 
 #include "base/oci/glob.h"
-#include "host/config/interactions.h"
+#include "host/config/feature.h"
 
 namespace hansa::config {
 namespace {
@@ -26,7 +28,7 @@ bool may_match_below(const oci::Glob& pattern, std::string_view first) {
 }
 
 std::string policy_key(const Section& store, std::size_t index) {
-  return store.path() + ".retention.policies[" + std::to_string(index) + "]";
+  return fmt::format("{}.retention.policies[{}]", store.path(), index);
 }
 
 // Returns true if `wide` certainly matches all repositories that `narrow` matches.
@@ -46,9 +48,10 @@ void warn_about_hidden_tag_rules(const maintenance::RetentionPolicy& policy, con
   const auto first =
       static_cast<std::size_t>(std::ranges::find_if(policy.keep_tags, takes_all_tags) - policy.keep_tags.begin());
   for (std::size_t i = first + 1; i < policy.keep_tags.size(); ++i) {
-    problems.warn(key + ".keepTags[" + std::to_string(i) + "]",
-                  "has no effect, because keepTags[" + std::to_string(first) +
-                      "] matches every tag and only the first match applies; reorder or merge them");
+    problems.warn(fmt::format("{}.keepTags[{}]", key, i),
+                  fmt::format("has no effect, because keepTags[{}] matches every tag and only the first match applies; "
+                              "reorder or merge them",
+                              first));
   }
 }
 
@@ -103,7 +106,7 @@ void warn_about_store(const StoreSettings& settings, const Section& store, Probl
 }
 
 void warn_about_cache_driver(const Storage& settings, const Section& storage) {
-  if (storage.find("cacheDriver") == nullptr && storage.flag("remoteCache") == true) {
+  if (storage.find("cacheDriver") == nullptr && storage.optional_text("remoteCache") == "true") {
     storage.warn_unused({"remoteCache"}, "without storage.cacheDriver; remove it");
   }
   const Section driver = storage.object("cacheDriver");
@@ -121,7 +124,7 @@ void warn_about_cache_driver(const Storage& settings, const Section& storage) {
 
 // `written` has the keys of the sub-path with their defaults, because an operator who wrote one has decided.
 void warn_about_inheritance(const ValidFile& file, const SubPath& path, const Section& written) {
-  const Section storage = file.section("storage");
+  const Section storage = file.given.object("storage");
   if (file.config.storage.gc && written.find("gc") == nullptr) {
     written.warn("gc", "is false by default and is not inherited from storage.gc, so nothing below " + path.route +
                            " is ever removed; set it to true or false");
@@ -148,18 +151,18 @@ void warn_about_routes_of_policies(const ValidFile& file, const SubPath& path, c
       if (!may_match_below(pattern, first)) continue;
       // A pattern for all repositories is no mistake if the sub-path has a retention section of its own.
       if (written.find("retention") != nullptr && may_match_below(pattern, unlikely_name)) continue;
-      file.problems.warn(policy_key(file.section("storage"), i) + ".repositories",
-                         "\"" + pattern.text() + "\" has no effect below " + path.route + ", because " +
-                             written.path() + " inherits nothing; put the policy into its retention, and set its gc");
+      file.in.warn(policy_key(file.given.object("storage"), i) + ".repositories",
+                   "\"" + pattern.text() + "\" has no effect below " + path.route + ", because " + written.path() +
+                       " inherits nothing; put the policy into its retention, and set its gc");
     }
   }
   const auto& own = path.retention.rules.policies;
   for (std::size_t i = 0; i < own.size(); ++i) {
     for (const oci::Glob& pattern : own[i].repositories) {
       if (may_match_below(pattern, first)) continue;
-      file.problems.warn(policy_key(written, i) + ".repositories",
-                         "\"" + pattern.text() + "\" matches no repository of " + written.path() +
-                             "; patterns match whole names, such as " + first + "/**");
+      file.in.warn(policy_key(written, i) + ".repositories",
+                   "\"" + pattern.text() + "\" matches no repository of " + written.path() +
+                       "; patterns match whole names, such as " + first + "/**");
     }
   }
 }
@@ -167,21 +170,21 @@ void warn_about_routes_of_policies(const ValidFile& file, const SubPath& path, c
 }  // namespace
 
 void warn_about_stores(const ValidFile& file) {
-  const Section storage = file.section("storage");
-  warn_about_store(file.config.storage, storage, file.problems);
+  const Section storage = file.given.object("storage");
+  warn_about_store(file.config.storage, storage, file.in.problems());
   warn_about_cache_driver(file.config.storage, storage);
-  const Section routes(file.in.find("storage.subPaths"), "storage.subPaths", file.problems);
+  const Section routes = file.in.object("storage.subPaths");
   for (const SubPath& path : file.config.storage.sub_paths) {
-    const Section store = storage.object("subPaths").object(path.route);
-    warn_about_store(path, store, file.problems);
+    const Section store = storage.object("subPaths").entry(path.route);
+    warn_about_store(path, store, file.in.problems());
     store.warn_unused({"remoteCache"}, "because all stores share the metadata of storage; remove it");
     if (path.bucket) {
       store.warn_unused({"rootDirectory"}, "with a bucket; storage.rootDirectory holds all caches, so remove it");
       store.object("storageDriver")
           .warn_unused({"chunksize"}, "because all stores use storage.storageDriver.chunksize; remove it");
     }
-    warn_about_inheritance(file, path, routes.object(path.route));
-    warn_about_routes_of_policies(file, path, routes.object(path.route));
+    warn_about_inheritance(file, path, routes.entry(path.route));
+    warn_about_routes_of_policies(file, path, routes.entry(path.route));
   }
 }
 

@@ -1,10 +1,9 @@
-#include "host/config/key_rows.h"
+#include "host/config/key_table.h"
 
 namespace hansa::config::rows {
 
 // clang-format off: one row per key
-const std::array<Key, 52> cluster_rows =
-  {{
+constexpr Key cluster_keys[] = {
     {"cluster", object, built, "", "Settings for running several nodes as one registry"},
     {"cluster.node", object, built, "", "Addresses, zone and weight of this member"},
     {"cluster.node.url", text, built, "",
@@ -83,7 +82,9 @@ const std::array<Key, 52> cluster_rows =
     {"cluster.tls.cert", text, built, "", "Certificate file of this member (PEM)"},
     {"cluster.tls.key", text, built, "", "Private key file of this member (PEM)"},
     {"cluster.tls.cacert", text, built, "", "CA file for verifying the members' certificates (PEM)"},
-}};
+};
 // clang-format on
+
+constinit const std::span<const Key> cluster_rows = cluster_keys;
 
 }  // namespace hansa::config::rows

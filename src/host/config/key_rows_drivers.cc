@@ -1,10 +1,9 @@
-#include "host/config/key_rows.h"
+#include "host/config/key_table.h"
 
 namespace hansa::config::rows {
 
 // clang-format off: one row per key
-const std::array<Key, 87> driver_rows =
-  {{
+constexpr Key driver_keys[] = {
     {"storage.storageDriver", object, built, "", "Bucket that stores the content and, by default, the metadata"},
     {"storage.storageDriver.name", text, built, "", "s3, gcs or azure"},
     {"storage.storageDriver.rootdirectory", text, built, "",
@@ -116,7 +115,9 @@ const std::array<Key, 87> driver_rows =
     {"storage.cacheDriver.disable_identity", text, accepted, "", "No effect; tunes zot's client", "redis"},
     {"storage.cacheDriver.identity_suffix", text, accepted, "", "No effect; tunes zot's client", "redis"},
     {"storage.cacheDriver.unstable_resp3", text, accepted, "", "No effect; tunes zot's client", "redis"},
-}};
+};
 // clang-format on
+
+constinit const std::span<const Key> driver_rows = driver_keys;
 
 }  // namespace hansa::config::rows

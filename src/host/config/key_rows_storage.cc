@@ -1,10 +1,9 @@
-#include "host/config/key_rows.h"
+#include "host/config/key_table.h"
 
 namespace hansa::config::rows {
 
 // clang-format off: one row per key
-const std::array<Key, 49> storage_rows =
-  {{
+constexpr Key storage_keys[] = {
     {"distSpecVersion", text, accepted, "1.1.1", "No effect; the version of the OCI distribution specification"},
     {"goVersion", text, accepted, "", "No effect; build information that zot writes"},
     {"commit", text, accepted, "", "No effect; build information that zot writes"},
@@ -26,9 +25,6 @@ const std::array<Key, 49> storage_rows =
     {"storage.remoteCache", boolean, built, "", "Use cacheDriver; default: true with storageDriver and dedupe"},
     {"storage.redirectBlobURL", boolean, built, "false",
      "Redirect downloads of large blobs to the bucket; only the client then verifies them"},
-    {"storage.maxRepos", integer, reloaded, "0", "Maximum number of repositories with manifests; 0 means no limit"},
-    {"storage.maxRepoBytes", integer, reloaded, "0",
-     "Maximum bytes of the tagged images of one repository; 0 means no limit"},
     {"storage.fastRestart", boolean, accepted, "true", "No effect, because startup never scans the content"},
     {"storage.verifyEvery", duration, built, "24h",
      "Age at which a blob's verification expires, so that the blob is hashed again"},
@@ -73,7 +69,9 @@ const std::array<Key, 49> storage_rows =
     {"scheduler", object, accepted, "", "No effect; settings of zot's scheduler"},
     {"scheduler.numWorkers", integer, accepted, "0",
      "No effect, because the number of threads depends on the number of cores"},
-}};
+};
 // clang-format on
+
+constinit const std::span<const Key> storage_rows = storage_keys;
 
 }  // namespace hansa::config::rows

@@ -1,9 +1,10 @@
 #include "host/config/key_table.h"
 
 #include <nlohmann/json.hpp>
+#include <ranges>
 #include <vector>
 
-#include "host/config/key_rows.h"
+#include "host/config/feature.h"
 #include "host/config/units.h"
 #include "host/config/value.h"
 
@@ -12,6 +13,8 @@ namespace {
 
 constexpr std::string_view store_prefix = "storage.";
 constexpr std::string_view sub_stores = "storage.subPaths";
+
+constinit std::vector<const Feature*> installed_features;
 
 bool is_store_key(std::string_view path) {
   const bool of_node = path == "storage.cacheSize" || path == "storage.verifyEvery";
@@ -96,18 +99,19 @@ Schema make_schema() {
 
 }  // namespace
 
+void install(std::vector<const Feature*> features) {
+  installed_features = std::move(features);
+}
+
+std::span<const Feature* const> features() {
+  return installed_features;
+}
+
 std::vector<const Key*> key_table() {
+  std::vector tables = {rows::storage_rows, rows::driver_rows, rows::cluster_rows, rows::http_rows};
+  for (const Feature* feature : features()) tables.push_back(feature->keys);
   std::vector<const Key*> keys;
-  for (const Key& key : rows::storage_rows) keys.push_back(&key);
-  for (const Key& key : rows::driver_rows) keys.push_back(&key);
-  for (const Key& key : rows::cluster_rows) keys.push_back(&key);
-  for (const Key& key : rows::cache_rows) keys.push_back(&key);
-  for (const Key& key : rows::http_rows) keys.push_back(&key);
-  for (const Key& key : rows::openid_rows) keys.push_back(&key);
-  for (const Key& key : rows::extension_rows) keys.push_back(&key);
-  for (const Key& key : rows::policy_rows) keys.push_back(&key);
-  for (const Key& key : rows::scan_rows) keys.push_back(&key);
-  for (const Key& key : rows::sync_rows) keys.push_back(&key);
+  for (const Key& key : tables | std::views::join) keys.push_back(&key);
   return keys;
 }
 

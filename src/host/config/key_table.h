@@ -7,6 +7,7 @@
 
 #include <map>
 #include <memory>
+#include <span>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -43,6 +44,17 @@ struct Key {
   std::string_view drivers = {};  // The drivers that have this key, such as "s3, gcs". Empty means all.
 };
 
+// Rows have their own namespace, so that these short names stay out of other code.
+namespace rows {
+using enum Type;
+using enum State;
+extern const std::span<const Key> storage_rows;  // Includes the top-level, log and scheduler keys.
+extern const std::span<const Key> driver_rows;   // storageDriver and cacheDriver.
+extern const std::span<const Key> cluster_rows;
+extern const std::span<const Key> http_rows;  // Includes the metrics and the scrub.
+}  // namespace rows
+
+// Returns the keys of the core and of the installed features (feature.h).
 std::vector<const Key*> key_table();
 
 // The key table as a tree.

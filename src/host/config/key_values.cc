@@ -1,5 +1,7 @@
 #include "host/config/key_values.h"
 
+#include <fmt/core.h>
+
 #include <algorithm>
 #include <iterator>
 #include <optional>
@@ -95,7 +97,7 @@ void collect_value(const Value& value, const Schema& schema, const std::string& 
       break;
     case Type::objects:
       for (std::size_t i = 0; i < value.items.size(); ++i) {
-        collect_section(value.items[i], schema, path + "[" + std::to_string(i) + "]");
+        collect_section(value.items[i], schema, fmt::format("{}[{}]", path, i));
       }
       break;
     default: values[path] = hex_encode(as_bytes(crypto::sha256(canonical_text(value))));

@@ -1,5 +1,7 @@
 #include "host/config/limits.h"
 
+#include <fmt/core.h>
+
 #include <algorithm>
 #include <array>
 #include <string>
@@ -14,40 +16,37 @@ constexpr std::int64_t max_connections = 1'000'000;
 constexpr std::int64_t max_uploads = 100'000;
 constexpr std::int64_t max_bytes = std::int64_t{1} << 60;
 
-std::size_t read_number(const Reader& in, const char* key, std::int64_t least, std::int64_t most, Problems& problems) {
+std::size_t read_number(const Section& in, const char* key, std::int64_t least, std::int64_t most) {
   const std::int64_t number = in.integer(key);
   if (number >= least && number <= most) return static_cast<std::size_t>(number);
-  problems.error(
-      key, "must be " + std::to_string(least) + " to " + std::to_string(most) + ", not " + std::to_string(number));
+  in.error(key, fmt::format("must be {} to {}, not {}", least, most, number));
   return static_cast<std::size_t>(least);
 }
 
-std::size_t read_per_client(const Reader& in, const char* key, std::size_t total, std::int64_t most,
-                            Problems& problems) {
-  if (in.has(key)) return read_number(in, key, 0, most, problems);
+std::size_t read_per_client(const Section& in, const char* key, std::size_t total, std::int64_t most) {
+  if (in.has(key)) return read_number(in, key, 0, most);
   return total == 0 ? 0 : default_client_quota(total);
 }
 
 }  // namespace
 
-Limits read_limits(const Reader& in, Problems& problems) {
+Limits read_limits(const Section& in) {
   Limits out;
-  out.connections = read_number(in, "http.limits.connections", 1, max_connections, problems);
+  out.connections = read_number(in, "http.limits.connections", 1, max_connections);
   out.connections_per_client =
-      read_per_client(in, "http.limits.connectionsPerClient", out.connections, max_connections, problems);
-  out.uploads = read_number(in, "http.limits.uploads", 1, max_uploads, problems);
-  out.uploads_per_client = read_per_client(in, "http.limits.uploadsPerClient", out.uploads, max_uploads, problems);
-  out.upload_bytes = read_number(in, "http.limits.uploadBytes", 0, max_bytes, problems);
-  out.upload_bytes_per_client =
-      read_per_client(in, "http.limits.uploadBytesPerClient", out.upload_bytes, max_bytes, problems);
+      read_per_client(in, "http.limits.connectionsPerClient", out.connections, max_connections);
+  out.uploads = read_number(in, "http.limits.uploads", 1, max_uploads);
+  out.uploads_per_client = read_per_client(in, "http.limits.uploadsPerClient", out.uploads, max_uploads);
+  out.upload_bytes = read_number(in, "http.limits.uploadBytes", 0, max_bytes);
+  out.upload_bytes_per_client = read_per_client(in, "http.limits.uploadBytesPerClient", out.upload_bytes, max_bytes);
   return out;
 }
 
-http::RateLimits read_rate_limits(const Reader& in, Problems& problems) {
+http::RateLimits read_rate_limits(const Section& in) {
   constexpr std::array<std::string_view, 7> methods = {"GET", "HEAD", "POST", "PUT", "PATCH", "DELETE", "OPTIONS"};
   http::RateLimits out;
   if (in.has("http.ratelimit.rate")) {
-    out.rate = static_cast<std::uint32_t>(read_number(in, "http.ratelimit.rate", 1, http::max_request_rate, problems));
+    out.rate = static_cast<std::uint32_t>(read_number(in, "http.ratelimit.rate", 1, http::max_request_rate));
   }
   const Value* list = in.find("http.ratelimit.methods");
   if (list == nullptr) return out;
@@ -57,11 +56,11 @@ http::RateLimits read_rate_limits(const Reader& in, Problems& problems) {
     const auto method = std::ranges::find(methods, lower(name != nullptr ? name->text : ""), lower);
     const std::int64_t rate = text != nullptr ? parse_integer(text->text).value_or(0) : 0;
     if (method == methods.end()) {
-      problems.error("http.ratelimit.methods.method", "must be GET, HEAD, POST, PUT, PATCH, DELETE or OPTIONS");
+      in.error("http.ratelimit.methods.method", "must be GET, HEAD, POST, PUT, PATCH, DELETE or OPTIONS");
     } else if (rate < 1 || rate > http::max_request_rate) {
-      problems.error("http.ratelimit.methods.rate", "must be 1 to " + std::to_string(http::max_request_rate));
+      in.error("http.ratelimit.methods.rate", fmt::format("must be 1 to {}", http::max_request_rate));
     } else if (!out.methods.emplace(*method, static_cast<std::uint32_t>(rate)).second) {
-      problems.error("http.ratelimit.methods", "names " + std::string(*method) + " twice; remove one entry");
+      in.error("http.ratelimit.methods", "names " + std::string(*method) + " twice; remove one entry");
     }
   }
   return out;

@@ -6,7 +6,7 @@
 
 #include "base/per_client_quota.h"
 #include "host/config/check.h"
-#include "host/config/reader.h"
+#include "host/config/section.h"
 #include "net/http/server/rate_limits.h"
 #include "net/http/server/server.h"
 #include "registry/registry.h"
@@ -24,9 +24,9 @@ struct Limits {
 };
 
 // Reads the section. A per-client limit defaults to three quarters of the total limit.
-Limits read_limits(const Reader& in, Problems& problems);
+Limits read_limits(const Section& in);
 
 // Reads http.ratelimit.
-http::RateLimits read_rate_limits(const Reader& in, Problems& problems);
+http::RateLimits read_rate_limits(const Section& in);
 
 }  // namespace hansa::config

@@ -1,4 +1,6 @@
 #include <yaml-cpp/eventhandler.h>
+
+#include <fmt/core.h>
 #include <yaml-cpp/yaml.h>
 
 #include <sstream>
@@ -11,7 +13,7 @@ namespace {
 Error yaml_error(const YAML::Mark& mark, const std::string& reason) {
   std::string place;
   if (!mark.is_null()) {
-    place = "line " + std::to_string(mark.line + 1) + ", column " + std::to_string(mark.column + 1) + ": ";
+    place = fmt::format("line {}, column {}: ", mark.line + 1, mark.column + 1);
   }
   return make_error(ErrorCode::invalid, Subject::config, "not valid YAML: " + place + reason);
 }

@@ -1,5 +1,7 @@
 #include "host/config/references.h"
 
+#include <fmt/core.h>
+
 #include <algorithm>
 #include <cstdlib>
 #include <filesystem>
@@ -47,7 +49,7 @@ Result<Reference> resolve_reference(std::string_view text, const ReferenceSource
   std::optional<std::string> value = source ? source(name) : std::nullopt;
   if (!value) return refuse(is_file ? "cannot be read; check that it exists and is readable" : "is not set; set it");
   if (value->size() > max_referenced_bytes) {
-    return refuse("has more than " + std::to_string(max_referenced_bytes) + " bytes");
+    return refuse(fmt::format("has more than {} bytes", max_referenced_bytes));
   }
   if (is_file) value->erase(value->find_last_not_of("\r\n") + 1);
   // An empty value selects the key's default, which could turn a protection off.
@@ -62,7 +64,7 @@ class ReferenceExpander {
 
   void visit(Value& value, const std::string& path) {
     for (auto& [name, field] : value.fields) visit(field, path.empty() ? name : path + "." + name);
-    for (std::size_t i = 0; i < value.items.size(); ++i) visit(value.items[i], path + "[" + std::to_string(i) + "]");
+    for (std::size_t i = 0; i < value.items.size(); ++i) visit(value.items[i], fmt::format("{}[{}]", path, i));
     if (value.kind != Value::Kind::text) return;
     if (auto expanded = expand(value.text)) {
       value.text = *std::move(expanded);
@@ -88,7 +90,7 @@ class ReferenceExpander {
         return make_error(ErrorCode::invalid, "a reference lacks its \"}\"; write ${env:NAME} or ${file:PATH}");
       }
       if (references_.size() == max_references) {
-        return make_error(ErrorCode::too_many, "there are more than " + std::to_string(max_references) + " references");
+        return make_error(ErrorCode::too_many, fmt::format("there are more than {} references", max_references));
       }
       HANSA_TRY(Reference reference, resolve_reference(rest.substr(0, closing + 1), sources_));
       out += reference.value;

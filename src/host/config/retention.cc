@@ -1,5 +1,7 @@
 #include "host/config/retention.h"
 
+#include <fmt/core.h>
+
 #include <limits>
 
 #include "host/config/key_values.h"
@@ -21,7 +23,7 @@ class RetentionReader {
     if (const Value* list = value.find("keepTags")) {
       limit(list->items.size(), max_keep_tags, at + ".keepTags");
       for (std::size_t i = 0; i < list->items.size(); ++i) {
-        out.keep_tags.push_back(rules(list->items[i], at + ".keepTags[" + std::to_string(i) + "]"));
+        out.keep_tags.push_back(rules(list->items[i], fmt::format("{}.keepTags[{}]", at, i)));
       }
     }
     if (const Value* untagged = value.find("keepUntagged")) {
@@ -32,7 +34,7 @@ class RetentionReader {
   }
 
   void limit(std::size_t count, std::size_t most, const std::string& at) {
-    if (count > most) problems_.error(at, "has " + std::to_string(count) + " entries; at most " + std::to_string(most));
+    if (count > most) problems_.error(at, fmt::format("has {} entries; at most {}", count, most));
   }
 
  private:
@@ -94,22 +96,21 @@ class RetentionReader {
 
 }  // namespace
 
-RetentionSection read_retention(const Reader& in, io::Duration gc_delay, Problems& problems) {
+RetentionSection read_retention(const Section& in, io::Duration gc_delay) {
   RetentionSection out;
   out.delay = gc_delay;
   const Value* tree = in.find("storage.retention");
   if (tree == nullptr) return out;
   out.canonical = canonical_text(without_defaults(*tree, "storage.retention"));
   if (in.has("storage.retention.delay")) out.delay = in.duration("storage.retention.delay");
-  if (out.delay < io::Duration::zero()) problems.error("storage.retention.delay", "must not be negative");
+  if (out.delay < io::Duration::zero()) in.error("storage.retention.delay", "must not be negative");
   out.rules.dry_run = in.flag("storage.retention.dryRun");
   const Value* policies = in.find("storage.retention.policies");
   if (policies == nullptr) return out;
-  RetentionReader reader(problems);
+  RetentionReader reader(in.problems());
   reader.limit(policies->items.size(), max_policies, "storage.retention.policies");
   for (std::size_t i = 0; i < policies->items.size(); ++i) {
-    out.rules.policies.push_back(
-        reader.policy(policies->items[i], "storage.retention.policies[" + std::to_string(i) + "]"));
+    out.rules.policies.push_back(reader.policy(policies->items[i], fmt::format("storage.retention.policies[{}]", i)));
   }
   return out;
 }

@@ -4,7 +4,7 @@
 #include <string>
 
 #include "base/io/time.h"
-#include "host/config/reader.h"
+#include "host/config/section.h"
 #include "registry/maintenance/retention/retention.h"
 
 namespace hansa::config {
@@ -21,6 +21,6 @@ struct RetentionSection {
 };
 
 // Reads the section and reports errors in `problems`. `gc_delay` is the default for `delay`.
-RetentionSection read_retention(const Reader& in, io::Duration gc_delay, Problems& problems);
+RetentionSection read_retention(const Section& in, io::Duration gc_delay);
 
 }  // namespace hansa::config

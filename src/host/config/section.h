@@ -1,94 +1,89 @@
-// Section reads one object of a validated tree. It serves the elements of lists and maps, which Reader cannot name.
+// Section is the one reader of a configuration. It gives typed access to one object of a validated tree, takes the
+// defaults from the key table, and reports problems under the full path of the key.
+//
+// A `key` argument is relative to the section and may have several levels, as in "tls.cert". Not thread-safe.
 #pragma once
 
-#include <chrono>
-#include <cstddef>
 #include <cstdint>
 #include <initializer_list>
 #include <optional>
 #include <string>
 #include <string_view>
-#include <utility>
 #include <vector>
 
 #include "base/io/time.h"
 #include "host/config/check.h"
+#include "host/config/key_table.h"
 #include "host/config/units.h"
 #include "host/config/value.h"
 
 namespace hansa::config {
 
 inline constexpr std::int64_t max_section_count = 100'000;  // For retries and concurrent requests.
-inline constexpr io::Duration max_section_duration =
-    std::chrono::hours(24 * 3650);  // Keeps deadlines from overflowing.
+// Keeps deadlines from overflowing.
+inline constexpr io::Duration max_section_duration = std::chrono::hours(24 * 3650);
 
-// The getters return nullopt or an empty value for an absent key, and report invalid values.
 class Section {
  public:
-  Section(const Value* value, std::string path, Problems& problems)
-      : value_(value), path_(std::move(path)), problems_(problems) {}
+  // Reads a whole tree from check(). Both arguments must outlive this section and those below it.
+  Section(const Value& tree, Problems& problems) : Section(&tree, &key_schema(), "", problems) {}
 
   const std::string& path() const { return path_; }
-  const Value* find(std::string_view key) const { return value_ == nullptr ? nullptr : value_->find(key); }
+  std::string path_of(std::string_view key) const { return (path_.empty() ? "" : path_ + ".") + std::string(key); }
+  Problems& problems() const { return problems_; }
   void error(std::string_view key, std::string_view what) const { problems_.error(path_of(key), what); }
   void warn(std::string_view key, std::string_view what) const { problems_.warn(path_of(key), what); }
   // Warns about each of `keys` that is present. `reason` continues "has no effect" and ends with a remedy.
-  void warn_unused(std::initializer_list<std::string_view> keys, const std::string& reason) const {
-    for (const std::string_view key : keys) {
-      if (find(key) != nullptr) warn(key, "has no effect " + reason);
-    }
-  }
-  Section object(std::string_view key) const { return {find(key), path_of(key), problems_}; }
+  void warn_unused(std::initializer_list<std::string_view> keys, const std::string& reason) const;
 
-  std::vector<Section> objects(std::string_view key) const {
-    std::vector<Section> out;
-    const Value* list = find(key);
-    for (std::size_t i = 0; list != nullptr && i < list->items.size(); ++i) {
-      out.emplace_back(&list->items[i], path_of(key) + "[" + std::to_string(i) + "]", problems_);
-    }
-    return out;
-  }
+  const Value* find(std::string_view key) const;  // Returns null if the key is absent. "" is the section itself.
+  bool has(std::string_view key) const { return find(key) != nullptr; }
+  // Returns true if the section `key` is present and its key "enable" is true.
+  bool enabled(const std::string& key) const { return has(key) && flag(key + ".enable"); }
 
-  std::optional<std::string> optional_text(std::string_view key) const {
-    const Value* found = find(key);
-    return found == nullptr ? std::nullopt : std::optional(found->text);
-  }
-  std::string text(std::string_view key) const { return optional_text(key).value_or(""); }
+  // These work on absent sections too, whose keys all have their defaults.
+  Section object(std::string_view key) const { return {find(key), schema_of(key), path_of(key), problems_}; }
+  Section entry(std::string_view name) const;  // Of a map. The name may contain dots.
+  std::vector<Section> objects(std::string_view key) const;
 
-  std::vector<std::string> texts(std::string_view key) const {
-    std::vector<std::string> out;
-    if (const Value* list = find(key)) {
-      for (const Value& item : list->items) out.push_back(item.text);
-    }
-    return out;
-  }
+  // These two ignore the default.
+  std::optional<std::string> optional_text(std::string_view key) const;
+  std::vector<std::string> texts(std::string_view key) const;
 
-  std::optional<bool> flag(std::string_view key) const { return optional_text(key).and_then(parse_bool); }
+  // The remaining getters return the default for an absent key.
+  std::string text(std::string_view key) const { return optional_text(key).value_or(default_of(key)); }
+  // As in zot, an empty value selects the default too.
+  std::string text_or_default(std::string_view key) const { return text(key).empty() ? default_of(key) : text(key); }
+  bool flag(std::string_view key) const { return parse_bool(text(key)).value_or(false); }
+  std::int64_t integer(std::string_view key) const { return parse_integer(text(key)).value_or(0); }
+  io::Duration duration(std::string_view key) const { return parse_duration(text(key)).value_or(io::Duration()); }
 
-  std::optional<std::int64_t> count(std::string_view key, std::int64_t least) const {
-    const auto number = optional_text(key).and_then(parse_integer);
-    if (!number || (*number >= least && *number <= max_section_count)) return number;
-    error(key, "must be from " + std::to_string(least) + " to " + std::to_string(max_section_count));
-    return std::nullopt;
-  }
+  // These report a value that is out of range, and then return `least`.
+  std::int64_t count(std::string_view key, std::int64_t least) const;
+  io::Duration interval(std::string_view key, io::Duration least = {}) const;
+  io::Duration timeout(std::string_view key) const;  // Like interval(), but as in zot, zero selects the default.
 
-  std::optional<io::Duration> duration(std::string_view key) const {
-    const auto value = optional_text(key).and_then(parse_duration);
-    if (!value || (*value >= io::Duration::zero() && *value <= max_section_duration)) return value;
-    error(key, "must be from 0 to " + format_duration(max_section_duration));
-    return std::nullopt;
-  }
-
-  // As in zot, zero selects the default.
-  io::Duration timeout(std::string_view key, io::Duration fallback) const {
-    const io::Duration value = duration(key).value_or(fallback);
-    return value == io::Duration::zero() ? fallback : value;
-  }
+  // Returns the text of a key, and reports an error that ends with `remedy` if it is empty.
+  std::string required(std::string_view key, std::string_view remedy) const;
+  // Returns the text of a key, which must be one of `choices` in any case, as it is spelled in `choices`.
+  std::string one_of(std::string_view key, std::initializer_list<std::string_view> choices) const;
+  // Returns a name that becomes part of a URL. It may contain letters, digits and "-._".
+  std::string plain_name(std::string_view key) const;
+  // Returns [http[s]://]host[:port][/path] without a final slash. An error does not quote the text.
+  std::string endpoint(std::string_view key) const;
+  // Returns the key allowedHosts in the form of cloud::host_and_port(). See net/cloud/guarded_client.h.
+  std::vector<std::string> allowed_hosts() const;
+  // Reports each key of the section that belongs to another driver than `driver`.
+  void check_keys_of(std::string_view driver) const;
 
  private:
-  std::string path_of(std::string_view key) const { return path_ + "." + std::string(key); }
+  Section(const Value* value, const Schema* schema, std::string path, Problems& problems)
+      : value_(value), schema_(schema), path_(std::move(path)), problems_(problems) {}
+  const Schema* schema_of(std::string_view key) const;
+  std::string default_of(std::string_view key) const;
 
-  const Value* value_;
+  const Value* value_;    // Null if the section is absent.
+  const Schema* schema_;  // Null if no installed feature has the section.
   std::string path_;
   Problems& problems_;
 };

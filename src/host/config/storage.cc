@@ -1,5 +1,7 @@
 #include "host/config/storage.h"
 
+#include <fmt/core.h>
+
 #include <algorithm>
 #include <filesystem>
 #include <string>
@@ -16,43 +18,41 @@ namespace {
 
 constexpr std::uint64_t min_cache_size = 16 * MiB;
 
-std::optional<maintenance::TimeWindow> read_gc_window(const Reader& in, Problems& problems) {
+std::optional<maintenance::TimeWindow> read_gc_window(const Section& in) {
   constexpr std::string_view key = "storage.gcTimeWindow";
   const std::string text = in.text(key);
   if (text.empty()) return std::nullopt;
   const auto window = maintenance::parse_time_window(text);
-  if (!window) problems.error(key, "must be two different times in UTC like \"22:00-06:00\", not \"" + text + "\"");
+  if (!window) in.error(key, "must be two different times in UTC like \"22:00-06:00\", not \"" + text + "\"");
   return window;
 }
 
-void warn_without_gc(const Reader& in, const std::string& section, Problems& problems) {
+void warn_without_gc(const Section& in, const std::string& section) {
   const std::string what = "has no effect while " + section + ".gc is false; set that to true, or remove this key";
   for (const char* key : {"storage.gcDelay", "storage.gcInterval"}) {
-    if (in.has(key) && in.duration(key) != io::Duration::zero()) problems.warn(key, what);
+    if (in.has(key) && in.duration(key) != io::Duration::zero()) in.warn(key, what);
   }
-  if (!in.text("storage.gcTimeWindow").empty()) problems.warn("storage.gcTimeWindow", what);
-  if (in.has("storage.retention")) problems.warn("storage.retention", what);
+  if (!in.text("storage.gcTimeWindow").empty()) in.warn("storage.gcTimeWindow", what);
+  if (in.has("storage.retention")) in.warn("storage.retention", what);
 }
 
-void read_collection(const Reader& in, StoreSettings& out, Problems& problems) {
+void read_collection(const Section& in, StoreSettings& out) {
   out.gc_delay = in.duration("storage.gcDelay");
   out.gc_interval = in.duration("storage.gcInterval");
-  out.gc_window = read_gc_window(in, problems);
+  out.gc_window = read_gc_window(in);
   for (const char* key : {"storage.gcDelay", "storage.gcInterval"}) {
-    if (in.duration(key) < io::Duration::zero()) problems.error(key, "must not be negative");
+    if (in.duration(key) < io::Duration::zero()) in.error(key, "must not be negative");
   }
   if (out.gc && out.gc_interval == io::Duration::zero()) {
-    problems.error("storage.gcInterval",
-                   "0 (collect once) is not supported; use a duration, or set storage.gc to false");
+    in.error("storage.gcInterval", "0 (collect once) is not supported; use a duration, or set storage.gc to false");
   }
-  out.retention = read_retention(in, out.gc_delay, problems);
+  out.retention = read_retention(in, out.gc_delay);
   const std::pair<const char*, io::Duration> graces[] = {{"storage.gcDelay", out.gc_delay},
                                                          {"storage.retention.delay", out.retention.delay}};
   for (const auto& [key, grace] : graces) {
     if (out.gc && in.has(key) && grace >= io::Duration::zero() && grace < maintenance::smallest_grace) {
-      problems.warn(key,
-                    "is raised to " + format_duration(maintenance::smallest_grace) +
-                        "; with so short a delay, parts of an image can be collected while its push is still running");
+      in.warn(key, "is raised to " + format_duration(maintenance::smallest_grace) +
+                       "; with so short a delay, parts of an image can be collected while its push is still running");
     }
   }
   // Without this, the node would take a delay of zero to mean gcDelay.
@@ -60,20 +60,19 @@ void read_collection(const Reader& in, StoreSettings& out, Problems& problems) {
 }
 
 // Reads the store whose keys `in` has under "storage". `section` is their place in the file.
-void read_store(const Reader& in, const std::string& section, StoreSettings& out, Problems& problems) {
+void read_store(const Section& in, const std::string& section, StoreSettings& out) {
   out.gc = in.flag(in.has("storage.gc") || section == "storage" ? "storage.gc" : "storage.subPaths.*.gc");
-  read_collection(in, out, problems);
-  if (!out.gc) warn_without_gc(in, section, problems);
-  out.bucket = read_storage_driver(in, problems);
+  read_collection(in, out);
+  if (!out.gc) warn_without_gc(in, section);
+  out.bucket = read_storage_driver(in);
   if (out.bucket) out.bucket->section = section + ".storageDriver";
   out.hydrate_blobs = in.flag("storage.hydrateBlobOnRead");
   out.redirect_blob_url = in.flag("storage.redirectBlobURL");
   if (out.redirect_blob_url && !in.has("storage.storageDriver")) {
-    problems.error("storage.redirectBlobURL", "needs a bucket; set " + section + ".storageDriver, or remove it");
+    in.error("storage.redirectBlobURL", "needs a bucket; set " + section + ".storageDriver, or remove it");
   }
   if (!out.redirect_blob_url && !in.text("storage.storageDriver.redirectendpoint").empty()) {
-    problems.warn("storage.storageDriver.redirectendpoint",
-                  "has no effect while " + section + ".redirectBlobURL is false");
+    in.warn("storage.storageDriver.redirectendpoint", "has no effect while " + section + ".redirectBlobURL is false");
   }
 }
 
@@ -91,11 +90,11 @@ SubPath read_sub_path(const std::string& route, const Value& value, const std::s
   }
   // The keys of a sub-path have the types and defaults of those under "storage", so the same code reads them.
   const Value tree{.kind = Value::Kind::map, .text = {}, .items = {}, .fields = {{"storage", value}}};
-  const Reader in(tree);
   Problems own;
+  const Section in(tree, own);
   SubPath out;
   out.route = route;
-  read_store(in, section, out, own);
+  read_store(in, section, out);
   if (in.has("storage.cacheDriver")) {
     own.warn("storage.cacheDriver", "has no effect, because all stores share the metadata of the default store");
   }
@@ -125,7 +124,7 @@ void check_stores_are_separate(const Storage& storage, Problems& problems) {
   }
 }
 
-void read_sub_paths(const Reader& in, Storage& out, Problems& problems) {
+void read_sub_paths(const Section& in, Storage& out) {
   constexpr std::string_view key = "storage.subPaths";
   const Value* routes = in.find(key);
   if (routes == nullptr || routes->fields.empty()) return;
@@ -133,30 +132,30 @@ void read_sub_paths(const Reader& in, Storage& out, Problems& problems) {
     return (route.value.find("storageDriver") != nullptr) != in.has("storage.storageDriver");
   };
   if (std::ranges::any_of(routes->fields, differs)) {
-    problems.error(key,
-                   "cannot mix local disks and buckets; give a storageDriver either to storage and to each sub-path, "
-                   "or to none of them");
+    in.error(key,
+             "cannot mix local disks and buckets; give a storageDriver either to storage and to each sub-path, "
+             "or to none of them");
     return;
   }
   if (routes->fields.size() > max_sub_paths) {
-    problems.error(key, "may have at most " + std::to_string(max_sub_paths) + " entries");
+    in.error(key, fmt::format("may have at most {} entries", max_sub_paths));
     return;
   }
   const std::string data_directory = absolute_directory(in.text("storage.rootDirectory"));
   for (const auto& [route, value] : routes->fields) {
-    out.sub_paths.push_back(read_sub_path(route, value, data_directory, problems));
+    out.sub_paths.push_back(read_sub_path(route, value, data_directory, in.problems()));
   }
   std::ranges::sort(out.sub_paths, {}, &SubPath::route);
-  check_stores_are_separate(out, problems);
+  check_stores_are_separate(out, in.problems());
 }
 
-std::uint64_t read_cache_size(const Reader& in, Problems& problems) {
+std::uint64_t read_cache_size(const Section& in) {
   constexpr std::string_view key = "storage.cacheSize";
   if (in.has(key) && !in.has("storage.storageDriver") && in.text("role") != "cache")
-    problems.warn(key, "has no effect without storage.storageDriver");
+    in.warn(key, "has no effect without storage.storageDriver");
   const auto size = parse_size(in.text(key));
   if (size && *size >= min_cache_size) return *size;
-  problems.error(key, "must be a size like \"10GiB\" of at least 16MiB, not \"" + in.text(key) + "\"");
+  in.error(key, "must be a size like \"10GiB\" of at least 16MiB, not \"" + in.text(key) + "\"");
   return default_cache_size;
 }
 
@@ -169,16 +168,16 @@ std::string absolute_directory(const std::string& path) {
   return directory;
 }
 
-Storage read_storage(const Reader& in, Problems& problems) {
+Storage read_storage(const Section& in) {
   Storage out;
-  read_store(in, "storage", out, problems);
+  read_store(in, "storage", out);
   out.verify_every = in.duration("storage.verifyEvery");
-  if (out.verify_every < io::Duration::zero()) problems.error("storage.verifyEvery", "must not be negative");
-  out.cache_size = read_cache_size(in, problems);
-  CacheDriver driver = read_cache_driver(in, problems);
+  if (out.verify_every < io::Duration::zero()) in.error("storage.verifyEvery", "must not be negative");
+  out.cache_size = read_cache_size(in);
+  CacheDriver driver = read_cache_driver(in);
   out.dynamodb = std::move(driver.dynamodb);
   out.redis = std::move(driver.redis);
-  read_sub_paths(in, out, problems);
+  read_sub_paths(in, out);
   return out;
 }
 

@@ -11,8 +11,8 @@
 #include "base/io/time.h"
 #include "host/config/cache_driver.h"
 #include "host/config/check.h"
-#include "host/config/reader.h"
 #include "host/config/retention.h"
+#include "host/config/section.h"
 #include "registry/maintenance/gc/time_window.h"
 #include "store/object_store/settings.h"
 
@@ -59,6 +59,6 @@ struct Storage : StoreSettings {
 std::string absolute_directory(const std::string& path);
 
 // Reads the section except for `root`, and reports errors in `problems`.
-Storage read_storage(const Reader& in, Problems& problems);
+Storage read_storage(const Section& in);
 
 }  // namespace hansa::config

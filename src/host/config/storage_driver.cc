@@ -1,5 +1,7 @@
 #include "host/config/storage_driver.h"
 
+#include <fmt/core.h>
+
 #include <algorithm>
 #include <cstdint>
 #include <ranges>
@@ -10,7 +12,7 @@
 
 #include "base/bytes.h"
 #include "base/json.h"
-#include "host/config/driver_section.h"
+#include "host/config/section.h"
 
 namespace hansa::config {
 namespace {
@@ -31,14 +33,14 @@ bool has_control_character(std::string_view text) {
 }
 
 // Returns the text of a key that is sent in a request header.
-std::string read_header_text(const DriverSection& in, std::string_view key) {
+std::string read_header_text(const Section& in, std::string_view key) {
   std::string value = in.text(key);
   if (has_control_character(value)) in.error(key, "contains a line break or another control character; remove it");
   return value;
 }
 
 // Returns rootdirectory as a prefix of keys.
-std::string read_key_prefix(const DriverSection& in, std::string_view fallback) {
+std::string read_key_prefix(const Section& in, std::string_view fallback) {
   const std::string text = read_header_text(in, "rootdirectory");
   std::string prefix;
   for (const auto part : std::views::split(text, '/')) {
@@ -47,27 +49,27 @@ std::string read_key_prefix(const DriverSection& in, std::string_view fallback) 
     if (!name.empty()) prefix += std::string(name) + "/";
   }
   if (prefix.size() > max_root_length) {
-    in.error("rootdirectory", "may have at most " + std::to_string(max_root_length) + " characters");
+    in.error("rootdirectory", fmt::format("may have at most {} characters", max_root_length));
   }
   return prefix.empty() ? std::string(fallback) : prefix;
 }
 
-std::uint64_t read_chunk_size(const DriverSection& in, std::uint64_t least, std::uint64_t unit) {
+std::uint64_t read_chunk_size(const Section& in, std::uint64_t least, std::uint64_t unit) {
   if (!in.has("chunksize")) return object_store::default_part_size;
   const auto size = static_cast<std::uint64_t>(std::max<std::int64_t>(in.integer("chunksize"), 0));
   if (size >= least && size <= max_chunk_size && size % unit == 0) return std::max(size, min_chunk_size);
-  const std::string multiple = unit == 1 ? "" : " and a multiple of " + std::to_string(unit);
-  in.error("chunksize", "must be " + std::to_string(least) + " to " + std::to_string(max_chunk_size) + " bytes" +
-                            multiple + ", not " + in.text("chunksize"));
+  const std::string multiple = unit == 1 ? "" : fmt::format(" and a multiple of {}", unit);
+  in.error("chunksize",
+           fmt::format("must be {} to {} bytes{}, not {}", least, max_chunk_size, multiple, in.text("chunksize")));
   return object_store::default_part_size;
 }
 
-std::string read_bucket_name(const DriverSection& in, std::string_view key) {
+std::string read_bucket_name(const Section& in, std::string_view key) {
   in.required(key, "set it to the name of an existing " + std::string(key));
   return in.plain_name(key);
 }
 
-void read_s3_keys(const DriverSection& in, S3Settings& out) {
+void read_s3_keys(const Section& in, S3Settings& out) {
   out.access_key = read_header_text(in, "accesskey");
   out.secret_key = read_header_text(in, "secretkey");
   out.session_token = read_header_text(in, "sessiontoken");
@@ -79,7 +81,7 @@ void read_s3_keys(const DriverSection& in, S3Settings& out) {
   }
 }
 
-std::string read_redirect_endpoint(const DriverSection& in) {
+std::string read_redirect_endpoint(const Section& in) {
   std::string url = in.endpoint("redirectendpoint");
   const std::size_t scheme_end = url.find("://");
   if (!url.empty() && (scheme_end == std::string::npos || url.find('/', scheme_end + 3) != std::string::npos)) {
@@ -88,7 +90,7 @@ std::string read_redirect_endpoint(const DriverSection& in) {
   return url;
 }
 
-S3Settings read_s3(const DriverSection& in) {
+S3Settings read_s3(const Section& in) {
   S3Settings out;
   out.bucket = read_bucket_name(in, "bucket");
   out.endpoint = in.endpoint("regionendpoint");
@@ -118,7 +120,7 @@ S3Settings read_s3(const DriverSection& in) {
 }
 
 // Returns the fields of "credentials". An error never quotes the value, which may be a key.
-const std::vector<Value::Field>* read_credential_fields(const DriverSection& in) {
+const std::vector<Value::Field>* read_credential_fields(const Section& in) {
   const Value* value = in.find("credentials");
   if (value == nullptr) return nullptr;
   const auto is_single = [](const Value::Field& field) {
@@ -129,7 +131,7 @@ const std::vector<Value::Field>* read_credential_fields(const DriverSection& in)
   return nullptr;
 }
 
-GcsSettings read_gcs(const DriverSection& in) {
+GcsSettings read_gcs(const Section& in) {
   GcsSettings out;
   out.bucket = read_bucket_name(in, "bucket");
   out.endpoint = in.endpoint("endpoint");
@@ -147,7 +149,7 @@ GcsSettings read_gcs(const DriverSection& in) {
 }
 
 // Returns credentials.type.
-std::string read_azure_credentials(const DriverSection& in, AzureSettings& out) {
+std::string read_azure_credentials(const Section& in, AzureSettings& out) {
   const auto* fields = read_credential_fields(in);
   if (fields == nullptr) return {};
   std::string type;
@@ -170,7 +172,7 @@ std::string read_azure_credentials(const DriverSection& in, AzureSettings& out) 
   return type;
 }
 
-AzureSettings read_azure(const DriverSection& in) {
+AzureSettings read_azure(const Section& in) {
   AzureSettings out;
   in.required("accountname", "set it to the name of the storage account");
   out.account = in.plain_name("accountname");
@@ -209,9 +211,9 @@ std::string bucket_identity(const object_store::Settings& settings) {
 
 }  // namespace
 
-std::optional<object_store::Settings> read_storage_driver(const Reader& in, Problems& problems) {
+std::optional<object_store::Settings> read_storage_driver(const Section& in) {
   if (!in.has("storage.storageDriver")) return std::nullopt;
-  const DriverSection section(in, "storage.storageDriver", problems);
+  const Section section = in.object("storage.storageDriver");
   const std::string name = section.one_of("name", {"s3", "gcs", "azure"});
   if (name.empty()) return std::nullopt;
   section.check_keys_of(name);

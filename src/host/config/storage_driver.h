@@ -4,13 +4,13 @@
 #include <optional>
 
 #include "host/config/check.h"
-#include "host/config/reader.h"
+#include "host/config/section.h"
 #include "store/object_store/settings.h"
 
 namespace hansa::config {
 
 // Returns nullopt if the section is absent or names no known driver. Messages never contain a secret.
-std::optional<object_store::Settings> read_storage_driver(const Reader& in, Problems& problems);
+std::optional<object_store::Settings> read_storage_driver(const Section& in);
 
 // Returns whether one of the two stores contains the keys of the other. Endpoints are not compared, because two
 // addresses may lead to the same service.

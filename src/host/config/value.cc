@@ -1,5 +1,7 @@
 #include "host/config/value.h"
 
+#include <fmt/core.h>
+
 #include <algorithm>
 
 namespace hansa::config {
@@ -59,7 +61,7 @@ Result<void> add_field(Value& map, std::string_view key, Value value) {
 Result<Value> parse_file(const std::string& file, std::string_view text) {
   if (text.size() > max_config_file) {
     return make_error(ErrorCode::too_large, Subject::config,
-                      file + ": a configuration file may have at most " + std::to_string(max_config_file) + " bytes");
+                      fmt::format("{}: a configuration file may have at most {} bytes", file, max_config_file));
   }
   const std::size_t first = text.find_first_not_of(" \t\r\n");
   const bool json = file.ends_with(".json");

@@ -394,22 +394,19 @@ io::Task<Result<std::string>> ClusterRuntime::forget(std::string id) {
   co_return "removed member " + id + " from the cluster; if it starts again, it rejoins as a new member";
 }
 
-io::Task<Result<std::string>> ClusterRuntime::operation(std::string verb, std::string member) {
-  if (verb == "clear-alarm") {
+io::Task<Result<std::string>> ClusterRuntime::operate(Operation operation) {
+  if (operation.kind == Operation::Kind::clear_alarm) {
     HANSA_CO_CHECK(co_await parts_.store.clear_alarm());
     co_return std::string("cleared the alarm on this node");
   }
-  if (verb == "replicas") co_return co_await replica_setting_.set(std::move(member));
-  if (verb != "may-stop" && verb != "drain" && verb != "undrain" && verb != "forget") {
-    co_return make_error(ErrorCode::unsupported, Subject::request, "unknown cluster operation \"" + verb + "\"");
-  }
-  if (member.empty() && verb != "may-stop")
-    co_return make_error(ErrorCode::invalid, Subject::request, "missing member; usage: " + verb + " MEMBER");
+  if (operation.kind == Operation::Kind::replicas) co_return co_await replica_setting_.set(operation.replicas);
   HANSA_CO_CHECK(co_await parts_.catalog.barrier());
   HANSA_CO_TRY(const auto names, member_names());
-  HANSA_CO_TRY(std::string id, names.resolve(member));
-  if (verb == "may-stop") co_return co_await may_stop(std::move(id));
-  auto change = verb == "drain" ? drain(id) : verb == "undrain" ? undrain(id) : forget(id);
+  HANSA_CO_TRY(std::string id, names.resolve(operation.member));
+  if (operation.kind == Operation::Kind::may_stop) co_return co_await may_stop(std::move(id));
+  auto change = operation.kind == Operation::Kind::drain     ? drain(id)
+                : operation.kind == Operation::Kind::undrain ? undrain(id)
+                                                             : forget(id);
   auto answer = co_await std::move(change);
   if (answer) co_return names.in_text(*answer);
   Error error = std::move(answer).error();

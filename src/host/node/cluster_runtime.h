@@ -107,7 +107,7 @@ class ClusterRuntime {
   // Returns false if this node is draining or is no longer a member. Call it after serve().
   bool wants_clients() const { return !driver_->displaced() && !drain_->draining(); }
   Result<cluster::StatusInput> collect_status();
-  io::Task<Result<std::string>> operation(std::string verb, std::string member);
+  io::Task<Result<std::string>> operate(Operation operation);
 
  private:
   explicit ClusterRuntime(Parts parts)

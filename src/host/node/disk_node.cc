@@ -314,7 +314,7 @@ io::Task<Result<void>> DiskNode::open() {
   }
   auto open_stores = [this] { return open_blobs(); };
   HANSA_CO_CHECK(co_await io::blocking(io::Pool::metadata, std::move(open_stores)));
-  start_mirror();
+  make_parts();
   if (cluster_) cluster_->serve(*registry_, peer_verbs());
   create_maintenance();
   if (resumed) {
@@ -323,6 +323,7 @@ io::Task<Result<void>> DiskNode::open() {
     run_jobs();
   }
   if (options_.reserve > 0 || options_.displaced) scope_.spawn("watch data directory", directory_.watch());
+  HANSA_CO_CHECK(co_await start_parts());
   start_health_checks();
   running_ = true;
   co_return Result<void>{};
@@ -357,20 +358,18 @@ io::Task<void> DiskNode::stop() {
   co_await io::blocking(io::Pool::metadata, std::move(close));
   if (etcd_store_) co_await etcd_store_->close();
   etcd_store_.reset();
-  co_await close_search();
+  co_await close_parts();
   directory_.unlock();
 }
 
-io::Task<Result<std::string>> DiskNode::cluster_operation(std::string verb, std::string id) {
-  if (verb == "raise-format") co_return co_await raise_format();
-  if (verb == "checkpoint") {
+io::Task<Result<std::string>> DiskNode::cluster_operation(Operation operation) {
+  if (operation.kind == Operation::Kind::raise_format) co_return co_await raise_format();
+  if (operation.kind == Operation::Kind::checkpoint) {
     co_return make_error(ErrorCode::unsupported, Subject::request,
                          "this command applies only to nodes on a bucket, whose metadata is a commit log");
   }
-  if (cluster_) co_return co_await cluster_->operation(std::move(verb), std::move(id));
-  co_return make_error(
-      ErrorCode::unsupported, Subject::request,
-      "this node is not part of a cluster; run `hansa cluster init` to create one with it as the first member");
+  if (cluster_) co_return co_await cluster_->operate(std::move(operation));
+  co_return not_in_a_cluster();
 }
 
 }  // namespace hansa::node

@@ -38,7 +38,7 @@ class DiskNode final : public NodeBase {
   void update_rules(const std::map<std::string, std::string>& changes) override {
     if (cluster_) cluster_->update_rules(changes);
   }
-  io::Task<Result<std::string>> cluster_operation(std::string verb, std::string id) override;
+  io::Task<Result<std::string>> cluster_operation(Operation operation) override;
 
  private:
   Result<cluster::StatusInput> collect_status() override;

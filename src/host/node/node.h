@@ -35,14 +35,14 @@
 #include "cluster/routing/route.h"
 #include "cluster/routing/url_prober.h"
 #include "cluster/status/health.h"
-#include "extensions/mirror/mirror.h"
-#include "extensions/mirror/periodic/periodic.h"
+#include "host/node/operation.h"
 #include "registry/maintenance/gc/cycle_report.h"
 #include "registry/maintenance/gc/gc_restore.h"
 #include "registry/maintenance/gc/time_window.h"
 #include "registry/maintenance/options.h"
 #include "registry/maintenance/retention/retention.h"
 #include "registry/registry.h"
+#include "registry/service.h"
 #include "store/blob/store.h"
 #include "store/meta/etcd/store.h"
 #include "store/meta/feed.h"
@@ -50,16 +50,10 @@
 #include "store/meta/log/store.h"
 #include "store/object_store/object_store.h"
 
-namespace hansa::accounts {
-class Accounts;
-}
-
-namespace hansa::search {
-class Service;
-}
-
 namespace hansa::node {
 
+class Node;
+class Part;
 struct Components;
 
 // Maps node ids to peer addresses. The peer network needs this mapping but is created before the node, so the node
@@ -198,12 +192,6 @@ struct BucketOptions {
   std::function<void(std::string activity)> on_activity = nullptr;
 };
 
-// The settings of a node that can mirror other registries. It may start without upstreams and get them later.
-struct MirrorOptions {
-  mirror::Upstreams upstreams;
-  std::function<bool(const oci::RepositoryName&)> is_public = nullptr;  // See mirror::Ports.
-};
-
 // The number of corrupt files that a cluster member keeps in quarantine. It can be small, because other members have
 // intact replicas.
 inline constexpr std::size_t max_quarantined_in_cluster = 100;
@@ -236,7 +224,6 @@ struct Options {
   std::size_t history_bytes = meta::default_history_bytes;        // Bytes of metadata changes kept for subscribers.
   bool own_metadata_thread = true;                                // False in the simulator.
   std::function<void()> on_metadata_thread;  // Optional. Called when the metadata thread of a single node starts.
-  std::function<void()> on_search_thread;    // Optional. Called once on each thread that answers search queries.
   std::uint64_t reserve = 0;  // Bytes of disk space reserved for startup (host/node/reserve.h). 0 disables it.
   // Called if `root` was replaced by another directory, which any access by path could damage. The server exits here
   // without a clean shutdown. It runs on a pool thread, possibly several times. If null, the node only stops sweeping.
@@ -245,11 +232,11 @@ struct Options {
   bool restoring = false;
   // Runs the health checks of docs/design/health.md. Without them, a running member is ready unless it drains.
   bool check_health = false;
-  bool search = false;        // Keeps a search index in <root>/search.db.
-  bool search_scans = false;  // Search also reports the results of vulnerability scans.
+  bool prompt_pull_counts = false;  // Commits pull counts early, because a part shows them.
+  // Each function creates one part (host/node/components.h) of the node that it is given.
+  std::vector<std::function<std::unique_ptr<Part>(Node&)>> parts;
   std::optional<ClusterOptions> cluster;
   std::optional<BucketOptions> bucket;
-  std::optional<MirrorOptions> mirror;
 };
 
 // A snapshot of the node's state for metrics. Counters are totals since the node started.
@@ -309,14 +296,8 @@ class Node {
   // Stops maintenance and closes the stores. No registry call may be in progress.
   virtual io::Task<void> stop() = 0;
 
-  // Returns the registry of the stored content. It never asks an upstream; mirror()->registry() does.
+  // Returns the registry of the stored content. It never asks an upstream.
   virtual registry::Registry& registry() = 0;
-  // These two return null without Options::mirror. The objects are valid until stop().
-  virtual mirror::Mirror* mirror() = 0;
-  virtual mirror::periodic::Periodic* periodic_sync() = 0;
-  // Starts periodic sync and eviction unless they are running. They wait for this call because an import must come
-  // first. Requires Options::mirror. Call it on Ports::executor.
-  virtual void start_periodic_sync() = 0;
   // Changes some of ClusterOptions::rules after a reload. An empty value removes the rule. The other members see the
   // change within seconds. Does nothing on a single node. Call it on Ports::executor.
   virtual void update_rules(const std::map<std::string, std::string>& changes) = 0;
@@ -341,17 +322,13 @@ class Node {
   virtual meta::MetadataStore& metadata() = 0;
   virtual catalog::Catalog& catalog() = 0;
   virtual const Components& components() = 0;  // See host/node/components.h.
-  // Returns the sessions, keys and preferences of users (extensions/accounts/accounts.h). They are valid until stop().
-  virtual accounts::Accounts& accounts() = 0;
-  // Returns null without Options::search. The service (extensions/search/service.h) is valid until stop().
-  virtual search::Service* search() = 0;
   // Updates the etcd endpoints (etcd::Store::set_endpoints). Does nothing on a single node.
   virtual void set_metadata_endpoints(std::vector<meta::etcd::ChannelSettings> endpoints) = 0;
-  // Runs "drain ID", "undrain ID", "forget ID", "may-stop [ID]" or "clear-alarm". Returns a message for the operator,
-  // or JSON for "may-stop". ID may also be a member's name (cluster/membership/member_names.h). A node on a
-  // bucket cannot drain, but also runs "checkpoint", "raise-format", and "adopt" and "remove-originals"
-  // (extensions/migrate/adoption/adoption.h), whose messages have several lines. For "replicas", `id` is the new number or "all".
-  virtual io::Task<Result<std::string>> cluster_operation(std::string verb, std::string id) = 0;
+  // Returns a message for the operator, or JSON for may_stop. Fails with ErrorCode::unsupported if the operation does
+  // not apply to this deployment.
+  virtual io::Task<Result<std::string>> cluster_operation(Operation operation) = 0;
+  // Checks that the commit log of a bucket has not gone back. Returns the alarm of the metadata store, or empty text.
+  virtual io::Task<Result<std::string>> verify_metadata() { co_return std::string(); }
   // Runs one garbage collection cycle now, in addition to the periodic ones.
   virtual io::Task<Result<void>> collect() = 0;
   // Reports what a collection cycle would remove, without removing it. `report` receives one line per item.

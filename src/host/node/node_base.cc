@@ -2,6 +2,7 @@
 
 #include <functional>
 #include <limits>
+#include <ranges>
 
 #include "base/io/wait.h"
 #include "base/version.h"
@@ -15,7 +16,7 @@ namespace {
 
 // Only the stores of a cluster keep a history that frequent reports could fill.
 std::size_t early_pull_reports(const Options& options) {
-  if (!options.search) return 0;
+  if (!options.prompt_pull_counts) return 0;
   return options.cluster ? maintenance::cluster_early_reports : std::numeric_limits<std::size_t>::max();
 }
 
@@ -146,77 +147,32 @@ void NodeBase::open_registry(const std::string& id, const std::string& boot,
   options.manifest_cache = options_.manifest_cache;
   if (options_.cluster) options.max_staleness = options_.cluster->max_staleness;
   registry_ = registry::make_registry(*catalog_, *plane_, ports_.random, ports_.log, std::move(options), cluster);
-  components_.emplace(
-      Components{.id = id, .plane = *plane_, .hooks = hooks_, .cluster = cluster, .cache_roster = cache_roster_});
-  std::optional<accounts::ClusterPorts> peers;
-  if (options_.cluster) {
-    peers = {.max_staleness = options_.cluster->max_staleness,
-             .peers = cluster ? &cluster->peers : nullptr,
-             .members = cluster ? &cluster->members : nullptr};
-  }
-  accounts_ = std::make_unique<accounts::Accounts>(*catalog_, ports_.random, secret(), peers);
-  if (options_.mirror) open_mirror(id, cluster);
+  components_.emplace(Components{.id = id,
+                                 .ports = ports_,
+                                 .options = options_,
+                                 .lasting_secret = lasting_secret(),
+                                 .plane = *plane_,
+                                 .hooks = hooks_,
+                                 .pulls = *counters_,
+                                 .cluster = cluster,
+                                 .parts = parts_});
+}
+
+void NodeBase::make_parts() {
+  for (const auto& make : options_.parts) parts_.push_back(make(*this));
+}
+
+io::Task<Result<void>> NodeBase::start_parts() {
+  for (const auto& part : parts_) HANSA_CO_CHECK(co_await part->start());
+  co_return Result<void>{};
 }
 
 cluster::PeerDispatch NodeBase::peer_verbs() {
   cluster::PeerDispatch dispatch;
   registry_->serve(dispatch);
-  accounts_->serve(dispatch);
   read_leases_->serve(dispatch);
-  dispatch.on(cache_roster_.name(), std::bind_front(&LateVerb::handle, &cache_roster_));
-  if (mirror_) mirror_->serve(dispatch);
+  for (const auto& part : parts_) part->serve(dispatch);
   return dispatch;
-}
-
-void NodeBase::open_mirror(const std::string& id, const std::optional<registry::ClusterDependencies>& cluster) {
-  mirror_ = mirror::make_mirror({.registry = *registry_,
-                                 .catalog = *catalog_,
-                                 .plane = *plane_,
-                                 .clock = ports_.clock,
-                                 .random = ports_.random,
-                                 .log = ports_.log,
-                                 .cluster = cluster,
-                                 .pulls = counters_.get(),
-                                 .is_public = options_.mirror->is_public,
-                                 .hooks = &hooks_},
-                                {.secret = lasting_secret()});
-  mirror_->set_upstreams(std::exchange(options_.mirror->upstreams, {}));
-  periodic_ =
-      mirror::periodic::make_periodic({.copier = *mirror_,
-                                       .upstreams = [this] { return mirror_->upstreams(); },
-                                       .via = mirror_->via(),
-                                       .store = metadata(),
-                                       .catalog = *catalog_,
-                                       .clock = ports_.clock,
-                                       .log = ports_.log,
-                                       .node = id,
-                                       .peers = cluster ? mirror::periodic::responsive_peers(*cluster) : nullptr});
-}
-
-void NodeBase::start_mirror() {
-  if (mirror_) mirror_->start(mirror_scope_);
-}
-
-void NodeBase::start_periodic_sync() {
-  if (!periodic_scope_) periodic_->start(periodic_scope_.emplace(ports_.executor));
-}
-
-void NodeBase::start_search() {
-  if (!options_.search) return;
-  search::Options options{.path = options_.root + "/search.db",
-                          .secret = lasting_secret(),
-                          .own_threads = options_.own_metadata_thread,
-                          .on_query_thread = options_.on_search_thread,
-                          .scans = options_.search_scans};
-  if (options_.cluster) options.max_staleness = options_.cluster->max_staleness;
-  search_ = search::make_service({.store = metadata(),
-                                  .catalog = *catalog_,
-                                  .plane = *plane_,
-                                  .disk = ports_.disk,
-                                  .clock = ports_.clock,
-                                  .log = ports_.log},
-                                 std::move(options));
-  search_->start(search_scope_.emplace(ports_.executor));
 }
 
 void NodeBase::start_health(meta::ReplicatedStore* store, cluster::HealthMonitor::Peers peers,
@@ -239,9 +195,8 @@ std::string NodeBase::unready_reason() const {
 }
 
 io::Task<void> NodeBase::end_work() {
-  if (search_scope_) co_await search_scope_->close();
-  if (periodic_scope_) co_await periodic_scope_->close();
-  if (mirror_) co_await mirror_scope_.close();
+  // The parts stop before scope_, in which the blob plane works.
+  for (const auto& part : parts_ | std::views::reverse) co_await part->stop();
   co_await scope_.close();
   if (registry_) {
     auto kept = co_await registry_->close_uploads();
@@ -258,18 +213,16 @@ io::Task<void> NodeBase::end_work() {
 void NodeBase::close_registry() {
   components_.reset();
   maintenance_.reset();
-  periodic_.reset();
-  mirror_.reset();
-  accounts_.reset();
+  for (const auto& part : parts_ | std::views::reverse) part->release();
   registry_.reset();
   plane_.reset();
   counters_.reset();
   read_leases_.reset();
 }
 
-io::Task<void> NodeBase::close_search() {
-  if (search_) co_await search_->stop();
-  search_.reset();
+io::Task<void> NodeBase::close_parts() {
+  for (const auto& part : parts_ | std::views::reverse) co_await part->close();
+  parts_.clear();
 }
 
 io::Task<Result<std::string>> NodeBase::cluster_status() {

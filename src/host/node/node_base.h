@@ -14,8 +14,6 @@
 #include "catalog/catalog.h"
 #include "cluster/read_lease/service.h"
 #include "cluster/status/health_monitor.h"
-#include "extensions/accounts/accounts.h"
-#include "extensions/search/service.h"
 #include "host/node/components.h"
 #include "host/node/node.h"
 #include "host/node/observed_store.h"
@@ -29,17 +27,10 @@ class NodeBase : public Node {
  public:
   // Starts the node. stop() must be awaited even if this fails.
   virtual io::Task<Result<void>> open() = 0;
-  // Starts the search index if the options ask for one. Call it after open() has succeeded.
-  void start_search();
 
   registry::Registry& registry() override { return *registry_; }
-  mirror::Mirror* mirror() override { return mirror_.get(); }
-  mirror::periodic::Periodic* periodic_sync() override { return periodic_.get(); }
-  void start_periodic_sync() override;
   catalog::Catalog& catalog() override { return *catalog_; }
   const Components& components() override { return *components_; }
-  accounts::Accounts& accounts() override { return *accounts_; }
-  search::Service* search() override { return search_.get(); }
   io::Task<void> await_uploads(io::Duration limit) override { return registry_->await_uploads(limit); }
   io::Task<Result<blob::ScrubReport>> scrub(std::function<void(const blob::ScrubReport&)> progress,
                                             std::uint64_t rate) override {
@@ -60,10 +51,7 @@ class NodeBase : public Node {
 
  protected:
   NodeBase(Ports ports, Options options)
-      : ports_(std::move(ports)),
-        options_(std::move(options)),
-        scope_(ports_.executor),
-        mirror_scope_(ports_.executor) {}
+      : ports_(std::move(ports)), options_(std::move(options)), scope_(ports_.executor) {}
 
   // Returns a value that identifies the registry and signs nothing, so it need not change when secret() is rotated.
   virtual std::string lasting_secret() const { return secret().current; }
@@ -90,14 +78,15 @@ class NodeBase : public Node {
   // it. The arguments are those of open_registry().
   Result<void> open_read_leases(const std::string& id, const std::string& boot,
                                 const std::optional<registry::ClusterDependencies>& cluster);
-  // Creates the pull counters, the registry on plane_, the accounts and the mirror. `boot` identifies this run of node
-  // `id`.
+  // Creates the pull counters and the registry on plane_. `boot` identifies this run of node `id`.
   void open_registry(const std::string& id, const std::string& boot,
                      std::optional<registry::ClusterDependencies> cluster);
-  // Returns the handlers of the peer verbs of the registry, the accounts, the read leases and the mirror.
+  // See Part for these three. Call them on the executor, and the first after open_registry().
+  void make_parts();
+  io::Task<Result<void>> start_parts();
+  io::Task<void> close_parts();
+  // Returns the handlers of the peer verbs of the registry, the read leases and the parts.
   cluster::PeerDispatch peer_verbs();
-  // Lets the mirror, if there is one, accept requests. Call it on the executor.
-  void start_mirror();
   // Starts the health checks if the options ask for them. It adds those of the view and of `store`, which is null on
   // a single node. Call it on the executor, as the last step of open().
   void start_health(meta::ReplicatedStore* store, cluster::HealthMonitor::Peers peers,
@@ -106,8 +95,6 @@ class NodeBase : public Node {
   io::Task<void> end_work();
   // Destroys the registry and its jobs, which releases their leases. The stores must still be open.
   void close_registry();
-  // Call it after the metadata store was closed, so that the cursor of the index includes the store's last commit.
-  io::Task<void> close_search();
 
   Ports ports_;
   Options options_;
@@ -120,25 +107,15 @@ class NodeBase : public Node {
   catalog::RecentPulls recent_pulls_;
   std::unique_ptr<registry::BlobPlane> plane_;
   std::unique_ptr<registry::RegistryService> registry_;
-  std::unique_ptr<accounts::Accounts> accounts_;
-  std::unique_ptr<mirror::Mirror> mirror_;
-  std::unique_ptr<mirror::periodic::Periodic> periodic_;
   std::unique_ptr<maintenance::Maintenance> maintenance_;
   std::unique_ptr<cluster::HealthMonitor> health_;  // Null without Options::check_health. It lasts beyond stop().
   io::TaskScope scope_;
   std::atomic<bool> running_ = false;  // From the end of open() until stop().
 
  private:
-  void open_mirror(const std::string& id, const std::optional<registry::ClusterDependencies>& cluster);
-
   registry::Hooks hooks_;
-  LateVerb cache_roster_{"cache.roster"};
   std::optional<Components> components_;
-  std::unique_ptr<search::Service> search_;
-  // These close before scope_, in which the blob plane works.
-  io::TaskScope mirror_scope_;
-  std::optional<io::TaskScope> periodic_scope_;  // Set by start_periodic_sync().
-  std::optional<io::TaskScope> search_scope_;    // Set by start_search().
+  std::vector<std::unique_ptr<Part>> parts_;
 };
 
 }  // namespace hansa::node

@@ -18,7 +18,6 @@ io::Task<Result<std::unique_ptr<Node>>> Node::start(Ports ports, Options options
     co_await node->stop();
     co_return opened.error();
   }
-  node->start_search();
   co_return std::unique_ptr<Node>(std::move(node));
 }
 

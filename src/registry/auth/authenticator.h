@@ -57,9 +57,9 @@ class Authenticator {
   virtual bool enabled() const = 0;
   // Returns the WWW-Authenticate value for a 401 response.
   virtual std::string challenge(const Credentials& credentials, Refusal refusal) const = 0;
-  // Issues one of Hansa's own tokens (registry/auth/token.h). `scopes` are the values of the request's "scope" parameters. Fails
-  // with unauthenticated if the caller was itself admitted by a token, and with invalid if the token would be too
-  // long. `caller` must outlive the task.
+  // Issues one of Hansa's own tokens (registry/auth/token.h). `scopes` are the values of the request's "scope"
+  // parameters. Fails with unauthenticated if the caller was itself admitted by a token, and with invalid if the token
+  // would be too long. `caller` must outlive the task.
   virtual io::Task<Result<IssuedToken>> issue_token(const Admission& caller, std::vector<std::string> scopes) = 0;
 };
 

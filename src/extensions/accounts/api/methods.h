@@ -1,5 +1,5 @@
-// Sessions and API keys as methods of the authentication chain (registry/auth/method.h). Every request checks its credential
-// against the metadata store, so a revocation holds at once.
+// Sessions and API keys as methods of the authentication chain (registry/auth/method.h). Every request checks its
+// credential against the metadata store, so a revocation holds at once.
 //
 // Thread safety: all methods may be called concurrently. The references must outlive the objects.
 #pragma once

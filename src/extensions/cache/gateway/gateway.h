@@ -1,5 +1,5 @@
-// Gateway is the side of the cache protocol (extensions/cache/protocol.h) that runs on a store node. It stands before the API,
-// checks the credential of each request of a cache node, and issues and honours grants.
+// Gateway is the side of the cache protocol (extensions/cache/protocol.h) that runs on a store node. It stands before
+// the API, checks the credential of each request of a cache node, and issues and honours grants.
 //
 // Thread safety: all methods may be called concurrently. The ports must outlive the gateway, and it the requests.
 #pragma once

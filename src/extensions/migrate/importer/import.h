@@ -7,7 +7,8 @@
 //
 // The import includes tags (org.opencontainers.image.ref.name), untagged manifests, nested and sparse indexes, and
 // referrers. If a layout cannot be imported completely, it is reported and the import continues with the others. A
-// manifest that is left without a name gets an import tag (base/oci/import_tag.h), unless a registry stored it untagged.
+// manifest that is left without a name gets an import tag (base/oci/import_tag.h), unless a registry stored it
+// untagged.
 #pragma once
 
 #include <functional>
@@ -16,14 +17,13 @@
 
 #include "base/io/executor.h"
 #include "base/log.h"
+#include "base/oci/import_marker.h"
 #include "base/result.h"
 #include "extensions/migrate/layout/report.h"
 #include "registry/registry.h"
 
 namespace hansa::importer {
 
-// This file in the data directory marks the import as done.
-inline constexpr std::string_view import_marker = "imported";
 // This file in the data directory marks the import as unfinished.
 inline constexpr std::string_view import_begun = ".importing";
 // From its second line on, the import marker lists each completely imported layout after this prefix.

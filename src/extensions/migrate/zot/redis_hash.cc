@@ -81,7 +81,7 @@ class RedisConnection {
 
 class RedisHash final : public RecordSource {
  public:
-  RedisHash(RedisSettings settings, const std::string& table)
+  RedisHash(config::Redis settings, const std::string& table)
       : settings_(std::move(settings)), key_(settings_.key_prefix + ":" + table) {}
 
   std::string location() const override { return "the Redis hash " + key_; }
@@ -155,7 +155,7 @@ class RedisHash final : public RecordSource {
     return {};
   }
 
-  const RedisSettings settings_;
+  const config::Redis settings_;
   const std::string key_;
   std::unique_ptr<RedisConnection> connection_;
   std::string cursor_ = "0";
@@ -164,7 +164,7 @@ class RedisHash final : public RecordSource {
 
 }  // namespace
 
-std::unique_ptr<RecordSource> redis_hash(RedisSettings settings, const std::string& table) {
+std::unique_ptr<RecordSource> redis_hash(config::Redis settings, const std::string& table) {
   return std::make_unique<RedisHash>(std::move(settings), table);
 }
 

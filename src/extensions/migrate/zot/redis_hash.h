@@ -7,7 +7,7 @@
 #include <string>
 
 #include "extensions/migrate/zot/record_source.h"
-#include "extensions/migrate/zot/redis_settings.h"
+#include "host/config/cache_driver.h"
 
 namespace hansa::importer::zot {
 
@@ -16,6 +16,6 @@ inline constexpr std::chrono::seconds redis_timeout(3);
 
 // Returns the fields of the hash `<key prefix>:<table>`. The source fails with ErrorCode::unavailable if Redis cannot
 // be reached or rejects a command, and with ErrorCode::unsupported if the settings require TLS.
-std::unique_ptr<RecordSource> redis_hash(RedisSettings settings, const std::string& table);
+std::unique_ptr<RecordSource> redis_hash(config::Redis settings, const std::string& table);
 
 }  // namespace hansa::importer::zot

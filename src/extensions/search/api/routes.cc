@@ -1,18 +1,52 @@
 #include "extensions/search/api/routes.h"
 
+#include <algorithm>
 #include <memory>
 #include <nlohmann/json.hpp>
 #include <string>
 #include <string_view>
 #include <utility>
 
+#include "extensions/accounts/preferences.h"
 #include "extensions/search/api/endpoint.h"
-#include "extensions/search/api/preferences.h"
 #include "extensions/search/graphql/limits.h"
+#include "extensions/search/search.h"
 #include "host/api/body.h"
+#include "host/api/route.h"
 
 namespace hansa::api::search {
 namespace {
+
+// PUT /v2/_zot/ext/userprefs?action=toggleStar|toggleBookmark&repo=NAME
+
+// Sets or removes the caller's mark. A repository that the caller may not read gets the same 404 as a missing one.
+io::Task<Result<http::Response>> toggle_mark(Call& call, hansa::search::Search& search,
+                                             accounts::Preferences& preferences) {
+  const auto action = call.request.query.get("action");
+  const auto name = call.request.query.get("repo");
+  if ((action != "toggleStar" && action != "toggleBookmark") || !name) {
+    co_return make_error(ErrorCode::invalid, Subject::request,
+                         "send the parameters action, which is toggleStar or toggleBookmark, and repo");
+  }
+  const auto mark = action == "toggleStar" ? accounts::Mark::star : accounts::Mark::bookmark;
+  const Error unknown = make_error(ErrorCode::not_found, Subject::repository, "no such repository");
+  const auto repository = oci::RepositoryName::parse(*name);
+  if (!repository) co_return unknown;
+
+  const std::string& user = call.access.identity().user;
+  HANSA_CO_TRY(const auto session, co_await search.open(call.access));
+  HANSA_CO_TRY(const accounts::Marks marks, preferences.marks_of(user));
+  // A user has a limited number of marks, so one must be removable after its repository is gone or hidden.
+  if (!std::ranges::binary_search(mark == accounts::Mark::star ? marks.stars : marks.bookmarks, repository->text())) {
+    const auto found = co_await session->repository(repository->text(), {.newest_image = false});
+    if (!found) {
+      const ErrorCode code = found.error().code;
+      co_return code == ErrorCode::denied || code == ErrorCode::not_found ? unknown : found.error();
+    }
+  }
+  HANSA_CO_CHECK(co_await preferences.toggle(user, mark, *repository));
+  co_return http::Response{};
+}
 
 constexpr std::string_view search_path = "/v2/_zot/ext/search";
 constexpr std::string_view userprefs_path = "/v2/_zot/ext/userprefs";

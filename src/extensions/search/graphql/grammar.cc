@@ -197,8 +197,8 @@ struct ExecutableDocument
     : peg::seq<peg::plus<peg::sor<Node<Kind::operation, peg::opt<OperationHead>, SelectionSet>, NamedFragment>>,
                peg::eof> {};
 
-// The part of the schema language (section 3) that extensions/search/graphql/schema.h describes. Schemas are not a client's input, so
-// one rule serves all kinds of types and another all kinds of members.
+// The part of the schema language (section 3) that extensions/search/graphql/schema.h describes. Schemas are not a
+// client's input, so one rule serves all kinds of types and another all kinds of members.
 struct Description : peg::opt<Node<Kind::description, AnyString>> {};
 struct Definition;
 struct Parameters : peg::opt<OneOrMore<'(', Definition, ')'>> {};

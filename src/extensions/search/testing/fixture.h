@@ -1,4 +1,5 @@
-// A simulated node with search, and helpers that push images and run queries. See host/node/testing/fixture.h for the users.
+// A simulated node with search, and helpers that push images and run queries. See host/node/testing/fixture.h for the
+// users.
 #pragma once
 
 #include <functional>
@@ -7,6 +8,7 @@
 #include <utility>
 #include <vector>
 
+#include "extensions/search/node_part.h"
 #include "extensions/search/service.h"
 #include "host/node/testing/fixture.h"
 
@@ -20,7 +22,7 @@ using Names = std::vector<std::string>;
 inline const std::string index_path = "/data/search.db";
 
 inline node::Options with_search(node::Options options = node::testing::small_options()) {
-  options.search = true;
+  add_to(options);
   return options;
 }
 
@@ -55,7 +57,7 @@ class SearchFixture : public node::testing::Fixture {
   // Opens a session for `user`, and runs one query.
   template <class Method, class... Arguments>
   auto ask(Method method, Arguments... arguments) {
-    const auto session = run(node->search()->open(as(user))).value();
+    const auto session = run(of(*node).open(as(user))).value();
     return run(std::invoke(method, *session, std::move(arguments)...));
   }
   Page<Repository> repositories(RepositoryQuery query = {}) { return ask(&Session::repositories, query).value(); }
@@ -64,7 +66,7 @@ class SearchFixture : public node::testing::Fixture {
     return ask(&Session::image, repository, reference, detail);
   }
   Repository repository(std::string name) { return ask(&Session::repository, name, Detail{}).value(); }
-  Status status() { return node->search()->status(); }
+  Status status() { return of(*node).status(); }
 
   std::string user = "alice";
 };

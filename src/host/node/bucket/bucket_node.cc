@@ -2,16 +2,110 @@
 
 #include <map>
 #include <optional>
+#include <string>
+#include <utility>
 
+#include "base/crypto/mac.h"
 #include "base/io/wait.h"
+#include "catalog/bucket/object.h"
 #include "catalog/bucket/records.h"
-#include "host/node/bucket/cluster_record.h"
+#include "catalog/catalog.h"
+#include "catalog/plan/stateless_plan.h"
+#include "catalog/records/bucket_cluster_record.h"
 #include "host/node/bucket/descriptor.h"
 #include "host/node/health_checks.h"
+#include "host/node/node.h"
 #include "registry/plane/shared_bucket.h"
 
 namespace hansa::node {
 namespace {
+
+// Connects the metadata with the bucket when a stateless node starts (catalog/records/bucket_cluster_record.h).
+
+constexpr std::size_t cluster_secret_bytes = 32;
+constexpr std::size_t fingerprint_digits = 16;
+
+Error other_cluster(const std::string& owner) {
+  return make_error(ErrorCode::invalid, Subject::config,
+                    "the metadata belongs to " + owner +
+                        ", and not to the cluster in this bucket; correct cluster.metadata.etcd.prefix or "
+                        "storage.storageDriver");
+}
+
+// Returns nullopt if the metadata is empty.
+Result<std::optional<catalog::BucketClusterRecord>> read_cluster_record(catalog::Catalog& catalog,
+                                                                        const std::string& id) {
+  HANSA_TRY(auto view, catalog.snapshot());
+  HANSA_TRY(const auto stored, view.get(catalog::bucket_cluster_key));
+  if (stored == nullptr) {
+    HANSA_TRY(const auto tick, view.tick());
+    if (tick) return other_cluster("a cluster that stores its blobs on local disks");
+    return std::optional<catalog::BucketClusterRecord>();
+  }
+  HANSA_TRY(auto record, catalog::decode_bucket_cluster(stored->value));
+  if (record.id != id) return other_cluster("the cluster " + record.id);
+  return std::optional(std::move(record));
+}
+
+// Returns true if the view shows that the cluster has been bootstrapped.
+Result<bool> has_cluster_record(catalog::Catalog& catalog) {
+  HANSA_TRY(auto view, catalog.snapshot());
+  HANSA_TRY(const auto stored, view.get(catalog::bucket_cluster_key));
+  return stored != nullptr;
+}
+
+// Returns true if any store has content of the cluster.
+io::Task<Result<bool>> has_content(const Ports& ports, std::string cluster) {
+  for (const auto& [name, store] : ports.stores) {
+    HANSA_CO_TRY(const bool found, co_await has_objects(*store, bucket::objects_prefix(cluster)));
+    if (found) co_return true;
+  }
+  co_return false;
+}
+
+// Returns the record of the cluster `id`, and creates the catalog if the metadata is empty. Fails with
+// ErrorCode::invalid if the metadata is that of another cluster, and with corrupt if it is empty although a store has
+// content, which garbage collection would then delete.
+io::Task<Result<catalog::BucketClusterRecord>> open_cluster_record(const Ports& ports, catalog::Catalog& catalog,
+                                                                   std::string id, io::Duration tick_length) {
+  HANSA_CO_TRY(auto record, read_cluster_record(catalog, id));
+  if (record) co_return *std::move(record);
+  HANSA_CO_TRY(const bool used, co_await has_content(ports, id));
+  if (!used) {
+    catalog::BucketClusterRecord first;
+    first.id = id;
+    first.secret = ports.random.hex(cluster_secret_bytes);
+    catalog::Planner plan = [first, tick_length](const catalog::Planning& planning) {
+      return plan_bucket_bootstrap(planning, first, tick_length);
+    };
+    HANSA_CO_TRY(const auto done, co_await catalog.submit(std::move(plan)));
+    if (done.changed) {
+      ports.log.info("created a new registry", {{"path", ports.stores.at(std::string(default_store))->location("")}});
+    }
+  }
+  // Another node may have created the catalog and received a push since the first read.
+  HANSA_CO_CHECK(co_await catalog.barrier());
+  HANSA_CO_TRY(record, read_cluster_record(catalog, id));
+  if (record) co_return *std::move(record);
+  const std::string advice = ports.commit_log == nullptr
+                                 ? "Correct cluster.metadata.etcd, or restore the metadata from a backup"
+                                 : "The commit log was restored to a state from before the first push; restore a "
+                                   "backup into another rootdirectory";
+  co_return make_error(ErrorCode::corrupt, "the metadata store is empty, but the bucket has content under " +
+                                               bucket::objects_prefix(id) + ", which a new registry would delete. " +
+                                               advice);
+}
+
+// Returns the secret from which all keys are derived. `secret_file` is the content of that file, or empty.
+std::string cluster_secret(const catalog::BucketClusterRecord& record, const std::string& secret_file) {
+  return crypto::hmac_sha256_hex(record.secret, "hansa cluster secret\n" + secret_file);
+}
+
+// Returns the value of catalog::secret_file_rule, which does not reveal the secret.
+std::string secret_file_fingerprint(const catalog::BucketClusterRecord& record, const std::string& secret_file) {
+  if (secret_file.empty()) return std::string(catalog::no_secret_file);
+  return crypto::hmac_sha256_hex(cluster_secret(record, secret_file), "fingerprint").substr(0, fingerprint_digits);
+}
 
 constexpr io::Duration late_join_retry_delay = std::chrono::seconds(2);
 constexpr io::Duration log_recovery_poll = std::chrono::milliseconds(100);
@@ -153,15 +247,6 @@ io::Task<void> BucketNode::open_storage() {
   plane_ = std::make_unique<registry::SharedBucket>(*catalog_, *storage_, ports_.log, std::move(stores));
 }
 
-adoption::Ports BucketNode::adoption_ports() {
-  adoption::Ports ports{.store = *store_, .catalog = *catalog_, .log = ports_.log, .stores = {}};
-  for (const auto& [name, store] : bucket_options().stores) {
-    ports.stores[name] = {ports_.stores.at(name), store.zot_prefix};
-  }
-  ports.on_activity = bucket_options().on_activity;
-  return ports;
-}
-
 void BucketNode::create_maintenance() {
   maintenance::BucketPorts bucket{.cluster_id = cluster_id(), .stores = ports_.stores};
   if (log_store_ != nullptr) bucket.verify_metadata = [store = log_store_] { return store->verify(); };
@@ -189,12 +274,12 @@ io::Task<Result<void>> BucketNode::open() {
   if (group_) cluster.emplace(group_->registry_parts());
   HANSA_CO_CHECK(open_read_leases(bucket_options().node, bucket_options().node, cluster));
   open_registry(bucket_options().node, bucket_options().node, std::move(cluster));
-  start_mirror();
+  make_parts();
   set_activity("registering with the cluster");
   if (group_) HANSA_CO_CHECK(co_await join_cluster());
   read_leases_->start();
   HANSA_CO_CHECK(check_no_restore());  // A restore may have begun before this node registered.
-  HANSA_CO_CHECK(co_await adoption::adopt_at_start(adoption_ports()));
+  HANSA_CO_CHECK(co_await start_parts());
   create_maintenance();
   if (group_) {
     maintenance_->run(scope_);
@@ -222,7 +307,7 @@ io::Task<void> BucketNode::stop() {
   log_store_ = nullptr;
   etcd_store_ = nullptr;
   store_.reset();
-  co_await close_search();
+  co_await close_parts();
   lock_.reset();
 }
 

@@ -11,7 +11,6 @@
 #include <vector>
 
 #include "catalog/bucket/storage.h"
-#include "extensions/migrate/adoption/adoption.h"
 #include "host/node/bucket/peer_group.h"
 #include "host/node/bucket/retrying_store.h"
 #include "host/node/node_base.h"
@@ -37,7 +36,8 @@ class BucketNode final : public NodeBase {
   void update_rules(const std::map<std::string, std::string>& changes) override {
     if (group_) group_->update_rules(changes);
   }
-  io::Task<Result<std::string>> cluster_operation(std::string verb, std::string id) override;
+  io::Task<Result<std::string>> cluster_operation(Operation operation) override;
+  io::Task<Result<std::string>> verify_metadata() override;
 
  private:
   const BucketOptions& bucket_options() const { return *options_.bucket; }
@@ -50,7 +50,6 @@ class BucketNode final : public NodeBase {
   io::Task<void> join_after_outage();
   io::Task<void> await_writable_log();
   io::Task<void> open_storage();
-  adoption::Ports adoption_ports();
   void create_maintenance();
 
   Result<cluster::StatusInput> collect_status() override;
@@ -58,11 +57,10 @@ class BucketNode final : public NodeBase {
   bool wants_clients() const override { return !group_ || group_->wants_clients(); }
   void describe_metadata(cluster::StatusInput& input) const;
   void describe_stores(cluster::StatusInput& input) const;
-  io::Task<Result<std::string>> member_operation(std::string verb, std::string member);
+  io::Task<Result<std::string>> member_operation(Operation operation);
   io::Task<Result<std::string>> write_checkpoint();
   io::Task<Result<void>> copy_format_to_log();
   io::Task<Result<std::string>> raise_format_with_log();
-  io::Task<Result<std::string>> adoption_operation(std::string verb);
 
   std::unique_ptr<io::DirectoryLock> lock_;
   std::atomic<std::size_t> members_known_ = 1;

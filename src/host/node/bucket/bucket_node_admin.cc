@@ -14,14 +14,6 @@
 #include "base/strings.h"
 
 namespace hansa::node {
-namespace {
-
-Error not_on_a_bucket(std::string_view advice) {
-  return make_error(ErrorCode::unsupported, Subject::request,
-                    "this command does not apply to nodes on a bucket: " + std::string(advice));
-}
-
-}  // namespace
 
 void BucketNode::add_status(Status& status) {
   status.metadata = store_->health();
@@ -95,13 +87,13 @@ Result<cluster::StatusInput> BucketNode::collect_status() {
   return input;
 }
 
-io::Task<Result<std::string>> BucketNode::member_operation(std::string verb, std::string member) {
+io::Task<Result<std::string>> BucketNode::member_operation(Operation operation) {
   // Stopping a node is safe during an outage too, so may-stop can use the view as it is.
   const auto passed = co_await catalog_->barrier();
-  if (!passed && verb == "forget") co_return passed.error();
+  if (!passed && operation.kind == Operation::Kind::forget) co_return passed.error();
   HANSA_CO_TRY(const auto input, collect_status());
-  HANSA_CO_TRY(const std::string id, input.names.resolve(member));
-  if (verb == "may-stop") {
+  HANSA_CO_TRY(const std::string id, input.names.resolve(operation.member));
+  if (operation.kind == Operation::Kind::may_stop) {
     const std::string& which = id.empty() ? input.self : id;
     const cluster::MayStop answer = cluster::may_stop(which, input);
     co_return format_json({{"id", which},
@@ -144,38 +136,28 @@ io::Task<Result<std::string>> BucketNode::raise_format_with_log() {
   co_return answer;
 }
 
-io::Task<Result<std::string>> BucketNode::adoption_operation(std::string verb) {
+io::Task<Result<std::string>> BucketNode::verify_metadata() {
   if (log_store_ != nullptr) HANSA_CO_CHECK(co_await log_store_->verify());
-  if (const std::string alarm = store_->health().alarm; !alarm.empty() && verb != "adopt") {
-    co_return make_error(ErrorCode::precondition, "nothing is deleted while the metadata has the alarm \"" + alarm +
-                                                      "\"; check the images, then run hansa cluster clear-alarm");
-  }
-  auto work =
-      verb == "adopt" ? adoption::adopt_changes(adoption_ports()) : adoption::remove_originals(adoption_ports());
-  HANSA_CO_TRY(const auto outcome, co_await std::move(work));
-  const std::string text = strings::join(outcome.lines, "\n");
-  if (!outcome.complete) co_return make_error(ErrorCode::precondition, std::move(text));
-  co_return text;
+  co_return store_->health().alarm;
 }
 
-io::Task<Result<std::string>> BucketNode::cluster_operation(std::string verb, std::string id) {
-  if (verb == "clear-alarm") {
-    HANSA_CO_CHECK(co_await store_->clear_alarm());
-    co_return std::string(log_store_ != nullptr ? "cleared the alarm" : "cleared the alarm on this node");
+io::Task<Result<std::string>> BucketNode::cluster_operation(Operation operation) {
+  switch (operation.kind) {
+    using enum Operation::Kind;
+    case clear_alarm:
+      HANSA_CO_CHECK(co_await store_->clear_alarm());
+      co_return std::string(log_store_ != nullptr ? "cleared the alarm" : "cleared the alarm on this node");
+    case checkpoint: co_return co_await write_checkpoint();
+    case raise_format: co_return co_await raise_format_with_log();
+    case may_stop:
+    case forget:
+      HANSA_ASSERT(group_ != nullptr, "only a member knows the other members");
+      co_return co_await member_operation(std::move(operation));
+    case drain:
+    case undrain: break;
+    case replicas: co_return not_on_a_bucket("the bucket keeps its own replicas of the blobs");
   }
-  if (verb == "checkpoint") co_return co_await write_checkpoint();
-  if (verb == "raise-format") co_return co_await raise_format_with_log();
-  if (verb == "adopt" || verb == "remove-originals") co_return co_await adoption_operation(std::move(verb));
-  if (group_ && (verb == "may-stop" || verb == "forget")) {
-    co_return co_await member_operation(std::move(verb), std::move(id));
-  }
-  if (verb == "drain" || verb == "undrain") {
-    co_return not_on_a_bucket("they store no data. Stop a node with SIGTERM, and it leaves the cluster by itself");
-  }
-  if (verb == "replicas") co_return not_on_a_bucket("the bucket keeps its own replicas of the blobs");
-  if (verb == "token") co_return not_on_a_bucket("start the new node with the same configuration, and it joins");
-  if (verb == "backup") co_return not_on_a_bucket("use `hansa backup`");
-  co_return make_error(ErrorCode::unsupported, Subject::request, "unknown cluster operation \"" + verb + "\"");
+  co_return not_on_a_bucket("they store no data. Stop a node with SIGTERM, and it leaves the cluster by itself");
 }
 
 }  // namespace hansa::node

@@ -1,6 +1,6 @@
 // etcd::Store is the MetadataStore of a cluster. etcd is the source of truth. Snapshots read this node's view, a SQLite
-// copy of the keys that one etcd watch keeps up to date (store/meta/sqlite/replica.h). docs/design/metadata.md gives the
-// reasons for the following rules.
+// copy of the keys that one etcd watch keeps up to date (store/meta/sqlite/replica.h). docs/design/metadata.md gives
+// the reasons for the following rules.
 //
 // - Every commit writes `<prefix>head` (H2). A barrier reads `head` linearizably and completes when the view has
 //   applied that version. On etcd older than 3.4.42, 3.5.28 or 3.6.9 the read goes through the Raft log. Barriers that

@@ -1,5 +1,6 @@
-// ReplicatedStore is a MetadataStore whose source of truth is a remote service: etcd (store/meta/etcd/store.h) or a commit
-// log (store/meta/log/store.h). Snapshots read this node's view, a SQLite copy of all keys (store/meta/sqlite/replica.h).
+// ReplicatedStore is a MetadataStore whose source of truth is a remote service: etcd (store/meta/etcd/store.h) or a
+// commit log (store/meta/log/store.h). Snapshots read this node's view, a SQLite copy of all keys
+// (store/meta/sqlite/replica.h).
 //
 // Thread safety: as for MetadataStore.
 #pragma once

@@ -1,6 +1,6 @@
-// The contract suite for MetadataStore (store/meta/store.h). A test program includes this file once and selects the fixtures
-// with INSTANTIATE_TEST_SUITE_P. The tests use revisions and head versions relative to the fixture's initial state,
-// because that state differs between stores (etcd starts at revision 1).
+// The contract suite for MetadataStore (store/meta/store.h). A test program includes this file once and selects the
+// fixtures with INSTANTIATE_TEST_SUITE_P. The tests use revisions and head versions relative to the fixture's initial
+// state, because that state differs between stores (etcd starts at revision 1).
 #pragma once
 
 #include <gmock/gmock.h>

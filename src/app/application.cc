@@ -1,0 +1,449 @@
+#include "app/application.h"
+
+#include <poll.h>
+#include <signal.h>
+#include <sys/signalfd.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <array>
+#include <cerrno>
+#include <cstdlib>
+#include <functional>
+#include <iterator>
+#include <ranges>
+
+#include "app/node_numbers.h"
+#include "app/process_metrics.h"
+#include "base/io/asio/posix_disk.h"
+#include "base/io/asio/scheduling.h"
+#include "base/version.h"
+#include "host/api/api.h"
+#include "host/api/cluster_operations.h"
+#include "host/api/distribution/distribution.h"
+#include "host/config/units.h"
+#include "host/server/bucket_bootstrap.h"
+#include "host/server/cluster_bootstrap.h"
+#include "host/server/data_directory.h"
+#include "host/server/listener_options.h"
+#include "host/server/main_thread.h"
+#include "host/server/node_options.h"
+#include "host/server/service_manager.h"
+#include "host/server/signals.h"
+#include "host/server/socket_activation.h"
+
+namespace hansa::server {
+namespace {
+
+using namespace std::chrono_literals;
+
+constexpr io::Duration settle_time = 150ms;  // Delay between the first file change and the reload.
+constexpr io::Duration poll_interval = 1s;   // Interval of polling for changes that inotify does not report.
+// How long a stateless node waits for its uploads after the stop delay. Kubernetes kills it after 30 s by default.
+constexpr io::Duration max_upload_wait = 15s;
+
+// Converts a duration to a timeout for poll().
+int milliseconds_of(io::Duration rest) {
+  return static_cast<int>(std::max(std::chrono::ceil<std::chrono::milliseconds>(rest), 0ms).count());
+}
+
+io::Task<Result<std::string>> answer_with(std::string text) {
+  co_return text;
+}
+
+// The node is starting, or its peers have their own port.
+io::Task<http::Response> refuse_peer_request() {
+  http::Response response;
+  response.status = 404;
+  co_return response;
+}
+
+}  // namespace
+
+Application::Application(config::Config config, io::Clock& clock, ServerLog& log, std::string join)
+    : config_(std::move(config)),
+      directory_(node_directory(config_)),
+      clock_(clock),
+      log_(log),
+      join_(std::move(join)),
+      startup_(clock) {}
+
+Application::~Application() {
+  stop();
+}
+
+Result<void> Application::start() {
+  config_report_.log_warnings(config_);
+  HANSA_TRY(inherited_socket_, activated_socket(config_.http.port, log_));
+  if (!config_.audit_output.empty()) {
+    HANSA_TRY(audit_, ServerLog::open(clock_, {.level = LogLevel::info, .file = config_.audit_output, .text = false}));
+  }
+  watch_ = FileWatch::open();
+  if (watch_->descriptor() < 0) {
+    log_.warn("failed to start inotify; polling for changed files instead (raise fs.inotify.max_user_instances)");
+  }
+  watch_files();  // Watch the files before reading them, because startup may take long.
+  random_ = io::asio::real_random();
+  disk_ = io::asio::posix_disk();
+  const auto member = is_member(*disk_, config_, join_);
+  limits_ = find_limits(config_.http.limits, config_.storage.bucket || (member && *member), log_);
+  if (const auto& path = config_.http.auth.htpasswd; !path.empty()) HANSA_CHECK(read_htpasswd(path));  // Fail early.
+  loops_ = std::make_unique<io::asio::EventLoops>();
+  const SystemPorts ports{*disk_, clock_, *random_, *loops_, log_};
+  HANSA_TRY(node_options_, node_options(config_, &ports));
+  HANSA_CHECK(check_data_directory(config_));
+  HANSA_CHECK(answer_during_startup());
+  HANSA_CHECK(start_node());
+  HANSA_CHECK(start_extensions());
+  HANSA_CHECK(open_admin_socket());
+  serve_api();
+  return {};
+}
+
+Result<void> Application::start_extensions() {
+  const auth::Audit audit(audit_.get());
+  logins_.emplace(clock_, *random_, log_, audit, auth::AuthSettings());
+  host_.emplace(SystemPorts{*disk_, clock_, *random_, *loops_, log_}, audit, *node_, *logins_,
+                std::bind_front(&api::Startup::set_activity, &startup_), [this] { return should_abort_start(); });
+  for (const ExtensionType* type : extension_types()) {
+    if (type->make != nullptr) extensions_.emplace_back(type, type->make(*host_));
+  }
+  HANSA_CHECK(configure_logins());
+  metrics_ = std::make_unique<metrics::ServerMetrics>(metrics::BuildInfo{
+      .version = std::string(program_version), .spec_version = std::string(config::spec_version), .commit = ""});
+  metrics_->set_source([this] { return numbers(); });
+  add_process_metrics(metrics_->registry());
+  endpoints_.emplace(metrics_->registry(), &node_->registry(),
+                     std::bind_front(&node::Node::cluster_status, node_.get()), api::distribution::routes());
+  for (const auto& [type, extension] : extensions_) HANSA_CHECK(extension->start(config_, *endpoints_));
+  return {};
+}
+
+// Opens the listener and the admin socket, which explain what the start is waiting for.
+Result<void> Application::answer_during_startup() {
+  const std::string& root = directory_;
+  // The lock keeps a second server from replacing the socket of the first. The node reports any other problem with the
+  // directory, and takes the lock again.
+  const auto made = disk_->make_directories(root);
+  const auto lock = disk_->lock(root);
+  if (!lock && lock.error().code == ErrorCode::conflict) return explain_start(lock.error(), root);
+  HANSA_CHECK(listen());
+  if (!made || !lock) return {};
+  auto socket = admin::AdminSocket::open(root);
+  if (!socket) return {};  // open_admin_socket() tries again and logs the error.
+  admin_socket_ = *std::move(socket);
+  admin_scope_ = std::make_unique<io::TaskScope>(loops_->executor(0));
+  loops_->executor(0).post([this] {
+    admin_scope_->spawn("starting",
+                        admin::answer_while_starting(*admin_socket_, [this] { return startup_.explanation(); }));
+  });
+  return {};
+}
+
+ClusterEnvironment Application::cluster_environment() {
+  return {.disk = *disk_,
+          .clock = clock_,
+          .random = *random_,
+          .loops = *loops_,
+          .log = log_,
+          .traffic = traffic_,
+          .certificates = certificates_};
+}
+
+Result<void> Application::open_cluster() {
+  HANSA_TRY(const bool member, is_member(*disk_, config_, join_));
+  if (!member) return {};
+  const bool joining = !disk_->info(pki::cluster_paths(config_.storage.root).state);
+  const std::string quorum = "waiting for the metadata from etcd, which needs a quorum of its voters";
+  startup_.set_activity(quorum);
+  if (joining && config_.cluster.discovery) startup_.set_activity("waiting for the other nodes of cluster.discovery");
+  if (joining && !join_.empty()) startup_.set_activity("waiting for the member in the join URL to admit it");
+  HANSA_TRY(cluster_,
+            ClusterBootstrap::open(cluster_environment(), config_, join_, [this] { return should_abort_start(); }));
+  startup_.set_activity(quorum);
+  return {};
+}
+
+void Application::fail(std::string_view message, const Error& error) {
+  log_.error(message, {{"error", error.message}});
+  failed_ = true;
+  ::kill(::getpid(), SIGINT);
+}
+
+Result<void> Application::open_bucket() {
+  if (!join_.empty()) {
+    return make_error(ErrorCode::invalid, Subject::config,
+                      "nodes on a bucket need no join URL; start each with the same configuration and without --join");
+  }
+  startup_.set_activity("checking its access to the bucket");
+  BucketBootstrap::Hooks hooks;
+  hooks.stop = [this] { return should_abort_start(); };
+  hooks.on_activity = [this](std::string activity) { startup_.set_activity(std::move(activity)); };
+  hooks.on_fatal_error =
+      std::bind_front(&Application::fail, this, "stopping because the commit log cannot be used any more");
+  HANSA_TRY(cluster_, BucketBootstrap::open(cluster_environment(), config_, server_->port(), std::move(hooks)));
+  peer_handler_ = cluster_->client_port_handler();
+  return {};
+}
+
+Result<void> Application::start_node() {
+  if (const auto user = foreign_owner(config_.storage.root); !user.empty()) {
+    log_.warn("running as root on another user's data directory; that user will not be able to read new files",
+              {{"path", config_.storage.root}, {"user", user}});
+  }
+  node::Ports ports{.disk = *disk_,
+                    .clock = clock_,
+                    .random = *random_,
+                    .executor = loops_->executor(0),
+                    .log = log_,
+                    .traffic = &traffic_};
+  node::Options options = node_options_;
+  options.check_health = true;
+  options.open_blobs = limits_.open_blobs;
+  options.max_uploads = limits_.limits.uploads;
+  options.max_uploads_per_client = limits_.limits.uploads_per_client;
+  options.max_upload_bytes = limits_.limits.upload_bytes;
+  options.max_upload_bytes_per_client = limits_.limits.upload_bytes_per_client;
+  const auto stop = [this] { return should_abort_start(); };
+  HANSA_CHECK(config_.storage.bucket ? open_bucket() : open_cluster());
+  if (cluster_) cluster_->configure(ports, options);
+  if (cluster_)
+    options.cluster->on_refusal =
+        std::bind_front(&Application::fail, this, "stopping because the cluster refuses this node");
+  options.on_metadata_thread = io::asio::lower_priority;
+  auto started = wait_for_result(loops_->executor(0), node::Node::start(ports, std::move(options)), stop);
+  if (!started && started.error().code == ErrorCode::cancelled) return std::move(started).error();
+  // Most failures on a bucket have nothing to do with the directory.
+  const auto is_local = [](ErrorCode code) { return code == ErrorCode::io || code == ErrorCode::out_of_space; };
+  if (!started && config_.storage.bucket && !is_local(started.error().code)) {
+    return std::move(started).error().with_context("failed to start");
+  }
+  if (!started) return explain_start(std::move(started).error(), directory_);
+  node_ = std::move(*started);
+  if (cluster_) cluster_->run(*node_);
+  return {};
+}
+
+// Startup may take hours if it imports images or waits for a quorum. The service manager kills a process that does not
+// extend its startup timeout.
+bool Application::should_abort_start() {
+  const io::MonotonicTime now = clock_.monotonic();
+  const bool stop_requested = stop_signal_pending();
+  if (!stop_requested && now >= extend_from_) {  // After a stop signal, an extension would also delay the stop timeout.
+    notify_service_manager(log_, "EXTEND_TIMEOUT_USEC=60000000");
+    extend_from_ = now + 10s;
+  }
+  return stop_requested;
+}
+
+std::string Application::unready_reason() const {
+  if (!ready_) return "is stopping";
+  return logins_->refuses_all() ? "has no http.auth, but its cluster requires logins" : node_->unready_reason();
+}
+
+void Application::serve_api() {
+  api::Services services{.registry = *endpoints_->registry,
+                         .authenticator = *logins_,
+                         .metrics = *metrics_,
+                         .log = log_,
+                         .clock = clock_,
+                         .live = {},
+                         .unready_reason = [this] { return unready_reason(); },
+                         .started = [this] { return ready_.load(); },
+                         .options = {.allow_origin = config_.http.allow_origin,
+                                     .metrics_path = config_.metrics_path,
+                                     .external_url = config_.http.external_url,
+                                     .node = cluster_ ? cluster_->node_id() : std::string(),
+                                     .rate_limits = config_.http.rate_limits},
+                         .cluster = endpoints_->status,
+                         .audit = audit_.get()};
+  services.hydrate_blobs = std::bind_front(&Hydration::applies_to, &hydration_);
+  std::vector<api::Route> routes = std::move(endpoints_->routes);
+  routes.push_back(api::cluster_operation_route(std::bind_front(&Application::cluster_operation, this)));
+  admin_services_->verbs["routes"] = [table = api::describe_routes(services.options, routes)](const std::string&) {
+    return answer_with(table);
+  };
+  http::Handler handler = api::make_handler(std::move(services), std::move(routes));
+  for (const auto& filter : endpoints_->filters) handler = filter(std::move(handler));
+  ready_ = true;
+  startup_.finish(std::move(handler));
+}
+
+Result<void> Application::listen() {
+  http::ServerOptions options = listener_options(config_.http, limits_);
+  options.inherited_socket = inherited_socket_;
+  options.traffic = &traffic_;
+  http::Handler handler = [this](http::Request& request) { return handle(request); };
+  HANSA_TRY(server_, http::listen(*loops_, std::move(options), std::move(handler), log_));
+  listening_ = server_.get();
+  record_certificates();
+  return {};
+}
+
+// Peer requests carry their own authentication, and bypass the API with its access log and metrics.
+io::Task<http::Response> Application::handle(http::Request& request) {
+  if (!config_.storage.bucket || !request.target.starts_with(peer::peer_path)) return startup_.handle(request);
+  const http::Handler* peers = peer_handler_.load();
+  return peers != nullptr ? (*peers)(request) : refuse_peer_request();
+}
+
+void Application::record_certificates() {
+  if (!config_.http.tls) return;
+  certificates_.record("http", config_.http.tls->certificate);
+  certificates_.record("http_client_ca", config_.http.tls->client_ca);
+}
+
+void Application::close_admin_socket() {
+  if (admin_scope_) close_and_wait(loops_->executor(0), *admin_scope_);
+  admin_scope_.reset();
+  admin_socket_.reset();
+}
+
+Result<void> Application::open_admin_socket() {
+  close_admin_socket();  // The socket of the startup was opened before the node held the lock.
+  admin_scope_ = std::make_unique<io::TaskScope>(loops_->executor(0));
+  admin_services_ = std::make_unique<admin::AdminServices>(
+      admin::AdminServices{.node = *node_,
+                           .clock = clock_,
+                           .log = log_,
+                           .cluster = std::bind_front(&Application::cluster_command, this),
+                           .verbs = endpoints_->verbs,
+                           .streaming_verbs = endpoints_->streaming_verbs});
+  admin_services_->verbs.merge(config_report_.admin_verbs());
+  auto control = admin::AdminSocket::open(directory_);
+  if (!control) {  // Some file systems do not support Unix sockets.
+    log_.error("failed to open the admin socket; hansa scrub, gc, backup and cluster cannot reach this server",
+               {{"error", control.error().message}});
+    return {};
+  }
+  admin_socket_ = *std::move(control);
+  return {};
+}
+
+metrics::NodeNumbers Application::numbers() {
+  metrics::NodeNumbers out = node_numbers(*node_);
+  out.certificate_expiries = certificates_.all();
+  if (cluster_) cluster_->add_numbers(out);
+  if (const http::Server* server = listening_.load()) {
+    const auto counters = server->counters();
+    out.connections = counters.connections;
+    out.connections_accepted = counters.accepted;
+    out.connections_refused = counters.refused;
+    out.connections_refused_clients = counters.refused_clients;
+  }
+  return out;
+}
+
+// Only the admin socket offers a join URL and writes to a file.
+io::Task<Result<std::string>> Application::cluster_command(std::string verb, std::string argument) {
+  if (verb == "status") co_return co_await endpoints_->status();
+  if (verb != "token" && verb != "backup") co_return co_await cluster_operation(std::move(verb), std::move(argument));
+  if (!cluster_) co_return node::not_in_a_cluster();
+  if (verb == "token") co_return cluster_->join_url();
+  co_return co_await cluster_->backup(std::move(argument));
+}
+
+io::Task<Result<std::string>> Application::cluster_operation(std::string name, std::string argument) {
+  const auto added = endpoints_->operations.find(name);
+  if (added != endpoints_->operations.end()) co_return co_await added->second();
+  HANSA_CO_TRY(node::Operation operation, node::parse_operation(name, std::move(argument)));
+  co_return co_await node_->cluster_operation(std::move(operation));
+}
+
+void Application::accept_admin_connection() {
+  const int connection = admin_socket_->accept();
+  if (connection < 0) return;
+  loops_->executor(0).post(
+      [this, connection] { admin_scope_->spawn("control", admin::serve_connection(connection, *admin_services_)); });
+}
+
+void Application::run() {
+  const sigset_t set = handled_signals();
+  const int signals = ::signalfd(-1, &set, SFD_CLOEXEC | SFD_NONBLOCK);
+  // Cluster members do not prioritize pulls, because peers wait for receipts and repairs with deadlines (ADR 14).
+  if (!cluster_) loops_->prioritize_pulls();
+  notify_service_manager(log_, "READY=1");
+  std::array<pollfd, 3> waits{{{.fd = signals, .events = POLLIN, .revents = 0},
+                               {.fd = admin_socket_ ? admin_socket_->descriptor() : -1, .events = POLLIN, .revents = 0},
+                               {.fd = watch_->descriptor(), .events = POLLIN, .revents = 0}}};
+  std::optional<io::MonotonicTime> changed;  // Time of the first change that has not been reloaded yet.
+  io::MonotonicTime last_poll = clock_.monotonic();
+  bool delay = false;  // Only SIGTERM delays the shutdown. Ctrl-C stops at once.
+  while (true) {
+    const io::MonotonicTime next = changed ? *changed + settle_time : last_poll + poll_interval;
+    const int ready = ::poll(waits.data(), waits.size(), milliseconds_of(next - clock_.monotonic()));
+    if (ready < 0 && errno != EINTR) break;
+    // Check the deadline on every iteration, so that a stream of events cannot postpone the reload or the poll.
+    const io::MonotonicTime now = clock_.monotonic();
+    if (now >= next) {
+      if (changed) {
+        changed.reset();
+        reload();
+      } else {
+        last_poll = now;
+        if (watch_->rescan()) changed = now;
+      }
+    }
+    if (ready <= 0) continue;
+    signalfd_siginfo signal{};
+    if ((waits[0].revents & POLLIN) != 0 && ::read(signals, &signal, sizeof signal) == sizeof signal) {
+      if (signal.ssi_signo != SIGHUP) {
+        delay = signal.ssi_signo == SIGTERM;
+        break;
+      }
+      changed.reset();
+      reopen_logs();
+      reload();
+    }
+    if ((waits[1].revents & POLLIN) != 0) accept_admin_connection();
+    if ((waits[2].revents & POLLIN) != 0 && watch_->read_events() && !changed) changed = clock_.monotonic();
+  }
+  ::close(signals);
+  notify_service_manager(log_, "STOPPING=1");
+  if (delay) begin_shutdown();
+  log_.info("shutting down; waiting for running requests", {});
+}
+
+// Keeps serving for cluster.stopDelay while /readyz fails, so that load balancers remove this node before it refuses
+// connections (P12). A second signal ends the delay.
+void Application::begin_shutdown() {
+  const io::Duration delay = config_.cluster.stop_delay;
+  if (!cluster_ || delay == io::Duration::zero() || node_->status().members_alive < 2) return;
+  log_.info("preparing to stop; /readyz fails but requests are still served",
+            {{"stop_delay", config::format_duration(delay)}});
+  ready_ = false;
+  node_->begin_shutdown();
+  const auto seconds = std::chrono::duration_cast<std::chrono::seconds>(delay);
+  const timespec limit{.tv_sec = seconds.count(), .tv_nsec = (delay - seconds).count()};
+  sigset_t set;
+  ::sigemptyset(&set);
+  for (const int number : {SIGINT, SIGTERM}) ::sigaddset(&set, number);
+  if (::sigtimedwait(&set, nullptr, &limit) > 0) return;
+  const io::Duration wait = std::min(config_.http.shutdown_timeout, max_upload_wait);
+  io::asio::run_until_stopped(loops_->executor(0), node_->await_uploads(wait), stop_signal_pending);
+}
+
+void Application::stop() {
+  ready_ = false;
+  if (node_) node_->begin_shutdown();  // Makes the other members stop redirecting clients to this node.
+  startup_.abandon();
+  if (server_) server_->stop();
+  listening_ = nullptr;
+  close_admin_socket();
+  if (cluster_) cluster_->stop_listening();
+  for (const auto& [type, extension] : extensions_ | std::views::reverse) extension->stop();
+  if (node_) io::asio::run_and_wait(loops_->executor(0), node_->stop());
+  if (cluster_) cluster_->close_peers();
+  if (loops_) loops_->stop();
+  // The server's handler refers to the node, so destroy the server first.
+  server_.reset();
+  while (!extensions_.empty()) extensions_.pop_back();
+  logins_.reset();
+  node_.reset();
+  node_options_ = {};
+  if (cluster_) cluster_->stop();
+  cluster_.reset();
+  loops_.reset();
+}
+
+}  // namespace hansa::server

@@ -1,0 +1,121 @@
+// Application is one running registry process. It owns the real I/O ports, the node, the HTTP listener and the admin
+// socket.
+//
+// start() opens the listener, which answers health checks at once, and brings the components up in order. run() serves
+// until SIGINT or SIGTERM. After SIGTERM a cluster member keeps serving for cluster.stopDelay while /readyz fails.
+// stop() lets running requests finish and shuts the components down in reverse order.
+//
+// SIGHUP, or a change to the configuration, certificate, key or password file, reloads these files. An invalid file is
+// logged and the previous settings stay in effect.
+//
+// Thread safety: use it on the main thread only, and call block_signals() before any other thread starts.
+#pragma once
+
+#include <atomic>
+#include <memory>
+#include <optional>
+#include <string>
+
+#include "app/hydration.h"
+#include "base/io/asio/event_loops.h"
+#include "base/io/disk.h"
+#include "base/io/scope.h"
+#include "base/io/traffic.h"
+#include "base/metrics/server_metrics.h"
+#include "host/admin/admin_socket.h"
+#include "host/api/startup.h"
+#include "host/config/config.h"
+#include "host/node/node.h"
+#include "host/server/certificate_expiries.h"
+#include "host/server/config_report.h"
+#include "host/server/extension.h"
+#include "host/server/log.h"
+#include "host/server/member_bootstrap.h"
+#include "host/server/open_files.h"
+#include "host/server/watch.h"
+#include "net/http/server/server.h"
+#include "registry/auth/chain.h"
+
+namespace hansa::server {
+
+class Application {
+ public:
+  // `clock` and `log` must outlive this object. If `join` is a join URL and this machine is not in a cluster yet,
+  // start() joins that cluster.
+  Application(config::Config config, io::Clock& clock, ServerLog& log, std::string join = {});
+  ~Application();
+
+  Result<void> start();
+  void run();
+  void stop();
+
+  // Returns true if run() ended because the node cannot continue. The reason is in the log.
+  bool failed() const { return failed_; }
+  std::uint16_t port() const { return server_->port(); }
+  const config::Config& config() const { return config_; }
+
+ private:
+  Result<void> answer_during_startup();
+  Result<void> start_node();
+  Result<void> open_cluster();
+  Result<void> open_bucket();
+  void fail(std::string_view message, const Error& error);  // Logs both and ends run(). Callable from any thread.
+  ClusterEnvironment cluster_environment();
+  io::Task<http::Response> handle(http::Request& request);
+  bool should_abort_start();
+  Result<void> listen();
+  Result<void> start_extensions();
+  Result<void> configure_logins();
+  void serve_api();
+  std::string unready_reason() const;
+  void record_certificates();
+  Result<void> open_admin_socket();
+  void close_admin_socket();
+  metrics::NodeNumbers numbers();
+  void begin_shutdown();
+  void reload();
+  bool apply(const config::Config& fresh);  // Returns false if an extension kept its previous settings.
+  void reopen_logs();
+  void accept_admin_connection();
+  io::Task<Result<std::string>> cluster_command(std::string verb, std::string argument);
+  io::Task<Result<std::string>> cluster_operation(std::string name, std::string argument);
+  void watch_files();
+
+  config::Config config_;
+  const std::string directory_;  // See node_directory().
+  EffectiveLimits limits_;       // The effective limits.
+  io::Clock& clock_;
+  ServerLog& log_;
+  ConfigReport config_report_{config_, log_};
+  std::unique_ptr<ServerLog> audit_;  // Null if there is no audit log.
+  std::unique_ptr<io::Random> random_;
+  std::unique_ptr<io::Disk> disk_;
+  io::Traffic traffic_;
+  std::unique_ptr<io::asio::EventLoops> loops_;
+  std::string join_;
+  api::Startup startup_;
+  CertificateExpiries certificates_;
+  std::unique_ptr<MemberBootstrap> cluster_;                  // Null on a single node with local storage.
+  std::atomic<const http::Handler*> peer_handler_ = nullptr;  // For peer requests on the client port.
+  std::atomic<bool> failed_ = false;
+  // The node gets a copy, so that what the parts have captured is never destroyed on an event loop.
+  node::Options node_options_;
+  std::unique_ptr<node::Node> node_;
+  std::optional<auth::Chain> logins_;
+  std::optional<Host> host_;
+  std::vector<std::pair<const ExtensionType*, std::unique_ptr<Extension>>> extensions_;
+  std::optional<Endpoints> endpoints_;
+  std::unique_ptr<metrics::ServerMetrics> metrics_;
+  std::atomic<bool> ready_ = false;
+  io::MonotonicTime extend_from_;        // When to ask the service manager for more startup time next.
+  std::optional<int> inherited_socket_;  // Set by socket activation.
+  Hydration hydration_{config_.storage};
+  std::unique_ptr<http::Server> server_;
+  std::atomic<http::Server*> listening_ = nullptr;  // For the metrics, which are created before the server.
+  std::unique_ptr<io::TaskScope> admin_scope_;
+  std::unique_ptr<admin::AdminServices> admin_services_;
+  std::unique_ptr<admin::AdminSocket> admin_socket_;
+  std::unique_ptr<FileWatch> watch_;
+};
+
+}  // namespace hansa::server

@@ -1,9 +1,0 @@
-// The command line of `hansa`.
-#pragma once
-
-namespace hansa::cli {
-
-// Runs one command and returns the exit code: 0 for success, 1 for failure, 2 for a usage error.
-int run_command_line(int argc, char** argv);
-
-}  // namespace hansa::cli

@@ -1,0 +1,16 @@
+// The extensions of the program `hansa`, in the order in which they start. An extension may use those above it.
+// all_extensions.h includes this file with two definitions of the macro.
+HANSA_EXTENSION(ldap)
+HANSA_EXTENSION(accounts)
+HANSA_EXTENSION(openid)
+HANSA_EXTENSION(bearer)
+HANSA_EXTENSION(migrate)
+HANSA_EXTENSION(events)
+HANSA_EXTENSION(scan)
+HANSA_EXTENSION(trust)
+HANSA_EXTENSION(policy)
+HANSA_EXTENSION(mirror)
+HANSA_EXTENSION(cache)
+HANSA_EXTENSION(search)
+HANSA_EXTENSION(ui)
+HANSA_EXTENSION(backup)

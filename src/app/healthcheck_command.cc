@@ -1,0 +1,116 @@
+#include "app/healthcheck_command.h"
+
+#include <fmt/core.h>
+
+#include <CLI/CLI.hpp>
+#include <csignal>
+
+#include "app/help.h"
+#include "base/io/asio/event_loops.h"
+#include "base/io/wait.h"
+#include "host/cli/command_parts.h"
+#include "host/config/units.h"
+#include "host/config/value.h"
+#include "net/http/client/client.h"
+
+#include "net/cloud/url.h"
+
+namespace hansa::cli {
+namespace {
+
+constexpr io::Duration default_health_timeout = std::chrono::seconds(2);
+constexpr io::Duration max_health_timeout = std::chrono::hours(24);
+
+struct HealthTarget {
+  bool tls = false;
+  std::string address;  // host:port
+  std::string path;     // Includes the query.
+
+  std::string url() const { return (tls ? "https://" : "http://") + address + path; }
+};
+
+// A URL without a path gets that of `endpoint`.
+Result<HealthTarget> health_target_of_url(std::string_view url, const std::string& endpoint) {
+  const auto parsed = cloud::parse_url(url);
+  if (!parsed) return make_error(ErrorCode::invalid, "--url must be http(s)://host[:port][/path], without a user");
+  return HealthTarget{.tls = parsed->is_https(),
+                      .address = parsed->server().address(),
+                      .path = (parsed->path == "/" ? "/" + endpoint : parsed->path) + parsed->query};
+}
+
+Result<HealthTarget> health_target_of_config(const std::string& file, const std::string& endpoint) {
+  // The built-in configuration needs no data directory here.
+  HANSA_TRY(const config::Config loaded, file.empty() ? Result<config::Config>(built_in_at("/")) : config::load(file));
+  if (loaded.http.port == 0) {
+    return make_error(ErrorCode::invalid, file + ": http.port is 0, so the server's port is not known; use --url");
+  }
+  std::string host = loaded.http.address;
+  if (host == "0.0.0.0") host = "127.0.0.1";
+  if (host == "::") host = "::1";
+  if (host.contains(':')) host = "[" + host + "]";
+  return HealthTarget{.tls = loaded.http.tls.has_value(),
+                      .address = fmt::format("{}:{}", host, loaded.http.port),
+                      .path = "/" + endpoint};
+}
+
+io::Task<void> request_health_into(http::Client* client, HealthTarget target, io::Duration timeout, Result<int>* out) {
+  http::ClientRequest request;
+  request.target = target.path;
+  const auto response = co_await io::with_deadline(timeout, client->send(target.address, std::move(request)));
+  if (response) {
+    *out = response->status;
+  } else if (response.error().code == ErrorCode::timeout) {
+    *out = make_error(ErrorCode::timeout, "no response within " + config::format_duration(timeout));
+  } else {
+    *out = response.error();
+  }
+}
+
+// Returns the status of the response.
+Result<int> request_health(const HealthTarget& target, io::Duration timeout, bool skip_verify) {
+  http::ClientOptions options;
+  // The deadline of the whole request ends it first.
+  options.limits.connect_timeout = options.limits.response_timeout = 2 * max_health_timeout;
+  if (target.tls) {
+    options.tls.emplace().trust = skip_verify ? http::ClientTls::Trust::any : http::ClientTls::Trust::system;
+  }
+  io::asio::EventLoops loops(1);
+  HANSA_TRY(const auto client, http::Client::make(loops, std::move(options)));
+  Result<int> status = make_error(ErrorCode::internal, "the request was not sent");
+  io::asio::run_and_wait(loops.executor(0), request_health_into(client.get(), target, timeout, &status));
+  return status;
+}
+
+}  // namespace
+
+void add_healthcheck_command(CLI::App& app, HealthcheckArguments& arguments) {
+  auto* command = app.add_subcommand("healthcheck", "Check whether a running server is ready");
+  command->alias("ready")->footer(healthcheck_help);
+  auto* file = command->add_option("CONFIG", arguments.config, "Configuration file of the running server");
+  command->add_option("--url", arguments.url, "URL of the server, instead of a configuration file")->excludes(file);
+  command->add_option("-e,--endpoint", arguments.endpoint, "Endpoint to request (default: readyz)")
+      ->check(CLI::IsMember({"livez", "readyz", "startupz"}));
+  command->add_option("--timeout", arguments.timeout, "Time limit of the request (default: 2s)")
+      ->check([](const std::string& text) -> std::string {
+        // A bare number would mean nanoseconds.
+        const bool valid = config::parse_duration(text) && config::parse_integer(text).value_or(0) == 0;
+        return valid ? "" : "must be a duration with a unit, like 2s";
+      });
+  command->add_flag("--insecure-skip-verify", arguments.skip_verify, "Accept any TLS certificate");
+  arguments.command = command;
+}
+
+int run_healthcheck_command(const HealthcheckArguments& arguments) {
+  std::signal(SIGPIPE, SIG_IGN);
+  const auto target = arguments.url.empty() ? health_target_of_config(arguments.config, arguments.endpoint)
+                                            : health_target_of_url(arguments.url, arguments.endpoint);
+  if (!target) return fail(target.error());
+  io::Duration timeout = config::parse_duration(arguments.timeout).value_or(default_health_timeout);
+  if (timeout <= io::Duration::zero()) timeout = default_health_timeout;
+  const auto status = request_health(*target, std::min(timeout, max_health_timeout), arguments.skip_verify);
+  if (!status) return fail(Error(status.error()).with_context(target->url()));
+  if (*status / 100 == 2) return 0;
+  return fail(make_error(ErrorCode::unavailable, fmt::format("{}: the status is {}", target->url(), *status)));
+}
+
+}  // namespace hansa::cli

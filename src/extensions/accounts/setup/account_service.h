@@ -1,0 +1,81 @@
+// AccountService adds sessions, API keys, the ownership of names and rotating signing keys to the server, and runs
+// their periodic work.
+#pragma once
+
+#include <algorithm>
+#include <chrono>
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "base/io/scope.h"
+#include "base/io/wait.h"
+#include "base/mutex.h"
+#include "extensions/accounts/api/browser_sessions.h"
+#include "extensions/accounts/api/methods.h"
+#include "extensions/accounts/api/name_claims.h"
+#include "extensions/accounts/api/owner_sweep.h"
+#include "extensions/accounts/api/routes.h"
+#include "extensions/accounts/housekeeping.h"
+#include "extensions/accounts/management.h"
+#include "extensions/accounts/setup/login_requirement.h"
+#include "extensions/accounts/times.h"
+#include "host/node/components.h"
+#include "host/server/extension.h"
+#include "host/server/main_thread.h"
+#include "host/server/shared_rules.h"
+
+namespace hansa::server {
+
+// It offers itself in Host::services. It must follow the extensions that check passwords, whose directory it uses.
+class AccountService final : public Extension {
+ public:
+  explicit AccountService(Host& host);
+
+  Result<void> prepare_logins(const config::Config& config, auth::AuthSettings& settings) override;
+  void commit_logins() override;
+  Result<void> start(const config::Config& config, Endpoints& endpoints) override;
+  void stop() override;
+
+  api::BrowserSessions& browser_sessions() { return browsers_; }
+  std::shared_ptr<api::NameClaims> names() const { return current()->names; }  // Thread-safe after commit_logins().
+  // Call these before the first commit_logins().
+  void set_end_session_url(api::EndSessionUrl url) { end_session_url_ = std::move(url); }
+  void set_ask_provider(auth::AskProvider ask) { ask_provider_ = std::move(ask); }
+
+ private:
+  // What one version of the configuration yields.
+  struct Configured {
+    std::shared_ptr<api::SourceChecks> checks;
+    std::shared_ptr<api::NameClaims> names;
+    std::map<std::string, std::string> rules;  // See all_rules_of().
+    io::WallTime loaded;
+    io::Duration max_key_lifetime{};
+    bool has_login = false;
+  };
+  std::shared_ptr<const Configured> current() const;
+  api::UserSources user_sources(const config::Http& http, const auth::AuthSettings& settings);
+  const cluster::Membership* members() const;  // Null on a single node.
+  bool members_share(const Configured& configured, const char* rule) const;
+  io::Task<void> sweep_loop();
+
+  Host& host_;
+  accounts::Accounts& accounts_;
+  accounts::Management management_;
+  accounts::Housekeeping housekeeping_;
+  api::BrowserSessions browsers_;
+  LoginRequirement requirement_;
+  api::EndSessionUrl end_session_url_;
+  auth::AskProvider ask_provider_;
+  bool api_keys_ = false;
+  bool has_account_jobs_ = false;
+  std::shared_ptr<const Configured> next_;  // From prepare_logins() to commit_logins().
+  mutable Mutex mutex_;
+  std::shared_ptr<const Configured> current_ HANSA_GUARDED_BY(mutex_);
+  std::unique_ptr<io::TaskScope> scope_;  // Null until the first commit_logins().
+};
+
+}  // namespace hansa::server

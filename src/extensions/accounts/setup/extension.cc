@@ -1,0 +1,212 @@
+#include <utility>
+
+#include "base/json.h"
+#include "extensions/accounts/node_part.h"
+#include "extensions/accounts/setup/account_service.h"
+#include "extensions/accounts/setup/commands.h"
+#include "extensions/accounts/setup/config.h"
+#include "extensions/accounts/suspension.h"
+#include "host/server/extension.h"
+#include "host/server/metadata_restore.h"
+
+namespace hansa::server {
+namespace {
+
+constexpr io::Duration last_key_use_flush_limit = std::chrono::seconds(2);
+constexpr io::Duration sweep_poll_interval = std::chrono::seconds(1);
+constexpr io::Duration suspension_warning_interval = std::chrono::days(1);
+constexpr io::Duration max_time_to_publish_users = std::chrono::minutes(1);
+
+io::Task<void> store_last_key_uses(accounts::KeyUsage& usage, Logger& log) {
+  const auto stored = co_await io::with_deadline(last_key_use_flush_limit, usage.flush());
+  if (!stored) log.info("failed to save when API keys were last used", {{"error", stored.error().message}});
+}
+
+// `line` is a JSON object: {"verb": "list" or "revoke", "kind": "sessions" or "apiKeys", "id", "user", "after"} or
+// {"verb": "signing-keys" or "rotate", "revokeOld"}. The answer is the JSON of the HTTP API.
+io::Task<Result<std::string>> run_auth_request(accounts::Management& management, std::string line) {
+  const auto request = nlohmann::json::parse(line, nullptr, false);
+  if (!request.is_object()) co_return make_error(ErrorCode::invalid, "the request is malformed or too long");
+  const auto text = [&request](const char* name) { return json_string(request, name); };
+  const accounts::Actor actor{.identity = {}, .address = "admin socket"};
+  const std::string verb = text("verb");
+  if (verb == "signing-keys") co_return co_await management.list_signing_keys();
+  if (verb == "rotate") co_return co_await management.rotate_signing_key(json_flag(request, "revokeOld"), actor);
+  if (verb == "enable") co_return co_await management.enable_keys({.id = text("id"), .user = text("user")}, actor);
+  if (verb == "release") co_return co_await management.release_name(text("user"), actor);
+  if (verb == "allow-anonymous") co_return co_await management.allow_anonymous(actor);
+  const auto kind = text("kind") == "sessions" ? accounts::CredentialKind::session : accounts::CredentialKind::api_key;
+  if (verb == "list") co_return co_await management.list(kind, {.user = text("user"), .after = text("after")});
+  if (verb == "revoke") co_return co_await management.revoke(kind, {.id = text("id"), .user = text("user")}, actor);
+  co_return make_error(ErrorCode::invalid, "this server does not know the request; it may run an older version");
+}
+
+Result<void> configure_accounts_node(const config::Config&, const SystemPorts*, node::Options& options) {
+  accounts::add_to(options);
+  return {};
+}
+
+void add_accounts_rules(const config::Config& config, Rules& rules) {
+  const auto& settings = config.http.auth.settings.get<config::Accounts>();
+  const auto lifetime = settings.max_key_lifetime.count();
+  rules["http.auth.linkedSources"] = fingerprint_of_values(settings.linked_sources);
+  rules["http.auth.apikeyMaxLifetime"] = lifetime == 0 ? "" : fingerprint_of_values(lifetime);
+}
+
+}  // namespace
+
+AccountService::AccountService(Host& host)
+    : host_(host),
+      accounts_(accounts::of(host.node)),
+      management_(accounts_, host.audit),
+      housekeeping_(accounts_, host.node.metadata(), host.log, host.audit),
+      browsers_(accounts_, host.audit),
+      requirement_(host.node, host.log) {
+  host.services.set(this);
+}
+
+api::UserSources AccountService::user_sources(const config::Http& http, const auth::AuthSettings& settings) {
+  const auto& configured = http.auth.settings.get<config::Accounts>();
+  api::UserSources sources{
+      .directory = settings.directory,
+      .ask_provider = [this](std::string provider,
+                             std::string token) { return ask_provider_(std::move(provider), std::move(token)); },
+      .origins = config::user_sources_of(http.auth, http.client_certificates()),
+      .links = {configured.linked_sources},
+      .recheck_interval = configured.recheck_interval};
+  for (const auto& provider : http.auth.providers) {
+    if (!provider.allow_local_users) continue;
+    sources.links.push_back({std::string(accounts::htpasswd_origin), accounts::openid_origin(provider.key)});
+  }
+  return sources;
+}
+
+Result<void> AccountService::prepare_logins(const config::Config& config, auth::AuthSettings& settings) {
+  const config::Auth& configured = config.http.auth;
+  const auto& own = configured.settings.get<config::Accounts>();
+  if (next_ == nullptr && !config.storage.bucket) {
+    HANSA_CHECK(end_logins_of_restore(host_.disk, config.storage.root, [this](bool suspend) {
+      return wait_for_result(host_.loops.executor(0), accounts::end_restored_logins(accounts_, suspend));
+    }));
+  }
+  api_keys_ = configured.api_keys;
+  browsers_.set_always_secure(own.secure_session);
+  // The node owns the keys, and outlives all requests.
+  settings.signing_keys = std::shared_ptr<auth::SigningKeys>(std::shared_ptr<void>(), &accounts_.signing_keys());
+  if (members() != nullptr) {
+    HANSA_CHECK(requirement_.refresh());
+    settings.logins_required = [this] { return requirement_.is_set(); };
+  }
+  const api::UserSources sources = user_sources(config.http, settings);
+  const auto checks = std::make_shared<api::SourceChecks>(
+      api::AccountPorts{accounts_.bindings(), host_.users, host_.clock, host_.log, host_.audit}, sources);
+  next_ = std::make_shared<const Configured>(Configured{.checks = checks,
+                                                        .names = std::make_shared<api::NameClaims>(checks),
+                                                        .rules = all_rules_of(config),
+                                                        .loaded = host_.clock.wall(),
+                                                        .max_key_lifetime = own.max_key_lifetime,
+                                                        .has_login = config.http.has_login()});
+  settings.names = next_->names;
+  settings.directory_has_local_names = sources.are_linked(accounts::htpasswd_origin, accounts::ldap_origin);
+
+  if (!configured.has_passwords()) return {};
+
+  const auto owners = std::make_shared<api::Owners>(host_.users, sources, host_.clock, host_.log);
+  const auto sessions = std::make_shared<api::SessionLogin>(accounts_.sessions(), browsers_, owners, host_.log);
+  const auto keys = api_keys_ ? std::make_shared<api::ApiKeyLogin>(accounts_.api_keys(), owners) : nullptr;
+  settings.sessions = sessions;
+  if (keys) settings.verifiers.push_back(keys);
+  settings.resolver = std::make_shared<api::AccountResolver>(sessions, keys);
+  return {};
+}
+
+void AccountService::commit_logins() {
+  accounts_.api_keys().set_max_lifetime(next_->max_key_lifetime);
+  {
+    const MutexLock lock(mutex_);
+    current_ = next_;
+  }
+  io::Executor& executor = host_.loops.executor(0);
+  if (!scope_) {
+    scope_ = std::make_unique<io::TaskScope>(executor);
+    if (members() != nullptr)
+      executor.post([this] { scope_->spawn("login requirement", requirement_.run(*members())); });
+  }
+  if (!next_->has_login || std::exchange(has_account_jobs_, true)) return;
+  executor.post([this] {
+    scope_->spawn("account housekeeping", housekeeping_.run());
+    scope_->spawn("check the owners of credentials", sweep_loop());
+  });
+}
+
+std::shared_ptr<const AccountService::Configured> AccountService::current() const {
+  const MutexLock lock(mutex_);
+  return current_;
+}
+
+const cluster::Membership* AccountService::members() const {
+  const auto& cluster = host_.node.components().cluster;
+  return cluster ? &cluster->members : nullptr;
+}
+
+// This node's own record may be older than its settings, so the others are compared with those.
+bool AccountService::members_share(const Configured& configured, const char* rule) const {
+  if (members() == nullptr) return true;
+  return std::ranges::all_of(members()->members(), [&](const cluster::MemberState& member) {
+    const auto theirs = member.record.settings.find(rule);
+    return member.id == members()->self() ||
+           (theirs != member.record.settings.end() && theirs->second == configured.rules.at(rule));
+  });
+}
+
+// Sweeps at each interval, after a reload, and when the last member has loaded the same users.
+io::Task<void> AccountService::sweep_loop() {
+  std::shared_ptr<const Configured> swept;
+  bool agreed = false;
+  io::MonotonicTime next_sweep;
+  io::MonotonicTime next_warning;
+  while (co_await io::sleep_for(sweep_poll_interval)) {
+    const auto configured = current();
+    const io::MonotonicTime now = host_.clock.monotonic();
+    const api::SweepOptions options{.agree_on_htpasswd = members_share(*configured, local_users_rule),
+                                    .agree_on_ldap = members_share(*configured, directory_rule),
+                                    .local_before_ms = accounts::unix_ms(
+                                        std::max(configured->loaded, host_.clock.wall() - max_time_to_publish_users)),
+                                    .warn = now >= next_warning};
+    const bool newly_agreed = !std::exchange(agreed, options.agree_on_htpasswd) && options.agree_on_htpasswd;
+    if (configured == swept && !newly_agreed && now < next_sweep) continue;
+    swept = configured;
+    next_sweep = now + configured->checks->sources().recheck_interval;
+    if (options.warn) next_warning = now + suspension_warning_interval;
+    const auto done = co_await api::sweep_owners(accounts_.catalog(), *configured->checks, options);
+    if (!done && done.error().code != ErrorCode::cancelled) {
+      host_.log.warn("failed to list the owners of sessions and API keys", {{"error", done.error().message}});
+    }
+  }
+}
+
+Result<void> AccountService::start(const config::Config& /*config*/, Endpoints& endpoints) {
+  std::ranges::move(api::account_routes({.management = management_,
+                                         .browsers = browsers_,
+                                         .end_session_url = end_session_url_,
+                                         .checks = [this] { return current()->checks; },
+                                         .api_keys = api_keys_}),
+                    std::back_inserter(endpoints.routes));
+  endpoints.verbs["auth"] = std::bind_front(run_auth_request, std::ref(management_));
+  return {};
+}
+
+void AccountService::stop() {
+  if (!scope_) return;
+  close_and_wait(host_.loops.executor(0), *scope_);
+  scope_.reset();
+  io::asio::run_and_wait(host_.loops.executor(0), store_last_key_uses(accounts_.key_usage(), host_.log));
+}
+
+extern const ExtensionType accounts_extension{.feature = &config::accounts_feature,
+                                              .configure_node = configure_accounts_node,
+                                              .make = make_extension<AccountService>,
+                                              .add_rules = add_accounts_rules,
+                                              .add_commands = cli::add_auth_command};
+
+}  // namespace hansa::server

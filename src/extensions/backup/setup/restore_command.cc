@@ -1,0 +1,311 @@
+// `hansa restore` writes a generation of `hansa backup` into an empty registry of any kind. With an option it restores
+// only the metadata, from a snapshot of etcd or from a checkpoint of the commit log.
+#include <cstdint>
+#include <cstdio>
+#include <filesystem>
+#include <memory>
+#include <optional>
+#include <string>
+#include <utility>
+
+#include "base/io/asio/posix_disk.h"
+#include "cluster/managed_etcd/bootstrap.h"
+#include "extensions/accounts/node_part.h"
+#include "extensions/accounts/suspension.h"
+#include "extensions/backup/restore.h"
+#include "extensions/backup/setup/backup_parts.h"
+#include "extensions/backup/setup/commands.h"
+#include "host/admin/admin_socket.h"
+#include "host/cli/cluster_init.h"
+#include "host/cli/command_parts.h"
+#include "host/cli/commands.h"
+#include "host/cli/quantities.h"
+#include "host/server/cluster_creation.h"
+#include "host/server/cluster_settings.h"
+#include "host/server/data_directory.h"
+#include "net/pki/cluster_directory.h"
+#include "store/meta/etcd/grpc_channel.h"
+
+namespace hansa::cli {
+namespace {
+
+constexpr const char* backup_restore_help =
+    R"(Verifies the backup, and then writes it into the registry of CONFIG, which must be empty and stopped.
+That may be another kind of deployment than the one that was backed up. In a cluster, run this on one
+machine and follow the printed instructions. After an interruption, run it again.
+
+Two options restore only the metadata, for blobs that still exist. --snapshot makes this machine the
+first member of a new cluster on disks. --log continues the damaged commit log of a bucket, after all
+its nodes have stopped.
+
+Examples:
+  hansa restore /mnt/backup config.json
+  hansa restore --generation 12 's3://backups/registry?region=eu-central-1' config.json
+  hansa restore --credentials suspend /mnt/backup config.json
+  hansa restore --snapshot /backup/metadata.db config.json
+  hansa restore --log latest config.json)";
+
+struct RestoreArguments {
+  CLI::App* command = nullptr;
+  std::string source;
+  std::string config;
+  std::uint64_t generation = 0;  // 0 selects the newest.
+  std::string credentials;       // "keep", "suspend" or empty.
+  bool allow_missing = false;
+  bool snapshot = false;       // `source` is a snapshot of etcd.
+  bool log = false;            // `source` names a checkpoint of the commit log.
+  bool discard_newer = false;  // The operator accepts the loss of acknowledged changes.
+};
+
+bool is_disk_cluster(const config::Config& config) {
+  return config.cluster.configured && !config.storage.bucket;
+}
+
+bool suspends(const RestoreArguments& arguments) {
+  return arguments.credentials == "suspend";
+}
+
+std::string logins_note(const RestoreArguments& arguments) {
+  std::string note = "Users must log in again. ";
+  if (suspends(arguments)) {
+    note +=
+        "API keys and the credentials of cache nodes are suspended. Review them with `hansa auth keys` and `hansa "
+        "cache list`, and enable those that are still wanted with `hansa auth enable` and `hansa cache enable`. ";
+  } else if (!arguments.credentials.empty()) {
+    note += "API keys and credentials of cache nodes that were revoked after the backup are valid again. ";
+  }
+  return note + "Signature keys that were removed after the backup are trusted again; see `hansa trust list`.";
+}
+
+bool has_file(const std::string& path) {
+  std::error_code ignored;
+  return std::filesystem::exists(path, ignored);
+}
+
+Result<void> check_machine(const config::Config& config) {
+  if (config.storage.bucket) return {};
+  const std::string& root = config.storage.root;
+  if (has_file(pki::cluster_paths(root).state) || (has_file(root + "/view.db") && !has_file(root + "/hansa.db"))) {
+    return make_error(ErrorCode::exists, root +
+                                             " is not empty, because it belongs to a cluster member; nothing was "
+                                             "changed. Restore into a new storage.rootDirectory");
+  }
+  if (!config.cluster.configured || !config.cluster.peer.empty()) return {};
+  return make_error(ErrorCode::invalid, Subject::config,
+                    "http.address does not tell other members how to reach this machine; set cluster.node.url");
+}
+
+// The site's etcd, for a cluster on disks.
+class ExternalEtcd {
+ public:
+  ExternalEtcd(const config::ClusterEtcd& settings, io::Executor& executor)
+      : settings_(settings), executor_(executor) {}
+
+  // Uses the first endpoint that responds, and fails if it has another registry.
+  Result<void> open() {
+    Result<void> usable = make_error(ErrorCode::invalid, Subject::config, "cluster.metadata.etcd has no endpoints");
+    for (const auto& endpoint : server::external_endpoints(settings_, 0)) {
+      HANSA_TRY(channel_, runtime_.channels()(endpoint));
+      usable = run_interruptible(executor_, managed_etcd::check_copy_target(*channel_, settings_.prefix));
+      if (usable || usable.error().code == ErrorCode::exists || usable.error().code == ErrorCode::cancelled) break;
+    }
+    if (!usable) return std::move(usable).error().with_context("cluster.metadata.etcd");
+    return usable;
+  }
+
+  Result<std::uint64_t> copy_from(meta::MetadataStore& store) {
+    return run_interruptible(executor_, managed_etcd::copy_records(store, *channel_, settings_.prefix));
+  }
+
+ private:
+  const config::ClusterEtcd& settings_;
+  io::Executor& executor_;
+  meta::etcd::GrpcRuntime runtime_;
+  std::shared_ptr<meta::etcd::Channel> channel_;
+};
+
+Result<backup::RestorePorts> start_empty_node(OfflineNode& offline, const config::Config& config,
+                                              ProgressPrinter& progress) {
+  HANSA_CHECK(offline.start_for_restore());
+  backup::RestorePorts ports{.node = offline.node(), .random = offline.ports().random, .progress = progress};
+  if (config.storage.bucket) {
+    ports.bucket_routes.emplace();
+    for (const config::SubPath& path : config.storage.sub_paths) ports.bucket_routes->insert(path.route);
+  }
+  HANSA_CHECK(run_interruptible(offline.executor(), backup::await_empty_registry(ports)));
+  return ports;
+}
+
+Result<void> check_damage(const backup::VerifiedGeneration& verified, bool allow_missing) {
+  print_damage(verified);
+  if (verified.damaged.empty() || allow_missing) return {};
+  return make_error(ErrorCode::corrupt,
+                    "nothing was restored, because the generation has " +
+                        format_count(verified.damaged.size(), "blob that is", "blobs that are") +
+                        " missing or damaged. Choose another with --generation, or restore the rest with "
+                        "--allow-missing");
+}
+
+// Reads only the metadata, so that the operator is not asked after a verification of hours.
+Result<void> check_credentials_choice(const RestoreArguments& arguments, OfflineNode& offline,
+                                      backup::Destination& from, const backup::Generation& generation) {
+  if (!arguments.credentials.empty()) return {};
+  HANSA_TRY(const auto count, run_interruptible(offline.executor(), backup::count_credentials(from, generation)));
+  if (count == 0) return {};
+  return make_error(
+      ErrorCode::precondition,
+      "nothing was restored, because the generation has " +
+          format_count(count, "API key or credential of a cache node", "API keys and credentials of cache nodes") +
+          ", which may have been revoked since " + generation.created +
+          ".\nAdd --credentials suspend to refuse them until you have enabled them again, or "
+          "--credentials keep to make all of them valid");
+}
+
+Result<void> restore_content(const RestoreArguments& arguments, const config::Config& config, Logger& log) {
+  config::Config node_config = config;
+  if (is_disk_cluster(config)) node_config.cluster.etcd.reset();
+  OfflineNode offline(node_config, log);
+  HANSA_TRY(const auto place, BackupPlace::open(arguments.source, offline));
+  backup::Destination& from = place->destination();
+  HANSA_TRY(auto generation, find_generation(offline.executor(), from, arguments.generation));
+  HANSA_CHECK(check_credentials_choice(arguments, offline, from, generation));
+  std::optional<ExternalEtcd> etcd;
+  if (is_disk_cluster(config) && config.cluster.etcd) {
+    HANSA_CHECK(etcd.emplace(*config.cluster.etcd, offline.executor()).open());
+  }
+  // The verification can take hours, so a registry in use is refused first. A new one is created only afterwards.
+  ProgressPrinter progress(offline.ports().clock);
+  std::optional<backup::RestorePorts> ports;
+  const auto start = [&]() -> Result<void> {
+    HANSA_TRY(auto started, start_empty_node(offline, config, progress));
+    ports.emplace(std::move(started));
+    return {};
+  };
+  if (config.storage.bucket || has_file(config.storage.root + "/hansa.db")) HANSA_CHECK(start());
+  HANSA_TRY(const auto verified,
+            run_interruptible(offline.executor(), backup::verify(from, std::move(generation), progress)));
+  HANSA_CHECK(check_damage(verified, arguments.allow_missing));
+  if (!ports) HANSA_CHECK(start());
+  const auto after = is_disk_cluster(config) ? backup::AfterRestore::copy_to_etcd : backup::AfterRestore::serve;
+  const auto credentials = suspends(arguments) ? backup::Credentials::suspend : backup::Credentials::keep;
+  HANSA_CHECK(run_interruptible(offline.executor(), backup::restore(*ports, from, verified, after, credentials)));
+  if (is_disk_cluster(config)) progress.begin("copying the metadata to etcd", 0);
+  if (etcd) HANSA_CHECK(etcd->copy_from(offline.node().metadata()));
+  std::printf("restored %s\n", describe_generation(verified.generation).c_str());
+  if (verified.replicas) {
+    std::printf("The registry had %s replicas of each blob, which %s.\n", std::to_string(*verified.replicas).c_str(),
+                is_disk_cluster(config) ? "holds again unless cluster.replicas says otherwise"
+                                        : "applies only to a cluster on disks");
+  }
+  std::fflush(stdout);
+  return {};
+}
+
+// Returns how the operator continues.
+Result<std::string> finish_deployment(const config::Config& config) {
+  if (config.storage.bucket) return "Start the nodes with: hansa serve CONFIG";
+  if (!config.cluster.configured) return "Start the registry with: hansa serve CONFIG";
+  const std::string first = "Start this member with: hansa serve CONFIG\nThen ";
+  if (config.cluster.etcd) {
+    HANSA_CHECK(server::rename_database(*io::asio::posix_disk(), config.storage.root));
+    return first + "start the others in the same way, with empty data directories.";
+  }
+  auto created = init_cluster(config);
+  if (!created) {
+    created.error().message += "\nThe content is restored. To finish, run: hansa cluster init CONFIG";
+    return std::move(created).error();
+  }
+  if (config.cluster.discovery) return first + "start the others in the same way, with empty data directories.";
+  return first + "add the others, with empty data directories: hansa serve --join " + created->join_url +
+         " CONFIG\nThe URL is valid for one day; hansa cluster token prints a new one.";
+}
+
+Result<std::vector<std::string>> restore_snapshot(const RestoreArguments& arguments, const config::Config& config) {
+  if (config.storage.bucket) {
+    return make_error(ErrorCode::unsupported,
+                      "nodes on a bucket have no managed etcd. If their commit log is damaged, run hansa restore "
+                      "--log latest CONFIG");
+  }
+  Consent consent{.discard_newer = arguments.discard_newer};
+  if (!arguments.credentials.empty()) consent.suspend_credentials = suspends(arguments);
+  HANSA_TRY(auto notes, restore_cluster(config, absolute_path(arguments.source), consent));
+  notes.push_back(logins_note(arguments));
+  return notes;
+}
+
+Result<std::vector<std::string>> restore_commit_log(const RestoreArguments& arguments, const config::Config& config,
+                                                    Logger& log) {
+  if (!config.storage.bucket) {
+    return make_error(ErrorCode::unsupported,
+                      "only nodes on a bucket have a commit log, and this configuration has no storage.storageDriver");
+  }
+  if (admin::request_answer(server::node_directory(config), "cluster status")) {
+    return make_error(ErrorCode::conflict,
+                      "the node of this configuration is running, and a restore would stop every node of the "
+                      "cluster; stop all nodes first");
+  }
+  if (arguments.discard_newer && arguments.credentials.empty()) {
+    return make_error(ErrorCode::precondition,
+                      "nothing was restored, because the discarded changes may include the revocation of an API key or "
+                      "of a cache node.\nAdd --credentials suspend to refuse all of them until you have enabled them "
+                      "again, or --credentials keep to leave them valid");
+  }
+  HANSA_TRY(auto notes, OfflineNode(config, log).restore_log(arguments.source, arguments.discard_newer));
+  if (arguments.credentials.empty()) return notes;
+  OfflineNode offline(config, log);
+  auto ended = offline.start();
+  if (ended) {
+    ended = run_interruptible(offline.executor(),
+                              accounts::end_restored_logins(accounts::of(offline.node()), suspends(arguments)));
+  }
+  if (!ended) return std::move(ended).error().with_context("failed to end the restored logins; run the command again");
+  notes.push_back(logins_note(arguments));
+  return notes;
+}
+
+Result<void> restore_generation(const RestoreArguments& arguments, const config::Config& config, Logger& log) {
+  HANSA_CHECK(check_machine(config));
+  HANSA_CHECK(restore_content(arguments, config, log));
+  HANSA_TRY(const std::string next, finish_deployment(config));
+  std::printf("%s\n%s\n", next.c_str(), logins_note(arguments).c_str());
+  return {};
+}
+
+void define_restore_command(CLI::App& app, RestoreArguments& arguments) {
+  auto* command = app.add_subcommand("restore", "Restore a backup into an empty registry")->footer(backup_restore_help);
+  command->add_option("SOURCE", arguments.source, "Directory or bucket that holds the backups")->required();
+  command->add_option("CONFIG", arguments.config, "Configuration file of the new registry");
+  auto* generation =
+      command->add_option("--generation", arguments.generation, "Generation to restore (default: the newest)")
+          ->check(CLI::PositiveNumber);
+  auto* allow_missing =
+      command->add_flag("--allow-missing", arguments.allow_missing, "Restore even if blobs are missing or damaged");
+  command->add_option("--credentials", arguments.credentials, "What becomes of API keys and cache credentials")
+      ->check(CLI::IsMember({"keep", "suspend"}));
+  auto* snapshot = command->add_flag("--snapshot", arguments.snapshot, "SOURCE is a snapshot of etcd, without blobs");
+  snapshot->excludes(generation, allow_missing);
+  command->add_flag("--log", arguments.log, "SOURCE is a checkpoint of the bucket's commit log, or \"latest\"")
+      ->excludes(generation, allow_missing, snapshot);
+  command->add_flag("--discard-newer", arguments.discard_newer, "Go on even if acknowledged changes would be lost");
+  arguments.command = command;
+}
+
+int run_restore_command(const RestoreArguments& arguments) {
+  const auto clock = io::asio::real_clock();
+  const auto log = quiet_log(*clock);
+  if (!log) return fail(log.error());
+  const auto config = load_or_default(arguments.config);
+  if (!config) return fail(config.error());
+  if (arguments.snapshot) return print_notes(restore_snapshot(arguments, *config));
+  if (arguments.log) return print_notes(restore_commit_log(arguments, *config, **log));
+  const auto done = restore_generation(arguments, *config, **log);
+  return done ? 0 : fail(done.error());
+}
+
+}  // namespace
+
+void add_restore_command(Commands& commands) {
+  commands.add(define_restore_command, run_restore_command);
+}
+
+}  // namespace hansa::cli

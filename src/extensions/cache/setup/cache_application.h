@@ -1,0 +1,65 @@
+// CacheApplication is one running cache node. It owns the real I/O ports, the HTTP clients and the listener, as
+// Application does for a store node.
+//
+// SIGHUP, or a change to the configuration or a certificate file, reloads the certificates and the log level, and
+// reopens the log. All other settings need a restart.
+//
+// Thread safety: use it on the main thread only, and call block_signals() before any other thread starts.
+#pragma once
+
+#include <cstdint>
+#include <memory>
+#include <string_view>
+
+#include "base/io/asio/event_loops.h"
+#include "base/io/disk.h"
+#include "extensions/cache/node/cache_node.h"
+#include "extensions/cache/setup/config.h"
+#include "host/api/startup.h"
+#include "host/config/config.h"
+#include "host/server/config_report.h"
+#include "host/server/log.h"
+#include "host/server/watch.h"
+#include "net/http/server/server.h"
+
+namespace hansa::server {
+
+class CacheApplication {
+ public:
+  // `config` must be that of a cache node. `clock` and `log` must outlive this object.
+  CacheApplication(config::Config config, io::Clock& clock, ServerLog& log);
+  ~CacheApplication();
+
+  Result<void> start();
+  // Serves until SIGINT or SIGTERM. After SIGTERM it keeps serving for cache.stopDelay while /readyz fails.
+  void run();
+  std::uint16_t port() const { return server_->port(); }
+
+ private:
+  Result<void> lock_directory();
+  Result<void> open_clients();
+  Result<void> listen();
+  Result<cache::CacheNode::Options> node_options(cache::JoinUrl join) const;
+  Result<void> read_client_authority();
+  void reload_configuration();
+  Result<void> reload_certificates();
+
+  const config::Config config_;
+  const config::CacheNode& settings_ = config_.extensions.get<config::CacheNode>();
+  io::Clock& clock_;
+  ServerLog& log_;
+  ConfigReport config_report_{config_, log_};
+  const std::unique_ptr<io::Random> random_;
+  const std::unique_ptr<io::Disk> disk_;
+  const std::unique_ptr<FileWatch> watch_;
+  std::unique_ptr<io::DirectoryLock> lock_;
+  io::asio::EventLoops loops_;
+  api::Startup startup_;
+  bool tls_to_stores_ = false;
+  std::unique_ptr<http::Client> to_stores_;
+  std::unique_ptr<http::Client> to_peers_;
+  std::unique_ptr<cache::CacheNode> node_;
+  std::unique_ptr<http::Server> server_;
+};
+
+}  // namespace hansa::server

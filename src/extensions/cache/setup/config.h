@@ -1,0 +1,23 @@
+// The key "role" and the section "cache", which make a process a cache node. They are stored in Config::extensions as
+// CacheNode.
+#pragma once
+
+#include <string>
+
+#include "host/config/feature.h"
+
+namespace hansa::config {
+
+struct CacheNode {
+  std::string join;       // A valid join URL, or empty if the command line must supply it.
+  std::string url;        // A valid URL, or empty if the node finds its own address.
+  std::string cacert;     // A path, or empty for the system's authorities.
+  std::string peer_name;  // Empty means the host of each node's URL.
+  bool discover_stores = true;
+  io::Duration stop_delay = std::chrono::seconds(5);
+  bool operator==(const CacheNode&) const = default;
+};
+
+extern const Feature cache_feature;
+
+}  // namespace hansa::config

@@ -1,0 +1,196 @@
+// Connects a store node to its cache nodes: the gateway, `hansa cache`, the status and the metrics.
+#include <cstddef>
+#include <functional>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "base/io/wait.h"
+#include "base/json.h"
+#include "extensions/accounts/accounts.h"
+#include "extensions/accounts/cache_credentials.h"
+#include "extensions/accounts/node_part.h"
+#include "extensions/accounts/times.h"
+#include "extensions/cache/gateway/gateway.h"
+#include "extensions/cache/join_url.h"
+#include "extensions/cache/setup/client_authority.h"
+#include "extensions/cache/setup/commands.h"
+#include "extensions/cache/setup/config.h"
+#include "host/node/components.h"
+#include "host/server/extension.h"
+#include "host/server/own_address.h"
+#include "registry/auth/audit.h"
+
+namespace hansa::server {
+namespace {
+
+constexpr const char* roster_verb = "cache.roster";
+
+struct RosterPart final : node::Part {
+  explicit RosterPart(const node::Components& node) : roster(node.ports.clock, node.cluster, roster_verb) {}
+  void serve(cluster::PeerDispatch& dispatch) override {
+    dispatch.on(roster_verb, [this](io::NodeId, io::PeerRequest request) { return roster.serve(std::move(request)); });
+  }
+
+  cache::SharedRoster roster;
+};
+
+Result<void> configure_cache_node(const config::Config&, const SystemPorts*, node::Options& options) {
+  options.parts.emplace_back([](node::Node& node) { return std::make_unique<RosterPart>(node.components()); });
+  return {};
+}
+
+// The requests of `hansa cache` on the admin socket. Each request and each answer is a JSON object:
+//
+//   {verb: "create", site, trusted, urls}   ->  {id, site, trusted, createdAt, join}
+//   {verb: "list"}                          ->  {credentials: [{id, site, trusted, createdAt}]}
+//   {verb: "revoke", id}                    ->  {id}
+struct CacheVerbPorts {
+  accounts::CacheCredentials& credentials;
+  auth::Audit audit;
+  std::function<std::vector<std::string>()> default_servers;  // For a join URL without `urls`. May block.
+};
+
+Json cache_credential_json(const accounts::CacheCredentialRecord& record) {
+  return {{"id", record.id},
+          {"site", record.site},
+          {"trusted", record.trusted},
+          {"suspended", record.suspended},
+          {"createdAt", accounts::format_time(record.created_ms)}};
+}
+
+io::Task<Result<std::string>> create_cache_credential(const CacheVerbPorts& ports, const Json& request) {
+  std::vector<std::string> urls;
+  for (const auto& url : request.value("urls", Json::array())) {
+    if (url.is_string()) urls.push_back(url.get<std::string>());
+  }
+  if (urls.empty()) urls = co_await io::blocking(io::Pool::names, ports.default_servers);
+  auto servers = cache::parse_join_servers(urls);
+  if (!servers) co_return std::move(servers).error().with_context("name the store nodes with --url");
+  HANSA_CO_TRY(auto created,
+               co_await ports.credentials.create(json_string(request, "site"), json_flag(request, "trusted")));
+  ports.audit.record({.action = "cache_credential_created",
+                      .client = "admin socket",
+                      .object = created.record.id,
+                      .detail = created.record.site + (created.record.trusted ? ", trusted" : "")});
+  Json answer = cache_credential_json(created.record);
+  answer["join"] = to_string(cache::JoinUrl{*std::move(servers), std::move(created.credential)});
+  co_return answer.dump();
+}
+
+io::Task<Result<std::string>> answer_cache(CacheVerbPorts ports, std::string request) {
+  const auto json = parse_json(request);
+  if (!json.is_object()) co_return make_error(ErrorCode::invalid, "the request is malformed or too long");
+  const std::string verb = json_string(json, "verb");
+  if (verb == "create") co_return co_await create_cache_credential(ports, json);
+  Json answer;
+  if (verb == "list") {
+    HANSA_CO_TRY(const auto records, co_await ports.credentials.list());
+    answer["credentials"] = Json::array();
+    for (const auto& record : records) answer["credentials"].push_back(cache_credential_json(record));
+  } else if (verb == "revoke") {
+    const std::string id = json_string(json, "id");
+    HANSA_CO_CHECK(co_await ports.credentials.revoke(id));
+    ports.audit.record({.action = "cache_credential_revoked", .client = "admin socket", .object = id});
+    answer["id"] = id;
+  } else if (verb == "enable") {
+    const std::string id = json_string(json, "id");
+    HANSA_CO_CHECK(co_await ports.credentials.enable(id));
+    ports.audit.record({.action = "cache_credential_enabled", .client = "admin socket", .object = id});
+    answer["id"] = id;
+  } else {
+    co_return make_error(ErrorCode::invalid, "this server does not know the request; it may run an older version");
+  }
+  co_return answer.dump();
+}
+
+class CacheExtension final : public Extension {
+ public:
+  explicit CacheExtension(Host& host) : host_(host), roster_(node::part_of<RosterPart>(host.node).roster) {}
+
+  Result<void> start(const config::Config& config, Endpoints& endpoints) override;
+  Result<void> reload(const config::Config& /*fresh*/, config::Config& /*running*/) override {
+    return read_client_authority();
+  }
+
+ private:
+  void add_metrics(metrics::Registry& registry);
+  // Returns Node::cluster_status(), with the field "cache_nodes" if there are credentials for any. Thread-safe.
+  io::Task<Result<std::string>> cluster_status();
+  Result<void> read_client_authority();
+  std::vector<std::string> default_servers() const;
+
+  Host& host_;
+  cache::SharedRoster& roster_;
+  std::optional<cache::Gateway> gateway_;
+  std::string client_ca_;  // The path in http.tls.cacert, or empty.
+  std::string external_url_;
+  std::function<std::string()> own_url_;
+};
+
+// A cache node learns of the other members from any one of them.
+constexpr std::size_t members_in_join_url = 3;
+
+Result<void> CacheExtension::start(const config::Config& config, Endpoints& endpoints) {
+  node::Node& node = host_.node;
+  external_url_ = config.http.external_url;
+  own_url_ = [config] { return own_address(config, config.http.port, network_facts()).url; };
+  if (config.http.tls) client_ca_ = config.http.tls->client_ca;
+  gateway_.emplace(
+      cache::Gateway::Ports{accounts::of(node).cache_credentials(), *endpoints.registry, roster_, host_.clock},
+      cache::Gateway::Options{.secret = node.secret(), .external_url = external_url_});
+  endpoints.filters.emplace_back([this](http::Handler api) { return gateway_->before(std::move(api)); });
+  endpoints.status = [this] { return cluster_status(); };
+  endpoints.verbs["cache"] =
+      std::bind_front(answer_cache, CacheVerbPorts{.credentials = accounts::of(node).cache_credentials(),
+                                                   .audit = host_.audit,
+                                                   .default_servers = [this] { return default_servers(); }});
+  add_metrics(endpoints.metrics);
+  return read_client_authority();
+}
+
+Result<void> CacheExtension::read_client_authority() {
+  HANSA_TRY(std::string fingerprint, client_authority(host_.disk, client_ca_));
+  gateway_->set_client_authority(std::move(fingerprint));
+  return {};
+}
+
+std::vector<std::string> CacheExtension::default_servers() const {
+  if (!external_url_.empty()) return {external_url_};
+  std::vector<std::string> urls;
+  if (const auto& cluster = host_.node.components().cluster) {
+    for (const auto members = cluster->members.members(); const cluster::MemberState& member : members) {
+      const std::string& url = member.record.addresses.client;
+      if (member.alive && !url.empty() && urls.size() < members_in_join_url) urls.push_back(url);
+    }
+  }
+  if (urls.empty()) urls.push_back(own_url_());
+  return urls;
+}
+
+void CacheExtension::add_metrics(metrics::Registry& registry) {
+  registry.before_scrape([this, &registry] {
+    registry.counter("hansa_cache_gateway_sent_bytes_total", "Bytes of blobs that cache nodes fetched with grants")
+        .advance_to(static_cast<double>(gateway_->sent_bytes()));
+    registry.counter("hansa_cache_gateway_refusals_total", "Requests with a wrong or revoked cache credential")
+        .advance_to(static_cast<double>(gateway_->refused_credentials()));
+  });
+}
+
+io::Task<Result<std::string>> CacheExtension::cluster_status() {
+  HANSA_CO_TRY(std::string status, co_await host_.node.cluster_status());
+  if (!accounts::of(host_.node).cache_credentials().any().value_or(false)) co_return status;
+  const std::string nodes = co_await roster_.list_json();
+  status.insert(status.rfind('}'), ",\"cache_nodes\":" + nodes);
+  co_return status;
+}
+
+}  // namespace
+
+extern const ExtensionType cache_extension{.feature = &config::cache_feature,
+                                           .configure_node = configure_cache_node,
+                                           .make = make_extension<CacheExtension>,
+                                           .add_commands = cli::add_cache_command};
+
+}  // namespace hansa::server

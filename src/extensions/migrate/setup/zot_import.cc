@@ -1,0 +1,133 @@
+#include "extensions/migrate/setup/zot_import.h"
+
+#include <memory>
+#include <string>
+#include <string_view>
+#include <utility>
+
+#include "extensions/migrate/zot/bolt_file.h"
+#include "extensions/migrate/zot/download_counts.h"
+#include "extensions/migrate/zot/dynamodb_table.h"
+#include "extensions/migrate/zot/redis_hash.h"
+#include "extensions/migrate/zot/repo_meta.h"
+#include "extensions/migrate/zot/user_data.h"
+#include "host/server/system_ports.h"
+#include "net/http/curl/client.h"
+
+namespace hansa::server {
+namespace {
+
+namespace zot = importer::zot;
+
+struct ZotTable {
+  std::string_view name;                                     // Of the bbolt bucket, Redis hash or DynamoDB attribute.
+  std::string config::DynamoDb::* dynamodb_table = nullptr;  // The setting with the name of the DynamoDB table.
+  const char* dynamodb_key = "";                             // The configuration key of that setting.
+};
+
+struct ZotSource {
+  std::string id;
+  std::unique_ptr<io::HttpClient> http;        // Only for DynamoDB.
+  std::unique_ptr<zot::RecordSource> records;  // Null if zot left no database.
+};
+
+Result<ZotSource> open_zot_source(const SystemPorts& env, const config::Storage& storage, const ZotTable& table) {
+  const std::string name(table.name);
+  ZotSource source;
+  if (storage.dynamodb) {
+    const std::string& table_name = *storage.dynamodb.*table.dynamodb_table;
+    if (table_name.empty()) return source;
+    meta::dynamodb::Settings settings;
+    settings.endpoint = storage.dynamodb->endpoint;
+    settings.region = storage.dynamodb->region;
+    settings.table_key = table.dynamodb_key;
+    source.http = http::curl::make_client(env.loops);
+    const auto ports = system_driver_ports(*source.http, env.disk, env.clock, env.random, env.log);
+    HANSA_TRY(auto client, meta::dynamodb::Client::open(ports, settings));
+    source.id = "dynamodb";
+    source.records = zot::dynamodb_table(std::move(client), table_name, name);
+  } else if (storage.redis) {
+    source.id = "redis";
+    source.records = zot::redis_hash(*storage.redis, name);
+  } else if (const std::string path = storage.root + "/meta.db"; env.disk.info(path)) {
+    HANSA_TRY(source.id, zot::bolt_source_id(env.disk, path));
+    source.records = zot::bolt_bucket(env.disk, path, name);
+  }
+  return source;
+}
+
+using ZotImport = std::function<io::Task<Result<void>>(ZotSource&)>;
+
+io::Task<void> keep_import_outcome(const ZotImport& import, ZotSource& source, Result<void>& outcome) {
+  outcome = co_await import(source);
+  if (!outcome) outcome = std::move(outcome).error().with_context(source.records->location());
+}
+
+// Runs `import` if zot left a database. Being stopped is not an error.
+Result<void> import_zot_table(const SystemPorts& env, const config::Storage& storage, const ZotTable& table,
+                              const ZotImport& import, const std::function<bool()>& stop) {
+  HANSA_TRY(ZotSource source, open_zot_source(env, storage, table));
+  Result<void> outcome;
+  if (source.records) {
+    io::asio::run_until_stopped(env.loops.executor(0), keep_import_outcome(import, source, outcome), stop);
+  }
+  if (!outcome && outcome.error().code == ErrorCode::cancelled) return {};
+  return outcome;
+}
+
+io::Task<Result<void>> import_downloads_from(ZotSource& source, catalog::Catalog& catalog, Logger& log) {
+  HANSA_CO_TRY(const auto report, co_await zot::import_download_counts(catalog, *source.records, source.id, log));
+  if (report.repositories > 0) {
+    log.info("imported zot's download counts", {{"source", source.records->location()},
+                                                {"repositories", report.repositories},
+                                                {"downloads", report.downloads}});
+  }
+  co_return Result<void>{};
+}
+
+io::Task<Result<void>> import_users_from(ZotSource& source, accounts::Accounts& accounts,
+                                         Result<std::set<std::string>> local_users, Logger& log) {
+  HANSA_CO_TRY(auto names, std::move(local_users));
+  HANSA_CO_TRY(const auto report,
+               co_await zot::import_user_data(accounts, *source.records, source.id, std::move(names), log));
+  if (report.api_keys + report.marks > 0) {
+    log.info("imported zot's API keys, stars and bookmarks",
+             {{"source", source.records->location()}, {"api_keys", report.api_keys}, {"marks", report.marks}});
+  }
+  co_return Result<void>{};
+}
+
+}  // namespace
+
+void import_zot_downloads(const SystemPorts& environment, const config::Storage& storage, catalog::Catalog& catalog,
+                          const std::function<bool()>& stop) {
+  const ZotTable table{zot::repo_meta_table, &config::DynamoDb::repo_meta_table, "repoMetaTablename"};
+  const auto import = [&](ZotSource& source) { return import_downloads_from(source, catalog, environment.log); };
+  if (const auto done = import_zot_table(environment, storage, table, import, stop); !done) {
+    environment.log.warn("failed to import zot's download counts; the next start tries again",
+                         {{"error", done.error().message}});
+  }
+}
+
+Result<std::set<std::string>> htpasswd_users(const config::Config& config) {
+  std::set<std::string> names;
+  if (config.http.auth.htpasswd.empty()) return names;
+  HANSA_TRY(const auth::Htpasswd file, read_htpasswd(config.http.auth.htpasswd));
+  for (const auto& entry : file.hashes()) names.insert(entry.first);
+  return names;
+}
+
+void import_zot_users(const SystemPorts& environment, const config::Config& config, accounts::Accounts& accounts,
+                      const std::function<bool()>& stop) {
+  const ZotTable table{zot::user_data_table, &config::DynamoDb::user_data_table, "userDataTablename"};
+  const auto local_users = htpasswd_users(config);
+  const auto import = [&](ZotSource& source) {
+    return import_users_from(source, accounts, local_users, environment.log);
+  };
+  if (const auto done = import_zot_table(environment, config.storage, table, import, stop); !done) {
+    environment.log.warn("failed to import zot's API keys, stars and bookmarks; the next start tries again",
+                         {{"error", done.error().message}});
+  }
+}
+
+}  // namespace hansa::server

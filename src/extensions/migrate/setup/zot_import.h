@@ -1,0 +1,31 @@
+// Imports zot's metadata at startup, from where zot would have kept it with the same configuration: DynamoDB, Redis, or
+// meta.db in the root directory.
+//
+// Call the functions on the main thread. They return early if `stop` returns true. A failure is only logged, because
+// the images are complete without this data, and the next start tries again.
+#pragma once
+
+#include <functional>
+#include <set>
+#include <string>
+
+#include "catalog/catalog.h"
+#include "extensions/accounts/accounts.h"
+#include "host/config/config.h"
+#include "host/node/node.h"
+#include "host/server/extension.h"
+
+namespace hansa::server {
+
+// Imports the download counts. Call it after the content was imported.
+void import_zot_downloads(const SystemPorts& environment, const config::Storage& storage, catalog::Catalog& catalog,
+                          const std::function<bool()>& stop);
+
+// Imports API keys, stars and bookmarks.
+void import_zot_users(const SystemPorts& environment, const config::Config& config, accounts::Accounts& accounts,
+                      const std::function<bool()>& stop);
+
+// Returns the names in the htpasswd file of `config`, if it has one. Fails if the file cannot be read.
+Result<std::set<std::string>> htpasswd_users(const config::Config& config);
+
+}  // namespace hansa::server

@@ -1,0 +1,39 @@
+// The section extensions.sync. It is stored in Config::extensions as Sync.
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "base/result.h"
+#include "extensions/mirror/settings.h"
+#include "host/config/check.h"
+#include "host/config/feature.h"
+#include "host/config/section.h"
+#include "net/upstream/settings.h"
+
+namespace hansa::config {
+
+inline constexpr std::size_t max_sync_registries = 256;
+
+// One entry of `registries`. All values have been checked, but the files that they name have not been read.
+struct SyncRegistry {
+  upstream::Settings connection;
+  mirror::UpstreamSettings behavior;
+  bool operator==(const SyncRegistry&) const = default;
+};
+
+struct Sync {
+  std::vector<SyncRegistry> registries;  // Empty if sync is off.
+  bool operator==(const Sync&) const = default;
+};
+
+// Returns the settings of `hansa serve --mirror URL...`: each URL is mirrored on demand. Fails with ErrorCode::invalid.
+Result<Sync> on_demand_mirrors(const std::vector<std::string>& urls);
+
+// Returns a text of the settings that decide what is served, copied and evicted, and must therefore match on all
+// members of a cluster. Paths, timeouts and rate limits may differ and are omitted.
+std::string shared_sync_settings(const Sync& sync);
+
+extern const Feature mirror_feature;
+
+}  // namespace hansa::config

@@ -1,0 +1,282 @@
+// Connects extensions.sync to the node, the distribution API, `hansa sync` and the metrics.
+#include <chrono>
+
+#include <fmt/core.h>
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <optional>
+#include <string>
+#include <utility>
+
+#include "base/bytes.h"
+#include "base/io/scope.h"
+#include "base/io/task.h"
+#include "base/io/wait.h"
+#include "extensions/mirror/mirror.h"
+#include "extensions/mirror/periodic/periodic.h"
+#include "extensions/mirror/setup/commands.h"
+#include "extensions/mirror/setup/config.h"
+#include "extensions/mirror/setup/mirroring.h"
+#include "host/api/operations.h"
+#include "host/server/extension.h"
+#include "host/server/main_thread.h"
+
+namespace hansa::server {
+namespace {
+
+using mirror::periodic::RunProgress;
+using mirror::periodic::Tally;
+
+constexpr io::Duration sync_progress_interval = std::chrono::milliseconds(200);
+constexpr std::size_t max_unsent_bytes = 4 * MiB;  // Further lines are dropped while the client does not read.
+
+std::string progress_line(const RunProgress& progress) {
+  return fmt::format("syncing {} {} {} {}\n", static_cast<int>(progress.fraction * 1000), progress.tags,
+                     progress.fetched_bytes, progress.current);
+}
+
+std::string last_sync_line(const Result<Tally>& tally) {
+  if (!tally) return "error " + tally.error().message + "\n";
+  std::string line = "synced";
+  for (const std::uint64_t count :
+       {tally->repositories, tally->copied, tally->unchanged, tally->skipped, tally->failed, tally->fetched_bytes}) {
+    line += fmt::format(" {}", count);
+  }
+  return line + "\n";
+}
+
+io::Task<void> keep_sync_result(io::Task<Result<Tally>> run, std::optional<Result<Tally>>* out) {
+  out->emplace(co_await std::move(run));
+}
+
+io::Task<std::string> answer_sync_status(mirror::periodic::Periodic& periodic) {
+  const auto status = co_await periodic.status();
+  if (!status) co_return "error " + status.error().message + "\n";
+  co_return "answer " + mirror::periodic::to_json(*status) + "\n";
+}
+
+io::Task<std::string> answer_sync_run(mirror::periodic::Periodic& periodic, int connection, std::string target) {
+  RunProgress progress;
+  std::string unsent;
+  mirror::periodic::RunObserver observer;
+  observer.on_progress = [&progress](const RunProgress& now) { progress = now; };
+  observer.on_event = [&unsent](const std::string& line) {
+    if (unsent.size() < max_unsent_bytes) unsent += "told " + line + "\n";
+  };
+  std::optional<Result<Tally>> result;
+  io::TaskContext& context = co_await io::current_context();
+  io::TaskScope scope(context.executor());
+  scope.spawn("sync run", keep_sync_result(periodic.run(std::move(target), std::move(observer)), &result));
+  bool wanted = true;
+  while (wanted && !result) {
+    const auto slept = co_await io::sleep_for(sync_progress_interval);
+    wanted = slept.has_value();
+    if (wanted && !result)
+      wanted = co_await admin::send_while_connected(connection, std::exchange(unsent, {}) + progress_line(progress));
+  }
+  co_await scope.close();
+  co_return unsent + last_sync_line(*result);
+}
+
+io::Task<std::string> answer_sync(mirror::periodic::Periodic& periodic, Logger& log, int connection,
+                                  std::string request) {
+  constexpr std::string_view run = "run ";
+  if (request == "status") co_return co_await answer_sync_status(periodic);
+  if (!(request + " ").starts_with(run)) co_return "error unknown command \"sync " + request + "\"\n";
+  log.info("received an admin command", {{"command", "sync " + request}});
+  co_return co_await answer_sync_run(periodic, connection, request.substr(std::min(request.size(), run.size())));
+}
+
+io::Task<Result<http::Response>> mirror_status(api::Call& call, mirror::periodic::Periodic& periodic) {
+  HANSA_CO_TRY(auto upstreams, co_await periodic.status());
+  if (!api::may_see_errors(call)) {
+    for (auto& upstream : upstreams) {
+      if (upstream.last) upstream.last->tally.errors.clear();
+      if (upstream.running) upstream.running->tally.errors.clear();
+    }
+  }
+  co_return api::status_response(mirror::periodic::to_json(upstreams));
+}
+
+struct UpstreamNumbers {
+  Mirroring::Requests requests;
+  mirror::Counters pulls;
+  mirror::periodic::Counters periodic;
+};
+
+void export_upstream(metrics::Registry& registry, const std::string& name, const UpstreamNumbers& upstream) {
+  const auto counter = [&](const std::string& metric, const std::string& help, std::uint64_t total,
+                           metrics::Labels labels = {}) {
+    labels.emplace("upstream", name);
+    registry.counter(metric, help, labels).advance_to(static_cast<double>(total));
+  };
+  const auto gauge = [&](const std::string& metric, const std::string& help, auto value) {
+    registry.gauge(metric, help, {{"upstream", name}}).set(static_cast<double>(value));
+  };
+  for (const auto& [request, count] : upstream.requests) {
+    counter("hansa_mirror_upstream_requests_total",
+            "HTTP requests for the upstream, including tokens, redirects and retries, by method and status code", count,
+            {{"method", request.first}, {"code", request.second}});
+  }
+  const std::string hits_help = "Requests for mirrored content that was stored already, by kind";
+  counter("hansa_mirror_hits_total", hits_help, upstream.pulls.manifest_hits, {{"kind", "manifest"}});
+  counter("hansa_mirror_hits_total", hits_help, upstream.pulls.blob_hits, {{"kind", "blob"}});
+  const std::string misses_help = "Requests for mirrored content that was not stored yet, by kind";
+  counter("hansa_mirror_misses_total", misses_help, upstream.pulls.manifest_misses, {{"kind", "manifest"}});
+  counter("hansa_mirror_misses_total", misses_help, upstream.pulls.blob_misses, {{"kind", "blob"}});
+  counter("hansa_mirror_saved_bytes_total", "Bytes served to clients without a download of their own",
+          upstream.pulls.saved_bytes);
+  counter("hansa_mirror_fallbacks_total", "Tags served without a check because the upstream failed",
+          upstream.pulls.fallbacks);
+  counter("hansa_mirror_upstream_bytes_total", "Bytes of content received from the upstream",
+          upstream.pulls.fetched_bytes);
+  counter("hansa_mirror_upstream_failures_total", "Operations that the upstream did not answer usably",
+          upstream.pulls.failures);
+  counter("hansa_mirror_evicted_manifests_total", "Manifests evicted because of the size limit",
+          upstream.periodic.evicted_manifests);
+  counter("hansa_mirror_evicted_bytes_total", "Bytes evicted because of the size limit",
+          upstream.periodic.evicted_bytes);
+  gauge("hansa_mirror_size_bytes", "Size of the cluster's mirrored content; measured only while there is a size limit",
+        upstream.periodic.usage.bytes);
+  gauge("hansa_mirror_size_limit_bytes", "Configured size limit; 0 means none", upstream.periodic.usage.limit);
+  const std::string tags_help = "Tags that periodic sync examined, by result";
+  counter("hansa_sync_tags_total", tags_help, upstream.periodic.copied_tags, {{"result", "copied"}});
+  counter("hansa_sync_tags_total", tags_help, upstream.periodic.unchanged_tags, {{"result", "unchanged"}});
+  counter("hansa_sync_tags_total", tags_help, upstream.periodic.skipped_tags, {{"result", "skipped"}});
+  counter("hansa_sync_failures_total", "Tags and lists that periodic sync failed to fetch", upstream.periodic.failures);
+  gauge("hansa_sync_last_round_timestamp_seconds",
+        "Unix time at which the cluster last finished a round of periodic sync, or 0",
+        static_cast<double>(upstream.periodic.last_round_ms) / 1000);
+  gauge("hansa_sync_last_round_failures", "Tags and lists that failed in the last finished round",
+        upstream.periodic.last_round_failures);
+}
+
+// The mirror is a part of the node, because it fetches for the other members from the moment that they can call it.
+struct MirrorPart final : node::Part {
+  MirrorPart(node::Node& node, std::shared_ptr<Mirroring> configured);
+  void serve(cluster::PeerDispatch& dispatch) override { mirror->serve(dispatch); }
+  io::Task<void> stop() override {
+    if (periodic_scope) co_await periodic_scope->close();
+    co_await scope.close();
+  }
+  void release() override {
+    periodic.reset();
+    mirror.reset();
+  }
+
+  const std::shared_ptr<Mirroring> upstreams;
+  std::unique_ptr<mirror::Mirror> mirror;
+  std::unique_ptr<mirror::periodic::Periodic> periodic;
+  io::TaskScope scope;
+  std::optional<io::TaskScope> periodic_scope;  // Set once there is an upstream, and after the import of layouts.
+};
+
+MirrorPart::MirrorPart(node::Node& node, std::shared_ptr<Mirroring> configured)
+    : upstreams(std::move(configured)), scope(node.components().ports.executor) {
+  const node::Components& parts = node.components();
+  const node::Ports& ports = parts.ports;
+  mirror = mirror::make_mirror({.registry = node.registry(),
+                                .catalog = node.catalog(),
+                                .plane = parts.plane,
+                                .clock = ports.clock,
+                                .random = ports.random,
+                                .log = ports.log,
+                                .cluster = parts.cluster,
+                                .pulls = &parts.pulls,
+                                .is_public = std::bind_front(&Mirroring::is_public, upstreams.get()),
+                                .hooks = &parts.hooks},
+                               {.secret = parts.lasting_secret});
+  mirror->set_upstreams(upstreams->upstreams());
+  periodic = mirror::periodic::make_periodic(
+      {.copier = *mirror,
+       .upstreams = [this] { return mirror->upstreams(); },
+       .via = mirror->via(),
+       .store = node.metadata(),
+       .catalog = node.catalog(),
+       .clock = ports.clock,
+       .log = ports.log,
+       .node = parts.id,
+       .peers = parts.cluster ? mirror::periodic::responsive_peers(*parts.cluster) : nullptr});
+  mirror->start(scope);
+}
+
+Result<void> configure_mirror_node(const config::Config& config, const SystemPorts* server, node::Options& options) {
+  if (server == nullptr) return {};
+  const auto upstreams = std::make_shared<Mirroring>(*server);
+  upstreams->set_access(config.http);
+  HANSA_CHECK(upstreams->configure(config.extensions.get<config::Sync>()));
+  options.parts.emplace_back([upstreams](node::Node& node) { return std::make_unique<MirrorPart>(node, upstreams); });
+  return {};
+}
+
+class MirrorExtension final : public Extension {
+ public:
+  explicit MirrorExtension(Host& host) : host_(host), part_(node::part_of<MirrorPart>(host.node)) {}
+
+  Result<void> prepare_logins(const config::Config& config, auth::AuthSettings& /*settings*/) override {
+    next_access_ = &config.http;
+    return {};
+  }
+  void commit_logins() override { part_.upstreams->set_access(*next_access_); }
+  Result<void> start(const config::Config& config, Endpoints& endpoints) override;
+  Result<void> reload(const config::Config& fresh, config::Config& running) override;
+
+ private:
+  void apply_upstreams();
+  void export_metrics(metrics::Registry& registry) const;
+
+  Host& host_;
+  MirrorPart& part_;
+  const config::Http* next_access_ = nullptr;
+};
+
+Result<void> MirrorExtension::start(const config::Config& /*config*/, Endpoints& endpoints) {
+  apply_upstreams();
+  endpoints.registry = &part_.mirror->registry();
+  endpoints.streaming_verbs["sync"] = std::bind_front(answer_sync, std::ref(*part_.periodic), std::ref(host_.log));
+  const auto status = [this](api::Call& call) { return mirror_status(call, *part_.periodic); };
+  endpoints.routes.push_back({.pattern = "/v2/_hansa/mirrors", .need = api::Need::status, .handler = status});
+  endpoints.metrics.before_scrape([this, &registry = endpoints.metrics] { export_metrics(registry); });
+  return {};
+}
+
+Result<void> MirrorExtension::reload(const config::Config& fresh, config::Config& running) {
+  const auto& sync = fresh.extensions.get<config::Sync>();
+  if (auto done = part_.upstreams->configure(sync); !done)
+    return std::move(done).error().with_context("failed to reload the sync settings");
+  running.extensions.set(sync);
+  apply_upstreams();
+  return {};
+}
+
+void MirrorExtension::apply_upstreams() {
+  io::Executor& executor = host_.loops.executor(0);
+  call_and_wait(executor, [&, &upstreams = part_.upstreams->upstreams()] {
+    part_.mirror->set_upstreams(upstreams);
+    if (!upstreams.empty() && !part_.periodic_scope) part_.periodic->start(part_.periodic_scope.emplace(executor));
+  });
+}
+
+void MirrorExtension::export_metrics(metrics::Registry& registry) const {
+  std::map<std::string, UpstreamNumbers> all;
+  for (const auto& [name, requests] : part_.upstreams->requests()) all[name].requests = requests;
+  for (const auto& [name, counters] : part_.mirror->counters()) all[name].pulls = counters;
+  for (const auto& [name, counters] : part_.periodic->counters()) all[name].periodic = counters;
+  for (const auto& [name, numbers] : all) export_upstream(registry, name, numbers);
+}
+
+void add_mirror_rules(const config::Config& config, Rules& rules) {
+  const auto& sync = config.extensions.get<config::Sync>();
+  rules["extensions.sync"] = sync.registries.empty() ? "" : rule_fingerprint(shared_sync_settings(sync));
+}
+
+}  // namespace
+
+extern const ExtensionType mirror_extension{.feature = &config::mirror_feature,
+                                            .configure_node = configure_mirror_node,
+                                            .make = make_extension<MirrorExtension>,
+                                            .add_rules = add_mirror_rules,
+                                            .add_commands = cli::add_sync_command};
+
+}  // namespace hansa::server

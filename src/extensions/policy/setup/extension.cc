@@ -1,0 +1,123 @@
+// Connects lint, quotas, immutable tags and pull policies to the registry, and applies their settings after a reload.
+#include <algorithm>
+#include <cstdint>
+#include <optional>
+
+#include "extensions/events/recorder.h"
+#include "extensions/policy/current_settings.h"
+#include "extensions/policy/immutable_tags.h"
+#include "extensions/policy/lint.h"
+#include "extensions/policy/pull_policy.h"
+#include "extensions/policy/quotas.h"
+#include "extensions/policy/setup/config.h"
+#include "extensions/scan/setup/config.h"
+#include "host/node/components.h"
+#include "host/server/extension.h"
+
+namespace hansa::server {
+namespace {
+
+// The settings exist before the node starts, because retention needs them.
+struct PolicyPart final : node::Part {
+  explicit PolicyPart(std::shared_ptr<policy::CurrentSettings> current) : settings(std::move(current)) {}
+  const std::shared_ptr<policy::CurrentSettings> settings;
+};
+
+Result<void> configure_policy_node(const config::Config& config, const SystemPorts*, node::Options& options) {
+  const auto settings = std::make_shared<policy::CurrentSettings>(config.extensions.get<policy::Settings>());
+  options.is_immutable = std::bind_front(&policy::CurrentSettings::is_immutable, settings);
+  options.parts.emplace_back([settings](node::Node&) { return std::make_unique<PolicyPart>(settings); });
+  return {};
+}
+
+class PolicyExtension final : public Extension {
+ public:
+  explicit PolicyExtension(Host& host);
+
+  Result<void> start(const config::Config& config, Endpoints& endpoints) override;
+  Result<void> reload(const config::Config& fresh, config::Config& running) override;
+
+ private:
+  void add_metrics(metrics::Registry& registry);
+  // Adds the hooks when the settings first need them, so that a registry without policies never calls one.
+  void add_needed_hooks();
+
+  policy::CurrentSettings& settings_;
+  node::Node& node_;
+  const TypeMap& services_;
+  bool scans_ = false;
+  bool has_write_hooks_ = false;
+  policy::Lint lint_;
+  policy::ImmutableTags immutable_tags_{settings_};
+  policy::Quotas quotas_{settings_};
+  std::optional<policy::PullPolicy> pulls_;  // Set by start().
+};
+
+PolicyExtension::PolicyExtension(Host& host)
+    : settings_(*node::part_of<PolicyPart>(host.node).settings),
+      node_(host.node),
+      services_(host.services),
+      lint_(settings_, node_.catalog(), node_.components().plane, *host.services.get<events::Recorder*>()) {}
+
+Result<void> PolicyExtension::start(const config::Config& config, Endpoints& endpoints) {
+  scans_ = config.extensions.get<config::Scans>().has_value();
+  pulls_.emplace(policy::PullPolicy::Dependencies{.settings = settings_,
+                                                  .catalog = node_.catalog(),
+                                                  .plane = node_.components().plane,
+                                                  .verifier = services_.get<trust::Verifier*>()});
+  add_metrics(endpoints.metrics);
+  add_needed_hooks();
+  return {};
+}
+
+Result<void> PolicyExtension::reload(const config::Config& fresh, config::Config& running) {
+  for (const policy::Rule& rule : fresh.extensions.get<policy::Settings>().rules) {
+    if ((rule.require_signature && services_.get<trust::Verifier*>() == nullptr) ||
+        (rule.limits_vulnerabilities() && !scans_)) {
+      return make_error(ErrorCode::precondition, Subject::config,
+                        "extensions.policy needs extensions.trust or extensions.search.cve, which this server was "
+                        "started without; restart it");
+    }
+  }
+  settings_.set(fresh.extensions.get<policy::Settings>());
+  running.extensions.set(*settings_.get());
+  add_needed_hooks();
+  return {};
+}
+
+void PolicyExtension::add_needed_hooks() {
+  const auto settings = settings_.get();
+  registry::Hooks& hooks = node_.components().hooks;
+  if (std::ranges::any_of(settings->rules, &policy::Rule::checks_pulls)) hooks.set(*pulls_);
+  if (has_write_hooks_ || settings->canonical.empty()) return;
+  has_write_hooks_ = true;
+  hooks.add(lint_);
+  hooks.add(immutable_tags_);
+  hooks.add(quotas_);
+}
+
+void PolicyExtension::add_metrics(metrics::Registry& registry) {
+  registry.before_scrape([&registry, &refused = pulls_->refused()] {
+    const auto count = [&registry](const char* reason, std::uint64_t total) {
+      registry.counter("hansa_policy_refused_pulls_total", "Pulls that a policy refused", {{"reason", reason}})
+          .advance_to(static_cast<double>(total));
+    };
+    count("signature", refused.signature);
+    count("vulnerabilities", refused.vulnerabilities);
+    count("unscanned", refused.unscanned);
+  });
+}
+
+void add_policy_rules(const config::Config& config, Rules& rules) {
+  const std::string& canonical = config.extensions.get<policy::Settings>().canonical;
+  rules["policies"] = canonical.empty() ? "" : rule_fingerprint(canonical);
+}
+
+}  // namespace
+
+extern const ExtensionType policy_extension{.feature = &config::policy_feature,
+                                            .configure_node = configure_policy_node,
+                                            .make = make_extension<PolicyExtension>,
+                                            .add_rules = add_policy_rules};
+
+}  // namespace hansa::server

@@ -1,0 +1,247 @@
+// ScanExtension connects `extensions.search.cve` to the server. Without that section it only answers that scanning is
+// off. A reload reads trivy's ignore file again; all other settings need a restart.
+#include <chrono>
+
+#include <fmt/core.h>
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "base/io/asio/posix_process.h"
+#include "extensions/events/recorder.h"
+#include "extensions/scan/management.h"
+#include "extensions/scan/ports.h"
+#include "extensions/scan/result_sweeper.h"
+#include "extensions/scan/scanner.h"
+#include "extensions/scan/setup/commands.h"
+#include "extensions/scan/setup/config.h"
+#include "host/api/api.h"
+#include "host/api/body.h"
+#include "host/node/components.h"
+#include "host/server/data_directory.h"
+#include "host/server/extension.h"
+#include "host/server/main_thread.h"
+#include "net/cloud/timestamp.h"
+#include "net/http/curl/client.h"
+#include "net/pki/files.h"
+#include "net/upstream/remote/remote_client.h"
+#include "registry/permissions.h"
+
+namespace hansa::server {
+namespace {
+
+struct ScanParts {
+  ScanParts(Host& server, events::Recorder& events, scan::Settings scan_settings)
+      : settings(std::move(scan_settings)),
+        ports{server.node.metadata(),
+              server.node.catalog(),
+              server.node.components().plane,
+              *process,
+              server.disk,
+              server.clock,
+              server.random,
+              server.log,
+              statistics,
+              events},
+        scope(server.loops.executor(0)) {}
+
+  const scan::Settings settings;
+  const std::unique_ptr<io::Process> process = io::asio::posix_process();
+  scan::Statistics statistics;
+  const scan::Ports ports;
+  scan::ReportReader reports{ports.plane};
+  scan::ResultSweeper sweeper{ports};
+  scan::Gateway gateway{ports.plane, ports.random};
+  // The next four are empty on a node without trivy.
+  std::string trivy;
+  std::unique_ptr<http::Server> listener;
+  std::unique_ptr<io::HttpClient> http;
+  std::unique_ptr<scan::Scanner> scanner;
+  io::TaskScope scope;
+};
+
+class ScanExtension final : public Extension {
+ public:
+  explicit ScanExtension(Host& host) : host_(host) {}
+
+  Result<void> start(const config::Config& config, Endpoints& endpoints) override;
+  Result<void> reload(const config::Config& fresh, config::Config& running) override;
+  void stop() override;
+
+ private:
+  Result<void> open_scanner(const config::Config& config);
+  io::Task<Result<std::string>> run_verb(std::string verb);
+  io::Task<Result<http::Response>> get_result(api::Call& call);
+
+  Host& host_;
+
+  std::unique_ptr<ScanParts> parts_;  // Null if scanning is off.
+};
+
+void measure_scan_database(metrics::Registry& registry, const scan::Ports& ports, scan::DatabaseKind kind) {
+  const metrics::Labels labels = {{"database", std::string(to_string(kind))}};
+  registry.counter("hansa_scan_database_downloads_total", "Downloads of a trivy database by this node", labels)
+      .advance_to(static_cast<double>(ports.statistics.downloads[static_cast<std::size_t>(kind)]));
+  auto view = ports.catalog.snapshot();
+  if (!view) return;
+  const auto stored = scan::read_database(*view, kind);
+  if (!stored) return;
+  const auto& current = stored->record.current;
+  const auto updated = cloud::parse_rfc3339(current ? current->updated_at : "");
+  registry
+      .gauge("hansa_scan_database_updated_timestamp_seconds",
+             "When the trivy database in use was built, or 0 if there is none", labels)
+      .set(updated ? static_cast<double>(cloud::unix_seconds(*updated)) : 0);
+  registry.gauge("hansa_scan_database_failures", "Consecutive failed updates of a trivy database", labels)
+      .set(stored->record.failures);
+}
+
+void add_scan_metrics(metrics::Registry& registry, const scan::Ports& ports, bool has_trivy) {
+  registry.before_scrape([&registry, &ports, has_trivy] {
+    const auto gauge = [&registry](const std::string& name, std::uint64_t value, const std::string& help) {
+      registry.gauge(name, help).set(static_cast<double>(value));
+    };
+    const scan::Statistics& now = ports.statistics;
+    const auto scans = [&registry](const char* result) {
+      return registry.counter("hansa_scans_total", "Scans that this node has run", {{"result", result}});
+    };
+    scans("scanned").advance_to(static_cast<double>(now.scanned));
+    scans("failed").advance_to(static_cast<double>(now.failed));
+    registry.counter("hansa_scan_seconds_total", "Time that the scans of this node have taken")
+        .advance_to(static_cast<double>(now.scan_ms) / 1000);
+    registry.counter("hansa_scan_sbom_failures_total", "SBOMs that this node could not make or store")
+        .advance_to(static_cast<double>(now.sbom_failures));
+    gauge("hansa_scan_trivy_available", has_trivy ? 1 : 0, "1 if this node has trivy, otherwise 0");
+    gauge("hansa_scan_running", now.running, "Scans that this node is running");
+    gauge("hansa_scan_queued", now.queued, "Manifests that this node has queued for a scan");
+    gauge("hansa_scan_failed_manifests", now.failed_manifests, "Manifests in the registry whose last scan failed");
+    for (const scan::DatabaseKind kind : scan::database_kinds) measure_scan_database(registry, ports, kind);
+  });
+}
+
+constexpr std::string_view scanner_directory = "/_scanner";  // No repository of an imported layout has this name.
+constexpr std::size_t gateway_connections_per_scan = 64;
+constexpr std::size_t max_ignore_file_bytes = 4 * MiB;
+constexpr io::Duration database_download_timeout = std::chrono::hours(2);
+
+Error scanning_is_off() {
+  return make_error(ErrorCode::unsupported, "this node does not scan; add extensions.search.cve to its configuration");
+}
+
+Result<std::shared_ptr<const scan::Trivy>> make_trivy(io::Disk& disk, const std::string& program,
+                                                      const scan::TrivySettings& settings) {
+  Result<std::string> list = std::string();
+  if (!settings.ignore_file.empty()) list = pki::read_file(disk, settings.ignore_file, max_ignore_file_bytes);
+  if (!list) return std::move(list).error().with_context("extensions.search.cve.trivy.ignoreFile");
+  return std::make_shared<const scan::Trivy>(program, settings, *std::move(list));
+}
+
+Result<std::shared_ptr<upstream::Client>> make_database_client(const cloud::DriverPorts& ports,
+                                                               const scan::Settings& settings,
+                                                               const scan::DatabaseSource& source) {
+  if (source.is_local()) return std::shared_ptr<upstream::Client>();
+  return upstream::remote::make_client(ports, {.section = "extensions.search.cve.trivy",
+                                               .urls = source.urls,
+                                               .cert_dir = settings.cert_dir,
+                                               .allowed_hosts = settings.allowed_hosts,
+                                               .credentials_file = settings.credentials_file,
+                                               .sync_timeout = database_download_timeout});
+}
+
+std::string registry_host(const std::string& external_url) {
+  if (external_url.empty()) return "localhost";
+  const std::string rest = external_url.substr(external_url.find("://") + 3);
+  return rest.substr(0, rest.find('/'));
+}
+
+Result<void> ScanExtension::start(const config::Config& config, Endpoints& endpoints) {
+  endpoints.verbs["scan"] = std::bind_front(&ScanExtension::run_verb, this);
+  const auto& settings = config.extensions.get<config::Scans>();
+  if (!settings) return {};
+  parts_ = std::make_unique<ScanParts>(host_, *host_.services.get<events::Recorder*>(), *settings);
+  const std::string& path = parts_->settings.trivy.path;
+  parts_->trivy = parts_->process->find(path).value_or("");
+  if (parts_->trivy.empty()) {
+    host_.log.warn("failed to find trivy; this node serves the results of other nodes but scans nothing",
+                   {{"path", path}, {"advice", "install trivy, or set extensions.search.cve.trivy.path"}});
+  } else {
+    HANSA_CHECK(open_scanner(config));
+  }
+  host_.loops.executor(0).post([&parts = *parts_] {
+    parts.scope.spawn("scan sweeper", parts.sweeper.run());
+    if (parts.scanner) parts.scanner->start(parts.scope);
+  });
+  endpoints.routes.push_back({.pattern = "/v2/{name}/_hansa/scan/{reference}",
+                              .need = api::Need::read,
+                              .handler = std::bind_front(&ScanExtension::get_result, this)});
+  add_scan_metrics(endpoints.metrics, parts_->ports, parts_->scanner != nullptr);
+  return {};
+}
+
+Result<void> ScanExtension::open_scanner(const config::Config& config) {
+  ScanParts& parts = *parts_;
+  const scan::Settings& settings = parts.settings;
+  http::ServerOptions local;
+  local.limits.connections = gateway_connections_per_scan * settings.concurrency;
+  local.limits.connections_per_client = 0;
+  local.limits.transfer_timeout = settings.trivy.timeout;  // Trivy reads a layer only as fast as it analyses it.
+  HANSA_TRY(parts.listener,
+            http::listen(host_.loops, local, std::bind_front(&scan::Gateway::handle, &parts.gateway), host_.log));
+  parts.http = http::curl::make_client(host_.loops);
+  // Only credential helpers read the environment.
+  const cloud::DriverPorts driver{*parts.http,  host_.disk, host_.clock,
+                                  host_.random, host_.log,  [](const std::string&) { return std::string(); }};
+  scan::Scanner::Options options;
+  options.settings = settings;
+  options.directory = node_directory(config) + std::string(scanner_directory);
+  options.addresses = {.gateway = fmt::format("{}:{}", local.address, parts.listener->port()),
+                       .registry = registry_host(config.http.external_url)};
+  HANSA_TRY(options.trivy, make_trivy(host_.disk, parts.trivy, settings.trivy));
+  HANSA_TRY(options.database_client, make_database_client(driver, settings, settings.database));
+  HANSA_TRY(options.java_database_client, make_database_client(driver, settings, settings.java_database));
+  parts.scanner = std::make_unique<scan::Scanner>(parts.ports, parts.gateway, std::move(options));
+  return parts.scanner->open();
+}
+
+Result<void> ScanExtension::reload(const config::Config& /*fresh*/, config::Config& /*running*/) {
+  if (!parts_ || !parts_->scanner) return {};
+  HANSA_TRY(auto trivy, make_trivy(host_.disk, parts_->trivy, parts_->settings.trivy));
+  host_.loops.executor(0).post([&scanner = *parts_->scanner, trivy] { scanner.set_trivy(trivy); });
+  return {};
+}
+
+io::Task<Result<std::string>> ScanExtension::run_verb(std::string verb) {
+  if (!parts_) co_return scanning_is_off();
+  if (verb == "status") co_return co_await scan::describe_scans(parts_->ports, parts_->trivy);
+  if (verb != "retry" && verb != "update") co_return make_error(ErrorCode::invalid, "unknown command scan " + verb);
+  host_.log.info("received an admin command", {{"command", "scan " + verb}});
+  const bool retry = verb == "retry";
+  HANSA_CO_CHECK(co_await scan::request_work(parts_->ports, retry ? scan::keys::retry : scan::keys::update));
+  co_return std::string(retry ? "the failed scans will be repeated" : "the databases will be checked now") +
+      "; see hansa scan status";
+}
+
+io::Task<Result<http::Response>> ScanExtension::get_result(api::Call& call) {
+  HANSA_CO_CHECK(registry::require(call.access, auth::Action::read, call.repository));
+  HANSA_CO_TRY(auto reference, oci::parse_reference(call.parameter));
+  HANSA_CO_TRY(std::string body,
+               co_await scan::describe_image(parts_->ports, parts_->reports, call.repository, std::move(reference)));
+  co_return api::json_response(std::move(body));
+}
+
+void ScanExtension::stop() {
+  if (!parts_) return;
+  close_and_wait(host_.loops.executor(0), parts_->scope);
+  if (parts_->listener) parts_->listener->stop();
+}
+
+}  // namespace
+
+extern const ExtensionType scan_extension{
+    .feature = &config::scan_feature, .make = make_extension<ScanExtension>, .add_commands = cli::add_scan_command};
+
+}  // namespace hansa::server

@@ -1,0 +1,120 @@
+// `hansa trust` asks the running server to list, add or remove the keys and certificates that verify signatures.
+#include <cstdio>
+#include <nlohmann/json.hpp>
+#include <string>
+#include <utility>
+
+#include "base/crypto/base64.h"
+#include "base/io/asio/posix_disk.h"
+#include "extensions/trust/keys.h"
+#include "extensions/trust/settings.h"
+#include "extensions/trust/setup/commands.h"
+#include "host/cli/command_parts.h"
+#include "host/cli/commands.h"
+#include "host/cli/json_answers.h"
+#include "host/server/data_directory.h"
+#include "net/pki/files.h"
+
+namespace hansa::cli {
+namespace {
+
+struct TrustArguments {
+  CLI::App* command = nullptr;
+  std::string config;
+  std::string cosign_file;
+  std::string notation_file;
+  std::string store;
+  std::string name;
+  std::string id;
+  bool json = false;
+};
+
+constexpr const char* trust_help = R"(In a cluster, any node can run these commands for all nodes.
+
+Examples:
+  hansa trust add --cosign cosign.pub --name release config.json
+  hansa trust add --notation root.crt config.json
+  hansa trust list config.json
+  hansa trust remove --id 3f9c0a51d2e7 config.json)";
+
+Result<nlohmann::json> trust_request(const std::string& verb, const TrustArguments& arguments) {
+  nlohmann::json request = {{"verb", verb}, {"id", arguments.id}, {"store", arguments.store}, {"name", arguments.name}};
+  if (verb != "add") return request;
+  const bool cosign = !arguments.cosign_file.empty();
+  if (arguments.store.empty()) request["store"] = cosign ? "cosign" : "ca";
+  const auto disk = io::asio::posix_disk();
+  HANSA_TRY(const std::string content, pki::read_file(*disk, cosign ? arguments.cosign_file : arguments.notation_file));
+  request["content"] = crypto::base64_encode(content);
+  return request;
+}
+
+void print_trust_keys(nlohmann::json keys) {
+  for (nlohmann::json& key : keys) key["id"] = key.value("id", "").substr(0, trust::short_id_digits);
+  print_table(keys, {{"ID", "id"},
+                     {"NAME", "name"},
+                     {"STORE", "store"},
+                     {"ALGORITHM", "algorithm"},
+                     {"EXPIRES", "expiresAt"},
+                     {"SUBJECT", "subject"}});
+}
+
+Result<void> run_trust_verb(const config::Config& config, const std::string& verb, const TrustArguments& arguments) {
+  HANSA_TRY(const nlohmann::json request, trust_request(verb, arguments));
+  HANSA_TRY(nlohmann::json answer, ask_in_json(server::node_directory(config), "trust", request));
+  if (arguments.json) {
+    std::puts(answer.dump().c_str());
+  } else {
+    if (verb != "list") std::puts(verb == "add" ? "stored:" : "removed:");
+    print_trust_keys(std::move(answer["keys"]));
+  }
+  const bool cosign = !arguments.cosign_file.empty();
+  const auto& tools = config.extensions.get<trust::Settings>();
+  if (verb == "add" && !(cosign ? tools.cosign : tools.notation)) {
+    std::fprintf(stderr, "hansa: this has no effect until extensions.trust.%s is true\n",
+                 cosign ? "cosign" : "notation");
+  }
+  return {};
+}
+
+void define_trust_command(CLI::App& app, TrustArguments& arguments) {
+  arguments.command = app.add_subcommand("trust", "List, add or remove the keys that verify signatures");
+  arguments.command->footer(trust_help)->require_subcommand(1);
+  const auto add_verb = [&arguments](const char* name, const char* description) {
+    CLI::App* const command = arguments.command->add_subcommand(name, description);
+    command->add_option("CONFIG", arguments.config, "Configuration file of the running server");
+    command->add_flag("--json", arguments.json, "Print JSON");
+    return command;
+  };
+  add_verb("list", "List the trusted keys and certificates");
+
+  CLI::App* const add = add_verb("add", "Trust a public key or certificates, or rename them");
+  auto* what = add->add_option_group("What to trust");
+  what->add_option("--cosign", arguments.cosign_file, "File with a PEM public key")->check(CLI::ExistingFile);
+  CLI::Option* const notation = what->add_option("--notation", arguments.notation_file, "File with certificates");
+  notation->check(CLI::ExistingFile);
+  what->require_option(1);
+  add->add_option("--store", arguments.store, "Trust store of notation; the default is ca")
+      ->check(CLI::IsMember({"ca", "signingAuthority", "tsa"}))
+      ->needs(notation);
+  add->add_option("--name", arguments.name, "Name in verdicts and policies; the default is the start of the id");
+
+  CLI::App* const remove = add_verb("remove", "Stop trusting a key or a certificate");
+  remove->add_option("--id", arguments.id, "Its id, as `hansa trust list` shows it")->required();
+  remove->add_option("--store", arguments.store, "Remove it only from this store")
+      ->check(CLI::IsMember({"cosign", "ca", "signingAuthority", "tsa"}));
+}
+
+int run_trust_command(const TrustArguments& arguments) {
+  const auto config = load_or_default(arguments.config);
+  if (!config) return fail(config.error());
+  const auto done = run_trust_verb(*config, arguments.command->get_subcommands().front()->get_name(), arguments);
+  return done ? 0 : fail(done.error());
+}
+
+}  // namespace
+
+void add_trust_command(Commands& commands) {
+  commands.add(define_trust_command, run_trust_command);
+}
+
+}  // namespace hansa::cli

@@ -1,0 +1,81 @@
+// Connects the verification of signatures (extensions.trust) and the management of its keys to the server.
+#include <memory>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "base/crypto/base64.h"
+#include "base/json.h"
+#include "extensions/trust/api/routes.h"
+#include "extensions/trust/key_store.h"
+#include "extensions/trust/service.h"
+#include "extensions/trust/setup/commands.h"
+#include "extensions/trust/setup/config.h"
+#include "host/node/components.h"
+#include "host/server/extension.h"
+
+namespace hansa::server {
+namespace {
+
+// `request` is a JSON object: {"verb": "list"}, {"verb": "add", "store", "name", "content" in base64} or
+// {"verb": "remove", "id", "store" or not}. Returns the JSON of the HTTP API.
+io::Task<Result<std::string>> answer_trust(trust::KeyStore& keys, std::string request) {
+  const auto json = parse_json(request);
+  if (!json.is_object()) co_return make_error(ErrorCode::invalid, "the request is malformed or too long");
+  const auto text = [&json](const char* name) { return json_string(json, name); };
+  const trust::Actor actor{.address = "admin socket"};
+  const std::string verb = text("verb");
+  const auto store = trust::parse_store(text("store"));
+  auto content = crypto::base64_decode(text("content"));
+  Result<std::vector<trust::Key>> concerned =
+      make_error(ErrorCode::invalid, "this server does not know the request; it may run an older version");
+  if (verb == "list") {
+    concerned = co_await keys.list();
+  } else if (verb == "add" && store && content) {
+    concerned = co_await keys.add(*store, *std::move(content), text("name"), actor);
+  } else if (verb == "remove" && (store || text("store").empty())) {
+    concerned = co_await keys.remove(text("id"), store, actor);
+  }
+  if (!concerned) co_return std::move(concerned).error();
+  co_return trust::keys_json(*concerned);
+}
+
+// It offers its trust::Verifier in Host::services, unless verification is off.
+class TrustExtension final : public Extension {
+ public:
+  explicit TrustExtension(Host& host) : host_(host), keys_(host.node.catalog(), host.audit) {}
+  Result<void> start(const config::Config& config, Endpoints& endpoints) override;
+
+ private:
+  Host& host_;
+  trust::KeyStore keys_;
+  std::unique_ptr<trust::Service> service_;
+};
+
+Result<void> TrustExtension::start(const config::Config& config, Endpoints& endpoints) {
+  // `hansa trust` also works while verification is off, so that keys can be added before it is enabled.
+  endpoints.verbs["trust"] = std::bind_front(answer_trust, std::ref(keys_));
+  const auto& settings = config.extensions.get<trust::Settings>();
+  if (!settings.enabled()) return {};
+  service_ = trust::make_service(
+      {.catalog = host_.node.catalog(), .plane = host_.node.components().plane, .log = host_.log}, settings);
+  host_.services.set<trust::Verifier*>(service_.get());
+  std::ranges::move(api::trust_routes(keys_, settings), std::back_inserter(endpoints.routes));
+  endpoints.metrics.before_scrape([this, &registry = endpoints.metrics] {
+    const trust::Statistics now = service_->statistics();
+    registry.counter("hansa_trust_signature_reads_total", "Signature manifests that were read and checked")
+        .advance_to(static_cast<double>(now.examined));
+    registry.counter("hansa_trust_pending_verdicts_total", "Verdicts with a signature that could not be read in time")
+        .advance_to(static_cast<double>(now.pending));
+    registry.gauge("hansa_trust_cache_bytes", "Memory of the signatures that this node remembers")
+        .set(static_cast<double>(now.cache_bytes));
+  });
+  return {};
+}
+
+}  // namespace
+
+extern const ExtensionType trust_extension{
+    .feature = &config::trust_feature, .make = make_extension<TrustExtension>, .add_commands = cli::add_trust_command};
+
+}  // namespace hansa::server

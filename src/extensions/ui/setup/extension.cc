@@ -1,0 +1,74 @@
+// Serves the web UI, and the status of garbage collection for it.
+#include <chrono>
+#include <cstdint>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "base/json.h"
+#include "extensions/ui/caller.h"
+#include "extensions/ui/pages.h"
+#include "extensions/ui/setup/config.h"
+#include "host/api/body.h"
+#include "host/api/operations.h"
+#include "host/api/route.h"
+#include "host/config/config.h"
+#include "host/node/node.h"
+#include "host/server/extension.h"
+
+namespace hansa::server {
+namespace {
+
+std::int64_t whole_milliseconds(io::Duration duration) {
+  return std::chrono::duration_cast<std::chrono::milliseconds>(duration).count();
+}
+
+Json cycle_json(const maintenance::CycleReport& cycle, bool with_error) {
+  return {{"startedMs", whole_milliseconds(cycle.started.time_since_epoch())},
+          {"finishedMs", whole_milliseconds(cycle.finished.time_since_epoch())},
+          {"error", with_error || cycle.error.empty() ? cycle.error : "the log of the node has the reason"}};
+}
+
+io::Task<Result<http::Response>> collection_status(api::Call& call, node::Node& node, const config::Storage& storage) {
+  const node::Status status = node.status();
+  const auto& cycle = status.last_collection;
+  const Json body = {{"enabled", storage.gc},
+                     {"dryRun", storage.retention.rules.dry_run},
+                     {"intervalMs", whole_milliseconds(storage.gc_interval)},
+                     {"delayMs", whole_milliseconds(storage.gc_delay)},
+                     {"window", storage.gc_window ? to_string(*storage.gc_window) : ""},
+                     {"lastCycle", cycle ? cycle_json(*cycle, api::may_see_errors(call)) : Json()},
+                     {"removedRecords", status.swept_records},
+                     {"removedBlobs", status.swept_blobs},
+                     {"expiredTags", status.expired_tags},
+                     {"scrub",
+                      {{"verifiedBytes", status.scrubbed_bytes},
+                       {"corruptBlobs", status.corrupt_blobs},
+                       {"missingBlobs", status.missing_blobs}}}};
+  co_return api::status_response(format_json(body));
+}
+
+class WebUi final : public Extension {
+ public:
+  explicit WebUi(Host& host) : node_(host.node) {}
+
+  Result<void> start(const config::Config& config, Endpoints& endpoints) override {
+    std::ranges::move(api::ui::page_routes(config.extensions.get<api::ui::Pages>()),
+                      std::back_inserter(endpoints.routes));
+    endpoints.routes.push_back(api::ui::caller_route());
+    const auto collection = [this, storage = config.storage](api::Call& call) {
+      return collection_status(call, node_, storage);
+    };
+    endpoints.routes.push_back({.pattern = "/v2/_hansa/gc", .need = api::Need::status, .handler = collection});
+    return {};
+  }
+
+ private:
+  node::Node& node_;
+};
+
+}  // namespace
+
+extern const ExtensionType ui_extension{.feature = &config::ui_feature, .make = make_extension<WebUi>};
+
+}  // namespace hansa::server

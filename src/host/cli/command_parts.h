@@ -1,0 +1,36 @@
+// Helpers shared by all commands: exit codes, error output, configuration loading and logging.
+#pragma once
+
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "base/io/clock.h"
+#include "host/config/config.h"
+#include "host/server/log.h"
+
+namespace hansa::cli {
+
+inline constexpr int command_failed = 1;
+inline constexpr int command_usage = 2;
+
+// Prints the error with "hansa: " before each of its lines and returns command_failed.
+int fail(const Error& error);
+
+// Prints one note per line, or the error. Returns the exit code.
+int print_notes(const Result<std::vector<std::string>>& notes);
+
+// Returns the path that `file` names from the working directory, for a process that has another one.
+std::string absolute_path(const std::string& file);
+
+// Loads `file`. If `file` is empty, returns the built-in configuration with the default state directory. Fails
+// for the file of a cache node.
+Result<config::Config> load_or_default(const std::string& file);
+
+// Returns the built-in configuration with `root` as its data directory.
+config::Config built_in_at(const std::string& root);
+
+// Opens the log for short-lived commands, which prints warnings and errors as text on standard output.
+Result<std::unique_ptr<server::ServerLog>> quiet_log(io::Clock& clock);
+
+}  // namespace hansa::cli

@@ -1,0 +1,40 @@
+// ConfigReport tells the operator about the configuration of a running server: its warnings, and the changed keys that
+// wait for a restart. The key table decides which keys those are.
+//
+// Thread safety: use it on the main thread only. Its admin verb may run on any thread.
+#pragma once
+
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "base/log.h"
+#include "host/admin/admin_socket.h"
+#include "host/config/config.h"
+
+namespace hansa::server {
+
+class ConfigReport {
+ public:
+  // `started` is the configuration with which the server starts. `log` must outlive this object.
+  ConfigReport(const config::Config& started, Logger& log)
+      : fixed_(started.key_values.fixed), reloaded_(started.key_values.reloaded), log_(log) {}
+
+  void log_warnings(const config::Config& config) const;
+  // Logs the warnings of `fresh`, and every key whose value in `fresh` is not in effect. `held` lists the sections in
+  // which this reload has also left alone the keys that it usually changes.
+  void log_reload(const config::Config& fresh, const std::vector<std::string_view>& held);
+  // Returns the verb that keys_awaiting_restart_of_server() sends. This object must outlive it.
+  admin::Verbs admin_verbs() const;
+
+ private:
+  const config::Fingerprints fixed_;
+  config::Fingerprints reloaded_;  // The values that are in effect.
+  Logger& log_;
+};
+
+// Returns the keys of `config` that the server on its data directory would apply only after a restart. Returns none if
+// no server answers within a few seconds. Blocks.
+std::vector<std::string> keys_awaiting_restart_of_server(const config::Config& config);
+
+}  // namespace hansa::server

@@ -1,0 +1,105 @@
+#include "host/server/log.h"
+
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+#include <sys/stat.h>
+
+#include <filesystem>
+#include <fstream>
+#include <nlohmann/json.hpp>
+
+#include "sim/ports/clock.h"
+#include "sim/ports/world.h"
+
+namespace hansa::server {
+namespace {
+
+class Log : public testing::Test {
+ protected:
+  void SetUp() override {
+    directory = testing::TempDir() + "hansa-log-" + testing::UnitTest::GetInstance()->current_test_info()->name();
+    std::filesystem::remove_all(directory);
+    std::filesystem::create_directories(directory);
+  }
+  void TearDown() override { std::filesystem::remove_all(directory); }
+
+  std::vector<std::string> lines(const std::string& name) const {
+    std::ifstream file(directory + "/" + name);
+    std::vector<std::string> out;
+    for (std::string line; std::getline(file, line);) out.push_back(line);
+    return out;
+  }
+
+  sim::World world;
+  sim::SimClock clock{world, "node"};
+  std::string directory;
+};
+
+TEST_F(Log, WritesJsonLinesInZotFormat) {
+  auto log = *ServerLog::open(clock, {.level = LogLevel::info, .file = directory + "/log", .text = false});
+  log->debug("not shown");
+  log->warn("a \"quoted\"\nmessage",
+            {{"text", std::string("b\xFFz")}, {"number", 7}, {"flag", true}, {"ratio", 0.5}, {"path", "/v2/"}});
+  const auto written = lines("log");
+  ASSERT_EQ(written.size(), 1U);
+  const auto json = nlohmann::json::parse(written[0]);
+  EXPECT_EQ(json["level"], "warn");
+  EXPECT_EQ(json["message"], "a \"quoted\"\nmessage");
+  EXPECT_EQ(json["text"], "b\xEF\xBF\xBDz");
+  EXPECT_EQ(json["number"], 7);
+  EXPECT_EQ(json["flag"], true);
+  EXPECT_EQ(json["ratio"], 0.5);
+  EXPECT_EQ(json["path"], "/v2/");
+  EXPECT_TRUE(json["goroutine"].is_number_integer());
+  EXPECT_THAT(json["caller"].get<std::string>(), testing::StartsWith("src/host/server/log_test.cc:"));
+  EXPECT_THAT(json["time"].get<std::string>(), testing::EndsWith("Z"));
+  struct stat info{};
+  ASSERT_EQ(::stat((directory + "/log").c_str(), &info), 0);
+  EXPECT_EQ(info.st_mode & 0777U, 0600U);
+}
+
+TEST_F(Log, FormatsTimeAsRfc3339WithNanoseconds) {
+  const io::WallTime time(std::chrono::nanoseconds(1'786'000'000'123'456'789));
+  EXPECT_EQ(format_time(time), "2026-08-06T07:06:40.123456789Z");
+}
+
+TEST_F(Log, WritesReadableText) {
+  auto log = *ServerLog::open(clock, {.level = LogLevel::info, .file = directory + "/log", .text = true});
+  log->info("serving", {{"root", "/a b"}, {"port", 5000}});
+  EXPECT_THAT(lines("log").at(0), testing::HasSubstr("INFO  serving  root=\"/a b\"  port=5000"));
+}
+
+TEST_F(Log, EscapesTerminalControlCharacters) {
+  // C0 and C1 escapes, line breaks and a right-to-left override.
+  const std::string evil = "\x1B[2J\xC2\x9B[31m\x7F\r\n\xE2\x80\xAE\xFF";
+  for (const bool text : {true, false}) {
+    auto log = *ServerLog::open(clock, {.level = LogLevel::info, .file = directory + "/log", .text = text});
+    log->info("HTTP API", {{"path", evil}});
+  }
+  const auto written = lines("log");
+  ASSERT_EQ(written.size(), 2U);
+  for (const auto& line : written) EXPECT_TRUE(std::ranges::all_of(line, [](char c) { return c >= 0x20 && c < 0x7F; }));
+  EXPECT_EQ(nlohmann::json::parse(written[1])["path"], evil.substr(0, evil.size() - 1) + "\xEF\xBF\xBD");
+}
+
+TEST_F(Log, ChangesLevelAndReopensRotatedFile) {
+  auto log = *ServerLog::open(clock, {.level = LogLevel::error, .file = directory + "/log", .text = false});
+  log->info("one");
+  log->set_level(LogLevel::info);
+  log->info("two");
+  std::filesystem::rename(directory + "/log", directory + "/old");
+  ASSERT_TRUE(log->reopen());
+  log->info("three");
+  EXPECT_EQ(lines("old").size(), 1U);
+  EXPECT_EQ(lines("log").size(), 1U);
+}
+
+TEST_F(Log, OpenErrorNamesTheFile) {
+  std::ofstream(directory + "/file") << "not a directory";
+  const auto log = ServerLog::open(clock, {.level = LogLevel::info, .file = directory + "/file/log", .text = false});
+  ASSERT_FALSE(log);
+  EXPECT_THAT(log.error().message, testing::HasSubstr(directory + "/file/log"));
+}
+
+}  // namespace
+}  // namespace hansa::server

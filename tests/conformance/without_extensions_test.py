@@ -1,0 +1,34 @@
+"""The core alone is a conforming registry. hansa_core is the program that links no extension."""
+import contextlib
+
+import pytest
+
+import cluster_testing as ct
+import conformance
+import hansa_testing as ht
+
+CORE = ht.BINARY.with_name('hansa_core')
+
+
+class WithoutExtensions(ht.TestCase):
+    def test_one_node_conforms(self):
+        conformance.require_program()
+        server = self.server(program=CORE)
+        self.assertTrue(conformance.passes('1.1', server.port), server.log_warnings())
+
+    @pytest.mark.slow
+    def test_three_nodes_conform(self):
+        conformance.require_program()
+        cluster = ct.TestCluster(self.directory / 'cluster')
+        cluster.tool.program = CORE
+        with contextlib.ExitStack() as stack:
+            stack.callback(cluster.stop)
+            cluster.begin()
+            balancer = stack.enter_context(ct.Balancer(self.directory, cluster.urls))
+            self.assertTrue(conformance.passes('1.1', balancer.port), cluster.log())
+
+    def test_the_keys_and_commands_of_an_extension_are_refused(self):
+        file = self.directory / 'config.json'
+        file.write_text('{"storage": {"rootDirectory": "/data"}, "http": {"auth": {"ldap": {}}}}')
+        self.assertIn('http.auth.ldap: unknown key', ht.run(CORE, 'verify', file, check=False).stderr)
+        self.assertIn('unknown command "backup"', ht.run(CORE, 'backup', check=False).stderr)
