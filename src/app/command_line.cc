@@ -252,8 +252,7 @@ int scrub(const std::string& file, std::uint64_t rate) {
   }
   ScrubLines lines;
   lines.found.on_bucket = config->storage.bucket.has_value();
-  // Omit a zero rate, because older servers know the command only without one.
-  const std::string command = rate == 0 ? "scrub" : fmt::format("scrub {}", rate);
+  const std::string command = fmt::format("scrub {}", rate);
   const auto asked = admin::send_command(server::node_directory(*config), command,
                                          [&lines](std::string_view line) { lines.handle_line(line); });
   if (asked && lines.done) return lines.code;

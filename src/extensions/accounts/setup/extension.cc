@@ -38,7 +38,7 @@ io::Task<Result<std::string>> run_auth_request(accounts::Management& management,
   const auto kind = text("kind") == "sessions" ? accounts::CredentialKind::session : accounts::CredentialKind::api_key;
   if (verb == "list") co_return co_await management.list(kind, {.user = text("user"), .after = text("after")});
   if (verb == "revoke") co_return co_await management.revoke(kind, {.id = text("id"), .user = text("user")}, actor);
-  co_return make_error(ErrorCode::invalid, "this server does not know the request; it may run an older version");
+  co_return make_error(ErrorCode::invalid, "this server does not know the request");
 }
 
 Result<void> configure_accounts_node(const config::Config&, const SystemPorts*, node::Options& options) {

@@ -118,9 +118,6 @@ class ResponseStream final : public io::ByteSource {
  private:
   static Error refusal(const std::string& line) {
     constexpr std::string_view failed = "error ";
-    if (line.starts_with("error unknown command")) {
-      return make_error(ErrorCode::unsupported, "the server runs an earlier version of Hansa; restart it");
-    }
     if (!line.starts_with(failed)) return connection_lost("it has restarted");
     return make_error(ErrorCode::unavailable, line.substr(failed.size()));
   }

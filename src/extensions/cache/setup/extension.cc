@@ -100,7 +100,7 @@ io::Task<Result<std::string>> answer_cache(CacheVerbPorts ports, std::string req
     ports.audit.record({.action = "cache_credential_enabled", .client = "admin socket", .object = id});
     answer["id"] = id;
   } else {
-    co_return make_error(ErrorCode::invalid, "this server does not know the request; it may run an older version");
+    co_return make_error(ErrorCode::invalid, "this server does not know the request");
   }
   co_return answer.dump();
 }

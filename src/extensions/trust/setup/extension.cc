@@ -27,8 +27,7 @@ io::Task<Result<std::string>> answer_trust(trust::KeyStore& keys, std::string re
   const std::string verb = text("verb");
   const auto store = trust::parse_store(text("store"));
   auto content = crypto::base64_decode(text("content"));
-  Result<std::vector<trust::Key>> concerned =
-      make_error(ErrorCode::invalid, "this server does not know the request; it may run an older version");
+  Result<std::vector<trust::Key>> concerned = make_error(ErrorCode::invalid, "this server does not know the request");
   if (verb == "list") {
     concerned = co_await keys.list();
   } else if (verb == "add" && store && content) {

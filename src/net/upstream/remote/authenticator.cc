@@ -37,6 +37,11 @@ constexpr std::size_t max_token_response_bytes = 256 * KiB;
 constexpr std::uint64_t default_token_seconds = 60;  // The specification's lifetime for a token that states none.
 constexpr std::uint64_t max_token_seconds = 3600;
 
+// Returns the value of an Authorization header.
+std::string basic_authorization(const credentials::Login& login) {
+  return "Basic " + crypto::base64_encode(login.username + ":" + login.password);
+}
+
 Message token_get(const TokenQuery& query) {
   cloud::Query parameters;
   if (!query.challenge.service.empty()) parameters.emplace_back("service", query.challenge.service);
@@ -83,11 +88,6 @@ io::Task<Result<io::HttpAnswer>> call_realm(const Transport& transport, const To
     }
     message.url = std::move(*next);
   }
-}
-
-// Returns the value of an Authorization header.
-std::string basic_authorization(const credentials::Login& login) {
-  return "Basic " + crypto::base64_encode(login.username + ":" + login.password);
 }
 
 // Returns a bearer token. Fails with ErrorCode::unauthenticated if the service refuses, and otherwise with a transient
