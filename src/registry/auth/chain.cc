@@ -19,6 +19,23 @@
 namespace hansa::auth {
 namespace {
 
+// Returns true if the request has an Authorization field that is not empty. Some clients send "Basic Og==", an empty
+// user and password, when they have no credentials.
+bool has_authorization(const Credentials& credentials) {
+  return credentials.authorization && !credentials.authorization->empty() && *credentials.authorization != "Basic Og==";
+}
+
+// Returns true if an anonymous request gets 401 although the policy admits it, because the client would otherwise never
+// send the login that it has. This concerns the /v2/ ping under a policy that mixes anonymous and authenticated rights.
+bool must_be_asked_to_log_in(const AuthSettings& settings, const Credentials& credentials) {
+  const bool ping = credentials.target.kind == Target::Kind::ping;
+  // A client that has a password would ask for the catalog anonymously and get an incomplete list without noticing.
+  const bool catalog = credentials.target.kind == Target::Kind::catalog && settings.own_token_service;
+  if ((!ping && !catalog) || !is_mixed(settings)) return false;
+  if (settings.token_service) return ping && !credentials.from_ui;
+  return settings.has_passwords() && logs_in_by_ping(credentials.user_agent);
+}
+
 // Decides when a caller without credentials is challenged, and with which WWW-Authenticate value (RFC 7617, RFC 6750
 // section 3, and the distribution project's token specification). Pure functions.
 
@@ -46,28 +63,11 @@ bool uses_own_tokens(const AuthSettings& settings, const Credentials& credential
                                         : must_be_asked_to_log_in(settings, credentials);
 }
 
-// Returns true if the request has an Authorization field that is not empty. Some clients send "Basic Og==", an empty
-// user and password, when they have no credentials.
-bool has_authorization(const Credentials& credentials) {
-  return credentials.authorization && !credentials.authorization->empty() && *credentials.authorization != "Basic Og==";
-}
-
 // Returns true if a caller that proved no identity may go on to the policy.
 bool admits_anonymous(const AuthSettings& settings, const Target& target) {
   if (!settings.has_methods()) return true;
   return settings.policy && (settings.policy->admits_anonymous() ||
                              (target.kind == Target::Kind::metrics && settings.policy->metrics_anonymous()));
-}
-
-// Returns true if an anonymous request gets 401 although the policy admits it, because the client would otherwise never
-// send the login that it has. This concerns the /v2/ ping under a policy that mixes anonymous and authenticated rights.
-bool must_be_asked_to_log_in(const AuthSettings& settings, const Credentials& credentials) {
-  const bool ping = credentials.target.kind == Target::Kind::ping;
-  // A client that has a password would ask for the catalog anonymously and get an incomplete list without noticing.
-  const bool catalog = credentials.target.kind == Target::Kind::catalog && settings.own_token_service;
-  if ((!ping && !catalog) || !is_mixed(settings)) return false;
-  if (settings.token_service) return ping && !credentials.from_ui;
-  return settings.has_passwords() && logs_in_by_ping(credentials.user_agent);
 }
 
 std::string challenge_for(const AuthSettings& settings, const Credentials& credentials, Refusal refusal) {
