@@ -25,17 +25,6 @@ bool has_authorization(const Credentials& credentials) {
   return credentials.authorization && !credentials.authorization->empty() && *credentials.authorization != "Basic Og==";
 }
 
-// Returns true if an anonymous request gets 401 although the policy admits it, because the client would otherwise never
-// send the login that it has. This concerns the /v2/ ping under a policy that mixes anonymous and authenticated rights.
-bool must_be_asked_to_log_in(const AuthSettings& settings, const Credentials& credentials) {
-  const bool ping = credentials.target.kind == Target::Kind::ping;
-  // A client that has a password would ask for the catalog anonymously and get an incomplete list without noticing.
-  const bool catalog = credentials.target.kind == Target::Kind::catalog && settings.own_token_service;
-  if ((!ping && !catalog) || !is_mixed(settings)) return false;
-  if (settings.token_service) return ping && !credentials.from_ui;
-  return settings.has_passwords() && logs_in_by_ping(credentials.user_agent);
-}
-
 // Decides when a caller without credentials is challenged, and with which WWW-Authenticate value (RFC 7617, RFC 6750
 // section 3, and the distribution project's token specification). Pure functions.
 
@@ -50,6 +39,17 @@ bool logs_in_by_ping(std::string_view user_agent) {
   constexpr std::array names = {"docker/", "Helm/", "oras", "regclient/"};
   return std::ranges::any_of(names, [user_agent](const char* name) { return user_agent.starts_with(name); }) ||
          user_agent.contains("Docker-Client");
+}
+
+// Returns true if an anonymous request gets 401 although the policy admits it, because the client would otherwise never
+// send the login that it has. This concerns the /v2/ ping under a policy that mixes anonymous and authenticated rights.
+bool must_be_asked_to_log_in(const AuthSettings& settings, const Credentials& credentials) {
+  const bool ping = credentials.target.kind == Target::Kind::ping;
+  // A client that has a password would ask for the catalog anonymously and get an incomplete list without noticing.
+  const bool catalog = credentials.target.kind == Target::Kind::catalog && settings.own_token_service;
+  if ((!ping && !catalog) || !is_mixed(settings)) return false;
+  if (settings.token_service) return ping && !credentials.from_ui;
+  return settings.has_passwords() && logs_in_by_ping(credentials.user_agent);
 }
 
 bool has_bearer_token(const Credentials& credentials) {
