@@ -27,7 +27,7 @@ io::Task<void> store_last_key_uses(accounts::KeyUsage& usage, Logger& log) {
 io::Task<Result<std::string>> run_auth_request(accounts::Management& management, std::string line) {
   const auto request = nlohmann::json::parse(line, nullptr, false);
   if (!request.is_object()) co_return make_error(ErrorCode::invalid, "the request is malformed or too long");
-  const auto text = [&request](const char* name) { return json_string(request, name); };
+  const auto text = [&request](const char* name) { return hansa::json_string(request, name); };
   const accounts::Actor actor{.identity = {}, .address = "admin socket"};
   const std::string verb = text("verb");
   if (verb == "signing-keys") co_return co_await management.list_signing_keys();

@@ -69,7 +69,7 @@ io::Task<Result<std::string>> create_cache_credential(const CacheVerbPorts& port
   auto servers = cache::parse_join_servers(urls);
   if (!servers) co_return std::move(servers).error().with_context("name the store nodes with --url");
   HANSA_CO_TRY(auto created,
-               co_await ports.credentials.create(json_string(request, "site"), json_flag(request, "trusted")));
+               co_await ports.credentials.create(hansa::json_string(request, "site"), json_flag(request, "trusted")));
   ports.audit.record({.action = "cache_credential_created",
                       .client = "admin socket",
                       .object = created.record.id,
@@ -82,7 +82,7 @@ io::Task<Result<std::string>> create_cache_credential(const CacheVerbPorts& port
 io::Task<Result<std::string>> answer_cache(CacheVerbPorts ports, std::string request) {
   const auto json = parse_json(request);
   if (!json.is_object()) co_return make_error(ErrorCode::invalid, "the request is malformed or too long");
-  const std::string verb = json_string(json, "verb");
+  const std::string verb = hansa::json_string(json, "verb");
   if (verb == "create") co_return co_await create_cache_credential(ports, json);
   Json answer;
   if (verb == "list") {
@@ -90,12 +90,12 @@ io::Task<Result<std::string>> answer_cache(CacheVerbPorts ports, std::string req
     answer["credentials"] = Json::array();
     for (const auto& record : records) answer["credentials"].push_back(cache_credential_json(record));
   } else if (verb == "revoke") {
-    const std::string id = json_string(json, "id");
+    const std::string id = hansa::json_string(json, "id");
     HANSA_CO_CHECK(co_await ports.credentials.revoke(id));
     ports.audit.record({.action = "cache_credential_revoked", .client = "admin socket", .object = id});
     answer["id"] = id;
   } else if (verb == "enable") {
-    const std::string id = json_string(json, "id");
+    const std::string id = hansa::json_string(json, "id");
     HANSA_CO_CHECK(co_await ports.credentials.enable(id));
     ports.audit.record({.action = "cache_credential_enabled", .client = "admin socket", .object = id});
     answer["id"] = id;

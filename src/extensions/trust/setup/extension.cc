@@ -22,7 +22,7 @@ namespace {
 io::Task<Result<std::string>> answer_trust(trust::KeyStore& keys, std::string request) {
   const auto json = parse_json(request);
   if (!json.is_object()) co_return make_error(ErrorCode::invalid, "the request is malformed or too long");
-  const auto text = [&json](const char* name) { return json_string(json, name); };
+  const auto text = [&json](const char* name) { return hansa::json_string(json, name); };
   const trust::Actor actor{.address = "admin socket"};
   const std::string verb = text("verb");
   const auto store = trust::parse_store(text("store"));
