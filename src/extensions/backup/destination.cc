@@ -96,6 +96,13 @@ io::Task<Result<void>> Destination::open() {
     co_return Result<void>{};
   }
   if (text.error().code != ErrorCode::not_found) co_return text.error();
+  const auto database = co_await storage_.size("hansa.db");
+  if (database) {
+    co_return make_error(
+        ErrorCode::invalid, Subject::file,
+        storage_.location("") +
+            " is a data directory. To restore it, copy it to storage.rootDirectory and start the server");
+  }
   co_return make_error(ErrorCode::not_found, Subject::file,
                        storage_.location("") + " holds no backups of Hansa: " + format_file + " is missing");
 }
