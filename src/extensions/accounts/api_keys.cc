@@ -146,6 +146,7 @@ io::Task<Result<CreatedKey>> ApiKeys::create(KeyRequest request) {
   draft.label = request.label;
   draft.user_agent = request.user_agent.substr(0, max_user_agent_bytes);
   draft.scopes = request.scopes;
+  draft.password_fingerprint = request.password_fingerprint;
   draft.expires_ms = request.expires_ms;
   if (const std::int64_t latest_ms = expiry_of(draft); request.expires_ms > latest_ms) {
     co_return refuse_key(ErrorCode::invalid, "a key of this registry must expire by " + format_time(latest_ms));
@@ -155,6 +156,7 @@ io::Task<Result<CreatedKey>> ApiKeys::create(KeyRequest request) {
     HANSA_TRY(auto edit, AccountEdit::begin(planning, draft.user));
     HANSA_CHECK(inherit_from_creator(planning.view, request, edit, created.record));
     created.record.expires_ms = expiry_of(created.record);
+    created.record.suspends_ms = suspension_time(edit.record(), created.record.origin);
     if (edit.api_key_count() >= max_api_keys_per_user) {
       return refuse_key(ErrorCode::too_many,
                         fmt::format("a user may have at most {} API keys; revoke one first", max_api_keys_per_user));

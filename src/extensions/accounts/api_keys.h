@@ -35,7 +35,8 @@ struct KeyRequest {
   std::vector<std::string> scopes = {};
   std::int64_t expires_ms = 0;  // 0 means never, or when the creating key expires.
   std::string user_agent = {};
-  std::string subject = {};  // Of a creator with an LDAP password. It must have the name (Binding).
+  std::string subject = {};               // Of a creator with an LDAP password. It must have the name (Binding).
+  std::string password_fingerprint = {};  // Of the creator's line in the htpasswd file, if there is one.
 };
 
 struct CreatedKey {
@@ -50,6 +51,9 @@ class ApiKeys {
 
   // Makes all keys, also existing ones, expire this long after their creation at the latest. Zero is no limit.
   void set_max_lifetime(io::Duration limit) { max_lifetime_ = limit; }
+  io::Duration max_lifetime() const { return max_lifetime_; }
+  // Returns the earlier of the key's own expiry and that by the maximum lifetime, or 0 for never.
+  std::int64_t expiry_of(const ApiKeyRecord& key) const;
 
   // Creates a key for its creator, who must have logged in with a password, a session or a key without scopes. A key
   // that another key creates expires no later than that key and is revoked with it. Fails with denied if these rules
@@ -77,8 +81,6 @@ class ApiKeys {
   io::Task<Result<std::vector<ApiKeyRecord>>> revoke_all(std::string user);
 
  private:
-  // Returns the earlier of the key's own expiry and that by the maximum lifetime, or 0 for never.
-  std::int64_t expiry_of(const ApiKeyRecord& key) const;
   io::Task<Result<Credential<ApiKeyRecord>>> read_key(const ReadPoint& point, std::string id);
   // Revokes the key `root` with its descendants, or all of the user's keys if `root` is empty.
   io::Task<Result<std::vector<ApiKeyRecord>>> revoke_tree(std::string user, std::string root);

@@ -3,10 +3,16 @@
 
 #include <algorithm>
 #include <cstddef>
+#include <functional>
 #include <span>
+#include <string>
+#include <string_view>
 #include <utility>
+#include <vector>
 
 #include "catalog/catalog.h"
+#include "extensions/accounts/account_edit.h"
+#include "extensions/accounts/stored.h"
 
 namespace hansa::accounts {
 
@@ -24,6 +30,37 @@ io::Task<Result<std::size_t>> add_in_batches(catalog::Catalog& catalog, std::spa
     total += added;
   }
   co_return total;
+}
+
+// Passes each record below `prefix` in the local view to `change`, and stores those for which it returns true, one page
+// per commit. `change` may see a record several times. Returns the ids of the stored records.
+template <class Record>
+io::Task<Result<std::vector<std::string>>> update_records(catalog::Catalog& catalog, std::string_view prefix,
+                                                          std::function<bool(Record&)> change) {
+  std::vector<std::string> changed;
+  std::vector<std::string> in_page;
+  std::string after;
+  std::string last_in_page;
+  const catalog::Planner planner = [&](const catalog::Planning& planning) -> Result<catalog::Plan> {
+    HANSA_TRY(const auto page, planning.view.range(prefix, after, max_keys_per_edit));
+    last_in_page = page.size() < max_keys_per_edit ? "" : page.back().key;
+    in_page.clear();
+    meta::Commit commit = empty_commit(planning);
+    for (const meta::KeyValue& stored : page) {
+      HANSA_TRY(Record record, decode<Record>(stored.value));
+      if (!change(record)) continue;
+      in_page.push_back(record.id);
+      commit.compares.push_back({.key = stored.key, .equals = stored.mod});
+      put_record(commit, stored.key, std::move(record));
+    }
+    return plan_of(std::move(commit));
+  };
+  do {
+    HANSA_CO_CHECK(co_await catalog.submit(planner, catalog::Weight::heavy));
+    changed.insert(changed.end(), in_page.begin(), in_page.end());
+    after = last_in_page;
+  } while (!after.empty());
+  co_return changed;
 }
 
 }  // namespace hansa::accounts

@@ -82,6 +82,7 @@ io::Task<Result<std::string>> Management::revoke(CredentialKind kind, Selection 
     auto task = id.empty() ? accounts_.sessions().revoke_all(user) : accounts_.sessions().revoke(id, user);
     HANSA_CO_TRY(const auto sessions, co_await std::move(task));
     for (const SessionRecord& session : sessions) record("session_revoked", actor, session.id, session.user);
+    if (id.empty()) HANSA_CO_CHECK(co_await accounts_.signing_keys().revoke_tokens(user));
     co_return revoked_text(sessions.size());
   }
   auto task = id.empty() ? accounts_.api_keys().revoke_all(user) : accounts_.api_keys().revoke(id, user);

@@ -36,7 +36,8 @@ class Management {
   // Returns {"sessions": [...]} or {"apiKeys": [...]}, with "next" if there is another page. The session with the id
   // `current` is marked.
   io::Task<Result<std::string>> list(CredentialKind kind, ListQuery query, std::string current = {});
-  // Returns {"revoked": number}. Fails with invalid if the selection is empty.
+  // Returns {"revoked": number}. All of a user's sessions include the tokens. Fails with invalid if the
+  // selection is empty.
   io::Task<Result<std::string>> revoke(CredentialKind kind, Selection selection, Actor actor);
   // Revokes all of a user's credentials and frees the name for any source. Returns {"released": [origins]}.
   io::Task<Result<std::string>> release_name(std::string user, Actor actor);

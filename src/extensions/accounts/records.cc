@@ -72,6 +72,8 @@ void for_fields(Is<ApiKeyRecord> auto& record, auto field) {
   field("agent", record.user_agent);
   field("scopes", record.scopes);
   field("zotScopes", record.zot_scopes);
+  field("password", record.password_fingerprint);
+  field("ownerLeft", record.owner_left);
   field("imported", record.imported);
   field("suspended", record.suspended);
   field("created", record.created_ms);
@@ -92,6 +94,7 @@ void for_fields(Is<SigningKeysRecord::Key> auto& key, auto field) {
 
 void for_fields(Is<SigningKeysRecord> auto& record, auto field) {
   field.sparse("keys", record.keys);
+  field.sparse("revokedUntil", record.revoked_until);
 }
 
 void for_fields(Is<CacheCredentialRecord> auto& record, auto field) {

@@ -110,6 +110,10 @@ struct ApiKeyRecord : catalog::RecordBase {
   std::vector<std::string> scopes;
   std::shared_ptr<const ScopePolicy> policy;  // Compiled from `scopes` by the decoder. Null if there are none.
   std::vector<std::string> zot_scopes;        // Free text from zot, which is only shown.
+  // For an owner in the htpasswd file, the latest line that is known to be the owner's. After a node has found the file
+  // without the name, the key holds only with that line, because another one belongs to another person.
+  std::string password_fingerprint;
+  bool owner_left = false;
   bool imported = false;
   bool suspended = false;  // See suspension.h.
   std::int64_t created_ms = 0;
@@ -132,7 +136,8 @@ struct SigningKeysRecord : catalog::RecordBase {
     std::int64_t created_ms = 0;
     std::int64_t retired_ms = 0;  // 0 for the current key.
   };
-  std::vector<Key> keys;  // Oldest first. The last one is current. Never empty.
+  std::vector<Key> keys;                              // Oldest first. The last one is current. Never empty.
+  std::map<std::string, std::int64_t> revoked_until;  // See auth::SigningKey. It has only recent revocations.
 };
 
 struct CacheCredentialRecord : catalog::RecordBase {

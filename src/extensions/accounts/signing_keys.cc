@@ -42,6 +42,7 @@ Result<catalog::Plan> plan_rotation(const catalog::Planning& planning, Rotation 
   std::erase_if(record.keys,
                 [&](const KeyEntry& old) { return rotation == Rotation::revoke_old || !still_verifies(old, now_ms); });
   if (record.keys.size() >= max_signing_keys) record.keys.erase(record.keys.begin());
+  if (rotation == Rotation::revoke_old) record.revoked_until.clear();
   fresh.created_ms = now_ms;
   record.keys.push_back(std::move(fresh));
   put_record(commit, key, std::move(record));
@@ -80,7 +81,9 @@ io::Task<Result<std::optional<auth::SigningKey>>> StoredSigningKeys::find(std::s
   if (found == entries.end() || !still_verifies(*found, unix_ms(catalog_.wall_time()))) {
     co_return std::optional<auth::SigningKey>();
   }
-  co_return std::optional(derive(*found));
+  auth::SigningKey key = derive(*found);
+  if (record != nullptr) key.revoked_until = {record, &record->revoked_until};
+  co_return std::optional(std::move(key));
 }
 
 io::Task<Result<std::vector<KeyEntry>>> StoredSigningKeys::list() {
@@ -103,6 +106,28 @@ io::Task<Result<std::string>> StoredSigningKeys::rotate(Rotation rotation) {
   };
   HANSA_CO_TRY(const auto submitted, co_await catalog_.submit(std::move(planner)));
   co_return submitted.changed ? fresh.id : std::string();
+}
+
+io::Task<Result<void>> StoredSigningKeys::revoke_tokens(std::string user) {
+  const KeyEntry fresh{.id = random_.hex(signing_id_bytes), .salt = random_.hex(signing_salt_bytes)};
+  catalog::Planner planner = [&](const catalog::Planning& planning) -> Result<catalog::Plan> {
+    const std::int64_t now_ms = unix_ms(planning.wall);
+    const std::string key(keys::signing_keys);
+    meta::Commit commit = empty_commit(planning);
+    HANSA_TRY(const auto stored, find_for_update<SigningKeysRecord>(planning.view, key, commit));
+    SigningKeysRecord record = stored.value_or(SigningKeysRecord{});
+    record.keys = entries_of(stored ? &*stored : nullptr);
+    const std::int64_t obsolete_ms = now_ms - milliseconds_in(retired_key_lifetime);
+    std::erase_if(record.revoked_until, [obsolete_ms](const auto& entry) { return entry.second < obsolete_ms; });
+    record.revoked_until[user] = std::max(record.revoked_until[user], now_ms);
+    std::size_t bytes = 0;
+    for (const auto& [name, until] : record.revoked_until) bytes += name.size();
+    if (bytes > max_revoked_name_bytes) return plan_rotation(planning, Rotation::revoke_old, fresh);
+    put_record(commit, key, std::move(record));
+    return plan_of(std::move(commit));
+  };
+  HANSA_CO_CHECK(co_await catalog_.submit(std::move(planner)));
+  co_return Result<void>{};
 }
 
 }  // namespace hansa::accounts

@@ -27,6 +27,9 @@ inline constexpr io::Duration signing_key_lifetime = std::chrono::days(7);
 inline constexpr io::Duration retired_key_lifetime = std::chrono::hours(2);
 inline constexpr std::size_t max_signing_keys = 16;  // Further rotations revoke the oldest keys early.
 
+// Of the names whose tokens were revoked lately. Beyond it, the tokens of all users are revoked instead.
+inline constexpr std::size_t max_revoked_name_bytes = 8 * 1024;
+
 enum class Rotation : std::uint8_t {
   if_due,      // Only if the current key has reached signing_key_lifetime.
   keep_old,    // Tokens of the old keys stay valid until they expire.
@@ -47,6 +50,8 @@ class StoredSigningKeys final : public auth::SigningKeys {
   io::Task<Result<bool>> is_due();
   // Replaces the current key. Returns the id of the new one, or an empty string if none was due.
   io::Task<Result<std::string>> rotate(Rotation rotation);
+  // Ends the tokens that `user` has been issued so far, as far as the clocks of the nodes agree.
+  io::Task<Result<void>> revoke_tokens(std::string user);
 
  private:
   auth::SigningKey derive(const SigningKeysRecord::Key& key) const;

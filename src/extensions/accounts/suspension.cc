@@ -4,7 +4,7 @@
 #include <set>
 #include <utility>
 
-#include "extensions/accounts/account_edit.h"
+#include "extensions/accounts/batches.h"
 #include "extensions/accounts/stored.h"
 
 namespace hansa::accounts {
@@ -17,36 +17,14 @@ Result<std::string> with_suspension(std::string_view value) {
   return encode(record);
 }
 
-// Sets the flag of the selected records below `prefix`, one page per commit. Returns the ids of those that changed.
+// Sets the flag of the selected records below `prefix`. Returns the ids of those that changed.
 template <class Record>
 io::Task<Result<std::vector<std::string>>> set_suspended(catalog::Catalog& catalog, std::string_view prefix,
                                                          bool suspended, std::function<bool(const Record&)> selects) {
-  std::vector<std::string> changed;
-  std::vector<std::string> in_page;
-  std::string after;
-  std::string last_in_page;
-  const catalog::Planner planner = [&](const catalog::Planning& planning) -> Result<catalog::Plan> {
-    HANSA_TRY(const auto page, planning.view.range(prefix, after, max_keys_per_edit));
-    last_in_page = page.empty() ? "" : page.back().key;
-    in_page.clear();
-    meta::Commit commit = empty_commit(planning);
-    for (const meta::KeyValue& stored : page) {
-      HANSA_TRY(Record record, decode<Record>(stored.value));
-      if (record.suspended == suspended || !selects(record)) continue;
-      record.suspended = suspended;
-      in_page.push_back(record.id);
-      commit.compares.push_back({.key = stored.key, .equals = stored.mod});
-      put_record(commit, stored.key, std::move(record));
-    }
-    return plan_of(std::move(commit));
-  };
   HANSA_CO_CHECK(co_await catalog.barrier());
-  do {
-    HANSA_CO_CHECK(co_await catalog.submit(planner, catalog::Weight::heavy));
-    changed.insert(changed.end(), in_page.begin(), in_page.end());
-    after = last_in_page;
-  } while (!after.empty());
-  co_return changed;
+  co_return co_await update_records<Record>(catalog, prefix, [&](Record& record) {
+    return selects(record) && std::exchange(record.suspended, suspended) != suspended;
+  });
 }
 
 io::Task<Result<void>> end_all_sessions(Sessions& sessions) {

@@ -40,7 +40,7 @@ Rules login_rules_of(const config::Http& http) {
   methods.push_back(Values::array({auth.api_keys, auth.token_server, auth.anonymous_fallback}));
   return {{login_methods_rule, http.has_login() ? fingerprint_of_values(methods) : no_login_methods},
           {local_users_rule, fingerprint_of_values(users)},
-          {"http.auth.htpasswd lines", fingerprint_of_values(lines)},
+          {local_passwords_rule, fingerprint_of_values(lines)},
           {"http.auth.mtls", fingerprint_of_values(certificate_values(http))}};
 }
 

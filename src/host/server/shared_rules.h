@@ -19,6 +19,7 @@ using Rules = std::map<std::string, std::string>;
 inline constexpr const char* login_methods_rule = "http.auth";  // Lists the methods, or is `no_login_methods`.
 inline constexpr const char* no_login_methods = "none";
 inline constexpr const char* local_users_rule = "http.auth.htpasswd users";
+inline constexpr const char* local_passwords_rule = "http.auth.htpasswd lines";
 inline constexpr const char* directory_rule = "http.auth.ldap";
 
 Rules rules_of(const config::Config& config);

@@ -2,7 +2,7 @@
 // password only if /v2/ returns 401, and then pull anonymously only if the registry offers tokens.
 //
 // A token names the htpasswd entry, session or API key that requested it, and ends with it. A token of an LDAP user
-// names the entry, and holds until it expires or another entry logs in under the name.
+// names the entry, and holds until it expires, is revoked, or another entry logs in under the name.
 #pragma once
 
 #include <memory>

@@ -2,6 +2,9 @@
 // keys can rotate.
 #pragma once
 
+#include <cstdint>
+#include <map>
+#include <memory>
 #include <optional>
 #include <string>
 #include <utility>
@@ -15,6 +18,8 @@ namespace hansa::auth {
 struct SigningKey {
   std::string id;  // Public. 1 to 64 characters of A-Z, a-z, 0-9, '-' and '_'.
   KeyRing secret;  // Each use derives a key of its own from it by HMAC.
+  // By user, the time in milliseconds since 1970 up to which tokens have been revoked. May be null.
+  std::shared_ptr<const std::map<std::string, std::int64_t>> revoked_until = nullptr;
 };
 
 // Thread-safe. Fails with unavailable if the keys cannot be read.

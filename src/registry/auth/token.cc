@@ -108,7 +108,12 @@ Result<TokenClaims> verify_token(std::string_view token, const SigningKey& key, 
   if (!key.secret.verify(is_signed_with) && !mutant(Mutant::own_signature_unchecked)) {
     return unauthenticated_error("the token was not issued by this registry");
   }
-  return parse_claims(signed_part.substr(token_prefix.size() + key_id.size() + 1), now);
+  HANSA_TRY(TokenClaims claims, parse_claims(signed_part.substr(token_prefix.size() + key_id.size() + 1), now));
+  if (key.revoked_until != nullptr && key.revoked_until->contains(claims.identity.user) &&
+      unix_milliseconds(claims.issued) <= key.revoked_until->at(claims.identity.user)) {
+    return unauthenticated_error("the tokens of its user have been revoked");
+  }
+  return claims;
 }
 
 }  // namespace hansa::auth

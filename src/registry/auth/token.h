@@ -34,7 +34,8 @@ std::string sign_token(const TokenClaims& claims, const SigningKey& key);
 // Returns the id of the key that `token` names. Fails with unauthenticated if the token is malformed.
 Result<std::string> key_id_of_token(std::string_view token);
 
-// Fails with unauthenticated if the token is malformed, was not signed with `key`, or is not valid at `now`.
+// Fails with unauthenticated if the token is malformed, was not signed with `key`, is revoked or is not valid at
+// `now`.
 Result<TokenClaims> verify_token(std::string_view token, const SigningKey& key, io::WallTime now);
 
 }  // namespace hansa::auth

@@ -122,6 +122,12 @@ class OnThreeNodes(ht.TestCase):
         self.write_users(self.lines)
         self.until(lambda: not self.drift(), 'the files are equal')
 
+    def test_revoking_a_user_ends_the_token_of_the_password_on_all_nodes(self):
+        token = lt.fetch_token(self.url, lt.basic('leaver', 'word'), PULL)
+        self.assertEqual(self.statuses(token), [404] * 3)
+        self.nodes.cluster.hansa('auth', 'revoke', '--user', 'leaver', self.nodes.cluster.nodes[0].config)
+        self.await_end({'token': token})
+
     def test_a_directory_entry_does_not_get_the_name_of_a_local_user(self):
         self.assertEqual(self.statuses(lt.basic('admin', 'ldap'), ALL_KEYS), [401] * 3)
         self.assertEqual(self.statuses(lt.basic('admin', 'word'), ALL_KEYS), [200] * 3)
@@ -169,7 +175,8 @@ class OnThreeNodes(ht.TestCase):
 
     def test_keys_follow_the_groups_at_the_provider(self):
         self.provider.change(gina=op.person('gina', groups=['admins']))
-        _, key = lt.create_key(self.url, 'gina@example.org', self.log_in('gina'))
+        fields, key = lt.create_key(self.url, 'gina@example.org', self.log_in('gina'))
+        self.assertIn('loginNeededBy', fields)
         self.assertEqual(self.statuses(key, ALL_KEYS), [200] * 3)
         self.provider.change(gina=op.person('gina'))
         self.until(lambda: self.statuses(key, ALL_KEYS) == [403] * 3, 'the key has lost the group')

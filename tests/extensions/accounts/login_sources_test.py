@@ -1,6 +1,7 @@
 """Tests what real directories, providers and token servers need, and the limits of keys and anonymous tokens."""
 import datetime
 import json
+import signal
 
 import bucket_testing as bt
 import hansa_testing as ht
@@ -76,6 +77,21 @@ class Directory(ht.TestCase):
         ht.wait_for(lambda: server.request('GET', TAGS, user='carl:new').status == 404, 20, 'the new user logs in')
         self.assertEqual(lt.request('GET', url_of(server) + TAGS, key).status, 401)
 
+    def test_revoking_a_user_ends_the_tokens_of_its_password(self):
+        server = self.server(users={'carl': 'word'}, config={'http': {'auth': {'ldap': self.ldap.config()}}})
+
+        def token_of(user):
+            return lt.fetch_token(url_of(server), lt.basic(user, 'word'), 'repository:app:pull')
+
+        def statuses(*credentials):
+            return [lt.request('GET', url_of(server) + TAGS, credential).status for credential in credentials]
+        earlier = [token_of(user) for user in ('ann', 'bob', 'carl')]
+        for user in ('bob', 'carl'):
+            bt.hansa(server, 'auth', 'revoke', '--user', user)
+        self.assertEqual(statuses(*earlier, token_of('bob'), token_of('carl')), [404, 401, 401, 404, 404])
+        bt.hansa(server, 'auth', 'rotate')
+        self.assertEqual(statuses(*earlier), [404, 401, 401])
+
     def test_linked_sources_share_a_name(self):
         server = self.server(users={'ann': 'local'}, config={'http': {'auth': {'ldap': self.ldap.config()}}})
         self.assertEqual(server.request('GET', '/v2/', user='ann:word').status, 401)
@@ -93,6 +109,41 @@ class Directory(ht.TestCase):
             self.assertEqual(server.request('GET', '/zot/auth/token', user=login).status, 401)
         self.assertEqual(upstream.requests, [])
         self.assertEqual(server.request('GET', '/zot/auth/token', user='carl:legacy').status, 200)
+
+
+class PasswordFile(ht.TestCase):
+    """The server is killed as soon as it answers, so only what it has stored by then can have an effect."""
+
+    def setUp(self):
+        super().setUp()
+        self.node = self.server(users=dict.fromkeys(('ann', 'bob', 'carl'), 'word'),
+                                config={'http': {'auth': {'apikey': True}}})
+        self.file = self.node.directory / 'htpasswd'
+        self.keys = [lt.create_key(url_of(self.node), user, lt.basic(user, 'word'))[1] for user in ('ann', 'bob', 'carl')]
+        self.ann, self.bob, self.carl = self.file.read_text().splitlines(keepends=True)
+
+    def run_with(self, *lines, **new_users):
+        self.node.stop(signal.SIGKILL)
+        ht.htpasswd(self.file, {'admin': 'word', **new_users})
+        self.file.write_text(self.file.read_text() + ''.join(lines))
+        self.node.start()
+        return [self.node.request('GET', '/v2/', None, key).status for key in self.keys]
+
+    def test_a_name_that_returns_after_a_short_run_is_another_person(self):
+        self.assertEqual(self.run_with(self.bob, self.carl), [401, 200, 200])
+        self.assertEqual(self.run_with(self.bob, self.carl, ann='new'), [401, 200, 200])
+        self.assertEqual(json.loads(self.node.request('GET', '/zot/auth/apikey', user='ann:new').body)['apiKeys'], [])
+
+    def test_after_a_file_without_any_owner_only_the_same_lines_get_their_keys_back(self):
+        self.assertEqual(self.run_with(), [401] * 3)
+        self.assertEqual(self.run_with(self.bob, self.carl, ann='new'), [401, 200, 200])
+
+    def test_a_new_password_keeps_the_keys_also_through_a_later_mistake(self):
+        self.assertEqual(self.run_with(self.bob, self.carl, ann='new'), [200] * 3)
+        self.assertIn('has a new password', self.node.log())
+        lines = self.file.read_text()
+        self.assertEqual(self.run_with(), [401] * 3)
+        self.assertEqual(self.run_with(lines), [200] * 3)
 
 
 class Providers(ht.TestCase):
@@ -131,6 +182,14 @@ class Limits(ht.TestCase):
         self.assertEqual(server.request('GET', '/v2/', None, older).status, 200)
         pt.reload(server, {'http': {'auth': {'apikeyMaxLifetime': '1s'}}})
         ht.wait_for(lambda: server.request('GET', '/v2/', None, older).status == 401, 60, 'the older key expires')
+        del server.config['http']['auth']['apikeyMaxLifetime']
+        pt.reload(server, {})
+        self.assertEqual(server.request('GET', '/v2/', None, older).status, 401)
+        server.stop()
+        server.start()
+        self.assertEqual(server.request('GET', '/v2/', None, older).status, 401)
+        fields, _ = lt.create_key(url_of(server), 'ann', lt.basic('ann', 'word'))
+        self.assertRegex(fields['expirationDate'], '^0001')
 
     def test_a_mirror_can_give_a_client_with_the_login_of_another_registry_an_anonymous_token(self):
         port = ht.free_port()

@@ -3,9 +3,11 @@
 #include <map>
 #include <set>
 #include <string>
+#include <tuple>
 #include <utility>
 #include <vector>
 
+#include "extensions/accounts/batches.h"
 #include "extensions/accounts/listing.h"
 #include "extensions/accounts/times.h"
 
@@ -144,6 +146,42 @@ io::Task<Result<void>> sweep_owners(catalog::Catalog& catalog, SourceChecks& che
     if (done.error().code == ErrorCode::cancelled) co_return done;
     checks.ports().log.warn("failed to check the owners of sessions and API keys",
                             {{"origin", origin}, {"error", done.error().message}});
+  }
+  co_return Result<void>{};
+}
+
+io::Task<Result<void>> apply_settings_to_keys(accounts::Accounts& accounts, const AccountPorts& ports,
+                                              SweepOptions options) {
+  std::map<std::string, std::string> inherited;  // The owners' names by the id of the key.
+  std::set<std::string> new_passwords;
+  const auto change = [&](accounts::ApiKeyRecord& key) {
+    const std::tuple before(key.expires_ms, key.owner_left, key.password_fingerprint);
+    key.expires_ms = accounts.api_keys().expiry_of(key);
+    if (key.origin == accounts::htpasswd_origin) {
+      const std::optional<std::string> line = ports.users.password_fingerprint(key.user);
+      if (!line || key.created_ms < accounts::unix_ms(ports.users.reassigned_at(key.user))) {
+        key.owner_left = true;
+      } else if (*line == key.password_fingerprint) {
+        if (options.agree_on_htpasswd) key.owner_left = false;
+      } else if (key.owner_left) {
+        if (options.agree_on_passwords) inherited[key.id] = key.user;
+      } else if (key.password_fingerprint.empty() || options.agree_on_passwords) {
+        if (!std::exchange(key.password_fingerprint, *line).empty()) new_passwords.insert(key.user);
+      }
+    }
+    return before != std::tie(key.expires_ms, key.owner_left, key.password_fingerprint);
+  };
+  HANSA_CO_CHECK(co_await accounts::update_records<accounts::ApiKeyRecord>(accounts.catalog(),
+                                                                           accounts::keys::api_key_prefix, change));
+  for (const std::string& user : new_passwords) {
+    ports.log.warn(
+        "a user with API keys has a new password; if the name went to another person, run hansa auth release",
+        {{"user", user}});
+  }
+  for (const auto& [id, user] : inherited) {
+    const auto revoked = co_await accounts.api_keys().revoke(id, user);
+    if (!revoked && revoked.error().code != ErrorCode::not_found) co_return revoked.error();
+    if (revoked) ports.audit.record({.action = "api_key_revoked", .object = id, .detail = user + " was removed"});
   }
   co_return Result<void>{};
 }

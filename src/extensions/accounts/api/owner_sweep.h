@@ -9,6 +9,7 @@
 #include <cstdint>
 
 #include "catalog/catalog.h"
+#include "extensions/accounts/accounts.h"
 #include "extensions/accounts/api/source_checks.h"
 
 namespace hansa::api {
@@ -23,11 +24,18 @@ struct SweepOptions {
   // Whether all members have this node's users and settings of that source. Otherwise no absence is definite.
   bool agree_on_htpasswd = false;
   bool agree_on_ldap = false;
+  bool agree_on_passwords = false;   // Whether they also have the same lines in the htpasswd file.
   std::int64_t local_before_ms = 0;  // A later key may be that of a user whom another member has just added.
   bool warn = false;                 // Whether to log the keys that will soon be suspended.
 };
 
 // A failure for one owner is logged or ignored, and does not end the sweep.
 io::Task<Result<void>> sweep_owners(catalog::Catalog& catalog, SourceChecks& checks, SweepOptions options);
+
+// Stores in each API key what this node's settings mean for it: the expiry by the maximum lifetime, and whether its owner
+// has left the htpasswd file. A later configuration then cannot revive it. Revokes the keys of names that have returned
+// as other people. It asks no source, and needs no quorum unless a key changes.
+io::Task<Result<void>> apply_settings_to_keys(accounts::Accounts& accounts, const AccountPorts& ports,
+                                              SweepOptions options);
 
 }  // namespace hansa::api

@@ -16,9 +16,12 @@ bool is_bound_entry(const std::optional<auth::DirectoryEntry>& entry, const acco
 
 }  // namespace
 
-Result<void> Owners::check_local(const std::string& user, std::int64_t created_ms) const {
-  if (!users_.password_fingerprint(user)) return auth::unauthenticated_error("its owner is not in the htpasswd file");
-  if (created_ms >= accounts::unix_ms(users_.reassigned_at(user))) return {};
+Result<void> Owners::check_local(const accounts::ApiKeyRecord& key) const {
+  const std::optional<std::string> line = users_.password_fingerprint(key.user);
+  if (!line) return auth::unauthenticated_error("its owner is not in the htpasswd file");
+  // This process also remembers the names that have left, in case it could not store that.
+  const bool has_returned = key.created_ms < accounts::unix_ms(users_.reassigned_at(key.user));
+  if (!has_returned && (!key.owner_left || *line == key.password_fingerprint)) return {};
   return auth::unauthenticated_error("its owner was removed from the htpasswd file, and the name was added again");
 }
 
@@ -54,7 +57,7 @@ io::Task<Result<Owners::Groups>> Owners::groups_for(const accounts::Credential<a
   const std::string& origin = key.owner->source_of(key.record->origin);
   const std::string& user = key.record->user;
   if (origin == accounts::htpasswd_origin) {
-    HANSA_CO_CHECK(check_local(user, key.record->created_ms));
+    HANSA_CO_CHECK(check_local(*key.record));
     co_return Groups();
   }
   HANSA_CO_CHECK(check_source(user, origin, *key.owner));

@@ -50,7 +50,7 @@ class Owners {
   };
   Result<void> check_source(const std::string& user, const std::string& origin,
                             const accounts::UserRecord& owner) const;
-  Result<void> check_local(const std::string& user, std::int64_t created_ms) const;
+  Result<void> check_local(const accounts::ApiKeyRecord& key) const;
   io::Task<Result<Groups>> groups_in_directory(const std::string& user, const accounts::UserRecord& owner);
   io::Task<Result<Entry>> ask_directory(const std::string& user, const accounts::Binding* binding);
 

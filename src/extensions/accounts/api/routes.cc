@@ -105,6 +105,7 @@ Answer create_key(AccountRoutes ports, Call& call) {
   HANSA_CO_CHECK(co_await checks->check_before_new_key(caller.login));
   request.creator = caller.login.identity;
   request.subject = caller.login.subject;
+  request.password_fingerprint = checks->ports().users.password_fingerprint(request.creator.user).value_or("");
   request.user_agent = call.credentials.user_agent;
   co_return private_json(co_await ports.management.create_api_key(std::move(request), call.credentials.address), 201);
 }

@@ -60,6 +60,8 @@ class AccountService final : public Extension {
   api::UserSources user_sources(const config::Http& http, const auth::AuthSettings& settings);
   const cluster::Membership* members() const;  // Null on a single node.
   bool members_share(const Configured& configured, const char* rule) const;
+  api::SweepOptions sweep_options(const Configured& configured) const;
+  io::Task<Result<void>> apply_to_keys(std::shared_ptr<const Configured> configured);
   io::Task<void> sweep_loop();
 
   Host& host_;

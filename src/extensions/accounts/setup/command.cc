@@ -77,8 +77,8 @@ Result<void> revoke_credentials(const std::string& root, const AuthArguments& ar
     std::puts("nothing was revoked");
   } else {
     std::printf(
-        "nothing was revoked: \"%s\" has no sessions or API keys; check the spelling and case of the name with "
-        "hansa auth keys and hansa auth sessions\n",
+        "\"%s\" has no sessions or API keys, so only tokens were revoked, if any; check the spelling and case of the "
+        "name with hansa auth keys and hansa auth sessions\n",
         arguments.user.c_str());
   }
   return {};
@@ -161,7 +161,7 @@ void define_auth_command(CLI::App& app, AuthArguments& arguments) {
   auto* what = add("revoke", "Revoke a session, an API key, or all of a user's")->add_option_group("What to revoke");
   what->add_option("--session", arguments.session, "Id of a session")->check(not_empty);
   what->add_option("--key", arguments.key, "Id of an API key")->check(not_empty);
-  what->add_option("--user", arguments.user, "All sessions and API keys of this user")->check(not_empty);
+  what->add_option("--user", arguments.user, "All sessions, tokens and API keys of this user")->check(not_empty);
   what->require_option(1);
   auto* which = add("enable", "Enable API keys that a restore suspended")->add_option_group("What to enable");
   which->add_option("--key", arguments.key, "Id of an API key")->check(not_empty);

@@ -13,7 +13,10 @@ namespace hansa::server {
 namespace {
 
 constexpr io::Duration last_key_use_flush_limit = std::chrono::seconds(2);
+// For which a start or a reload waits until its effect on API keys is stored. The sweep goes on afterwards.
+constexpr io::Duration max_wait_for_keys = std::chrono::seconds(3);
 constexpr io::Duration sweep_poll_interval = std::chrono::seconds(1);
+constexpr io::Duration failed_sweep_interval = std::chrono::seconds(10);
 constexpr io::Duration suspension_warning_interval = std::chrono::days(1);
 constexpr io::Duration max_time_to_publish_users = std::chrono::minutes(1);
 
@@ -121,7 +124,6 @@ Result<void> AccountService::prepare_logins(const config::Config& config, auth::
 }
 
 void AccountService::commit_logins() {
-  accounts_.api_keys().set_max_lifetime(next_->max_key_lifetime);
   {
     const MutexLock lock(mutex_);
     current_ = next_;
@@ -131,6 +133,11 @@ void AccountService::commit_logins() {
     scope_ = std::make_unique<io::TaskScope>(executor);
     if (members() != nullptr)
       executor.post([this] { scope_->spawn("login requirement", requirement_.run(*members())); });
+  }
+  // The process may end before the next sweep.
+  if (const auto stored = wait_for_result(executor, io::with_deadline(max_wait_for_keys, apply_to_keys(next_)));
+      !stored) {
+    host_.log.info("has not yet applied the settings to all API keys", {{"error", stored.error().message}});
   }
   if (!next_->has_login || std::exchange(has_account_jobs_, true)) return;
   executor.post([this] {
@@ -159,25 +166,44 @@ bool AccountService::members_share(const Configured& configured, const char* rul
   });
 }
 
-// Sweeps at each interval, after a reload, and when the last member has loaded the same users.
+api::SweepOptions AccountService::sweep_options(const Configured& configured) const {
+  return {.agree_on_htpasswd = members_share(configured, local_users_rule),
+          .agree_on_ldap = members_share(configured, directory_rule),
+          .agree_on_passwords = members_share(configured, local_passwords_rule),
+          .local_before_ms =
+              accounts::unix_ms(std::max(configured.loaded, host_.clock.wall() - max_time_to_publish_users))};
+}
+
+// A shorter lifetime holds at once. A longer one waits until the keys have the expiry of the earlier one.
+io::Task<Result<void>> AccountService::apply_to_keys(std::shared_ptr<const Configured> configured) {
+  accounts::ApiKeys& keys = accounts_.api_keys();
+  const io::Duration limit = configured->max_key_lifetime;
+  const io::Duration none = io::Duration::zero();
+  if (limit != none && (keys.max_lifetime() == none || limit < keys.max_lifetime())) keys.set_max_lifetime(limit);
+  HANSA_CO_CHECK(
+      co_await api::apply_settings_to_keys(accounts_, configured->checks->ports(), sweep_options(*configured)));
+  if (configured == current()) keys.set_max_lifetime(limit);
+  co_return Result<void>{};
+}
+
+// Sweeps at each interval, after a reload, and when the last member has loaded the same users or passwords.
 io::Task<void> AccountService::sweep_loop() {
   std::shared_ptr<const Configured> swept;
-  bool agreed = false;
+  api::SweepOptions options;
   io::MonotonicTime next_sweep;
   io::MonotonicTime next_warning;
   while (co_await io::sleep_for(sweep_poll_interval)) {
     const auto configured = current();
     const io::MonotonicTime now = host_.clock.monotonic();
-    const api::SweepOptions options{.agree_on_htpasswd = members_share(*configured, local_users_rule),
-                                    .agree_on_ldap = members_share(*configured, directory_rule),
-                                    .local_before_ms = accounts::unix_ms(
-                                        std::max(configured->loaded, host_.clock.wall() - max_time_to_publish_users)),
-                                    .warn = now >= next_warning};
-    const bool newly_agreed = !std::exchange(agreed, options.agree_on_htpasswd) && options.agree_on_htpasswd;
+    const api::SweepOptions before = std::exchange(options, sweep_options(*configured));
+    options.warn = now >= next_warning;
+    const bool newly_agreed = (options.agree_on_htpasswd && !before.agree_on_htpasswd) ||
+                              (options.agree_on_passwords && !before.agree_on_passwords);
     if (configured == swept && !newly_agreed && now < next_sweep) continue;
     swept = configured;
     next_sweep = now + configured->checks->sources().recheck_interval;
     if (options.warn) next_warning = now + suspension_warning_interval;
+    if (!co_await apply_to_keys(configured)) next_sweep = std::min(next_sweep, now + failed_sweep_interval);
     const auto done = co_await api::sweep_owners(accounts_.catalog(), *configured->checks, options);
     if (!done && done.error().code != ErrorCode::cancelled) {
       host_.log.warn("failed to list the owners of sessions and API keys", {{"error", done.error().message}});
