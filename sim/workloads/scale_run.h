@@ -9,7 +9,7 @@
 #include <string>
 #include <vector>
 
-#include "base/io/time.h"
+#include "base/io/clock.h"
 #include "sim/workloads/traffic_meter.h"
 
 namespace hansa::sim {

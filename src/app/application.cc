@@ -14,23 +14,19 @@
 #include <ranges>
 
 #include "app/node_numbers.h"
-#include "app/process_metrics.h"
 #include "base/io/asio/posix_disk.h"
 #include "base/io/asio/scheduling.h"
 #include "base/version.h"
 #include "host/api/api.h"
-#include "host/api/cluster_operations.h"
+#include "host/api/operations.h"
 #include "host/api/distribution/distribution.h"
 #include "host/config/units.h"
 #include "host/server/bucket_bootstrap.h"
 #include "host/server/cluster_bootstrap.h"
 #include "host/server/data_directory.h"
-#include "host/server/listener_options.h"
-#include "host/server/main_thread.h"
 #include "host/server/node_options.h"
+#include "host/server/main_thread.h"
 #include "host/server/service_manager.h"
-#include "host/server/signals.h"
-#include "host/server/socket_activation.h"
 
 namespace hansa::server {
 namespace {

@@ -12,19 +12,21 @@
 #pragma once
 
 #include <atomic>
+#include <map>
 #include <memory>
 #include <optional>
 #include <string>
 
-#include "app/hydration.h"
 #include "base/io/asio/event_loops.h"
 #include "base/io/disk.h"
 #include "base/io/scope.h"
 #include "base/io/traffic.h"
 #include "base/metrics/server_metrics.h"
+#include "catalog/records/route.h"
 #include "host/admin/admin_socket.h"
 #include "host/api/startup.h"
 #include "host/config/config.h"
+#include "host/config/storage.h"
 #include "host/node/node.h"
 #include "host/server/certificate_expiries.h"
 #include "host/server/config_report.h"
@@ -37,6 +39,31 @@
 #include "registry/auth/chain.h"
 
 namespace hansa::server {
+
+// Hydration holds hydrateBlobOnRead of each store for the event loops, because a reload changes it.
+//
+// Thread safety: all methods are thread-safe.
+class Hydration {
+ public:
+  explicit Hydration(const config::Storage& storage) {
+    by_store_.try_emplace(std::string(catalog::default_store));
+    for (const config::SubPath& path : storage.sub_paths) by_store_.try_emplace(path.route);
+    update(storage);
+  }
+
+  // Ignores the routes that were added since the construction, because those need a restart.
+  void update(const config::Storage& storage) {
+    by_store_.at(std::string(catalog::default_store)) = storage.hydrate_blobs;
+    for (const config::SubPath& path : storage.sub_paths) {
+      if (const auto found = by_store_.find(path.route); found != by_store_.end()) found->second = path.hydrate_blobs;
+    }
+  }
+
+  bool applies_to(const oci::RepositoryName& name) const { return by_store_.at(catalog::store_of(name, by_store_)); }
+
+ private:
+  std::map<std::string, std::atomic<bool>> by_store_;
+};
 
 class Application {
  public:

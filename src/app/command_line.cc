@@ -29,7 +29,7 @@
 #include "host/server/config_report.h"
 #include "host/server/container.h"
 #include "host/server/data_directory.h"
-#include "host/server/signals.h"
+#include "host/server/main_thread.h"
 
 namespace hansa::cli {
 namespace {

@@ -1,7 +1,6 @@
 #include "base/bytes.h"
 
 #include <absl/strings/escaping.h>
-
 #include <simdjson.h>
 
 namespace hansa {

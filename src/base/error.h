@@ -100,4 +100,8 @@ std::string_view to_string(Subject subject);
 // Formats an error for logs as "not_found(blob): message [file:line]".
 std::string describe(const Error& error);
 
+// Removes what a client must not learn from the text of an error.
+// Returns `text` with each absolute file path replaced by "<path>". URLs and the paths of the API ("/v2/...") are kept.
+std::string without_paths(std::string_view text);
+
 }  // namespace hansa

@@ -1,4 +1,4 @@
-#include "base/redact.h"
+#include "base/error.h"
 
 #include <gtest/gtest.h>
 

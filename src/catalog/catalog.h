@@ -9,6 +9,7 @@
 #pragma once
 
 #include <atomic>
+#include <cstdint>
 #include <functional>
 #include <memory>
 #include <string_view>
@@ -17,14 +18,45 @@
 #include "base/io/random.h"
 #include "base/io/task.h"
 #include "base/log.h"
+#include "base/result.h"
 #include "catalog/plan/plan.h"
 #include "catalog/plan/speculation.h"
 #include "catalog/query/snapshot.h"
-#include "catalog/read_leases.h"
 #include "catalog/view/view.h"
 #include "store/meta/sqlite/store.h"
+#include "store/meta/store.h"
 
 namespace hansa::catalog {
+
+// The interface through which the catalog uses read leases (docs/design/read-leases.md). The module read_lease
+// implements it. Callers use the methods of Catalog, which also work without an implementation.
+//
+// A *scope* names the records on which an answer depends: it is the name of a repository, the key of one record that
+// belongs to no repository, or all_records. The text of a scope must outlive the task that receives it.
+//
+// Thread safety: all methods may be called from any executor.
+
+inline constexpr std::string_view all_records;
+
+// Set in meta::BarrierResult::round if a lease took the place of the barrier. Reads of one scope have the same round
+// until that scope changes.
+inline constexpr std::uint64_t leased_round = std::uint64_t{1} << 63U;
+constexpr bool is_leased(const meta::BarrierResult& result) {
+  return (result.round & leased_round) != 0;
+}
+
+class ReadLeases {
+ public:
+  virtual ~ReadLeases() = default;
+  // See the methods of Catalog with the same names.
+  virtual io::Task<Result<meta::BarrierResult>> begin_read(std::string_view scope) = 0;
+  virtual bool is_stable(std::string_view scope, meta::Revision revision) const = 0;
+  virtual io::Task<Result<void>> await_stable(std::string_view scope, meta::Revision revision) = 0;
+  // Returns true if a node that has not applied `commit` could give a wrong answer under its lease.
+  virtual bool affects_readers(const meta::Commit& commit) const = 0;
+  // Waits until this node's own commit at `revision` is stable. Fails only with ErrorCode::cancelled.
+  virtual io::Task<Result<void>> await_commit(meta::Revision revision) = 0;
+};
 
 // Number of conflicts after which submit() gives up, which takes a few seconds. Each conflict means that another commit
 // succeeded, and a build matrix may finish with fifty pushes of the same tag.
@@ -68,7 +100,7 @@ class Catalog {
   io::Task<Result<meta::BarrierResult>> barrier();
   // Like barrier(), but returns at once if this node has a read lease. The view may then lack what no client has seen
   // yet, and also new blobs, new repositories and the records of background work (cluster/read_lease/rules.cc). It is
-  // meant for answers about the content or the credential that `scope` names, and for nothing else. See read_leases.h.
+  // meant for answers about the content or the credential that `scope` names, and for nothing else. See catalog.h.
   io::Task<Result<meta::BarrierResult>> begin_read(std::string_view scope) {
     ReadLeases* const leases = leases_;
     return leases != nullptr ? leases->begin_read(scope) : barrier();

@@ -44,7 +44,7 @@ class ConsistentReader {
   ConsistentReader(catalog::Catalog& catalog, std::optional<io::Duration> max_staleness)
       : catalog_(catalog), max_staleness_(max_staleness) {}
 
-  // Calls `query` with a ReadView and returns its Result once the changes of `scope` (catalog/read_leases.h) in that
+  // Calls `query` with a ReadView and returns its Result once the changes of `scope` (catalog/catalog.h) in that
   // view are stable. `query` may be called twice.
   template <class Query>
   auto read(std::string_view scope, Freshness freshness, Query query)

@@ -4,7 +4,6 @@
 // Thread safety: all methods may be called concurrently. The dependencies must outlive the service.
 #pragma once
 
-#include "catalog/pull_counter.h"
 #include "catalog/recent_pulls.h"
 #include "registry/consistent_reader.h"
 #include "registry/deleter.h"

@@ -17,7 +17,6 @@
 #include "base/log.h"
 #include "base/per_client_quota.h"
 #include "catalog/catalog.h"
-#include "catalog/pull_counter.h"
 #include "catalog/recent_pulls.h"
 #include "cluster/membership/heartbeat_monitor.h"
 #include "cluster/membership/membership.h"

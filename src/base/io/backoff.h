@@ -8,7 +8,7 @@
 #include <cstdint>
 
 #include "base/io/random.h"
-#include "base/io/time.h"
+#include "base/io/clock.h"
 
 namespace hansa::io {
 

@@ -2,9 +2,34 @@
 // Executor.
 #pragma once
 
-#include "base/io/time.h"
+#include <chrono>
+#include <compare>
+#include <cstdint>
 
 namespace hansa::io {
+
+// Durations and three kinds of time point. They are distinct types, so mixing them does not compile.
+
+using Duration = std::chrono::nanoseconds;
+using namespace std::chrono_literals;
+
+// Calendar time. It can jump in either direction, so no safety property depends on it (P10).
+using WallTime = std::chrono::sys_time<Duration>;
+
+// Time since an arbitrary origin. It never decreases, and it stops while the machine is suspended.
+struct MonotonicTime {
+  Duration since_origin{};
+  auto operator<=>(const MonotonicTime&) const = default;
+  friend MonotonicTime operator+(MonotonicTime t, Duration d) { return {t.since_origin + d}; }
+  friend Duration operator-(MonotonicTime a, MonotonicTime b) { return a.since_origin - b.since_origin; }
+};
+
+// Like MonotonicTime, but keeps advancing while the machine is suspended (CLOCK_BOOTTIME).
+struct BootTime {
+  Duration since_boot{};
+  auto operator<=>(const BootTime&) const = default;
+  friend Duration operator-(BootTime a, BootTime b) { return a.since_boot - b.since_boot; }
+};
 
 class Clock {
  public:

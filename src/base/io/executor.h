@@ -10,7 +10,7 @@
 #include <cstdint>
 #include <functional>
 
-#include "base/io/time.h"
+#include "base/io/clock.h"
 
 namespace hansa::io {
 

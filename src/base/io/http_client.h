@@ -18,7 +18,7 @@
 
 #include "base/io/byte_source.h"
 #include "base/io/task.h"
-#include "base/io/time.h"
+#include "base/io/clock.h"
 #include "base/result.h"
 
 namespace hansa::io {

@@ -1,4 +1,4 @@
-#include "base/io/log_rate_limiter.h"
+#include "base/io/rate_limiter.h"
 
 #include <gtest/gtest.h>
 

@@ -1,4 +1,4 @@
-#include "base/io/per_client_semaphore.h"
+#include "base/io/semaphore.h"
 
 #include <gtest/gtest.h>
 

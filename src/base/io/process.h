@@ -15,7 +15,7 @@
 
 #include "base/bytes.h"
 #include "base/io/task.h"
-#include "base/io/time.h"
+#include "base/io/clock.h"
 #include "base/result.h"
 
 namespace hansa::io {

@@ -5,7 +5,7 @@
 #include <utility>
 #include <vector>
 
-#include "base/memory.h"
+#include "base/bytes.h"
 #include "catalog/bucket/object_source.h"
 #include "store/blob/crc32c.h"
 #include "store/blob/fetch/transfer.h"

@@ -7,7 +7,6 @@
 #include <optional>
 
 #include "base/io/semaphore.h"
-#include "catalog/bucket/checksum_cache.h"
 #include "catalog/bucket/checksums.h"
 #include "catalog/bucket/environment.h"
 #include "catalog/bucket/range_reader.h"

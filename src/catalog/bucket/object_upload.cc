@@ -7,7 +7,7 @@
 #include <utility>
 
 #include "base/io/wait.h"
-#include "base/memory.h"
+#include "base/bytes.h"
 #include "catalog/bucket/verify.h"
 
 namespace hansa::bucket {

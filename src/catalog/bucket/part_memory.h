@@ -14,7 +14,7 @@
 #include <string>
 #include <vector>
 
-#include "base/io/buffered_source.h"
+#include "base/io/byte_source.h"
 #include "base/io/semaphore.h"
 #include "base/mutex.h"
 #include "catalog/bucket/storage.h"

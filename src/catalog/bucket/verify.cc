@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "base/io/wait.h"
-#include "base/memory.h"
+#include "base/bytes.h"
 #include "catalog/bucket/checksums.h"
 #include "catalog/bucket/object_source.h"
 #include "store/blob/fetch/transfer.h"

@@ -5,7 +5,7 @@
 #include <functional>
 
 #include "base/io/task.h"
-#include "base/io/time.h"
+#include "base/io/clock.h"
 #include "base/result.h"
 #include "catalog/bucket/object.h"
 #include "store/object_store/object_store.h"

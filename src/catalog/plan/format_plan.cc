@@ -5,7 +5,7 @@
 #include <string>
 #include <utility>
 
-#include "catalog/plan/addresses.h"
+#include "catalog/plan/member_plan.h"
 #include "catalog/plan/plan_parts.h"
 
 #include "base/strings.h"

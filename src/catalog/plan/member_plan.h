@@ -6,8 +6,10 @@
 #include <string>
 #include <string_view>
 
+#include "base/result.h"
 #include "catalog/plan/plan.h"
 #include "catalog/records/member_records.h"
+#include "catalog/records/records.h"
 
 namespace hansa::catalog {
 
@@ -63,5 +65,18 @@ Result<Plan> plan_forget(const Planning& planning, std::string_view id);
 // The write quorum is 2 once there are two members. It drops to 1 only if the operator forgets all members but one.
 Result<Plan> plan_layout_change(const Planning& planning, const TaskLeadership& task,
                                 const std::set<std::string>& lost = {});
+
+// Compares the addresses of nodes. Two live members must never have the same client URL or peer address.
+
+// A node compares and writes this key when it registers its addresses, so that two nodes cannot register the same
+// address concurrently.
+inline constexpr std::string_view address_guard = "addresses";
+
+// Returns true if `a` and `b` are the same non-empty URL or host:port. Ignores case, trailing slashes and a port that
+// is the default of the scheme. Does not resolve names.
+bool is_same_address(std::string_view a, std::string_view b);
+
+// Fails with ErrorCode::conflict and advice for the operator if `own` shares an address with the live member `id`.
+Result<void> check_distinct(const NodeAddresses& own, std::string_view id, const NodeAddresses& other);
 
 }  // namespace hansa::catalog

@@ -3,7 +3,6 @@
 
 #include <gtest/gtest.h>
 
-#include "catalog/plan/addresses.h"
 #include "catalog/testing/fixture.h"
 
 namespace hansa::catalog {

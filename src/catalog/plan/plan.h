@@ -19,7 +19,7 @@
 #include <string>
 #include <vector>
 
-#include "base/io/time.h"
+#include "base/io/clock.h"
 #include "catalog/query/snapshot.h"
 #include "catalog/records/object_records.h"
 #include "catalog/records/records.h"

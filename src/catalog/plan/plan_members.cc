@@ -1,11 +1,11 @@
 #include <algorithm>
 #include <bit>
 
-#include "catalog/plan/addresses.h"
+#include "catalog/plan/member_plan.h"
 #include "catalog/plan/format_plan.h"
 #include "catalog/plan/placement_plan.h"
 #include "catalog/plan/plan_parts.h"
-#include "catalog/query/node_limit.h"
+#include "catalog/query/snapshot.h"
 
 namespace hansa::catalog {
 

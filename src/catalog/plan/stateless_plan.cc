@@ -3,10 +3,10 @@
 #include <algorithm>
 #include <chrono>
 
-#include "catalog/plan/addresses.h"
+#include "catalog/plan/member_plan.h"
 #include "catalog/plan/format_plan.h"
 #include "catalog/plan/plan_parts.h"
-#include "catalog/query/node_limit.h"
+#include "catalog/query/snapshot.h"
 #include "catalog/records/member_records.h"
 
 namespace hansa::catalog {

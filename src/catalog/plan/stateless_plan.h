@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "catalog/plan/plan.h"
-#include "catalog/records/bucket_cluster_record.h"
+#include "catalog/records/member_records.h"
 
 namespace hansa::catalog {
 

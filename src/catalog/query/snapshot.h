@@ -14,6 +14,7 @@
 #pragma once
 
 #include <algorithm>
+#include <cstddef>
 #include <functional>
 #include <memory>
 #include <optional>
@@ -21,6 +22,7 @@
 #include <string_view>
 #include <vector>
 
+#include "base/result.h"
 #include "catalog/query/decode_cache.h"
 #include "catalog/records/member_records.h"
 #include "catalog/records/records.h"
@@ -341,5 +343,18 @@ class Snapshot {
   DecodeCaches* decoded_;
   std::optional<Stored<TickRecord>> tick_;  // Cached on first use.
 };
+
+// The limit on node records. Snapshot::nodes() reads no more, so a registration beyond it must be refused.
+
+// Includes the records of members with disks that have left, which are never removed.
+inline constexpr std::size_t max_node_records = 10'000;
+
+// Fails with ErrorCode::denied if a cluster with this many node records cannot take a new node.
+inline Result<void> check_node_limit(std::size_t records) {
+  if (records < max_node_records) return {};
+  return make_error(ErrorCode::denied, "the cluster has " + std::to_string(records) +
+                                           " present and former members, which is the limit; start this node with the "
+                                           "data directory of a former member, or restore a backup into a new cluster");
+}
 
 }  // namespace hansa::catalog

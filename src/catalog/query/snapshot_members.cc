@@ -1,5 +1,4 @@
 // Queries about cluster members and the digests that they must store.
-#include "catalog/query/node_limit.h"
 #include "catalog/query/snapshot.h"
 #include "catalog/records/member_records.h"
 #include "catalog/view/interning.h"

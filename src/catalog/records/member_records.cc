@@ -1,6 +1,7 @@
 #include "catalog/records/member_records.h"
 
 #include <algorithm>
+#include <cstdint>
 
 #include "catalog/placement/placement.h"
 #include "catalog/records/record_json.h"
@@ -177,6 +178,40 @@ bool watermark_covers(std::string_view id, const NodeRecord& node, const Replica
   if (std::ranges::find(layout.members, id) == layout.members.end()) return false;
   if (std::ranges::binary_search(watermark.exceptions, digest)) return false;
   return layout.replicas == all_replicas || Placement(layout).assigns(id, digest);
+}
+
+void for_fields(Is<ReaderRecord> auto& record, auto field) {
+  field("node", record.node);
+  field.sparse("revoked", record.revoked);
+  auto span_ms = static_cast<std::uint32_t>(std::chrono::ceil<std::chrono::milliseconds>(record.span).count());
+  field.required("span_ms", span_ms);
+  if constexpr (field.reads) record.span = std::chrono::milliseconds(span_ms);
+}
+
+std::string encode(const ReaderRecord& record) {
+  return json::encode(record);
+}
+
+Result<ReaderRecord> decode_reader(std::string_view value) {
+  HANSA_TRY(auto record, json::decode<ReaderRecord>("reader", value));
+  if (record.span == record.span.zero() || record.span > max_read_lease)
+    return json::damaged("reader", "its span is out of range");
+  return record;
+}
+
+void for_fields(Is<BucketClusterRecord> auto& record, auto field) {
+  field("id", record.id);
+  field("secret", record.secret);
+}
+
+std::string encode(const BucketClusterRecord& record) {
+  return json::encode(record);
+}
+
+Result<BucketClusterRecord> decode_bucket_cluster(std::string_view value) {
+  HANSA_TRY(auto record, json::decode<BucketClusterRecord>("cluster", value));
+  if (record.id.empty() || record.secret.empty()) return json::damaged("cluster", "it lacks the id or the secret");
+  return record;
 }
 
 }  // namespace hansa::catalog

@@ -1,12 +1,14 @@
 // Per-member records other than NodeRecord (records.h): the liveness lease, the replication watermark and pull counts.
 #pragma once
 
+#include <chrono>
 #include <map>
 #include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
 
+#include "base/io/clock.h"
 #include "catalog/records/records.h"
 
 namespace hansa::catalog {
@@ -96,5 +98,35 @@ bool counts_for_pushes(std::string_view id, const NodeRecord& node, const Cluste
 // use Placement::holding() instead.
 bool watermark_covers(std::string_view id, const NodeRecord& node, const ReplicationWatermark& watermark,
                       const ClusterLayout& layout, const oci::Digest& digest, Revision since);
+
+// The registration of a process that may answer reads under a lease (docs/design/read-leases.md).
+
+inline constexpr std::string_view reader_prefix = "reader/";  // Followed by the boot nonce of the process.
+
+inline constexpr io::Duration default_read_lease = std::chrono::seconds(2);
+inline constexpr io::Duration min_read_lease = std::chrono::milliseconds(100);
+// A node that cannot tell who the readers are waits this long, so a higher value needs a new format.
+inline constexpr io::Duration max_read_lease = std::chrono::seconds(10);
+
+struct ReaderRecord : RecordBase {
+  std::string node;
+  io::Duration span{};   // The length of each lease. It is stored in milliseconds, rounded up, and never changes.
+  bool revoked = false;  // The reader may not renew its lease.
+};
+
+std::string encode(const ReaderRecord& record);
+Result<ReaderRecord> decode_reader(std::string_view value);
+
+// The record that marks a catalog as that of a cluster on a bucket. Such a catalog has no layout.
+
+inline constexpr std::string_view bucket_cluster_key = "bucket-cluster";
+
+struct BucketClusterRecord : RecordBase {
+  std::string id;      // The cluster id in the bucket's descriptor.
+  std::string secret;  // Random. The nodes derive the cluster secret from it and from cluster.secretFile.
+};
+
+std::string encode(const BucketClusterRecord& record);
+Result<BucketClusterRecord> decode_bucket_cluster(std::string_view value);
 
 }  // namespace hansa::catalog

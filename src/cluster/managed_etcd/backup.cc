@@ -13,11 +13,11 @@
 #include <vector>
 
 #include "base/bytes.h"
-#include "base/crypto/sha256.h"
+#include "base/crypto/digest.h"
 #include "base/io/wait.h"
 #include "base/json_fields.h"
 #include "base/result.h"
-#include "cluster/managed_etcd/renew_cluster.h"
+#include "net/pki/authority.h"
 #include "net/pki/cluster_directory.h"
 #include "net/pki/files.h"
 
@@ -80,6 +80,8 @@ Error invalid_backup_info(const std::string& detail) {
 std::string directory_of(const std::string& path) {
   return path.substr(0, path.rfind('/'));
 }
+
+constexpr std::size_t secret_bytes = 32;
 
 }  // namespace
 
@@ -238,6 +240,29 @@ Result<NewCluster> restore(io::Disk& disk, io::Clock& clock, io::Random& random,
           "and join with a new token. Run `hansa cluster forget` for those that will not return. "
           "Members that rejoin raise the alarm `rewound`, because their view comes from the old "
           "cluster; run `hansa cluster clear-alarm` once you have checked the metadata."}};
+}
+
+Result<void> write_new_cluster(io::Disk& disk, io::Clock& clock, io::Random& random, const ClusterPlace& place,
+                               const EtcdSettings& settings, const std::string& nonce) {
+  const io::WallTime now = clock.wall();
+  HANSA_TRY(const auto ca, pki::create_ca(now));
+  HANSA_TRY(const auto key, pki::make_key());
+  HANSA_TRY(const auto public_key, pki::public_key_of(key));
+  pki::CertificateSubject subject{.node = place.node, .hosts = place.hosts};
+  subject.hosts.push_back(settings.host);
+  HANSA_TRY(const auto certificate, pki::issue_certificate(ca, subject, public_key, now));
+  const auto paths = pki::cluster_paths(place.root);
+  HANSA_CHECK(disk.make_directories(paths.directory));
+  HANSA_CHECK(pki::replace_file(disk, paths.ca, ca.certificate, io::OpenMode::create));
+  HANSA_CHECK(pki::replace_file(disk, paths.ca_key, ca.key, io::OpenMode::create_private));
+  HANSA_CHECK(pki::replace_file(disk, paths.key, key, io::OpenMode::create_private));
+  HANSA_CHECK(pki::replace_file(disk, paths.certificate, certificate, io::OpenMode::create));
+  return pki::write_cluster_directory(disk, place.root,
+                                      {.cluster = nonce,
+                                       .secret = random.hex(secret_bytes),
+                                       .managed = true,
+                                       .endpoints = {client_url(settings)},
+                                       .peers = {}});
 }
 
 }  // namespace hansa::managed_etcd

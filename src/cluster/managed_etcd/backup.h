@@ -93,4 +93,13 @@ struct RecoverPorts {
 // ErrorCode::precondition if this machine has no etcd data of its own.
 io::Task<Result<NewCluster>> recover(RecoverPorts ports, ClusterPlace place, EtcdSettings settings);
 
+// Creates the identity of a new cluster on this machine: a nonce, a secret and a certificate authority, which exclude
+// the members of the old cluster. Private to this module.
+
+// Writes the cluster directory for `nonce`, with the keys first and cluster.json last. The files are durable on return.
+Result<void> write_new_cluster(io::Disk& disk, io::Clock& clock, io::Random& random, const ClusterPlace& place,
+                               const EtcdSettings& settings, const std::string& nonce);
+
+inline constexpr std::size_t nonce_bytes = 16;
+
 }  // namespace hansa::managed_etcd

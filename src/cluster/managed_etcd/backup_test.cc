@@ -6,7 +6,6 @@
 #include <gtest/gtest.h>
 
 #include "base/io/wait.h"
-#include "cluster/managed_etcd/renew_cluster.h"
 #include "net/pki/cluster_directory.h"
 #include "net/pki/files.h"
 #include "sim/ports/testing/harnesses.h"

@@ -6,7 +6,7 @@
 #include <utility>
 
 #include "base/mutant.h"
-#include "catalog/plan/addresses.h"
+#include "catalog/plan/member_plan.h"
 #include "store/meta/etcd/store.h"
 
 namespace hansa::managed_etcd {

@@ -19,7 +19,6 @@
 
 #include "base/io/clock.h"
 #include "base/io/disk.h"
-#include "base/io/time.h"
 #include "base/result.h"
 
 namespace hansa::managed_etcd {

@@ -5,7 +5,6 @@
 #include "base/io/wait.h"
 #include "base/json_fields.h"
 #include "cluster/managed_etcd/backup.h"
-#include "cluster/managed_etcd/renew_cluster.h"
 #include "net/pki/cluster_directory.h"
 #include "net/pki/files.h"
 

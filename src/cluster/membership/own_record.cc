@@ -1,5 +1,7 @@
 #include "cluster/membership/own_record.h"
 
+#include "base/json.h"
+
 namespace hansa::cluster {
 
 void OwnRecord::update_settings(const std::map<std::string, std::string>& changes) {
@@ -22,6 +24,20 @@ io::Task<Result<void>> OwnRecord::publish_settings(catalog::Catalog& catalog, st
   HANSA_CO_CHECK(co_await catalog.submit(std::move(plan)));
   published_ = version;
   co_return Result<void>{};
+}
+
+void set_hints(catalog::AliveRecord& record, AliveHints hints) {
+  Json json = Json::object();
+  if (hints.scanning) json["scanning"] = true;
+  if (hints.reaches_peers) json["reaches_peers"] = true;
+  record.extra = json.empty() ? std::string() : json.dump();
+}
+
+Result<AliveHints> read_hints(catalog::Snapshot& view, const std::string& id) {
+  HANSA_TRY(const auto alive, view.alive(id));
+  if (!alive) return AliveHints();
+  const auto json = parse_json(alive->record.extra);
+  return AliveHints{.scanning = json_flag(json, "scanning"), .reaches_peers = json_flag(json, "reaches_peers")};
 }
 
 }  // namespace hansa::cluster

@@ -11,6 +11,7 @@
 
 #include "catalog/catalog.h"
 #include "catalog/plan/member_plan.h"
+#include "catalog/query/snapshot.h"
 
 namespace hansa::cluster {
 
@@ -31,5 +32,17 @@ class OwnRecord {
   std::uint64_t version_ = 0;
   std::uint64_t published_ = 0;
 };
+
+// The fields of a liveness record that only the health model reads. No planner depends on them, so the catalog keeps
+// them in RecordBase::extra without interpreting them.
+
+struct AliveHints {
+  bool scanning = false;       // The node has not found all missing blobs yet, so their number is a lower bound.
+  bool reaches_peers = false;  // Another member responds to the node's heartbeats.
+};
+
+void set_hints(catalog::AliveRecord& record, AliveHints hints);
+// Returns the defaults if member `id` has no liveness record.
+Result<AliveHints> read_hints(catalog::Snapshot& view, const std::string& id);
 
 }  // namespace hansa::cluster

@@ -7,7 +7,7 @@
 #include <cstdint>
 #include <vector>
 
-#include "base/io/time.h"
+#include "base/io/clock.h"
 #include "cluster/membership/membership.h"
 
 namespace hansa::cluster {

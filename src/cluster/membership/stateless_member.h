@@ -16,7 +16,7 @@
 #include <string>
 #include <vector>
 
-#include "base/io/log_rate_limiter.h"
+#include "base/io/rate_limiter.h"
 #include "base/io/scope.h"
 #include "base/log.h"
 #include "catalog/catalog.h"

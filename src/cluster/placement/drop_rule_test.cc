@@ -1,5 +1,5 @@
 // Tests of the decisions about dropping replicas and about full disks. sim/placement_test.cc runs them on members.
-#include "cluster/placement/drop_rule.h"
+#include "cluster/placement/surplus_dropper.h"
 
 #include <gtest/gtest.h>
 

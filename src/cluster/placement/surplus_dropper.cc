@@ -2,9 +2,10 @@
 
 #include <algorithm>
 #include <map>
+#include <string>
 
 #include "base/io/every.h"
-#include "cluster/placement/drop_rule.h"
+#include "base/mutant.h"
 
 namespace hansa::cluster {
 namespace {
@@ -163,6 +164,26 @@ io::Task<Result<void>> SurplusDropper::drop_or_postpone(const catalog::Placement
   surplus_.postpone(candidate.attempt, now());
   if (!dropped) co_return std::move(dropped).error();
   co_return Result<void>{};
+}
+
+bool is_surplus(const catalog::Placement& placement, std::string_view self, const oci::Digest& digest) {
+  return placement.is_partial() && catalog::lists_member(placement.layout().members, self) &&
+         !placement.assigns(self, digest);
+}
+
+bool may_drop(const catalog::Placement& placement, const MemberList& members, std::string_view self,
+              const oci::Digest& digest, const std::vector<catalog::ReplicaReceipt>& confirmations,
+              catalog::TickNumber tick) {
+  if (!is_surplus(placement, self, digest)) return false;
+  const auto has_confirmed = [&](const std::string& id) {
+    const MemberState* member = members.find(io::NodeId(id));
+    if (member == nullptr || member->record.state != catalog::NodeState::active) return false;
+    return std::ranges::any_of(confirmations, [&](const catalog::ReplicaReceipt& receipt) {
+      return receipt.node == id && receipt.disk == member->record.disk && receipt.tick >= tick;
+    });
+  };
+  const auto confirmed = static_cast<std::uint64_t>(std::ranges::count_if(placement.members_of(digest), has_confirmed));
+  return confirmed >= (mutant(Mutant::replica_dropped_early) ? 1 : placement.layout().replicas);
 }
 
 }  // namespace hansa::cluster

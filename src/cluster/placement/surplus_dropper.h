@@ -1,5 +1,5 @@
 // SurplusDropper deletes the replicas on this disk that the layout does not assign to this node, once the members of
-// their placements have confirmed theirs (drop_rule.h). It learns of such files by listing the disk after each layout
+// their placements have confirmed theirs (surplus_dropper.h). It learns of such files by listing the disk after each layout
 // change, and from every receipt that the disk gives. Under `replicas: all` it only watches the layout.
 //
 // Thread safety: call run() on the scope's executor. The other methods are thread-safe. The ports must outlive this
@@ -12,11 +12,14 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <utility>
 #include <vector>
 
 #include "base/io/scope.h"
 #include "base/mutex.h"
+#include "catalog/placement/placement.h"
+#include "cluster/membership/membership.h"
 #include "cluster/placement/replica_confirmer.h"
 #include "cluster/placement/surplus_replicas.h"
 
@@ -76,5 +79,19 @@ class SurplusDropper {
   std::optional<oci::Digest> listed_to_;
   io::MonotonicTime next_listing_;
 };
+
+// The rule for dropping a replica that lies outside its blob's placement. docs/design/placement.md explains why it is
+// safe. The functions are pure.
+
+// Returns true if member `self` need not keep its replica of the blob once the placement has confirmed theirs. A node
+// outside the layout has no surplus, because it is about to join or to leave.
+bool is_surplus(const catalog::Placement& placement, std::string_view self, const oci::Digest& digest);
+
+// Returns true if `self` may drop its replica. Each of the R members of the blob's placement must be active and must
+// have confirmed it under this layout (replica_confirmer.h), for its registered disk. No confirmation may be older than
+// `tick`, which is at least the tick of the newest receipt that `self` has given for the blob (H1).
+bool may_drop(const catalog::Placement& placement, const MemberList& members, std::string_view self,
+              const oci::Digest& digest, const std::vector<catalog::ReplicaReceipt>& confirmations,
+              catalog::TickNumber tick);
 
 }  // namespace hansa::cluster

@@ -10,7 +10,7 @@
 #include <map>
 #include <vector>
 
-#include "base/io/time.h"
+#include "base/io/clock.h"
 #include "base/mutex.h"
 #include "store/blob/store.h"
 

@@ -3,7 +3,7 @@
 #include <utility>
 
 #include "catalog/plan/plan_parts.h"
-#include "catalog/records/reader_record.h"
+#include "catalog/records/member_records.h"
 
 namespace hansa::read_lease {
 

@@ -5,7 +5,7 @@
 #include <optional>
 #include <string_view>
 
-#include "base/io/time.h"
+#include "base/io/clock.h"
 #include "store/meta/store.h"
 
 namespace hansa::read_lease {
@@ -16,7 +16,7 @@ using meta::Revision;
 // between the rates of two clocks.
 io::Duration with_margin(io::Duration span);
 
-// Returns the scope (catalog/read_leases.h) whose answers a write of `key` can change, as a part of `key`. Returns
+// Returns the scope (catalog/catalog.h) whose answers a write of `key` can change, as a part of `key`. Returns
 // nullopt if no answer under a lease depends on the write. `created` says that the key was absent before.
 std::optional<std::string_view> scope_of_write(std::string_view key, bool created);
 // Returns true if any write of `commit` has a scope.

@@ -3,7 +3,7 @@
 
 #include <gtest/gtest.h>
 
-#include "catalog/records/reader_record.h"
+#include "catalog/records/member_records.h"
 #include "catalog/testing/fixture.h"
 #include "cluster/read_lease/lease.h"
 #include "cluster/read_lease/ledger.h"

@@ -12,7 +12,7 @@
 #include <memory>
 
 #include "cluster/peer_dispatch.h"
-#include "cluster/read_lease/ports.h"
+#include "cluster/read_lease/peer_calls.h"
 #include "cluster/read_lease/settings.h"
 
 namespace hansa::read_lease {

@@ -4,8 +4,8 @@
 #include <chrono>
 #include <cstdint>
 
-#include "base/io/time.h"
-#include "catalog/records/reader_record.h"
+#include "base/io/clock.h"
+#include "catalog/records/member_records.h"
 
 namespace hansa::read_lease {
 

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "catalog/records/reader_record.h"
+#include "catalog/records/member_records.h"
 
 namespace hansa::read_lease {
 namespace {

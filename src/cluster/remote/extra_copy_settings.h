@@ -5,7 +5,7 @@
 #include <cstdint>
 
 #include "base/bytes.h"
-#include "base/io/time.h"
+#include "base/io/clock.h"
 
 namespace hansa::cluster {
 

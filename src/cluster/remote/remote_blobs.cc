@@ -6,7 +6,7 @@
 
 #include "base/io/wait.h"
 #include "cluster/replication/blob_transfer.h"
-#include "store/blob/reader_body.h"
+#include "store/blob/store.h"
 
 namespace hansa::cluster {
 namespace {

@@ -17,7 +17,7 @@
 #include "base/io/semaphore.h"
 #include "cluster/remote/extra_copy_settings.h"
 #include "cluster/remote/replica_reader.h"
-#include "cluster/routing/pull_demand.h"
+#include "cluster/routing/redirect_selector.h"
 #include "store/blob/cache/cache.h"
 #include "store/blob/fetch/fetcher.h"
 

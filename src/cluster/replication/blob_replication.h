@@ -21,7 +21,6 @@
 #include "cluster/replication/quorum_writer.h"
 #include "cluster/replication/replication_options.h"
 #include "cluster/replication/small_blob_client.h"
-#include "cluster/replication/small_blob_server.h"
 #include "cluster/replication/staging_registry.h"
 
 namespace hansa::cluster {

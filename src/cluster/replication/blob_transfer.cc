@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "base/io/wait.h"
-#include "base/memory.h"
+#include "base/bytes.h"
 #include "store/blob/append_pipeline.h"
 
 namespace hansa::cluster {

@@ -21,7 +21,7 @@
 #include <tuple>
 #include <vector>
 
-#include "base/io/time.h"
+#include "base/io/clock.h"
 #include "base/oci/digest.h"
 #include "catalog/records/member_records.h"
 

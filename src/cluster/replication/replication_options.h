@@ -8,7 +8,6 @@
 #include "base/io/clock.h"
 #include "base/io/peer_network.h"
 #include "base/io/random.h"
-#include "base/io/time.h"
 #include "base/log.h"
 #include "catalog/catalog.h"
 #include "cluster/membership/membership.h"

@@ -36,7 +36,7 @@
 #include <vector>
 
 #include "base/io/clock.h"
-#include "base/io/log_rate_limiter.h"
+#include "base/io/rate_limiter.h"
 #include "base/io/scope.h"
 #include "base/log.h"
 #include "base/mutex.h"

@@ -6,9 +6,8 @@
 #include <array>
 #include <cstdint>
 
-#include "net/cloud/url.h"
-
 #include "base/strings.h"
+#include "net/cloud/url.h"
 
 namespace hansa::cluster {
 namespace {

@@ -2,14 +2,20 @@
 // (ADR 18).
 #pragma once
 
+#include <cstdint>
 #include <span>
 #include <string>
 #include <string_view>
 #include <vector>
 
-#include "cluster/routing/route.h"
-
 namespace hansa::cluster {
+
+// The values of the setting cluster.route, which determines the member that sends a blob to a client.
+enum class Route : std::uint8_t {
+  redirect,  // The client is redirected to the best member for the blob.
+  proxy,     // The member that received the request serves it, and fetches the blob if necessary.
+  local,     // The same as proxy.
+};
 
 // Returns true if the client with this User-Agent is known to follow a redirect to a private IP address.
 bool follows_private_redirects(std::string_view user_agent);

@@ -17,21 +17,44 @@
 
 #include <algorithm>
 #include <atomic>
+#include <chrono>
+#include <cstddef>
+#include <cstdint>
 #include <map>
 #include <optional>
+#include <unordered_map>
 #include <vector>
 
+#include "base/io/clock.h"
 #include "base/mutex.h"
+#include "base/oci/digest.h"
 #include "catalog/placement/placement.h"
 #include "catalog/query/snapshot.h"
 #include "cluster/membership/heartbeat_monitor.h"
 #include "cluster/routing/choose.h"
 #include "cluster/routing/client_url.h"
 #include "cluster/routing/client_url_monitor.h"
-#include "cluster/routing/pull_demand.h"
-#include "cluster/routing/route.h"
 
 namespace hansa::cluster {
+
+inline constexpr io::Duration demand_half_life = std::chrono::seconds(30);
+inline constexpr std::size_t max_demand_entries = 10'000;
+
+// PullDemand measures how often each blob was requested from this node recently. Thread-safe.
+class PullDemand {
+ public:
+  // Adds a request for `bytes` of a blob of `size` bytes. Returns the recent demand in whole pulls, including this one.
+  double add(const oci::Digest& digest, std::uint64_t bytes, std::uint64_t size, io::MonotonicTime now);
+
+ private:
+  struct Demand {
+    double pulls = 0;
+    io::MonotonicTime at;
+    double pulls_at(io::MonotonicTime now) const;
+  };
+  Mutex mutex_;
+  std::unordered_map<oci::Digest, Demand> demands_ HANSA_GUARDED_BY(mutex_);
+};
 
 // The half-life with which the bytes assigned to a member count towards its load.
 inline constexpr io::Duration load_half_life = std::chrono::seconds(5);

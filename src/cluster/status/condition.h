@@ -8,7 +8,7 @@
 #include <string>
 #include <string_view>
 
-#include "base/io/time.h"
+#include "base/io/clock.h"
 
 namespace hansa::cluster {
 

@@ -6,7 +6,7 @@
 #include <map>
 
 #include "catalog/placement/placement.h"
-#include "catalog/plan/addresses.h"
+#include "catalog/plan/member_plan.h"
 
 #include "base/strings.h"
 

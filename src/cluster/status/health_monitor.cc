@@ -3,7 +3,7 @@
 #include <utility>
 
 #include "base/io/wait.h"
-#include "base/redact.h"
+#include "base/error.h"
 
 namespace hansa::cluster {
 namespace {

@@ -4,7 +4,7 @@
 
 #include "base/json.h"
 #include "catalog/plan/format_plan.h"
-#include "cluster/membership/alive_hints.h"
+#include "cluster/membership/own_record.h"
 #include "cluster/membership/members.h"
 
 namespace hansa::cluster {

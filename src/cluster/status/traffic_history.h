@@ -16,7 +16,7 @@
 #include <string>
 #include <vector>
 
-#include "base/io/time.h"
+#include "base/io/clock.h"
 #include "cluster/membership/scaling.h"
 
 namespace hansa::cluster {

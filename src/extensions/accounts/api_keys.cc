@@ -11,9 +11,8 @@
 #include "base/crypto/digest.h"
 #include "base/io/wait.h"
 #include "extensions/accounts/account_edit.h"
-#include "extensions/accounts/batches.h"
-#include "extensions/accounts/bindings.h"
 #include "extensions/accounts/stored.h"
+#include "extensions/accounts/bindings.h"
 #include "extensions/accounts/times.h"
 
 namespace hansa::accounts {

@@ -6,7 +6,6 @@
 #include <span>
 #include <utility>
 
-#include "extensions/accounts/batches.h"
 #include "extensions/accounts/stored.h"
 
 namespace hansa::accounts {

@@ -1,12 +1,19 @@
 // Helpers with which planners read and write account records. Private to this module.
 #pragma once
 
+#include <algorithm>
+#include <cstddef>
+#include <functional>
 #include <optional>
+#include <span>
 #include <string>
 #include <string_view>
 #include <utility>
+#include <vector>
 
+#include "catalog/catalog.h"
 #include "catalog/plan/plan.h"
+#include "extensions/accounts/account_edit.h"
 #include "extensions/accounts/records.h"
 
 namespace hansa::accounts {
@@ -42,6 +49,55 @@ inline meta::Commit empty_commit(const catalog::Planning& planning) {
 inline catalog::Plan plan_of(meta::Commit commit) {
   if (commit.puts.empty() && commit.deletes.empty()) return {};
   return {.commit = std::move(commit), .supply = std::nullopt};
+}
+
+// Adds more items than fit in one commit. Private to this module.
+
+// Submits `plan(planning, batch, added)` for each batch of at most `size` items, and returns the sum of the numbers
+// that the committed plans stored in `added`. After an error, the earlier batches stay committed.
+template <class Item, class PlanBatch>
+io::Task<Result<std::size_t>> add_in_batches(catalog::Catalog& catalog, std::span<const Item> items, std::size_t size,
+                                             PlanBatch plan) {
+  std::size_t total = 0;
+  for (std::size_t first = 0; first < items.size(); first += size) {
+    const auto batch = items.subspan(first, std::min(size, items.size() - first));
+    std::size_t added = 0;
+    catalog::Planner planner = [&](const catalog::Planning& planning) { return plan(planning, batch, added); };
+    HANSA_CO_CHECK(co_await catalog.submit(std::move(planner)));
+    total += added;
+  }
+  co_return total;
+}
+
+// Passes each record below `prefix` in the local view to `change`, and stores those for which it returns true, one page
+// per commit. `change` may see a record several times. Returns the ids of the stored records.
+template <class Record>
+io::Task<Result<std::vector<std::string>>> update_records(catalog::Catalog& catalog, std::string_view prefix,
+                                                          std::function<bool(Record&)> change) {
+  std::vector<std::string> changed;
+  std::vector<std::string> in_page;
+  std::string after;
+  std::string last_in_page;
+  const catalog::Planner planner = [&](const catalog::Planning& planning) -> Result<catalog::Plan> {
+    HANSA_TRY(const auto page, planning.view.range(prefix, after, max_keys_per_edit));
+    last_in_page = page.size() < max_keys_per_edit ? "" : page.back().key;
+    in_page.clear();
+    meta::Commit commit = empty_commit(planning);
+    for (const meta::KeyValue& stored : page) {
+      HANSA_TRY(Record record, decode<Record>(stored.value));
+      if (!change(record)) continue;
+      in_page.push_back(record.id);
+      commit.compares.push_back({.key = stored.key, .equals = stored.mod});
+      put_record(commit, stored.key, std::move(record));
+    }
+    return plan_of(std::move(commit));
+  };
+  do {
+    HANSA_CO_CHECK(co_await catalog.submit(planner, catalog::Weight::heavy));
+    changed.insert(changed.end(), in_page.begin(), in_page.end());
+    after = last_in_page;
+  } while (!after.empty());
+  co_return changed;
 }
 
 }  // namespace hansa::accounts

@@ -4,7 +4,6 @@
 #include <set>
 #include <utility>
 
-#include "extensions/accounts/batches.h"
 #include "extensions/accounts/stored.h"
 
 namespace hansa::accounts {

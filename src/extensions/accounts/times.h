@@ -7,7 +7,7 @@
 #include <string>
 #include <string_view>
 
-#include "base/io/time.h"
+#include "base/io/clock.h"
 
 namespace hansa::accounts {
 

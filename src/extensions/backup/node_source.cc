@@ -3,7 +3,7 @@
 #include <utility>
 #include <vector>
 
-#include "base/io/buffered_source.h"
+#include "base/io/byte_source.h"
 #include "base/io/wait.h"
 #include "catalog/jobs/task_leader.h"
 #include "catalog/records/backup_records.h"
@@ -12,7 +12,7 @@
 #include "host/node/components.h"
 #include "host/node/node.h"
 #include "registry/plane/whole_blob.h"
-#include "store/blob/reader_body.h"
+#include "store/blob/store.h"
 
 namespace hansa::backup {
 namespace {

@@ -7,7 +7,7 @@
 
 #include "base/io/wait.h"
 #include "catalog/jobs/parallel.h"
-#include "catalog/plan/addresses.h"
+#include "catalog/plan/member_plan.h"
 #include "catalog/plan/placement_plan.h"
 #include "catalog/plan/plan_parts.h"
 #include "catalog/query/objects.h"

@@ -2,7 +2,7 @@
 
 #include <utility>
 
-#include "base/io/buffered_source.h"
+#include "base/io/byte_source.h"
 
 namespace hansa::backup {
 

@@ -5,7 +5,7 @@
 #include <memory>
 #include <string>
 
-#include "base/io/time.h"
+#include "base/io/clock.h"
 #include "base/result.h"
 #include "registry/auth/access.h"
 

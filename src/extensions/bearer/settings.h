@@ -6,7 +6,7 @@
 #include <string>
 #include <vector>
 
-#include "base/io/time.h"
+#include "base/io/clock.h"
 
 namespace hansa::bearer {
 

@@ -4,7 +4,7 @@
 #include <memory>
 
 #include "base/io/task.h"
-#include "base/io/time.h"
+#include "base/io/clock.h"
 #include "base/result.h"
 #include "net/jose/token.h"
 #include "registry/auth/method.h"

@@ -7,7 +7,7 @@
 
 #include "base/bytes.h"
 #include "base/io/http_client.h"
-#include "base/io/per_client_semaphore.h"
+#include "base/io/semaphore.h"
 #include "base/result.h"
 #include "extensions/bearer/exchange.h"
 #include "extensions/bearer/settings.h"

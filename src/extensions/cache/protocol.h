@@ -20,7 +20,7 @@
 #include <vector>
 
 #include "base/client_certificate.h"
-#include "base/io/time.h"
+#include "base/io/clock.h"
 #include "base/oci/digest.h"
 #include "base/oci/name.h"
 #include "base/result.h"

@@ -8,16 +8,30 @@
 #include <string>
 #include <vector>
 
+#include "base/io/task.h"
 #include "base/log.h"
 #include "base/oci/digest.h"
 #include "base/oci/name.h"
+#include "base/result.h"
 #include "catalog/catalog.h"
 #include "extensions/events/backlog.h"
+#include "extensions/events/cloud_event.h"
 #include "extensions/events/settings.h"
-#include "extensions/events/sink.h"
 #include "store/meta/store.h"
 
 namespace hansa::events {
+
+// A Sink delivers events to one receiver.
+//
+// Thread safety: one task at a time may call send().
+class Sink {
+ public:
+  virtual ~Sink() = default;
+  // Makes one attempt, and succeeds once the receiver has confirmed the event. ErrorCode::too_large and
+  // ErrorCode::unsupported mean that the receiver refuses this event but may accept others. After any other error the
+  // caller should try again. A message contains no secret.
+  virtual io::Task<Result<void>> send(CloudEvent event) = 0;
+};
 
 // The work of this node for one sink. The numbers count events since the start of the process, except as noted.
 struct SinkStatistics {

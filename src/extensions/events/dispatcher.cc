@@ -5,7 +5,7 @@
 #include <string_view>
 #include <utility>
 
-#include "base/io/log_rate_limiter.h"
+#include "base/io/rate_limiter.h"
 #include "base/io/wait.h"
 
 namespace hansa::events {

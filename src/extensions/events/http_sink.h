@@ -6,7 +6,7 @@
 
 #include "base/io/http_client.h"
 #include "extensions/events/settings.h"
-#include "extensions/events/sink.h"
+#include "extensions/events/delivery.h"
 
 namespace hansa::events {
 

@@ -8,7 +8,7 @@
 #include <list>
 #include <vector>
 
-#include "base/io/log_rate_limiter.h"
+#include "base/io/rate_limiter.h"
 #include "base/io/scope.h"
 #include "catalog/jobs/feed_consumer.h"
 #include "catalog/plan/plan.h"

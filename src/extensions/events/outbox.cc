@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "extensions/events/records.h"
-#include "extensions/events/request_cause.h"
+#include "extensions/events/recorder.h"
 
 namespace hansa::events {
 namespace {

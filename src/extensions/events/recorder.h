@@ -8,6 +8,7 @@
 #include <string>
 
 #include "base/io/task.h"
+#include "registry/auth/access.h"
 #include "store/meta/store.h"
 
 namespace hansa::events {
@@ -52,5 +53,15 @@ class Recorder {
   // `commit.operation` must be set. Call it once per commit.
   virtual void add_scan(meta::Commit& commit, const Image& image, const ScanSummary& summary) = 0;
 };
+
+// Describes the request of a client as the cause of an event.
+inline Cause cause_of(const auth::Access& who) {
+  const auth::RequestOrigin* origin = who.origin();
+  if (origin == nullptr) return {};
+  return {.actor = who.identity().user,
+          .address = origin->address,
+          .method = origin->method,
+          .user_agent = origin->user_agent};
+}
 
 }  // namespace hansa::events

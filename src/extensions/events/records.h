@@ -13,7 +13,7 @@
 #include <string_view>
 #include <vector>
 
-#include "base/io/time.h"
+#include "base/io/clock.h"
 #include "base/result.h"
 #include "extensions/events/recorder.h"
 #include "store/meta/store.h"

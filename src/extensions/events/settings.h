@@ -8,7 +8,7 @@
 #include <utility>
 #include <vector>
 
-#include "base/io/time.h"
+#include "base/io/clock.h"
 
 namespace hansa::events {
 

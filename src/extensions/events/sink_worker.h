@@ -7,7 +7,7 @@
 #include <chrono>
 #include <cstddef>
 
-#include "base/io/log_rate_limiter.h"
+#include "base/io/rate_limiter.h"
 #include "base/io/wakeup.h"
 #include "extensions/events/backlog.h"
 #include "extensions/events/delivery.h"

@@ -12,7 +12,6 @@
 
 #include "base/io/asio/worker_pool.h"
 #include "extensions/ldap/client.h"
-#include "registry/auth/group_lookup.h"
 #include "registry/auth/method.h"
 
 namespace hansa::auth::ldap {

@@ -8,7 +8,7 @@
 #include <string>
 #include <vector>
 
-#include "base/io/time.h"
+#include "base/io/clock.h"
 #include "extensions/mirror/content_rules.h"
 #include "net/upstream/client.h"
 

@@ -7,7 +7,7 @@
 #include <utility>
 
 #include "base/crypto/base64.h"
-#include "base/io/buffered_source.h"
+#include "base/io/byte_source.h"
 #include "base/io/wait.h"
 #include "base/json.h"
 #include "net/http/protocol/text.h"

@@ -10,7 +10,7 @@
 #include <string>
 #include <string_view>
 
-#include "base/io/time.h"
+#include "base/io/clock.h"
 #include "registry/auth/signing_keys.h"
 
 namespace hansa::openid {

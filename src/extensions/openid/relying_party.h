@@ -15,7 +15,7 @@
 #include <string_view>
 #include <vector>
 
-#include "base/io/per_client_semaphore.h"
+#include "base/io/semaphore.h"
 #include "base/io/task.h"
 #include "extensions/openid/client.h"
 #include "extensions/openid/login_state.h"

@@ -7,7 +7,7 @@
 #include <variant>
 #include <vector>
 
-#include "registry/refusals.h"
+#include "registry/hooks.h"
 
 namespace hansa::policy {
 namespace {

@@ -8,7 +8,7 @@
 
 #include "catalog/query/reachability.h"
 #include "extensions/policy/attachments.h"
-#include "registry/refusals.h"
+#include "registry/hooks.h"
 
 namespace hansa::policy {
 namespace {

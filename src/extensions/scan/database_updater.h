@@ -2,14 +2,39 @@
 // leader of a task performs each check. A database is used only after the leader has unpacked and checked it.
 #pragma once
 
+#include <memory>
+#include <optional>
 #include <span>
 #include <string>
 
 #include "extensions/scan/content.h"
-#include "extensions/scan/database_origin.h"
+#include "extensions/scan/ports.h"
+#include "extensions/scan/settings/settings.h"
 #include "extensions/scan/workspace.h"
+#include "net/upstream/client.h"
 
 namespace hansa::scan {
+
+// DatabaseOrigin reads the artifact of one trivy database from another registry or from this one.
+class DatabaseOrigin {
+ public:
+  // `client` is null if the source is local.
+  DatabaseOrigin(const Ports& ports, DatabaseSource source, std::shared_ptr<upstream::Client> client);
+
+  const DatabaseSource& source() const { return source_; }
+  // Returns SourceFacts::offered.
+  Result<std::optional<std::string>> offered(catalog::Snapshot& view) const;
+  io::Task<Result<upstream::FetchedManifest>> manifest();
+  // The bytes are not verified. Reading fails with ErrorCode::too_large beyond the size of the layer.
+  io::Task<Result<std::shared_ptr<io::ByteSource>>> open(oci::Descriptor layer);
+
+ private:
+  upstream::Source at_upstream() const { return {.repository = source_.repository, .background = true}; }
+
+  const Ports& ports_;
+  const DatabaseSource source_;
+  const std::shared_ptr<upstream::Client> client_;
+};
 
 class DatabaseUpdater {
  public:

@@ -4,7 +4,7 @@
 #include <utility>
 #include <vector>
 
-#include "store/blob/reader_body.h"
+#include "store/blob/store.h"
 
 namespace hansa::scan {
 namespace {

@@ -6,7 +6,7 @@
 #include <optional>
 #include <string>
 
-#include "base/io/time.h"
+#include "base/io/clock.h"
 #include "extensions/scan/results/records.h"
 #include "store/meta/store.h"
 

@@ -1,5 +1,5 @@
 // The compact binary form in which the index file stores the parts of a Content. It has no field names, so a change to
-// one of those structs needs a new `index_format` (index_file.h).
+// one of those structs needs a new `index_format` (index.h).
 #pragma once
 
 #include <cstdint>

@@ -1,13 +1,85 @@
 #include "extensions/search/index.h"
 
+#include <fmt/core.h>
+
+#include <string_view>
+#include <utility>
+
+#include "extensions/search/report_rows.h"
+#include "extensions/search/rows.h"
+
 namespace hansa::search {
 namespace {
+
+constexpr std::int64_t page_cache_bytes = 8 * MiB;
+constexpr std::size_t idle_readers = 2;
+
+// Returns the first column of the first row, or nullopt if there is no row.
+Result<std::optional<std::string>> first_text(meta::sqlite::Connection& connection, std::string_view sql) {
+  HANSA_TRY(auto read, connection.prepare(sql));
+  HANSA_TRY(const bool found, read.step());
+  return found ? std::optional(std::string(read.column_text(0))) : std::nullopt;
+}
 
 Error not_open() {
   return make_error(ErrorCode::unavailable, "the search index of this node is not open yet; try again soon");
 }
 
 }  // namespace
+
+Result<std::shared_ptr<IndexFile>> IndexFile::open(io::Disk& disk, io::Clock& clock, const std::string& path,
+                                                   const std::string& owner) {
+  // A crash may lose the last transactions. The cursor is lost with them, so they are repeated.
+  const meta::sqlite::DatabaseOptions options{
+      .path = path, .readers = idle_readers, .cache_bytes = page_cache_bytes, .full_sync = false};
+  std::shared_ptr<IndexFile> file(new IndexFile(disk, clock, options));
+  HANSA_CHECK(file->vfs_.rewrite_wal(path));
+  HANSA_TRY(file->writer_,
+            meta::sqlite::RealConnection::open(file->vfs_, options, meta::sqlite::RealConnection::Role::writer));
+  HANSA_CHECK(file->create_or_check(fmt::format("{} {}", index_format, owner)));
+  HANSA_CHECK(ReportRows(*file->writer_).create_tables());
+  return file;
+}
+
+Result<void> IndexFile::create_or_check(const std::string& identity) {
+  HANSA_TRY(const auto any_table, first_text(*writer_, "SELECT name FROM sqlite_master"));
+  if (!any_table) {
+    // ReaderPool expects the table `meta` with these columns.
+    HANSA_CHECK(writer_->execute("BEGIN; CREATE TABLE meta(k TEXT PRIMARY KEY, v) WITHOUT ROWID"));
+    HANSA_CHECK(RowWriter(*writer_).create_tables());
+    HANSA_TRY(auto put, writer_->prepare("INSERT INTO meta VALUES('search index', ?1)"));
+    HANSA_CHECK(put.bind(1, identity).run());
+    return writer_->run("COMMIT");
+  }
+  const auto stored = first_text(*writer_, "SELECT v FROM meta WHERE k='search index'");
+  if (!stored && stored.error().code != ErrorCode::internal) return stored.error();  // Otherwise the table is missing.
+  if (stored && *stored == identity) return {};
+  return make_error(ErrorCode::unsupported, "the file belongs to another registry or to another version");
+}
+
+Result<void> IndexFile::remove(io::Disk& disk, const std::string& path) {
+  // The WAL goes last. Without it, what remains of the file could pass for a valid index.
+  for (const std::string& name : {path, path + "-wal"}) {
+    auto removed = disk.remove(name);
+    if (!removed && removed.error().code != ErrorCode::not_found) return removed;
+  }
+  return {};
+}
+
+Result<std::optional<jobs::FeedCursor>> IndexFile::cursor() {
+  HANSA_TRY(auto read,
+            writer_->prepare("SELECT r.v, o.v FROM meta r, meta o WHERE r.k='revision' AND o.k='operation'"));
+  HANSA_TRY(const bool found, read.step());
+  if (!found) return std::optional<jobs::FeedCursor>();
+  return std::optional(jobs::FeedCursor{.revision = static_cast<meta::Revision>(read.column_int(0)),
+                                        .operation = std::string(read.column_text(1))});
+}
+
+Result<void> IndexFile::set_cursor(const std::optional<jobs::FeedCursor>& cursor) {
+  if (!cursor) return writer_->run("DELETE FROM meta WHERE k IN ('revision', 'operation')");
+  HANSA_TRY(auto put, writer_->prepare("INSERT OR REPLACE INTO meta VALUES('revision', ?1), ('operation', ?2)"));
+  return put.bind(1, static_cast<std::int64_t>(cursor->revision)).bind(2, cursor->operation).run();
+}
 
 std::shared_ptr<IndexFile> Index::file() const {
   const MutexLock lock(mutex_);

@@ -2,11 +2,26 @@
 
 #include <optional>
 #include <utility>
+#include <variant>
 
 #include "registry/plane/whole_blob.h"
 
 namespace hansa::trust {
 namespace {
+
+constexpr std::size_t cache_entry_overhead = 256;  // The nodes of the list and the map, and the allocator's share.
+constexpr std::size_t short_text_memory = 112;     // Of an id or a reason.
+
+std::size_t memory_of(const Evidence& evidence) {
+  std::size_t bytes = sizeof(Evidence) + sizeof(Match) + short_text_memory;
+  if (const auto* claim = std::get_if<CosignClaim>(&evidence.claim)) {
+    bytes += claim->message.capacity() + claim->signature.capacity();
+  }
+  if (const auto* claim = std::get_if<NotationClaim>(&evidence.claim)) {
+    bytes += claim->chain.size() * short_text_memory + claim->signer.capacity() + claim->timestamp.capacity();
+  }
+  return bytes;
+}
 
 Result<std::optional<catalog::BlobState>> blob_state(catalog::Catalog& catalog, const oci::RepositoryName& repository,
                                                      const oci::Digest& digest) {
@@ -15,6 +30,12 @@ Result<std::optional<catalog::BlobState>> blob_state(catalog::Catalog& catalog, 
 }
 
 }  // namespace
+
+void EvidenceCache::put(std::string key, std::shared_ptr<const Examined> examined) {
+  std::size_t bytes = cache_entry_overhead + key.capacity();
+  for (const Evidence& evidence : examined->evidence) bytes += memory_of(evidence);
+  entries_.put(std::move(key), std::move(examined), bytes);
+}
 
 io::Task<Result<Examined>> EvidenceReader::read(const oci::RepositoryName& repository, const Attachment& attachment,
                                                 const oci::Descriptor& subject) {

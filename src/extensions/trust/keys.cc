@@ -15,7 +15,6 @@
 #include "extensions/trust/certificate.h"
 #include "extensions/trust/openssl.h"
 #include "net/jose/key.h"
-#include "net/jose/pem.h"
 
 #include <absl/time/time.h>
 

@@ -8,12 +8,11 @@
 #include <utility>
 #include <variant>
 
-#include "base/io/log_rate_limiter.h"
+#include "base/io/rate_limiter.h"
 #include "base/io/semaphore.h"
 #include "base/io/wait.h"
 #include "base/mutex.h"
 #include "extensions/trust/attachments.h"
-#include "extensions/trust/evidence_cache.h"
 #include "extensions/trust/evidence_reader.h"
 #include "extensions/trust/judge.h"
 #include "extensions/trust/records.h"

@@ -11,7 +11,6 @@
 #include "base/bytes.h"
 #include "base/log.h"
 #include "catalog/catalog.h"
-#include "extensions/trust/settings.h"
 #include "extensions/trust/verifier.h"
 #include "registry/plane/blob_plane.h"
 

@@ -7,7 +7,7 @@
 #include <string_view>
 
 #include "extensions/trust/cbor_item.h"
-#include "extensions/trust/evidence_cache.h"
+#include "extensions/trust/evidence_reader.h"
 #include "extensions/trust/verdict.h"
 
 namespace hansa::trust {

@@ -24,4 +24,14 @@ class Verifier {
   virtual io::Task<Result<Verdict>> verify(oci::RepositoryName repository, oci::Digest digest) = 0;
 };
 
+// The settings of extensions.trust.
+// The tools whose signatures are verified.
+struct Settings {
+  bool cosign = false;
+  bool notation = false;
+
+  bool enabled() const { return cosign || notation; }
+  bool operator==(const Settings&) const = default;
+};
+
 }  // namespace hansa::trust

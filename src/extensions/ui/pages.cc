@@ -6,7 +6,6 @@
 #include <string_view>
 #include <utility>
 
-#include "extensions/ui/files.h"
 #include "host/api/api.h"
 #include "host/api/external_url.h"
 #include "host/api/operations.h"

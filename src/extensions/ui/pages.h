@@ -6,6 +6,8 @@
 
 #include <array>
 #include <cstdint>
+#include <span>
+#include <string_view>
 #include <vector>
 
 #include "host/api/route.h"
@@ -24,5 +26,20 @@ enum class Pages : std::uint8_t {
 
 // The routes include "/", which is the liveness check for clients that are not browsers.
 std::vector<Route> page_routes(Pages pages);
+
+// The files of the web UI, which tools/build_ui.py builds from ui/ and embeds in the program.
+
+// A script, style sheet, font or image. Its name contains a hash of its content.
+struct Asset {
+  std::string_view name;
+  std::string_view media_type;
+  std::string_view content;
+  std::string_view gzip;  // Empty if compression would not make the content smaller.
+};
+
+std::span<const Asset> assets();
+
+// Returns index.html, which refers to "./assets/NAME" and has the placeholders {{prefix}} and {{pages}}.
+std::string_view page_template();
 
 }  // namespace hansa::api::ui

@@ -5,7 +5,6 @@
 
 #include <string>
 
-#include "extensions/ui/files.h"
 #include "host/api/testing/fixture.h"
 #include "host/api/testing/memory_registry.h"
 

@@ -25,18 +25,36 @@
 //   starting MESSAGE         the only line, for any command, while the server is starting
 #pragma once
 
+#include <unistd.h>
+
 #include <functional>
 #include <map>
 #include <memory>
 #include <string>
+#include <utility>
 
 #include "base/io/scope.h"
 #include "base/log.h"
 #include "base/result.h"
-#include "host/admin/descriptor.h"
 #include "host/node/node.h"
 
 namespace hansa::admin {
+
+// Owns a file descriptor.
+class Descriptor {
+ public:
+  explicit Descriptor(int fd) : fd_(fd) {}
+  ~Descriptor() {
+    if (fd_ >= 0) ::close(fd_);
+  }
+  Descriptor(Descriptor&& other) noexcept : fd_(std::exchange(other.fd_, -1)) {}
+  Descriptor& operator=(Descriptor&&) = delete;
+  int get() const { return fd_; }
+  int release() { return std::exchange(fd_, -1); }
+
+ private:
+  int fd_;
+};
 
 inline constexpr std::string_view socket_name = "hansa.sock";
 

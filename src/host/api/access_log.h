@@ -4,7 +4,7 @@
 #include <cstdint>
 #include <string>
 
-#include "base/io/time.h"
+#include "base/io/clock.h"
 #include "base/log.h"
 #include "net/http/protocol/message.h"
 

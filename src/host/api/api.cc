@@ -19,8 +19,8 @@
 #include "host/api/spec_error.h"
 #include "net/http/protocol/text.h"
 #include "net/http/server/rate_limiter.h"
-#include "registry/auth/request_facts.h"
-#include "registry/refusals.h"
+#include "registry/auth/access.h"
+#include "registry/hooks.h"
 #include "registry/registry.h"
 
 namespace hansa::api {

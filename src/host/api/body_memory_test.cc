@@ -1,5 +1,5 @@
 // Tests the total and per-client limits of BodyMemory.
-#include "host/api/body_memory.h"
+#include "host/api/body.h"
 
 #include <gtest/gtest.h>
 

@@ -1,5 +1,9 @@
 #include "host/api/operations.h"
 
+#include <string_view>
+#include <utility>
+
+#include "base/json.h"
 #include "host/api/api.h"
 #include "host/api/body.h"
 #include "host/api/spec_error.h"
@@ -53,6 +57,19 @@ io::Task<Result<http::Response>> members(Call& call) {
   co_return response;
 }
 
+io::Task<Result<http::Response>> run_cluster_operation(ClusterOperation run, Call& call) {
+  std::string argument(call.request.query.get(call.parameter == "replicas" ? "count" : "member").value_or(""));
+  HANSA_CO_TRY(std::string answer, co_await run(call.parameter, std::move(argument)));
+  if (call.parameter != "may-stop") {
+    answer = format_json({{"message", answer}});
+  }
+  http::Response response;
+  response.headers.add("Content-Type", "application/json");
+  response.headers.add("Cache-Control", "no-store");
+  response.body = std::move(answer);
+  co_return response;
+}
+
 }  // namespace
 
 io::Task<Result<http::Response>> check_liveness(Call& call) {
@@ -81,6 +98,13 @@ http::Response status_response(std::string json) {
 
 bool may_see_errors(const Call& call) {
   return call.caller.privileges.admin || call.access.policy()->reads_everything(call.access.identity());
+}
+
+Route cluster_operation_route(ClusterOperation run) {
+  return {.method = http::Method::post,
+          .pattern = "/v2/_hansa/cluster/{operation}",
+          .need = Need::admin,
+          .handler = [run = std::move(run)](Call& call) { return run_cluster_operation(run, call); }};
 }
 
 }  // namespace hansa::api

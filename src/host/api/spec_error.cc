@@ -1,8 +1,8 @@
 #include "host/api/spec_error.h"
 
 #include "base/json.h"
-#include "base/redact.h"
-#include "registry/refusals.h"
+#include "base/error.h"
+#include "registry/hooks.h"
 
 namespace hansa::api {
 namespace {

@@ -2,10 +2,13 @@
 #pragma once
 
 #include <memory>
+#include <nlohmann/json_fwd.hpp>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "base/io/clock.h"
+#include "base/result.h"
 #include "host/config/config.h"
 #include "host/server/log.h"
 
@@ -32,5 +35,14 @@ config::Config built_in_at(const std::string& root);
 
 // Opens the log for short-lived commands, which prints warnings and errors as text on standard output.
 Result<std::unique_ptr<server::ServerLog>> quiet_log(io::Clock& clock);
+
+// What the commands share that exchange JSON with the running server.
+
+// Sends `request` to the admin socket in `root`, after the word `command`. The answer is an object.
+Result<nlohmann::json> ask_in_json(const std::string& root, const std::string& command, const nlohmann::json& request);
+
+using Columns = std::vector<std::pair<const char*, const char*>>;  // The heading and the JSON field of each.
+// Prints a list of objects.
+void print_table(const nlohmann::json& items, const Columns& columns);
 
 }  // namespace hansa::cli

@@ -9,7 +9,6 @@
 #include "host/config/config.h"
 #include "host/config/section.h"
 #include "registry/auth/certificate_method.h"
-#include "registry/auth/certificate_settings.h"
 
 namespace hansa::config {
 namespace {

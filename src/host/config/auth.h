@@ -6,9 +6,9 @@
 #include <string>
 #include <vector>
 
-#include "base/io/time.h"
+#include "base/io/clock.h"
 #include "base/type_map.h"
-#include "registry/auth/certificate_settings.h"
+#include "registry/auth/certificate_method.h"
 #include "registry/auth/policy.h"
 
 namespace hansa::config {

@@ -7,7 +7,7 @@
 #include <algorithm>
 #include <set>
 
-#include "catalog/records/reader_record.h"
+#include "catalog/records/member_records.h"
 #include "cluster/placement/replicas_text.h"
 #include "host/config/units.h"
 

@@ -8,10 +8,10 @@
 #include <string>
 #include <vector>
 
-#include "base/io/time.h"
+#include "base/io/clock.h"
 #include "base/key_ring.h"
 #include "cluster/remote/extra_copy_settings.h"
-#include "cluster/routing/route.h"
+#include "cluster/routing/client_url.h"
 #include "host/config/check.h"
 #include "host/config/section.h"
 

@@ -8,7 +8,7 @@
 #include <string>
 #include <vector>
 
-#include "base/io/time.h"
+#include "base/io/clock.h"
 #include "base/log.h"
 #include "base/result.h"
 #include "base/type_map.h"
@@ -18,7 +18,7 @@
 #include "host/config/limits.h"
 #include "host/config/references.h"
 #include "host/config/storage.h"
-#include "net/http/server/rate_limits.h"
+#include "net/http/server/rate_limiter.h"
 #include "net/http/server/server.h"
 #include "registry/auth/policy.h"
 

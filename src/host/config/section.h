@@ -11,7 +11,7 @@
 #include <string_view>
 #include <vector>
 
-#include "base/io/time.h"
+#include "base/io/clock.h"
 #include "host/config/check.h"
 #include "host/config/key_table.h"
 #include "host/config/units.h"

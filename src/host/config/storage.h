@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "base/bytes.h"
-#include "base/io/time.h"
+#include "base/io/clock.h"
 #include "host/config/cache_driver.h"
 #include "host/config/check.h"
 #include "host/config/retention.h"

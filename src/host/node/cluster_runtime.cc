@@ -5,7 +5,7 @@
 #include "base/io/wait.h"
 #include "base/json.h"
 #include "catalog/internal_repository.h"
-#include "cluster/membership/alive_hints.h"
+#include "cluster/membership/own_record.h"
 #include "cluster/placement/free_space.h"
 #include "cluster/placement/replicas_text.h"
 

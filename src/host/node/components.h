@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "base/assert.h"
-#include "catalog/pull_counter.h"
+#include "catalog/recent_pulls.h"
 #include "cluster/peer_dispatch.h"
 #include "host/node/node.h"
 #include "registry/hooks.h"

@@ -4,7 +4,7 @@
 
 #include "base/io/wait.h"
 #include "catalog/plan/format_plan.h"
-#include "catalog/records/bucket_cluster_record.h"
+#include "catalog/records/member_records.h"
 #include "host/node/health_checks.h"
 #include "host/node/view_exchange.h"
 #include "registry/plane/local_disk.h"

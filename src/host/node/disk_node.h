@@ -7,7 +7,7 @@
 
 #include "host/node/cluster_runtime.h"
 #include "host/node/data_directory.h"
-#include "host/node/identity_file.h"
+#include "host/node/identity.h"
 #include "host/node/node_base.h"
 #include "host/node/traffic_watch.h"
 #include "host/node/view_fetch.h"

@@ -13,7 +13,7 @@
 #include <set>
 #include <string>
 
-#include "base/io/log_rate_limiter.h"
+#include "base/io/rate_limiter.h"
 #include "registry/service.h"
 
 namespace hansa::node {

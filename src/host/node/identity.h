@@ -11,9 +11,12 @@
 #include <cstdint>
 #include <optional>
 #include <string>
+#include <utility>
 
 #include "base/io/disk.h"
 #include "base/io/random.h"
+#include "base/io/wait.h"
+#include "base/mutex.h"
 #include "base/result.h"
 #include "catalog/records/member_records.h"
 #include "catalog/records/records.h"
@@ -59,5 +62,24 @@ Error lost_database(const std::string& root);
 // cloned or restored disk. `watermark` is the record holds/<id>, or null.
 bool is_same_disk(const Identity& identity, const catalog::NodeRecord& record,
                   const catalog::ReplicationWatermark* watermark);
+
+// IdentityFile serializes writes of <root>/disk.json (identity.h), so that an older identity never overwrites a newer
+// one.
+//
+// Thread safety: call write() on the node's executor. The disk must outlive this object.
+class IdentityFile {
+ public:
+  IdentityFile(io::Disk& disk, std::string root) : disk_(disk), root_(std::move(root)) {}
+
+  // On success, this identity or one from a later call is durable.
+  io::Task<Result<void>> write(Identity identity);
+
+ private:
+  io::Disk& disk_;
+  const std::string root_;
+  std::uint64_t requested_ = 0;  // The number of write() calls.
+  Mutex mutex_;
+  std::uint64_t written_ HANSA_GUARDED_BY(mutex_) = 0;  // The sequence number of the call that wrote the file last.
+};
 
 }  // namespace hansa::node

@@ -3,7 +3,7 @@
 #include <functional>
 #include <utility>
 
-#include "cluster/membership/alive_hints.h"
+#include "cluster/membership/own_record.h"
 #include "cluster/status/status.h"
 
 namespace hansa::node {

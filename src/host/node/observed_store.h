@@ -14,7 +14,6 @@
 #include "base/io/clock.h"
 #include "base/io/outcome_counter.h"
 #include "base/mutex.h"
-#include "store/meta/inherited_view.h"
 #include "store/meta/store.h"
 
 namespace hansa::node {

@@ -7,7 +7,7 @@
 #include "base/io/scope.h"
 #include "base/io/wait.h"
 #include "base/json_fields.h"
-#include "catalog/plan/addresses.h"
+#include "catalog/plan/member_plan.h"
 
 namespace hansa::server {
 namespace {

@@ -6,7 +6,7 @@
 
 #include "base/io/every.h"
 #include "host/server/cluster_settings.h"
-#include "host/server/contact_loop.h"
+#include "host/server/last_contact.h"
 #include "host/server/main_thread.h"
 #include "net/pki/files.h"
 

@@ -10,7 +10,6 @@
 #include "host/config/units.h"
 #include "host/server/cluster_settings.h"
 #include "host/server/data_directory.h"
-#include "host/server/object_stores.h"
 #include "host/server/system_ports.h"
 #include "net/http/curl/client.h"
 #include "store/meta/log/bucket_log.h"

@@ -4,7 +4,7 @@
 #include <utility>
 #include <vector>
 
-#include "base/io/log_rate_limiter.h"
+#include "base/io/rate_limiter.h"
 #include "base/io/scope.h"
 #include "base/io/wait.h"
 #include "base/json.h"

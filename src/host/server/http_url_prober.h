@@ -8,7 +8,7 @@
 
 #include <memory>
 
-#include "cluster/routing/url_prober.h"
+#include "cluster/routing/client_url_monitor.h"
 #include "net/http/client/client.h"
 
 namespace hansa::server {

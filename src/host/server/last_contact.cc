@@ -3,6 +3,7 @@
 #include <chrono>
 #include <nlohmann/json.hpp>
 
+#include "base/io/wait.h"
 #include "base/json_fields.h"
 #include "net/pki/files.h"
 
@@ -10,6 +11,8 @@ namespace hansa::server {
 namespace {
 
 constexpr const char* last_contact_file = "/last-contact.json";
+
+constexpr io::Duration contact_record_interval = std::chrono::seconds(5);
 
 }  // namespace
 
@@ -30,6 +33,22 @@ std::optional<LastContact> read_last_contact(io::Disk& disk, const std::string& 
 
 Result<void> write_last_contact(io::Disk& disk, const std::string& directory, const LastContact& contact) {
   return pki::replace_file(disk, directory + last_contact_file, encode_fields(contact), io::OpenMode::create);
+}
+
+io::Task<void> contact_loop(node::Node& node, Logger& log,
+                            std::function<Result<void>(const meta::StoreHealth&)> record) {
+  io::BootTime recorded;
+  do {
+    auto update = [&]() -> Result<void> {
+      const auto health = node.status().metadata;
+      if (!health || !health->passed_once || health->last_barrier == recorded) return {};
+      HANSA_CHECK(record(*health));
+      recorded = health->last_barrier;
+      return {};
+    };
+    const auto done = co_await io::blocking(io::Pool::disk, std::move(update));
+    if (!done) log.debug("failed to record the last contact with the metadata", {{"error", done.error().message}});
+  } while (co_await io::sleep_for(contact_record_interval));
 }
 
 }  // namespace hansa::server

@@ -5,12 +5,14 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <optional>
 #include <string>
 
+#include "base/io/clock.h"
 #include "base/io/disk.h"
-#include "base/io/time.h"
 #include "base/result.h"
+#include "host/node/node.h"
 
 namespace hansa::server {
 
@@ -24,5 +26,11 @@ struct LastContact {
 // Returns nullopt if the directory has no sound record.
 std::optional<LastContact> read_last_contact(io::Disk& disk, const std::string& directory);
 Result<void> write_last_contact(io::Disk& disk, const std::string& directory, const LastContact& contact);
+
+// Keeps the record of last_contact.h up to date.
+// Calls `record` on a pool thread, at most every few seconds, whenever `node` has passed a further barrier. Runs until
+// it is cancelled. `node` and `log` must outlive the task.
+io::Task<void> contact_loop(node::Node& node, Logger& log,
+                            std::function<Result<void>(const meta::StoreHealth&)> record);
 
 }  // namespace hansa::server

@@ -1,6 +1,8 @@
 // Helpers with which the main thread waits for work on an event loop. They must not be called on an event loop.
 #pragma once
 
+#include <signal.h>
+
 #include <optional>
 #include <utility>
 
@@ -34,5 +36,14 @@ inline void close_and_wait(io::Executor& executor, io::TaskScope& scope) {
   const auto close = [](io::TaskScope* closing) -> io::Task<void> { co_await closing->close(); };
   io::asio::run_and_wait(executor, close(&scope));
 }
+
+// The signals that a server reads on its main thread.
+//
+// Thread safety: call these functions on the main thread.
+sigset_t handled_signals();  // SIGINT, SIGTERM and SIGHUP.
+// Blocks SIGINT, SIGTERM and SIGHUP in this thread and in all threads that it starts later, and ignores SIGPIPE.
+void block_signals();
+// Returns whether SIGINT or SIGTERM is pending. The signal stays pending.
+bool stop_signal_pending();
 
 }  // namespace hansa::server

@@ -1,12 +1,21 @@
 // The real dependencies of the clients of cloud services.
 #pragma once
 
+#include <memory>
+
 #include "net/cloud/driver_ports.h"
+#include "store/object_store/object_store.h"
+#include "store/object_store/settings.h"
 
 namespace hansa::server {
 
 // Returns ports that read the environment of this process and run real programs.
 cloud::DriverPorts system_driver_ports(io::HttpClient& http, io::Disk& disk, io::Clock& clock, io::Random& random,
                                        Logger& log);
+
+// Selects the driver of a bucket.
+// Sends no request.
+Result<std::unique_ptr<object_store::ObjectStore>> open_object_store(cloud::DriverPorts ports,
+                                                                     const object_store::Settings& settings);
 
 }  // namespace hansa::server

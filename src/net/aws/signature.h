@@ -5,9 +5,9 @@
 #include <string>
 #include <string_view>
 
-#include "base/io/buffered_source.h"
+#include "base/io/byte_source.h"
 #include "base/io/http_client.h"
-#include "base/io/time.h"
+#include "base/io/clock.h"
 #include "net/aws/credentials.h"
 #include "net/cloud/url.h"
 

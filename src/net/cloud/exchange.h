@@ -9,7 +9,7 @@
 #include <string>
 #include <string_view>
 
-#include "base/io/buffered_source.h"
+#include "base/io/byte_source.h"
 #include "base/io/disk.h"
 #include "base/io/http_client.h"
 #include "base/result.h"

@@ -7,7 +7,7 @@
 #include <string>
 #include <string_view>
 
-#include "base/io/time.h"
+#include "base/io/clock.h"
 #include "base/result.h"
 #include "net/cloud/url.h"
 

@@ -9,8 +9,6 @@
 #include <array>
 #include <utility>
 
-#include "net/jose/scheme.h"
-
 namespace hansa::jose {
 namespace {
 

@@ -8,6 +8,7 @@
 
 #include <openssl/types.h>
 
+#include <array>
 #include <cstddef>
 #include <cstdint>
 #include <memory>
@@ -53,5 +54,43 @@ Result<KeySet> parse_jwks(std::string_view json);
 // certificate is used, not its dates or its issuer. Of a chain, only the first certificate is used, so that the
 // authority that certified a token server cannot sign tokens. Fails unless there is at least one usable key.
 Result<KeySet> parse_keys(std::string_view text);
+
+// Reads PEM text (RFC 7468).
+
+struct PemBlock {
+  std::string label;  // Such as "CERTIFICATE".
+  std::string der;
+};
+
+// Returns the blocks up to the first malformed one. Text between them is ignored.
+std::vector<PemBlock> pem_blocks(std::string_view text);
+// Returns the key of a certificate or of a public key (PKIX or PKCS #1), or null. The caller clears OpenSSL's errors.
+std::shared_ptr<EVP_PKEY> key_of(const PemBlock& block);
+
+// The signature algorithms in OpenSSL's terms, for signing and for verification. Private to this module.
+
+// RFC 7518, section 3.1, and RFC 8037, section 3.1.
+struct Scheme {
+  std::string_view name;
+  const char* key_type;
+  const char* digest;  // Null if the algorithm hashes the message itself.
+  std::string_view curve = {};
+  std::size_t coordinate_bytes = 0;
+  bool pss = false;
+};
+
+// In the order of Algorithm.
+inline constexpr std::array<Scheme, 10> schemes = {{
+    {.name = "RS256", .key_type = "RSA", .digest = "SHA256"},
+    {.name = "RS384", .key_type = "RSA", .digest = "SHA384"},
+    {.name = "RS512", .key_type = "RSA", .digest = "SHA512"},
+    {.name = "PS256", .key_type = "RSA", .digest = "SHA256", .pss = true},
+    {.name = "PS384", .key_type = "RSA", .digest = "SHA384", .pss = true},
+    {.name = "PS512", .key_type = "RSA", .digest = "SHA512", .pss = true},
+    {.name = "ES256", .key_type = "EC", .digest = "SHA256", .curve = "prime256v1", .coordinate_bytes = 32},
+    {.name = "ES384", .key_type = "EC", .digest = "SHA384", .curve = "secp384r1", .coordinate_bytes = 48},
+    {.name = "ES512", .key_type = "EC", .digest = "SHA512", .curve = "secp521r1", .coordinate_bytes = 66},
+    {.name = "EdDSA", .key_type = "ED25519", .digest = nullptr},
+}};
 
 }  // namespace hansa::jose

@@ -15,7 +15,6 @@
 #include "base/json.h"
 #include "net/jose/json.h"
 #include "net/jose/key.h"
-#include "net/jose/pem.h"
 
 namespace hansa::jose {
 namespace {

@@ -15,7 +15,7 @@
 #include <utility>
 
 #include "base/io/clock.h"
-#include "base/io/log_rate_limiter.h"
+#include "base/io/rate_limiter.h"
 #include "base/io/refreshed_value.h"
 #include "base/log.h"
 #include "base/result.h"

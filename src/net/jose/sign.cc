@@ -15,7 +15,7 @@
 
 #include "base/crypto/base64.h"
 #include "base/json.h"
-#include "net/jose/scheme.h"
+#include "net/jose/key.h"
 
 namespace hansa::jose {
 namespace {

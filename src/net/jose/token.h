@@ -15,7 +15,7 @@
 #include <vector>
 
 #include "base/bytes.h"
-#include "base/io/time.h"
+#include "base/io/clock.h"
 #include "base/result.h"
 #include "net/jose/key.h"
 

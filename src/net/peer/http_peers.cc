@@ -3,7 +3,7 @@
 
 #include <fmt/core.h>
 
-#include "net/peer/body_text.h"
+#include "net/peer/protocol.h"
 
 namespace hansa::peer {
 namespace {

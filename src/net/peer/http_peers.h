@@ -28,7 +28,6 @@
 #include "net/http/client/client.h"
 #include "net/http/server/server.h"
 #include "net/peer/protocol.h"
-#include "net/peer/replay_guard.h"
 
 namespace hansa::peer {
 

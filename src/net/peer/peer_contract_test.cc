@@ -6,7 +6,7 @@
 
 #include "base/io/wait.h"
 #include "net/http/testing/certificates.h"
-#include "net/peer/body_text.h"
+#include "net/peer/protocol.h"
 #include "net/peer/testing/fixture.h"
 #include "sim/ports/network.h"
 

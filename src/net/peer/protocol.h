@@ -12,9 +12,14 @@
 // without TLS only by the checks of the verb itself, such as digests.
 #pragma once
 
+#include <memory>
 #include <string>
 #include <string_view>
+#include <unordered_set>
 
+#include "base/io/byte_source.h"
+#include "base/io/random.h"
+#include "base/mutex.h"
 #include "base/result.h"
 #include "net/http/protocol/message.h"
 
@@ -60,5 +65,39 @@ bool has_valid_mac(const Reply& reply, const http::Headers& headers, std::string
 // Encodes a handler's error. `cancelled` becomes `ambiguous`, because the caller itself was not cancelled.
 std::string error_text(const Error& error);
 Error read_error(std::string_view text);
+
+// ReplayGuard admits each peer call at most once. A call must carry this node's boot nonce, a random value that changes
+// on every start. The guard stores the nonces of admitted calls. When that set is full, it starts a new epoch by
+// clearing the set and changing the boot nonce. This bounds memory and still rejects all old calls. Thread-safe.
+class ReplayGuard {
+ public:
+  ReplayGuard(io::Random& random, std::size_t capacity);
+  enum class Verdict : std::uint8_t { fresh, repeated, other_boot };
+  // Checks and records a call. REQUIRES: its MAC has been verified.
+  Verdict admit(const std::string& boot, const std::string& nonce);
+  std::string boot();
+
+ private:
+  io::Random& random_;
+  const std::size_t capacity_;
+  Mutex lock_;
+  std::string boot_ HANSA_GUARDED_BY(lock_);
+  std::unordered_set<std::string> seen_ HANSA_GUARDED_BY(lock_);  // Never iterated.
+};
+
+// Helpers for small message bodies that are held in a string.
+
+class TextSource final : public io::ByteSource {
+ public:
+  explicit TextSource(std::string text) : text_(std::move(text)), source_(as_bytes(text_)) {}
+  io::Task<Result<std::size_t>> read(Bytes out) override { return source_.read(out); }
+
+ private:
+  const std::string text_;
+  io::MemorySource source_;
+};
+
+// Reads `source` to its end. Fails with too_large above `limit` bytes. `source` must outlive the task.
+io::Task<Result<std::string>> read_text(io::ByteSource& source, std::size_t limit);
 
 }  // namespace hansa::peer

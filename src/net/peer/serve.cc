@@ -1,5 +1,5 @@
 // The serving side of HttpPeers.
-#include "net/peer/body_text.h"
+#include "net/peer/protocol.h"
 #include "net/peer/http_peers.h"
 
 namespace hansa::peer {

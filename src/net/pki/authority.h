@@ -10,7 +10,7 @@
 #include <string>
 #include <vector>
 
-#include "base/io/time.h"
+#include "base/io/clock.h"
 #include "base/result.h"
 
 namespace hansa::pki {

@@ -10,7 +10,7 @@
 #include <vector>
 
 #include "base/io/disk.h"
-#include "base/io/time.h"
+#include "base/io/clock.h"
 #include "base/key_ring.h"
 #include "base/result.h"
 #include "net/pki/authority.h"

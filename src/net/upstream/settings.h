@@ -9,7 +9,7 @@
 #include <string_view>
 #include <vector>
 
-#include "base/io/time.h"
+#include "base/io/clock.h"
 
 namespace hansa::upstream {
 

@@ -7,7 +7,7 @@
 
 #include "base/result.h"
 #include "registry/auth/policy.h"
-#include "registry/auth/request_facts.h"
+#include "registry/auth/access.h"
 
 namespace hansa::auth {
 

@@ -9,7 +9,6 @@
 
 #include "base/client_certificate.h"
 #include "registry/auth/access.h"
-#include "registry/auth/request_facts.h"
 
 namespace hansa::auth {
 

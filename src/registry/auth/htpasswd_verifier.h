@@ -8,7 +8,7 @@
 #include <optional>
 #include <string>
 
-#include "base/io/time.h"
+#include "base/io/clock.h"
 #include "registry/auth/htpasswd.h"
 #include "registry/auth/method.h"
 

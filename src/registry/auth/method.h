@@ -12,8 +12,8 @@
 #include <string>
 #include <vector>
 
+#include "base/io/clock.h"
 #include "base/io/task.h"
-#include "base/io/time.h"
 #include "base/result.h"
 #include "registry/auth/access.h"
 #include "registry/auth/basic.h"
@@ -116,6 +116,24 @@ class UserDirectory {
   virtual io::WallTime reassigned_at(const std::string& user) const = 0;
   // Returns true if accessControl lists the name as a user.
   virtual bool is_listed_in_policy(const std::string& user) const = 0;
+};
+
+// Asks a directory about a user without a password, so that sessions and API keys follow the account of their owner.
+
+struct DirectoryEntry {
+  std::string subject;  // See Login::subject.
+  std::vector<std::string> groups;
+};
+
+// Thread-safe. Implementations bound their own waits and cache nothing. Both methods fail with unavailable if the
+// directory gives no definite answer.
+class GroupLookup {
+ public:
+  virtual ~GroupLookup() = default;
+  // Returns nullopt if the directory has no active user of that name.
+  virtual io::Task<Result<std::optional<DirectoryEntry>>> find(std::string user) = 0;
+  // Returns true if any entry has the name, also one that may not log in.
+  virtual io::Task<Result<bool>> has_entry(std::string user) = 0;
 };
 
 }  // namespace hansa::auth

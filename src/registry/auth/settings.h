@@ -7,10 +7,9 @@
 #include <string>
 #include <vector>
 
-#include "base/io/time.h"
-#include "registry/auth/group_lookup.h"
-#include "registry/auth/htpasswd.h"
+#include "base/io/clock.h"
 #include "registry/auth/method.h"
+#include "registry/auth/htpasswd.h"
 #include "registry/auth/policy.h"
 #include "registry/auth/signing_keys.h"
 

@@ -8,7 +8,7 @@
 #include <string>
 #include <string_view>
 
-#include "base/io/time.h"
+#include "base/io/clock.h"
 #include "base/result.h"
 #include "registry/auth/access.h"
 #include "registry/auth/signing_keys.h"

@@ -24,7 +24,6 @@
 #include "base/io/scope.h"
 #include "base/log.h"
 #include "catalog/catalog.h"
-#include "registry/maintenance/gc/collection_lock.h"
 #include "registry/maintenance/gc/garbage_collector.h"
 #include "registry/maintenance/gc/gc_clock.h"
 #include "registry/maintenance/gc/gc_restore.h"

@@ -10,7 +10,7 @@
 #include <string>
 #include <vector>
 
-#include "base/io/log_rate_limiter.h"
+#include "base/io/rate_limiter.h"
 #include "base/log.h"
 #include "base/mutex.h"
 #include "catalog/bucket/storage.h"

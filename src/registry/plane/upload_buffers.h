@@ -10,7 +10,6 @@
 #include <vector>
 
 #include "base/bytes.h"
-#include "base/memory.h"
 #include "base/mutex.h"
 
 namespace hansa::registry {

@@ -10,7 +10,7 @@
 #include "base/io/wait.h"
 #include "base/mutant.h"
 #include "registry/permissions.h"
-#include "registry/plane/staged_file.h"
+#include "registry/plane/local_disk.h"
 
 namespace hansa::registry {
 namespace {

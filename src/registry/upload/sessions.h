@@ -21,7 +21,7 @@
 #include <string>
 #include <vector>
 
-#include "base/io/log_rate_limiter.h"
+#include "base/io/rate_limiter.h"
 #include "base/key_ring.h"
 #include "base/mutex.h"
 #include "base/per_client_quota.h"

@@ -10,9 +10,11 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "base/bytes.h"
+#include "base/io/byte_source.h"
 #include "base/io/task.h"
 #include "base/oci/digest.h"
 #include "base/result.h"
@@ -172,6 +174,23 @@ class BlobMaintenance {
   virtual io::Task<Result<std::size_t>> restore_trash() = 0;
   // Hashes the whole blob. If the digest does not match, quarantines the file and fails with ErrorCode::corrupt.
   virtual io::Task<Result<void>> scrub(oci::Digest digest) = 0;
+};
+
+// ReaderBody reads a blob in order, from an offset to its end. It serves one caller.
+class ReaderBody final : public io::ByteSource {
+ public:
+  ReaderBody(std::shared_ptr<BlobReader> reader, std::uint64_t offset) : reader_(std::move(reader)), offset_(offset) {}
+
+  io::Task<Result<std::size_t>> read(Bytes out) override {
+    if (offset_ >= reader_->size()) co_return std::size_t{0};
+    HANSA_CO_TRY(const std::size_t count, co_await reader_->read(offset_, out));
+    offset_ += count;
+    co_return count;
+  }
+
+ private:
+  const std::shared_ptr<BlobReader> reader_;
+  std::uint64_t offset_;
 };
 
 }  // namespace hansa::blob

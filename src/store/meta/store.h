@@ -11,12 +11,13 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
 
+#include "base/io/clock.h"
 #include "base/io/task.h"
-#include "base/io/time.h"
 #include "base/result.h"
 
 namespace hansa::meta {
@@ -157,6 +158,17 @@ class MetadataStore {
                                                        std::function<void(const ChangeSet&)> listener) = 0;
   // Grants a lease that is renewed in the background.
   virtual io::Task<Result<std::unique_ptr<Lease>>> lease(io::Duration ttl) = 0;
+};
+
+// InheritedView is implemented by a MetadataStore that may serve the view of an earlier process before it has passed a
+// barrier of its own. The limit on stale reads then counts from that process's last barrier.
+//
+// Thread safety: the method may be called from any thread.
+class InheritedView {
+ public:
+  virtual ~InheritedView() = default;
+  // Returns when that barrier began, or nullopt if this process began with a barrier of its own.
+  virtual std::optional<io::BootTime> inherited_barrier() const = 0;
 };
 
 }  // namespace hansa::meta

@@ -22,9 +22,9 @@
 #include <string>
 #include <vector>
 
-#include "base/io/buffered_source.h"
+#include "base/io/byte_source.h"
 #include "base/io/task.h"
-#include "base/io/time.h"
+#include "base/io/clock.h"
 #include "base/result.h"
 
 namespace hansa::object_store {

@@ -1,4 +1,4 @@
-#include "base/io/asio/cpu_quota.h"
+#include "base/io/asio/scheduling.h"
 
 #include <gtest/gtest.h>
 

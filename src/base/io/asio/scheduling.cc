@@ -4,15 +4,14 @@
 #include <unistd.h>
 
 #include <algorithm>
+#include <cstdint>
 #include <fstream>
 #include <sstream>
 #include <string>
 #include <thread>
-
-#include "base/io/asio/cpu_quota.h"
+#include <vector>
 
 namespace hansa::io::asio {
-
 namespace {
 
 std::string read_kernel_file(const std::string& path) {
@@ -28,6 +27,64 @@ std::size_t allowed_cores() {
   return std::max<std::size_t>(std::thread::hardware_concurrency(), 1);
 }
 
+enum class CgroupVersion : std::uint8_t { v1, v2 };
+
+bool lists_cpu_controller(const std::string& names) {
+  return ("," + names + ",").contains(",cpu,");
+}
+
+// Each line of /proc/self/cgroup is "ID:CONTROLLERS:PATH". The line of v2 has no controllers.
+std::optional<std::string> own_cgroup(const std::string& text, CgroupVersion version) {
+  std::istringstream lines(text);
+  std::string id;
+  std::string controllers;
+  std::string path;
+  while (std::getline(lines, id, ':') && std::getline(lines, controllers, ':') && std::getline(lines, path)) {
+    if (version == CgroupVersion::v2 ? controllers.empty() : lists_cpu_controller(controllers)) return path;
+  }
+  return std::nullopt;
+}
+
+struct CgroupMount {
+  CgroupVersion version = CgroupVersion::v2;
+  std::string root;       // The group that the mount shows, without a final slash.
+  std::string directory;  // The mount point.
+};
+
+// Each line of /proc/self/mountinfo is "ID PARENT DEVICE ROOT DIRECTORY ... - TYPE SOURCE OPTIONS".
+std::vector<CgroupMount> cpu_cgroup_mounts(const std::string& text) {
+  std::vector<CgroupMount> out;
+  std::istringstream lines(text);
+  for (std::string line; std::getline(lines, line);) {
+    std::istringstream words(line);
+    CgroupMount mount;
+    std::string skipped;
+    std::string type;
+    std::string options;
+    words >> skipped >> skipped >> skipped >> mount.root >> mount.directory;
+    while (words >> skipped && skipped != "-") {
+    }
+    words >> type >> skipped >> options;
+    if (type != "cgroup2" && (type != "cgroup" || !lists_cpu_controller(options))) continue;
+    if (type == "cgroup") mount.version = CgroupVersion::v1;
+    if (mount.root == "/") mount.root.clear();
+    out.push_back(std::move(mount));
+  }
+  return out;
+}
+
+// A group without a quota has "max" in v2 and -1 in v1.
+std::optional<std::size_t> quota_of_group(const KernelFileReader& read, const std::string& directory,
+                                          CgroupVersion version) {
+  std::istringstream numbers(version == CgroupVersion::v2 ? read(directory + "/cpu.max")
+                                                          : read(directory + "/cpu.cfs_quota_us") + " " +
+                                                                read(directory + "/cpu.cfs_period_us"));
+  std::int64_t quota = 0;
+  std::int64_t period = 0;
+  if (!(numbers >> quota >> period) || quota <= 0 || period <= 0) return std::nullopt;
+  return static_cast<std::size_t>((quota - 1) / period + 1);
+}
+
 }  // namespace
 
 // More busy threads than the quota allows would use it up early in each period, and then all would pause.
@@ -38,6 +95,24 @@ std::size_t usable_cores() {
 
 void lower_priority() {
   static_cast<void>(::nice(background_niceness));  // On Linux, niceness is per thread.
+}
+
+std::optional<std::size_t> cpu_quota(const KernelFileReader& read) {
+  const std::string groups = read("/proc/self/cgroup");
+  std::optional<std::size_t> lowest;
+  for (const CgroupMount& mount : cpu_cgroup_mounts(read("/proc/self/mountinfo"))) {
+    const auto group = own_cgroup(groups, mount.version);
+    if (!group || !(*group + "/").starts_with(mount.root + "/")) continue;
+    std::string below = group->substr(mount.root.size());
+    if (below == "/") below.clear();
+    for (;; below.erase(below.rfind('/'))) {
+      if (const auto quota = quota_of_group(read, mount.directory + below, mount.version)) {
+        lowest = std::min(lowest.value_or(*quota), *quota);
+      }
+      if (below.empty()) break;
+    }
+  }
+  return lowest;
 }
 
 }  // namespace hansa::io::asio

@@ -2,6 +2,9 @@
 #pragma once
 
 #include <cstddef>
+#include <functional>
+#include <optional>
+#include <string>
 
 namespace hansa::io::asio {
 
@@ -15,5 +18,15 @@ inline constexpr int background_niceness = 10;
 // Lowers the priority of the calling thread and of the threads and processes that it starts later. This cannot be
 // undone without privileges. Failures are ignored.
 void lower_priority();
+
+// Reads the CPU quota of this process's control group, which container runtimes and systemd's CPUQuota= set. See
+// cgroups(7), and "cpu.max" and "cpu.cfs_quota_us" in the documentation of Linux.
+
+// Returns the content of a file, or empty text if it cannot be read.
+using KernelFileReader = std::function<std::string(const std::string& path)>;
+
+// Returns the lowest quota of the group and its visible ancestors in cores, rounded up, or nullopt if there is none.
+// Handles cgroup v1, v2 and both together.
+std::optional<std::size_t> cpu_quota(const KernelFileReader& read);
 
 }  // namespace hansa::io::asio

@@ -7,7 +7,7 @@
 #include <utility>
 #include <vector>
 
-#include "extensions/accounts/batches.h"
+#include "extensions/accounts/stored.h"
 #include "extensions/accounts/listing.h"
 #include "extensions/accounts/times.h"
 

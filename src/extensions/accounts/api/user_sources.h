@@ -8,9 +8,9 @@
 #include <string_view>
 #include <vector>
 
-#include "base/io/time.h"
+#include "base/io/clock.h"
 #include "extensions/accounts/records.h"
-#include "registry/auth/group_lookup.h"
+#include "registry/auth/method.h"
 #include "registry/auth/provider_lookup.h"
 
 namespace hansa::api {

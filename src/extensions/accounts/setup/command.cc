@@ -8,7 +8,6 @@
 #include "extensions/accounts/setup/commands.h"
 #include "host/cli/command_parts.h"
 #include "host/cli/commands.h"
-#include "host/cli/json_answers.h"
 #include "host/cli/quantities.h"
 #include "host/server/data_directory.h"
 

@@ -17,7 +17,6 @@
 #include "extensions/backup/setup/backup_verbs.h"
 #include "host/cli/quantities.h"
 #include "host/config/store_url.h"
-#include "host/server/object_stores.h"
 #include "host/server/system_ports.h"
 #include "net/http/curl/client.h"
 

@@ -13,10 +13,9 @@
 #include <span>
 #include <utility>
 
-#include "base/io/buffered_source.h"
+#include "base/io/byte_source.h"
 #include "base/io/wait.h"
 #include "host/admin/admin_socket.h"
-#include "host/admin/descriptor.h"
 
 namespace hansa::admin {
 namespace {

@@ -7,7 +7,7 @@
 #include <utility>
 
 #include "base/crypto/base64.h"
-#include "base/io/buffered_source.h"
+#include "base/io/byte_source.h"
 #include "host/api/api.h"
 #include "host/api/spec_error.h"
 #include "host/api/token.h"

@@ -10,7 +10,7 @@
 #include "extensions/bearer/exchange.h"
 #include "extensions/bearer/upstream_endpoint.h"
 #include "host/api/route.h"
-#include "registry/auth/group_lookup.h"
+#include "registry/auth/method.h"
 
 namespace hansa::api {
 

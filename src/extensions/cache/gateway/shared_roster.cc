@@ -6,7 +6,7 @@
 #include <memory>
 #include <utility>
 
-#include "base/io/buffered_source.h"
+#include "base/io/byte_source.h"
 #include "base/io/wait.h"
 #include "base/json.h"
 #include "base/rendezvous.h"

@@ -2,6 +2,7 @@
 // transfer that fails is continued by the next source. See blob::BlobOrigin for the contract.
 #pragma once
 
+#include <atomic>
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
@@ -11,13 +12,26 @@
 #include <vector>
 
 #include "base/io/clock.h"
-#include "extensions/cache/node/counters.h"
 #include "extensions/cache/node/site.h"
 #include "extensions/cache/node/store_client.h"
 #include "store/blob/fetch/origin.h"
 #include "store/blob/fetch/pass_through.h"
 
 namespace hansa::cache {
+
+// What a cache node counts for its metrics and heartbeats. All figures are totals since the process started.
+struct Counters {
+  // Reads of blobs, for clients and for other cache nodes.
+  std::atomic<std::uint64_t> hits = 0;        // From the local disk.
+  std::atomic<std::uint64_t> misses = 0;      // From a download, which may be shared.
+  std::atomic<std::uint64_t> from_peers = 0;  // Streamed from the owner.
+  std::atomic<std::uint64_t> bypasses = 0;    // Left to a store node.
+
+  // Transfers that were begun, by their length in bytes.
+  std::atomic<std::uint64_t> store_bytes = 0;
+  std::atomic<std::uint64_t> peer_bytes = 0;
+  std::atomic<std::uint64_t> peer_failures = 0;
+};
 
 inline constexpr io::Duration transfer_stall_timeout = std::chrono::seconds(20);
 

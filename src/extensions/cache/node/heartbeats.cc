@@ -5,7 +5,7 @@
 #include <chrono>
 #include <cstddef>
 
-#include "base/io/buffered_source.h"
+#include "base/io/byte_source.h"
 #include "base/io/scope.h"
 #include "base/io/wait.h"
 

@@ -7,7 +7,7 @@
 #include <utility>
 #include <vector>
 
-#include "base/io/time.h"
+#include "base/io/clock.h"
 #include "base/mutex.h"
 #include "base/oci/digest.h"
 #include "extensions/cache/join_url.h"

@@ -24,7 +24,7 @@ SiteCache::Opened SiteCache::open_any(const GrantedBlob& blob, Use use) {
   const oci::Digest& digest = blob.grant.digest;
   if (!blob.arriving) {
     if (auto cached = co_await disk_.open(digest)) {
-      ++ports_.counters.hits;
+      ++ports_.blob_source.hits;
       co_return cached;
     }
   }

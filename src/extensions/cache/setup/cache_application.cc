@@ -9,13 +9,11 @@
 #include <utility>
 
 #include "base/io/asio/posix_disk.h"
-#include "extensions/cache/setup/client_authority.h"
-#include "host/server/listener_options.h"
+#include "host/server/node_options.h"
 #include "host/server/main_thread.h"
 #include "host/server/open_files.h"
 #include "host/server/own_address.h"
 #include "host/server/service_manager.h"
-#include "host/server/socket_activation.h"
 
 namespace hansa::server {
 namespace {

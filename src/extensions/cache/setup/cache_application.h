@@ -7,13 +7,17 @@
 // Thread safety: use it on the main thread only, and call block_signals() before any other thread starts.
 #pragma once
 
+#include <cstddef>
 #include <cstdint>
 #include <memory>
+#include <string>
 #include <string_view>
 
+#include "base/bytes.h"
 #include "base/io/asio/event_loops.h"
 #include "base/io/disk.h"
 #include "extensions/cache/node/cache_node.h"
+#include "extensions/cache/protocol.h"
 #include "extensions/cache/setup/config.h"
 #include "host/api/startup.h"
 #include "host/config/config.h"
@@ -21,6 +25,7 @@
 #include "host/server/log.h"
 #include "host/server/watch.h"
 #include "net/http/server/server.h"
+#include "net/pki/files.h"
 
 namespace hansa::server {
 
@@ -61,5 +66,14 @@ class CacheApplication {
   std::unique_ptr<cache::CacheNode> node_;
   std::unique_ptr<http::Server> server_;
 };
+
+// Store nodes and cache nodes compare the files with which they verify client certificates.
+// Returns the fingerprint of the file in http.tls.cacert, or empty text if `path` is empty. Blocks.
+inline Result<std::string> client_authority(io::Disk& disk, const std::string& path) {
+  constexpr std::size_t max_authority_bytes = 16 * MiB;
+  if (path.empty()) return std::string();
+  HANSA_TRY(const std::string content, pki::read_file(disk, path, max_authority_bytes));
+  return cache::authority_fingerprint(content);
+}
 
 }  // namespace hansa::server

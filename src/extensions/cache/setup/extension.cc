@@ -14,7 +14,7 @@
 #include "extensions/accounts/times.h"
 #include "extensions/cache/gateway/gateway.h"
 #include "extensions/cache/join_url.h"
-#include "extensions/cache/setup/client_authority.h"
+#include "extensions/cache/setup/cache_application.h"
 #include "extensions/cache/setup/commands.h"
 #include "extensions/cache/setup/config.h"
 #include "host/node/components.h"

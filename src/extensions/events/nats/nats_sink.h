@@ -8,7 +8,7 @@
 #include <memory>
 
 #include "extensions/events/settings.h"
-#include "extensions/events/sink.h"
+#include "extensions/events/delivery.h"
 
 namespace hansa::events::nats {
 

@@ -10,7 +10,7 @@
 #include "catalog/bucket/verify.h"
 #include "catalog/plan/plan_adoption.h"
 #include "extensions/migrate/adoption/zot_key.h"
-#include "extensions/migrate/layout/report.h"
+#include "extensions/migrate/layout/importer.h"
 
 namespace hansa::adoption {
 

@@ -10,7 +10,7 @@
 
 #include "catalog/plan/plan.h"
 #include "extensions/migrate/adoption/inventory.h"
-#include "extensions/migrate/layout/layout_access.h"
+#include "extensions/migrate/layout/layout_index.h"
 
 namespace hansa::adoption {
 

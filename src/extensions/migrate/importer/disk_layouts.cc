@@ -8,7 +8,7 @@
 
 #include "base/io/wait.h"
 #include "extensions/migrate/importer/source_files.h"
-#include "extensions/migrate/layout/report.h"
+#include "extensions/migrate/layout/importer.h"
 
 namespace hansa::importer {
 namespace {

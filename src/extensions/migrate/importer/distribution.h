@@ -12,7 +12,7 @@
 
 #include "base/log.h"
 #include "extensions/migrate/importer/source_tree.h"
-#include "extensions/migrate/layout/report.h"
+#include "extensions/migrate/layout/importer.h"
 
 namespace hansa::importer {
 

@@ -19,7 +19,7 @@
 #include "base/log.h"
 #include "base/oci/import_marker.h"
 #include "base/result.h"
-#include "extensions/migrate/layout/report.h"
+#include "extensions/migrate/layout/importer.h"
 #include "registry/registry.h"
 
 namespace hansa::importer {

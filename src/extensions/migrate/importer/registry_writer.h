@@ -4,7 +4,7 @@
 
 #include <string>
 
-#include "extensions/migrate/layout/layout_access.h"
+#include "extensions/migrate/layout/layout_index.h"
 #include "registry/auth/access.h"
 #include "registry/registry.h"
 

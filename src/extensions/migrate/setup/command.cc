@@ -20,7 +20,6 @@
 #include "extensions/migrate/importer/originals.h"
 #include "extensions/migrate/setup/adoption_part.h"
 #include "extensions/migrate/setup/commands.h"
-#include "extensions/migrate/setup/in_place_imports.h"
 #include "extensions/migrate/setup/zot_import.h"
 #include "extensions/migrate/zot/bolt_file.h"
 #include "extensions/migrate/zot/user_data.h"
@@ -31,7 +30,6 @@
 #include "host/config/storage.h"
 #include "host/config/store_url.h"
 #include "host/server/data_directory.h"
-#include "host/server/object_stores.h"
 #include "host/server/system_ports.h"
 #include "net/http/curl/client.h"
 

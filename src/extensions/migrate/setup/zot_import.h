@@ -8,10 +8,13 @@
 #include <functional>
 #include <set>
 #include <string>
+#include <vector>
 
 #include "catalog/catalog.h"
 #include "extensions/accounts/accounts.h"
+#include "extensions/migrate/importer/import.h"
 #include "host/config/config.h"
+#include "host/config/storage.h"
 #include "host/node/node.h"
 #include "host/server/extension.h"
 
@@ -27,5 +30,10 @@ void import_zot_users(const SystemPorts& environment, const config::Config& conf
 
 // Returns the names in the htpasswd file of `config`, if it has one. Fails if the file cannot be read.
 Result<std::set<std::string>> htpasswd_users(const config::Config& config);
+
+// The directories in which zot, with the same configuration, stored its images on local disks.
+// Returns one import for the data directory, followed by one for each other rootDirectory of storage.subPaths that
+// exists. Each takes only the repositories that zot served from its directory. REQUIRES: there is no bucket.
+std::vector<importer::ImportOptions> in_place_imports(const config::Storage& storage);
 
 }  // namespace hansa::server

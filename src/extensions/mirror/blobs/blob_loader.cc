@@ -7,7 +7,7 @@
 
 #include "catalog/internal_repository.h"
 #include "store/blob/fetch/transfer.h"
-#include "store/blob/reader_body.h"
+#include "store/blob/store.h"
 
 namespace hansa::mirror {
 namespace {

@@ -4,7 +4,7 @@
 
 #include "registry/auth/access.h"
 #include "store/blob/fetch/transfer.h"
-#include "store/blob/reader_body.h"
+#include "store/blob/store.h"
 
 namespace hansa::mirror {
 namespace {

@@ -17,10 +17,18 @@
 #include <string_view>
 #include <vector>
 
-#include "extensions/mirror/blobs/blob_request.h"
+#include "extensions/mirror/context.h"
 #include "store/blob/fetch/origin.h"
 
 namespace hansa::mirror {
+
+// A request to bring one blob from an upstream into a local repository.
+struct BlobRequest {
+  Target target;
+  oci::Digest digest;
+  std::optional<std::uint64_t> size = std::nullopt;  // As a manifest declares it. Another size is rejected.
+  bool separate = false;                             // Share a download only with requests that have the same Via.
+};
 
 inline constexpr std::string_view blob_verb = "mirror.blob";
 inline constexpr std::string_view store_verb = "mirror.store";

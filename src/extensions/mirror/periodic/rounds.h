@@ -11,7 +11,7 @@
 #include <string>
 #include <vector>
 
-#include "base/io/time.h"
+#include "base/io/clock.h"
 #include "base/oci/name.h"
 #include "catalog/plan/plan.h"
 #include "extensions/mirror/periodic/report.h"

@@ -9,9 +9,8 @@
 #include <utility>
 #include <vector>
 
-#include "net/http/protocol/text.h"
-
 #include "base/strings.h"
+#include "net/http/protocol/text.h"
 
 namespace hansa::api::search {
 namespace {

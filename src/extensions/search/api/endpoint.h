@@ -11,12 +11,12 @@
 #include <memory>
 #include <vector>
 
-#include "base/io/per_client_semaphore.h"
+#include "base/io/semaphore.h"
 #include "extensions/search/graphql/operation.h"
 #include "extensions/search/graphql/schema.h"
 #include "extensions/search/search.h"
 #include "extensions/trust/verifier.h"
-#include "host/api/body_memory.h"
+#include "host/api/body.h"
 #include "host/api/route.h"
 
 namespace hansa::api::search {

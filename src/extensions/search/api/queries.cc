@@ -11,7 +11,6 @@
 
 #include "base/oci/digest.h"
 #include "extensions/search/api/arguments.h"
-#include "extensions/search/api/lookup.h"
 #include "extensions/search/api/objects.h"
 #include "extensions/search/api/vulnerabilities.h"
 #include "extensions/search/graphql/introspection.h"

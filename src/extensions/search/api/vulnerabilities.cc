@@ -6,7 +6,6 @@
 #include <utility>
 
 #include "extensions/search/api/arguments.h"
-#include "extensions/search/api/lookup.h"
 
 namespace hansa::api::search {
 namespace {

@@ -9,7 +9,7 @@
 #include <vector>
 
 #include "extensions/trust/key_store.h"
-#include "extensions/trust/settings.h"
+#include "extensions/trust/verifier.h"
 #include "host/api/route.h"
 
 namespace hansa::api {

@@ -7,11 +7,10 @@
 #include "base/crypto/base64.h"
 #include "base/io/asio/posix_disk.h"
 #include "extensions/trust/keys.h"
-#include "extensions/trust/settings.h"
+#include "extensions/trust/verifier.h"
 #include "extensions/trust/setup/commands.h"
 #include "host/cli/command_parts.h"
 #include "host/cli/commands.h"
-#include "host/cli/json_answers.h"
 #include "host/server/data_directory.h"
 #include "net/pki/files.h"
 

@@ -1,7 +1,7 @@
 // The section extensions.trust. It is stored in Config::extensions as trust::Settings.
 #pragma once
 
-#include "extensions/trust/settings.h"
+#include "extensions/trust/verifier.h"
 #include "host/config/feature.h"
 
 namespace hansa::config {

@@ -11,6 +11,7 @@
 
 #include "base/io/byte_source.h"
 #include "host/api/distribution/common.h"
+#include "net/http/protocol/range.h"
 #include "net/http/protocol/text.h"
 #include "store/blob/store.h"
 
@@ -127,6 +128,8 @@ http::Response ranged(http::Response response, const registry::BlobContent& cont
   return response;
 }
 
+constexpr std::uint64_t any_size = 1ULL << 60;
+
 }  // namespace
 
 http::Body body_of(const std::shared_ptr<blob::BlobReader>& reader, std::uint64_t offset, std::uint64_t length) {
@@ -167,6 +170,22 @@ Result<http::Response> with_content(http::Response response, const http::Headers
     response.body = body_of(content.reader, 0, content.head.size);
   }
   return response;
+}
+
+PullSpan span_of(std::string_view range) {
+  const http::Ranges ranges = http::parse_ranges(range, any_size);
+  if (ranges.outcome != http::RangeOutcome::ranges) return {};
+  const auto& first = ranges.list.front();
+  if (first.offset < any_size / 2) return {.offset = first.offset, .length = first.length};
+  // The first range is a suffix or starts past the end. If more ranges follow, they may not reach the end.
+  if (ranges.list.size() > 1) return {.offset = 0, .length = 1};
+  return {};
+}
+
+std::uint64_t suffix_of(std::string_view range) {
+  const http::Ranges ranges = http::parse_ranges(range, any_size);
+  if (ranges.outcome != http::RangeOutcome::ranges || ranges.list.size() != 1) return 0;
+  return ranges.list.front().offset < any_size / 2 ? 0 : ranges.list.front().length;
 }
 
 }  // namespace hansa::api::distribution

@@ -3,8 +3,6 @@
 #include "host/api/distribution/blob_content.h"
 #include "host/api/distribution/common.h"
 #include "host/api/distribution/handlers.h"
-#include "host/api/distribution/ollama.h"
-#include "host/api/distribution/pull_span.h"
 #include "host/api/external_url.h"
 
 namespace hansa::api::distribution {

@@ -2,7 +2,7 @@
 #include <gtest/gtest.h>
 
 #include "host/api/distribution/distribution.h"
-#include "host/api/distribution/pull_span.h"
+#include "host/api/distribution/blob_content.h"
 #include "host/api/testing/fixture.h"
 #include "host/api/testing/memory_registry.h"
 #include "net/http/protocol/range.h"

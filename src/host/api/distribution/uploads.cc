@@ -5,7 +5,6 @@
 #include "host/api/api.h"
 #include "host/api/distribution/common.h"
 #include "host/api/distribution/handlers.h"
-#include "host/api/distribution/ollama.h"
 #include "host/api/spec_error.h"
 #include "net/http/protocol/text.h"
 

@@ -11,7 +11,7 @@
 #include "catalog/bucket/records.h"
 #include "catalog/catalog.h"
 #include "catalog/plan/stateless_plan.h"
-#include "catalog/records/bucket_cluster_record.h"
+#include "catalog/records/member_records.h"
 #include "host/node/bucket/descriptor.h"
 #include "host/node/health_checks.h"
 #include "host/node/node.h"
@@ -20,7 +20,7 @@
 namespace hansa::node {
 namespace {
 
-// Connects the metadata with the bucket when a stateless node starts (catalog/records/bucket_cluster_record.h).
+// Connects the metadata with the bucket when a stateless node starts (catalog/records/member_records.h).
 
 constexpr std::size_t cluster_secret_bytes = 32;
 constexpr std::size_t fingerprint_digits = 16;

@@ -10,7 +10,7 @@
 #include <string>
 #include <vector>
 
-#include "base/io/buffered_source.h"
+#include "base/io/byte_source.h"
 #include "base/io/scope.h"
 #include "base/io/wait.h"
 #include "net/http/curl/testing/client_fixture.h"

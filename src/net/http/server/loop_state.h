@@ -8,7 +8,7 @@
 #include <string_view>
 #include <vector>
 
-#include "base/io/log_rate_limiter.h"
+#include "base/io/rate_limiter.h"
 #include "base/io/scope.h"
 #include "base/mutex.h"
 #include "base/per_client_quota.h"

@@ -3,15 +3,30 @@
 #pragma once
 
 #include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <string>
 #include <unordered_map>
 #include <utility>
 
-#include "base/io/time.h"
+#include "base/io/clock.h"
 #include "base/mutex.h"
 #include "net/http/protocol/message.h"
-#include "net/http/server/rate_limits.h"
 
 namespace hansa::http {
+
+// The settings of a RateLimiter (http.ratelimit).
+
+inline constexpr std::uint32_t max_request_rate = 1'000'000;
+
+// Rates are requests per second, from 1 to max_request_rate.
+struct RateLimits {
+  std::uint32_t rate = 0;                                          // For all methods together. 0 means unlimited.
+  std::map<std::string, std::uint32_t, std::less<>> methods = {};  // By method, such as "GET".
+
+  bool operator==(const RateLimits&) const = default;
+};
 
 // Counters that are started within one second. Requests that would need a further one pass uncounted, because refusing
 // them would let one client lock out all others.

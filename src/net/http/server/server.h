@@ -10,7 +10,7 @@
 #include <vector>
 
 #include "base/io/executor.h"
-#include "base/io/time.h"
+#include "base/io/clock.h"
 #include "base/io/traffic.h"
 #include "base/log.h"
 #include "base/per_client_quota.h"

@@ -8,7 +8,7 @@
 #include <cstdint>
 #include <string>
 
-#include "base/io/time.h"
+#include "base/io/clock.h"
 #include "base/mutex.h"
 #include "net/upstream/remote/request.h"
 

@@ -5,7 +5,7 @@
 #include <string_view>
 #include <utility>
 
-#include "base/io/buffered_source.h"
+#include "base/io/byte_source.h"
 #include "base/io/wait.h"
 #include "net/cloud/exchange.h"
 

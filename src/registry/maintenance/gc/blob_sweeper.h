@@ -11,7 +11,7 @@
 #include <string>
 
 #include "base/io/task.h"
-#include "base/io/time.h"
+#include "base/io/clock.h"
 #include "base/result.h"
 
 namespace hansa::maintenance {

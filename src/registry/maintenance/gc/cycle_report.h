@@ -3,7 +3,7 @@
 
 #include <string>
 
-#include "base/io/time.h"
+#include "base/io/clock.h"
 
 namespace hansa::maintenance {
 

@@ -9,25 +9,46 @@
 #pragma once
 
 #include <atomic>
+#include <memory>
 #include <optional>
 #include <string>
 #include <vector>
 
+#include "base/io/task.h"
 #include "base/log.h"
 #include "base/mutex.h"
+#include "base/result.h"
 #include "catalog/catalog.h"
 #include "catalog/jobs/task_leader.h"
 #include "catalog/recent_pulls.h"
 #include "registry/maintenance/gc/blob_sweeper.h"
-#include "registry/maintenance/gc/collection_lock.h"
 #include "registry/maintenance/gc/cycle_report.h"
 #include "registry/maintenance/gc/for_each_repository.h"
 #include "registry/maintenance/gc/record_remover.h"
 #include "registry/maintenance/gc/reference_loader.h"
 #include "registry/maintenance/options.h"
 #include "registry/maintenance/retention/retention_enforcer.h"
+#include "registry/maintenance/try_lock.h"
 
 namespace hansa::maintenance {
+
+// CollectionLock ensures that at most one collection cycle, dry run or GC restore runs on this node.
+//
+// Thread safety: all methods may be called from any executor.
+class CollectionLock {
+ public:
+  // Takes the lock if it is free. Check owns_lock() on the result.
+  TryLock try_acquire() { return TryLock(locked_); }
+
+  // Waits until the lock is free and takes it. Nothing is collected or restored until the result is destroyed.
+  io::Task<Result<std::unique_ptr<TryLock>>> acquire();
+
+  // Returns the ErrorCode::conflict error for an operation that did not get the lock.
+  static Error busy_error();
+
+ private:
+  std::atomic<bool> locked_ = false;
+};
 
 class GarbageCollector {
  public:

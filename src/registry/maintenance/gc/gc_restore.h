@@ -12,7 +12,7 @@
 #include "base/log.h"
 #include "catalog/catalog.h"
 #include "registry/maintenance/gc/blob_sweeper.h"
-#include "registry/maintenance/gc/collection_lock.h"
+#include "registry/maintenance/gc/garbage_collector.h"
 
 namespace hansa::maintenance {
 

@@ -18,7 +18,7 @@
 #include <string_view>
 #include <vector>
 
-#include "base/io/time.h"
+#include "base/io/clock.h"
 #include "base/oci/digest.h"
 #include "base/oci/glob.h"
 #include "base/oci/name.h"

@@ -33,7 +33,7 @@
 #include "catalog/catalog.h"
 #include "catalog/jobs/task_leader.h"
 #include "catalog/plan/counter_plan.h"
-#include "catalog/pull_counter.h"
+#include "catalog/recent_pulls.h"
 
 namespace hansa::maintenance {
 

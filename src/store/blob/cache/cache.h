@@ -17,7 +17,7 @@
 #include <string>
 #include <vector>
 
-#include "base/io/buffered_source.h"
+#include "base/io/byte_source.h"
 #include "base/io/clock.h"
 #include "base/log.h"
 #include "store/blob/cache/cache_index.h"

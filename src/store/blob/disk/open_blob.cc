@@ -4,7 +4,7 @@
 #include <array>
 #include <vector>
 
-#include "base/memory.h"
+#include "base/bytes.h"
 #include "base/mutant.h"
 #include "store/blob/crc32c.h"
 

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <cstring>
 
-#include "base/memory.h"
+#include "base/bytes.h"
 #include "store/blob/crc32c.h"
 
 namespace hansa::blob::disk {

@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "base/io/byte_source.h"
-#include "base/io/time.h"
+#include "base/io/clock.h"
 #include "base/oci/digest.h"
 #include "base/resource_budget.h"
 #include "store/blob/store.h"

@@ -3,7 +3,7 @@
 #include <algorithm>
 
 #include "base/io/wait.h"
-#include "base/memory.h"
+#include "base/bytes.h"
 
 namespace hansa::blob {
 namespace {

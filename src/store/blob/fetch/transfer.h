@@ -7,7 +7,7 @@
 #include <memory>
 
 #include "base/io/byte_source.h"
-#include "base/io/time.h"
+#include "base/io/clock.h"
 #include "store/blob/store.h"
 
 namespace hansa::blob {

@@ -18,9 +18,19 @@
 #include "base/result.h"
 #include "net/aws/json_client.h"
 #include "net/cloud/driver_ports.h"
-#include "store/meta/dynamodb/settings.h"
 
 namespace hansa::meta::dynamodb {
+
+// The settings of DynamoDB, as validated values. The comments name zot's `cacheDriver` keys.
+struct Settings {
+  std::string endpoint;  // Empty selects the endpoint of AWS.
+  std::string region;    // Empty selects AWS_REGION, or the region of the AWS profile.
+  std::string table;     // The table of the commit log.
+  // The place in the configuration and the key that gave `table`, which error messages name.
+  std::string section = "storage.cacheDriver";
+  std::string table_key = "versionTablename";
+  bool operator==(const Settings&) const = default;
+};
 
 class Client {
  public:

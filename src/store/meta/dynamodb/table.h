@@ -7,7 +7,6 @@
 #include "base/io/task.h"
 #include "base/result.h"
 #include "store/meta/dynamodb/client.h"
-#include "store/meta/dynamodb/settings.h"
 #include "store/meta/dynamodb/table_log.h"
 
 namespace hansa::meta::dynamodb {

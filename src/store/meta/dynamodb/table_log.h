@@ -12,7 +12,7 @@
 #include "base/io/task.h"
 #include "base/result.h"
 #include "net/cloud/driver_ports.h"
-#include "store/meta/dynamodb/settings.h"
+#include "store/meta/dynamodb/client.h"
 #include "store/meta/log/commit_log.h"
 
 namespace hansa::meta::dynamodb {

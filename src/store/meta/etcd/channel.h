@@ -24,7 +24,7 @@
 #include <vector>
 
 #include "base/io/task.h"
-#include "base/io/time.h"
+#include "base/io/clock.h"
 #include "base/result.h"
 #include "store/meta/store.h"
 

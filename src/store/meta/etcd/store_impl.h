@@ -7,7 +7,7 @@
 #include <map>
 #include <optional>
 
-#include "base/io/log_rate_limiter.h"
+#include "base/io/rate_limiter.h"
 #include "base/io/scope.h"
 #include "base/io/wait.h"
 #include "base/io/wakeup.h"

@@ -12,7 +12,7 @@
 #include <string>
 #include <vector>
 
-#include "base/io/buffered_source.h"
+#include "base/io/byte_source.h"
 #include "base/io/task.h"
 #include "base/result.h"
 

@@ -11,7 +11,7 @@
 #include <variant>
 #include <vector>
 
-#include "base/io/time.h"
+#include "base/io/clock.h"
 #include "store/meta/log/commit_log.h"
 #include "store/meta/store.h"
 

@@ -2,7 +2,7 @@
 
 #include <fmt/core.h>
 
-#include "base/crypto/sha256.h"
+#include "base/crypto/digest.h"
 #include "store/meta/log/store.h"
 
 namespace hansa::meta::log {

@@ -5,7 +5,7 @@
 #include <atomic>
 #include <utility>
 
-#include "base/io/log_rate_limiter.h"
+#include "base/io/rate_limiter.h"
 #include "store/meta/log/rescuer.h"
 #include "store/meta/log/start_checks.h"
 

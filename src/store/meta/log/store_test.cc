@@ -5,7 +5,6 @@
 #include <list>
 
 #include "base/crypto/digest.h"
-#include "base/crypto/sha256.h"
 #include "store/meta/log/frame.h"
 #include "store/meta/log/testing/log_cluster.h"
 

@@ -6,7 +6,7 @@
 #include <string>
 
 #include "base/io/http_client.h"
-#include "base/io/time.h"
+#include "base/io/clock.h"
 #include "net/cloud/url.h"
 
 namespace hansa::object_store::azure {

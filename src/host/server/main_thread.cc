@@ -1,4 +1,4 @@
-#include "host/server/signals.h"
+#include "host/server/main_thread.h"
 
 namespace hansa::server {
 

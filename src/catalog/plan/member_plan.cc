@@ -1,4 +1,4 @@
-#include "catalog/plan/addresses.h"
+#include "catalog/plan/member_plan.h"
 
 #include <algorithm>
 
