@@ -7,7 +7,7 @@
 #include <set>
 
 #include "base/json.h"
-#include "host/cli/quantities.h"
+#include "host/cli/command_parts.h"
 
 namespace hansa::cli {
 namespace {

@@ -14,6 +14,10 @@ std::string sha256(std::string_view bytes) {
   return hash.finish();
 }
 
+std::string sha256_hex(std::string_view bytes) {
+  return hex_encode(as_bytes(sha256(bytes)));
+}
+
 std::string md5(std::string_view bytes) {
   std::string hash(MD5_DIGEST_LENGTH, '\0');
   // Unlike the EVP interface, this function also works on hosts that load only OpenSSL's FIPS provider.

@@ -1,4 +1,4 @@
-// Hashes of bytes in memory. The results are raw bytes.
+// Hashes of bytes in memory. The results are raw bytes, unless a name says otherwise.
 #pragma once
 
 #include <memory>
@@ -10,6 +10,7 @@
 namespace hansa::crypto {
 
 std::string sha256(std::string_view bytes);
+std::string sha256_hex(std::string_view bytes);  // In lower-case hexadecimal.
 // MD5 detects transmission errors in the protocols that prescribe it. It gives no security.
 std::string md5(std::string_view bytes);
 

@@ -16,6 +16,14 @@ using namespace std::chrono_literals;
 // Calendar time. It can jump in either direction, so no safety property depends on it (P10).
 using WallTime = std::chrono::sys_time<Duration>;
 
+// Records and messages keep durations in whole milliseconds, and times in milliseconds since 1970.
+constexpr std::int64_t milliseconds_in(Duration duration) {
+  return std::chrono::duration_cast<std::chrono::milliseconds>(duration).count();
+}
+constexpr std::int64_t unix_ms(WallTime time) {
+  return milliseconds_in(time.time_since_epoch());
+}
+
 // Time since an arbitrary origin. It never decreases, and it stops while the machine is suspended.
 struct MonotonicTime {
   Duration since_origin{};

@@ -4,25 +4,11 @@
 
 namespace hansa::io {
 
-// The root coroutine of a spawned task tree. Its frame is destroyed when it completes.
-struct TaskScope::Root {
-  struct promise_type {
-    TaskContext* context = nullptr;
-    Root get_return_object() { return {std::coroutine_handle<promise_type>::from_promise(*this)}; }
-    std::suspend_always initial_suspend() const noexcept { return {}; }
-    std::suspend_never final_suspend() const noexcept { return {}; }
-    void return_void() const noexcept {}
-    // Operational errors are returned as values. An exception is a bug, and continuing could damage data.
-    void unhandled_exception() const noexcept { std::terminate(); }
-  };
-  std::coroutine_handle<promise_type> handle;
-};
-
 TaskScope::~TaskScope() {
   HANSA_ASSERT(entries_.empty(), "close() the scope before destroying it");
 }
 
-TaskScope::Root TaskScope::run(TaskScope& scope, std::list<Entry>::iterator entry, Task<void> task) {
+RootTask TaskScope::run(TaskScope& scope, std::list<Entry>::iterator entry, Task<void> task) {
   {
     Task<void> body = std::move(task);
     co_await std::move(body);
@@ -33,7 +19,7 @@ TaskScope::Root TaskScope::run(TaskScope& scope, std::list<Entry>::iterator entr
 void TaskScope::spawn(std::string_view name, Task<void> task) {
   const auto entry = entries_.emplace(entries_.end(), name, executor_);
   if (cancelled_) entry->context.cancel();
-  Root root = run(*this, entry, std::move(task));
+  RootTask root = run(*this, entry, std::move(task));
   root.handle.promise().context = &entry->context;
   executor_.post([handle = root.handle] { handle.resume(); });
 }

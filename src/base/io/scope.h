@@ -40,13 +40,12 @@ class TaskScope {
   Executor& executor() const { return executor_; }
 
  private:
-  struct Root;
   struct Entry {
     std::string_view name;
     TaskContext context;
     Entry(std::string_view n, Executor& e) : name(n), context(e) {}
   };
-  static Root run(TaskScope& scope, std::list<Entry>::iterator entry, Task<void> task);
+  static RootTask run(TaskScope& scope, std::list<Entry>::iterator entry, Task<void> task);
   void finished(std::list<Entry>::iterator entry);
 
   Executor& executor_;

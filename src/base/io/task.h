@@ -139,4 +139,18 @@ struct current_context {
   TaskContext& await_resume() const noexcept { return *context; }
 };
 
+// The root coroutine of a task tree. Its frame is destroyed when it completes.
+struct RootTask {
+  struct promise_type {
+    TaskContext* context = nullptr;
+    RootTask get_return_object() { return {std::coroutine_handle<promise_type>::from_promise(*this)}; }
+    std::suspend_always initial_suspend() const noexcept { return {}; }
+    std::suspend_never final_suspend() const noexcept { return {}; }
+    void return_void() const noexcept {}
+    // Operational errors are returned as values. An exception is a bug, and continuing could damage data.
+    void unhandled_exception() const noexcept { std::terminate(); }
+  };
+  std::coroutine_handle<promise_type> handle;
+};
+
 }  // namespace hansa::io

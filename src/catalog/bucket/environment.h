@@ -6,7 +6,7 @@
 #include <string>
 
 #include "catalog/bucket/storage.h"
-#include "store/blob/cache/temporary_files.h"
+#include "store/blob/cache/cache_index.h"
 
 namespace hansa::bucket {
 

@@ -1,8 +1,8 @@
 #include <algorithm>
 #include <bit>
 
-#include "catalog/plan/member_plan.h"
 #include "catalog/plan/format_plan.h"
+#include "catalog/plan/member_plan.h"
 #include "catalog/plan/placement_plan.h"
 #include "catalog/plan/plan_parts.h"
 #include "catalog/query/snapshot.h"
@@ -22,10 +22,6 @@ std::vector<TickEntry> thinned(const std::vector<TickEntry>& past, TickNumber no
     if (entry.number % every == 0) kept.push_back(entry);
   }
   return kept;
-}
-
-std::int64_t milliseconds(io::Duration duration) {
-  return std::chrono::duration_cast<std::chrono::milliseconds>(duration).count();
 }
 
 Result<void> claim_addresses(const Planning& planning, std::string_view id, const NodeAddresses& addresses,
@@ -56,7 +52,7 @@ Result<Plan> plan_bootstrap(const Planning& planning, std::string_view id, const
   first.operation = planning.operation;
   first.number = 1;
   first.wall_ms = wall_ms(planning);
-  first.length_ms = milliseconds(tick_length);
+  first.length_ms = io::milliseconds_in(tick_length);
   ClusterLayout alone;
   alone.operation = planning.operation;
   alone.number = 1;
@@ -119,11 +115,11 @@ Result<Plan> plan_tick(const Planning& planning, TickNumber current, io::Duratio
   TickRecord next = std::move(tick.record);
   next.past.push_back({next.number, tick.mod, next.wall_ms, next.measured_ms});
   // The caller waited for its own tick length, which differs from the recorded one after a configuration change.
-  next.measured_ms += std::min(next.length_ms, milliseconds(tick_length));
+  next.measured_ms += std::min(next.length_ms, io::milliseconds_in(tick_length));
   next.operation = planning.operation;
   next.number += 1;
   next.wall_ms = wall_ms(planning);
-  next.length_ms = milliseconds(tick_length);
+  next.length_ms = io::milliseconds_in(tick_length);
   next.past = thinned(next.past, next.number);
   Draft draft(planning.operation);
   draft.same(std::string(keys::tick), tick.mod).put(std::string(keys::tick), encode(next));

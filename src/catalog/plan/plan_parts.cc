@@ -11,7 +11,7 @@
 namespace hansa::catalog {
 
 std::int64_t wall_ms(const Planning& planning) {
-  return std::chrono::duration_cast<std::chrono::milliseconds>(planning.wall.time_since_epoch()).count();
+  return io::unix_ms(planning.wall);
 }
 
 Result<Stored<TickRecord>> require_tick(const Planning& planning) {

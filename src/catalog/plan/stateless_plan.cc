@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <chrono>
 
-#include "catalog/plan/member_plan.h"
 #include "catalog/plan/format_plan.h"
+#include "catalog/plan/member_plan.h"
 #include "catalog/plan/plan_parts.h"
 #include "catalog/query/snapshot.h"
 #include "catalog/records/member_records.h"
@@ -57,7 +57,7 @@ Result<Plan> plan_bucket_bootstrap(const Planning& planning, BucketClusterRecord
   first.operation = planning.operation;
   first.number = 1;
   first.wall_ms = wall_ms(planning);
-  first.length_ms = std::chrono::duration_cast<std::chrono::milliseconds>(tick_length).count();
+  first.length_ms = io::milliseconds_in(tick_length);
   cluster.operation = planning.operation;
   Draft draft(planning.operation);
   draft.same(std::string(keys::tick), 0).put(std::string(keys::tick), encode(first));

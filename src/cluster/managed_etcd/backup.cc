@@ -156,7 +156,7 @@ io::Task<Result<BackupInfo>> take_backup(io::Disk& disk, io::Clock& clock, Backu
   };
   HANSA_CO_CHECK(co_await source.maintenance->snapshot(append, snapshot_deadline));
   info.size = *written;
-  info.wall_ms = std::chrono::duration_cast<std::chrono::milliseconds>(clock.wall().time_since_epoch()).count();
+  info.wall_ms = io::unix_ms(clock.wall());
   const auto finalize = [&]() -> Result<void> {
     HANSA_CHECK(out->sync());
     HANSA_CHECK(check_snapshot(disk, temporary));

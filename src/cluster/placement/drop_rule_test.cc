@@ -6,7 +6,7 @@
 #include <string>
 #include <vector>
 
-#include "cluster/placement/free_space.h"
+#include "cluster/placement/placement_service.h"
 #include "cluster/placement/surplus_replicas.h"
 
 namespace hansa::cluster {

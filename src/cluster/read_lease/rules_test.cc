@@ -7,7 +7,7 @@
 #include "catalog/testing/fixture.h"
 #include "cluster/read_lease/lease.h"
 #include "cluster/read_lease/ledger.h"
-#include "cluster/read_lease/plans.h"
+#include "cluster/read_lease/registration.h"
 
 namespace hansa::read_lease {
 namespace {

@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "cluster/read_lease/peer_calls.h"
-#include "cluster/read_lease/plans.h"
+#include "cluster/read_lease/registration.h"
 
 namespace hansa::read_lease {
 namespace {

@@ -402,8 +402,7 @@ std::vector<Drift> drift(const StatusInput& input) {
     std::map<std::optional<std::string>, std::vector<std::string>> by_value;
     for (const auto& member : input.members) {
       const auto& settings = member.state.record.settings;
-      // Earlier versions publish nothing about logins.
-      if (settings.empty() || (rule.starts_with("http.auth") && !settings.contains("http.auth"))) continue;
+      if (settings.empty()) continue;
       const auto found = settings.find(rule);
       const auto value = found == settings.end() ? std::nullopt : std::optional(found->second);
       by_value[value].push_back(id_of(member));

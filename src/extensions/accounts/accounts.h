@@ -13,7 +13,6 @@
 #include "extensions/accounts/api_keys.h"
 #include "extensions/accounts/bindings.h"
 #include "extensions/accounts/cache_credentials.h"
-#include "extensions/accounts/key_usage.h"
 #include "extensions/accounts/preferences.h"
 #include "extensions/accounts/record_reader.h"
 #include "extensions/accounts/sessions.h"

@@ -27,7 +27,7 @@ class AccountsTest : public ::testing::Test {
   T run(io::Task<T> task) {
     return sim::run(fixture.world, fixture.executor, std::move(task));
   }
-  std::int64_t in(io::Duration time) const { return unix_ms(fixture.clock.wall() + time); }
+  std::int64_t in(io::Duration time) const { return io::unix_ms(fixture.clock.wall() + time); }
   meta::Revision revision() { return fixture.now().revision(); }
   std::size_t stored(std::string_view prefix) { return fixture.now().range(prefix, "", 1000).value().size(); }
 

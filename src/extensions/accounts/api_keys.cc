@@ -11,12 +11,29 @@
 #include "base/crypto/digest.h"
 #include "base/io/wait.h"
 #include "extensions/accounts/account_edit.h"
-#include "extensions/accounts/stored.h"
 #include "extensions/accounts/bindings.h"
+#include "extensions/accounts/stored.h"
 #include "extensions/accounts/times.h"
 
 namespace hansa::accounts {
 namespace {
+
+bool is_newer_use(const ApiKeyRecord& key, std::int64_t used_ms) {
+  return key.last_used_ms == 0 || used_ms - key.last_used_ms >= io::milliseconds_in(last_use_precision);
+}
+
+// The comparison of each record keeps this from restoring a key that was revoked meanwhile.
+Result<catalog::Plan> plan_store_uses(const catalog::Planning& planning,
+                                      const std::map<std::string, std::int64_t>& uses) {
+  meta::Commit commit = empty_commit(planning);
+  for (const auto& [id, used_ms] : uses) {
+    HANSA_TRY(auto key, find_for_update<ApiKeyRecord>(planning.view, keys::api_key(id), commit));
+    if (!key || !is_newer_use(*key, used_ms)) continue;
+    key->last_used_ms = used_ms;
+    put_record(commit, keys::api_key(id), *std::move(key));
+  }
+  return plan_of(std::move(commit));
+}
 
 constexpr std::string_view secret_prefix = "zak_";
 constexpr std::size_t key_secret_bytes = 16;
@@ -98,7 +115,7 @@ Result<catalog::Plan> plan_import_keys(const catalog::Planning& planning, const 
     key.user = user;
     if (key.origin.empty()) key.origin = zot_origin;
     key.imported = true;
-    if (key.origin == zot_origin) edit.set_unbound_since(unix_ms(planning.wall));
+    if (key.origin == zot_origin) edit.set_unbound_since(io::unix_ms(planning.wall));
     HANSA_CHECK(edit.add(std::move(key)));
     ++added;
   }
@@ -119,24 +136,56 @@ std::vector<ApiKeyRecord> key_with_descendants(std::vector<ApiKeyRecord> all, co
 
 }  // namespace
 
+void KeyUsage::note(const ApiKeyRecord& key, std::int64_t now_ms) {
+  if (!is_newer_use(key, now_ms)) return;
+  const MutexLock guard(mutex_);
+  pending_[key.id] = now_ms;
+}
+
+std::int64_t KeyUsage::last_use(const ApiKeyRecord& key) const {
+  const MutexLock guard(mutex_);
+  const auto found = pending_.find(key.id);
+  return found == pending_.end() ? key.last_used_ms : std::max(key.last_used_ms, found->second);
+}
+
+KeyUsage::Times KeyUsage::next_batch() const {
+  const MutexLock guard(mutex_);
+  Times batch;
+  for (auto use = pending_.begin(); use != pending_.end() && batch.size() < max_keys_per_edit; ++use)
+    batch.insert(*use);
+  return batch;
+}
+
+io::Task<Result<void>> KeyUsage::flush() {
+  for (std::size_t stored = 0; stored < max_api_keys; stored += max_keys_per_edit) {
+    const Times batch = next_batch();
+    if (batch.empty()) break;
+    catalog::Planner planner = [&](const catalog::Planning& planning) { return plan_store_uses(planning, batch); };
+    HANSA_CO_CHECK(co_await catalog_.submit(std::move(planner)));
+    const MutexLock guard(mutex_);
+    for (const auto& use : batch) pending_.erase(use.first);
+  }
+  co_return Result<void>{};
+}
+
 bool is_api_key(std::string_view text) {
   return text.size() == secret_prefix.size() + 2 * key_secret_bytes && text.starts_with(secret_prefix) &&
          text.find_first_not_of("0123456789abcdef", secret_prefix.size()) == std::string_view::npos;
 }
 
 std::string hash_of_api_key(std::string_view key) {
-  return hex_encode(as_bytes(crypto::sha256(key.substr(secret_prefix.size()))));
+  return crypto::sha256_hex(key.substr(secret_prefix.size()));
 }
 
 std::int64_t ApiKeys::expiry_of(const ApiKeyRecord& key) const {
-  const std::int64_t limit_ms = milliseconds_in(max_lifetime_.load());
+  const std::int64_t limit_ms = io::milliseconds_in(max_lifetime_.load());
   if (limit_ms == 0) return key.expires_ms;
   return key.expires_ms == 0 ? key.created_ms + limit_ms : std::min(key.expires_ms, key.created_ms + limit_ms);
 }
 
 io::Task<Result<CreatedKey>> ApiKeys::create(KeyRequest request) {
   ApiKeyRecord draft;
-  draft.created_ms = unix_ms(catalog_.wall_time());
+  draft.created_ms = io::unix_ms(catalog_.wall_time());
   HANSA_CO_CHECK(check_key_request(request, draft.created_ms));
   CreatedKey created{.record = {}, .secret = std::string(secret_prefix) + random_.hex(key_secret_bytes)};
   draft.id = random_uuid(random_);
@@ -180,7 +229,7 @@ io::Task<Result<Credential<ApiKeyRecord>>> ApiKeys::read_key(const ReadPoint& po
   HANSA_CO_TRY(auto key, co_await reader_.read<ApiKeyRecord>(point, keys::api_key(id)));
   if (key == nullptr) co_return Found{};
   if (key->suspended) co_return Found{.refusal = "a restore has suspended it; see hansa auth enable"};
-  if (const std::int64_t end_ms = expiry_of(*key); end_ms != 0 && unix_ms(catalog_.wall_time()) >= end_ms) {
+  if (const std::int64_t end_ms = expiry_of(*key); end_ms != 0 && io::unix_ms(catalog_.wall_time()) >= end_ms) {
     co_return Found{.refusal = "it has expired"};
   }
   HANSA_CO_TRY(auto owner, co_await reader_.read<UserRecord>(point, keys::user(key->user)));
@@ -206,7 +255,7 @@ io::Task<Result<Credential<ApiKeyRecord>>> ApiKeys::find(std::string id, std::st
 }
 
 void ApiKeys::note_use(const ApiKeyRecord& key) {
-  usage_.note(key, unix_ms(catalog_.wall_time()));
+  usage_.note(key, io::unix_ms(catalog_.wall_time()));
 }
 
 io::Task<Result<Page<ApiKeyRecord>>> ApiKeys::list(ListQuery query) {

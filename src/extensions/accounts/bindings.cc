@@ -57,7 +57,7 @@ std::int64_t suspension_time(const UserRecord& owner, const std::string& origin)
   const Binding* const binding = owner.binding_of(source);
   if (binding != nullptr && binding->withdrawn) return binding->confirmed_ms;
   const std::int64_t confirmed_ms = binding != nullptr ? binding->confirmed_ms : owner.unbound_since_ms;
-  return confirmed_ms == 0 ? 0 : confirmed_ms + milliseconds_in(max_unconfirmed_time);
+  return confirmed_ms == 0 ? 0 : confirmed_ms + io::milliseconds_in(max_unconfirmed_time);
 }
 
 Bindings::Bindings(catalog::Catalog& catalog, RecordReader& reader, io::Random& random, const KeyRing& node_secret)
@@ -107,7 +107,8 @@ io::Task<Result<std::size_t>> Bindings::release(Release what) {
 io::Task<Result<void>> Bindings::note_unbound(std::string user) {
   catalog::Planner planner = [&](const catalog::Planning& planning) -> Result<catalog::Plan> {
     HANSA_TRY(auto edit, AccountEdit::begin(planning, user));
-    if (edit.record().unbound_since_ms == 0 && edit.api_key_count() > 0) edit.set_unbound_since(unix_ms(planning.wall));
+    if (edit.record().unbound_since_ms == 0 && edit.api_key_count() > 0)
+      edit.set_unbound_since(io::unix_ms(planning.wall));
     return std::move(edit).finish();
   };
   HANSA_CO_CHECK(co_await catalog_.submit(std::move(planner)));

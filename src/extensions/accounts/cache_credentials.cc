@@ -23,11 +23,6 @@ std::string cache_key(std::string_view id) {
   return std::string(keys::cache_credential_prefix).append(id);
 }
 
-// The secret is random, so a fast hash suffices.
-std::string hash_of_cache_secret(std::string_view secret) {
-  return hex_encode(as_bytes(crypto::sha256(secret)));
-}
-
 bool is_site_name(std::string_view site) {
   return !site.empty() && site.size() <= max_site_name &&
          site.find_first_not_of("abcdefghijklmnopqrstuvwxyz0123456789-_.") == std::string_view::npos;
@@ -67,10 +62,10 @@ io::Task<Result<CacheCredentials::Created>> CacheCredentials::create(std::string
   const std::string secret = random_.hex(cache_secret_bytes);
   CacheCredentialRecord record;
   record.id = random_.hex(cache_id_bytes);
-  record.hash = hash_of_cache_secret(secret);
+  record.hash = crypto::sha256_hex(secret);
   record.site = std::move(site);
   record.trusted = trusted;
-  record.created_ms = unix_ms(catalog_.wall_time());
+  record.created_ms = io::unix_ms(catalog_.wall_time());
   catalog::Planner planner = [&](const catalog::Planning& planning) { return plan_cache_credential(planning, record); };
   HANSA_CO_CHECK(co_await catalog_.submit(std::move(planner), catalog::Weight::heavy));
   co_return Created{.record = record, .credential = record.id + "." + secret};
@@ -130,7 +125,7 @@ CacheCredentials::Checked CacheCredentials::find(std::string credential, std::st
     HANSA_CO_TRY(const ReadPoint point, co_await reader_.begin(key, std::move(client)));
     HANSA_CO_TRY(record, co_await reader_.read<CacheCredentialRecord>(point, key));
   }
-  const std::string hash = hash_of_cache_secret(credential.substr(id.size() + 1));
+  const std::string hash = crypto::sha256_hex(credential.substr(id.size() + 1));
   if (record == nullptr || !crypto::equal_in_constant_time(record->hash, hash)) co_return refusal();
   if (record->suspended) {
     co_return make_error(ErrorCode::denied, Subject::request,

@@ -17,7 +17,7 @@ bool is_obsolete(const SessionRecord& session, std::int64_t now_ms) {
 }
 
 bool is_obsolete(const ApiKeyRecord& key, std::int64_t now_ms) {
-  return key.expired_at(now_ms - milliseconds_in(expired_key_retention));
+  return key.expired_at(now_ms - io::milliseconds_in(expired_key_retention));
 }
 
 template <class Record>
@@ -26,7 +26,7 @@ io::Task<Result<void>> find_owners_of_obsolete(catalog::Catalog& catalog, std::s
   do {
     HANSA_CO_TRY(const auto page, co_await list_records<Record>(catalog, query));
     for (const Record& record : page.records) {
-      if (is_obsolete(record, unix_ms(catalog.wall_time()))) owners.insert(record.user);
+      if (is_obsolete(record, io::unix_ms(catalog.wall_time()))) owners.insert(record.user);
     }
     query.after = page.next;
   } while (!query.after.empty());
@@ -35,7 +35,7 @@ io::Task<Result<void>> find_owners_of_obsolete(catalog::Catalog& catalog, std::s
 
 // The plan is safe without leadership, which only keeps the nodes from repeating each other's work.
 Result<catalog::Plan> plan_remove_obsolete(const catalog::Planning& planning, const std::string& user) {
-  const std::int64_t now_ms = unix_ms(planning.wall);
+  const std::int64_t now_ms = io::unix_ms(planning.wall);
   HANSA_TRY(auto edit, AccountEdit::begin(planning, user));
   HANSA_TRY(const auto sessions, edit.sessions());
   HANSA_TRY(const auto api_keys, edit.api_keys());

@@ -14,10 +14,10 @@ io::Task<Result<void>> store_requirement(catalog::Catalog& catalog, bool waive) 
     const std::string key(keys::login_requirement);
     meta::Commit commit = empty_commit(planning);
     HANSA_TRY(const auto stored, find_for_update<LoginRequirementRecord>(planning.view, key, commit));
-    const std::int64_t now_ms = unix_ms(planning.wall);
+    const std::int64_t now_ms = io::unix_ms(planning.wall);
     if (!waive && stored && (stored->waived_until_ms == 0 || now_ms < stored->waived_until_ms)) return catalog::Plan{};
     LoginRequirementRecord record = stored.value_or(LoginRequirementRecord{});
-    record.waived_until_ms = waive ? now_ms + milliseconds_in(login_waiver_time) : 0;
+    record.waived_until_ms = waive ? now_ms + io::milliseconds_in(login_waiver_time) : 0;
     put_record(commit, key, std::move(record));
     return plan_of(std::move(commit));
   };

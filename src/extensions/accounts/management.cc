@@ -70,7 +70,7 @@ io::Task<Result<std::string>> Management::list(CredentialKind kind, ListQuery qu
     co_return page_text("sessions", page, current);
   }
   HANSA_CO_TRY(const auto page, co_await accounts_.api_keys().list(std::move(query)));
-  co_return page_text("apiKeys", page, unix_ms(accounts_.catalog().wall_time()));
+  co_return page_text("apiKeys", page, io::unix_ms(accounts_.catalog().wall_time()));
 }
 
 io::Task<Result<std::string>> Management::revoke(CredentialKind kind, Selection selection, Actor actor) {

@@ -28,7 +28,7 @@ io::Task<Result<ReadPoint>> RecordReader::begin(const std::string& key, std::str
   if (cluster_) {
     HANSA_CO_TRY(const bool known, is_known(key));
     if (!known) {
-      HANSA_CO_TRY(point.slot, take_slot(client));
+      HANSA_CO_TRY(point.slot, unknown_.reserve(1, 0, std::move(client)));
     }
   }
   auto passed = co_await catalog_.begin_read(key);
@@ -52,22 +52,6 @@ Result<bool> RecordReader::is_known(const std::string& key) {
   HANSA_TRY(auto view, catalog_.snapshot());
   HANSA_TRY(const meta::Revision mod, view.mod_of(key));
   return mod != 0;
-}
-
-Result<std::shared_ptr<void>> RecordReader::take_slot(const std::string& client) {
-  {
-    const MutexLock guard(mutex_);
-    if (unknown_ >= max_unknown_credentials || !unknown_per_client_.take(client)) {
-      return make_error(ErrorCode::too_many, Subject::request,
-                        "too many unknown credentials are being checked; try again later");
-    }
-    ++unknown_;
-  }
-  return std::shared_ptr<void>(nullptr, [this, client](void*) {
-    const MutexLock guard(mutex_);
-    --unknown_;
-    unknown_per_client_.release(client);
-  });
 }
 
 RecordReader::Untyped RecordReader::read_view(meta::Revision at_least, const std::string& key, Decoder decoder,

@@ -21,7 +21,7 @@
 #include <utility>
 
 #include "base/mutex.h"
-#include "base/per_client_quota.h"
+#include "base/resource_budget.h"
 #include "catalog/catalog.h"
 #include "cluster/membership/membership.h"
 #include "cluster/peer_dispatch.h"
@@ -49,7 +49,7 @@ struct ClusterPorts {
 struct ReadPoint {
   auth::PassedBarrier barrier = {};
   std::optional<Error> outage = std::nullopt;  // Why the barrier failed, if it did.
-  std::shared_ptr<void> slot = nullptr;        // Counts against max_unknown_credentials while it exists.
+  ResourceBudget::Handle slot = nullptr;       // Counts against max_unknown_credentials while it exists.
   bool leased = false;  // A lease took the place of the barrier, so the rest of the request cannot rely on one.
 
   std::optional<auth::PassedBarrier> passed() const { return outage || leased ? std::nullopt : std::optional(barrier); }
@@ -118,7 +118,6 @@ class RecordReader {
   }
   Entry& entry_for(const std::string& key) { return entries_[std::hash<std::string>{}(key) % cached_records]; }
   Result<bool> is_known(const std::string& key);
-  Result<std::shared_ptr<void>> take_slot(const std::string& client);
   // Sets `revision` to that of the view from which the result comes.
   Untyped read_view(meta::Revision at_least, const std::string& key, Decoder decoder, meta::Revision& revision);
   io::Task<Untyped> read_during_outage(const Error& outage, const std::string& key, Decoder decoder);
@@ -134,9 +133,10 @@ class RecordReader {
   std::array<Entry, cached_records> entries_;  // Direct-mapped.
   // The boot time, in nanoseconds, of the last question that no peer could answer.
   std::atomic<std::int64_t> last_peer_failure_ = std::numeric_limits<std::int64_t>::min() / 2;
+  ResourceBudget unknown_{make_error(ErrorCode::too_many, Subject::request,
+                                     "too many unknown credentials are being checked; try again later"),
+                          max_unknown_credentials, PerClientQuota(max_unknown_credentials / 4)};
   Mutex mutex_;
-  std::size_t unknown_ HANSA_GUARDED_BY(mutex_) = 0;
-  PerClientQuota unknown_per_client_ HANSA_GUARDED_BY(mutex_){max_unknown_credentials / 4};
   std::map<std::string, meta::Revision> reported_deletions_ HANSA_GUARDED_BY(mutex_);  // With the view's version.
 };
 

@@ -14,10 +14,6 @@ namespace {
 
 constexpr std::size_t max_user_name = 1024;  // In bytes.
 
-std::string user_id(std::string_view name) {
-  return hex_encode(as_bytes(crypto::sha256(name)));
-}
-
 }  // namespace
 
 void for_fields(Is<UserRecord> auto& record, auto field) {
@@ -128,14 +124,14 @@ std::string keys::import_marker(std::string_view source) {
   return std::string("account/imported/").append(source);
 }
 std::string keys::user(std::string_view name) {
-  return "account/user/" + user_id(name);
+  return "account/user/" + crypto::sha256_hex(name);
 }
 std::string keys::marks(std::string_view name) {
-  return "account/marks/" + user_id(name);
+  return "account/marks/" + crypto::sha256_hex(name);
 }
 std::string keys::totals(std::string_view name) {
   static_assert(totals_shards == 16, "the shard is one hexadecimal digit");
-  return "account/totals/" + user_id(name).substr(0, 1);
+  return "account/totals/" + crypto::sha256_hex(name).substr(0, 1);
 }
 
 template <class Record>

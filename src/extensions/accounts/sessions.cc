@@ -25,18 +25,18 @@ SessionRecord new_session(const Login& login, std::string id, std::int64_t now_m
   session.user_agent = login.user_agent.substr(0, max_user_agent_bytes);
   session.address = login.address;
   session.created_ms = now_ms;
-  session.expires_ms = now_ms + milliseconds_in(session_lifetime);
+  session.expires_ms = now_ms + io::milliseconds_in(session_lifetime);
   return session;
 }
 
 Result<catalog::Plan> plan_start_session(const catalog::Planning& planning, const Login& login, const std::string& id) {
-  const std::int64_t now_ms = unix_ms(planning.wall);
+  const std::int64_t now_ms = io::unix_ms(planning.wall);
   HANSA_TRY(auto edit, AccountEdit::begin(planning, login.user));
   HANSA_CHECK(edit.check_subject(login.origin, login.subject));
   HANSA_TRY(const auto sessions, edit.sessions());
   if (sessions.size() >= max_sessions_per_user) {
     const std::int64_t age_ms = now_ms - sessions.front().created_ms;
-    if (age_ms >= 0 && age_ms < milliseconds_in(min_session_age)) {
+    if (age_ms >= 0 && age_ms < io::milliseconds_in(min_session_age)) {
       return make_error(ErrorCode::too_many, Subject::request, "this user has logged in too often; wait a minute");
     }
     edit.remove(sessions.front());
@@ -50,7 +50,7 @@ Result<catalog::Plan> plan_start_session(const catalog::Planning& planning, cons
 
 std::string session_id_of(std::string_view secret) {
   if (secret.size() != 2 * session_secret_bytes) return {};
-  return hex_encode(as_bytes(crypto::sha256(secret))).substr(0, 2 * session_id_bytes);
+  return crypto::sha256_hex(secret).substr(0, 2 * session_id_bytes);
 }
 
 io::Task<Result<std::string>> Sessions::start(Login login) {
@@ -67,7 +67,7 @@ io::Task<Result<Credential<SessionRecord>>> Sessions::find(std::string id, std::
   HANSA_CO_TRY(const ReadPoint point, co_await reader_.begin(key, client));
   HANSA_CO_TRY(auto session, co_await reader_.read<SessionRecord>(point, key));
   if (session == nullptr) co_return Found{};
-  if (unix_ms(catalog_.wall_time()) >= session->expires_ms) co_return Found{.refusal = "it has expired"};
+  if (io::unix_ms(catalog_.wall_time()) >= session->expires_ms) co_return Found{.refusal = "it has expired"};
   HANSA_CO_TRY(auto owner, co_await reader_.read<UserRecord>(point, keys::user(session->user)));
   co_return owner == nullptr ? Found{} : Found{std::move(session), std::move(owner), point.passed()};
 }
@@ -76,7 +76,7 @@ io::Task<Result<Page<SessionRecord>>> Sessions::list(ListQuery query) {
   HANSA_CO_CHECK(co_await catalog_.barrier());
   HANSA_CO_TRY(auto page, co_await list_records<SessionRecord>(catalog_, std::move(query)));
   HANSA_CO_CHECK(co_await catalog_.await_stable());
-  const std::int64_t now_ms = unix_ms(catalog_.wall_time());
+  const std::int64_t now_ms = io::unix_ms(catalog_.wall_time());
   std::erase_if(page.records, [now_ms](const SessionRecord& session) { return now_ms >= session.expires_ms; });
   co_return page;
 }

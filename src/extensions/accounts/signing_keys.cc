@@ -22,15 +22,15 @@ const std::vector<KeyEntry>& entries_of(const SigningKeysRecord* record) {
 }
 
 bool still_verifies(const KeyEntry& key, std::int64_t now_ms) {
-  return key.retired_ms == 0 || now_ms - key.retired_ms < milliseconds_in(retired_key_lifetime);
+  return key.retired_ms == 0 || now_ms - key.retired_ms < io::milliseconds_in(retired_key_lifetime);
 }
 
 bool rotation_is_due(const SigningKeysRecord* record, std::int64_t now_ms) {
-  return record == nullptr || now_ms - record->keys.back().created_ms >= milliseconds_in(signing_key_lifetime);
+  return record == nullptr || now_ms - record->keys.back().created_ms >= io::milliseconds_in(signing_key_lifetime);
 }
 
 Result<catalog::Plan> plan_rotation(const catalog::Planning& planning, Rotation rotation, KeyEntry fresh) {
-  const std::int64_t now_ms = unix_ms(planning.wall);
+  const std::int64_t now_ms = io::unix_ms(planning.wall);
   const std::string key(keys::signing_keys);
   meta::Commit commit = empty_commit(planning);
   HANSA_TRY(const auto stored, find_for_update<SigningKeysRecord>(planning.view, key, commit));
@@ -78,7 +78,7 @@ io::Task<Result<std::optional<auth::SigningKey>>> StoredSigningKeys::find(std::s
   }
   const auto& entries = entries_of(record.get());
   const auto found = std::ranges::find(entries, id, &KeyEntry::id);
-  if (found == entries.end() || !still_verifies(*found, unix_ms(catalog_.wall_time()))) {
+  if (found == entries.end() || !still_verifies(*found, io::unix_ms(catalog_.wall_time()))) {
     co_return std::optional<auth::SigningKey>();
   }
   auth::SigningKey key = derive(*found);
@@ -89,14 +89,14 @@ io::Task<Result<std::optional<auth::SigningKey>>> StoredSigningKeys::find(std::s
 io::Task<Result<std::vector<KeyEntry>>> StoredSigningKeys::list() {
   HANSA_CO_TRY(const auto record, co_await read_fresh(std::string(keys::signing_keys)));
   std::vector<KeyEntry> entries = entries_of(record.get());
-  const std::int64_t now_ms = unix_ms(catalog_.wall_time());
+  const std::int64_t now_ms = io::unix_ms(catalog_.wall_time());
   std::erase_if(entries, [now_ms](const KeyEntry& key) { return !still_verifies(key, now_ms); });
   co_return entries;
 }
 
 io::Task<Result<bool>> StoredSigningKeys::is_due() {
   HANSA_CO_TRY(const auto record, co_await reader_.read_recent<SigningKeysRecord>(std::string(keys::signing_keys)));
-  co_return rotation_is_due(record.get(), unix_ms(catalog_.wall_time()));
+  co_return rotation_is_due(record.get(), io::unix_ms(catalog_.wall_time()));
 }
 
 io::Task<Result<std::string>> StoredSigningKeys::rotate(Rotation rotation) {
@@ -111,13 +111,13 @@ io::Task<Result<std::string>> StoredSigningKeys::rotate(Rotation rotation) {
 io::Task<Result<void>> StoredSigningKeys::revoke_tokens(std::string user) {
   const KeyEntry fresh{.id = random_.hex(signing_id_bytes), .salt = random_.hex(signing_salt_bytes)};
   catalog::Planner planner = [&](const catalog::Planning& planning) -> Result<catalog::Plan> {
-    const std::int64_t now_ms = unix_ms(planning.wall);
+    const std::int64_t now_ms = io::unix_ms(planning.wall);
     const std::string key(keys::signing_keys);
     meta::Commit commit = empty_commit(planning);
     HANSA_TRY(const auto stored, find_for_update<SigningKeysRecord>(planning.view, key, commit));
     SigningKeysRecord record = stored.value_or(SigningKeysRecord{});
     record.keys = entries_of(stored ? &*stored : nullptr);
-    const std::int64_t obsolete_ms = now_ms - milliseconds_in(retired_key_lifetime);
+    const std::int64_t obsolete_ms = now_ms - io::milliseconds_in(retired_key_lifetime);
     std::erase_if(record.revoked_until, [obsolete_ms](const auto& entry) { return entry.second < obsolete_ms; });
     record.revoked_until[user] = std::max(record.revoked_until[user], now_ms);
     std::size_t bytes = 0;

@@ -18,7 +18,7 @@ std::string format_time(std::int64_t ms) {
 std::optional<std::int64_t> parse_time(std::string_view text) {
   if (text == go_zero_time) return 0;
   return cloud::parse_rfc3339(text).transform(
-      [](io::WallTime time) { return std::max<std::int64_t>(unix_ms(time), 1); });
+      [](io::WallTime time) { return std::max<std::int64_t>(io::unix_ms(time), 1); });
 }
 
 }  // namespace hansa::accounts

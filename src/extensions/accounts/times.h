@@ -11,13 +11,6 @@
 
 namespace hansa::accounts {
 
-constexpr std::int64_t milliseconds_in(io::Duration duration) {
-  return std::chrono::duration_cast<std::chrono::milliseconds>(duration).count();
-}
-constexpr std::int64_t unix_ms(io::WallTime time) {
-  return milliseconds_in(time.time_since_epoch());
-}
-
 // Returns RFC 3339 text in whole seconds. For 0 it returns Go's zero time, as zot does.
 std::string format_time(std::int64_t ms);
 // The reverse of format_time(). Other times before 1970 become 1, and those after 2191 move to that year.

@@ -109,7 +109,7 @@ Result<Client> decode_client(std::string_view field) {
 }
 
 std::string authority_fingerprint(std::string_view content) {
-  return hex_encode(as_bytes(crypto::sha256(content)));
+  return crypto::sha256_hex(content);
 }
 
 std::string sign_grant(const Grant& grant, std::string_view secret) {

@@ -47,9 +47,7 @@ struct Ports {
   Statistics& statistics;
   events::Recorder& events;
 
-  std::int64_t now_ms() const {
-    return std::chrono::duration_cast<std::chrono::milliseconds>(clock.wall().time_since_epoch()).count();
-  }
+  std::int64_t now_ms() const { return io::unix_ms(clock.wall()); }
 };
 
 // An image manifest, and a repository from which it can be read.

@@ -77,7 +77,7 @@ io::Task<Result<RunOutcome>> ScanRunner::claim_and_scan(Job& job) {
 
   const io::MonotonicTime began = ports_.clock.monotonic();
   auto analysis = co_await analyzer_.analyze(job.request);
-  const auto took = std::chrono::duration_cast<std::chrono::milliseconds>(ports_.clock.monotonic() - began).count();
+  const auto took = io::milliseconds_in(ports_.clock.monotonic() - began);
   ports_.statistics.scan_ms += static_cast<std::uint64_t>(took);
   Result<void> done = analysis ? Result<void>{} : analysis.error();
   if (analysis) done = co_await store_result(job, *std::move(analysis));

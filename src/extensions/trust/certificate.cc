@@ -59,10 +59,6 @@ Result<void> check_authority(const Certificate& authority, std::size_t below) {
 
 }  // namespace
 
-std::string id_of(std::string_view der) {
-  return hex_encode(as_bytes(crypto::sha256(der)));
-}
-
 std::optional<Certificate> Certificate::parse_first(std::string_view der) {
   const unsigned char* end = octets(der);
   Certificate parsed;

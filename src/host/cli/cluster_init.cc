@@ -10,7 +10,6 @@
 #include "cluster/managed_etcd/backup.h"
 #include "cluster/managed_etcd/process.h"
 #include "host/cli/command_parts.h"
-#include "host/cli/quantities.h"
 #include "host/server/cluster_bootstrap.h"
 #include "host/server/cluster_creation.h"
 #include "host/server/data_directory.h"

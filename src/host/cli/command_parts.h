@@ -1,6 +1,7 @@
 // Helpers shared by all commands: exit codes, error output, configuration loading and logging.
 #pragma once
 
+#include <cstdint>
 #include <memory>
 #include <nlohmann/json_fwd.hpp>
 #include <string>
@@ -44,5 +45,11 @@ Result<nlohmann::json> ask_in_json(const std::string& root, const std::string& c
 using Columns = std::vector<std::pair<const char*, const char*>>;  // The heading and the JSON field of each.
 // Prints a list of objects.
 void print_table(const nlohmann::json& items, const Columns& columns);
+
+// Formats numbers for the output of commands.
+// Returns text such as "512 B" or "1.2 GiB".
+std::string format_size(std::uint64_t bytes);
+// Returns the number and the noun that fits it.
+std::string format_count(std::uint64_t count, const char* one, const char* several);
 
 }  // namespace hansa::cli

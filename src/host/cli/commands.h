@@ -11,6 +11,7 @@
 #include <string>
 #include <vector>
 
+#include "host/cli/command_parts.h"
 #include "host/config/config.h"
 #include "host/server/log.h"
 
@@ -26,6 +27,24 @@ struct ServePlan {
   std::function<int(io::Clock&, server::ServerLog&)> run = nullptr;
 };
 
+// The arguments that all commands share whose verbs ask the running server, such as `hansa trust list`.
+struct VerbArguments {
+  CLI::App* command = nullptr;
+  std::string config;
+  bool json = false;
+
+  CLI::App* add_verb(const char* name, const char* description) {
+    CLI::App* const verb = command->add_subcommand(name, description);
+    verb->add_option("CONFIG", config, "Configuration file of the running server");
+    return verb;
+  }
+  CLI::App* add_json_verb(const char* name, const char* description) {
+    CLI::App* const verb = add_verb(name, description);
+    verb->add_flag("--json", json, "Print JSON");
+    return verb;
+  }
+};
+
 class Commands {
  public:
   explicit Commands(CLI::App& app) : app_(app) {}
@@ -36,6 +55,17 @@ class Commands {
     const auto arguments = std::make_shared<Arguments>();
     define(app_, *arguments);
     add(arguments->command, [arguments, run] { return run(*arguments); });
+  }
+  // Like add() for VerbArguments. `run` receives the loaded configuration and the name of the verb.
+  template <class Arguments>
+  void add_verbs(void (*define)(CLI::App&, Arguments&),
+                 Result<void> (*run)(const config::Config&, const std::string&, const Arguments&)) {
+    add(define, [run](const Arguments& arguments) {
+      const std::string verb = arguments.command->get_subcommands().front()->get_name();
+      const auto done =
+          load_or_default(arguments.config).and_then([&](auto&& config) { return run(config, verb, arguments); });
+      return done ? 0 : fail(done.error());
+    });
   }
   void add(const CLI::App* command, std::function<int()> run) { all_.emplace_back(command, std::move(run)); }
   CLI::App& app() { return app_; }

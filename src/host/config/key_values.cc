@@ -100,7 +100,7 @@ void collect_value(const Value& value, const Schema& schema, const std::string& 
         collect_section(value.items[i], schema, fmt::format("{}[{}]", path, i));
       }
       break;
-    default: values[path] = hex_encode(as_bytes(crypto::sha256(canonical_text(value))));
+    default: values[path] = crypto::sha256_hex(canonical_text(value));
   }
 }
 

@@ -32,7 +32,7 @@
 #include "host/node/identity.h"
 #include "host/node/member_health.h"
 #include "host/node/node.h"
-#include "host/node/traffic_watch.h"
+#include "host/node/node_base.h"
 #include "host/node/view_exchange.h"
 #include "registry/maintenance/maintenance.h"
 #include "registry/plane/replicated_disks.h"

@@ -9,7 +9,6 @@
 #include "host/node/data_directory.h"
 #include "host/node/identity.h"
 #include "host/node/node_base.h"
-#include "host/node/traffic_watch.h"
 #include "host/node/view_fetch.h"
 #include "store/blob/disk/disk_store.h"
 #include "store/meta/sqlite/store.h"

@@ -5,7 +5,7 @@
 
 #include "base/io/task.h"
 #include "base/result.h"
-#include "net/aws/credentials.h"
+#include "net/aws/signature.h"
 #include "net/cloud/credential_cache.h"
 #include "net/cloud/driver_ports.h"
 

@@ -15,8 +15,8 @@
 #include <vector>
 
 #include "base/result.h"
-#include "net/aws/credentials.h"
 #include "net/aws/environment.h"
+#include "net/aws/signature.h"
 
 namespace hansa::aws {
 

@@ -117,8 +117,7 @@ bool Session::correct_clock(const io::HttpHeaders& headers) {
   const io::Duration offset = *date - ports_.clock.wall();
   clock_offset_ = offset;
   ports_.log.warn("adjusted request timestamps because the local clock differs from that of the service",
-                  {{"endpoint", target().endpoint.url()},
-                   {"offset_ms", std::chrono::duration_cast<std::chrono::milliseconds>(offset).count()}});
+                  {{"endpoint", target().endpoint.url()}, {"offset_ms", io::milliseconds_in(offset)}});
   return true;
 }
 

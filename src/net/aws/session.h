@@ -10,7 +10,6 @@
 
 #include "base/io/http_client.h"
 #include "base/result.h"
-#include "net/aws/credentials.h"
 #include "net/aws/provider_error.h"
 #include "net/aws/signature.h"
 #include "net/aws/target.h"

@@ -7,21 +7,16 @@
 #include "base/bytes.h"
 #include "base/crypto/digest.h"
 #include "base/crypto/mac.h"
+#include "base/strings.h"
 #include "net/cloud/exchange.h"
 #include "net/cloud/timestamp.h"
 #include "net/http/protocol/text.h"
-
-#include "base/strings.h"
 
 namespace hansa::aws {
 namespace {
 
 constexpr const char* algorithm = "AWS4-HMAC-SHA256";
 constexpr const char* unsigned_payload = "UNSIGNED-PAYLOAD";
-
-std::string sha256_hex(std::string_view bytes) {
-  return hex_encode(as_bytes(crypto::sha256(bytes)));
-}
 
 std::string escaped_path(const Request& request) {
   const std::string path = request.endpoint.path + http::percent_encode(request.path, "/");
@@ -82,7 +77,7 @@ std::string signature_of(const Request& request, const std::string& payload_hash
     key = crypto::hmac_sha256(key, part);
   }
   return crypto::hmac_sha256_hex(key, std::string(algorithm) + "\n" + timestamp + "\n" +
-                                          credential_scope(scope, timestamp) + "\n" + sha256_hex(canonical));
+                                          credential_scope(scope, timestamp) + "\n" + crypto::sha256_hex(canonical));
 }
 
 }  // namespace
@@ -100,7 +95,7 @@ io::HttpExchange anonymous(const Request& request) {
 io::HttpExchange sign(Request request, const Credentials& credentials, const Scope& scope, io::WallTime now) {
   const std::string timestamp = cloud::format_basic_time(now);
   const std::string_view body = request.body ? std::string_view(*request.body) : std::string_view();
-  const std::string payload_hash = request.hash_body ? sha256_hex(body) : unsigned_payload;
+  const std::string payload_hash = request.hash_body ? crypto::sha256_hex(body) : unsigned_payload;
   request.headers.emplace_back("X-Amz-Date", timestamp);
   if (scope.service == "s3") request.headers.emplace_back("X-Amz-Content-SHA256", payload_hash);
   if (!credentials.session_token.empty()) {

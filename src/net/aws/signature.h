@@ -6,12 +6,19 @@
 #include <string_view>
 
 #include "base/io/byte_source.h"
-#include "base/io/http_client.h"
 #include "base/io/clock.h"
-#include "net/aws/credentials.h"
+#include "base/io/http_client.h"
 #include "net/cloud/url.h"
 
 namespace hansa::aws {
+
+// The keys with which requests to AWS are signed.
+struct Credentials {
+  std::string access_key = {};
+  std::string secret_key = {};
+  std::string session_token = {};  // Empty for long-term keys.
+  std::string origin = {};         // Where the keys came from, for messages.
+};
 
 inline constexpr io::Duration max_presigned_lifetime = std::chrono::days(7);
 

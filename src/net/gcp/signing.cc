@@ -55,9 +55,8 @@ UnsignedUrl prepare_signed_url(const cloud::Endpoint& endpoint, const std::strin
                                                  {"X-Goog-SignedHeaders", "host"}});
   const std::string request =
       "GET\n" + endpoint.path + path + "\n" + query + "\nhost:" + endpoint.host() + "\n\nhost\nUNSIGNED-PAYLOAD";
-  return {
-      .string_to_sign = algorithm + "\n" + time + "\n" + scope + "\n" + hex_encode(as_bytes(crypto::sha256(request))),
-      .prefix = endpoint.url() + path + "?" + query + "&X-Goog-Signature="};
+  return {.string_to_sign = algorithm + "\n" + time + "\n" + scope + "\n" + crypto::sha256_hex(request),
+          .prefix = endpoint.url() + path + "?" + query + "&X-Goog-Signature="};
 }
 
 }  // namespace hansa::gcp

@@ -21,8 +21,8 @@ std::string_view to_string(Method method) {
 void Audit::record(const AuditEvent& event) const {
   constexpr std::size_t max_value = 512;  // In bytes.
   if (log_ == nullptr) return;
-  // `hansa auth` needs no login. host/admin/account_verbs.cc gives its requests this address.
-  const std::string_view method = event.client == "admin socket" ? "command_line" : to_string(event.method);
+
+  const std::string_view method = event.client == admin_socket_address ? "command_line" : to_string(event.method);
   log_->info("identity audit", {{"action", event.action},
                                 {"subject", event.user.substr(0, max_value)},
                                 {"method", method},

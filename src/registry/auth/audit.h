@@ -9,6 +9,9 @@
 
 namespace hansa::auth {
 
+// The client of events that a command causes, which needs no login.
+inline constexpr const char* admin_socket_address = "admin socket";
+
 // Returns the name of a method in logs and in the API, such as "htpasswd" or "api_key".
 std::string_view to_string(Method method);
 

@@ -149,7 +149,7 @@ Result<std::shared_ptr<const ConfiguredPolicy>> ConfiguredPolicy::make(PolicyOpt
                     [](const Entry& a, const Entry& b) { return precedes(a.policy.pattern, b.policy.pattern); });
   std::string patterns;
   for (const Entry& entry : policy->entries_) add(patterns, entry.policy.pattern);
-  policy->patterns_hash_ = hex_encode(as_bytes(crypto::sha256(patterns)));
+  policy->patterns_hash_ = crypto::sha256_hex(patterns);
   policy->has_conditions_ = any_grant(policy->options_, [](const Grant& grant) { return !grant.conditions.empty(); });
   return policy;
 }

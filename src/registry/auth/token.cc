@@ -24,10 +24,6 @@ enum ClaimField : std::uint8_t { issued_at, method_name, user_name, credential_i
 
 constexpr std::size_t max_signing_key_id = 64;
 
-std::int64_t unix_milliseconds(io::WallTime time) {
-  return std::chrono::floor<std::chrono::milliseconds>(time.time_since_epoch()).count();
-}
-
 std::string token_signature(std::string_view signed_part, std::string_view secret) {
   return crypto::base64url_encode(crypto::hmac_sha256(crypto::hmac_sha256(secret, "hansa token"), signed_part));
 }
@@ -58,10 +54,10 @@ Result<TokenClaims> parse_claims(std::string_view encoded, io::WallTime now) {
   const auto issued = strings::parse_number<std::int64_t>(fields[issued_at]);
   const auto method = token_method(fields[method_name]);
   if (!issued || !method) return unauthenticated_error("the token is malformed");
-  if (*issued < unix_milliseconds(now - token_lifetime - token_leeway)) {
+  if (*issued < io::unix_ms(now - token_lifetime - token_leeway)) {
     return unauthenticated_error("the token has expired");
   }
-  if (*issued > unix_milliseconds(now + token_leeway)) {
+  if (*issued > io::unix_ms(now + token_leeway)) {
     return unauthenticated_error("the token was issued in the future; check the clocks of the nodes");
   }
   return TokenClaims{
@@ -79,7 +75,7 @@ Result<TokenClaims> parse_claims(std::string_view encoded, io::WallTime now) {
 std::string sign_token(const TokenClaims& claims, const SigningKey& key) {
   std::string text;
   const auto add = [&text](std::string_view field) { text.append(fmt::format("{}:", field.size())).append(field); };
-  add(std::to_string(unix_milliseconds(claims.issued)));
+  add(std::to_string(io::unix_ms(claims.issued)));
   add(to_string(claims.identity.method));
   add(claims.identity.user);
   add(claims.identity.credential);
@@ -110,7 +106,7 @@ Result<TokenClaims> verify_token(std::string_view token, const SigningKey& key, 
   }
   HANSA_TRY(TokenClaims claims, parse_claims(signed_part.substr(token_prefix.size() + key_id.size() + 1), now));
   if (key.revoked_until != nullptr && key.revoked_until->contains(claims.identity.user) &&
-      unix_milliseconds(claims.issued) <= key.revoked_until->at(claims.identity.user)) {
+      io::unix_ms(claims.issued) <= key.revoked_until->at(claims.identity.user)) {
     return unauthenticated_error("the tokens of its user have been revoked");
   }
   return claims;

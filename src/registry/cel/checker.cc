@@ -1,11 +1,10 @@
-#include "registry/cel/checker.h"
-
 #include <algorithm>
 #include <optional>
 #include <string_view>
 
 #include "base/strings.h"
 #include "registry/cel/function.h"
+#include "registry/cel/stages.h"
 #include "registry/cel/text.h"
 #include "registry/cel/value.h"
 

@@ -1,11 +1,9 @@
-#include "registry/cel/evaluator.h"
-
 #include <cmath>
 #include <optional>
 
-#include "registry/cel/function.h"
-
 #include "base/strings.h"
+#include "registry/cel/function.h"
+#include "registry/cel/stages.h"
 
 namespace hansa::cel {
 namespace {

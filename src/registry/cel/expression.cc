@@ -1,14 +1,11 @@
-#include "registry/cel/expression.h"
-
 #include <fmt/core.h>
 
 #include <algorithm>
 
 #include "base/bytes.h"
 #include "registry/cel/budget.h"
-#include "registry/cel/checker.h"
-#include "registry/cel/evaluator.h"
-#include "registry/cel/parser.h"
+#include "registry/cel/expression.h"
+#include "registry/cel/stages.h"
 #include "registry/cel/text.h"
 
 namespace hansa::cel {

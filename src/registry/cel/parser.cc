@@ -1,5 +1,3 @@
-#include "registry/cel/parser.h"
-
 #include <fmt/core.h>
 
 #include <algorithm>
@@ -9,6 +7,7 @@
 #include <tao/pegtl/rules.hpp>
 
 #include "registry/cel/expression.h"
+#include "registry/cel/stages.h"
 
 namespace hansa::cel {
 namespace {

@@ -1,7 +1,7 @@
 // UploadSessions is the table of a node's open upload sessions. It issues session ids, grants each session to one
 // request at a time, enforces quotas and expires idle sessions.
 //
-// A session has no stored record. After a restart it is recognised by the MAC in its id (session_ids.h), and its staged
+// A session has no stored record. After a restart it is recognised by the MAC in its id (sessions.h), and its staged
 // file is reopened and hashed from the start (H12). A session keeps its id when another node takes it over
 // (session_search.h). Idle time is measured in GC ticks, never in wall time.
 //
@@ -19,16 +19,46 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <vector>
 
+#include "base/io/random.h"
 #include "base/io/rate_limiter.h"
 #include "base/key_ring.h"
 #include "base/mutex.h"
 #include "base/per_client_quota.h"
-#include "registry/upload/session_ids.h"
+#include "registry/registry.h"
 #include "registry/upload/upload_session.h"
 
 namespace hansa::registry {
+
+// SessionIds creates and verifies the ids of upload sessions. An id has the form
+//
+//   [<node>_]<random>-<algorithm>-<mac>
+//
+// and is valid both as a URL path segment and as a file name. The MAC also covers the repository and the user.
+//
+// Thread safety: immutable.
+class SessionIds {
+ public:
+  // `node` is this node's id, or empty on a single node.
+  SessionIds(KeyRing secret, std::string node) : secret_(std::move(secret)), node_(std::move(node)) {}
+
+  std::string make(io::Random& random, const oci::RepositoryName& repository, std::string_view user,
+                   oci::Algorithm algorithm) const;
+
+  // Returns the session's digest algorithm if this registry ever issued `id` for the repository and the user.
+  std::optional<oci::Algorithm> verify(const oci::RepositoryName& repository, std::string_view user,
+                                       std::string_view id) const;
+
+  // Returns the node that opened the session. Returns nullopt if `id` is invalid or was not issued in a cluster.
+  std::optional<std::string> opened_by(const oci::RepositoryName& repository, std::string_view user,
+                                       std::string_view id) const;
+
+ private:
+  KeyRing secret_;
+  std::string node_;
+};
 
 struct SessionOptions {
   KeyRing secret;  // The MAC key. If it changes at a restart, the open sessions become invalid.

@@ -101,20 +101,7 @@ void EventLoops::stop() {
 
 namespace {
 
-// The root coroutine of a task tree that a non-loop thread waits for. Its frame is destroyed when it completes.
-struct WaitedRoot {
-  struct promise_type {
-    TaskContext* context = nullptr;
-    WaitedRoot get_return_object() { return {std::coroutine_handle<promise_type>::from_promise(*this)}; }
-    std::suspend_always initial_suspend() const noexcept { return {}; }
-    std::suspend_never final_suspend() const noexcept { return {}; }
-    void return_void() const noexcept {}
-    void unhandled_exception() const noexcept { std::terminate(); }
-  };
-  std::coroutine_handle<promise_type> handle;
-};
-
-WaitedRoot run_then_notify(Task<void> task, std::promise<void> ended) {
+RootTask run_then_notify(Task<void> task, std::promise<void> ended) {
   {
     Task<void> body = std::move(task);
     co_await std::move(body);
@@ -134,7 +121,7 @@ void run_until_stopped(Executor& executor, Task<void> task, const std::function<
   std::promise<void> ended;
   std::future<void> end = ended.get_future();
   TaskContext context(executor);
-  WaitedRoot root = run_then_notify(std::move(task), std::move(ended));
+  RootTask root = run_then_notify(std::move(task), std::move(ended));
   root.handle.promise().context = &context;
   executor.post([handle = root.handle] { handle.resume(); });
   while (stop && end.wait_for(poll_interval) != std::future_status::ready) {

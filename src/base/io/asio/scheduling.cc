@@ -1,6 +1,7 @@
 #include "base/io/asio/scheduling.h"
 
 #include <sched.h>
+#include <signal.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -113,6 +114,13 @@ std::optional<std::size_t> cpu_quota(const KernelFileReader& read) {
     }
   }
   return lowest;
+}
+
+void block_sigpipe() {
+  sigset_t signals;
+  ::sigemptyset(&signals);
+  ::sigaddset(&signals, SIGPIPE);
+  ::pthread_sigmask(SIG_BLOCK, &signals, nullptr);
 }
 
 }  // namespace hansa::io::asio

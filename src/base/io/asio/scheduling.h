@@ -29,4 +29,8 @@ using KernelFileReader = std::function<std::string(const std::string& path)>;
 // Handles cgroup v1, v2 and both together.
 std::optional<std::size_t> cpu_quota(const KernelFileReader& read);
 
+// Blocks SIGPIPE on the calling thread. sendfile and OpenSSL raise it when they write to a reset connection, no flag
+// prevents that, and CURLOPT_NOSIGNAL stops libcurl from ignoring it.
+void block_sigpipe();
+
 }  // namespace hansa::io::asio

@@ -81,7 +81,7 @@ io::Task<Result<void>> NameClaims::bind(const NameClaim& claim) {
     accounts::Binding binding{.subject = claim.subject};
     if (is_provider(claim.origin)) {
       binding = with_confirmation(std::move(binding), ports.bindings.seal(claim.refresh.token), claim.refresh,
-                                  accounts::unix_ms(ports.clock.wall()));
+                                  io::unix_ms(ports.clock.wall()));
     } else if (record.binding_of(claim.origin) != nullptr) {
       return std::nullopt;
     }
@@ -102,7 +102,7 @@ io::Task<Result<bool>> NameClaims::is_gone(const NameClaim& claim, const std::st
     co_return !entry || entry->subject != binding.subject;
   }
   if (!is_provider(origin)) co_return false;
-  const std::int64_t now_ms = accounts::unix_ms(checks_->ports().clock.wall());
+  const std::int64_t now_ms = io::unix_ms(checks_->ports().clock.wall());
   Presence presence = binding.withdrawn ? Presence::gone : Presence::unknown;
   // The other methods claim their name with every request, which must not cause one to the provider.
   if (is_provider(claim.origin)) {
@@ -111,7 +111,7 @@ io::Task<Result<bool>> NameClaims::is_gone(const NameClaim& claim, const std::st
   if (presence != Presence::unknown) co_return presence == Presence::gone;
   // An address has one owner, whereas people can often choose other claims.
   co_return (claim.origin == origin && claim.has_verified_address) ||
-      now_ms - binding.confirmed_ms >= accounts::milliseconds_in(accounts::max_unconfirmed_time);
+      now_ms - binding.confirmed_ms >= io::milliseconds_in(accounts::max_unconfirmed_time);
 }
 
 }  // namespace hansa::api

@@ -7,8 +7,8 @@
 #include <utility>
 #include <vector>
 
-#include "extensions/accounts/stored.h"
 #include "extensions/accounts/listing.h"
+#include "extensions/accounts/stored.h"
 #include "extensions/accounts/times.h"
 
 namespace hansa::api {
@@ -61,7 +61,7 @@ class OwnerSweep {
     std::vector<accounts::Release> absent;
     for (const std::string& user : users) {
       accounts::Release release{.user = user, .origin = std::string(accounts::htpasswd_origin)};
-      if (const std::int64_t since_ms = accounts::unix_ms(ports_.users.reassigned_at(user)); since_ms != 0) {
+      if (const std::int64_t since_ms = io::unix_ms(ports_.users.reassigned_at(user)); since_ms != 0) {
         release.created_before_ms = since_ms;
         HANSA_CO_CHECK(co_await checks_.revoke(std::move(release), "the name was removed and added again"));
       } else if (options_.agree_on_htpasswd && !ports_.users.password_fingerprint(user)) {
@@ -101,7 +101,7 @@ class OwnerSweep {
     int failures = 0;
     for (const std::string& user : users) {
       // Half the interval, so that the sweeps of several nodes share one question and none is skipped.
-      const std::int64_t since_ms = accounts::unix_ms(ports_.clock.wall() - checks_.sources().recheck_interval / 2);
+      const std::int64_t since_ms = io::unix_ms(ports_.clock.wall() - checks_.sources().recheck_interval / 2);
       HANSA_CO_TRY(const auto record, co_await ports_.bindings.recent(user));
       const accounts::Binding* const binding = record != nullptr ? record->binding_of(origin) : nullptr;
       const bool is_due = binding != nullptr && !binding->refresh_token.empty() && binding->confirmed_ms < since_ms;
@@ -120,8 +120,8 @@ class OwnerSweep {
     if (record == nullptr || record->api_keys.empty()) co_return Result<void>{};
     const std::int64_t suspends_ms = accounts::suspension_time(*record, origin);
     if (suspends_ms == 0) co_return co_await ports_.bindings.note_unbound(user);
-    const std::int64_t left_ms = suspends_ms - accounts::unix_ms(ports_.clock.wall());
-    if (options_.warn && left_ms > 0 && left_ms < accounts::milliseconds_in(suspension_warning_time)) {
+    const std::int64_t left_ms = suspends_ms - io::unix_ms(ports_.clock.wall());
+    if (options_.warn && left_ms > 0 && left_ms < io::milliseconds_in(suspension_warning_time)) {
       ports_.log.warn("API keys will be suspended unless their owner logs in",
                       {{"user", user}, {"origin", origin}, {"at", accounts::format_time(suspends_ms)}});
     }
@@ -159,7 +159,7 @@ io::Task<Result<void>> apply_settings_to_keys(accounts::Accounts& accounts, cons
     key.expires_ms = accounts.api_keys().expiry_of(key);
     if (key.origin == accounts::htpasswd_origin) {
       const std::optional<std::string> line = ports.users.password_fingerprint(key.user);
-      if (!line || key.created_ms < accounts::unix_ms(ports.users.reassigned_at(key.user))) {
+      if (!line || key.created_ms < io::unix_ms(ports.users.reassigned_at(key.user))) {
         key.owner_left = true;
       } else if (*line == key.password_fingerprint) {
         if (options.agree_on_htpasswd) key.owner_left = false;

@@ -20,7 +20,7 @@ Result<void> Owners::check_local(const accounts::ApiKeyRecord& key) const {
   const std::optional<std::string> line = users_.password_fingerprint(key.user);
   if (!line) return auth::unauthenticated_error("its owner is not in the htpasswd file");
   // This process also remembers the names that have left, in case it could not store that.
-  const bool has_returned = key.created_ms < accounts::unix_ms(users_.reassigned_at(key.user));
+  const bool has_returned = key.created_ms < io::unix_ms(users_.reassigned_at(key.user));
   if (!has_returned && (!key.owner_left || *line == key.password_fingerprint)) return {};
   return auth::unauthenticated_error("its owner was removed from the htpasswd file, and the name was added again");
 }
@@ -48,7 +48,7 @@ io::Task<Result<Owners::Groups>> Owners::groups_for(const accounts::Credential<a
   Result<Groups> groups = co_await groups_in_directory(record.user, *session.owner);
   // A recent login is as good as an answer. An older one is not, because this node may have forgotten a later refusal.
   const io::Duration lifetime = std::min(directory_recheck_interval, sources_.recheck_interval);
-  const bool is_recent = record.created_ms > accounts::unix_ms(clock_.wall() - lifetime);
+  const bool is_recent = record.created_ms > io::unix_ms(clock_.wall() - lifetime);
   if (!groups && groups.error().code == ErrorCode::unavailable && is_recent) co_return session.groups();
   co_return groups;
 }
@@ -71,7 +71,7 @@ io::Task<Result<Owners::Groups>> Owners::groups_for(const accounts::Credential<a
     if (groups || groups.error().code != ErrorCode::unauthenticated || !may_exist) co_return groups;
   }
   const std::int64_t suspends_ms = accounts::suspension_time(*key.owner, origin);
-  if (suspends_ms == 0 || accounts::unix_ms(clock_.wall()) < suspends_ms) co_return key.groups();
+  if (suspends_ms == 0 || io::unix_ms(clock_.wall()) < suspends_ms) co_return key.groups();
   co_return auth::unauthenticated_error("it is suspended until its owner logs in at the identity provider again");
 }
 

@@ -108,13 +108,13 @@ TEST_F(KeyOwners, AnAccountOfTheSameNameElsewhereKeepsNoKeyValid) {
 }
 
 TEST_F(KeyOwners, KeysAreSuspendedWithoutAConfirmation) {
-  owner->unbound_since_ms = accounts::unix_ms(clock.wall());
+  owner->unbound_since_ms = io::unix_ms(clock.wall());
   clock.jump_wall(accounts::max_unconfirmed_time - std::chrono::seconds(1));
   EXPECT_EQ(check(with_openid, "zot"), "stored");
   clock.jump_wall(std::chrono::seconds(1));
   EXPECT_THAT(check(with_openid, "zot"), HasSubstr("suspended"));
   owner->imported_origin = "openid:a";
-  owner->bindings["openid:a"].confirmed_ms = accounts::unix_ms(clock.wall());
+  owner->bindings["openid:a"].confirmed_ms = io::unix_ms(clock.wall());
   for (const char* origin : {"openid:a", "zot"}) EXPECT_EQ(check(with_openid, origin), "stored");
   clock.jump_wall(accounts::max_unconfirmed_time);
   for (const char* origin : {"openid:a", "zot"}) EXPECT_THAT(check(with_openid, origin), HasSubstr("suspended"));

@@ -32,7 +32,7 @@ Binding with_confirmation(Binding binding, std::string sealed_token, const auth:
   return {.subject = std::move(binding.subject),
           .confirmed_ms = now_ms,
           .refresh_token = std::move(sealed_token),
-          .refresh_expires_ms = expires ? now_ms + accounts::milliseconds_in(token.lifetime) : 0,
+          .refresh_expires_ms = expires ? now_ms + io::milliseconds_in(token.lifetime) : 0,
           .offline = token.offline};
 }
 
@@ -54,7 +54,7 @@ BindingChange change_for_answer(const std::string& user, Binding binding, const 
 }
 
 std::int64_t SourceChecks::now_ms() const {
-  return accounts::unix_ms(ports_.clock.wall());
+  return io::unix_ms(ports_.clock.wall());
 }
 
 io::Task<Result<void>> SourceChecks::revoke(accounts::Release what, std::string reason) {
@@ -92,7 +92,7 @@ io::Task<Result<std::optional<Binding>>> SourceChecks::reserve_token(const std::
     is_busy = needs_refresh(binding, since_ms) && now_ms() < binding->busy_until_ms;
     if (is_busy || !needs_refresh(binding, since_ms)) return std::nullopt;
     reserved = *binding;
-    reserved->busy_until_ms = now_ms() + accounts::milliseconds_in(refresh_reservation);
+    reserved->busy_until_ms = now_ms() + io::milliseconds_in(refresh_reservation);
     return BindingChange{.binding = *reserved};
   };
   for (io::Duration waited{}; waited < max_wait_for_other_refresh; waited += reservation_poll_interval) {
@@ -164,7 +164,7 @@ io::Task<Result<void>> SourceChecks::check_before_new_key(const auth::Login& cal
     // Without a token, only a session can have a recent login behind it. A refused token has ended the sessions.
     const bool has_token = binding != nullptr && !binding->refresh_token.empty();
     const bool trusts_login = !has_token && caller.identity.method == auth::Method::session;
-    const std::int64_t since_ms = now_ms() + (trusts_login ? -accounts::milliseconds_in(fresh_login_time) : 1);
+    const std::int64_t since_ms = now_ms() + (trusts_login ? -io::milliseconds_in(fresh_login_time) : 1);
     HANSA_CO_TRY(presence, co_await ask_provider(user, caller.origin, since_ms));
   }
   if (presence == Presence::confirmed) co_return Result<void>{};

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <algorithm>
+#include <atomic>
 #include <chrono>
 #include <cstdint>
 #include <map>
@@ -13,7 +14,9 @@
 
 #include "base/io/scope.h"
 #include "base/io/wait.h"
+#include "base/log.h"
 #include "base/mutex.h"
+#include "cluster/membership/membership.h"
 #include "extensions/accounts/api/browser_sessions.h"
 #include "extensions/accounts/api/methods.h"
 #include "extensions/accounts/api/name_claims.h"
@@ -21,14 +24,33 @@
 #include "extensions/accounts/api/routes.h"
 #include "extensions/accounts/housekeeping.h"
 #include "extensions/accounts/management.h"
-#include "extensions/accounts/setup/login_requirement.h"
 #include "extensions/accounts/times.h"
 #include "host/node/components.h"
+#include "host/node/node.h"
 #include "host/server/extension.h"
 #include "host/server/main_thread.h"
 #include "host/server/shared_rules.h"
 
 namespace hansa::server {
+
+// LoginRequirement follows the cluster's record that logins are required, and sets it once all members have logins
+// (extensions/accounts/login_requirement.h).
+//
+// Thread safety: is_set() may be called from any thread. `node` and `log` must outlive the object.
+class LoginRequirement {
+ public:
+  LoginRequirement(node::Node& node, Logger& log) : node_(node), log_(log) {}
+
+  Result<void> refresh();  // Reads the local view.
+  // Keeps both up to date until the task is cancelled.
+  io::Task<void> run(const cluster::Membership& members);
+  bool is_set() const { return set_; }
+
+ private:
+  node::Node& node_;
+  Logger& log_;
+  std::atomic<bool> set_ = false;
+};
 
 // It offers itself in Host::services. It must follow the extensions that check passwords, whose directory it uses.
 class AccountService final : public Extension {

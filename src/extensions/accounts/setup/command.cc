@@ -8,7 +8,6 @@
 #include "extensions/accounts/setup/commands.h"
 #include "host/cli/command_parts.h"
 #include "host/cli/commands.h"
-#include "host/cli/quantities.h"
 #include "host/server/data_directory.h"
 
 namespace hansa::cli {
@@ -23,13 +22,10 @@ Examples:
   hansa auth release --user ann config.json     Give the name ann to the next person who logs in with it
   hansa auth rotate --revoke-old config.json    Invalidate all tokens)";
 
-struct AuthArguments {
-  CLI::App* command = nullptr;
-  std::string config;
+struct AuthArguments : VerbArguments {
   std::string user;
   std::string session;
   std::string key;
-  bool json = false;
   bool revoke_old = false;
 };
 
@@ -119,7 +115,8 @@ Result<void> print_routes(const std::string& root, bool as_json) {
   return {};
 }
 
-Result<void> run_auth_verb(const std::string& root, const std::string& verb, const AuthArguments& arguments) {
+Result<void> run_auth_verb(const config::Config& config, const std::string& verb, const AuthArguments& arguments) {
+  const std::string root = server::node_directory(config);
   if (verb == "release") return release_name(root, arguments.user);
   if (verb == "allow-anonymous") return allow_anonymous(root);
   if (verb == "routes") return print_routes(root, arguments.json);
@@ -146,51 +143,40 @@ Result<void> run_auth_verb(const std::string& root, const std::string& verb, con
 void define_auth_command(CLI::App& app, AuthArguments& arguments) {
   arguments.command = app.add_subcommand("auth", "List or revoke sessions and API keys, or rotate the signing key");
   arguments.command->footer(auth_help)->require_subcommand(1);
-  const auto add = [&arguments](const char* name, const char* description) {
-    CLI::App* const command = arguments.command->add_subcommand(name, description);
-    command->add_option("CONFIG", arguments.config, "Configuration file of the running server");
-    return command;
-  };
   // An unset shell variable must not pass for "all users" or for a successful revocation.
   const auto not_empty = [](const std::string& value) { return std::string(value.empty() ? "must not be empty" : ""); };
-  for (CLI::App* list : {add("sessions", "List the login sessions"), add("keys", "List the API keys")}) {
+  for (CLI::App* list :
+       {arguments.add_verb("sessions", "List the login sessions"), arguments.add_verb("keys", "List the API keys")}) {
     list->add_option("--user", arguments.user, "Only those of this user")->check(not_empty);
     list->add_flag("--json", arguments.json, "Print JSON");
   }
-  auto* what = add("revoke", "Revoke a session, an API key, or all of a user's")->add_option_group("What to revoke");
+  auto* what = arguments.add_verb("revoke", "Revoke a session, an API key, or all of a user's")
+                   ->add_option_group("What to revoke");
   what->add_option("--session", arguments.session, "Id of a session")->check(not_empty);
   what->add_option("--key", arguments.key, "Id of an API key")->check(not_empty);
   what->add_option("--user", arguments.user, "All sessions, tokens and API keys of this user")->check(not_empty);
   what->require_option(1);
-  auto* which = add("enable", "Enable API keys that a restore suspended")->add_option_group("What to enable");
+  auto* which =
+      arguments.add_verb("enable", "Enable API keys that a restore suspended")->add_option_group("What to enable");
   which->add_option("--key", arguments.key, "Id of an API key")->check(not_empty);
   which->add_option("--user", arguments.user, "All API keys of this user")->check(not_empty);
   which->add_flag("--all")->description("The API keys of all users");
   which->require_option(1);
-  add("release", "Revoke all of a user's credentials, and let another person or source take the name")
+  arguments.add_verb("release", "Revoke all of a user's credentials, and let another person or source take the name")
       ->add_option("--user", arguments.user, "The name")
       ->check(not_empty)
       ->required();
-  add("allow-anonymous", "Let members without http.auth serve in a cluster that has had logins");
-  add("routes", "List the server's routes and the permission that each needs")
-      ->add_flag("--json", arguments.json, "Print JSON");
-  add("signing-keys", "List the keys that sign tokens")->add_flag("--json", arguments.json, "Print JSON");
-  add("rotate", "Replace the key that signs tokens")
+  arguments.add_verb("allow-anonymous", "Let members without http.auth serve in a cluster that has had logins");
+  arguments.add_json_verb("routes", "List the server's routes and the permission that each needs");
+  arguments.add_json_verb("signing-keys", "List the keys that sign tokens");
+  arguments.add_verb("rotate", "Replace the key that signs tokens")
       ->add_flag("--revoke-old", arguments.revoke_old, "Invalidate all tokens that have been issued");
-}
-
-int run_auth_command(const AuthArguments& arguments) {
-  const auto config = load_or_default(arguments.config);
-  if (!config) return fail(config.error());
-  const std::string verb = arguments.command->get_subcommands().front()->get_name();
-  const auto done = run_auth_verb(server::node_directory(*config), verb, arguments);
-  return done ? 0 : fail(done.error());
 }
 
 }  // namespace
 
 void add_auth_command(Commands& commands) {
-  commands.add(define_auth_command, run_auth_command);
+  commands.add_verbs(define_auth_command, run_auth_verb);
 }
 
 }  // namespace hansa::cli

@@ -31,7 +31,7 @@ io::Task<Result<std::string>> run_auth_request(accounts::Management& management,
   const auto request = nlohmann::json::parse(line, nullptr, false);
   if (!request.is_object()) co_return make_error(ErrorCode::invalid, "the request is malformed or too long");
   const auto text = [&request](const char* name) { return hansa::json_string(request, name); };
-  const accounts::Actor actor{.identity = {}, .address = "admin socket"};
+  const accounts::Actor actor{.identity = {}, .address = auth::admin_socket_address};
   const std::string verb = text("verb");
   if (verb == "signing-keys") co_return co_await management.list_signing_keys();
   if (verb == "rotate") co_return co_await management.rotate_signing_key(json_flag(request, "revokeOld"), actor);
@@ -170,8 +170,7 @@ api::SweepOptions AccountService::sweep_options(const Configured& configured) co
   return {.agree_on_htpasswd = members_share(configured, local_users_rule),
           .agree_on_ldap = members_share(configured, directory_rule),
           .agree_on_passwords = members_share(configured, local_passwords_rule),
-          .local_before_ms =
-              accounts::unix_ms(std::max(configured.loaded, host_.clock.wall() - max_time_to_publish_users))};
+          .local_before_ms = io::unix_ms(std::max(configured.loaded, host_.clock.wall() - max_time_to_publish_users))};
 }
 
 // A shorter lifetime holds at once. A longer one waits until the keys have the expiry of the earlier one.

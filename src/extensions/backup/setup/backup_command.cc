@@ -15,7 +15,6 @@
 #include "host/admin/admin_socket.h"
 #include "host/cli/command_parts.h"
 #include "host/cli/commands.h"
-#include "host/cli/quantities.h"
 #include "host/server/data_directory.h"
 
 namespace hansa::cli {

@@ -15,7 +15,7 @@
 #include <variant>
 
 #include "extensions/backup/setup/backup_verbs.h"
-#include "host/cli/quantities.h"
+#include "host/cli/command_parts.h"
 #include "host/config/store_url.h"
 #include "host/server/system_ports.h"
 #include "net/http/curl/client.h"

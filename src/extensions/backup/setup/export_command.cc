@@ -10,7 +10,6 @@
 #include "extensions/backup/setup/commands.h"
 #include "host/cli/command_parts.h"
 #include "host/cli/commands.h"
-#include "host/cli/quantities.h"
 
 namespace hansa::cli {
 namespace {

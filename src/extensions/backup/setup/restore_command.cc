@@ -19,7 +19,6 @@
 #include "host/cli/cluster_init.h"
 #include "host/cli/command_parts.h"
 #include "host/cli/commands.h"
-#include "host/cli/quantities.h"
 #include "host/server/cluster_creation.h"
 #include "host/server/cluster_settings.h"
 #include "host/server/data_directory.h"

@@ -13,20 +13,16 @@
 #include "extensions/cache/setup/config.h"
 #include "host/cli/command_parts.h"
 #include "host/cli/commands.h"
-#include "host/cli/quantities.h"
 #include "host/server/data_directory.h"
 
 namespace hansa::cli {
 namespace {
 
-struct CacheArguments {
-  CLI::App* command = nullptr;
-  std::string config;
+struct CacheArguments : VerbArguments {
   std::string site;
   std::vector<std::string> urls;
   std::string id;
   bool trust_clients = false;
-  bool json = false;
 };
 
 constexpr const char* cache_help =
@@ -72,13 +68,7 @@ Result<void> run_cache_verb(const config::Config& config, const std::string& ver
 void define_cache_command(CLI::App& app, CacheArguments& arguments) {
   arguments.command = app.add_subcommand("cache", "Create, list or revoke the credentials of cache nodes");
   arguments.command->footer(cache_help)->require_subcommand(1);
-  const auto add_verb = [&arguments](const char* name, const char* description) {
-    CLI::App* const command = arguments.command->add_subcommand(name, description);
-    command->add_option("CONFIG", arguments.config, "Configuration file of the running server");
-    command->add_flag("--json", arguments.json, "Print JSON");
-    return command;
-  };
-  CLI::App* const create = add_verb("create", "Create a credential and print its join URL");
+  CLI::App* const create = arguments.add_json_verb("create", "Create a credential and print its join URL");
   create->add_option("--site", arguments.site, "Name of the site whose nodes share one cache")->required();
   create
       ->add_option(
@@ -87,18 +77,11 @@ void define_cache_command(CLI::App& app, CacheArguments& arguments) {
       ->allow_extra_args(false);
   create->add_flag("--trust-clients", arguments.trust_clients,
                    "Let the nodes vouch for the certificates and addresses of their clients");
-  add_verb("list", "List the credentials");
-  for (CLI::App* change : {add_verb("revoke", "Revoke a credential"),
-                           add_verb("enable", "Enable a credential that a restore suspended")}) {
+  arguments.add_json_verb("list", "List the credentials");
+  for (CLI::App* change : {arguments.add_json_verb("revoke", "Revoke a credential"),
+                           arguments.add_json_verb("enable", "Enable a credential that a restore suspended")}) {
     change->add_option("--id", arguments.id, "Its id, as `hansa cache list` shows it")->required();
   }
-}
-
-int run_cache_command(const CacheArguments& arguments) {
-  const auto config = load_or_default(arguments.config);
-  if (!config) return fail(config.error());
-  const auto done = run_cache_verb(*config, arguments.command->get_subcommands().front()->get_name(), arguments);
-  return done ? 0 : fail(done.error());
 }
 
 void print_cache_nodes(const nlohmann::json& status) {
@@ -161,7 +144,7 @@ Result<void> serve_as_cache_node(ServePlan& plan) {
 }  // namespace
 
 void add_cache_command(Commands& commands) {
-  commands.add(define_cache_command, run_cache_command);
+  commands.add_verbs(define_cache_command, run_cache_verb);
   commands.before_serving.emplace_back(serve_as_cache_node);
   commands.status_printers.push_back(print_cache_nodes);
 }

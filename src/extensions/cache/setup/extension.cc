@@ -71,7 +71,7 @@ io::Task<Result<std::string>> create_cache_credential(const CacheVerbPorts& port
   HANSA_CO_TRY(auto created,
                co_await ports.credentials.create(hansa::json_string(request, "site"), json_flag(request, "trusted")));
   ports.audit.record({.action = "cache_credential_created",
-                      .client = "admin socket",
+                      .client = auth::admin_socket_address,
                       .object = created.record.id,
                       .detail = created.record.site + (created.record.trusted ? ", trusted" : "")});
   Json answer = cache_credential_json(created.record);
@@ -92,12 +92,12 @@ io::Task<Result<std::string>> answer_cache(CacheVerbPorts ports, std::string req
   } else if (verb == "revoke") {
     const std::string id = hansa::json_string(json, "id");
     HANSA_CO_CHECK(co_await ports.credentials.revoke(id));
-    ports.audit.record({.action = "cache_credential_revoked", .client = "admin socket", .object = id});
+    ports.audit.record({.action = "cache_credential_revoked", .client = auth::admin_socket_address, .object = id});
     answer["id"] = id;
   } else if (verb == "enable") {
     const std::string id = hansa::json_string(json, "id");
     HANSA_CO_CHECK(co_await ports.credentials.enable(id));
-    ports.audit.record({.action = "cache_credential_enabled", .client = "admin socket", .object = id});
+    ports.audit.record({.action = "cache_credential_enabled", .client = auth::admin_socket_address, .object = id});
     answer["id"] = id;
   } else {
     co_return make_error(ErrorCode::invalid, "this server does not know the request");

@@ -18,7 +18,6 @@
 #include "extensions/migrate/importer/distribution.h"
 #include "extensions/migrate/importer/import.h"
 #include "extensions/migrate/importer/originals.h"
-#include "extensions/migrate/setup/adoption_part.h"
 #include "extensions/migrate/setup/commands.h"
 #include "extensions/migrate/setup/zot_import.h"
 #include "extensions/migrate/zot/bolt_file.h"

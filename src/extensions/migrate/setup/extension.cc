@@ -7,7 +7,6 @@
 
 #include "base/io/wait.h"
 #include "extensions/accounts/node_part.h"
-#include "extensions/migrate/setup/adoption_part.h"
 #include "extensions/migrate/setup/commands.h"
 #include "extensions/migrate/setup/zot_import.h"
 #include "extensions/migrate/zot/trust_material.h"

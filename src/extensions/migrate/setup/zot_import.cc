@@ -1,5 +1,3 @@
-#include "extensions/migrate/setup/zot_import.h"
-
 #include <algorithm>
 #include <filesystem>
 #include <map>
@@ -10,12 +8,14 @@
 #include <utility>
 
 #include "catalog/records/route.h"
+#include "extensions/migrate/adoption/adoption.h"
+#include "extensions/migrate/setup/zot_import.h"
 #include "extensions/migrate/zot/bolt_file.h"
 #include "extensions/migrate/zot/download_counts.h"
-#include "extensions/migrate/zot/dynamodb_table.h"
-#include "extensions/migrate/zot/redis_hash.h"
+#include "extensions/migrate/zot/remote_tables.h"
 #include "extensions/migrate/zot/repo_meta.h"
 #include "extensions/migrate/zot/user_data.h"
+#include "host/node/components.h"
 #include "host/server/system_ports.h"
 #include "net/http/curl/client.h"
 
@@ -102,6 +102,25 @@ io::Task<Result<void>> import_users_from(ZotSource& source, accounts::Accounts& 
   co_return Result<void>{};
 }
 
+adoption::Ports adoption_ports(node::Node& node) {
+  const node::Components& parts = node.components();
+  adoption::Ports ports{.store = node.metadata(),
+                        .catalog = node.catalog(),
+                        .log = parts.ports.log,
+                        .stores = {},
+                        .on_activity = parts.options.bucket->on_activity};
+  for (const auto& [name, store] : parts.options.bucket->stores)
+    ports.stores[name] = {parts.ports.stores.at(name), store.zot_prefix};
+  return ports;
+}
+
+struct AdoptionPart final : node::Part {
+  explicit AdoptionPart(node::Node& started) : node(started) {}
+  io::Task<Result<void>> start() override { return adoption::adopt_at_start(adoption_ports(node)); }
+
+  node::Node& node;
+};
+
 }  // namespace
 
 void import_zot_downloads(const SystemPorts& environment, const config::Storage& storage, catalog::Catalog& catalog,
@@ -159,6 +178,28 @@ std::vector<importer::ImportOptions> in_place_imports(const config::Storage& sto
     imports.push_back(std::move(options));
   }
   return imports;
+}
+
+void add_adoption(node::Options& options) {
+  options.parts.emplace_back([](node::Node& node) { return std::make_unique<AdoptionPart>(node); });
+}
+
+io::Task<Result<std::string>> run_adoption(node::Node& node, AdoptionWork work) {
+  if (!node.components().options.bucket)
+    co_return make_error(ErrorCode::unsupported, Subject::request, "this command applies only to nodes on a bucket");
+  const bool removes = work == AdoptionWork::remove_originals;
+  HANSA_CO_TRY(const std::string alarm, co_await node.verify_metadata());
+  if (!alarm.empty() && removes) {
+    co_return make_error(ErrorCode::precondition, "nothing is deleted while the metadata has the alarm \"" + alarm +
+                                                      "\"; check the images, then run hansa cluster clear-alarm");
+  }
+  auto task =
+      removes ? adoption::remove_originals(adoption_ports(node)) : adoption::adopt_changes(adoption_ports(node));
+  HANSA_CO_TRY(const auto outcome, co_await std::move(task));
+  std::string text;
+  for (const std::string& line : outcome.lines) text += (text.empty() ? "" : "\n") + line;
+  if (!outcome.complete) co_return make_error(ErrorCode::precondition, std::move(text));
+  co_return text;
 }
 
 }  // namespace hansa::server

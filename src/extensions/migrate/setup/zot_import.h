@@ -5,6 +5,7 @@
 // the images are complete without this data, and the next start tries again.
 #pragma once
 
+#include <cstdint>
 #include <functional>
 #include <set>
 #include <string>
@@ -35,5 +36,14 @@ Result<std::set<std::string>> htpasswd_users(const config::Config& config);
 // Returns one import for the data directory, followed by one for each other rootDirectory of storage.subPaths that
 // exists. Each takes only the repositories that zot served from its directory. REQUIRES: there is no bucket.
 std::vector<importer::ImportOptions> in_place_imports(const config::Storage& storage);
+
+// Connects the adoption of zot's bucket (extensions/migrate/adoption/adoption.h) to a node.
+
+// Makes a node on a bucket adopt zot's repositories during its start.
+void add_adoption(node::Options& options);
+
+enum class AdoptionWork : std::uint8_t { adopt_changes, remove_originals };
+// Returns a message of several lines. Fails with ErrorCode::precondition if something was skipped or kept.
+io::Task<Result<std::string>> run_adoption(node::Node& node, AdoptionWork work);
 
 }  // namespace hansa::server

@@ -1,11 +1,10 @@
-#include "extensions/migrate/zot/dynamodb_table.h"
-
 #include <nlohmann/json.hpp>
 #include <optional>
 #include <utility>
 #include <vector>
 
 #include "base/crypto/base64.h"
+#include "extensions/migrate/zot/remote_tables.h"
 
 namespace hansa::importer::zot {
 namespace {

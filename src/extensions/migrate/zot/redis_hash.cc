@@ -1,5 +1,3 @@
-#include "extensions/migrate/zot/redis_hash.h"
-
 #include <hiredis/hiredis.h>
 
 #include <charconv>
@@ -8,6 +6,7 @@
 #include <vector>
 
 #include "base/io/wait.h"
+#include "extensions/migrate/zot/remote_tables.h"
 
 namespace hansa::importer::zot {
 namespace {

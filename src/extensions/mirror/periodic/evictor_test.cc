@@ -51,7 +51,7 @@ class Eviction : public ::testing::Test, public Copier {
   void pull(const std::string& id) {
     f.world.run_for(1s);
     catalog::PullBatchRecord batch;
-    batch.repositories["app"][t::digest(id).text()] = {1, to_ms(f.clock.wall().time_since_epoch())};
+    batch.repositories["app"][t::digest(id).text()] = {1, io::milliseconds_in(f.clock.wall().time_since_epoch())};
     f.must([&](const catalog::Planning& p) { return catalog::plan_pulls(p, "n1", id, batch); });
   }
   // Sets the limit, waits for a round and returns the manifests that are left.

@@ -29,7 +29,7 @@ Error bad_target(std::string message) {
 // Syncs the whole upstream, and records that as a round. `weight` is its part of the run.
 io::Task<Result<Tally>> run_upstream(const Ports& ports, CounterTable& counters,
                                      std::shared_ptr<const Upstream> upstream, Watch& watch, double weight) {
-  RoundReport report{.number = std::nullopt, .started_ms = to_ms(ports.clock.wall().time_since_epoch())};
+  RoundReport report{.number = std::nullopt, .started_ms = io::unix_ms(ports.clock.wall())};
   RepositorySync sync(ports, counters, upstream, &watch);
   HANSA_CO_TRY(const Listing listing, co_await sync.list_repositories());
   report.common = listing.failure;
@@ -156,14 +156,14 @@ class PeriodicService final : public Periodic {
     status.on_demand = upstream.settings.on_demand;
     if (!is_periodic(upstream)) return status;
     const io::Duration interval = upstream.settings.poll_interval;
-    status.poll_interval_ms = to_ms(interval);
+    status.poll_interval_ms = io::milliseconds_in(interval);
     HANSA_TRY(auto view, ports_.catalog.snapshot());
     HANSA_TRY(const RoundRecord record, read_round(view, round_key(upstream)));
     status.last = record.last;
-    if (is_due(record, interval, to_ms(ports_.clock.wall().time_since_epoch()))) {
+    if (is_due(record, interval, io::unix_ms(ports_.clock.wall()))) {
       status.running = record.running.value_or(RoundSummary{});
     } else {
-      status.next_ms = record.last->finished_ms + to_ms(round_delay(record, interval));
+      status.next_ms = record.last->finished_ms + io::milliseconds_in(round_delay(record, interval));
     }
     return status;
   }

@@ -71,7 +71,7 @@ Result<std::optional<RoundRecord>> RoundWorker::due_round() {
   const bool joined = record.running || (round_ && round_->number == record.number);
   // If the wall clocks of two nodes disagree, each would otherwise find the other's round overdue at once.
   const bool too_soon = !joined && began_ && now - *began_ < round_delay(record, interval) / 2;
-  if (too_soon || !is_due(record, interval, to_ms(ports_.clock.wall().time_since_epoch()))) {
+  if (too_soon || !is_due(record, interval, io::unix_ms(ports_.clock.wall()))) {
     progress_.reset();
     return std::optional<RoundRecord>();
   }
@@ -101,7 +101,7 @@ bool RoundWorker::has_work(const RoundRecord& record) const {
 io::Task<Result<void>> RoundWorker::begin(std::uint64_t number) {
   Round round;
   round.number = number;
-  round.unreported = {.number = number, .started_ms = to_ms(ports_.clock.wall().time_since_epoch())};
+  round.unreported = {.number = number, .started_ms = io::unix_ms(ports_.clock.wall())};
   began_ = reported_ = ports_.clock.monotonic();
   pause_ = {};
   RepositorySync sync(ports_, counters_, upstream_, nullptr);

@@ -99,7 +99,7 @@ bool is_due(const RoundRecord& record, io::Duration interval, std::int64_t now_m
   if (record.running || !record.last) return true;
   const std::int64_t age = now_ms - record.last->finished_ms;
   // A clock that was far ahead must not stop the sync until its time has come.
-  return age >= to_ms(round_delay(record, interval)) || -age > to_ms(max_clock_difference);
+  return age >= io::milliseconds_in(round_delay(record, interval)) || -age > io::milliseconds_in(max_clock_difference);
 }
 
 std::optional<RoundRecord> merge_report(RoundRecord record, const RoundReport& report, std::int64_t now_ms) {
@@ -138,7 +138,7 @@ Result<catalog::Plan> plan_report(const catalog::Planning& planning, const std::
   HANSA_TRY(RoundRecord before, read_round(planning.view, key));
   std::optional<RoundRecord> record = merge_report(std::move(before), report, now_ms);
   if (!record) return catalog::Plan{};
-  record->expires_ms = now_ms + to_ms(interval) + to_ms(unused_record_lifetime);
+  record->expires_ms = now_ms + io::milliseconds_in(interval) + io::milliseconds_in(unused_record_lifetime);
   HANSA_TRY(const meta::Revision mod, planning.view.mod_of(key));
   catalog::Draft draft(planning.operation);
   draft.same(key, mod).put(key, encode_round(*record, planning.operation));

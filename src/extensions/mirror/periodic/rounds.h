@@ -43,10 +43,6 @@ struct RoundReport {
   Tally common = {};  // What belongs to no shard, such as a failure to list the catalog.
 };
 
-inline std::int64_t to_ms(io::Duration duration) {
-  return std::chrono::duration_cast<std::chrono::milliseconds>(duration).count();
-}
-
 // Returns true if the upstream has a poll interval and content rules.
 bool is_periodic(const Upstream& upstream);
 // Returns the key of the upstream's record. It changes with every setting that affects what is copied, so that new

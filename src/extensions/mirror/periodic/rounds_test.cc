@@ -143,7 +143,7 @@ TEST_F(Rounds, RetriesAnUnavailableUpstreamWithGrowingDelays) {
   hub->failure.reset();
   f.world.run_for(3min);
   EXPECT_EQ(stored_names(), "app:v1 ");
-  EXPECT_EQ(status().next_ms, status().last->finished_ms + to_ms(1h));
+  EXPECT_EQ(status().next_ms, status().last->finished_ms + io::milliseconds_in(1h));
 }
 
 TEST_F(Rounds, RestartRepeatsNoFinishedRoundAndContinuesAnUnfinishedOne) {

@@ -7,7 +7,7 @@
 #include <chrono>
 #include <cstdio>
 
-#include "host/cli/quantities.h"
+#include "host/cli/command_parts.h"
 #include "host/config/units.h"
 
 namespace hansa::cli {

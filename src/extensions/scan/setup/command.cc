@@ -12,12 +12,6 @@
 namespace hansa::cli {
 namespace {
 
-struct ScanArguments {
-  CLI::App* command = nullptr;
-  std::string config;
-  bool json = false;
-};
-
 constexpr const char* scan_help = R"(In a cluster, any node can run these commands for all nodes.
 
 Examples:
@@ -54,34 +48,25 @@ std::string format_scan_status(const Json& status) {
   return text;
 }
 
-void define_scan_command(CLI::App& app, ScanArguments& arguments) {
+void define_scan_command(CLI::App& app, VerbArguments& arguments) {
   arguments.command = app.add_subcommand("scan", "Show the state of vulnerability scans, or repeat failed ones");
   arguments.command->footer(scan_help)->require_subcommand(1);
-  const auto add = [&arguments](const char* name, const char* description) {
-    CLI::App* const command = arguments.command->add_subcommand(name, description);
-    command->add_option("CONFIG", arguments.config, "Configuration file of the running server");
-    return command;
-  };
-  add("status", "Show the databases, the progress and the failures")->add_flag("--json", arguments.json, "Print JSON");
-  add("retry", "Repeat all failed scans");
-  add("update", "Look for new databases now");
+  arguments.add_json_verb("status", "Show the databases, the progress and the failures");
+  arguments.add_verb("retry", "Repeat all failed scans");
+  arguments.add_verb("update", "Look for new databases now");
 }
 
-int run_scan_command(const ScanArguments& arguments) {
-  const auto config = load_or_default(arguments.config);
-  if (!config) return fail(config.error());
-  const std::string verb = arguments.command->get_subcommands().front()->get_name();
-  const auto answer = admin::request_answer(server::node_directory(*config), "scan " + verb);
-  if (!answer) return fail(answer.error());
+Result<void> run_scan_verb(const config::Config& config, const std::string& verb, const VerbArguments& arguments) {
+  HANSA_TRY(const std::string answer, admin::request_answer(server::node_directory(config), "scan " + verb));
   const bool as_text = verb == "status" && !arguments.json;
-  std::fputs((as_text ? format_scan_status(parse_json(*answer)) : *answer + "\n").c_str(), stdout);
-  return 0;
+  std::fputs((as_text ? format_scan_status(parse_json(answer)) : answer + "\n").c_str(), stdout);
+  return {};
 }
 
 }  // namespace
 
 void add_scan_command(Commands& commands) {
-  commands.add(define_scan_command, run_scan_command);
+  commands.add_verbs(define_scan_command, run_scan_verb);
 }
 
 }  // namespace hansa::cli

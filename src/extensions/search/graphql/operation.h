@@ -13,12 +13,27 @@
 #include <string_view>
 #include <vector>
 
+#include "base/result.h"
 #include "extensions/search/graphql/error.h"
-#include "extensions/search/graphql/request.h"
 #include "extensions/search/graphql/schema.h"
 #include "extensions/search/graphql/value.h"
 
 namespace hansa::graphql {
+
+// A GraphQL request, as the GraphQL over HTTP specification encodes it.
+
+struct Request {
+  std::string document;
+  std::string operation_name = {};  // May be empty if the document has one operation.
+  Value variables = {};             // An object or null.
+};
+
+// Both functions fail with ErrorCode::invalid if the JSON is malformed, has the wrong shape or exceeds a limit.
+
+// Reads the body of a POST request: {"query": ..., "operationName": ..., "variables": ...}.
+Result<Request> parse_request(std::string_view json);
+// Reads the parameter `variables` of a GET request, which may be empty.
+Result<Value> parse_variables(std::string_view json);
 
 // A field of the response. Fragments are expanded, directives are applied, and fields with the same key are merged.
 struct Field {

@@ -12,7 +12,6 @@
 #include "extensions/accounts/node_part.h"
 #include "extensions/scan/setup/config.h"
 #include "extensions/search/api/routes.h"
-#include "extensions/search/api/server_info.h"
 #include "extensions/search/node_part.h"
 #include "extensions/search/service.h"
 #include "extensions/search/setup/config.h"

@@ -7,8 +7,8 @@
 #include "base/crypto/base64.h"
 #include "base/io/asio/posix_disk.h"
 #include "extensions/trust/keys.h"
-#include "extensions/trust/verifier.h"
 #include "extensions/trust/setup/commands.h"
+#include "extensions/trust/verifier.h"
 #include "host/cli/command_parts.h"
 #include "host/cli/commands.h"
 #include "host/server/data_directory.h"
@@ -17,15 +17,12 @@
 namespace hansa::cli {
 namespace {
 
-struct TrustArguments {
-  CLI::App* command = nullptr;
-  std::string config;
+struct TrustArguments : VerbArguments {
   std::string cosign_file;
   std::string notation_file;
   std::string store;
   std::string name;
   std::string id;
-  bool json = false;
 };
 
 constexpr const char* trust_help = R"(In a cluster, any node can run these commands for all nodes.
@@ -78,15 +75,9 @@ Result<void> run_trust_verb(const config::Config& config, const std::string& ver
 void define_trust_command(CLI::App& app, TrustArguments& arguments) {
   arguments.command = app.add_subcommand("trust", "List, add or remove the keys that verify signatures");
   arguments.command->footer(trust_help)->require_subcommand(1);
-  const auto add_verb = [&arguments](const char* name, const char* description) {
-    CLI::App* const command = arguments.command->add_subcommand(name, description);
-    command->add_option("CONFIG", arguments.config, "Configuration file of the running server");
-    command->add_flag("--json", arguments.json, "Print JSON");
-    return command;
-  };
-  add_verb("list", "List the trusted keys and certificates");
+  arguments.add_json_verb("list", "List the trusted keys and certificates");
 
-  CLI::App* const add = add_verb("add", "Trust a public key or certificates, or rename them");
+  CLI::App* const add = arguments.add_json_verb("add", "Trust a public key or certificates, or rename them");
   auto* what = add->add_option_group("What to trust");
   what->add_option("--cosign", arguments.cosign_file, "File with a PEM public key")->check(CLI::ExistingFile);
   CLI::Option* const notation = what->add_option("--notation", arguments.notation_file, "File with certificates");
@@ -97,23 +88,16 @@ void define_trust_command(CLI::App& app, TrustArguments& arguments) {
       ->needs(notation);
   add->add_option("--name", arguments.name, "Name in verdicts and policies; the default is the start of the id");
 
-  CLI::App* const remove = add_verb("remove", "Stop trusting a key or a certificate");
+  CLI::App* const remove = arguments.add_json_verb("remove", "Stop trusting a key or a certificate");
   remove->add_option("--id", arguments.id, "Its id, as `hansa trust list` shows it")->required();
   remove->add_option("--store", arguments.store, "Remove it only from this store")
       ->check(CLI::IsMember({"cosign", "ca", "signingAuthority", "tsa"}));
 }
 
-int run_trust_command(const TrustArguments& arguments) {
-  const auto config = load_or_default(arguments.config);
-  if (!config) return fail(config.error());
-  const auto done = run_trust_verb(*config, arguments.command->get_subcommands().front()->get_name(), arguments);
-  return done ? 0 : fail(done.error());
-}
-
 }  // namespace
 
 void add_trust_command(Commands& commands) {
-  commands.add(define_trust_command, run_trust_command);
+  commands.add_verbs(define_trust_command, run_trust_verb);
 }
 
 }  // namespace hansa::cli

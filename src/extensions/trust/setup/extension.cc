@@ -23,7 +23,7 @@ io::Task<Result<std::string>> answer_trust(trust::KeyStore& keys, std::string re
   const auto json = parse_json(request);
   if (!json.is_object()) co_return make_error(ErrorCode::invalid, "the request is malformed or too long");
   const auto text = [&json](const char* name) { return hansa::json_string(json, name); };
-  const trust::Actor actor{.address = "admin socket"};
+  const trust::Actor actor{.address = auth::admin_socket_address};
   const std::string verb = text("verb");
   const auto store = trust::parse_store(text("store"));
   auto content = crypto::base64_decode(text("content"));

@@ -19,13 +19,9 @@
 namespace hansa::server {
 namespace {
 
-std::int64_t whole_milliseconds(io::Duration duration) {
-  return std::chrono::duration_cast<std::chrono::milliseconds>(duration).count();
-}
-
 Json cycle_json(const maintenance::CycleReport& cycle, bool with_error) {
-  return {{"startedMs", whole_milliseconds(cycle.started.time_since_epoch())},
-          {"finishedMs", whole_milliseconds(cycle.finished.time_since_epoch())},
+  return {{"startedMs", io::unix_ms(cycle.started)},
+          {"finishedMs", io::unix_ms(cycle.finished)},
           {"error", with_error || cycle.error.empty() ? cycle.error : "the log of the node has the reason"}};
 }
 
@@ -34,8 +30,8 @@ io::Task<Result<http::Response>> collection_status(api::Call& call, node::Node& 
   const auto& cycle = status.last_collection;
   const Json body = {{"enabled", storage.gc},
                      {"dryRun", storage.retention.rules.dry_run},
-                     {"intervalMs", whole_milliseconds(storage.gc_interval)},
-                     {"delayMs", whole_milliseconds(storage.gc_delay)},
+                     {"intervalMs", io::milliseconds_in(storage.gc_interval)},
+                     {"delayMs", io::milliseconds_in(storage.gc_delay)},
                      {"window", storage.gc_window ? to_string(*storage.gc_window) : ""},
                      {"lastCycle", cycle ? cycle_json(*cycle, api::may_see_errors(call)) : Json()},
                      {"removedRecords", status.swept_records},

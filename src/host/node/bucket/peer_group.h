@@ -21,7 +21,7 @@
 #include "cluster/status/health.h"
 #include "cluster/status/health_monitor.h"
 #include "host/node/node.h"
-#include "host/node/traffic_watch.h"
+#include "host/node/node_base.h"
 #include "host/node/view_exchange.h"
 #include "registry/service.h"
 

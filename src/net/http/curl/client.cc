@@ -1,8 +1,6 @@
 #include "net/http/curl/client.h"
 
 #include <curl/curl.h>
-#include <pthread.h>
-#include <signal.h>
 
 #include <cstddef>
 #include <future>
@@ -10,6 +8,7 @@
 #include <vector>
 
 #include "base/io/asio/native.h"
+#include "base/io/asio/scheduling.h"
 #include "net/http/curl/addresses.h"
 #include "net/http/curl/message_rules.h"
 #include "net/http/curl/multi.h"
@@ -38,20 +37,12 @@ class ResponseBody final : public io::ByteSource {
   std::unique_ptr<Transfer> transfer_;
 };
 
-// OpenSSL can raise SIGPIPE when it writes to a reset connection, and CURLOPT_NOSIGNAL stops libcurl from ignoring it.
-void mask_sigpipe() {
-  sigset_t signals;
-  ::sigemptyset(&signals);
-  ::sigaddset(&signals, SIGPIPE);
-  ::pthread_sigmask(SIG_BLOCK, &signals, nullptr);
-}
-
 class CurlClient final : public io::HttpClient {
  public:
   CurlClient(io::asio::EventLoops& loops, ProxySettings proxies) : loops_(loops), proxies_(std::move(proxies)) {
     for (std::size_t i = 0; i < loops_.size(); ++i) {
       multis_.push_back(std::make_unique<Multi>(loops_.loop(i)));
-      loops_.executor(i).post(mask_sigpipe);
+      loops_.executor(i).post(io::asio::block_sigpipe);
     }
   }
 

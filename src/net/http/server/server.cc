@@ -2,14 +2,13 @@
 
 #include <netinet/in.h>
 #include <netinet/tcp.h>
-#include <pthread.h>
-#include <signal.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
 #include <cerrno>
 #include <cstring>
 
+#include "base/io/asio/scheduling.h"
 #include "base/io/wait.h"
 #include "base/mutex.h"
 #include "net/http/server/client_network.h"
@@ -114,14 +113,6 @@ io::Task<void> accept_loop(LoopState& loop, int descriptor) {
   accept_some(loop, descriptor, accepts_per_turn);
 }
 
-// sendfile and OpenSSL raise SIGPIPE when they write to a reset connection, and no flag prevents that.
-void block_sigpipe() {
-  sigset_t signals;
-  ::sigemptyset(&signals);
-  ::sigaddset(&signals, SIGPIPE);
-  ::pthread_sigmask(SIG_BLOCK, &signals, nullptr);
-}
-
 io::Task<void> stop_accepting(LoopState& loop) {
   co_await loop.acceptors.close();
 }
@@ -166,7 +157,7 @@ class RealServer final : public Server {
     for (std::size_t i = 0; i < state_.loops.size(); ++i) {
       LoopState& loop = *state_.loops[i];
       loop.executor.post([&loop, descriptor = listeners.descriptors[i]] {
-        block_sigpipe();
+        io::asio::block_sigpipe();
         loop.acceptors.spawn("http accept", accept_loop(loop, descriptor));
       });
     }

@@ -4,7 +4,7 @@
 
 #include "net/aws/target.h"
 #include "net/http/protocol/text.h"
-#include "net/upstream/credentials/providers.h"
+#include "net/upstream/credentials/provider.h"
 
 namespace hansa::upstream::credentials {
 

@@ -12,7 +12,7 @@
 #include "net/aws/target.h"
 #include "net/cloud/credential_cache.h"
 #include "net/cloud/timestamp.h"
-#include "net/upstream/credentials/providers.h"
+#include "net/upstream/credentials/provider.h"
 
 namespace hansa::upstream::credentials {
 namespace {

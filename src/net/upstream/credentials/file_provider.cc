@@ -6,7 +6,7 @@
 #include "base/mutex.h"
 #include "net/cloud/exchange.h"
 #include "net/http/protocol/text.h"
-#include "net/upstream/credentials/providers.h"
+#include "net/upstream/credentials/provider.h"
 #include "net/upstream/docker_hub.h"
 
 namespace hansa::upstream::credentials {

@@ -3,7 +3,7 @@
 
 #include "net/gcp/credentials.h"
 #include "net/gcp/identity.h"
-#include "net/upstream/credentials/providers.h"
+#include "net/upstream/credentials/provider.h"
 
 namespace hansa::upstream::credentials {
 namespace {

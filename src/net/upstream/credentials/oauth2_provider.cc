@@ -14,7 +14,7 @@
 #include "net/cloud/oauth.h"
 #include "net/cloud/timestamp.h"
 #include "net/jose/sign.h"
-#include "net/upstream/credentials/providers.h"
+#include "net/upstream/credentials/provider.h"
 
 #include "base/strings.h"
 

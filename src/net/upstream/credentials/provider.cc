@@ -1,7 +1,5 @@
 #include "net/upstream/credentials/provider.h"
 
-#include "net/upstream/credentials/providers.h"
-
 namespace hansa::upstream::credentials {
 namespace {
 

@@ -40,7 +40,7 @@ std::string identity_of(const Settings& settings, const std::vector<Address>& ad
       for (const std::string& scope : oauth2.scopes) fields.emplace_back("scope", scope);
       break;
   }
-  return hex_encode(as_bytes(crypto::sha256(cloud::encode_query(fields)))).substr(0, identity_hex_digits);
+  return crypto::sha256_hex(cloud::encode_query(fields)).substr(0, identity_hex_digits);
 }
 
 // Returns the code that upstream::Client promises for an error.

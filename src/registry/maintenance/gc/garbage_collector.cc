@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <memory>
+#include <string>
 #include <utility>
 
 #include "base/io/wait.h"
@@ -9,6 +10,8 @@
 
 namespace hansa::maintenance {
 namespace {
+
+constexpr std::size_t repository_page = 100;  // Names that are read at a time.
 
 constexpr std::size_t scan_rows = 1000;  // Rows that one read transaction examines, so that it stays short (T7).
 constexpr io::Duration busy_retry_delay = std::chrono::minutes(1);  // After a cycle that did not get the lock.
@@ -25,6 +28,23 @@ std::string describe_removal(const catalog::SweepItem& item, const oci::Reposito
 }
 
 }  // namespace
+
+io::Task<Result<void>> for_each_repository(catalog::Catalog& catalog, RepositoryVisitor visit) {
+  std::string after;
+  while (true) {
+    catalog::NamePage page;
+    {
+      HANSA_CO_TRY(auto view, catalog.snapshot());
+      HANSA_CO_TRY(page, view.all_repositories(after, repository_page));
+    }
+    for (const auto& text : page.names) {
+      HANSA_CO_TRY(auto name, oci::RepositoryName::parse(text));
+      HANSA_CO_CHECK(co_await visit(std::move(name)));
+    }
+    if (!page.more || page.names.empty()) co_return Result<void>{};
+    after = page.names.back();
+  }
+}
 
 io::Task<Result<std::unique_ptr<TryLock>>> CollectionLock::acquire() {
   constexpr io::Duration poll_interval = std::chrono::milliseconds(100);

@@ -9,6 +9,7 @@
 #pragma once
 
 #include <atomic>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
@@ -23,7 +24,6 @@
 #include "catalog/recent_pulls.h"
 #include "registry/maintenance/gc/blob_sweeper.h"
 #include "registry/maintenance/gc/cycle_report.h"
-#include "registry/maintenance/gc/for_each_repository.h"
 #include "registry/maintenance/gc/record_remover.h"
 #include "registry/maintenance/gc/reference_loader.h"
 #include "registry/maintenance/options.h"
@@ -31,6 +31,11 @@
 #include "registry/maintenance/try_lock.h"
 
 namespace hansa::maintenance {
+
+using RepositoryVisitor = std::function<io::Task<Result<void>>(oci::RepositoryName)>;
+
+// Calls `visit` for each repository in turn and stops at the first error. No snapshot is held during a call.
+io::Task<Result<void>> for_each_repository(catalog::Catalog& catalog, RepositoryVisitor visit);
 
 // CollectionLock ensures that at most one collection cycle, dry run or GC restore runs on this node.
 //

@@ -2,7 +2,7 @@
 
 #include "base/io/wait.h"
 #include "catalog/plan/plan_retention.h"
-#include "registry/maintenance/gc/for_each_repository.h"
+#include "registry/maintenance/gc/garbage_collector.h"
 
 namespace hansa::maintenance {
 namespace {

@@ -47,8 +47,7 @@ catalog::SweepRules RetentionEnforcer::rules_for(const oci::RepositoryName& name
     // Two extra ticks are needed because the current tick is incomplete and another may have begun in the meantime
     // (H6). If the grace period is longer than these ticks, or earlier ticks had another length, the measured time
     // decides.
-    return catalog::SweepAge{.ticks = catalog::ticks_per_grace + 2,
-                             .measured_ms = std::chrono::duration_cast<std::chrono::milliseconds>(grace).count()};
+    return catalog::SweepAge{.ticks = catalog::ticks_per_grace + 2, .measured_ms = io::milliseconds_in(grace)};
   };
   catalog::SweepRules rules;
   rules.age = age(options_.of(name).grace);

@@ -51,7 +51,7 @@ Result<Pulls> read_pulls(catalog::Catalog& catalog, const oci::RepositoryName& n
   HANSA_TRY(pulls.now_ms, view.measured_now());
   if (mutant(Mutant::retention_by_wall_clock)) {
     const auto wall = catalog.wall_time().time_since_epoch();
-    pulls.now_ms = std::chrono::duration_cast<std::chrono::milliseconds>(wall).count();
+    pulls.now_ms = io::milliseconds_in(wall);
   }
   HANSA_TRY(auto stored, view.stats(name));
   if (stored) pulls.record = std::move(stored->record);

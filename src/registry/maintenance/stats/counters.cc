@@ -10,10 +10,6 @@
 namespace hansa::maintenance {
 namespace {
 
-std::int64_t milliseconds(io::WallTime time) {
-  return std::chrono::duration_cast<std::chrono::milliseconds>(time.time_since_epoch()).count();
-}
-
 // Every member applies every commit, so each one commits less often in a large cluster.
 io::Duration pause_between_flushes(catalog::Catalog& catalog) {
   auto view = catalog.snapshot();
@@ -37,7 +33,7 @@ Counters::Counters(Ports ports) : ports_(std::move(ports)), leader_(ports_.store
 
 void Counters::count_pull(const oci::RepositoryName& repository, const oci::Digest& digest, const oci::Tag* tag) {
   const PullKeyView key{repository.text(), digest, tag != nullptr ? std::string_view(tag->text()) : std::string_view()};
-  const std::int64_t now = milliseconds(ports_.clock.wall());
+  const std::int64_t now = io::unix_ms(ports_.clock.wall());
   Shard& shard = shards_[std::hash<oci::Digest>{}(digest) % shards_.size()];
   const MutexLock guard(shard.mutex);
   auto found = shard.counts.find(key);

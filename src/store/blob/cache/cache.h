@@ -22,7 +22,6 @@
 #include "base/log.h"
 #include "store/blob/cache/cache_index.h"
 #include "store/blob/cache/options.h"
-#include "store/blob/cache/temporary_files.h"
 #include "store/blob/disk/open_blob.h"
 #include "store/blob/fetch/fetcher.h"
 

@@ -78,27 +78,21 @@ class GrpcMaintenance final : public MaintenanceChannel {
         cluster_(pb::Cluster::NewStub(connection_->channel())) {}
 
   io::Task<Result<StatusReply>> status(io::Duration deadline) override {
-    const auto prepare = [s = maintenance_](auto* context, const auto& request, auto* queue) {
-      return s->PrepareAsyncStatus(context, request, queue);
-    };
+    const auto prepare = std::bind_front(&pb::Maintenance::Stub::PrepareAsyncStatus, maintenance_);
     HANSA_CO_TRY(const auto reply,
                  co_await unary<pb::StatusResponse>(connection_, prepare, pb::StatusRequest{}, deadline));
     co_return status_of(reply);
   }
 
   io::Task<Result<MembersReply>> member_list(io::Duration deadline) override {
-    const auto prepare = [s = cluster_](auto* context, const auto& request, auto* queue) {
-      return s->PrepareAsyncMemberList(context, request, queue);
-    };
+    const auto prepare = std::bind_front(&pb::Cluster::Stub::PrepareAsyncMemberList, cluster_);
     HANSA_CO_TRY(const auto reply,
                  co_await unary<pb::MemberListResponse>(connection_, prepare, pb::MemberListRequest{}, deadline));
     co_return members_of(reply);
   }
 
   io::Task<Result<MembersReply>> member_add(std::string peer_url, bool learner, io::Duration deadline) override {
-    const auto prepare = [s = cluster_](auto* context, const auto& request, auto* queue) {
-      return s->PrepareAsyncMemberAdd(context, request, queue);
-    };
+    const auto prepare = std::bind_front(&pb::Cluster::Stub::PrepareAsyncMemberAdd, cluster_);
     pb::MemberAddRequest message;
     message.add_peerurls(peer_url);
     message.set_islearner(learner);
@@ -110,9 +104,7 @@ class GrpcMaintenance final : public MaintenanceChannel {
   }
 
   io::Task<Result<void>> member_remove(std::uint64_t id, io::Duration deadline) override {
-    const auto prepare = [s = cluster_](auto* context, const auto& request, auto* queue) {
-      return s->PrepareAsyncMemberRemove(context, request, queue);
-    };
+    const auto prepare = std::bind_front(&pb::Cluster::Stub::PrepareAsyncMemberRemove, cluster_);
     pb::MemberRemoveRequest message;
     message.set_id(id);
     HANSA_CO_CHECK(co_await unary<pb::MemberRemoveResponse>(connection_, prepare, std::move(message), deadline));
@@ -120,9 +112,7 @@ class GrpcMaintenance final : public MaintenanceChannel {
   }
 
   io::Task<Result<void>> member_update(std::uint64_t id, std::string peer_url, io::Duration deadline) override {
-    const auto prepare = [s = cluster_](auto* context, const auto& request, auto* queue) {
-      return s->PrepareAsyncMemberUpdate(context, request, queue);
-    };
+    const auto prepare = std::bind_front(&pb::Cluster::Stub::PrepareAsyncMemberUpdate, cluster_);
     pb::MemberUpdateRequest message;
     message.set_id(id);
     message.add_peerurls(peer_url);
@@ -131,9 +121,7 @@ class GrpcMaintenance final : public MaintenanceChannel {
   }
 
   io::Task<Result<void>> member_promote(std::uint64_t id, io::Duration deadline) override {
-    const auto prepare = [s = cluster_](auto* context, const auto& request, auto* queue) {
-      return s->PrepareAsyncMemberPromote(context, request, queue);
-    };
+    const auto prepare = std::bind_front(&pb::Cluster::Stub::PrepareAsyncMemberPromote, cluster_);
     pb::MemberPromoteRequest message;
     message.set_id(id);
     HANSA_CO_CHECK(co_await unary<pb::MemberPromoteResponse>(connection_, prepare, std::move(message), deadline));
@@ -141,9 +129,7 @@ class GrpcMaintenance final : public MaintenanceChannel {
   }
 
   io::Task<Result<void>> move_leader(std::uint64_t to, io::Duration deadline) override {
-    const auto prepare = [s = maintenance_](auto* context, const auto& request, auto* queue) {
-      return s->PrepareAsyncMoveLeader(context, request, queue);
-    };
+    const auto prepare = std::bind_front(&pb::Maintenance::Stub::PrepareAsyncMoveLeader, maintenance_);
     pb::MoveLeaderRequest message;
     message.set_targetid(to);
     HANSA_CO_CHECK(co_await unary<pb::MoveLeaderResponse>(connection_, prepare, std::move(message), deadline));
@@ -163,9 +149,7 @@ class GrpcMaintenance final : public MaintenanceChannel {
   }
 
   io::Task<Result<void>> defragment(io::Duration deadline) override {
-    const auto prepare = [s = maintenance_](auto* context, const auto& request, auto* queue) {
-      return s->PrepareAsyncDefragment(context, request, queue);
-    };
+    const auto prepare = std::bind_front(&pb::Maintenance::Stub::PrepareAsyncDefragment, maintenance_);
     HANSA_CO_CHECK(co_await unary<pb::DefragmentResponse>(connection_, prepare, pb::DefragmentRequest{}, deadline));
     co_return Result<void>{};
   }
@@ -196,9 +180,7 @@ class GrpcMaintenance final : public MaintenanceChannel {
 
  private:
   io::Task<Result<pb::AlarmResponse>> alarm(pb::AlarmRequest::AlarmAction action, Alarm one, io::Duration deadline) {
-    const auto prepare = [s = maintenance_](auto* context, const auto& request, auto* queue) {
-      return s->PrepareAsyncAlarm(context, request, queue);
-    };
+    const auto prepare = std::bind_front(&pb::Maintenance::Stub::PrepareAsyncAlarm, maintenance_);
     pb::AlarmRequest message;
     message.set_action(action);
     message.set_memberid(one.member);

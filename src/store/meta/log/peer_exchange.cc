@@ -15,7 +15,7 @@ constexpr int avoidance_in_timeouts = 3;  // A peer that failed is avoided for t
 }  // namespace
 
 std::string describe_peer_body(std::string_view body) {
-  return R"({"sha256":")" + hex_encode(as_bytes(crypto::sha256(body))) + R"("})";
+  return R"({"sha256":")" + crypto::sha256_hex(body) + R"("})";
 }
 
 io::Task<Result<std::string>> read_peer_body(std::shared_ptr<io::ByteSource> source, std::string description) {

@@ -299,7 +299,7 @@ int current_time(sqlite3_vfs* vfs, sqlite3_int64* out) {
   // The Unix epoch as a Julian day number, in milliseconds.
   constexpr sqlite3_int64 unix_epoch = 24405875LL * 8640000LL;
   const auto wall = unwrap(vfs).clock().wall().time_since_epoch();
-  *out = unix_epoch + std::chrono::duration_cast<std::chrono::milliseconds>(wall).count();
+  *out = unix_epoch + io::milliseconds_in(wall);
   return SQLITE_OK;
 }
 

@@ -1,4 +1,4 @@
-#include "extensions/accounts/setup/login_requirement.h"
+#include "extensions/accounts/setup/account_service.h"
 
 #include <algorithm>
 #include <chrono>

@@ -1,4 +1,4 @@
-#include "net/http/transport/idle_timer.h"
+#include "net/http/transport/loop_context.h"
 
 #include <algorithm>
 #include <utility>
