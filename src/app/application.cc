@@ -10,7 +10,6 @@
 #include <cerrno>
 #include <cstdlib>
 #include <functional>
-#include <iterator>
 #include <ranges>
 
 #include "app/node_numbers.h"
@@ -18,14 +17,14 @@
 #include "base/io/asio/scheduling.h"
 #include "base/version.h"
 #include "host/api/api.h"
-#include "host/api/operations.h"
 #include "host/api/distribution/distribution.h"
+#include "host/api/operations.h"
 #include "host/config/units.h"
 #include "host/server/bucket_bootstrap.h"
 #include "host/server/cluster_bootstrap.h"
 #include "host/server/data_directory.h"
-#include "host/server/node_options.h"
 #include "host/server/main_thread.h"
+#include "host/server/node_options.h"
 #include "host/server/service_manager.h"
 
 namespace hansa::server {

@@ -1,5 +1,4 @@
 // Reloads the configuration, the passwords, the certificates and the log files of a running server.
-#include <map>
 #include <string>
 #include <string_view>
 #include <utility>

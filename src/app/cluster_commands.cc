@@ -12,7 +12,6 @@
 #include "app/help.h"
 #include "app/mirrors.h"
 #include "app/placement_output.h"
-#include "base/io/asio/posix_disk.h"
 #include "base/json.h"
 #include "host/admin/admin_socket.h"
 #include "host/cli/cluster_init.h"

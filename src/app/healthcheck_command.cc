@@ -10,7 +10,6 @@
 #include "base/io/wait.h"
 #include "host/cli/command_parts.h"
 #include "host/config/units.h"
-#include "host/config/value.h"
 #include "net/http/client/client.h"
 
 #include "net/cloud/url.h"

@@ -1,4 +1,4 @@
-// Byte spans, size units and small text helpers.
+// Byte spans, size units, aligned buffers and small text helpers.
 #pragma once
 
 #include <cstddef>

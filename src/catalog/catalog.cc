@@ -7,7 +7,6 @@
 #include "base/mutant.h"
 #include "catalog/records/backup_records.h"
 #include "catalog/records/record_kinds.h"
-#include "store/meta/store.h"
 
 namespace hansa::catalog {
 

@@ -100,7 +100,7 @@ class Catalog {
   io::Task<Result<meta::BarrierResult>> barrier();
   // Like barrier(), but returns at once if this node has a read lease. The view may then lack what no client has seen
   // yet, and also new blobs, new repositories and the records of background work (cluster/read_lease/rules.cc). It is
-  // meant for answers about the content or the credential that `scope` names, and for nothing else. See catalog.h.
+  // meant for answers about the content or the credential that `scope` names, and for nothing else. See ReadLeases.
   io::Task<Result<meta::BarrierResult>> begin_read(std::string_view scope) {
     ReadLeases* const leases = leases_;
     return leases != nullptr ? leases->begin_read(scope) : barrier();

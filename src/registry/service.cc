@@ -2,7 +2,6 @@
 
 #include <algorithm>
 
-#include "cluster/replication/blob_replication.h"
 #include "registry/blob_service.h"
 #include "registry/list_service.h"
 #include "registry/manifest_service.h"

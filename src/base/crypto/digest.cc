@@ -4,7 +4,6 @@
 #include <openssl/md5.h>
 
 #include "base/assert.h"
-#include "base/bytes.h"
 
 namespace hansa::crypto {
 

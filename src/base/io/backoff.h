@@ -7,8 +7,8 @@
 #include <algorithm>
 #include <cstdint>
 
-#include "base/io/random.h"
 #include "base/io/clock.h"
+#include "base/io/random.h"
 
 namespace hansa::io {
 

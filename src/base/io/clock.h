@@ -1,5 +1,5 @@
-// The interface through which all code reads the time. Its methods are thread-safe and never fail. For timers, see
-// Executor.
+// The types of time, and the interface through which all code reads it. Its methods are thread-safe and never fail. For
+// timers, see Executor.
 #pragma once
 
 #include <chrono>

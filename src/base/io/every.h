@@ -13,7 +13,6 @@
 #include <source_location>
 #include <string_view>
 #include <type_traits>
-#include <utility>
 
 #include "base/io/wait.h"
 #include "base/log.h"

@@ -17,8 +17,8 @@
 #include <vector>
 
 #include "base/io/byte_source.h"
-#include "base/io/task.h"
 #include "base/io/clock.h"
+#include "base/io/task.h"
 #include "base/result.h"
 
 namespace hansa::io {

@@ -4,7 +4,6 @@
 #pragma once
 
 #include <optional>
-#include <utility>
 
 #include "base/io/http_client.h"
 #include "base/io/random.h"

@@ -5,7 +5,6 @@
 // Each call is delivered at most once. If the response is lost, the call fails with ErrorCode::ambiguous.
 #pragma once
 
-#include <cstdint>
 #include <functional>
 #include <memory>
 #include <string>

@@ -14,8 +14,8 @@
 #include <vector>
 
 #include "base/bytes.h"
-#include "base/io/task.h"
 #include "base/io/clock.h"
+#include "base/io/task.h"
 #include "base/result.h"
 
 namespace hansa::io {

@@ -1,4 +1,5 @@
-// A bandwidth limit shared by several transfers, and a ByteSource that obeys such a limit.
+// A bandwidth limit shared by several transfers, a ByteSource that obeys such a limit, and a limit on repeated log
+// lines.
 #pragma once
 
 #include <cstdint>

@@ -1,7 +1,5 @@
 #include "base/io/semaphore.h"
 
-#include <utility>
-
 namespace hansa::io {
 
 bool Semaphore::try_take() {

@@ -19,7 +19,6 @@
 #include <utility>
 #include <variant>
 
-#include "base/assert.h"
 #include "base/io/context.h"
 
 namespace hansa::io {

@@ -7,7 +7,6 @@
 // takes a lock, so hot paths should keep the handle.
 #pragma once
 
-#include <array>
 #include <atomic>
 #include <cstdint>
 #include <functional>

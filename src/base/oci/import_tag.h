@@ -2,8 +2,6 @@
 // Retention policies do not apply to this tag.
 #pragma once
 
-#include <string>
-
 #include "base/oci/digest.h"
 #include "base/oci/name.h"
 

@@ -2,8 +2,6 @@
 
 #include <fmt/core.h>
 
-#include <type_traits>
-
 namespace hansa::oci {
 namespace {
 

@@ -1,9 +1,7 @@
 #include "catalog/bucket/checksums.h"
 
-#include <algorithm>
 #include <array>
 #include <charconv>
-#include <cstdint>
 #include <utility>
 
 namespace hansa::bucket {

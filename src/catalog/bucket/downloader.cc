@@ -4,12 +4,9 @@
 
 #include <algorithm>
 #include <chrono>
-#include <string>
 #include <utility>
-#include <vector>
 
 #include "base/bytes.h"
-#include "catalog/bucket/object_source.h"
 #include "store/blob/crc32c.h"
 #include "store/blob/fetch/transfer.h"
 

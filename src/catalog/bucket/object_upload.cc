@@ -6,8 +6,8 @@
 #include <array>
 #include <utility>
 
-#include "base/io/wait.h"
 #include "base/bytes.h"
+#include "base/io/wait.h"
 #include "catalog/bucket/verify.h"
 
 namespace hansa::bucket {

@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <utility>
 
-#include "base/io/wait.h"
 #include "base/bytes.h"
+#include "base/io/wait.h"
 #include "catalog/bucket/checksums.h"
 #include "catalog/bucket/object_source.h"
 #include "store/blob/fetch/transfer.h"

@@ -4,8 +4,8 @@
 #include <cstddef>
 #include <functional>
 
-#include "base/io/task.h"
 #include "base/io/clock.h"
+#include "base/io/task.h"
 #include "base/result.h"
 #include "catalog/bucket/object.h"
 #include "store/object_store/object_store.h"

@@ -1,7 +1,5 @@
 #include "catalog/plan/member_plan.h"
 
-#include <algorithm>
-
 #include "base/strings.h"
 
 namespace hansa::catalog {

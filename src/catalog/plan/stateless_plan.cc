@@ -1,13 +1,11 @@
 #include "catalog/plan/stateless_plan.h"
 
 #include <algorithm>
-#include <chrono>
 
 #include "catalog/plan/format_plan.h"
 #include "catalog/plan/member_plan.h"
 #include "catalog/plan/plan_parts.h"
 #include "catalog/query/snapshot.h"
-#include "catalog/records/member_records.h"
 
 namespace hansa::catalog {
 namespace {

@@ -1,7 +1,5 @@
 #include "catalog/query/snapshot.h"
 
-#include <algorithm>
-
 #include "base/mutant.h"
 #include "catalog/view/interning.h"
 

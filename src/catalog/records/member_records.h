@@ -1,4 +1,5 @@
-// Per-member records other than NodeRecord (records.h): the liveness lease, the replication watermark and pull counts.
+// Per-member records other than NodeRecord (records.h): the liveness lease, the replication watermark, pull counts and
+// read leases. One more record marks a cluster on a bucket.
 #pragma once
 
 #include <chrono>

@@ -9,8 +9,6 @@
 #include <algorithm>
 #include <array>
 #include <cerrno>
-#include <string>
-#include <vector>
 
 #include "base/bytes.h"
 #include "base/crypto/digest.h"

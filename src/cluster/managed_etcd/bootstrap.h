@@ -5,7 +5,6 @@
 #include <string>
 
 #include "base/io/task.h"
-#include "base/log.h"
 #include "store/meta/etcd/channel.h"
 #include "store/meta/store.h"
 

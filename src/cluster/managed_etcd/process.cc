@@ -14,7 +14,6 @@
 #include <cerrno>
 #include <charconv>
 #include <cstdlib>
-#include <cstring>
 #include <functional>
 #include <iterator>
 #include <set>

@@ -22,7 +22,6 @@
 #include <string>
 #include <vector>
 
-#include "base/io/random.h"
 #include "base/io/scope.h"
 #include "base/log.h"
 #include "base/mutex.h"

@@ -1,7 +1,6 @@
 #include "cluster/membership/member_driver.h"
 
 #include "base/io/wait.h"
-#include "catalog/plan/member_plan.h"
 #include "cluster/membership/scaling.h"
 
 namespace hansa::cluster {

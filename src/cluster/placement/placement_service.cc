@@ -1,7 +1,6 @@
 #include "cluster/placement/placement_service.h"
 
 #include <algorithm>
-#include <utility>
 
 #include "base/bytes.h"
 #include "cluster/replication/blob_transfer.h"

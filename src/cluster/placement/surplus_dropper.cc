@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <map>
-#include <string>
 
 #include "base/io/every.h"
 #include "base/mutant.h"

@@ -1,5 +1,5 @@
 // SurplusDropper deletes the replicas on this disk that the layout does not assign to this node, once the members of
-// their placements have confirmed theirs (surplus_dropper.h). It learns of such files by listing the disk after each layout
+// their placements have confirmed theirs. It learns of such files by listing the disk after each layout
 // change, and from every receipt that the disk gives. Under `replicas: all` it only watches the layout.
 //
 // Thread safety: call run() on the scope's executor. The other methods are thread-safe. The ports must outlive this

@@ -1,6 +1,5 @@
 #include "cluster/read_lease/peer_calls.h"
 
-#include <optional>
 #include <utility>
 
 #include "base/io/wait.h"

@@ -1,4 +1,4 @@
-// The peer verbs of read leases. Private to this module.
+// The dependencies and the peer verbs of read leases. The verbs are private to this module.
 //
 //   lease.confirm   {revision} -> {boot}   The process `boot` answers from no older view under its lease any more.
 //   lease.await     {revision} -> {boot}   The peer responds once the revision is stable.

@@ -7,7 +7,6 @@
 
 #include "base/io/scope.h"
 #include "base/mutant.h"
-#include "cluster/read_lease/peer_calls.h"
 #include "cluster/read_lease/registration.h"
 #include "cluster/read_lease/stabilizer.h"
 

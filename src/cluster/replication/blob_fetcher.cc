@@ -1,11 +1,8 @@
 #include "cluster/replication/blob_fetcher.h"
 
 #include <optional>
-#include <string>
-#include <utility>
 #include <vector>
 
-#include "cluster/replication/blob_transfer.h"
 #include "cluster/replication/blob_wire.h"
 
 namespace hansa::cluster {

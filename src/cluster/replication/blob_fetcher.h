@@ -3,7 +3,7 @@
 //
 // All concurrent callers for one digest share one fetch, which continues even if they are cancelled. A fetch tries one
 // peer after another and resumes at the offset where the previous peer failed. If the local disk is full, clients get
-// the blob through memory instead (blob_fetcher.h).
+// the blob through memory instead (PassThroughFetcher).
 //
 // All three operations fail with:
 //   ErrorCode::unavailable        if no peer can supply the blob now (Subject::blob)
@@ -26,7 +26,7 @@
 #include "cluster/replication/blob_transfer.h"
 #include "cluster/replication/peer_selector.h"
 #include "cluster/replication/replication_options.h"
-#include "cluster/replication/small_blob_client.h"
+#include "cluster/replication/small_blobs.h"
 #include "cluster/replication/staging_registry.h"
 #include "store/blob/fetch/fetcher.h"
 #include "store/blob/fetch/pass_through.h"

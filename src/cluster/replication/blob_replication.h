@@ -20,7 +20,7 @@
 #include "cluster/replication/peer_selector.h"
 #include "cluster/replication/quorum_writer.h"
 #include "cluster/replication/replication_options.h"
-#include "cluster/replication/small_blob_client.h"
+#include "cluster/replication/small_blobs.h"
 #include "cluster/replication/staging_registry.h"
 
 namespace hansa::cluster {

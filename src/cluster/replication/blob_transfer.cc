@@ -1,11 +1,10 @@
 #include "cluster/replication/blob_transfer.h"
 
-#include <algorithm>
 #include <span>
 #include <utility>
 
-#include "base/io/wait.h"
 #include "base/bytes.h"
+#include "base/io/wait.h"
 #include "store/blob/append_pipeline.h"
 
 namespace hansa::cluster {

@@ -13,7 +13,7 @@
 #include "base/io/semaphore.h"
 #include "cluster/replication/peer_selector.h"
 #include "cluster/replication/replication_options.h"
-#include "cluster/replication/small_blob_client.h"
+#include "cluster/replication/small_blobs.h"
 
 namespace hansa::cluster {
 

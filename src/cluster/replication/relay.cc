@@ -2,7 +2,6 @@
 #include "cluster/replication/relay.h"
 
 #include <algorithm>
-#include <functional>
 #include <nlohmann/json.hpp>
 
 #include "base/io/stall_timeout.h"

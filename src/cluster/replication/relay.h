@@ -27,12 +27,10 @@
 #include <memory>
 #include <optional>
 #include <string>
-#include <vector>
 
 #include "base/io/clock.h"
 #include "base/io/random.h"
 #include "base/io/scope.h"
-#include "base/io/wait.h"
 #include "base/io/wakeup.h"
 #include "base/log.h"
 #include "base/mutex.h"

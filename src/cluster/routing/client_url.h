@@ -1,5 +1,5 @@
-// Pure functions on the URL at which clients reach a member (cluster.node.url): which clients follow a redirect to it
-// (ADR 18).
+// The setting cluster.route, and pure functions on the URL at which clients reach a member (cluster.node.url): which
+// clients follow a redirect to it (ADR 18).
 #pragma once
 
 #include <cstdint>

@@ -6,7 +6,6 @@
 #include <map>
 
 #include "catalog/placement/placement.h"
-#include "catalog/plan/member_plan.h"
 
 #include "base/strings.h"
 

@@ -2,8 +2,8 @@
 
 #include <utility>
 
-#include "base/io/wait.h"
 #include "base/error.h"
+#include "base/io/wait.h"
 
 namespace hansa::cluster {
 namespace {

@@ -4,8 +4,8 @@
 
 #include "base/json.h"
 #include "catalog/plan/format_plan.h"
-#include "cluster/membership/own_record.h"
 #include "cluster/membership/members.h"
+#include "cluster/membership/own_record.h"
 
 namespace hansa::cluster {
 namespace {

@@ -6,7 +6,6 @@
 #pragma once
 
 #include <optional>
-#include <string>
 #include <utility>
 
 #include "base/key_ring.h"

@@ -7,7 +7,6 @@
 #include <span>
 #include <utility>
 
-#include "base/bytes.h"
 #include "base/crypto/digest.h"
 #include "base/io/wait.h"
 #include "extensions/accounts/account_edit.h"

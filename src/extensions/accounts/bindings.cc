@@ -9,7 +9,6 @@
 #include "extensions/accounts/account_edit.h"
 #include "extensions/accounts/api_keys.h"
 #include "extensions/accounts/stored.h"
-#include "extensions/accounts/times.h"
 
 namespace hansa::accounts {
 namespace {

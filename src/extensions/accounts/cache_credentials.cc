@@ -3,15 +3,12 @@
 #include <fmt/core.h>
 
 #include <string_view>
-#include <utility>
 
-#include "base/bytes.h"
 #include "base/crypto/digest.h"
 #include "base/crypto/mac.h"
 #include "base/io/wait.h"
 #include "extensions/accounts/stored.h"
 #include "extensions/accounts/suspension.h"
-#include "extensions/accounts/times.h"
 
 namespace hansa::accounts {
 namespace {

@@ -7,7 +7,6 @@
 #include "base/io/every.h"
 #include "catalog/jobs/task_leader.h"
 #include "extensions/accounts/account_edit.h"
-#include "extensions/accounts/times.h"
 
 namespace hansa::accounts {
 namespace {

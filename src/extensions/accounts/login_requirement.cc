@@ -4,7 +4,6 @@
 #include <utility>
 
 #include "extensions/accounts/stored.h"
-#include "extensions/accounts/times.h"
 
 namespace hansa::accounts {
 namespace {

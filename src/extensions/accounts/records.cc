@@ -3,7 +3,6 @@
 #include <fmt/core.h>
 
 #include <type_traits>
-#include <utility>
 
 #include "base/bytes.h"
 #include "base/crypto/digest.h"

@@ -2,11 +2,9 @@
 
 #include <utility>
 
-#include "base/bytes.h"
 #include "base/crypto/digest.h"
 #include "extensions/accounts/account_edit.h"
 #include "extensions/accounts/stored.h"
-#include "extensions/accounts/times.h"
 
 namespace hansa::accounts {
 namespace {

@@ -1,11 +1,9 @@
 #include "extensions/accounts/signing_keys.h"
 
 #include <algorithm>
-#include <memory>
 
 #include "base/crypto/mac.h"
 #include "extensions/accounts/stored.h"
-#include "extensions/accounts/times.h"
 
 namespace hansa::accounts {
 namespace {

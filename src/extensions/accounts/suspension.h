@@ -5,7 +5,6 @@
 // and can be repeated after an error.
 #pragma once
 
-#include <cstddef>
 #include <string>
 #include <string_view>
 #include <vector>

@@ -1,7 +1,6 @@
 // Conversions for the times in account records, which are milliseconds since 1970. 0 means never.
 #pragma once
 
-#include <chrono>
 #include <cstdint>
 #include <optional>
 #include <string>

@@ -14,8 +14,6 @@
 #include "catalog/records/backup_records.h"
 #include "catalog/records/format_record.h"
 #include "catalog/records/route.h"
-#include "extensions/backup/record_rules.h"
-#include "host/node/components.h"
 #include "host/node/node.h"
 
 namespace hansa::backup {

@@ -1,6 +1,5 @@
 #include "extensions/backup/snapshot_writer.h"
 
-#include <string>
 #include <utility>
 
 #include "extensions/backup/record_rules.h"

@@ -1,6 +1,5 @@
 #include "extensions/backup/streams.h"
 
-#include <algorithm>
 #include <chrono>
 #include <span>
 

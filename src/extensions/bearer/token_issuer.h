@@ -3,8 +3,8 @@
 
 #include <memory>
 
-#include "base/io/task.h"
 #include "base/io/clock.h"
+#include "base/io/task.h"
 #include "base/result.h"
 #include "net/jose/token.h"
 #include "registry/auth/method.h"

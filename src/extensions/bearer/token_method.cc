@@ -1,7 +1,6 @@
 #include "extensions/bearer/token_method.h"
 
 #include <optional>
-#include <utility>
 
 #include "base/crypto/digest.h"
 #include "base/io/wait.h"

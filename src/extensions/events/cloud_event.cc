@@ -2,8 +2,6 @@
 
 #include <fmt/core.h>
 
-#include <chrono>
-
 #include "base/bytes.h"
 #include "base/crypto/digest.h"
 #include "base/json.h"

@@ -1,4 +1,4 @@
-// What the parts of the delivery share: their dependencies and their counters.
+// What the parts of the delivery share: the sinks, their dependencies and their counters.
 #pragma once
 
 #include <array>

@@ -5,8 +5,8 @@
 #include <memory>
 
 #include "base/io/http_client.h"
-#include "extensions/events/settings.h"
 #include "extensions/events/delivery.h"
+#include "extensions/events/settings.h"
 
 namespace hansa::events {
 

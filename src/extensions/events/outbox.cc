@@ -7,7 +7,6 @@
 #include <vector>
 
 #include "extensions/events/records.h"
-#include "extensions/events/recorder.h"
 
 namespace hansa::events {
 namespace {

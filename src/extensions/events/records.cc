@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <array>
-#include <utility>
 
 #include "base/json_fields.h"
 #include "extensions/events/event_json.h"

@@ -8,7 +8,6 @@
 #include <memory>
 #include <optional>
 #include <string>
-#include <vector>
 
 #include "base/io/asio/worker_pool.h"
 #include "extensions/ldap/client.h"

@@ -10,7 +10,6 @@
 #include <memory>
 #include <string>
 #include <string_view>
-#include <utility>
 
 #include "base/mutex.h"
 #include "extensions/mirror/mirror.h"

@@ -1,7 +1,6 @@
 #include "extensions/openid/profile.h"
 
 #include <algorithm>
-#include <utility>
 
 #include "base/json.h"
 

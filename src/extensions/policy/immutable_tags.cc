@@ -7,8 +7,6 @@
 #include <variant>
 #include <vector>
 
-#include "registry/hooks.h"
-
 namespace hansa::policy {
 namespace {
 

@@ -6,10 +6,8 @@
 #include <utility>
 
 #include "base/json.h"
-#include "extensions/events/recorder.h"
 #include "extensions/policy/attachments.h"
 #include "registry/maintenance/retention/retention.h"
-#include "registry/hooks.h"
 
 namespace hansa::policy {
 namespace {

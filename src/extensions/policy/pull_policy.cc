@@ -10,7 +10,6 @@
 #include "catalog/query/reachability.h"
 #include "extensions/policy/attachments.h"
 #include "extensions/scan/results/status.h"
-#include "registry/hooks.h"
 
 namespace hansa::policy {
 namespace {

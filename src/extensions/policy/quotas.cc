@@ -8,7 +8,6 @@
 
 #include "catalog/query/reachability.h"
 #include "extensions/policy/attachments.h"
-#include "registry/hooks.h"
 
 namespace hansa::policy {
 namespace {

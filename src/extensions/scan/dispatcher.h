@@ -5,7 +5,6 @@
 // at the start and whenever the basis of the scans changes.
 #pragma once
 
-#include <cstddef>
 #include <cstdint>
 #include <map>
 #include <memory>

@@ -1,6 +1,5 @@
 #include "extensions/scan/scan_runner.h"
 
-#include <chrono>
 #include <utility>
 
 #include "catalog/internal_repository.h"

@@ -6,8 +6,6 @@
 
 #include <cstdint>
 #include <memory>
-#include <optional>
-#include <string>
 
 #include "extensions/scan/content.h"
 #include "extensions/scan/image_analyzer.h"

@@ -5,9 +5,7 @@
 #include <algorithm>
 #include <array>
 #include <charconv>
-#include <chrono>
 #include <initializer_list>
-#include <optional>
 #include <utility>
 
 #include "base/oci/manifest.h"

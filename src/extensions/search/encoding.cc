@@ -1,11 +1,9 @@
 #include "extensions/search/encoding.h"
 
 #include <concepts>
-#include <cstdint>
 #include <tuple>
 #include <type_traits>
 #include <utility>
-#include <vector>
 
 namespace hansa::search {
 namespace {

@@ -3,7 +3,6 @@
 #include <fmt/core.h>
 
 #include <string_view>
-#include <utility>
 
 #include "extensions/search/report_rows.h"
 #include "extensions/search/rows.h"

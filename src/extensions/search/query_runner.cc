@@ -3,9 +3,6 @@
 #include <fmt/core.h>
 
 #include <algorithm>
-#include <initializer_list>
-#include <optional>
-#include <string_view>
 #include <utility>
 
 #include "base/strings.h"

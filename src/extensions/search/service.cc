@@ -3,9 +3,7 @@
 #include <algorithm>
 #include <atomic>
 #include <cstddef>
-#include <functional>
 #include <span>
-#include <string>
 #include <string_view>
 #include <tuple>
 #include <utility>
@@ -19,7 +17,6 @@
 #include "extensions/search/indexer.h"
 #include "extensions/search/query_pool.h"
 #include "extensions/search/query_runner.h"
-#include "extensions/search/search.h"
 #include "extensions/search/selection.h"
 #include "registry/consistent_reader.h"
 

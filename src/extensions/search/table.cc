@@ -1,7 +1,6 @@
 #include "extensions/search/table.h"
 
 #include <algorithm>
-#include <cstddef>
 #include <utility>
 
 namespace hansa::search {

@@ -8,7 +8,6 @@
 #include <cstdint>
 
 #include "base/bytes.h"
-#include "base/crypto/digest.h"
 #include "extensions/trust/openssl.h"
 
 namespace hansa::trust {

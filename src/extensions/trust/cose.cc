@@ -1,7 +1,6 @@
 #include <cbor.h>
 
 #include <array>
-#include <utility>
 
 #include "extensions/trust/cbor_item.h"
 #include "extensions/trust/claims.h"

@@ -1,7 +1,6 @@
 #include "extensions/trust/judge.h"
 
 #include <algorithm>
-#include <optional>
 #include <string_view>
 #include <utility>
 #include <variant>
@@ -9,7 +8,6 @@
 #include "extensions/trust/cosign.h"
 #include "extensions/trust/openssl.h"
 #include "extensions/trust/timestamp.h"
-#include "net/jose/key.h"
 
 namespace hansa::trust {
 namespace {

@@ -1,4 +1,5 @@
-// Turns the evidence of a signature into a verdict. Private to this module. The functions are pure.
+// Turns the evidence of a signature and the trusted keys into a verdict. Private to this module. The functions are
+// pure.
 #pragma once
 
 #include <cstdint>

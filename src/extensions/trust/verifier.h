@@ -1,4 +1,5 @@
-// Answers whether a manifest has a trusted signature. It needs no search index.
+// What other extensions see of this one: its settings, and whether a manifest has a trusted signature. It needs no
+// search index.
 //
 // A verdict is computed on request from this node's view, the stored keys and the current time, and is never stored.
 // The caller passes a barrier first if the verdict must reflect every acknowledged push and change of the keys. A

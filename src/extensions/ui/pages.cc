@@ -1,9 +1,7 @@
 #include "extensions/ui/pages.h"
 
 #include <algorithm>
-#include <array>
 #include <string>
-#include <string_view>
 #include <utility>
 
 #include "host/api/api.h"

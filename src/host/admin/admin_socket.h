@@ -33,7 +33,6 @@
 #include <string>
 #include <utility>
 
-#include "base/io/scope.h"
 #include "base/log.h"
 #include "base/result.h"
 #include "host/node/node.h"

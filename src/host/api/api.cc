@@ -3,10 +3,7 @@
 #include <fmt/core.h>
 
 #include <algorithm>
-#include <memory>
-#include <string>
 #include <utility>
-#include <vector>
 
 #include "base/json.h"
 #include "host/api/access_log.h"
@@ -15,13 +12,10 @@
 #include "host/api/credentials.h"
 #include "host/api/external_url.h"
 #include "host/api/operations.h"
-#include "host/api/route.h"
 #include "host/api/spec_error.h"
 #include "net/http/protocol/text.h"
-#include "net/http/server/rate_limiter.h"
 #include "registry/auth/access.h"
 #include "registry/hooks.h"
-#include "registry/registry.h"
 
 namespace hansa::api {
 namespace {

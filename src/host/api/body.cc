@@ -7,8 +7,6 @@
 #include <span>
 #include <utility>
 
-#include "base/bytes.h"
-
 namespace hansa::api {
 
 io::Task<Result<std::string>> read_body(http::Request& request, std::size_t limit, Subject subject,

@@ -1,6 +1,5 @@
 #include "host/api/cors.h"
 
-#include <algorithm>
 #include <set>
 
 #include "net/http/protocol/text.h"

@@ -1,7 +1,6 @@
 #include "host/api/credentials.h"
 
 #include <algorithm>
-#include <string>
 
 #include "host/api/external_url.h"
 #include "host/api/token.h"

@@ -1,6 +1,5 @@
 #include "host/api/operations.h"
 
-#include <string_view>
 #include <utility>
 
 #include "base/json.h"

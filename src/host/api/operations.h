@@ -1,5 +1,5 @@
-// The routes outside the distribution API: the unauthenticated health checks /livez, /readyz and /startupz, the cluster
-// status, the token endpoint, and the metrics.
+// The routes outside the distribution API: the unauthenticated health checks /livez, /readyz and /startupz, the status
+// and operations of the cluster, the token endpoint, and the metrics.
 #pragma once
 
 #include <functional>

@@ -1,7 +1,6 @@
 #include "host/api/spec_error.h"
 
 #include "base/json.h"
-#include "base/error.h"
 #include "registry/hooks.h"
 
 namespace hansa::api {

@@ -1,7 +1,6 @@
 // Converts an Error to the response that the OCI distribution specification requires (spec.md, "Error Codes").
 #pragma once
 
-#include <string>
 #include <string_view>
 
 #include "base/error.h"

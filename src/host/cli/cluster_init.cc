@@ -6,7 +6,6 @@
 
 #include "base/io/asio/event_loops.h"
 #include "base/io/asio/posix_disk.h"
-#include "base/io/wait.h"
 #include "cluster/managed_etcd/backup.h"
 #include "cluster/managed_etcd/process.h"
 #include "host/cli/command_parts.h"

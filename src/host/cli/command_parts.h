@@ -1,4 +1,4 @@
-// Helpers shared by all commands: exit codes, error output, configuration loading and logging.
+// Helpers shared by all commands: exit codes, error output, configuration loading, logging, JSON answers and numbers.
 #pragma once
 
 #include <cstdint>

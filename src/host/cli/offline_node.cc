@@ -6,12 +6,10 @@
 #include <atomic>
 #include <csignal>
 #include <filesystem>
-#include <optional>
 #include <utility>
 
 #include "base/io/asio/posix_disk.h"
 #include "host/server/data_directory.h"
-#include "host/server/main_thread.h"
 #include "host/server/node_options.h"
 #include "net/pki/cluster_directory.h"
 #include "store/meta/log/restore.h"

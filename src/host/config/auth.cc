@@ -3,12 +3,9 @@
 #include <algorithm>
 #include <cstddef>
 #include <cstdint>
-#include <optional>
-#include <string>
 
 #include "host/config/config.h"
 #include "host/config/section.h"
-#include "registry/auth/certificate_method.h"
 
 namespace hansa::config {
 namespace {

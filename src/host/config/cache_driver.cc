@@ -1,11 +1,9 @@
 #include "host/config/cache_driver.h"
 
 #include <ranges>
-#include <string>
 #include <string_view>
 #include <utility>
 
-#include "host/config/section.h"
 #include "host/config/units.h"
 #include "net/http/protocol/text.h"
 

@@ -7,7 +7,6 @@
 #include <string>
 #include <vector>
 
-#include "host/config/check.h"
 #include "host/config/section.h"
 
 namespace hansa::config {

@@ -4,7 +4,6 @@
 #include <string>
 #include <vector>
 
-#include "base/result.h"
 #include "host/config/key_table.h"
 #include "host/config/value.h"
 

@@ -12,7 +12,6 @@
 #include "base/key_ring.h"
 #include "cluster/remote/extra_copy_settings.h"
 #include "cluster/routing/client_url.h"
-#include "host/config/check.h"
 #include "host/config/section.h"
 
 namespace hansa::config {

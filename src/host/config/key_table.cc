@@ -2,7 +2,6 @@
 
 #include <nlohmann/json.hpp>
 #include <ranges>
-#include <vector>
 
 #include "host/config/feature.h"
 #include "host/config/units.h"

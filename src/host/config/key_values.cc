@@ -8,7 +8,6 @@
 #include <ranges>
 #include <utility>
 
-#include "base/bytes.h"
 #include "base/crypto/digest.h"
 #include "host/config/key_table.h"
 #include "host/config/units.h"

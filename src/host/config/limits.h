@@ -5,7 +5,6 @@
 #include <cstdint>
 
 #include "base/per_client_quota.h"
-#include "host/config/check.h"
 #include "host/config/section.h"
 #include "net/http/server/rate_limiter.h"
 #include "net/http/server/server.h"

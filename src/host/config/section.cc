@@ -4,9 +4,7 @@
 
 #include <algorithm>
 #include <ranges>
-#include <string>
 
-#include "host/config/key_table.h"
 #include "net/cloud/guarded_client.h"
 
 namespace hansa::config {

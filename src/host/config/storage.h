@@ -10,7 +10,6 @@
 #include "base/bytes.h"
 #include "base/io/clock.h"
 #include "host/config/cache_driver.h"
-#include "host/config/check.h"
 #include "host/config/retention.h"
 #include "host/config/section.h"
 #include "registry/maintenance/gc/time_window.h"

@@ -12,7 +12,6 @@
 
 #include "base/bytes.h"
 #include "base/json.h"
-#include "host/config/section.h"
 
 namespace hansa::config {
 namespace {

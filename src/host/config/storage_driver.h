@@ -3,7 +3,6 @@
 
 #include <optional>
 
-#include "host/config/check.h"
 #include "host/config/section.h"
 #include "store/object_store/settings.h"
 

@@ -6,7 +6,6 @@
 #include "base/json.h"
 #include "catalog/internal_repository.h"
 #include "cluster/membership/own_record.h"
-#include "cluster/placement/placement_service.h"
 #include "cluster/placement/replicas_text.h"
 
 namespace hansa::node {

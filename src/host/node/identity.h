@@ -63,7 +63,7 @@ Error lost_database(const std::string& root);
 bool is_same_disk(const Identity& identity, const catalog::NodeRecord& record,
                   const catalog::ReplicationWatermark* watermark);
 
-// IdentityFile serializes writes of <root>/disk.json (identity.h), so that an older identity never overwrites a newer
+// IdentityFile serializes writes of <root>/disk.json, so that an older identity never overwrites a newer
 // one.
 //
 // Thread safety: call write() on the node's executor. The disk must outlive this object.

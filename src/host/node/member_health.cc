@@ -1,6 +1,5 @@
 #include "host/node/member_health.h"
 
-#include <functional>
 #include <utility>
 
 #include "cluster/membership/own_record.h"

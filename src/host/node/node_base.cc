@@ -1,6 +1,5 @@
 #include "host/node/node_base.h"
 
-#include <functional>
 #include <limits>
 #include <ranges>
 

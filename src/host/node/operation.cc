@@ -1,7 +1,6 @@
 #include "host/node/operation.h"
 
 #include <algorithm>
-#include <array>
 
 #include "cluster/placement/replicas_text.h"
 

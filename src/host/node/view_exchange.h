@@ -15,7 +15,6 @@
 
 #include <atomic>
 #include <map>
-#include <memory>
 #include <string>
 
 #include "base/io/disk.h"

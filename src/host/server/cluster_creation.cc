@@ -1,6 +1,5 @@
 #include "host/server/cluster_creation.h"
 
-#include <string>
 #include <utility>
 
 #include "base/io/asio/event_loops.h"

@@ -4,11 +4,7 @@
 
 #include "base/io/asio/scheduling.h"
 #include "base/oci/digest.h"
-#include "cluster/managed_etcd/supervisor.h"
-#include "cluster/placement/replicas_text.h"
-#include "host/config/units.h"
 #include "host/server/open_files.h"
-#include "host/server/shared_rules.h"
 #include "net/pki/cluster_directory.h"
 #include "net/pki/files.h"
 

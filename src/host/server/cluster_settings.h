@@ -1,7 +1,6 @@
 // Derives the settings of a cluster member's components from its configuration.
 #pragma once
 
-#include <map>
 #include <memory>
 #include <optional>
 #include <string>

@@ -9,7 +9,6 @@
 #include <utility>
 
 #include "base/json.h"
-#include "host/admin/admin_socket.h"
 #include "host/server/data_directory.h"
 
 namespace hansa::server {

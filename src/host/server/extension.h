@@ -18,7 +18,6 @@
 #include "host/node/components.h"
 #include "host/server/shared_rules.h"
 #include "registry/auth/audit.h"
-#include "registry/auth/authenticator.h"
 #include "registry/auth/settings.h"
 
 namespace hansa::cli {

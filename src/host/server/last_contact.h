@@ -27,7 +27,7 @@ struct LastContact {
 std::optional<LastContact> read_last_contact(io::Disk& disk, const std::string& directory);
 Result<void> write_last_contact(io::Disk& disk, const std::string& directory, const LastContact& contact);
 
-// Keeps the record of last_contact.h up to date.
+// Keeps the record up to date.
 // Calls `record` on a pool thread, at most every few seconds, whenever `node` has passed a further barrier. Runs until
 // it is cancelled. `node` and `log` must outlive the task.
 io::Task<void> contact_loop(node::Node& node, Logger& log,

@@ -1,4 +1,5 @@
-// Helpers with which the main thread waits for work on an event loop. They must not be called on an event loop.
+// Helpers with which the main thread waits for work on an event loop and for signals. They must not be called on an
+// event loop.
 #pragma once
 
 #include <signal.h>

@@ -11,7 +11,6 @@
 // Thread safety: call these on the main thread. The other methods are called from an event loop.
 #pragma once
 
-#include <optional>
 #include <string>
 
 #include "base/io/asio/event_loops.h"

@@ -1,7 +1,6 @@
 #include "host/server/node_options.h"
 
 #include <cstdlib>
-#include <functional>
 
 #include "host/node/reserve.h"
 #include "host/server/data_directory.h"

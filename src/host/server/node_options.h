@@ -1,4 +1,4 @@
-// Translates a configuration into the options of a node.
+// Translates a configuration into the options of a node and of its listener.
 #pragma once
 
 #include <chrono>

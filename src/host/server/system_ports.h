@@ -1,4 +1,4 @@
-// The real dependencies of the clients of cloud services.
+// The real dependencies of the clients of cloud services, and the drivers of buckets.
 #pragma once
 
 #include <memory>

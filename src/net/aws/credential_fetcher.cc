@@ -12,7 +12,6 @@
 #include "base/json.h"
 #include "net/aws/credential_plan.h"
 #include "net/aws/provider_error.h"
-#include "net/aws/signature.h"
 #include "net/aws/target.h"
 #include "net/cloud/exchange.h"
 #include "net/cloud/timestamp.h"

@@ -4,7 +4,6 @@
 #include <cstddef>
 #include <optional>
 #include <ranges>
-#include <utility>
 
 #include "net/cloud/exchange.h"
 #include "net/http/protocol/text.h"

@@ -4,7 +4,6 @@
 #include <map>
 #include <utility>
 
-#include "base/bytes.h"
 #include "base/crypto/digest.h"
 #include "base/crypto/mac.h"
 #include "base/strings.h"

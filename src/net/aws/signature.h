@@ -1,9 +1,8 @@
-// AWS Signature Version 4, as pure functions (IAM User Guide, "Create a signed AWS API request").
+// AWS credentials, and Signature Version 4 as pure functions (IAM User Guide, "Create a signed AWS API request").
 #pragma once
 
 #include <chrono>
 #include <string>
-#include <string_view>
 
 #include "base/io/byte_source.h"
 #include "base/io/clock.h"

@@ -3,12 +3,10 @@
 #include <fmt/core.h>
 
 #include <algorithm>
-#include <chrono>
 #include <cstdint>
 #include <optional>
 #include <utility>
 
-#include "base/io/http_retry.h"
 #include "base/json.h"
 #include "net/cloud/exchange.h"
 #include "net/cloud/timestamp.h"

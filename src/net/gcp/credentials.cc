@@ -1,6 +1,5 @@
 #include "net/gcp/credentials.h"
 
-#include <chrono>
 #include <cstdint>
 #include <utility>
 #include <variant>

@@ -7,7 +7,6 @@
 #include <algorithm>
 #include <chrono>
 
-#include "base/bytes.h"
 #include "base/crypto/digest.h"
 #include "net/cloud/timestamp.h"
 

@@ -6,7 +6,6 @@
 #include <openssl/rsa.h>
 
 #include <algorithm>
-#include <array>
 #include <utility>
 
 namespace hansa::jose {

@@ -3,8 +3,6 @@
 
 #include <fmt/core.h>
 
-#include "net/peer/protocol.h"
-
 namespace hansa::peer {
 namespace {
 

@@ -1,4 +1,4 @@
-// Encodes and verifies the HTTP messages between cluster members. Performs no I/O.
+// Encodes and verifies the HTTP messages between cluster members. Only the helpers for bodies wait for I/O.
 //
 //   POST /v2/_hansa/peer/<verb>          Hansa-From, -To, -Boot, -Nonce, -Arguments, -Mac, and a body.
 //   200 Hansa-Result, Hansa-Mac, body    The handler's result.
@@ -12,7 +12,6 @@
 // without TLS only by the checks of the verb itself, such as digests.
 #pragma once
 
-#include <memory>
 #include <string>
 #include <string_view>
 #include <unordered_set>

@@ -1,6 +1,6 @@
 // The serving side of HttpPeers.
-#include "net/peer/protocol.h"
 #include "net/peer/http_peers.h"
+#include "net/peer/protocol.h"
 
 namespace hansa::peer {
 namespace {

@@ -9,8 +9,8 @@
 #include <string>
 #include <vector>
 
-#include "base/io/disk.h"
 #include "base/io/clock.h"
+#include "base/io/disk.h"
 #include "base/key_ring.h"
 #include "base/result.h"
 #include "net/pki/authority.h"

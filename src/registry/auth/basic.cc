@@ -1,7 +1,5 @@
 #include "registry/auth/basic.h"
 
-#include <algorithm>
-
 #include "base/bytes.h"
 #include "base/crypto/base64.h"
 #include "registry/auth/htpasswd.h"

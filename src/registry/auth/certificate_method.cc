@@ -2,9 +2,7 @@
 
 #include <re2/re2.h>
 
-#include <string>
 #include <utility>
-#include <vector>
 
 #include "base/bytes.h"
 

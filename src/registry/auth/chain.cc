@@ -2,18 +2,15 @@
 
 #include <algorithm>
 #include <array>
-#include <string>
 #include <string_view>
 #include <utility>
 
 #include "base/io/wait.h"
 #include "registry/auth/admission.h"
-#include "registry/auth/authenticator.h"
 #include "registry/auth/basic.h"
 #include "registry/auth/htpasswd_verifier.h"
 #include "registry/auth/own_tokens.h"
 #include "registry/auth/password_method.h"
-#include "registry/auth/settings.h"
 #include "registry/auth/token_scope.h"
 
 namespace hansa::auth {

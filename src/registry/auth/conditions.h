@@ -6,8 +6,8 @@
 #include <string_view>
 
 #include "base/result.h"
-#include "registry/auth/policy.h"
 #include "registry/auth/access.h"
+#include "registry/auth/policy.h"
 
 namespace hansa::auth {
 

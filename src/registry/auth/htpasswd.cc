@@ -5,7 +5,6 @@
 #include <crypt.h>
 #include <openssl/crypto.h>
 
-#include <algorithm>
 #include <iterator>
 #include <memory>
 

@@ -4,7 +4,6 @@
 
 #include <algorithm>
 
-#include "base/bytes.h"
 #include "base/crypto/digest.h"
 
 #include "base/strings.h"

@@ -8,8 +8,8 @@
 #include <vector>
 
 #include "base/io/clock.h"
-#include "registry/auth/method.h"
 #include "registry/auth/htpasswd.h"
+#include "registry/auth/method.h"
 #include "registry/auth/policy.h"
 #include "registry/auth/signing_keys.h"
 

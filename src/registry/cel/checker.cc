@@ -5,7 +5,6 @@
 #include "base/strings.h"
 #include "registry/cel/function.h"
 #include "registry/cel/stages.h"
-#include "registry/cel/text.h"
 #include "registry/cel/value.h"
 
 namespace hansa::cel {

@@ -5,7 +5,6 @@
 
 #include "catalog/bucket/records.h"
 #include "catalog/object_use.h"
-#include "catalog/query/objects.h"
 #include "catalog/records/route.h"
 #include "cluster/routing/client_url.h"
 

@@ -4,7 +4,6 @@
 
 #include <algorithm>
 #include <utility>
-#include <vector>
 
 #include "base/crypto/mac.h"
 #include "base/io/scope.h"

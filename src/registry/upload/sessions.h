@@ -1,7 +1,7 @@
 // UploadSessions is the table of a node's open upload sessions. It issues session ids, grants each session to one
 // request at a time, enforces quotas and expires idle sessions.
 //
-// A session has no stored record. After a restart it is recognised by the MAC in its id (sessions.h), and its staged
+// A session has no stored record. After a restart it is recognised by the MAC in its id, and its staged
 // file is reopened and hashed from the start (H12). A session keeps its id when another node takes it over
 // (session_search.h). Idle time is measured in GC ticks, never in wall time.
 //

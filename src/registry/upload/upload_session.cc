@@ -3,7 +3,6 @@
 #include <fmt/core.h>
 
 #include "base/mutant.h"
-#include "registry/upload/sessions.h"
 
 namespace hansa::registry {
 namespace {

@@ -4,11 +4,9 @@
 
 #include <pthread.h>
 
-#include <array>
 #include <coroutine>
 #include <exception>
 #include <future>
-#include <string>
 #include <thread>
 #include <utility>
 #include <vector>

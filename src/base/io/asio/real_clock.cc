@@ -1,5 +1,5 @@
 #include <sys/random.h>
-#include <clock.h>
+#include <time.h>
 
 #include <cerrno>
 

@@ -8,7 +8,6 @@
 #include <cstdint>
 #include <fstream>
 #include <sstream>
-#include <string>
 #include <thread>
 #include <vector>
 

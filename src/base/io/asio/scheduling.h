@@ -1,4 +1,4 @@
-// CPU affinity and thread priority. All functions are thread-safe.
+// CPU affinity and quota, and a thread's priority and signals. All functions are thread-safe.
 #pragma once
 
 #include <cstddef>

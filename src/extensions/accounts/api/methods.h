@@ -10,7 +10,6 @@
 #include <utility>
 #include <vector>
 
-#include "extensions/accounts/accounts.h"
 #include "extensions/accounts/api/browser_sessions.h"
 #include "extensions/accounts/api/owners.h"
 #include "registry/auth/method.h"

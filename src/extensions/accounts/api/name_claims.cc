@@ -3,8 +3,6 @@
 #include <optional>
 #include <string_view>
 
-#include "extensions/accounts/times.h"
-
 namespace hansa::api {
 namespace {
 

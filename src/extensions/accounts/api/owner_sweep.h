@@ -32,9 +32,9 @@ struct SweepOptions {
 // A failure for one owner is logged or ignored, and does not end the sweep.
 io::Task<Result<void>> sweep_owners(catalog::Catalog& catalog, SourceChecks& checks, SweepOptions options);
 
-// Stores in each API key what this node's settings mean for it: the expiry by the maximum lifetime, and whether its owner
-// has left the htpasswd file. A later configuration then cannot revive it. Revokes the keys of names that have returned
-// as other people. It asks no source, and needs no quorum unless a key changes.
+// Stores in each API key what this node's settings mean for it: the expiry by the maximum lifetime, and whether its
+// owner has left the htpasswd file. A later configuration then cannot revive it. Revokes the keys of names that have
+// returned as other people. It asks no source, and needs no quorum unless a key changes.
 io::Task<Result<void>> apply_settings_to_keys(accounts::Accounts& accounts, const AccountPorts& ports,
                                               SweepOptions options);
 

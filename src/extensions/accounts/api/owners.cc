@@ -4,7 +4,6 @@
 
 #include "base/mutant.h"
 #include "extensions/accounts/bindings.h"
-#include "extensions/accounts/times.h"
 
 namespace hansa::api {
 namespace {

@@ -1,7 +1,6 @@
 #include "extensions/accounts/api/source_checks.h"
 
 #include "base/io/wait.h"
-#include "extensions/accounts/times.h"
 
 namespace hansa::api {
 namespace {

@@ -2,18 +2,13 @@
 // their periodic work.
 #pragma once
 
-#include <algorithm>
 #include <atomic>
-#include <chrono>
-#include <cstdint>
 #include <map>
 #include <memory>
 #include <string>
 #include <utility>
-#include <vector>
 
 #include "base/io/scope.h"
-#include "base/io/wait.h"
 #include "base/log.h"
 #include "base/mutex.h"
 #include "cluster/membership/membership.h"
@@ -24,12 +19,9 @@
 #include "extensions/accounts/api/routes.h"
 #include "extensions/accounts/housekeeping.h"
 #include "extensions/accounts/management.h"
-#include "extensions/accounts/times.h"
-#include "host/node/components.h"
 #include "host/node/node.h"
 #include "host/server/extension.h"
 #include "host/server/main_thread.h"
-#include "host/server/shared_rules.h"
 
 namespace hansa::server {
 

@@ -5,7 +5,6 @@
 #include <memory>
 #include <optional>
 #include <string>
-#include <utility>
 
 #include "extensions/backup/destination.h"
 #include "extensions/backup/progress.h"

@@ -9,7 +9,6 @@
 #include <cerrno>
 #include <charconv>
 #include <chrono>
-#include <optional>
 #include <span>
 #include <utility>
 

@@ -11,7 +11,6 @@
 
 #include <optional>
 #include <string>
-#include <vector>
 
 #include "base/io/clock.h"
 #include "base/io/peer_network.h"

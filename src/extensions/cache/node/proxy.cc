@@ -5,7 +5,6 @@
 #include <initializer_list>
 #include <memory>
 #include <optional>
-#include <string>
 #include <string_view>
 #include <utility>
 
@@ -13,7 +12,6 @@
 #include "host/api/distribution/blob_content.h"
 #include "host/api/external_url.h"
 #include "net/http/client/client.h"
-#include "net/http/protocol/message.h"
 #include "net/http/protocol/text.h"
 
 namespace hansa::cache {

@@ -1,7 +1,5 @@
 #include "extensions/cache/node/site_cache.h"
 
-#include <string>
-
 #include "base/io/wait.h"
 
 namespace hansa::cache {

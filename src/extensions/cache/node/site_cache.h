@@ -16,7 +16,6 @@
 #include "extensions/cache/node/blob_source.h"
 #include "store/blob/cache/cache.h"
 #include "store/blob/fetch/fetcher.h"
-#include "store/blob/fetch/pass_through.h"
 
 namespace hansa::cache {
 

@@ -3,14 +3,12 @@
 #include <signal.h>
 
 #include <chrono>
-#include <cstddef>
 #include <initializer_list>
-#include <string>
 #include <utility>
 
 #include "base/io/asio/posix_disk.h"
-#include "host/server/node_options.h"
 #include "host/server/main_thread.h"
+#include "host/server/node_options.h"
 #include "host/server/open_files.h"
 #include "host/server/own_address.h"
 #include "host/server/service_manager.h"

@@ -11,7 +11,6 @@
 #include <cstdint>
 #include <memory>
 #include <string>
-#include <string_view>
 
 #include "base/bytes.h"
 #include "base/io/asio/event_loops.h"

@@ -8,7 +8,6 @@
 
 #include "base/io/wait.h"
 #include "base/json.h"
-#include "extensions/accounts/accounts.h"
 #include "extensions/accounts/cache_credentials.h"
 #include "extensions/accounts/node_part.h"
 #include "extensions/accounts/times.h"

@@ -7,8 +7,8 @@
 
 #include <memory>
 
-#include "extensions/events/settings.h"
 #include "extensions/events/delivery.h"
+#include "extensions/events/settings.h"
 
 namespace hansa::events::nats {
 

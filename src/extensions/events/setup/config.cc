@@ -5,11 +5,9 @@
 #include <algorithm>
 #include <array>
 #include <initializer_list>
-#include <optional>
 #include <ranges>
 #include <set>
 #include <string_view>
-#include <utility>
 #include <vector>
 
 #include "base/bytes.h"

@@ -20,7 +20,6 @@
 #include "extensions/events/outbox.h"
 #include "extensions/events/settings.h"
 #include "extensions/events/setup/config.h"
-#include "host/node/components.h"
 #include "host/server/extension.h"
 #include "host/server/main_thread.h"
 #include "net/http/curl/client.h"

@@ -6,7 +6,6 @@
 
 #include <optional>
 #include <string>
-#include <utility>
 
 #include "catalog/plan/plan.h"
 #include "extensions/migrate/adoption/inventory.h"

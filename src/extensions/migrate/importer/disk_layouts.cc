@@ -7,7 +7,6 @@
 #include <utility>
 
 #include "base/io/wait.h"
-#include "extensions/migrate/importer/source_files.h"
 #include "extensions/migrate/layout/importer.h"
 
 namespace hansa::importer {

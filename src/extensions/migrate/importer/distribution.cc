@@ -14,7 +14,6 @@
 #include "base/json.h"
 #include "extensions/migrate/importer/registry_writer.h"
 #include "extensions/migrate/importer/source_files.h"
-#include "extensions/migrate/layout/importer.h"
 
 namespace hansa::importer {
 namespace {

@@ -17,7 +17,6 @@
 #include "base/io/asio/posix_disk.h"
 #include "base/io/asio/user_name.h"
 #include "extensions/migrate/importer/disk_layouts.h"
-#include "extensions/migrate/layout/importer.h"
 #include "net/pki/files.h"
 
 namespace hansa::importer {

@@ -1,7 +1,6 @@
 #include "extensions/migrate/layout/layout_index.h"
 
 #include "base/json.h"
-#include "base/oci/manifest.h"
 
 namespace hansa::importer {
 namespace {

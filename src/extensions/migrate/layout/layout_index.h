@@ -1,4 +1,4 @@
-// Parses the index.json of an OCI image layout, and derives tags from the image names in it.
+// The access to OCI image layouts. It parses the index.json of a layout, and derives tags from the image names in it.
 #pragma once
 
 #include <cstddef>

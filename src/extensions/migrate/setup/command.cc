@@ -8,7 +8,6 @@
 #include <string>
 #include <system_error>
 #include <utility>
-#include <vector>
 
 #include "base/io/asio/posix_disk.h"
 #include "base/log.h"

@@ -1,5 +1,6 @@
-// Imports zot's metadata at startup, from where zot would have kept it with the same configuration: DynamoDB, Redis, or
-// meta.db in the root directory.
+// The imports that a server makes when it takes zot's place: its directories, its bucket and its metadata. The metadata
+// comes from where zot would have kept it with the same configuration: DynamoDB, Redis, or meta.db in the root
+// directory.
 //
 // Call the functions on the main thread. They return early if `stop` returns true. A failure is only logged, because
 // the images are complete without this data, and the next start tries again.

@@ -2,8 +2,6 @@
 
 #include <algorithm>
 #include <optional>
-#include <string>
-#include <utility>
 
 #include "catalog/internal_repository.h"
 #include "store/blob/fetch/transfer.h"

@@ -2,8 +2,6 @@
 
 #include <fmt/core.h>
 
-#include <string>
-
 #include "base/io/stall_timeout.h"
 #include "base/io/wait.h"
 

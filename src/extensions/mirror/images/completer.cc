@@ -1,6 +1,5 @@
 #include "extensions/mirror/images/completer.h"
 
-#include <algorithm>
 #include <optional>
 #include <utility>
 #include <vector>

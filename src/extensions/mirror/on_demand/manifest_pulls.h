@@ -3,8 +3,6 @@
 // Thread safety: may be used from any executor.
 #pragma once
 
-#include <optional>
-
 #include "extensions/mirror/on_demand/manifest_refresher.h"
 
 namespace hansa::mirror {

@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <span>
 #include <string>
-#include <utility>
 
 #include "extensions/mirror/images/attachments.h"
 #include "extensions/mirror/images/image_copy.h"

@@ -2,11 +2,8 @@
 
 #include <algorithm>
 #include <cstddef>
-#include <memory>
 #include <optional>
-#include <string>
 #include <utility>
-#include <vector>
 
 #include "base/io/wait.h"
 #include "catalog/jobs/parallel.h"

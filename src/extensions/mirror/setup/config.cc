@@ -5,11 +5,9 @@
 #include <cmath>
 #include <cstdlib>
 #include <optional>
-#include <string_view>
 #include <utility>
 
 #include "extensions/mirror/content_rules.h"
-#include "host/config/section.h"
 #include "host/config/units.h"
 #include "net/upstream/remote/remote_client.h"
 

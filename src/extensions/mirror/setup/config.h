@@ -6,9 +6,7 @@
 
 #include "base/result.h"
 #include "extensions/mirror/settings.h"
-#include "host/config/check.h"
 #include "host/config/feature.h"
-#include "host/config/section.h"
 #include "net/upstream/settings.h"
 
 namespace hansa::config {

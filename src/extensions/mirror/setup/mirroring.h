@@ -16,7 +16,6 @@
 #include "extensions/mirror/settings.h"
 #include "extensions/mirror/setup/config.h"
 #include "host/config/config.h"
-#include "host/node/node.h"
 #include "host/server/extension.h"
 
 namespace hansa::server {

@@ -16,7 +16,6 @@
 #include "host/config/key_values.h"
 #include "host/config/retention.h"
 #include "host/config/section.h"
-#include "host/config/units.h"
 
 namespace hansa::config {
 

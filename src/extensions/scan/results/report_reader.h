@@ -6,7 +6,6 @@
 
 #include <cstddef>
 #include <memory>
-#include <string>
 
 #include "base/io/semaphore.h"
 #include "base/lru.h"

@@ -1,7 +1,6 @@
 #include "extensions/scan/setup/config.h"
 
 #include <algorithm>
-#include <cctype>
 #include <string>
 #include <utility>
 

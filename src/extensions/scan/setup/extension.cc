@@ -9,7 +9,6 @@
 #include <memory>
 #include <string>
 #include <utility>
-#include <vector>
 
 #include "base/io/asio/posix_process.h"
 #include "extensions/events/recorder.h"
@@ -21,7 +20,6 @@
 #include "extensions/scan/setup/config.h"
 #include "host/api/api.h"
 #include "host/api/body.h"
-#include "host/node/components.h"
 #include "host/server/data_directory.h"
 #include "host/server/extension.h"
 #include "host/server/main_thread.h"

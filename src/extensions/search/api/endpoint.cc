@@ -15,7 +15,6 @@
 #include "extensions/search/graphql/limits.h"
 #include "extensions/search/graphql/response.h"
 #include "host/api/api.h"
-#include "host/api/body.h"
 #include "net/http/protocol/text.h"
 #include "net/http/server/client_network.h"
 

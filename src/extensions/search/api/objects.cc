@@ -1,6 +1,5 @@
 #include "extensions/search/api/objects.h"
 
-#include <chrono>
 #include <string>
 #include <string_view>
 #include <utility>

@@ -3,17 +3,13 @@
 #include <algorithm>
 #include <memory>
 #include <nlohmann/json.hpp>
-#include <string>
 #include <string_view>
 #include <utility>
 
 #include "base/json.h"
-#include "extensions/accounts/preferences.h"
 #include "extensions/search/api/endpoint.h"
 #include "extensions/search/graphql/limits.h"
-#include "extensions/search/search.h"
 #include "host/api/body.h"
-#include "host/api/route.h"
 
 namespace hansa::api::search {
 namespace {

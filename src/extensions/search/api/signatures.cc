@@ -1,6 +1,5 @@
 #include "extensions/search/api/signatures.h"
 
-#include <algorithm>
 #include <string_view>
 
 #include "base/io/wait.h"

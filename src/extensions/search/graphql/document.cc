@@ -1,7 +1,5 @@
 #include "extensions/search/graphql/document.h"
 
-#include <utility>
-
 #include "extensions/search/graphql/grammar.h"
 #include "extensions/search/graphql/literal.h"
 

@@ -5,10 +5,8 @@
 
 #include <algorithm>
 #include <cmath>
-#include <cstddef>
 #include <cstdint>
 #include <optional>
-#include <utility>
 
 #include "extensions/search/graphql/coercion.h"
 #include "extensions/search/graphql/collection.h"

@@ -2,7 +2,7 @@
 //
 //   auto operation = prepare(schema, request);      // On failure, send request_error_response(operation.error()).
 //   ResponseWriter writer(request.document);
-//   for (const Field& field : *operation) writer.add(field, resolve(field));  // See extensions/search/graphql/response.h.
+//   for (const Field& field : *operation) writer.add(field, resolve(field));  // See response.h.
 //
 // The module performs no I/O. The caller resolves the top-level fields, and may wait while it does so.
 #pragma once

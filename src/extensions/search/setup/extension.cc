@@ -2,13 +2,10 @@
 #include <chrono>
 #include <optional>
 #include <string>
-#include <utility>
-#include <vector>
 
 #include "base/io/asio/scheduling.h"
 #include "base/mutex.h"
 #include "base/version.h"
-#include "extensions/accounts/accounts.h"
 #include "extensions/accounts/node_part.h"
 #include "extensions/scan/setup/config.h"
 #include "extensions/search/api/routes.h"
@@ -17,7 +14,6 @@
 #include "extensions/search/setup/config.h"
 #include "extensions/trust/api/routes.h"
 #include "extensions/trust/verifier.h"
-#include "host/api/route.h"
 #include "host/config/config.h"
 #include "host/node/node.h"
 #include "host/server/extension.h"

@@ -1,7 +1,6 @@
 #include "extensions/trust/api/routes.h"
 
 #include <optional>
-#include <string_view>
 #include <utility>
 
 #include "host/api/api.h"

@@ -11,7 +11,6 @@
 #include "extensions/trust/service.h"
 #include "extensions/trust/setup/commands.h"
 #include "extensions/trust/setup/config.h"
-#include "host/node/components.h"
 #include "host/server/extension.h"
 
 namespace hansa::server {

@@ -1,20 +1,14 @@
 // Serves the web UI, and the status of garbage collection for it.
-#include <chrono>
-#include <cstdint>
-#include <string>
-#include <utility>
-#include <vector>
 
+#include "host/server/extension.h"
 #include "base/json.h"
 #include "extensions/ui/caller.h"
 #include "extensions/ui/pages.h"
 #include "extensions/ui/setup/config.h"
-#include "host/api/body.h"
 #include "host/api/operations.h"
 #include "host/api/route.h"
 #include "host/config/config.h"
 #include "host/node/node.h"
-#include "host/server/extension.h"
 
 namespace hansa::server {
 namespace {

@@ -3,7 +3,6 @@
 #include <fmt/core.h>
 
 #include <algorithm>
-#include <memory>
 #include <string>
 #include <utility>
 #include <variant>
@@ -11,9 +10,7 @@
 
 #include "base/io/byte_source.h"
 #include "host/api/distribution/common.h"
-#include "net/http/protocol/range.h"
 #include "net/http/protocol/text.h"
-#include "store/blob/store.h"
 
 namespace hansa::api::distribution {
 namespace {

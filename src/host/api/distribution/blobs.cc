@@ -1,5 +1,4 @@
 #include "host/api/access_log.h"
-#include "host/api/api.h"
 #include "host/api/distribution/blob_content.h"
 #include "host/api/distribution/common.h"
 #include "host/api/distribution/handlers.h"

@@ -1,7 +1,6 @@
 // Helpers shared by the handlers of the distribution API: paths, entity tags and pagination.
 #pragma once
 
-#include <cstdint>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -9,8 +8,6 @@
 #include "base/metrics/server_metrics.h"
 #include "base/oci/digest.h"
 #include "base/oci/name.h"
-#include "base/result.h"
-#include "host/api/body.h"
 #include "net/http/protocol/message.h"
 
 namespace hansa::api::distribution {

@@ -2,7 +2,6 @@
 
 #include "base/oci/manifest.h"
 #include "host/api/api.h"
-#include "host/api/distribution/common.h"
 #include "host/api/distribution/handlers.h"
 
 namespace hansa::api::distribution {

@@ -1,8 +1,8 @@
 // Tests the read side of the distribution API: manifests, blobs and lists.
 #include <gtest/gtest.h>
 
-#include "host/api/distribution/distribution.h"
 #include "host/api/distribution/blob_content.h"
+#include "host/api/distribution/distribution.h"
 #include "host/api/testing/fixture.h"
 #include "host/api/testing/memory_registry.h"
 #include "net/http/protocol/range.h"

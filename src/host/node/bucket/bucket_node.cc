@@ -2,8 +2,6 @@
 
 #include <map>
 #include <optional>
-#include <string>
-#include <utility>
 
 #include "base/crypto/mac.h"
 #include "base/io/wait.h"

@@ -1,8 +1,6 @@
 // Status reports and commands of a node on a bucket.
-#include <algorithm>
 
 #include <fmt/core.h>
-#include <string_view>
 
 #include "base/json.h"
 #include "catalog/plan/format_plan.h"
@@ -10,8 +8,6 @@
 #include "cluster/status/status.h"
 #include "host/node/bucket/bucket_node.h"
 #include "host/node/bucket/descriptor.h"
-
-#include "base/strings.h"
 
 namespace hansa::node {
 

@@ -3,7 +3,6 @@
 
 #include <atomic>
 #include <list>
-#include <map>
 
 #include "base/mutex.h"
 #include "net/http/client/client.h"

@@ -2,10 +2,8 @@
 
 #include <arpa/inet.h>
 
-#include <algorithm>
 #include <array>
 #include <cstdlib>
-#include <optional>
 #include <ranges>
 #include <string_view>
 #include <vector>

@@ -1,6 +1,5 @@
 #include "net/http/server/loop_state.h"
 
-#include "base/mutex.h"
 #include "net/http/protocol/text.h"
 #include "net/http/server/session.h"
 

@@ -1,7 +1,6 @@
 // Writes responses. A head and an in-memory body are sent in one system call, and files with sendfile.
 #pragma once
 
-#include "net/http/protocol/head.h"
 #include "net/http/protocol/message.h"
 #include "net/http/server/loop_state.h"
 #include "net/http/transport/channel.h"

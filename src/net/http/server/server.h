@@ -7,9 +7,7 @@
 #include <functional>
 #include <memory>
 #include <string>
-#include <vector>
 
-#include "base/io/executor.h"
 #include "base/io/clock.h"
 #include "base/io/traffic.h"
 #include "base/log.h"

@@ -7,7 +7,6 @@
 #include <variant>
 
 #include "base/io/wait.h"
-#include "net/http/server/response.h"
 
 namespace hansa::http {
 namespace {

@@ -1,7 +1,6 @@
 #include "net/http/transport/loop_context.h"
 
 #include <algorithm>
-#include <utility>
 
 namespace hansa::http {
 namespace {

@@ -6,8 +6,8 @@
 #include "base/io/asio/event_loops.h"
 #include "base/io/wait.h"
 #include "net/http/testing/certificates.h"
-#include "net/peer/protocol.h"
 #include "net/peer/http_peers.h"
+#include "net/peer/protocol.h"
 
 namespace hansa::peer {
 

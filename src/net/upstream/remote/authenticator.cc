@@ -4,10 +4,8 @@
 
 #include <algorithm>
 #include <chrono>
-#include <cstddef>
 #include <cstdint>
 #include <ranges>
-#include <string>
 #include <string_view>
 #include <utility>
 
@@ -16,9 +14,6 @@
 #include "net/cloud/credential_cache.h"
 #include "net/cloud/exchange.h"
 #include "net/http/protocol/text.h"
-#include "net/upstream/credentials/provider.h"
-#include "net/upstream/remote/challenge.h"
-#include "net/upstream/remote/transport.h"
 
 namespace hansa::upstream::remote {
 namespace {

@@ -5,8 +5,6 @@
 #pragma once
 
 #include <cstddef>
-#include <optional>
-#include <string>
 
 #include "net/cloud/driver_ports.h"
 #include "net/upstream/credentials/provider.h"

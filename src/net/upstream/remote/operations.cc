@@ -3,24 +3,18 @@
 #include <fmt/core.h>
 
 #include <algorithm>
-#include <cstddef>
-#include <cstdint>
-#include <functional>
 #include <iterator>
 #include <memory>
 #include <optional>
 #include <set>
-#include <string>
 #include <string_view>
 #include <utility>
 #include <variant>
 
 #include "base/crypto/digest.h"
-#include "base/io/clock.h"
 #include "base/io/wait.h"
 #include "base/result.h"
 #include "net/http/protocol/text.h"
-#include "net/upstream/client.h"
 #include "net/upstream/remote/documents.h"
 #include "net/upstream/remote/request.h"
 

@@ -5,7 +5,6 @@
 #include <utility>
 #include <vector>
 
-#include "base/bytes.h"
 #include "base/crypto/digest.h"
 #include "base/io/wait.h"
 #include "net/upstream/credentials/provider.h"

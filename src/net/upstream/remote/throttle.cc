@@ -1,7 +1,6 @@
 #include "net/upstream/remote/throttle.h"
 
 #include <algorithm>
-#include <chrono>
 #include <utility>
 
 #include "base/io/wait.h"

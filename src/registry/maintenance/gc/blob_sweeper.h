@@ -10,8 +10,8 @@
 #include <functional>
 #include <string>
 
-#include "base/io/task.h"
 #include "base/io/clock.h"
+#include "base/io/task.h"
 #include "base/result.h"
 
 namespace hansa::maintenance {

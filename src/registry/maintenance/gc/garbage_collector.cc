@@ -1,8 +1,6 @@
 #include "registry/maintenance/gc/garbage_collector.h"
 
 #include <algorithm>
-#include <memory>
-#include <string>
 #include <utility>
 
 #include "base/io/wait.h"

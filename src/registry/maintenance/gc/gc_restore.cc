@@ -2,7 +2,6 @@
 
 #include "base/io/wait.h"
 #include "catalog/plan/plan_retention.h"
-#include "registry/maintenance/gc/garbage_collector.h"
 
 namespace hansa::maintenance {
 namespace {

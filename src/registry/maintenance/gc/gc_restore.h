@@ -7,7 +7,6 @@
 
 #include <cstdint>
 #include <optional>
-#include <string>
 
 #include "base/log.h"
 #include "catalog/catalog.h"

@@ -1,6 +1,5 @@
 #include "registry/maintenance/gc/reference_loader.h"
 
-#include <algorithm>
 #include <memory>
 #include <set>
 

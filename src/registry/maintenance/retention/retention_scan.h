@@ -7,7 +7,6 @@
 // `max_scanned`, and pass on the catalog's errors.
 #pragma once
 
-#include <functional>
 #include <set>
 #include <string>
 #include <vector>

@@ -9,8 +9,8 @@
 #include <optional>
 #include <vector>
 
-#include "base/io/task.h"
 #include "base/io/clock.h"
+#include "base/io/task.h"
 #include "base/result.h"
 #include "store/blob/store.h"
 

@@ -1,5 +1,4 @@
-// CacheIndex records which blobs the local cache holds, and decides which of them to evict. It performs no I/O.
-// Thread-safe.
+// The record of the blobs in the local cache, and its temporary files.
 #pragma once
 
 #include <cstddef>
@@ -32,6 +31,8 @@ struct CacheEntry {
 // Returns the bytes of disk that the file of a blob occupies, with its checksums and rounded up to whole blocks.
 std::uint64_t cached_file_size(std::uint64_t blob_size);
 
+// CacheIndex records which blobs the local cache holds, and decides which of them to evict. It performs no I/O.
+// Thread-safe.
 class CacheIndex {
  public:
   CacheIndex(std::uint64_t max_bytes, std::size_t max_files) : max_bytes_(max_bytes), max_files_(max_files) {}

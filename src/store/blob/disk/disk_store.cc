@@ -1,7 +1,5 @@
 #include "store/blob/disk/disk_store.h"
 
-#include <algorithm>
-
 #include "base/io/wait.h"
 #include "store/blob/disk/store_impl.h"
 

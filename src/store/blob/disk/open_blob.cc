@@ -1,8 +1,6 @@
 #include "store/blob/disk/open_blob.h"
 
 #include <algorithm>
-#include <array>
-#include <vector>
 
 #include "base/bytes.h"
 #include "base/mutant.h"

@@ -8,7 +8,6 @@
 #include "base/io/clock.h"
 #include "base/io/disk.h"
 #include "base/lru.h"
-#include "base/mutex.h"
 #include "base/oci/digest.h"
 #include "base/result.h"
 #include "store/blob/disk/sidecar.h"

@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <cstring>
 
-#include "base/bytes.h"
 #include "store/blob/crc32c.h"
 
 namespace hansa::blob::disk {

@@ -1,7 +1,6 @@
 // A file in staging/ with the running hash and chunk checksums of its content.
 #pragma once
 
-#include <functional>
 #include <memory>
 #include <string>
 

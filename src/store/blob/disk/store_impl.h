@@ -9,13 +9,11 @@
 #include <memory>
 #include <optional>
 #include <set>
-#include <span>
 #include <string>
 #include <vector>
 
 #include "base/io/executor.h"
 #include "base/io/single_flight.h"
-#include "base/io/wait.h"
 #include "base/mutex.h"
 #include "store/blob/disk/blob_paths.h"
 #include "store/blob/disk/disk_store.h"

@@ -1,7 +1,6 @@
 #include "store/blob/fetch/partial_blob.h"
 
 #include <algorithm>
-#include <utility>
 
 namespace hansa::blob {
 namespace {

@@ -1,7 +1,6 @@
 #include "store/blob/fetch/pass_through.h"
 
 #include <algorithm>
-#include <string>
 
 #include "base/io/wait.h"
 #include "store/blob/fetch/partial_blob.h"

@@ -2,8 +2,8 @@
 
 #include <algorithm>
 
-#include "base/io/wait.h"
 #include "base/bytes.h"
+#include "base/io/wait.h"
 
 namespace hansa::blob {
 namespace {

@@ -1,6 +1,5 @@
 #include "store/meta/dynamodb/table.h"
 
-#include <algorithm>
 #include <chrono>
 #include <optional>
 #include <utility>

@@ -7,7 +7,6 @@
 #include "base/io/wait.h"
 #include "base/json.h"
 #include "base/mutex.h"
-#include "store/meta/dynamodb/client.h"
 #include "store/meta/dynamodb/table.h"
 
 namespace hansa::meta::dynamodb {

@@ -23,8 +23,8 @@
 #include <string>
 #include <vector>
 
-#include "base/io/task.h"
 #include "base/io/clock.h"
+#include "base/io/task.h"
 #include "base/result.h"
 #include "store/meta/store.h"
 

@@ -3,10 +3,8 @@
 // Thread safety: all methods are thread-safe.
 #pragma once
 
-#include <functional>
 #include <map>
 #include <memory>
-#include <string>
 #include <vector>
 
 #include "base/io/wait.h"

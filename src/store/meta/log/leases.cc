@@ -1,6 +1,5 @@
 #include "store/meta/log/leases.h"
 
-#include <algorithm>
 #include <chrono>
 
 namespace hansa::meta::log {

@@ -2,7 +2,6 @@
 
 #include <utility>
 
-#include "base/bytes.h"
 #include "base/crypto/digest.h"
 #include "store/meta/log/frame.h"
 

@@ -8,7 +8,6 @@
 #include <functional>
 #include <memory>
 #include <string>
-#include <vector>
 
 #include "store/meta/log/checkpoints.h"
 #include "store/meta/log/log_client.h"

@@ -32,9 +32,9 @@
 #include "base/io/peer_network.h"
 #include "base/io/random.h"
 #include "base/log.h"
-#include "store/meta/store.h"
 #include "store/meta/log/commit_log.h"
 #include "store/meta/replica/replicated_store.h"
+#include "store/meta/store.h"
 #include "store/object_store/object_store.h"
 
 namespace hansa::meta::log {

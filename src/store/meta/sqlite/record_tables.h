@@ -2,7 +2,6 @@
 // the caller's transaction. Private to this module.
 #pragma once
 
-#include <functional>
 #include <span>
 #include <string_view>
 

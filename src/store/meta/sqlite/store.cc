@@ -6,13 +6,11 @@
 #include <atomic>
 #include <cerrno>
 #include <deque>
-#include <map>
 #include <set>
 #include <thread>
 
 #include "base/io/wait.h"
 #include "base/mutex.h"
-#include "store/meta/feed.h"
 #include "store/meta/sqlite/log_check.h"
 #include "store/meta/sqlite/vfs.h"
 #include "store/meta/sqlite/writer.h"

@@ -17,7 +17,6 @@
 #include <vector>
 
 #include "base/io/clock.h"
-#include "base/io/executor.h"
 #include "store/meta/feed.h"
 #include "store/meta/sqlite/database.h"
 #include "store/meta/store.h"

@@ -1,6 +1,5 @@
 #include "store/object_store/azure/account.h"
 
-#include <algorithm>
 #include <map>
 #include <ranges>
 #include <string_view>

@@ -2,11 +2,10 @@
 // Key", "Create a service SAS" and "Create a user delegation SAS".
 #pragma once
 
-#include <cstdint>
 #include <string>
 
-#include "base/io/http_client.h"
 #include "base/io/clock.h"
+#include "base/io/http_client.h"
 #include "net/cloud/url.h"
 
 namespace hansa::object_store::azure {

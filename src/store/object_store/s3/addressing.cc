@@ -1,7 +1,6 @@
 #include "store/object_store/s3/addressing.h"
 
 #include <cstddef>
-#include <optional>
 #include <string>
 #include <string_view>
 #include <utility>

@@ -1,10 +1,8 @@
-#include "cluster/replication/small_blob_client.h"
+#include "cluster/replication/small_blobs.h"
 
 #include <algorithm>
 #include <atomic>
 #include <chrono>
-#include <optional>
-#include <string>
 #include <utility>
 #include <vector>
 

@@ -1,11 +1,4 @@
-// SmallBlobClient sends small blobs to peers and fetches them from peers. Concurrent transfers with one peer share a
-// request (base/io/batcher.h), because a request costs more than the bytes of a small blob.
-//
-// It is only an optimization. After any failure the caller uses the verbs for single blobs, which have the longer
-// timeouts and report the reason. A peer that fails a whole request receives no
-// such requests for a while.
-//
-// Thread safety: may be used from the thread of any executor.
+// Both sides of the transfer of small blobs between members.
 #pragma once
 
 #include <cstdint>
@@ -24,6 +17,14 @@ namespace hansa::cluster {
 
 inline constexpr std::uint64_t max_small_blob_size = 64 * 1024;  // bytes
 
+// SmallBlobClient sends small blobs to peers and fetches them from peers. Concurrent transfers with one peer share a
+// request (base/io/batcher.h), because a request costs more than the bytes of a small blob.
+//
+// It is only an optimization. After any failure the caller uses the verbs for single blobs, which have the longer
+// timeouts and report the reason. A peer that fails a whole request receives no
+// such requests for a while.
+//
+// Thread safety: may be used from the thread of any executor.
 class SmallBlobClient {
  public:
   explicit SmallBlobClient(const ReplicationPorts& ports);
