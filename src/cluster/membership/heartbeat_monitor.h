@@ -2,7 +2,7 @@
 // sending to clients. A liveness lease only shows that a member was alive some seconds ago, which is too old for
 // choosing the target of a redirect or a relay.
 //
-// In a large cluster, a round reaches only some members (PingSchedule). A response then names the members whose
+// In a large cluster, a round reaches only some members (see below). A response then names the members whose
 // state has just changed, and the caller pings those itself, so a failure is soon known everywhere. This is the
 // dissemination of SWIM (Das, Gupta and Motivala, 2002), except that a node believes only its own pings (ADR 53).
 //
