@@ -79,7 +79,8 @@ def check(mutants, pool):
     """Returns the number of problems: mutants that were not detected, and commands that fail without a mutant."""
     problems, seeds_used = 0, {}
     for mutant, failure in zip(mutants, pool.map(run, mutants)):
-        if failure is None:
+        # A program that does not know the name aborts, which proves nothing.
+        if failure is None or 'unknown mutant' in failure.message:
             problems += 1
             print(f'{mutant.name:<32} NOT DETECTED by {mutant.command}', flush=True)
             continue

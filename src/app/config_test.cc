@@ -326,8 +326,8 @@ TEST(Units, SuggestsOnlySimilarNames) {
 
 TEST(KeyTable, EveryKeyHasParentAndValidDefault) {
   std::set<std::string_view> paths;
+  for (const Key* key : key_table()) EXPECT_TRUE(paths.insert(key->path).second) << key->path << " is there twice";
   for (const Key* key : key_table()) {
-    EXPECT_TRUE(paths.insert(key->path).second) << key->path << " is there twice";
     const std::size_t dot = key->path.rfind('.');
     if (dot != std::string_view::npos) EXPECT_TRUE(paths.contains(key->path.substr(0, dot))) << key->path;
     if (key->fallback.empty()) continue;

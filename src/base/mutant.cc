@@ -16,6 +16,7 @@ std::optional<Mutant> read_environment() {
   const std::string_view wanted = value;
 #define HANSA_MUTANT(name, command, seeds, description) \
   if (wanted == #name) return Mutant::name;
+#include "base/mutant_list.h"
 #undef HANSA_MUTANT
   std::fprintf(stderr, "hansa: unknown mutant '%s' in HANSA_MUTANT; see src/base/mutant_list.h\n", value);
   std::abort();

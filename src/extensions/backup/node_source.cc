@@ -9,6 +9,7 @@
 #include "catalog/records/backup_records.h"
 #include "extensions/backup/snapshot_writer.h"
 #include "extensions/backup/source.h"
+#include "host/node/components.h"
 #include "host/node/node.h"
 #include "registry/plane/whole_blob.h"
 #include "store/blob/store.h"

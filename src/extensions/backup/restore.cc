@@ -14,6 +14,7 @@
 #include "catalog/records/backup_records.h"
 #include "catalog/records/format_record.h"
 #include "catalog/records/route.h"
+#include "host/node/components.h"
 #include "host/node/node.h"
 
 namespace hansa::backup {

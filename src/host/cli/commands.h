@@ -62,8 +62,9 @@ class Commands {
                  Result<void> (*run)(const config::Config&, const std::string&, const Arguments&)) {
     add(define, [run](const Arguments& arguments) {
       const std::string verb = arguments.command->get_subcommands().front()->get_name();
-      const auto done =
-          load_or_default(arguments.config).and_then([&](auto&& config) { return run(config, verb, arguments); });
+      const auto config = load_or_default(arguments.config);
+      if (!config) return fail(config.error());
+      const auto done = run(*config, verb, arguments);
       return done ? 0 : fail(done.error());
     });
   }

@@ -1,6 +1,7 @@
 // Text helpers of the module. CEL counts the code points of a string, not its bytes.
 #pragma once
 
+#include <charconv>
 #include <cstddef>
 #include <optional>
 #include <string>

@@ -22,7 +22,7 @@ SiteCache::Opened SiteCache::open_any(const GrantedBlob& blob, Use use) {
   const oci::Digest& digest = blob.grant.digest;
   if (!blob.arriving) {
     if (auto cached = co_await disk_.open(digest)) {
-      ++ports_.blob_source.hits;
+      ++ports_.counters.hits;
       co_return cached;
     }
   }

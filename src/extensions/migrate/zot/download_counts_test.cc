@@ -27,7 +27,8 @@ const std::string manifest =
 class DownloadCounts : public ::testing::Test {
  protected:
   DownloadCounts() {
-    std::ifstream file(HANSA_SOURCE_DIRECTORY "/src/importer/zot/testing/zot-2.1.23-meta.db", std::ios::binary);
+    std::ifstream file(HANSA_SOURCE_DIRECTORY "/src/extensions/migrate/zot/testing/zot-2.1.23-meta.db",
+                       std::ios::binary);
     database.assign(std::istreambuf_iterator<char>(file), {});
     for (const char* repository : {"team/app00", "team/app03", "team/app11"}) {
       fixture.put(repository, manifest, catalog::testing::image({}), {"v1"});

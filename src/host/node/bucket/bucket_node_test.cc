@@ -223,7 +223,9 @@ TEST_F(StatelessNodes, ContentWithoutMetadataIsNoNewRegistry) {
 TEST_F(StatelessNodes, CommandsWorkOrSayWhatToDo) {
   Pod& a = start("a");
   const auto answer = [&](const char* verb, const char* member) {
-    const auto result = run(a.node->cluster_operation(verb, member));
+    const auto operation = parse_operation(verb, member);
+    if (!operation) return "error: " + operation.error().message;
+    const auto result = run(a.node->cluster_operation(*operation));
     return result ? *result : "error: " + result.error().message;
   };
   EXPECT_THAT(answer("may-stop", ""), HasSubstr("no other member is alive"));
