@@ -142,6 +142,12 @@ HANSA_MUTANT(owner_unchecked, "extensions_accounts_api_test --gtest_filter=KeyOw
              "A session or an API key works although the directory has given its owner's name to another entry.")
 HANSA_MUTANT(address_unchecked, "net_http_curl_test --gtest_filter=*ForbiddenAddress*", 1000,
              "A request goes to an internal address that another server has named.")
+HANSA_MUTANT(attachment_expired, "combined_features_test", 1000,
+             "Retention removes the signature tag of an image that it keeps.")
+HANSA_MUTANT(blob_route_unchecked, "combined_features_test", 1000,
+             "A manifest that a pull rule refuses is served as a blob.")
+HANSA_MUTANT(sync_ignores_retention, "combined_features_test", 1000,
+             "Periodic sync copies the tags that retention removes, so the two never come to rest.")
 HANSA_MUTANT(nemesis_control, "nemesis control", 1000,
              "Commits compare neither the conflict keys between pushes and deletes nor the tag that they write. The "
              "cluster loses updates and parts of images, and the nemesis checkers must report that.")

@@ -56,6 +56,8 @@ class PullCounter {
   virtual ~PullCounter() = default;
   // Counts one pull of manifest `digest`. `tag` is the requested tag, or null for a pull by digest.
   virtual void count_pull(const oci::RepositoryName& repository, const oci::Digest& digest, const oci::Tag* tag) = 0;
+  // Only sets the time of the last pull, for a client that has the image already and sends just a HEAD request.
+  virtual void note_use(const oci::RepositoryName& repository, const oci::Digest& digest, const oci::Tag* tag) = 0;
 };
 
 }  // namespace hansa::catalog

@@ -54,6 +54,9 @@ io::Task<Result<BlobHead>> BlobService::head(auth::Access who, oci::RepositoryNa
   const Freshness freshness = may_push ? Freshness::barrier_or_stale : Freshness::lease;
   HANSA_CO_TRY(const FoundBlob found, co_await find_blob(deps_.reader, repository, digest, freshness));
   const bool stale = found.stale;
+  if (PullHook* hook = pull_hook(repository, found.state); hook != nullptr && !may_push) {
+    HANSA_CO_CHECK(co_await check_pull(*hook, {.who = who, .repository = repository, .digest = digest}, found.state));
+  }
   // A pushing client skips the upload after a 200. The data must therefore exist, and the blob needs a new grace period
   // (H6). An anonymous client may be pushing too, because some clients send credentials only when challenged. The check
   // is skipped for them if it could fetch the data from a peer, which should not happen for every HEAD.
@@ -76,6 +79,17 @@ io::Task<Result<BlobHead>> BlobService::head(auth::Access who, oci::RepositoryNa
   co_return make_blob_head(digest, found.state, stale);
 }
 
+PullHook* BlobService::pull_hook(const oci::RepositoryName& repository, const catalog::BlobState& blob) const {
+  const bool may_be_manifest = blob.manifest || blob.size <= max_disguised_manifest;
+  return may_be_manifest && deps_.hooks != nullptr ? deps_.hooks->pull_hook(repository) : nullptr;
+}
+
+io::Task<Result<void>> BlobService::check_pull(PullHook& hook, ManifestRead read, const catalog::BlobState& blob) {
+  if (!blob.manifest) return hook.check_blob(std::move(read), blob.size);
+  if (mutant(Mutant::blob_route_unchecked)) return hook.check_blob(std::move(read), 0);
+  return deps_.reader.once_stable(hook.check(std::move(read)));
+}
+
 BlobRedirect BlobService::to_client(PlaneRedirect redirect, const oci::RepositoryName& repository,
                                     const oci::Digest& digest) const {
   std::string ticket =
@@ -96,10 +110,6 @@ io::Task<Result<BlobContent>> BlobService::get(auth::Access who, oci::Repository
   std::shared_ptr<const catalog::BlobState> state;
   bool stale = false;
   const auto wanted = [&] { return BlobRead{repository, digest, state->size, pull.offset, pull.length, pull.suffix}; };
-  // A manifest that is requested as a blob is subject to the same hook.
-  const auto pull_hook = [&]() -> PullHook* {
-    return state->manifest && deps_.hooks != nullptr ? deps_.hooks->pull_hook(repository) : nullptr;
-  };
   if (caches_lookups()) {
     HANSA_CO_TRY(const auto barrier, co_await deps_.catalog.barrier());
     state = lookups_.find(barrier, repository, digest);
@@ -111,7 +121,8 @@ io::Task<Result<BlobContent>> BlobService::get(auth::Access who, oci::Repository
     if (caches_lookups()) lookups_.put({}, found.revision, repository, digest, state);
     // During an outage a redirect is useless, because its target is likely to be affected too. A client with a ticket
     // has already been redirected once.
-    if (traits_.redirects && !stale && pull.may_redirect && pull.ticket.empty() && pull_hook() == nullptr) {
+    if (traits_.redirects && !stale && pull.may_redirect && pull.ticket.empty() &&
+        pull_hook(repository, *state) == nullptr) {
       HANSA_CO_TRY(auto snapshot, deps_.catalog.snapshot());
       HANSA_CO_TRY(auto target, co_await deps_.plane.redirect(std::move(snapshot), wanted(), pull));
       if (target) {
@@ -120,12 +131,13 @@ io::Task<Result<BlobContent>> BlobService::get(auth::Access who, oci::Repository
       }
     }
   }
+  // Such a blob is never redirected, so a ticket for it is from before the rule.
+  if (PullHook* hook = pull_hook(repository, *state)) {
+    HANSA_CO_CHECK(
+        co_await check_pull(*hook, {.who = std::move(who), .repository = repository, .digest = digest}, *state));
+  }
   if (pull.check_only && !state->manifest) {
     co_return BlobContent{make_blob_head(digest, *state, stale), nullptr, std::nullopt};
-  }
-  if (PullHook* hook = pull_hook()) {
-    ManifestRead read{.who = std::move(who), .repository = repository, .digest = digest};
-    HANSA_CO_CHECK(co_await deps_.reader.once_stable(hook->check(std::move(read))));
   }
   auto opened = co_await deps_.plane.open_range(wanted());
   if (!opened && opened.error().code == ErrorCode::not_found) {

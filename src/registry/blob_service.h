@@ -38,6 +38,8 @@ class BlobService {
   io::Task<Result<void>> adopt(auth::Access who, oci::RepositoryName repository, oci::Digest digest, std::string file);
 
  private:
+  PullHook* pull_hook(const oci::RepositoryName& repository, const catalog::BlobState& blob) const;  // May be null.
+  io::Task<Result<void>> check_pull(PullHook& hook, ManifestRead read, const catalog::BlobState& blob);
   // A plane that redirects needs a snapshot anyway, and a remote metadata store needs the fallback to a stale view.
   bool caches_lookups() const { return !traits_.redirects && !deps_.reader.is_remote(); }
   BlobRedirect to_client(PlaneRedirect redirect, const oci::RepositoryName& repository,

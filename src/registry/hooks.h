@@ -74,14 +74,26 @@ class MirrorHook {
   virtual Amendment before_mirroring(MirroredWrite write) = 0;
 };
 
+inline constexpr std::uint64_t max_disguised_manifest = 2 * oci::max_manifest_size;  // Clients have their own limits.
+
 class PullHook {
  public:
   virtual ~PullHook() = default;
   // Called for every pull, so it must be quick. check() runs only if it returns true.
   virtual bool applies_to(const oci::RepositoryName& repository) const = 0;
-  // Called before a manifest's body is sent, also as a blob. HEAD is not checked, because clients that push, sign or
-  // verify need it. An error refuses the pull.
+  // Called before a manifest's body is sent, also as a blob, and for the HEAD requests of callers who may not push. An
+  // error refuses the pull.
   virtual io::Task<Result<void>> check(ManifestRead read) = 0;
+  // The same for any other blob of up to max_disguised_manifest bytes, because runtimes accept a blob as a manifest.
+  virtual io::Task<Result<void>> check_blob(ManifestRead read, std::uint64_t size) = 0;
+};
+
+// Supplies the signatures that a repository lacks so far, which a mirror can.
+class SignatureSource {
+ public:
+  virtual ~SignatureSource() = default;
+  // Stores the signatures of the manifest that its origin has. Does nothing if it has none. The wait is bounded.
+  virtual io::Task<Result<void>> fetch_signatures(ManifestRead read) = 0;
 };
 
 class Hooks {
@@ -90,6 +102,8 @@ class Hooks {
   void add(WriteHook& hook);
   void set(PullHook& hook) { pull_ = &hook; }
   void set(MirrorHook& hook) { mirror_ = &hook; }
+  void set(SignatureSource& source) { signatures_ = &source; }
+  SignatureSource* signature_source() const { return signatures_; }  // May be null.
 
   // These ask all write hooks and combine their amendments.
   io::Task<Result<Amendment>> before_push(ManifestWrite write) const;
@@ -106,6 +120,7 @@ class Hooks {
   std::vector<WriteHook*> writes_ HANSA_GUARDED_BY(mutex_);
   std::atomic<PullHook*> pull_ = nullptr;
   std::atomic<MirrorHook*> mirror_ = nullptr;
+  std::atomic<SignatureSource*> signatures_ = nullptr;
 };
 
 // Returns a planner that applies `amendment`, which may be empty, to the plans of `planner`.

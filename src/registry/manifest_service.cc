@@ -126,6 +126,15 @@ io::Task<Result<ManifestHead>> ManifestService::head(auth::Access who, oci::Repo
   // A renewal depends on the GC clock, which a lease does not keep current.
   const Freshness freshness = renews ? Freshness::barrier_or_stale : Freshness::lease;
   HANSA_CO_TRY(const auto found, co_await find(who, repository, reference, freshness));
+  // A host that has the content from another repository would otherwise run it (RFC 9110, section 9.3.2).
+  if (PullHook* hook = pull_hook(repository); hook != nullptr && !who.may_push(repository)) {
+    ManifestRead read{.who = who, .repository = repository, .digest = found.state->digest};
+    HANSA_CO_CHECK(co_await deps_.reader.once_stable(hook->check(std::move(read))));
+  }
+  // Another registry's periodic sync asks for all tags, which would make them look equally popular.
+  if (deps_.pulls != nullptr && tagged && who.mirror_hints().via.empty()) {
+    deps_.pulls->note_use(repository, found.state->digest, std::get_if<oci::Tag>(&reference));
+  }
   if (found.renewable && renews) {
     // The client may reference the manifest in its next push, so it must not be collected until then (H6).
     catalog::Planner plan = [repository, digest = found.state->digest](const catalog::Planning& planning) {
@@ -198,6 +207,7 @@ io::Task<Result<ManifestPushed>> ManifestService::put(auth::Access who, oci::Rep
                               .may_put_tag = nullptr,
                               .may_put_manifest = nullptr,
                               .check_sizes = push.check_sizes};
+  change.credential = credential_of(who.identity());
   set_permission_checks(change, who);
   PlannerFactory make_planner = [change = std::move(change), amendment](const Durability& durability) {
     auto put = change;

@@ -1,5 +1,10 @@
 #include "registry/permissions.h"
 
+#include <fmt/core.h>
+
+#include <utility>
+
+#include "base/oci/digest.h"
 #include "catalog/internal_repository.h"
 
 namespace hansa::registry {
@@ -36,6 +41,13 @@ Result<void> require_push(const auth::Access& who, const oci::RepositoryName& re
 std::string quota_key(std::string_view user, std::string_view address) {
   if (!user.empty()) return "user " + std::string(user);
   return address.empty() ? std::string() : "client " + std::string(address);
+}
+
+std::string credential_of(const auth::Identity& caller) {
+  constexpr std::size_t digits = 24;
+  if (caller.anonymous()) return {};
+  const std::string all = fmt::format("{} {} {}", std::to_underlying(caller.method), caller.credential, caller.user);
+  return oci::Digest::compute(oci::Algorithm::sha256, as_bytes(all)).hex().substr(0, digits);
 }
 
 }  // namespace hansa::registry

@@ -19,4 +19,7 @@ Result<void> require_push(const auth::Access& who, const oci::RepositoryName& re
 // request. Returns an empty string if both are unknown.
 std::string quota_key(std::string_view user, std::string_view address);
 
+// Returns a short text that identifies the password, session or key of the caller, or empty text if it is anonymous.
+std::string credential_of(const auth::Identity& caller);
+
 }  // namespace hansa::registry

@@ -156,6 +156,13 @@ class Registry {
  public:
   virtual ~Registry() = default;
 
+  // These two concern a mirror. The first returns the repository that answers the caller's reads of `requested`. The
+  // second returns true for this registry's own id in upstream::Via.
+  virtual oci::RepositoryName local_name(const auth::Access& /*who*/, const oci::RepositoryName& requested) const {
+    return requested;
+  }
+  virtual bool has_mirror_id(std::string_view /*id*/) const { return false; }
+
   // head_manifest() and get_manifest() pass a barrier, so they see every acknowledged write (docs/design/metadata.md).
   virtual io::Task<Result<ManifestHead>> head_manifest(auth::Access who, oci::RepositoryName repository,
                                                        oci::Reference reference) = 0;

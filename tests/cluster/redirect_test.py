@@ -102,6 +102,8 @@ class Redirects(ct.TestCase):
         # For a few seconds, the first node's load includes what it sent while it had the only replica.
         cluster.wait(spread, 60, 'each node sends at least 7 of 30 layers')
         self.clients(cluster, blobs)
+        for blob in blobs * 2:  # A browser would name its download after the other node's URL.
+            entry.expect(200, 'GET', f'/v2/team/app/blobs/{ht.sha256(blob)}', None, {'User-Agent': 'Mozilla/5.0'})
         # No request that arrives after a fault is redirected to the failed node, not even the first.
         third = f'http://localhost:{cluster.nodes[2].ports["http"]}'
 

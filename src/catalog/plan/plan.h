@@ -119,7 +119,8 @@ struct ManifestPut {
   std::function<Result<void>(bool exists)> may_put_manifest;  // Called once, whether or not there are tags.
   bool check_sizes = true;
   std::optional<ObjectSource> object = std::nullopt;  // The manifest body in a bucket. `receipts` is then ignored.
-  std::string upstream = {};  // ManifestRecord::upstream. Only the planners in plan_mirror.h may get a value here.
+  std::string upstream = {};    // ManifestRecord::upstream. Only the planners in plan_mirror.h may get a value here.
+  std::string credential = {};  // See ManifestRecord::first_credential.
 };
 Result<Plan> plan_put_manifest(const Planning& planning, const ManifestPut& put);
 

@@ -214,4 +214,22 @@ Result<Plan> plan_evict(const Planning& planning, const oci::RepositoryName& nam
   return plan;
 }
 
+Result<Plan> plan_remove_mirrored_tag(const Planning& planning, const oci::RepositoryName& name, const oci::Tag& tag,
+                                      const std::string& upstream) {
+  HANSA_TRY(const MirrorTag state, mirror_tag(planning.view, name, tag));
+  if (!state.digest || state.upstream != upstream) return Plan{};
+  return state.pending ? plan_remove_pending_tag(planning, name, tag) : plan_delete_tag(planning, name, tag);
+}
+
+Result<Plan> plan_forget_expired(const Planning& planning, const oci::RepositoryName& name,
+                                 const std::vector<oci::Tag>& tags) {
+  Draft draft(planning.operation);
+  for (std::size_t i = 0; i < tags.size() && i < max_sweep_records; ++i) {
+    const std::string key = keys::expired(name, tags[i]);
+    HANSA_TRY(const Revision mod, planning.view.mod_of(key));
+    if (mod != 0) draft.same(key, mod).remove(key);
+  }
+  return mirror_plan(std::move(draft));
+}
+
 }  // namespace hansa::catalog

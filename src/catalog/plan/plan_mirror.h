@@ -46,4 +46,11 @@ Result<Plan> plan_remove_pending_tag(const Planning& planning, const oci::Reposi
 Result<Plan> plan_evict(const Planning& planning, const oci::RepositoryName& name, const oci::Digest& digest,
                         const std::optional<TaskLeadership>& task = std::nullopt);
 
+// Deletes a tag that came from `upstream`, because the upstream no longer has it. The plan is empty for any other tag.
+Result<Plan> plan_remove_mirrored_tag(const Planning& planning, const oci::RepositoryName& name, const oci::Tag& tag,
+                                      const std::string& upstream);
+// Deletes the records of such tags that retention has removed (plan_retention.h), up to max_sweep_records.
+Result<Plan> plan_forget_expired(const Planning& planning, const oci::RepositoryName& name,
+                                 const std::vector<oci::Tag>& tags);
+
 }  // namespace hansa::catalog

@@ -190,8 +190,29 @@ Error not_as_expected(const std::string& what) {
   return make_error(ErrorCode::precondition, Subject::manifest, what + "; fetch the current state and retry");
 }
 
+// A manifest keeps the media type of its first push. The type decides whether it has a subject, so another one would
+// change what its tags, signatures and rules refer to.
+ManifestRecord record_for_push(const Planning& planning, const ManifestPut& put) {
+  ManifestRecord record = make_manifest_record(*put.manifest);
+  // A push replaces a record that cannot be read.
+  const auto stored = planning.view.manifest_record(put.repository, put.digest).value_or(std::nullopt);
+  const auto deleted = planning.view.tombstone(put.repository, put.digest).value_or(std::nullopt);
+  if (stored && stored->record.media_type != record.media_type) {
+    record = stored->record;
+    record.pushed_mod = 0;
+    record.extra.clear();
+  }
+  const ManifestRecord* const earlier = stored ? &stored->record : deleted ? &deleted->record.manifest : nullptr;
+  record.first_credential = earlier != nullptr ? earlier->first_credential : put.credential;
+  if (!record.first_credential.empty()) {
+    record.first_pushed_ms = earlier != nullptr ? earlier->first_pushed_ms : wall_ms(planning);
+  }
+  return record;
+}
+
 // Checks the permissions and preconditions for one tag, then compares and writes its record.
-Result<void> draft_tag(const Planning& planning, const ManifestPut& put, const oci::Tag& tag, Draft& draft) {
+Result<void> draft_tag(const Planning& planning, const ManifestPut& put, const std::string& media_type,
+                       const oci::Tag& tag, Draft& draft) {
   HANSA_TRY(const auto current, planning.view.tag(put.repository, tag));
   const oci::Digest* digest = current ? &current->manifest.digest : nullptr;
   if (put.if_none_match && digest != nullptr) return not_as_expected("tag " + tag.text() + " exists already");
@@ -204,7 +225,7 @@ Result<void> draft_tag(const Planning& planning, const ManifestPut& put, const o
   TagRecord record;
   record.operation = planning.operation;
   record.digest = put.digest;
-  record.media_type = put.manifest->media_type;
+  record.media_type = media_type;
   record.pushed_ms = wall_ms(planning);
   record.pushed_by = put.user;
   const bool unchecked = (mutant(Mutant::tag_not_compared) && mod != 0) || mutant(Mutant::nemesis_control);
@@ -243,7 +264,7 @@ Result<Plan> plan_put_manifest(const Planning& planning, const ManifestPut& put)
     HANSA_CHECK(count_receipts(planning, put.receipts, draft));
   }
   HANSA_CHECK(add_push_guards(planning, put.repository, draft));
-  ManifestRecord record = make_manifest_record(*put.manifest);
+  ManifestRecord record = record_for_push(planning, put);
   record.operation = planning.operation;
   if (record.subject) {
     HANSA_TRY(const auto subject, planning.view.manifest(put.repository, *record.subject));
@@ -262,7 +283,7 @@ Result<Plan> plan_put_manifest(const Planning& planning, const ManifestPut& put)
   record.pushed_by = put.user;
   record.upstream = put.upstream;
   draft.same(key, mod).put(key, encode(record));
-  for (const oci::Tag& tag : tags) HANSA_CHECK(draft_tag(planning, put, tag, draft));
+  for (const oci::Tag& tag : tags) HANSA_CHECK(draft_tag(planning, put, record.media_type, tag, draft));
 
   Plan plan = std::move(draft).plan();
   if (record.details_in_body) plan.supply = Plan::Supply{put.repository, put.digest, put.manifest};

@@ -75,6 +75,13 @@ bool is_pushed(const TagRecord& tag) {
   return tag.upstream.empty() && tag.pushed_by != adoption_user;
 }
 
+Result<bool> has_only_pushed_manifests(Snapshot& view, const oci::RepositoryName& name) {
+  HANSA_TRY(const auto state, view.repository_state(name));
+  if (!state || state->manifests == 0 || state->mirrored + state->imported > 0) return false;
+  HANSA_TRY(const auto arriving, view.range(keys::incomplete_of(name), {}, 1));
+  return arriving.empty();
+}
+
 Result<MirrorTag> mirror_tag(Snapshot& view, const oci::RepositoryName& name, const oci::Tag& tag) {
   MirrorTag state;
   HANSA_TRY(const auto stored, view.tag_record(name, tag));

@@ -146,8 +146,8 @@ Result<std::uint64_t> Reachability::tagged_bytes(const oci::RepositoryName& name
 }
 
 Result<std::uint64_t> Reachability::repositories_with_manifests() {
-  HANSA_TRY(auto count,
-            view_.read_->connection().prepare("SELECT count(*) FROM catalog_repo WHERE manifests>0 AND name<>?1"));
+  HANSA_TRY(auto count, view_.read_->connection().prepare(
+                            "SELECT count(*) FROM catalog_repo WHERE manifests>mirrored AND name<>?1"));
   count.bind(1, internal_repository_name);
   HANSA_CHECK(count.step());
   return unsigned_of(count.column_int(0));

@@ -35,7 +35,7 @@ class Reachability {
   Result<std::uint64_t> tagged_bytes(const oci::RepositoryName& name, const TagFilter& counts,
                                      const Push* push = nullptr);
 
-  // Returns the number of the clients' repositories that contain a manifest. It reads one row for each repository.
+  // Counts the clients' repositories with a manifest that is not mirrored. It reads one row for each repository.
   Result<std::uint64_t> repositories_with_manifests();
 
  private:

@@ -68,6 +68,7 @@ constexpr RecordKind record_kinds[] = {
     {"trust/removed/", InBackup::data},
     {"trust/imported/", InBackup::data},
     {"trust/version", InBackup::data},
+    {"trust/keyless/", InBackup::omitted},
     // Vulnerability scans.
     {"scan/result/", InBackup::data},
     {"scan/database/", InBackup::data},

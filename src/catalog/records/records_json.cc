@@ -41,6 +41,8 @@ void for_fields(Is<ManifestRecord> auto& record, auto field) {
   field.sparse("pushed", record.pushed_mod);
   field.sparse("from", record.upstream);
   field.sparse("refs", record.references);
+  field.sparse("firstBy", record.first_credential);
+  field.sparse("first", record.first_pushed_ms);
   bool index = record.kind == oci::ManifestKind::index;
   field.sparse("index", index);
   if constexpr (field.reads) record.kind = index ? oci::ManifestKind::index : oci::ManifestKind::image;

@@ -1,5 +1,6 @@
 #include "catalog/view/applier.h"
 
+#include "catalog/plan/plan_adoption.h"
 #include "catalog/view/interning.h"
 
 namespace hansa::catalog {
@@ -56,14 +57,18 @@ Result<void> Applier::manifest(const meta::Change& change, std::int64_t reposito
   const ManifestRecord record = decode_manifest(change.now.value).value_or(unreadable_manifest());
   HANSA_TRY(const ParentRow parent, ensure_parent(repository, digest, change.now.key, record));
   const bool rebuilding = change.now.mod < revision_;  // The view is being built from existing records.
-  HANSA_TRY(auto update, connection_.prepare("UPDATE catalog_holder SET manifest_create=?2, manifest_mod=?3, "
-                                             "lost=CASE WHEN ?4 THEN ?5 ELSE lost END WHERE id=?1"));
+  HANSA_TRY(auto update,
+            connection_.prepare("UPDATE catalog_holder SET manifest_create=?2, manifest_mod=?3, origin=?6, "
+                                "lost=CASE WHEN ?4 THEN ?5 ELSE lost END WHERE id=?1"));
   update.bind(1, parent.id).bind(2, signed_of(change.now.create)).bind(3, signed_of(change.now.mod));
   update.bind(4, std::int64_t{rebuilding}).bind(5, signed_of(revision_));
-  HANSA_CHECK(update.run());
-  if (parent.manifest_create != 0) return {};
-  deltas_[repository].manifests += 1;
-  if (parent.subject == 0) return {};
+  const Origin origin = !record.upstream.empty()            ? Origin::mirrored
+                        : record.pushed_by == adoption_user ? Origin::imported
+                                                            : Origin::pushed;
+  HANSA_CHECK(update.bind(6, static_cast<std::int64_t>(origin)).run());
+  deltas_[repository].count(origin, 1);
+  if (parent.manifest_create != 0) deltas_[repository].count(parent.origin, -1);
+  if (parent.manifest_create != 0 || parent.subject == 0) return {};
   return put_referrer(repository, parent.subject, digest, record.artifact_type);
 }
 
@@ -71,7 +76,7 @@ Result<void> Applier::manifest_removed(std::int64_t repository, const oci::Diges
   HANSA_TRY(const std::int64_t id, find_digest(digest));
   HANSA_TRY(ParentRow parent, find_parent(repository, id));
   if (parent.id == 0 || parent.manifest_create == 0) return {};
-  deltas_[repository].manifests -= 1;
+  deltas_[repository].count(parent.origin, -1);
   parent.manifest_create = 0;
   if (parent.subject != 0) HANSA_CHECK(drop_referrer(repository, parent.subject, digest));
   // The tombstone's key sorts first and was already applied, so this never drops references that are still needed.
@@ -109,9 +114,8 @@ Result<void> Applier::tombstone(const meta::Change& change, std::int64_t reposit
 Result<Applier::ParentRow> Applier::find_parent(std::int64_t repository, std::int64_t digest) {
   ParentRow parent;
   if (digest == 0) return parent;
-  HANSA_TRY(auto find,
-            connection_.prepare("SELECT id, manifest_create, grave_mod, loaded, subject, media FROM catalog_holder "
-                                "WHERE digest=?1 AND repo=?2"));
+  HANSA_TRY(auto find, connection_.prepare("SELECT id, manifest_create, grave_mod, loaded, subject, media, origin "
+                                           "FROM catalog_holder WHERE digest=?1 AND repo=?2"));
   find.bind(1, digest).bind(2, repository);
   HANSA_TRY(const bool found, find.step());
   if (!found) return parent;
@@ -121,6 +125,7 @@ Result<Applier::ParentRow> Applier::find_parent(std::int64_t repository, std::in
   parent.loaded = find.column_int(3) != 0;
   parent.subject = find.column_int(4);
   parent.media = find.column_int(5);
+  parent.origin = static_cast<Origin>(find.column_int(6));
   return parent;
 }
 
@@ -151,7 +156,7 @@ Result<Applier::ParentRow> Applier::ensure_parent(std::int64_t repository, const
   return parent;
 }
 
-// The same bytes can be pushed again with another media type, and only the OCI types have a subject.
+// After a deletion, the same bytes can be pushed with another media type, and only the OCI types have a subject.
 Result<void> Applier::follow_type(std::int64_t repository, const oci::Digest& digest, const ManifestRecord& record,
                                   ParentRow& parent) {
   HANSA_TRY(const std::int64_t media, intern_media(record.media_type));
@@ -376,9 +381,11 @@ Result<void> Applier::flush(std::int64_t repository, const Delta& delta) {
   const std::int64_t after = before + delta.manifests + delta.links;
   HANSA_TRY(auto update,
             connection_.prepare("UPDATE catalog_repo SET manifests=manifests+?2, tags=tags+?3, links=links+?4, "
-                                "graves=graves+?5, unloaded=unloaded+?6, touched=?7 WHERE id=?1"));
+                                "graves=graves+?5, unloaded=unloaded+?6, touched=?7, "
+                                "mirrored=mirrored+?8, imported=imported+?9 WHERE id=?1"));
   update.bind(1, repository).bind(2, delta.manifests).bind(3, delta.tags).bind(4, delta.links);
   update.bind(5, delta.tombstones).bind(6, delta.unloaded).bind(7, signed_of(revision_));
+  update.bind(8, delta.mirrored).bind(9, delta.imported);
   HANSA_CHECK(update.run());
   HANSA_TRY(auto total, connection_.prepare("UPDATE catalog_total SET repositories=repositories+?1, "
                                             "manifests=manifests+?2, tags=tags+?3, links=links+?4"));

@@ -21,14 +21,14 @@ DROP TABLE IF EXISTS catalog_link;
 DROP TABLE IF EXISTS catalog_total;
 CREATE TABLE catalog_repo(id INTEGER PRIMARY KEY, name TEXT NOT NULL UNIQUE, manifests INTEGER NOT NULL,
   tags INTEGER NOT NULL, links INTEGER NOT NULL, graves INTEGER NOT NULL, unloaded INTEGER NOT NULL,
-  touched INTEGER NOT NULL);
+  touched INTEGER NOT NULL, mirrored INTEGER NOT NULL DEFAULT 0, imported INTEGER NOT NULL DEFAULT 0);
 CREATE INDEX catalog_repo_listed ON catalog_repo(name) WHERE manifests+links>0;
 CREATE TABLE catalog_digest(id INTEGER PRIMARY KEY, name BLOB NOT NULL UNIQUE);
 CREATE TABLE catalog_media(id INTEGER PRIMARY KEY, name TEXT NOT NULL UNIQUE);
 CREATE TABLE catalog_holder(id INTEGER PRIMARY KEY, repo INTEGER NOT NULL, digest INTEGER NOT NULL,
   manifest_create INTEGER NOT NULL, manifest_mod INTEGER NOT NULL, grave_mod INTEGER NOT NULL, lost INTEGER NOT NULL,
   loaded INTEGER NOT NULL, subject INTEGER NOT NULL, is_index INTEGER NOT NULL, media INTEGER NOT NULL,
-  size INTEGER NOT NULL, UNIQUE(digest, repo));
+  size INTEGER NOT NULL, origin INTEGER NOT NULL DEFAULT 0, UNIQUE(digest, repo));
 CREATE INDEX catalog_holder_repo ON catalog_holder(repo);
 CREATE INDEX catalog_holder_subject ON catalog_holder(subject) WHERE subject>0;
 CREATE INDEX catalog_holder_unloaded ON catalog_holder(id) WHERE loaded=0;

@@ -142,7 +142,7 @@ TEST(View, UnloadedIndexBlocksDeletesOfOtherManifests) {
 }
 
 // The Docker media type has no subject, so the same bytes are a referrer only when pushed with the OCI type.
-TEST(View, ManifestHasMediaTypeOfLatestPush) {
+TEST(View, ManifestKeepsItsFirstMediaTypeUntilItIsDeleted) {
   Fixture fixture;
   const auto part = [](std::string_view type, std::string_view content) {
     return R"({"mediaType":")" + std::string(type) + R"(","digest":")" + digest(content).text() + R"(","size":)" +
@@ -168,9 +168,9 @@ TEST(View, ManifestHasMediaTypeOfLatestPush) {
   push("back", oci::media_type::image_manifest);
   push("back", oci::media_type::docker_manifest);
   const auto expect_all = [&] {
-    expect("app", oci::media_type::image_manifest, 1);
+    expect("app", oci::media_type::docker_manifest, 0);
     expect("deleted", oci::media_type::image_manifest, 1);
-    expect("back", oci::media_type::docker_manifest, 0);
+    expect("back", oci::media_type::image_manifest, 1);
   };
   expect_all();
   fixture.close();

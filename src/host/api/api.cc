@@ -141,15 +141,18 @@ Result<oci::RepositoryName> repository_of(const std::vector<std::string_view>& s
 }
 
 // A coarse permission check before the body is read. The registry does the precise check.
-bool permitted(const Call& call, Need need) {
-  switch (need) {
+bool permitted(const Call& call, const Route& route) {
+  switch (route.need) {
     case Need::undeclared: return false;
     case Need::nothing:
     case Need::identity: return true;
     case Need::read_or_ticket:
       if (!call.ticket.empty()) return true;
       [[fallthrough]];
-    case Need::read: return call.access.may(auth::Action::read, call.repository);
+    case Need::read:
+      if (!route.mirrored || call.access.mirror_hints().registry.empty())
+        return call.access.may(auth::Action::read, call.repository);
+      return call.access.may(auth::Action::read, call.services.registry.local_name(call.access, call.repository));
     case Need::push: return call.access.may_push(call.repository);
     case Need::remove: return call.access.may(auth::Action::remove, call.repository);
     case Need::metrics: return call.caller.privileges.metrics;
@@ -297,6 +300,9 @@ class Api {
   io::Task<Result<http::Response>> run(Call& call, const Route& route, const Result<oci::RepositoryName>& name,
                                        RequestInfo& info) {
     const http::Request& request = call.request;
+    if (const auto id = request.headers.get("Hansa-Unless"); id && services_.registry.has_mirror_id(*id)) {
+      co_return make_error(ErrorCode::precondition, Subject::request, "this request comes from this registry itself");
+    }
     if (route.need != Need::nothing && call.ticket.empty()) {
       HANSA_CO_TRY(call.caller, co_await services_.authenticator.authenticate(call.credentials));
       call.access = call.caller.access;
@@ -318,7 +324,7 @@ class Api {
     }
     if (!name) co_return name.error();
     if (route.implies_existence) info.repository = call.repository.text();
-    if (!permitted(call, route.need)) co_return not_permitted(call, route.need);
+    if (!permitted(call, route)) co_return not_permitted(call, route.need);
     if (route.body_limit && request.content_length.value_or(0) > *route.body_limit) {
       co_return make_error(ErrorCode::too_large, route.body_subject,
                            fmt::format("the body of this request may have at most {} bytes, not {}", *route.body_limit,

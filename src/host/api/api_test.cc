@@ -415,7 +415,9 @@ TEST(SpecError, TheBodyIsTheSpecificationsJson) {
   const auto response = error_response(make_error(ErrorCode::not_found, Subject::blob, "no \"x\" \xff"));
   EXPECT_EQ(text_of(response), R"({"errors":[{"code":"BLOB_UNKNOWN","detail":{"description":"no \"x\" )"
                                "\xef\xbf\xbd"
-                               R"("},"message":"blob unknown to registry"}]})");
+                               R"("},"message":"blob unknown to registry: no \"x\" )"
+                               "\xef\xbf\xbd"
+                               R"("}]})");
 }
 
 }  // namespace

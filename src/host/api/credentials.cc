@@ -24,7 +24,7 @@ auth::Target target_of(const http::Request& request, Need need, const oci::Repos
   }
   if (need == Need::metrics) return {.kind = Kind::metrics};
   const auto& path = request.segments;
-  if (request.path().ends_with(token_path) && asks_only_to_pull(request)) return {.kind = Kind::pull_token};
+  if (request.path().ends_with(guessed_token_path) && asks_only_to_pull(request)) return {.kind = Kind::pull_token};
   if (path.size() != 2 || path[0] != "v2") return {};
   return {.kind = path[1].empty() ? Kind::ping : path[1] == "_catalog" ? Kind::catalog : Kind::other};
 }

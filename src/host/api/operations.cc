@@ -81,7 +81,8 @@ std::vector<Route> operation_routes(const std::string& metrics_path) {
       {.pattern = "/readyz", .need = Need::nothing, .handler = ready, .logged = false, .rate_limited = false},
       {.pattern = "/startupz", .need = Need::nothing, .handler = started, .logged = false, .rate_limited = false},
       {.pattern = "/v2/_hansa/cluster", .need = Need::status, .handler = members, .logged = false},
-      token_route(),
+      token_route(token_path),
+      token_route(guessed_token_path),
   };
   if (!metrics_path.empty()) {
     routes.push_back({.pattern = metrics_path, .need = Need::metrics, .handler = scrape, .logged = false});

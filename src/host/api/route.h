@@ -74,6 +74,7 @@ struct Route {
   bool implies_existence = true;  // Whether success implies that the repository exists.
   bool audited = true;            // Whether a successful POST, PUT, PATCH or DELETE appears in the audit log.
   bool rate_limited = true;       // Whether http.ratelimit applies.
+  bool mirrored = false;  // Whether the permission to read is needed for Registry::local_name() instead of the name.
 };
 
 // Thread safety: immutable after construction.

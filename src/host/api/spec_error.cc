@@ -144,8 +144,10 @@ std::string description_of(const Error& error, int status) {
 http::Response error_response(const Error& error, ErrorDetail detail) {
   const SpecError spec = spec_error_of(error);
   detail["description"] = description_of(error, spec.status);
-  // Most clients print only the message.
-  const std::string_view message = registry::is_policy_refusal(error) ? std::string_view(error.message) : spec.message;
+  // Most clients print only the message, and some look for the standard text in it.
+  std::string message(spec.message);
+  if (spec.status != 401 && spec.status != 500) message += ": " + detail["description"];
+  if (registry::is_policy_refusal(error)) message = error.message;
   const Json body = {{"errors", {{{"code", spec.code}, {"message", message}, {"detail", detail}}}}};
   http::Response response;
   response.status = spec.status;

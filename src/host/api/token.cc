@@ -28,8 +28,8 @@ http::Response token_response(const auth::IssuedToken& issued) {
   return response;
 }
 
-Route token_route() {
-  return {.pattern = std::string(token_path), .need = Need::identity, .handler = issue_token};
+Route token_route(std::string_view path) {
+  return {.pattern = std::string(path), .need = Need::identity, .handler = issue_token};
 }
 
 }  // namespace hansa::api

@@ -9,11 +9,12 @@
 namespace hansa::api {
 
 inline constexpr std::string_view token_path = "/v2/_hansa/token";
+inline constexpr std::string_view guessed_token_path = "/token";  // micromamba 2.9.0 asks it without a challenge.
 
 // Returns the response that the distribution project's token specification prescribes.
 http::Response token_response(const auth::IssuedToken& issued);
 
 // Returns the route for GET /v2/_hansa/token?scope=..., which serves authenticated and anonymous clients.
-Route token_route();
+Route token_route(std::string_view path);
 
 }  // namespace hansa::api

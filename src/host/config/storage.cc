@@ -123,6 +123,24 @@ void check_stores_are_separate(const Storage& storage, Problems& problems) {
   }
 }
 
+// A sub-path inherits no policy, as in zot, which a pattern with its name suggests otherwise.
+void warn_about_hidden_policies(const Storage& storage, Problems& problems) {
+  const auto& policies = storage.retention.rules.policies;
+  for (const SubPath& store : storage.sub_paths) {
+    if (store.route.empty()) continue;  // That is an error of its own.
+    const std::string prefix = store.route.substr(1) + "/";
+    const auto reaches = [&](const oci::Glob& glob) {
+      return glob.text().starts_with(prefix) || (glob.matches(prefix + "x") && store.retention.rules.policies.empty());
+    };
+    for (std::size_t i = 0; i < policies.size(); ++i) {
+      if (std::ranges::none_of(policies[i].repositories, reaches)) continue;
+      problems.warn(fmt::format("storage.retention.policies[{}]", i),
+                    "does not apply to the repositories below " + prefix + "; give storage.subPaths." + store.route +
+                        " a retention of its own, and \"gc\": true");
+    }
+  }
+}
+
 void read_sub_paths(const Section& in, Storage& out) {
   constexpr std::string_view key = "storage.subPaths";
   const Value* routes = in.find(key);
@@ -146,6 +164,7 @@ void read_sub_paths(const Section& in, Storage& out) {
   }
   std::ranges::sort(out.sub_paths, {}, &SubPath::route);
   check_stores_are_separate(out, in.problems());
+  warn_about_hidden_policies(out, in.problems());
 }
 
 std::uint64_t read_cache_size(const Section& in) {

@@ -43,6 +43,7 @@ struct Components {
   catalog::PullCounter& pulls;
   std::optional<registry::ClusterDependencies> cluster;  // Absent without other nodes.
   const std::vector<std::unique_ptr<Part>>& parts;
+  maintenance::Options maintenance;
 };
 
 // REQUIRES: the node has a part of type T.

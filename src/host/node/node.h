@@ -173,7 +173,8 @@ struct BucketOptions {
     std::function<std::string()> upload_error = nullptr;
   };
   std::map<std::string, Store> stores;  // "default", and one for each route of storage.subPaths.
-  // See maintenance::Options.
+      // See maintenance::Options for both.
+
   io::Duration upload_lifetime = maintenance::Options().upload_lifetime;
   io::Duration orphan_scan_interval = maintenance::Options().orphan_scan_interval;
   // The timings, limits and `on_stop` of the commit log, and the limits of the cache and of uploads. The node sets the
@@ -211,7 +212,8 @@ struct Options {
   std::optional<maintenance::TimeWindow> gc_window = std::nullopt;  // When periodic collection may start.
   // The above settings for the routes of storage.subPaths. On disks, all routes share one blob store.
   std::map<std::string, maintenance::StoreOptions> sub_paths = {};
-  maintenance::IsImmutable is_immutable = nullptr;  // See maintenance::Options.
+  maintenance::IsImmutable is_immutable = nullptr;  // See maintenance::Options, also for the next one.
+  maintenance::FindMirrorUse mirror_use = nullptr;
 
   io::Duration scrub_interval{};                        // 0 disables periodic scrubs.
   std::size_t max_uploads = registry::default_uploads;  // Open upload sessions.

@@ -45,6 +45,7 @@ maintenance::Options NodeBase::maintenance_options() const {
   options.scrub_interval = options_.scrub_interval;
   options.sub_paths = options_.sub_paths;
   options.is_immutable = options_.is_immutable;
+  options.mirror_use = options_.mirror_use;
   if (options_.bucket) {
     options.upload_lifetime = options_.bucket->upload_lifetime;
     options.orphan_scan_interval = options_.bucket->orphan_scan_interval;
@@ -155,7 +156,8 @@ void NodeBase::open_registry(const std::string& id, const std::string& boot,
                                  .hooks = hooks_,
                                  .pulls = *counters_,
                                  .cluster = cluster,
-                                 .parts = parts_});
+                                 .parts = parts_,
+                                 .maintenance = maintenance_options()});
 }
 
 void NodeBase::make_parts() {

@@ -34,6 +34,9 @@ namespace hansa::upstream {
 // the ids, joined by ", ", in the header `via_header` of each request to the registry itself.
 using Via = std::vector<std::string>;
 inline constexpr std::string_view via_header = "Hansa-Via";
+// A client with several URLs sends its own id in this header too. The registry with that id answers 412, so that two
+// registries with the same list of URLs each ask the other.
+inline constexpr std::string_view unless_header = "Hansa-Unless";
 
 // A longer list fails with ErrorCode::too_large.
 inline constexpr std::size_t max_listed_names = 200'000;

@@ -33,10 +33,20 @@ struct StoreOptions {
 // Returns true if a policy forbids the removal of the tag. It may be called from any thread.
 using IsImmutable = std::function<bool(const oci::RepositoryName&, const oci::Tag&)>;
 
+// How a mirror fills a repository.
+struct MirrorUse {
+  bool cached = false;  // On demand. Without a retention policy, its untagged mirrored images outlast the grace period.
+  bool limited = false;  // A size limit evicts from that cache. Otherwise such an image goes after cache_lifetime.
+  bool synced = false;   // Periodically. The records of removed tags then stay, so that sync does not copy them again.
+};
+using FindMirrorUse = std::function<MirrorUse(const oci::RepositoryName&)>;  // It may be called from any thread.
+inline constexpr io::Duration cache_lifetime = std::chrono::days(30);        // Without a pull.
+
 // The base class has the settings of the default store.
 struct Options : StoreOptions {
   std::map<std::string, StoreOptions> sub_paths = {};  // The other stores, by route.
   IsImmutable is_immutable = nullptr;                  // Retention keeps these tags. Null means that there are none.
+  FindMirrorUse mirror_use = nullptr;                  // Null without a mirror.
   io::Duration scrub_interval{};                       // Time between scrubs; 0 disables the periodic scrub.
   std::uint64_t scrub_bytes_per_second = 50 * MiB;     // Rate limit of the periodic scrub.
   // How much of the current GC tick had elapsed when the previous process shut down cleanly. Zero in a cluster, where

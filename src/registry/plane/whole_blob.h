@@ -20,4 +20,19 @@ inline io::Task<Result<std::string>> read_whole_blob(BlobPlane& plane, oci::Repo
   co_return bytes;
 }
 
+// Returns up to `limit` bytes from the start of a blob that has `size` bytes.
+inline io::Task<Result<std::string>> read_blob_start(BlobPlane& plane, oci::RepositoryName repository,
+                                                     oci::Digest digest, std::uint64_t size, std::size_t limit) {
+  std::string bytes(std::min<std::uint64_t>(size, limit), '\0');
+  if (bytes.empty()) co_return bytes;
+  HANSA_CO_TRY(const auto reader, co_await plane.open_range({repository, digest, size, 0, bytes.size(), 0}));
+  for (std::size_t done = 0; done < bytes.size();) {
+    HANSA_CO_TRY(const std::size_t count,
+                 co_await reader->read(done, std::as_writable_bytes(std::span(bytes)).subspan(done)));
+    if (count == 0) co_return make_error(ErrorCode::corrupt, digest.text() + " is truncated");
+    done += count;
+  }
+  co_return bytes;
+}
+
 }  // namespace hansa::registry

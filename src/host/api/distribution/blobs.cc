@@ -1,4 +1,6 @@
 #include "host/api/access_log.h"
+#include "host/api/api.h"
+
 #include "host/api/distribution/blob_content.h"
 #include "host/api/distribution/common.h"
 #include "host/api/distribution/handlers.h"
@@ -28,9 +30,12 @@ http::Response blob_response(const registry::BlobHead& head) {
 registry::BlobPull pull_of(const Call& call, const oci::Digest& digest) {
   registry::BlobPull pull;
   // ollama would keep using a redirect's URL after its ticket has expired. It requests the ranges under another
-  // User-Agent, so each of them is redirected on its own. The web UI may not connect to another host.
+  // User-Agent, so each of them is redirected on its own. The web UI may not connect to another host, and
+  // a browser would name its download after the other host's URL.
   const auto for_cache = call.request.headers.get(blob_header);
-  pull.may_redirect = !is_from_ollama(call.request) && !call.credentials.from_ui && !for_cache;
+  const bool from_browser =
+      call.credentials.from_ui || call.request.headers.get("User-Agent").value_or("").starts_with("Mozilla/");
+  pull.may_redirect = !is_from_ollama(call.request) && !from_browser && !for_cache;
   pull.check_only = for_cache == blob_check;
   pull.secure = client_uses_tls(call.request);  // A client that forges this only prevents its own redirects.
   pull.client = call.request.connection.client;

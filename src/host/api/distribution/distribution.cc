@@ -23,7 +23,7 @@ std::vector<Route> routes() {
   const std::string blob = "/v2/{name}/blobs/{digest}";
   const std::string uploads = "/v2/{name}/blobs/uploads/";
   const std::string upload = "/v2/{name}/blobs/uploads/{session}";
-  return {
+  std::vector<Route> all = {
       {get, "/v2/", Need::identity, ping},
       {get, "/v2/_catalog", Need::identity, list_repositories},
       {get, "/v2/{name}/tags/list", Need::read, list_tags},
@@ -42,6 +42,8 @@ std::vector<Route> routes() {
       {put, upload, Need::push, finish_upload, std::nullopt},
       {del, upload, Need::push, cancel_upload},
   };
+  for (Route& route : all) route.mirrored = true;
+  return all;
 }
 
 }  // namespace hansa::api::distribution

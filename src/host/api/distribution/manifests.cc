@@ -1,7 +1,8 @@
-#include <algorithm>
-
 #include <fmt/core.h>
 
+#include <algorithm>
+
+#include "base/strings.h"
 #include "host/api/api.h"
 #include "host/api/distribution/common.h"
 #include "host/api/distribution/handlers.h"
@@ -134,7 +135,9 @@ ResponseTask put_manifest(Call& call) {
   if (pushed.subject) response.headers.add("OCI-Subject", pushed.subject->text());
   // OCI-Tag is sent only if the tag parameter was used (spec.md, "Pushing Manifests with tags").
   if (call.request.query.has("tag")) {
-    for (const auto& tag : pushed.tags) response.headers.add("OCI-Tag", tag.text());
+    std::string tags;  // Some clients accept only 100 fields.
+    for (const auto& tag : pushed.tags) strings::append_item(tags, ", ", tag.text());
+    response.headers.add("OCI-Tag", std::move(tags));
   }
   co_return response;
 }

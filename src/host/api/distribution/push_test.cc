@@ -90,11 +90,11 @@ TEST_F(PushTest, ASubjectIsAcknowledged) {
 TEST_F(PushTest, OnePushSetsManyTags) {
   const auto response = put_manifest(index_digest.text() + "?tag=a&tag=b,c&tag=a");
   EXPECT_EQ(response.status, 201);
-  EXPECT_EQ(response.headers.all("OCI-Tag"), (std::vector<std::string_view>{"a", "b", "c"}));
+  EXPECT_EQ(response.headers.all("OCI-Tag"), (std::vector<std::string_view>{"a, b, c"}));
   EXPECT_EQ(registry.repositories["r"].tags.size(), 3U);
   std::string query = "?";
   for (int i = 0; i < 100; ++i) query += "tag=t" + std::to_string(i) + "&";
-  EXPECT_EQ(put_manifest(index_digest.text() + query).headers.all("OCI-Tag").size(), 100U);
+  EXPECT_EQ(put_manifest(index_digest.text() + query).headers.all("OCI-Tag").size(), 1U);
   expect_error(put_manifest(index_digest.text() + query + "tag=more"), 414, "MANIFEST_INVALID");
 }
 

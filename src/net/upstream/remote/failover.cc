@@ -31,6 +31,7 @@ io::Task<std::optional<Result<Reply>>> Failover::try_host(const Request& request
                                                           Call& call) {
   Attempt attempt = co_await host.attempt(request, call.round > 0);
   if (attempt.reply || attempt.reply.error().code == ErrorCode::cancelled) co_return std::move(attempt.reply);
+  if (attempt.is_self) co_return std::nullopt;
   Error error = std::move(attempt.reply).error();
   if (!io::is_transient(error.code)) {
     if (!call.final_answer) call.final_answer = std::move(error);
@@ -83,7 +84,8 @@ io::Task<Result<Reply>> Failover::send(const Request& request) {
       if (auto result = co_await try_host(request, *host, true, call)) co_return std::move(*result);
     }
   }
-  co_return call.final_answer ? std::move(*call.final_answer) : std::move(*call.fault);
+  if (call.final_answer) co_return std::move(*call.final_answer);
+  co_return call.fault.value_or(make_error(ErrorCode::not_found, "all of its URLs lead to this registry itself"));
 }
 
 }  // namespace hansa::upstream::remote

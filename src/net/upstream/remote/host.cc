@@ -46,11 +46,13 @@ ErrorCode code_of_status(int status, bool from_registry) {
 }
 
 Message make_message(const Request& request, const std::string& method, const Authenticator::Audience& audience,
-                     const std::string& authorization) {
+                     const std::string& authorization, bool has_alternative) {
   Message message{.method = method, .url = audience.url, .headers = request.headers, .trusted = audience.trusted};
   if (!authorization.empty()) message.headers.emplace_back("Authorization", authorization);
   const std::string via = strings::join(request.via, ", ");
-  if (audience.trusted && !via.empty()) message.headers.emplace_back(via_header, via);
+  if (!audience.trusted || via.empty()) return message;
+  message.headers.emplace_back(via_header, via);
+  if (has_alternative) message.headers.emplace_back(unless_header, request.via.back());
   return message;
 }
 
@@ -87,6 +89,7 @@ Host::Host(const cloud::DriverPorts& ports, const Settings& settings, const io::
       transport_(ports.http, tls, settings, address),
       address_(std::move(address)),
       index_(index),
+      has_alternative_(settings.urls.size() > 1),
       authenticator_(ports, transport_, provider, address_.configured),
       throttle_(ports.clock, settings) {}
 
@@ -110,7 +113,7 @@ io::Task<Attempt> Host::attempt(const Request& request, bool is_retry) {
   if (!exchange.had_slot) co_return Attempt{std::move(reply), io::Duration::max()};
   if (exchange.status == 429) health_.pause(request.kind, exchange.retry_after, ports_.clock.monotonic());
   record(reply, exchange, is_retry);
-  co_return Attempt{std::move(reply), exchange.retry_after};
+  co_return Attempt{std::move(reply), exchange.retry_after, has_alternative_ && exchange.status == 412};
 }
 
 io::Task<Result<Reply>> Host::perform(const Request& request, Exchange& exchange) {
@@ -172,7 +175,7 @@ io::Task<Result<io::HttpAnswer>> Host::send_authorized(const Request& request, E
   for (int round = 1;; ++round) {
     HANSA_CO_TRY(grant, co_await authenticator_.authorize(audience, challenge));
     if (audience.trusted) HANSA_CO_CHECK(co_await throttle_.pace());
-    const Message message = make_message(request, exchange.method, audience, grant.header);
+    const Message message = make_message(request, exchange.method, audience, grant.header, has_alternative_);
     auto answer = co_await transport_.send(message);
     exchange.unreachable = !answer && audience.trusted && answer.error().code != ErrorCode::disconnected;
     if (!answer || (answer->status != 401 && answer->status != 403)) co_return answer;

@@ -19,6 +19,7 @@ namespace hansa::upstream::remote {
 struct Attempt {
   Result<Reply> reply;            // A transient error means that another attempt may succeed.
   io::Duration retry_after = {};  // The time that the server has asked the client to wait.
+  bool is_self = false;           // See unless_header.
 };
 
 class Host {
@@ -43,6 +44,7 @@ class Host {
   const Transport transport_;
   const Address address_;
   const std::size_t index_;
+  const bool has_alternative_;
   Authenticator authenticator_;
   Throttle throttle_;
   Health health_;

@@ -50,6 +50,7 @@ io::Task<Result<void>> GcRestore::restore_repository(oci::RepositoryName name, c
       if (restored && restored->changed) ++report.tags;
       if (restored) continue;
       if (restored.error().code != ErrorCode::missing_reference) co_return restored.error();
+      if (!entry.record.upstream.empty()) continue;  // Periodic sync keeps such records for good.
       ++report.impossible;
       print("cannot restore " + name.text() + ":" + entry.tag.text() + ": " + restored.error().message);
     }

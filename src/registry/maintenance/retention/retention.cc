@@ -1,13 +1,14 @@
 #include "registry/maintenance/retention/retention.h"
 
 #include <fmt/core.h>
-
 #include <re2/re2.h>
 
 #include <algorithm>
 #include <numeric>
 #include <span>
 #include <tuple>
+
+#include "base/oci/version.h"
 
 namespace hansa::maintenance {
 namespace {
@@ -23,7 +24,8 @@ std::string format_rule_duration(io::Duration duration) {
 
 // Orders newest first: by the GC clock, then by revision or rank, and then by name to keep ties stable.
 bool pushed_later(const Candidate& a, const Candidate& b) {
-  return std::tuple(a.pushed_ago, b.mod, b.rank, a.name) < std::tuple(b.pushed_ago, a.mod, a.rank, b.name);
+  return std::tie(a.ranks_last, a.pushed_ago, b.mod, b.rank, a.name) <
+         std::tie(b.ranks_last, b.pushed_ago, a.mod, a.rank, b.name);
 }
 
 bool pulled_later(const Candidate& a, const Candidate& b) {
@@ -49,8 +51,7 @@ class RuleEvaluator {
     const auto children = std::ranges::partition(members_, [this](std::size_t i) { return !all_[i].is_child; });
     const std::span images(members_.begin(), children.begin());
     keep_top_pulled(images);
-    keep_top(images, rules_.most_recently_pushed, pushed_later,
-             fmt::format("mostRecentlyPushedCount {}", rules_.most_recently_pushed));
+    keep_top_pushed(images);
     if (rules_.most_recently_pulled != 0) keep_unknown_pulls(images);
     for (const std::size_t i : members_) {
       const Candidate& one = all_[i];
@@ -102,6 +103,23 @@ class RuleEvaluator {
       last = &one;
     }
     keep_top({others.begin(), others.end()}, count - ranks, pulled_later, rule);
+  }
+
+  void keep_top_pushed(std::span<std::size_t> of) {
+    const std::size_t count = std::min(rules_.most_recently_pushed, of.size());
+    const std::string rule = fmt::format("mostRecentlyPushedCount {}", rules_.most_recently_pushed);
+    const auto middle = of.begin() + static_cast<std::ptrdiff_t>(count);
+    std::ranges::partial_sort(of, middle, [&](std::size_t a, std::size_t b) { return pushed_later(all_[a], all_[b]); });
+    std::size_t version_ranks = 0;
+    for (const std::size_t i : of.first(count)) {
+      if (all_[i].is_version) ++version_ranks;
+      if (!all_[i].is_version) keep(i, rule);
+    }
+    const auto others = std::ranges::partition(of, [&](std::size_t i) { return all_[i].is_version; });
+    const auto is_higher = [](const Candidate& a, const Candidate& b) {
+      return oci::compare_versions(a.name, b.name) > 0;
+    };
+    keep_top({of.begin(), others.begin()}, version_ranks, is_higher, rule);
   }
 
   void keep_top(std::span<std::size_t> of, std::size_t count, bool (*before)(const Candidate&, const Candidate&),
@@ -202,17 +220,6 @@ LastPull PullTimes::of(const std::string& reference) const {
   const auto found = stats_->entries.find(reference);
   if (found == stats_->entries.end()) return {forgotten_, 0};
   return {found->second.measured_ms, found->second.last_ms};
-}
-
-std::optional<oci::Digest> subject_in_tag(std::string_view tag) {
-  constexpr std::string_view prefix = "sha256-";
-  constexpr std::size_t hex_digits = 64;
-  if (!tag.starts_with(prefix)) return std::nullopt;
-  const std::string_view rest = tag.substr(prefix.size());
-  if (rest.size() < hex_digits || (rest.size() > hex_digits && rest[hex_digits] != '.')) return std::nullopt;
-  auto digest = oci::Digest::parse("sha256:" + std::string(rest.substr(0, hex_digits)));
-  if (!digest) return std::nullopt;
-  return *std::move(digest);
 }
 
 }  // namespace hansa::maintenance

@@ -62,6 +62,7 @@ struct RetentionPolicy {
   bool delete_untagged = true;
   std::vector<KeepRules> keep_tags;
   std::optional<KeepRules> keep_untagged;
+  bool only_mirrored = false;  // It leaves the tags that clients have pushed alone.
   bool applies_to(const oci::RepositoryName& name) const;
 };
 
@@ -86,6 +87,10 @@ struct Candidate {
   catalog::Revision mod = 0;   // The revision of the push.
   bool is_child = false;       // True for a child of a deleted index, which count rules ignore.
   std::uint64_t rank = 0;      // See catalog::restored_rank().
+  // True for a mirrored tag that is a version. The order of arrival says little about these, so they exchange their
+  // ranks by push among themselves until the higher version is the newer one.
+  bool is_version = false;
+  bool ranks_last = false;  // By push, whatever its age is.
 };
 
 struct Decision {
@@ -120,10 +125,5 @@ class PullTimes {
   const catalog::StatsRecord* stats_;
   std::optional<std::int64_t> forgotten_;  // StatsRecord::forgotten_ms
 };
-
-// Returns the subject that a tag such as "sha256-<hex>" or "sha256-<hex>.sig" refers to. cosign uses such tags for
-// signatures and attestations, and clients use them as a fallback for the referrers API. They follow the lifetime of
-// their subject and are not candidates for the tag rules.
-std::optional<oci::Digest> subject_in_tag(std::string_view tag);
 
 }  // namespace hansa::maintenance

@@ -3,12 +3,22 @@
 #include <algorithm>
 
 #include "base/io/wait.h"
+#include "base/oci/attachment.h"
 #include "catalog/plan/plan_retention.h"
 
 namespace hansa::maintenance {
 namespace {
 
 constexpr std::size_t tags_per_commit = catalog::max_sweep_records / 2;
+
+// Clients that pin a digest use no tag, so a cache keeps untagged images too.
+RetentionPolicy cache_policy(std::optional<io::Duration> lifetime) {
+  RetentionPolicy policy;
+  policy.delete_referrers = true;
+  policy.keep_untagged.emplace().pulled_within = lifetime;
+  policy.only_mirrored = true;
+  return policy;
+}
 
 }  // namespace
 
@@ -26,8 +36,16 @@ Result<catalog::SweepRules> SweepPolicy::rules_in(catalog::Snapshot& view) const
 
 Result<bool> SweepPolicy::keeps(catalog::Snapshot& view, const oci::RepositoryName& name,
                                 const catalog::SweepItem& item) const {
-  if (item.kind == catalog::SweepKind::manifest) return kept.contains(item.digest);
-  if (item.kind != catalog::SweepKind::tombstone || evaluated_at == 0) return false;
+  if (item.kind == catalog::SweepKind::manifest) {
+    if (!keeps_only_mirrored || !kept.contains(item.digest)) return kept.contains(item.digest);
+    HANSA_TRY(const auto stored, view.manifest_record(name, item.digest));
+    return stored && !stored->record.upstream.empty();
+  }
+  if (item.kind == catalog::SweepKind::expired && keeps_expired_mirrored) {
+    HANSA_TRY(const auto stored, view.expired_tag(name, item.tag));
+    return stored && !stored->record.upstream.empty() && !oci::is_attachment_tag(item.tag);
+  }
+  if (item.kind != catalog::SweepKind::tombstone || evaluated_at == 0 || keeps_only_mirrored) return false;
   HANSA_TRY(const auto listed, view.references(name, item.digest));
   if (!listed) return false;
   // An index may also list a manifest under an unknown media type, which makes it one of its blobs.
@@ -59,10 +77,24 @@ catalog::SweepRules RetentionEnforcer::rules_for(const oci::RepositoryName& name
   return rules;
 }
 
+MirrorUse RetentionEnforcer::mirror_use(const oci::RepositoryName& name) const {
+  return options_.mirror_use ? options_.mirror_use(name) : MirrorUse{};
+}
+
+const RetentionPolicy* RetentionEnforcer::policy_of(const oci::RepositoryName& name) const {
+  static const RetentionPolicy with_limit = cache_policy(std::nullopt);
+  static const RetentionPolicy without_limit = cache_policy(cache_lifetime);
+  if (const RetentionPolicy* configured = options_.of(name).retention.policy_of(name)) return configured;
+  const MirrorUse use = mirror_use(name);
+  return !use.cached ? nullptr : use.limited ? &with_limit : &without_limit;
+}
+
 io::Task<Result<SweepPolicy>> RetentionEnforcer::sweep_policy(oci::RepositoryName name) {
   SweepPolicy out{.rules = rules_for(name), .kept = {}};
-  const RetentionPolicy* policy = options_.of(name).retention.policy_of(name);
+  out.keeps_expired_mirrored = mirror_use(name).synced;
+  const RetentionPolicy* policy = policy_of(name);
   if (policy == nullptr || !policy->keep_untagged || !policy->delete_untagged) co_return out;
+  out.keeps_only_mirrored = policy->only_mirrored;
   auto query = [this, &name, policy, &out]() -> Result<std::set<oci::Digest>> {
     HANSA_TRY(auto view, deps_.catalog.snapshot());
     out.evaluated_at = view.revision();
@@ -83,11 +115,13 @@ io::Task<Result<SweepPolicy>> RetentionEnforcer::sweep_policy(oci::RepositoryNam
 }
 
 io::Task<Result<std::vector<Expiring>>> RetentionEnforcer::find_expiring_tags(oci::RepositoryName name) {
-  const RetentionPolicy* policy = options_.of(name).retention.policy_of(name);
+  const RetentionPolicy* policy = policy_of(name);
   if (policy == nullptr || (policy->keep_tags.empty() && !policy->delete_referrers)) {
     co_return std::vector<Expiring>();
   }
-  auto query = [this, &name, policy] { return expiring_tags(deps_.catalog, name, *policy, options_.of(name).grace); };
+  // A client may verify a signature through a cache without pulling the image.
+  const io::Duration grace = policy->only_mirrored ? cache_lifetime : options_.of(name).grace;
+  auto query = [this, &name, policy, grace] { return expiring_tags(deps_.catalog, name, *policy, grace); };
   auto expiring = co_await io::blocking(io::Pool::metadata, std::move(query));
   if (expiring && options_.is_immutable) {
     std::erase_if(*expiring, [&](const Expiring& one) { return options_.is_immutable(name, one.tag.tag); });

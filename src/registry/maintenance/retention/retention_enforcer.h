@@ -24,6 +24,8 @@ struct SweepPolicy {
   // The revision and the GC clock time at which `kept` was computed. The revision is 0 if no keepUntagged rule applies.
   catalog::Revision evaluated_at = 0;
   std::int64_t evaluated_ms = 0;
+  bool keeps_only_mirrored = false;     // `kept` applies only to mirrored manifests.
+  bool keeps_expired_mirrored = false;  // See MirrorUse::synced.
 
   // Returns `rules` with the minimum ages raised by the time since `kept` was computed. A manifest that became old
   // enough after that was not evaluated, so it must wait for the next cycle, along with the tombstone of its index.
@@ -62,6 +64,9 @@ class RetentionEnforcer {
 
  private:
   catalog::SweepRules rules_for(const oci::RepositoryName& name) const;
+  MirrorUse mirror_use(const oci::RepositoryName& name) const;
+  // Returns the configured policy, or that of a cache, or null.
+  const RetentionPolicy* policy_of(const oci::RepositoryName& name) const;
   io::Task<Result<std::size_t>> remove_tags(oci::RepositoryName name, std::vector<Expiring> expiring);
 
   Dependencies deps_;

@@ -2,13 +2,18 @@
 
 #include <fmt/core.h>
 
+#include <functional>
 #include <initializer_list>
+#include <iterator>
 #include <limits>
 #include <utility>
 
 #include "base/mutant.h"
+#include "base/oci/attachment.h"
 #include "base/oci/import_tag.h"
+#include "base/oci/version.h"
 #include "catalog/records/backup_records.h"
+#include "catalog/records/mirror_records.h"
 #include "registry/maintenance/stats/counters.h"
 
 namespace hansa::maintenance {
@@ -73,16 +78,34 @@ class TagScan {
     HANSA_TRY(std::int64_t age, view.measured_age(pushed));
     if (mutant(Mutant::retention_by_wall_clock)) age = pulls_.now_ms - entry.record.pushed_ms;
     const io::Duration ago = std::chrono::milliseconds(age);
-    if (const auto subject = subject_in_tag(entry.tag.text()))
+    if (const auto subject = oci::subject_in_tag(entry.tag.text()))
       return add_referrer_tag(view, std::move(entry), *subject, ago);
     if (policy_.keep_tags.empty() || entry.tag == oci::import_tag(entry.record.digest)) return {};
     Candidate candidate{.name = entry.tag.text(), .pushed_ago = ago, .pulled_ago = {}, .pulled_ms = 0, .mod = pushed};
     candidate.rank = catalog::restored_rank(entry.record);
+    candidate.is_version = !entry.record.upstream.empty() && oci::is_version(candidate.name);
     // Many clients resolve a tag with HEAD and then pull by digest.
     pulls_.apply_to(times_, {":" + entry.tag.text(), entry.record.digest.text()}, candidate);
     candidates_.push_back(std::move(candidate));
     tags_.push_back({{std::move(entry.tag), entry.mod}, std::move(entry.record.digest), {}});
     return {};
+  }
+
+  // Adds tags that were never stored, as if they were pushed now in this order. Call it last.
+  void add_new(const std::vector<oci::Tag>& tags) {
+    std::string highest;
+    for (const Candidate& known : candidates_) {
+      if (known.is_version && (highest.empty() || oci::compare_versions(known.name, highest) > 0)) highest = known.name;
+    }
+    catalog::Revision order = std::numeric_limits<catalog::Revision>::max() - tags.size();
+    for (const oci::Tag& tag : tags) {
+      Candidate candidate{.name = tag.text(), .pulled_ago = {}, .pulls_known = pulls_.complete, .mod = ++order};
+      candidate.is_version = oci::is_version(tag.text());
+      // An earlier round has passed it over, or it mends an old release. Either must not displace other tags.
+      candidate.ranks_last = candidate.is_version && !highest.empty() && oci::compare_versions(tag.text(), highest) < 0;
+      candidates_.push_back(std::move(candidate));
+      tags_.push_back({{tag, 0}, {}, {}});
+    }
   }
 
   std::vector<Expiring> decide() && {
@@ -95,16 +118,17 @@ class TagScan {
     return std::move(expiring_);
   }
 
-  std::size_t size() const { return candidates_.size() + expiring_.size(); }
-
  private:
   Result<void> add_referrer_tag(catalog::Snapshot& view, catalog::TagDetail entry, const oci::Digest& subject,
                                 io::Duration ago) {
     if (!policy_.delete_referrers || ago < grace_) return {};
+    if (policy_.only_mirrored && entry.record.upstream.empty()) return {};
     HANSA_TRY(const auto present, view.manifest(name_, subject));
-    if (present) return {};
-    expiring_.push_back(
-        {{std::move(entry.tag), entry.mod, subject}, std::move(entry.record.digest), "its subject no longer exists"});
+    HANSA_TRY(const catalog::Revision arriving, view.mod_of(catalog::keys::incomplete(name_, subject)));
+    if ((present || arriving != 0) && !mutant(Mutant::attachment_expired)) return {};
+    expiring_.push_back({{std::move(entry.tag), entry.mod, present ? std::nullopt : std::optional(subject)},
+                         std::move(entry.record.digest),
+                         "its subject no longer exists"});
     return {};
   }
 
@@ -118,22 +142,62 @@ class TagScan {
   std::vector<Expiring> expiring_;
 };
 
+using TagLister = Result<std::vector<catalog::TagDetail>> (catalog::Snapshot::*)(const oci::RepositoryName&,
+                                                                                 std::string_view, std::size_t);
+
+template <class Visit>
+Result<void> for_each_tag(catalog::Catalog& catalog, const oci::RepositoryName& name, TagLister list, Visit visit) {
+  std::string after;
+  for (std::size_t seen = 0; seen <= max_scanned; seen += page_rows) {
+    HANSA_TRY(auto view, catalog.snapshot());
+    HANSA_TRY(auto page, (view.*list)(name, after, page_rows));
+    if (!page.empty()) after = page.back().tag.text();
+    for (catalog::TagDetail& entry : page) HANSA_CHECK(visit(view, std::move(entry)));
+    if (page.size() < page_rows) return {};
+  }
+  return too_many(name);
+}
+
 }  // namespace
 
 Result<std::vector<Expiring>> expiring_tags(catalog::Catalog& catalog, const oci::RepositoryName& name,
                                             const RetentionPolicy& policy, io::Duration grace) {
   HANSA_TRY(const Pulls pulls, read_pulls(catalog, name));
   TagScan scan(name, policy, grace, pulls);
-  std::string after;
-  while (true) {
-    HANSA_TRY(auto view, catalog.snapshot());
-    HANSA_TRY(auto page, view.tag_details(name, after, page_rows));
-    const bool last = page.size() < page_rows;
-    if (!page.empty()) after = page.back().tag.text();
-    for (catalog::TagDetail& entry : page) HANSA_CHECK(scan.add(view, std::move(entry)));
-    if (scan.size() > max_scanned) return too_many(name);
-    if (last) return std::move(scan).decide();
+  HANSA_CHECK(for_each_tag(catalog, name, &catalog::Snapshot::tag_details, std::bind_front(&TagScan::add, &scan)));
+  return std::move(scan).decide();
+}
+
+Result<UnretainedTags> unretained_tags(catalog::Catalog& catalog, const oci::RepositoryName& name,
+                                       const RetentionPolicy& policy, const std::vector<oci::Tag>& offered) {
+  UnretainedTags found;
+  if (policy.keep_tags.empty()) return found;
+  HANSA_TRY(const Pulls pulls, read_pulls(catalog, name));
+  TagScan scan(name, policy, io::Duration::max(), pulls);
+  std::set<oci::Tag> absent(offered.begin(), offered.end());
+  UnretainedTags removed;
+  const auto add_stored = [&](catalog::Snapshot& view, catalog::TagDetail entry) {
+    absent.erase(entry.tag);
+    return scan.add(view, std::move(entry));
+  };
+  const auto add_removed = [&](catalog::Snapshot& view, catalog::TagDetail entry) -> Result<void> {
+    if (entry.record.upstream.empty() || absent.erase(entry.tag) == 0) return {};
+    removed.emplace(entry.tag, entry.record.digest);
+    return scan.add(view, std::move(entry));
+  };
+  HANSA_CHECK(for_each_tag(catalog, name, &catalog::Snapshot::tag_details, add_stored));
+  HANSA_CHECK(for_each_tag(catalog, name, &catalog::Snapshot::expired_tags, add_removed));
+  std::vector<oci::Tag> unknown;
+  std::ranges::copy_if(offered, std::back_inserter(unknown), [&](const oci::Tag& tag) { return absent.contains(tag); });
+  scan.add_new(unknown);
+  for (const Expiring& one : std::move(scan).decide()) {
+    const oci::Tag& tag = one.tag.tag;
+    const bool has_rule =
+        std::ranges::any_of(policy.keep_tags, [&](const KeepRules& r) { return r.applies_to(tag.text()); });
+    if (removed.contains(tag)) found.emplace(tag, has_rule ? removed.at(tag) : std::nullopt);
+    if (absent.contains(tag) && (!has_rule || oci::is_version(tag.text()))) found.emplace(tag, std::nullopt);
   }
+  return found;
 }
 
 Result<std::set<oci::Digest>> kept_untagged(catalog::Catalog& catalog, const oci::RepositoryName& name,

@@ -7,6 +7,8 @@
 // `max_scanned`, and pass on the catalog's errors.
 #pragma once
 
+#include <map>
+#include <optional>
 #include <set>
 #include <string>
 #include <vector>
@@ -26,10 +28,18 @@ struct Expiring {
   std::string reason;
 };
 
-// Returns the tags to remove now. A tag that refers to a subject (see subject_in_tag()) is included only if
+// Returns the tags to remove now. A tag that refers to a subject (base/oci/attachment.h) is included only if
 // `delete_referrers` is set, the subject no longer exists and the tag is at least `grace` old.
 Result<std::vector<Expiring>> expiring_tags(catalog::Catalog& catalog, const oci::RepositoryName& name,
                                             const RetentionPolicy& policy, io::Duration grace);
+
+// Returns those of the `offered` tags that the repository lacks and that the policy would remove if a mirror copied
+// them in this order. A tag that retention has removed counts with its former age, and comes with its former digest, to
+// which the result is limited. A new tag that is no version has an unknown age, so it is listed only if no pattern
+// matches it.
+using UnretainedTags = std::map<oci::Tag, std::optional<oci::Digest>>;
+Result<UnretainedTags> unretained_tags(catalog::Catalog& catalog, const oci::RepositoryName& name,
+                                       const RetentionPolicy& policy, const std::vector<oci::Tag>& offered);
 
 // Returns the untagged manifests that `rules` keep although they have been unreferenced for `grace`. Younger manifests
 // are not evaluated and do not count towards any limit, because an index that is pushed next may list them.

@@ -1,7 +1,8 @@
-#include "registry/maintenance/retention/retention.h"
-
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
+
+#include "base/oci/attachment.h"
+#include "registry/maintenance/retention/retention.h"
 
 namespace hansa::maintenance {
 namespace {
@@ -140,11 +141,11 @@ TEST(Retention, EvictedReferenceCountsAsPulledAtLastEviction) {
 
 TEST(Retention, RecognizesTagsThatReferToASubject) {
   const std::string hex(64, 'a');
-  EXPECT_EQ(subject_in_tag("sha256-" + hex)->hex(), hex);
-  EXPECT_EQ(subject_in_tag("sha256-" + hex + ".sig")->hex(), hex);
+  EXPECT_EQ(oci::subject_in_tag("sha256-" + hex)->hex(), hex);
+  EXPECT_EQ(oci::subject_in_tag("sha256-" + hex + ".sig")->hex(), hex);
   for (const std::string& other : {"sha256-" + hex + "0", "sha256-" + hex.substr(1), std::string("latest"),
                                    "sha256-" + std::string(64, 'z'), "v-sha256-" + hex}) {
-    EXPECT_FALSE(subject_in_tag(other)) << other;
+    EXPECT_FALSE(oci::subject_in_tag(other)) << other;
   }
 }
 

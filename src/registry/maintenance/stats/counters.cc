@@ -31,7 +31,8 @@ std::size_t Counters::Hash::operator()(const PullKeyView& key) const noexcept {
 
 Counters::Counters(Ports ports) : ports_(std::move(ports)), leader_(ports_.store, ports_.catalog, "pulls") {}
 
-void Counters::count_pull(const oci::RepositoryName& repository, const oci::Digest& digest, const oci::Tag* tag) {
+void Counters::add(const oci::RepositoryName& repository, const oci::Digest& digest, const oci::Tag* tag,
+                   std::uint64_t pulls) {
   const PullKeyView key{repository.text(), digest, tag != nullptr ? std::string_view(tag->text()) : std::string_view()};
   const std::int64_t now = io::unix_ms(ports_.clock.wall());
   Shard& shard = shards_[std::hash<oci::Digest>{}(digest) % shards_.size()];
@@ -39,12 +40,13 @@ void Counters::count_pull(const oci::RepositoryName& repository, const oci::Dige
   auto found = shard.counts.find(key);
   if (found == shard.counts.end()) {
     if (shard.counts.size() >= max_counted) {
-      ++not_counted_;
+      not_counted_ += pulls;
       return;
     }
     found = shard.counts.emplace(PullKey{repository.text(), digest, std::string(key.tag)}, PullEntry{}).first;
   }
-  ++found->second.count.pulls;
+  found->second.count.pulls += pulls;
+  ++found->second.uses;
   found->second.count.last_ms = now;
 }
 
@@ -62,17 +64,17 @@ void Counters::gather(bool all) {
       PullEntry& one = entry->second;
       const bool due = all || full || !one.last_report || one.last_report->hour != hour ||
                        now - one.last_report->at >= report_interval;
-      if (one.count.pulls == 0 && (due || shard.counts.size() > max_counted / 2)) {
+      if (one.uses == 0 && (due || shard.counts.size() > max_counted / 2)) {
         entry = shard.counts.erase(entry);
         continue;
       }
       const LastReport report{.hour = hour, .at = now};
       if (due || take_early_report(one, report)) {
         catalog::add_pulls(pending_, entry->first.repository, entry->first.digest.text(), entry->first.tag, one.count);
-        one.count.pulls = 0;
+        one.count.pulls = one.uses = 0;
         one.last_report = report;
       }
-      one.gathered = one.count.pulls;
+      one.gathered = one.uses;
       ++entry;
     }
   }
@@ -82,7 +84,7 @@ void Counters::gather(bool all) {
 bool Counters::take_early_report(const PullEntry& entry, const LastReport& now) {
   if (std::exchange(early_hour_, now.hour) != now.hour) early_reports_ = 0;
   if (entry.count.pulls == 0 || early_reports_ >= ports_.early_reports) return false;
-  const bool paused = entry.count.pulls == entry.gathered;
+  const bool paused = entry.uses == entry.gathered;
   if (!paused && now.at - entry.last_report->at < fold_interval) return false;
   ++early_reports_;
   return true;

@@ -16,7 +16,7 @@
 // most `cluster_early_reports` times an hour. That adds about 3 MB per node to a day of history, and 85 MB if each of
 // these reports concerns another full record.
 //
-// Thread safety: count_pull() may be called from any thread. Call the other methods on one executor. The objects in
+// Thread safety: count_pull() and note_use() are thread-safe. Call the other methods on one executor. The objects in
 // Ports must outlive this object. At shutdown, close the scope and then call last_flush().
 #pragma once
 
@@ -64,7 +64,12 @@ class Counters final : public catalog::PullCounter {
   };
   explicit Counters(Ports ports);
 
-  void count_pull(const oci::RepositoryName& repository, const oci::Digest& digest, const oci::Tag* tag) override;
+  void count_pull(const oci::RepositoryName& repository, const oci::Digest& digest, const oci::Tag* tag) override {
+    add(repository, digest, tag, 1);
+  }
+  void note_use(const oci::RepositoryName& repository, const oci::Digest& digest, const oci::Tag* tag) override {
+    add(repository, digest, tag, 0);
+  }
 
   // Starts the flush and fold loops in `scope`.
   void run(io::TaskScope& scope);
@@ -109,7 +114,8 @@ class Counters final : public catalog::PullCounter {
   struct PullEntry {
     catalog::PullCount count;  // Pulls since the last report.
     std::optional<LastReport> last_report;
-    std::uint64_t gathered = 0;  // The pulls that the previous gather() saw and did not report.
+    std::uint64_t uses = 0;      // Those pulls, and the requests of note_use().
+    std::uint64_t gathered = 0;  // The uses that the previous gather() saw and did not report.
   };
   struct alignas(64) Shard {
     Mutex mutex;
@@ -120,6 +126,7 @@ class Counters final : public catalog::PullCounter {
     catalog::PullBatchRecord record;
   };
 
+  void add(const oci::RepositoryName& repository, const oci::Digest& digest, const oci::Tag* tag, std::uint64_t pulls);
   void gather(bool all);
   bool take_early_report(const PullEntry& entry, const LastReport& now);
   void next_batch();

@@ -1,0 +1,25 @@
+#include "base/oci/attachment.h"
+
+#include <algorithm>
+#include <string>
+
+namespace hansa::oci {
+
+bool is_signature_type(std::string_view artifact_type) {
+  return std::ranges::count(signature_types, artifact_type) > 0 ||
+         artifact_type.starts_with("application/vnd.dev.sigstore.bundle");
+}
+
+std::optional<Tag> attachment_tag(const Digest& subject, std::string_view suffix) {
+  auto tag = Tag::parse(std::string(to_string(subject.algorithm())) + "-" + subject.hex() + std::string(suffix));
+  return tag ? std::optional(*std::move(tag)) : std::nullopt;
+}
+
+std::optional<Digest> subject_in_tag(std::string_view tag) {
+  constexpr std::string_view prefix = "sha256-";
+  if (!tag.starts_with(prefix)) return std::nullopt;
+  const auto digest = Digest::parse("sha256:" + std::string(tag.substr(0, tag.find('.')).substr(prefix.size())));
+  return digest ? std::optional(*digest) : std::nullopt;
+}
+
+}  // namespace hansa::oci

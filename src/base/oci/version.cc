@@ -1,0 +1,56 @@
+#include "base/oci/version.h"
+
+#include <algorithm>
+#include <array>
+#include <cstdint>
+#include <optional>
+#include <tuple>
+#include <variant>
+#include <vector>
+
+#include "base/strings.h"
+
+namespace hansa::oci {
+namespace {
+
+struct Version {
+  std::array<std::int64_t, 3> numbers{};
+  bool is_release = true;
+  std::vector<std::variant<std::int64_t, std::string_view>> pre_release;  // A number precedes a word.
+};
+
+std::optional<Version> parse_version(std::string_view tag) {
+  if (tag.starts_with('v')) tag.remove_prefix(1);
+  const std::size_t dash = std::min(tag.find('-'), tag.size());
+  const auto numbers = strings::split(tag.substr(0, dash), '.');
+  Version version;
+  if (numbers.size() > version.numbers.size()) return std::nullopt;
+  for (std::size_t i = 0; i < numbers.size(); ++i) {
+    const auto number = strings::parse_number<std::int64_t>(numbers[i]);
+    if (!number) return std::nullopt;
+    version.numbers[i] = *number;
+  }
+  version.is_release = dash == tag.size();
+  if (version.is_release) return version;
+  for (const std::string_view word : strings::split(tag.substr(dash + 1), '.')) {
+    if (word.empty() || word.contains('_')) return std::nullopt;
+    version.pre_release.emplace_back(word);
+    if (const auto number = strings::parse_number<std::int64_t>(word)) version.pre_release.back() = *number;
+  }
+  return version;
+}
+
+}  // namespace
+
+bool is_version(std::string_view tag) {
+  return parse_version(tag).has_value();
+}
+
+std::strong_ordering compare_versions(std::string_view left, std::string_view right) {
+  const Version a = parse_version(left).value_or(Version{});
+  const Version b = parse_version(right).value_or(Version{});
+  return std::tie(a.numbers, a.is_release, a.pre_release, left) <=>
+         std::tie(b.numbers, b.is_release, b.pre_release, right);
+}
+
+}  // namespace hansa::oci

@@ -1,0 +1,63 @@
+#include "catalog/query/image_parts.h"
+
+#include <algorithm>
+
+#include "base/oci/attachment.h"
+#include "catalog/query/reachability.h"
+
+namespace hansa::catalog {
+namespace {
+
+constexpr std::size_t max_attachment_annotation_bytes = 16 * MiB;
+
+}  // namespace
+
+Result<std::vector<AttachedManifest>> attachments_of(Snapshot& view, const oci::RepositoryName& name,
+                                                     const oci::Digest& subject) {
+  std::vector<AttachedManifest> found;
+  for (const std::string_view suffix :
+       {std::string_view(), oci::cosign_suffixes[0], oci::cosign_suffixes[1], oci::cosign_suffixes[2]}) {
+    const auto tag = oci::attachment_tag(subject, suffix);
+    if (!tag) continue;
+    HANSA_TRY(const auto tagged, view.tag(name, *tag));
+    if (tagged) found.push_back({tagged->manifest.digest, tag});
+  }
+  HANSA_TRY(const auto page, view.list_referrers(name, subject, {}, std::nullopt, max_listed_attachments,
+                                                 max_attachment_annotation_bytes));
+  for (const ReferrerState& referrer : page.referrers) found.push_back({referrer.manifest.digest});
+  return found;
+}
+
+Result<std::vector<oci::Digest>> subjects_of(Snapshot& view, const oci::RepositoryName& name,
+                                             const oci::Digest& digest) {
+  std::vector<oci::Digest> subjects;
+  HANSA_TRY(const auto stored, view.manifest_record(name, digest));
+  if (stored && stored->record.subject) subjects.push_back(*stored->record.subject);
+  HANSA_TRY(const auto tags, view.tags_of(name, digest, max_examined_tags));
+  for (const oci::Tag& tag : tags) {
+    if (const auto subject = oci::subject_in_tag(tag.text())) subjects.push_back(*subject);
+  }
+  return subjects;
+}
+
+Result<std::optional<oci::Tag>> find_tag_above(Snapshot& view, const oci::RepositoryName& name,
+                                               const oci::Digest& digest,
+                                               const std::function<bool(const oci::Tag&)>& wanted) {
+  std::vector<oci::Digest> reached{digest};
+  bool complete = true;
+  for (std::size_t i = 0; i < reached.size() && i < max_examined_owners; ++i) {
+    HANSA_TRY(const auto tags, view.tags_of(name, reached[i], max_examined_tags));
+    if (const auto found = std::ranges::find_if(tags, wanted); found != tags.end()) return std::optional(*found);
+    complete = complete && tags.size() < max_examined_tags;
+    HANSA_TRY(auto owners, Reachability(view).indexes_of(name, reached[i], max_examined_owners));
+    HANSA_TRY(const auto subjects, subjects_of(view, name, reached[i]));
+    owners.insert(owners.end(), subjects.begin(), subjects.end());
+    for (const oci::Digest& owner : owners) {
+      if (std::ranges::count(reached, owner) == 0) reached.push_back(owner);
+    }
+  }
+  if (complete && reached.size() <= max_examined_owners) return std::optional<oci::Tag>();
+  return make_error(ErrorCode::too_many, Subject::manifest, "the manifest has too many tags or indexes above it");
+}
+
+}  // namespace hansa::catalog

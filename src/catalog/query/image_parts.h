@@ -1,0 +1,39 @@
+// The one definition of what belongs to an image. Its parts are the children of an index, its referrers, and the
+// manifests under its attachment tags (base/oci/attachment.h), at any depth. The functions follow the rules of
+// Snapshot.
+//
+// A pusher chooses subjects and tags freely, so being a part proves nothing about the content of a manifest.
+#pragma once
+
+#include <cstddef>
+#include <functional>
+#include <optional>
+#include <vector>
+
+#include "catalog/query/snapshot.h"
+
+namespace hansa::catalog {
+
+inline constexpr std::size_t max_examined_tags = 10'000;  // Of one manifest.
+inline constexpr std::size_t max_examined_owners = 256;   // Of one manifest, at all depths together.
+inline constexpr std::size_t max_listed_attachments = 2000;
+
+struct AttachedManifest {
+  oci::Digest digest;
+  std::optional<oci::Tag> tag = {};  // Unset for a referrer.
+};
+// Returns the direct attachments of `subject`, which need not exist.
+Result<std::vector<AttachedManifest>> attachments_of(Snapshot& view, const oci::RepositoryName& name,
+                                                     const oci::Digest& subject);
+
+// Returns the manifests to which `digest` is directly attached. They need not exist.
+Result<std::vector<oci::Digest>> subjects_of(Snapshot& view, const oci::RepositoryName& name,
+                                             const oci::Digest& digest);
+
+// Returns a tag that `wanted` accepts, of the manifest or of one that it is a part of. Fails with ErrorCode::too_many
+// if it finds none within the limits above.
+Result<std::optional<oci::Tag>> find_tag_above(Snapshot& view, const oci::RepositoryName& name,
+                                               const oci::Digest& digest,
+                                               const std::function<bool(const oci::Tag&)>& wanted);
+
+}  // namespace hansa::catalog
