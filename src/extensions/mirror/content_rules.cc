@@ -1,7 +1,6 @@
 #include "extensions/mirror/content_rules.h"
 
 #include <fmt/core.h>
-
 #include <re2/re2.h>
 
 #include <algorithm>
@@ -11,10 +10,11 @@
 #include <string_view>
 #include <utility>
 
+#include "base/oci/attachment.h"
 #include "base/oci/glob.h"
-#include "catalog/internal_repository.h"
-
+#include "base/oci/version.h"
 #include "base/strings.h"
+#include "catalog/internal_repository.h"
 
 namespace hansa::mirror {
 namespace {
@@ -82,18 +82,6 @@ std::optional<Platform> parse_platform_entry(std::string_view entry) {
   return canonical_platform(std::move(platform));
 }
 
-// Accepts an optional "v", one to three numbers and an optional pre-release, as zot does. A tag cannot contain '+'.
-bool is_lenient_semver(std::string_view tag) {
-  if (tag.starts_with('v')) tag.remove_prefix(1);
-  const std::size_t dash = std::min(tag.find('-'), tag.size());
-  const auto numbers = strings::split(tag.substr(0, dash), '.');
-  const auto is_number = [](std::string_view text) { return strings::parse_number<std::int64_t>(text).has_value(); };
-  if (numbers.size() > 3 || !std::ranges::all_of(numbers, is_number)) return false;
-  if (dash == tag.size()) return true;
-  const auto words = strings::split(tag.substr(dash + 1), '.');
-  return std::ranges::all_of(words, [](std::string_view word) { return !word.empty() && !word.contains('_'); });
-}
-
 // Returns null for an absent or empty expression.
 Result<std::shared_ptr<const re2::RE2>> compile_tag_regex(const std::optional<std::string>& text, const char* key) {
   if (!text || text->empty()) return std::shared_ptr<const re2::RE2>();
@@ -142,6 +130,7 @@ struct ContentEntry {
   std::shared_ptr<const re2::RE2> include;
   std::shared_ptr<const re2::RE2> exclude;
   bool semver = false;
+  std::size_t newest = 0;
   std::optional<PlatformFilter> platforms;
 
   std::string to_local(std::string_view upstream) const {
@@ -180,7 +169,8 @@ Result<ContentEntry> compile_content_entry(const ContentSettings& settings) {
   entry.no_tags = settings.tag_regex && settings.tag_regex->empty();
   HANSA_TRY(entry.include, compile_tag_regex(settings.tag_regex, "tags.regex"));
   HANSA_TRY(entry.exclude, compile_tag_regex(settings.tag_exclude_regex, "tags.excludeRegex"));
-  entry.semver = settings.semver.value_or(false);
+  entry.newest = settings.newest;
+  entry.semver = settings.semver.value_or(false) || entry.newest != 0;
   if (settings.platforms) {
     auto platforms = PlatformFilter::parse(*settings.platforms);
     if (!platforms) return std::move(platforms).error().with_context("platforms");
@@ -267,7 +257,28 @@ bool ContentRules::selects_tag(const oci::RepositoryName& upstream, const oci::T
   if (entry == nullptr || entry->no_tags) return false;
   if (entry->include && !re2::RE2::PartialMatch(tag.text(), *entry->include)) return false;
   if (entry->exclude && re2::RE2::PartialMatch(tag.text(), *entry->exclude)) return false;
-  return !entry->semver || is_lenient_semver(tag.text());
+  return !entry->semver || oci::is_version(tag.text());
+}
+
+std::vector<oci::Tag> ContentRules::select_tags(const oci::RepositoryName& upstream,
+                                                const std::vector<oci::Tag>& listed) const {
+  std::vector<oci::Tag> tags;
+  for (const oci::Tag& tag : listed) {
+    if (!oci::is_attachment_tag(tag) && selects_tag(upstream, tag)) tags.push_back(tag);
+  }
+  std::ranges::sort(tags, [](const oci::Tag& a, const oci::Tag& b) {
+    const auto rank = [](const oci::Tag& tag) {
+      return tag.text() == "latest" ? 2 : oci::is_version(tag.text()) ? 1 : 0;
+    };
+    if (rank(a) != rank(b)) return rank(a) < rank(b);
+    const bool differ = rank(a) == 1 && oci::compare_versions(a.text(), b.text()) != 0;
+    return differ ? oci::compare_versions(a.text(), b.text()) < 0 : a.text() < b.text();
+  });
+  const ContentEntry* entry = compiled_ ? compiled_->find(upstream) : nullptr;
+  if (entry != nullptr && entry->newest != 0 && tags.size() > entry->newest) {
+    tags.erase(tags.begin(), tags.end() - static_cast<std::ptrdiff_t>(entry->newest));
+  }
+  return tags;
 }
 
 PlatformFilter ContentRules::platforms(const oci::RepositoryName& upstream) const {

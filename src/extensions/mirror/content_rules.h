@@ -46,6 +46,7 @@ struct ContentSettings {
   std::string destination = {};
   bool strip_prefix = false;
   std::optional<std::vector<std::string>> platforms = std::nullopt;  // Unset selects the upstream's `platforms`.
+  std::size_t newest = 0;  // If it is not 0, only this many tags are selected, which are the highest versions.
   bool operator==(const ContentSettings&) const = default;
 };
 
@@ -64,6 +65,9 @@ class ContentRules {
   // These two take the name at the upstream. As in zot, they apply only to periodic sync.
   bool selects_tag(const oci::RepositoryName& upstream, const oci::Tag& tag) const;
   PlatformFilter platforms(const oci::RepositoryName& upstream) const;
+  // Returns those of `listed` that periodic sync copies, without attachment tags. They are in the order from the
+  // presumably oldest to the newest: other tags, ascending versions, and "latest".
+  std::vector<oci::Tag> select_tags(const oci::RepositoryName& upstream, const std::vector<oci::Tag>& listed) const;
 
   // Returns true if periodic sync would copy some tag of the upstream to this local tag.
   bool selects_local_tag(const oci::RepositoryName& local, const oci::Tag& tag) const;

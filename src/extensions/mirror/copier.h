@@ -30,13 +30,15 @@ struct CopyRequest {
   std::function<void(CopyProgress)> on_progress = nullptr;  // Is called on the caller's executor.
   // All tags of `remote`, sorted, if the caller has just listed them. Absent cosign tags then cost no request.
   std::shared_ptr<const std::vector<oci::Tag>> listed_tags = nullptr;
+  std::optional<oci::Digest> unless = {};  // Nothing is copied while the tag of the upstream points to this digest.
 };
 
 enum class CopyResult : std::uint8_t {
-  copied,      // Something was stored, or the tag was moved.
-  unchanged,   // Everything was here already, and nothing was committed.
-  pushed_tag,  // A client pushed the tag here, or changed it during the copy. It was left alone.
-  not_signed,  // Skipped because of UpstreamSettings::only_signed.
+  copied,        // Something was stored, or the tag was moved.
+  unchanged,     // Everything was here already, and nothing was committed.
+  pushed_tag,    // A client pushed the tag here, or changed it during the copy. It was left alone.
+  not_signed,    // Skipped because of UpstreamSettings::only_signed.
+  not_retained,  // Skipped because of CopyRequest::unless.
 };
 
 struct CopyOutcome {
@@ -53,10 +55,9 @@ class Copier {
   // failure, and concurrent copies and pulls share their downloads. Fails with the errors of upstream::Client, with
   // ErrorCode::timeout after UpstreamSettings::sync_timeout, and with the errors of a push.
   virtual io::Task<Result<CopyOutcome>> copy(CopyRequest request) = 0;
+  // Removes a tag that came from the upstream. With `if_gone`, only if the upstream confirms that it lacks it. Returns
+  // true if it removed the tag. REQUIRES: the reference is a tag.
+  virtual io::Task<Result<bool>> remove(CopyRequest request, bool if_gone) = 0;
 };
-
-// Returns true for the tags that belong to another manifest and are copied with it: "sha256-<hex>", and the same with
-// a suffix such as ".sig".
-bool is_attachment_tag(const oci::Tag& tag);
 
 }  // namespace hansa::mirror

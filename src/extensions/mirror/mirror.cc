@@ -15,6 +15,7 @@ class AssembledMirror final : public Mirror {
         completer_(context_, owners_, manifests_, options.completion_interval) {}
 
   registry::Registry& registry() override { return registry_; }
+  registry::SignatureSource& signatures() override { return signatures_; }
   void set_upstreams(Upstreams upstreams) override { context_.set_upstreams(std::move(upstreams)); }
   std::shared_ptr<const Upstreams> upstreams() const override { return context_.upstreams(); }
   upstream::Via via() const override { return {context_.id}; }
@@ -32,8 +33,21 @@ class AssembledMirror final : public Mirror {
         request.upstream, request.local, {.repository = request.remote, .via = via(), .background = true}};
     ImageCopy image(context_, manifests_, target, request.on_progress);
     image.listed_tags = request.listed_tags;
+    image.unless = request.unless;
     auto task = image.copy_image(request.reference, request.platforms, request.referrers);
     co_return co_await io::with_deadline(request.upstream->settings.sync_timeout, std::move(task));
+  }
+
+  io::Task<Result<bool>> remove(CopyRequest request, bool if_gone) override {
+    const Target target{
+        request.upstream, request.local, {.repository = request.remote, .via = via(), .background = true}};
+    if (if_gone) {
+      // A list that changes while it is read can omit a tag.
+      const auto found = co_await target.client().resolve(target.source, request.reference);
+      if (found) co_return false;
+      if (found.error().code != ErrorCode::not_found) co_return found.error();
+    }
+    co_return co_await manifests_.remove_tag(target, std::get<oci::Tag>(request.reference));
   }
 
  private:
@@ -48,7 +62,8 @@ class AssembledMirror final : public Mirror {
   MirroredBlobs blobs_{context_, owners_};
   MirroredManifests manifests_{context_, blobs_};
   Completer completer_;
-  ManifestRefresher refresher_{context_, manifests_, completer_};
+  Signatures signatures_{context_, manifests_};
+  ManifestRefresher refresher_{context_, manifests_, completer_, signatures_};
   ManifestPulls manifest_pulls_{context_, refresher_};
   BlobPulls blob_pulls_{context_, blobs_};
   Lists lists_{context_, manifests_};

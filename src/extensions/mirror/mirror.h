@@ -21,6 +21,7 @@
 #include "catalog/catalog.h"
 #include "extensions/mirror/copier.h"
 #include "extensions/mirror/settings.h"
+#include "registry/hooks.h"
 #include "registry/service.h"
 
 namespace hansa::mirror {
@@ -64,6 +65,7 @@ class Mirror : public Copier {
  public:
   // Returns Ports::registry with on-demand mirroring. Requests for other repositories pass through.
   virtual registry::Registry& registry() = 0;
+  virtual registry::SignatureSource& signatures() = 0;  // For registry::Hooks.
 
   // Replaces the upstreams. Running operations finish with the previous ones.
   virtual void set_upstreams(Upstreams upstreams) = 0;

@@ -32,6 +32,8 @@ struct UpstreamSettings {
   std::vector<std::string> namespaces = {};
   // The bytes of mirrored content above which the least recently pulled images are evicted. 0 means no limit.
   std::uint64_t max_bytes = 0;
+  bool cache_signatures = false;  // Fetch the signatures of each image that is cached on demand, in the background.
+  bool follow_deletions = false;  // Remove the tags and attachments that the upstream no longer has.
   bool operator==(const UpstreamSettings&) const = default;
 };
 

@@ -17,6 +17,7 @@ import upstreams
 EVERYONE = {'anonymousPolicy': ht.ALL_ACTIONS}
 OPEN = {'http': {'accessControl': {'repositories': {'**': EVERYONE}, 'metrics': {'anonymousPolicy': ['read']}}}}
 LAYER_SIZE = 900_000  # Spans several chunks, and is below the size from which a cluster redirects.
+EVERY_NAME = [{'prefix': '**'}]  # Unlike no rule at all, it covers a repository that has only pushed images.
 
 
 def try_to_get(url, path):
@@ -80,7 +81,7 @@ class OnDemand:
     def test_the_tag_list_has_local_and_upstream_tags_in_pages(self):
         for tag in 'ace':
             self.origin.push_image(self.repository, tag)
-        self.mirror.configure(self.entry())
+        self.mirror.configure(self.entry(content=EVERY_NAME))
         for tag in 'bc':
             self.one.push_image(self.repository, tag, seed=2)
         tags = lambda query: json.loads(mt.content(self.two.url, f'/v2/{self.repository}/tags/list{query}'))['tags']  # noqa: E731
@@ -297,9 +298,9 @@ class BadInput:
         self.assertRegex(''.join(file.read_text() for file in self.mirror.log_files), f'127.0.0.1:{port}.*allowedHosts')
 
     def test_two_registries_that_mirror_each_other_do_not_loop(self):
-        other = self.server('other', config=mt.sync_config({'urls': [self.three.url], 'onDemand': True}))
+        other = self.server('other', config=mt.sync_config({'urls': [self.three.url], 'onDemand': True, 'content': EVERY_NAME}))
         self.proxy = self.new_proxy(other)
-        self.mirror.configure(self.entry())
+        self.mirror.configure(self.entry(content=EVERY_NAME))
         url, unknown = f'http://{other.name}', 'sha256:' + hashlib.sha256(b'unknown').hexdigest()
         here, _ = self.one.push_image(self.repository, 'here')
         there = other.push_image(self.repository, 'there')
@@ -350,7 +351,7 @@ class Background:
     def test_the_size_limit_evicts_mirrored_images_but_not_pushed_ones(self):
         tags = ['a', 'b', 'c']
         images = [self.origin.push_image(self.repository, tag, layers=1, layer_size=100_000)[0] for tag in tags]
-        self.mirror.configure(self.entry())
+        self.mirror.configure(self.entry(content=EVERY_NAME))
         pushed, _ = self.one.push_image(self.repository, 'pushed', layers=1, layer_size=300_000)
         for tag in tags:
             mt.pull(self.one.url, self.repository, tag)

@@ -20,6 +20,7 @@ import hansa_testing as ht
 import mirror_testing as mt
 import real_clients
 import upstreams
+from tool_testing import environment
 
 pytestmark = [pytest.mark.release_only, pytest.mark.slow]
 
@@ -27,13 +28,6 @@ CRANE, ORAS, HELM, COSIGN = (ht.CLIENTS / name for name in ('crane', 'oras', 'he
 KINDS = [product + login for product in ('distribution', 'hansa', 'zot') for login in ('', '-login')]
 CHART, SBOM = '1.2.3+build', 'application/vnd.test.sbom'
 COSIGN_FORMATS = {'bundle': [], 'legacy': ['--new-bundle-format=false']}
-
-
-def environment(home):
-    (home / '.docker').mkdir(parents=True)
-    return dict(os.environ, HOME=str(home), XDG_RUNTIME_DIR=str(home), TMPDIR=str(home), DOCKER_CONFIG=str(home / '.docker'),
-                XDG_CONFIG_HOME=str(home / '.config'), XDG_CACHE_HOME=str(home / '.cache'), XDG_DATA_HOME=str(home / '.local'),
-                HELM_REGISTRY_CONFIG=str(home / '.docker/config.json'), COSIGN_PASSWORD='')
 
 
 class Publisher:

@@ -1,6 +1,7 @@
 #include "extensions/mirror/images/attachments.h"
 
 #include <algorithm>
+#include <functional>
 #include <map>
 #include <set>
 #include <string>
@@ -10,28 +11,14 @@
 namespace hansa::mirror {
 namespace {
 
+constexpr std::size_t max_untyped_referrers = 32;  // That are read to find a signature.
+
 std::string nested_text(const Json& entry, const char* object, const char* name) {
   const auto found = entry.find(object);
   return found != entry.end() && found->is_object() ? json_string(*found, name) : "";
 }
 
-bool is_signature_type(std::string_view type) {
-  return type == "application/vnd.cncf.notary.signature" || type == "application/vnd.dev.cosign.artifact.sig.v1+json" ||
-         type.starts_with("application/vnd.dev.sigstore.bundle");
-}
-
 }  // namespace
-
-std::optional<oci::Tag> cosign_tag(const oci::Digest& subject, std::string_view suffix) {
-  auto tag = oci::Tag::parse(std::string(to_string(subject.algorithm())) + "-" + subject.hex() + std::string(suffix));
-  return tag ? std::optional(*std::move(tag)) : std::nullopt;
-}
-
-bool is_attachment_tag(const oci::Tag& tag) {
-  std::string name = tag.text().substr(0, tag.text().find('.'));
-  std::ranges::replace(name, '-', ':');
-  return oci::Digest::parse(name).has_value();
-}
 
 std::vector<oci::Digest> selected_children(const Document& index, const PlatformFilter& platforms) {
   const auto json = parse_json(*index.body);
@@ -59,10 +46,18 @@ std::vector<oci::Digest> selected_children(const Document& index, const Platform
 io::Task<Result<bool>> is_signed(Target target, oci::Digest digest) {
   const auto referrers = co_await target.client().list_referrers(target.source, digest);
   if (!referrers && referrers.error().code != ErrorCode::not_found) co_return referrers.error();
-  if (referrers && std::ranges::any_of(*referrers, is_signature_type, &upstream::ListedReferrer::artifact_type)) {
-    co_return true;
+  std::vector<upstream::ListedReferrer> listed = referrers.value_or(std::vector<upstream::ListedReferrer>());
+  if (std::ranges::any_of(listed, oci::is_signature_type, &upstream::ListedReferrer::artifact_type)) co_return true;
+  std::erase_if(listed, std::not_fn(lacks_type));
+  listed.resize(std::min(listed.size(), max_untyped_referrers));
+  for (const upstream::ListedReferrer& entry : listed) {
+    const auto fetched = co_await target.client().get_manifest(target.source, entry.descriptor.digest);
+    if (!fetched && fetched.error().code == ErrorCode::not_found) continue;
+    if (!fetched) co_return fetched.error();
+    const auto document = co_await parse_document(entry.descriptor.digest, fetched->media_type, fetched->body);
+    if (document && oci::is_signature_type(document->manifest->artifact_type)) co_return true;
   }
-  const auto tag = cosign_tag(digest, cosign_suffixes.front());
+  const auto tag = oci::attachment_tag(digest, oci::signature_suffix);
   if (!tag) co_return false;
   const auto legacy = co_await target.client().resolve(target.source, *tag);
   if (!legacy && legacy.error().code != ErrorCode::not_found) co_return legacy.error();

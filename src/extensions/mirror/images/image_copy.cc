@@ -4,10 +4,32 @@
 
 #include <algorithm>
 
+#include "catalog/query/image_parts.h"
 #include "extensions/mirror/images/attachments.h"
 
 namespace hansa::mirror {
 namespace {
+
+// Remembers the first failure among the parts of an image, so that one part does not keep the others from being copied.
+class PartFailures {
+ public:
+  // Fails if the copy must end now, because further requests would fail too.
+  template <class T>
+  Result<void> note(const Result<T>& part) {
+    if (part) return {};
+    const ErrorCode code = part.error().code;
+    if (code == ErrorCode::cancelled || code == ErrorCode::out_of_space || ++count_ >= max_failures)
+      return part.error();
+    if (first_) first_ = part.error();
+    return {};
+  }
+  Result<void> first() const { return first_; }
+
+ private:
+  static constexpr std::size_t max_failures = 16;
+  std::size_t count_ = 0;
+  Result<void> first_;
+};
 
 Result<std::optional<catalog::ManifestState>> stored_manifest(Context& context, const Target& target,
                                                               const oci::Digest& digest) {
@@ -82,7 +104,8 @@ io::Task<Result<CopyResult>> ImageCopy::copy_root(oci::Reference reference, std:
   }
   claim.seen = before.version;
   HANSA_CO_TRY(digest, co_await target_.client().resolve(target_.source, reference));
-  if (only_signed && before.digest != digest && !is_attachment_tag(*tag)) {
+  if (digest == unless) co_return CopyResult::not_retained;
+  if (only_signed && before.digest != digest && !oci::is_attachment_tag(*tag)) {
     HANSA_CO_TRY(const bool allowed, co_await is_signed(target_, digest));
     if (!allowed) co_return CopyResult::not_signed;
   }
@@ -145,41 +168,83 @@ io::Task<Result<std::size_t>> ImageCopy::copy_referrers(oci::Digest subject, std
   const auto listed = co_await target_.client().list_referrers(target_.source, subject);
   if (!listed && listed.error().code == ErrorCode::not_found) co_return std::size_t{0};
   if (!listed) co_return listed.error();
+  if (target_.upstream->settings.follow_deletions) HANSA_CO_CHECK(co_await remove_unlisted(subject, *listed));
   const PlatformFilter all;
+  PartFailures failures;
   for (const upstream::ListedReferrer& referrer : *listed) {
-    const std::string& type = referrer.artifact_type;
-    const bool wanted = types.empty() || type.empty() || std::ranges::find(types, type) != types.end();
+    const bool wanted = types.empty() || lacks_type(referrer) || std::ranges::count(types, referrer.artifact_type) > 0;
     if (!wanted || !oci::manifest_kind(referrer.descriptor.media_type)) continue;
-    HANSA_CO_CHECK(co_await copy_tree(referrer.descriptor.digest, all, 0, subject));
+    HANSA_CO_CHECK(failures.note(co_await copy_tree(referrer.descriptor.digest, all, 0, subject)));
   }
+  HANSA_CO_CHECK(failures.first());
   co_return listed->size();
 }
 
+io::Task<Result<void>> ImageCopy::remove_unlisted(const oci::Digest& subject,
+                                                  const std::vector<upstream::ListedReferrer>& listed) {
+  std::vector<catalog::AttachedManifest> stored;
+  {
+    HANSA_CO_TRY(auto view, context_.ports.catalog.snapshot());
+    HANSA_CO_TRY(stored, catalog::attachments_of(view, target_.local, subject));
+  }
+  for (const auto& [digest, tag] : stored) {
+    const auto is_it = [&](const upstream::ListedReferrer& entry) { return entry.descriptor.digest == digest; };
+    if (tag || std::ranges::any_of(listed, is_it)) continue;
+    // An upstream that denies its referrers API also yields an empty list.
+    const auto found = co_await target_.client().resolve(target_.source, digest);
+    if (found) continue;
+    if (found.error().code != ErrorCode::not_found) co_return found.error();
+    HANSA_CO_CHECK(co_await manifests_.remove_attachment(target_, digest));
+  }
+  co_return Result<void>{};
+}
+
 io::Task<Result<void>> ImageCopy::copy_attachments() {
+  PartFailures failures;
   if (target_.upstream->settings.legacy_cosign_tags) {
     // cosign signs the children of an index only together with the index, so they are rarely worth three requests each.
     std::vector<oci::Digest> children = present_;
     children.pop_back();
-    HANSA_CO_TRY(const bool any, co_await copy_cosign_tags(outcome_.digest));
-    if (!any && !listed_tags) children.clear();
-    for (const oci::Digest& child : children) HANSA_CO_CHECK(co_await copy_cosign_tags(child));
+    const auto any = co_await copy_cosign_tags(outcome_.digest, oci::cosign_suffixes);
+    HANSA_CO_CHECK(failures.note(any));
+    if (!any.value_or(true) && !listed_tags) children.clear();
+    for (const oci::Digest& child : children)
+      HANSA_CO_CHECK(failures.note(co_await copy_cosign_tags(child, oci::cosign_suffixes)));
   }
   // Referrers are appended, so their own referrers are copied too.
-  for (std::size_t i = 0; i < present_.size(); ++i) HANSA_CO_CHECK(co_await copy_referrers(present_[i], {}));
-  co_return Result<void>{};
+  for (std::size_t i = 0; i < present_.size(); ++i)
+    HANSA_CO_CHECK(failures.note(co_await copy_referrers(present_[i], {})));
+  co_return failures.first();
 }
 
-io::Task<Result<bool>> ImageCopy::copy_cosign_tags(oci::Digest subject) {
+io::Task<Result<void>> ImageCopy::copy_signatures(oci::Digest subject) {
+  PartFailures failures;
+  HANSA_CO_CHECK(
+      failures.note(co_await copy_referrers(subject, {oci::signature_types.begin(), oci::signature_types.end()})));
+  if (target_.upstream->settings.legacy_cosign_tags) {
+    HANSA_CO_CHECK(failures.note(co_await copy_cosign_tags(subject, {&oci::signature_suffix, 1})));
+  }
+  co_return failures.first();
+}
+
+io::Task<Result<bool>> ImageCopy::copy_cosign_tags(oci::Digest subject, std::span<const std::string_view> suffixes) {
   const PlatformFilter all;
+  PartFailures failures;
   bool any = false;
-  for (const std::string_view suffix : cosign_suffixes) {
-    const auto tag = cosign_tag(subject, suffix);
+  for (const std::string_view suffix : suffixes) {
+    const auto tag = oci::attachment_tag(subject, suffix);
     if (!tag || (listed_tags && !std::ranges::binary_search(*listed_tags, *tag))) continue;
     oci::Digest digest;
     const auto copied = co_await copy_root(*tag, std::nullopt, all, digest);
-    if (!copied && copied.error().code != ErrorCode::not_found) co_return copied.error();
     any = any || copied.has_value();
+    // The digest is still unset if the tag itself was not found, as opposed to one of its blobs.
+    if (copied || copied.error().code != ErrorCode::not_found || digest != oci::Digest()) {
+      HANSA_CO_CHECK(failures.note(copied));
+    } else if (target_.upstream->settings.follow_deletions) {
+      HANSA_CO_CHECK(co_await manifests_.remove_tag(target_, *tag));
+    }
   }
+  HANSA_CO_CHECK(failures.first());
   co_return any;
 }
 

@@ -7,7 +7,9 @@
 #include <memory>
 #include <optional>
 #include <set>
+#include <span>
 #include <string>
+#include <string_view>
 #include <utility>
 #include <vector>
 
@@ -24,7 +26,8 @@ class ImageCopy {
             MirroredManifests::Progress on_progress = nullptr)
       : context_(context), manifests_(manifests), target_(std::move(target)), on_progress_(std::move(on_progress)) {}
 
-  std::shared_ptr<const std::vector<oci::Tag>> listed_tags;  // As in CopyRequest.
+  std::shared_ptr<const std::vector<oci::Tag>> listed_tags;  // As in CopyRequest, like the next one.
+  std::optional<oci::Digest> unless;
 
   // `local_tag` replaces the tag in `reference` as the tag to set.
   io::Task<Result<CopyOutcome>> copy_image(oci::Reference reference, PlatformFilter platforms, bool referrers,
@@ -33,6 +36,9 @@ class ImageCopy {
   // listed.
   io::Task<Result<std::size_t>> copy_referrers(oci::Digest subject, std::vector<std::string> types);
 
+  // Copies the signatures of one manifest, in all formats.
+  io::Task<Result<void>> copy_signatures(oci::Digest subject);
+
  private:
   io::Task<Result<CopyResult>> copy_root(oci::Reference reference, std::optional<oci::Tag> local_tag,
                                          const PlatformFilter& platforms, oci::Digest& digest);
@@ -40,7 +46,10 @@ class ImageCopy {
   io::Task<Result<void>> copy_tree(oci::Digest digest, const PlatformFilter& platforms, std::size_t depth,
                                    std::optional<oci::Digest> subject = std::nullopt);
   io::Task<Result<void>> copy_attachments();
-  io::Task<Result<bool>> copy_cosign_tags(oci::Digest subject);  // Returns true if there is any.
+  // Returns true if there is any.
+  io::Task<Result<bool>> copy_cosign_tags(oci::Digest subject, std::span<const std::string_view> suffixes);
+  io::Task<Result<void>> remove_unlisted(const oci::Digest& subject,
+                                         const std::vector<upstream::ListedReferrer>& listed);
 
   Context& context_;
   MirroredManifests& manifests_;

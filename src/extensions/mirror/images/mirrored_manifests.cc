@@ -4,6 +4,9 @@
 #include <set>
 #include <utility>
 
+#include "base/oci/attachment.h"
+#include "catalog/query/image_parts.h"
+#include "catalog/query/reachability.h"
 #include "registry/hooks.h"
 #include "registry/manifest_loader.h"
 
@@ -194,6 +197,40 @@ io::Task<Result<bool>> MirroredManifests::set_tag(Target target, oci::Digest dig
   plan = with_mirror_hook(context_.ports, {target.local, digest}, std::move(plan));
   HANSA_CO_TRY(const auto submitted, co_await context_.ports.catalog.submit(std::move(plan)));
   co_return submitted.changed;
+}
+
+io::Task<Result<bool>> MirroredManifests::remove_tag(Target target, oci::Tag tag) {
+  const catalog::Planner plan = [&](const catalog::Planning& planning) {
+    return plan_remove_mirrored_tag(planning, target.local, tag, target.name());
+  };
+  HANSA_CO_TRY(const auto removed, co_await context_.ports.catalog.submit(plan));
+  if (!removed.changed) co_return false;
+  HANSA_CO_CHECK(co_await context_.ports.catalog.submit(plan));  // A pending tag hides the previous one.
+  context_.ports.log.info("removed a mirrored tag", {{"repository", target.local.text()}, {"tag", tag.text()}});
+  co_return true;
+}
+
+io::Task<Result<void>> MirroredManifests::remove_attachment(Target target, oci::Digest digest) {
+  std::vector<oci::Digest> doomed;
+  {
+    HANSA_CO_TRY(auto view, context_.ports.catalog.snapshot());
+    HANSA_CO_TRY(const auto stored, view.manifest_record(target.local, digest));
+    // The bills of materials that the scanner attaches to mirrored images have an author.
+    if (!stored || stored->record.upstream != target.name() || !stored->record.pushed_by.empty())
+      co_return Result<void>{};
+    HANSA_CO_TRY(doomed, catalog::Reachability(view).indexes_of(target.local, digest, catalog::max_examined_owners));
+  }
+  doomed.push_back(digest);
+  for (const oci::Digest& one : doomed) {
+    const catalog::Planner plan = [&](const catalog::Planning& planning) -> Result<catalog::Plan> {
+      HANSA_TRY(const auto tags, planning.view.tags_of(target.local, one, catalog::max_examined_tags));
+      if (!std::ranges::all_of(tags, oci::is_attachment_tag)) return catalog::Plan{};
+      return plan_evict(planning, target.local, one);
+    };
+    const auto removed = co_await context_.ports.catalog.submit(plan);
+    if (!removed && removed.error().code != ErrorCode::referenced) co_return removed.error();
+  }
+  co_return Result<void>{};
 }
 
 }  // namespace hansa::mirror

@@ -56,6 +56,11 @@ class MirroredManifests {
   // Points a tag at a manifest that the repository contains, and returns true if that changed anything.
   io::Task<Result<bool>> set_tag(Target target, oci::Digest digest, Claim claim);
 
+  // These remove what came from the target's upstream, and leave anything else alone. An attachment goes with the
+  // untagged indexes that list it, which are former versions of an index of referrers.
+  io::Task<Result<bool>> remove_tag(Target target, oci::Tag tag);
+  io::Task<Result<void>> remove_attachment(Target target, oci::Digest digest);
+
  private:
   Result<std::vector<oci::Descriptor>> missing_blobs(const Target& target, const Document& document);
   io::Task<Result<bool>> add_incomplete(const Target& target, const Document& document, const Claim& claim);

@@ -55,6 +55,13 @@ io::Task<Result<void>> store_from_any(MirroredBlobs& blobs, const BlobSources& s
   co_return failures.for_client(Subject::blob, what);
 }
 
+// Returns true if a pull hook must see the blob, which it can only once the blob is stored.
+bool needs_pull_hook(const Context& context, const Route& route, std::optional<std::uint64_t> size) {
+  const registry::Hooks* const hooks = context.ports.hooks;
+  return size.value_or(0) <= registry::max_disguised_manifest && hooks != nullptr &&
+         hooks->pull_hook(route.local) != nullptr;
+}
+
 std::uint64_t requested_bytes(const registry::BlobPull& pull, std::uint64_t size) {
   return std::min(pull.suffix != 0 ? pull.suffix : pull.length, size - std::min(size, pull.offset));
 }
@@ -66,7 +73,9 @@ io::Task<Result<registry::BlobHead>> BlobPulls::head(auth::Access who, Route rou
   const auto stored = co_await registry.head_blob(who, route.local, digest);
   if (stored || stored.error().code != ErrorCode::not_found) co_return stored;
   HANSA_CO_TRY(const BlobSources sources, find_blob_sources(context_, route, digest));
-  if (!who.mirror_hints().via.empty()) {
+  const bool is_checked = !who.may_push(route.local) &&
+                          needs_pull_hook(context_, route, sources.awaited ? sources.awaited->size : std::nullopt);
+  if (!who.mirror_hints().via.empty() || is_checked) {
     HANSA_CO_CHECK(co_await store_from_any(blobs_, sources, blob_text(route, digest)));
     co_return co_await registry.head_blob(who, route.local, digest);
   }
@@ -117,7 +126,12 @@ io::Task<Result<registry::BlobContent>> BlobPulls::get_missing(const auth::Acces
     const std::uint64_t size = request.size.value_or(0);
     const bool to_end = pull.length == std::numeric_limits<std::uint64_t>::max() ||
                         (pull.offset < size && pull.length >= size - pull.offset);
-    auto opened = co_await blobs_.open(request, to_end && pull.suffix == 0);
+    Result<MirroredBlobs::Opened> opened = MirroredBlobs::Opened{};
+    if (!needs_pull_hook(context_, route, request.size)) {
+      opened = co_await blobs_.open(request, to_end && pull.suffix == 0);
+    } else if (const auto stored = co_await blobs_.store(request); !stored) {
+      opened = stored.error();
+    }
     if (!opened && (blob::is_local_error(opened.error().code) || opened.error().code == ErrorCode::too_many)) {
       co_return opened.error();
     }

@@ -119,7 +119,8 @@ io::Task<ManifestPulls::Found> ManifestPulls::incomplete(const Pull& pull, const
   HANSA_CO_CHECK(co_await context_.ports.catalog.await_stable(pull.route.local.text()));
   if (!found) co_return registry::no_manifest(pull.route.local, digest);
   const registry::Hooks* hooks = context_.ports.hooks;
-  if (pull.with_body && hooks != nullptr && hooks->pull_hook(pull.route.local) != nullptr) {
+  const bool is_checked = pull.with_body || !pull.who.may_push(pull.route.local);
+  if (is_checked && hooks != nullptr && hooks->pull_hook(pull.route.local) != nullptr) {
     const catalog::IncompleteId id{pull.route.local, digest};
     const auto completed = co_await refresher_.complete(id);
     if (!completed && completed.error().code == ErrorCode::cancelled) co_return completed.error();

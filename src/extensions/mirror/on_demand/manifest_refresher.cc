@@ -80,8 +80,13 @@ io::Task<Result<void>> ManifestRefresher::check_tag(const Route& route, const oc
     const Target& target = route.targets[i];
     const io::Duration interval = target.upstream->settings.manifest_check_interval;
     auto answer = co_await ask_for_tag(target, tag, before.state);
+    const UpstreamSettings& settings = target.upstream->settings;
     if (answer) {
+      const oci::Digest digest = answer->digest;
       const auto recorded = co_await record_tag(target, *std::move(answer), before);
+      const bool needs_signatures =
+          settings.follow_deletions || (settings.cache_signatures && digest != before.state.digest);
+      if (recorded && needs_signatures && !oci::is_attachment_tag(tag)) signatures_.request(target, digest);
       if (recorded) checks_.add(refresh_key(route, tag), interval);
       if (recorded || recorded.error().code == ErrorCode::precondition) co_return recorded;
       co_return as_storing_error(target, recorded.error());
@@ -89,6 +94,9 @@ io::Task<Result<void>> ManifestRefresher::check_tag(const Route& route, const oc
     if (answer.error().code == ErrorCode::cancelled) co_return answer.error();
     context_.note_failure(target, answer.error());
     failures.add(target, answer.error());
+    if (settings.follow_deletions && before.state.digest && answer.error().code == ErrorCode::not_found) {
+      HANSA_CO_CHECK(co_await manifests_.remove_tag(target, before.name));
+    }
     if (!ends_search(before.state, target, answer.error(), std::span(route.targets).subspan(i + 1))) continue;
     if (answer.error().code == ErrorCode::not_found) checks_.add(refresh_key(route, tag), interval);
     break;
@@ -113,7 +121,7 @@ io::Task<Result<ManifestRefresher::Answer>> ManifestRefresher::ask_for_tag(const
     HANSA_CO_TRY(answer.document, co_await manifests_.fetch(target, wanted));
     answer.digest = answer.document->digest;
   }
-  if (!target.upstream->settings.only_signed || is_attachment_tag(tag)) co_return answer;
+  if (!target.upstream->settings.only_signed || oci::is_attachment_tag(tag)) co_return answer;
   HANSA_CO_TRY(const bool allowed, co_await is_signed(target, answer.digest));
   if (!allowed) co_return not_signed_error(answer.digest);
   co_return answer;
@@ -146,7 +154,16 @@ io::Task<Result<void>> ManifestRefresher::fetch_digest(Route route, oci::Digest 
       if (!allowed.value_or(false)) document = allowed ? not_signed_error(digest) : allowed.error();
     }
     if (document) {
+      const bool is_attachment = document->manifest->subject.has_value();
       const auto admitted = co_await admit(target, *std::move(document), std::nullopt);
+      // The signature of an index covers its platforms.
+      const auto is_child = [&] {
+        auto view = context_.ports.catalog.snapshot();
+        return !view || view->is_child(target.local, digest).value_or(true);
+      };
+      if (admitted && target.upstream->settings.cache_signatures && !is_attachment && !is_child()) {
+        signatures_.request(target, digest);
+      }
       co_return admitted ? admitted : as_storing_error(target, admitted.error());
     }
     if (document.error().code == ErrorCode::cancelled) co_return document.error();

@@ -10,16 +10,18 @@
 #include "extensions/mirror/images/completer.h"
 #include "extensions/mirror/on_demand/recent_checks.h"
 #include "extensions/mirror/on_demand/route.h"
+#include "extensions/mirror/on_demand/signatures.h"
 #include "extensions/mirror/shared_calls.h"
 
 namespace hansa::mirror {
 
 class ManifestRefresher {
  public:
-  ManifestRefresher(Context& context, MirroredManifests& manifests, Completer& completer)
+  ManifestRefresher(Context& context, MirroredManifests& manifests, Completer& completer, Signatures& signatures)
       : context_(context),
         manifests_(manifests),
         completer_(completer),
+        signatures_(signatures),
         calls_(context),
         copies_(context),
         checks_(context.ports.clock) {}
@@ -48,6 +50,7 @@ class ManifestRefresher {
   Context& context_;
   MirroredManifests& manifests_;
   Completer& completer_;
+  Signatures& signatures_;
   SharedCalls calls_;
   WorkQueue copies_;
   RecentChecks checks_;

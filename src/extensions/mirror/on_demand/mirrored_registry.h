@@ -4,11 +4,13 @@
 // Thread safety: as for registry::Registry.
 #pragma once
 
+#include <algorithm>
 #include <optional>
 #include <string>
 #include <utility>
 #include <vector>
 
+#include "catalog/query/mirrored.h"
 #include "extensions/mirror/on_demand/blob_pulls.h"
 #include "extensions/mirror/on_demand/lists.h"
 #include "extensions/mirror/on_demand/manifest_pulls.h"
@@ -19,6 +21,12 @@ class MirroredRegistry final : public registry::Registry {
  public:
   MirroredRegistry(Context& context, ManifestPulls& manifests, BlobPulls& blobs, Lists& lists)
       : context_(context), inner_(context.ports.registry), manifests_(manifests), blobs_(blobs), lists_(lists) {}
+
+  oci::RepositoryName local_name(const auth::Access& who, const oci::RepositoryName& requested) const override {
+    const auto route = route_of(who, requested);
+    return route ? route->local : requested;
+  }
+  bool has_mirror_id(std::string_view id) const override { return id == context_.id; }
 
   io::Task<Result<registry::ManifestHead>> head_manifest(auth::Access who, oci::RepositoryName repository,
                                                          oci::Reference reference) override {
@@ -115,7 +123,16 @@ class MirroredRegistry final : public registry::Registry {
  private:
   std::optional<Route> route_of(const auth::Access& who, const oci::RepositoryName& repository) const {
     if (!context_.has_upstreams()) return std::nullopt;
-    return find_route(*context_.upstreams(), repository, who.mirror_hints(), context_.id);
+    auto route = find_route(*context_.upstreams(), repository, who.mirror_hints(), context_.id);
+    if (!route || !who.mirror_hints().registry.empty()) return route;
+    // An upstream without content rules matches every name, but must not learn those of local repositories.
+    const auto matches_all = [](const Target& target) { return target.upstream->settings.content.empty(); };
+    if (std::ranges::none_of(route->targets, matches_all)) return route;
+    auto view = context_.ports.catalog.snapshot();
+    if (view && catalog::has_only_pushed_manifests(*view, repository).value_or(false)) {
+      std::erase_if(route->targets, matches_all);
+    }
+    return route->targets.empty() ? std::nullopt : route;
   }
   static io::Task<Result<registry::ManifestHead>> head_of(io::Task<Result<registry::ManifestContent>> find) {
     HANSA_CO_TRY(auto content, co_await std::move(find));

@@ -275,6 +275,7 @@ TEST_P(OnDemand, OnlyThePlatformThatIsAskedForIsFetched) {
 }
 
 TEST_P(OnDemand, APushWinsOverARunningCheckAndOverAPendingTag) {
+  configure({.on_demand = true, .content = {{.prefix = "app"}}});
   publish(*hub, "app", {"racing"}, {"theirs"});
   hub->latency = seconds(2);
   spawn(pull_later("app", "racing"));
@@ -429,6 +430,7 @@ TEST_P(OnDemand, ReferrersAreCopiedWhenTheyAreListed) {
 }
 
 TEST_P(OnDemand, TheTagListIsMergedAndPaged) {
+  configure({.on_demand = true, .content = {{.prefix = "app"}}});
   publish(*hub, "app", {"a", "c", "d", "f"}, {"one"});
   EXPECT_EQ(tags().value().names, (Names{"a", "c", "d", "f"}));
   for (const char* tag : {"b", "c", "e", "g"}) push_image("app", tag, "mine");

@@ -8,19 +8,11 @@
 #include <unordered_map>
 #include <utility>
 
+#include "base/oci/attachment.h"
 #include "extensions/mirror/copier.h"
 
 namespace hansa::mirror::periodic {
 namespace {
-
-// Returns the manifest that a tag such as "sha256-<hex>.sig" belongs to.
-std::optional<oci::Digest> subject_of_tag(const oci::Tag& tag) {
-  if (!is_attachment_tag(tag)) return std::nullopt;
-  std::string text = tag.text().substr(0, tag.text().find('.'));
-  std::ranges::replace(text, '-', ':');
-  const auto digest = oci::Digest::parse(text);
-  return digest ? std::optional(*digest) : std::nullopt;
-}
 
 // An edge leads from a manifest to a part of it: a child, a referrer or a signature.
 class PartGraph {
@@ -41,7 +33,7 @@ class PartGraph {
       }
       if (const auto subject = find(manifest.subject)) add_edge(*subject, i, false);
       for (const oci::Tag& tag : manifest.tags) {
-        if (const auto subject = find(subject_of_tag(tag))) add_edge(*subject, i, false);
+        if (const auto subject = find(oci::subject_in_tag(tag.text()))) add_edge(*subject, i, false);
       }
     }
     break_cycles();

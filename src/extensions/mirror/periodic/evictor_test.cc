@@ -28,6 +28,7 @@ std::string layer(char letter) {
 class Eviction : public ::testing::Test, public Copier {
  protected:
   io::Task<Result<CopyOutcome>> copy(CopyRequest) override { co_return CopyOutcome{}; }
+  io::Task<Result<bool>> remove(CopyRequest, bool) override { co_return false; }
   void SetUp() override {
     for (int i = 0; i < 2; ++i) {
       nodes.push_back(make_periodic({*this, [this] { return upstreams; }, {}, *f.store, *f.catalog, f.clock, f.log}));

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "base/io/wait.h"
+#include "base/oci/attachment.h"
 #include "extensions/mirror/copier.h"
 #include "extensions/mirror/periodic/rounds.h"
 
@@ -70,7 +71,7 @@ class InventoryScan {
   }
 
   bool is_synced(const std::string& name, const oci::Tag& tag) const {
-    return !is_attachment_tag(tag) && std::ranges::any_of(upstreams_, [&](const auto& upstream) {
+    return !oci::is_attachment_tag(tag) && std::ranges::any_of(upstreams_, [&](const auto& upstream) {
       return is_periodic(*upstream) && upstream->client->name() == name &&
              upstream->rules.selects_local_tag(*repository_, tag);
     });

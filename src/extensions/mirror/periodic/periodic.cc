@@ -217,6 +217,17 @@ class PeriodicService final : public Periodic {
 
 }  // namespace
 
+maintenance::MirrorUse use_of(const Upstreams& upstreams, const oci::RepositoryName& local) {
+  maintenance::MirrorUse use{.limited = true};
+  for (const auto& upstream : upstreams) {
+    if (!upstream->rules.upstream_name(local)) continue;
+    use.synced = use.synced || is_periodic(*upstream);
+    use.cached = use.cached || upstream->settings.on_demand;
+    use.limited = use.limited && (!upstream->settings.on_demand || upstream->settings.max_bytes != 0);
+  }
+  return use;
+}
+
 std::unique_ptr<Periodic> make_periodic(Ports ports, Options options) {
   return std::make_unique<PeriodicService>(std::move(ports), options);
 }

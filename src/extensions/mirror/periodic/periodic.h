@@ -24,6 +24,7 @@
 #include "extensions/mirror/periodic/report.h"
 #include "extensions/mirror/settings.h"
 #include "net/upstream/client.h"
+#include "registry/maintenance/options.h"
 #include "registry/service.h"
 #include "store/meta/store.h"
 
@@ -43,8 +44,9 @@ struct Ports {
   catalog::Catalog& catalog;
   io::Clock& clock;
   Logger& log;
-  std::string node = {};  // The id of this member. Unused on a single node.
-  Peers peers = nullptr;  // Null on a single node.
+  std::string node = {};                  // The id of this member. Unused on a single node.
+  Peers peers = nullptr;                  // Null on a single node.
+  maintenance::Options maintenance = {};  // Sync does not copy what its retention would remove.
 };
 
 struct Options {
@@ -97,6 +99,9 @@ class Periodic {
 
   virtual std::map<std::string, Counters> counters() const = 0;  // By upstream::Client::name(). Does no I/O.
 };
+
+// Tells garbage collection how the upstreams fill a repository.
+maintenance::MirrorUse use_of(const Upstreams& upstreams, const oci::RepositoryName& local);
 
 std::unique_ptr<Periodic> make_periodic(Ports ports, Options options = {});
 

@@ -20,8 +20,8 @@ struct Tally {
   std::uint64_t repositories = 0;
   std::uint64_t copied = 0;     // Tags for which something was stored, if only a new signature.
   std::uint64_t unchanged = 0;  // Tags.
-  std::uint64_t skipped = 0;    // Tags that lack a required signature, have an unsupported type or another source.
-  std::uint64_t failed = 0;     // Tags and lists.
+  std::uint64_t skipped = 0;  // Tags that lack a required signature, are unsupported, unretained or of another source.
+  std::uint64_t failed = 0;   // Tags and lists.
   std::uint64_t fetched_bytes = 0;
   bool retry = false;               // A failure may be temporary.
   std::vector<std::string> errors;  // The first max_listed_failures different ones, each as one line.

@@ -2,9 +2,14 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <set>
 #include <string_view>
 
 #include "base/io/wait.h"
+#include "base/mutant.h"
+#include "base/oci/attachment.h"
+#include "catalog/plan/plan_mirror.h"
+#include "extensions/mirror/on_demand/route.h"
 
 namespace hansa::mirror::periodic {
 namespace {
@@ -24,6 +29,26 @@ std::string printable_line(std::string_view text) {
   std::string line(text.substr(0, max_failure_bytes));
   std::ranges::replace_if(line, [](char c) { return c < ' ' || c > '~'; }, '?');
   return line;
+}
+
+// Returns the tags in one of the catalog's lists that came from `upstream`.
+template <class List>
+io::Task<Result<std::vector<oci::Tag>>> mirrored_tags(catalog::Catalog& catalog, const oci::RepositoryName& local,
+                                                      const std::string& upstream, List list) {
+  constexpr std::size_t page_size = 1000;
+  std::vector<oci::Tag> tags;
+  std::string after;
+  auto step = [&]() -> Result<bool> {
+    HANSA_TRY(auto view, catalog.snapshot());
+    HANSA_TRY(const auto page, (view.*list)(local, after, page_size));
+    for (const catalog::TagDetail& entry : page) {
+      after = entry.tag.text();
+      if (entry.record.upstream == upstream) tags.push_back(entry.tag);
+    }
+    return page.size() < page_size;
+  };
+  HANSA_CO_CHECK(co_await io::until_done(io::Pool::maintenance, std::move(step)));
+  co_return tags;
 }
 
 }  // namespace
@@ -65,10 +90,10 @@ io::Task<Result<Tally>> RepositorySync::sync(oci::RepositoryName remote) {
 
 io::Task<Result<Tally>> RepositorySync::sync_listed(oci::RepositoryName remote, oci::RepositoryName local,
                                                     std::vector<oci::Tag> listed) {
-  std::vector<oci::Tag> tags;
-  for (const oci::Tag& tag : listed) {
-    if (!is_attachment_tag(tag) && upstream_->rules.selects_tag(remote, tag)) tags.push_back(tag);
-  }
+  auto select = [&] { return upstream_->rules.select_tags(remote, listed); };
+  const std::vector<oci::Tag> tags = co_await io::blocking(io::Pool::maintenance, std::move(select));
+  const auto unretained = co_await find_unretained(local, tags);
+  if (!unretained) co_return failure("the retention of " + local.text(), unretained.error());
   const auto all = std::make_shared<const std::vector<oci::Tag>>(std::move(listed));
   const double weight = watch_ != nullptr ? watch_->repository_weight : 0;
   if (tags.empty()) advance(weight, 0);
@@ -85,16 +110,72 @@ io::Task<Result<Tally>> RepositorySync::sync_listed(oci::RepositoryName remote, 
         break;
       }
     }
-    HANSA_CO_TRY(const Tally one,
-                 co_await sync_tag(remote, local, tag, all, weight / static_cast<double>(tags.size())));
+    const double share = weight / static_cast<double>(tags.size());
+    const auto unwanted = unretained->find(tag);
+    if (unwanted != unretained->end() && !unwanted->second) {
+      advance(share, 0);
+      total.add(success(local.text() + ":" + tag.text(), {.result = CopyResult::not_retained}));
+      continue;
+    }
+    const auto unless = unwanted != unretained->end() ? unwanted->second : std::nullopt;
+    HANSA_CO_TRY(const Tally one, co_await sync_tag(remote, local, tag, all, share, unless));
     total.add(one);
     failures = one.retry ? failures + 1 : 0;
+  }
+  // Older versions stay until the newer ones have arrived.
+  if (const auto removed = co_await remove_obsolete(remote, local, *all, total.failed == 0 ? tags : *all); !removed) {
+    HANSA_CO_TRY(const Tally one, failure("the obsolete tags of " + local.text(), removed.error()));
+    total.add(one);
   }
   co_return total;
 }
 
+io::Task<Result<maintenance::UnretainedTags>> RepositorySync::find_unretained(const oci::RepositoryName& local,
+                                                                              const std::vector<oci::Tag>& selected) {
+  const maintenance::StoreOptions& store = ports_.maintenance.of(local);
+  const maintenance::RetentionPolicy* const policy = store.retention.policy_of(local);
+  if (policy == nullptr || store.retention.dry_run || !store.collect || mutant(Mutant::sync_ignores_retention)) {
+    co_return maintenance::UnretainedTags();
+  }
+  HANSA_CO_CHECK(co_await ports_.catalog.barrier());
+  auto evaluate = [&] { return maintenance::unretained_tags(ports_.catalog, local, *policy, selected); };
+  HANSA_CO_TRY(auto found, co_await io::blocking(io::Pool::maintenance, std::move(evaluate)));
+  const maintenance::IsImmutable& is_immutable = ports_.maintenance.is_immutable;
+  std::erase_if(found, [&](const auto& entry) { return is_immutable && is_immutable(local, entry.first); });
+  co_return found;
+}
+
+// `listed` is sorted.
+io::Task<Result<void>> RepositorySync::remove_obsolete(const oci::RepositoryName& remote,
+                                                       const oci::RepositoryName& local,
+                                                       const std::vector<oci::Tag>& listed,
+                                                       const std::vector<oci::Tag>& selected) {
+  const UpstreamSettings& settings = upstream_->settings;
+  const std::string& name = upstream_->client->name();
+  const auto is_listed = [&listed](const oci::Tag& tag) { return std::ranges::binary_search(listed, tag); };
+  HANSA_CO_TRY(auto expired, co_await mirrored_tags(ports_.catalog, local, name, &catalog::Snapshot::expired_tags));
+  std::erase_if(expired, is_listed);
+  const catalog::Planner forget = [&](const catalog::Planning& planning) {
+    return plan_forget_expired(planning, local, expired);
+  };
+  if (!expired.empty()) HANSA_CO_CHECK(co_await ports_.catalog.submit(forget));
+  if (!settings.follow_deletions) co_return Result<void>{};
+  const std::set<oci::Tag> wanted(selected.begin(), selected.end());
+  HANSA_CO_TRY(const auto stored, co_await mirrored_tags(ports_.catalog, local, name, &catalog::Snapshot::tag_details));
+  for (const oci::Tag& tag : stored) {
+    const bool superseded = !settings.on_demand && !oci::is_attachment_tag(tag) && !wanted.contains(tag) &&
+                            upstream_->rules.selects_tag(remote, tag);
+    if ((is_listed(tag) && !superseded) || tag.text().starts_with(scoped_tag_prefix)) continue;
+    const CopyRequest request{.upstream = upstream_, .remote = remote, .local = local, .reference = tag};
+    HANSA_CO_TRY(const bool removed, co_await ports_.copier.remove(request, !is_listed(tag)));
+    if (removed) announce("removed " + local.text() + ":" + tag.text());
+  }
+  co_return Result<void>{};
+}
+
 io::Task<Result<Tally>> RepositorySync::sync_tag(oci::RepositoryName remote, oci::RepositoryName local, oci::Tag tag,
-                                                 std::shared_ptr<const std::vector<oci::Tag>> listed, double weight) {
+                                                 std::shared_ptr<const std::vector<oci::Tag>> listed, double weight,
+                                                 std::optional<oci::Digest> unless) {
   const io::TaskContext& context = co_await io::current_context();
   if (context.cancelled()) co_return make_error(ErrorCode::cancelled, "the sync was cancelled");
   const std::string what = local.text() + ":" + tag.text();
@@ -104,6 +185,7 @@ io::Task<Result<Tally>> RepositorySync::sync_tag(oci::RepositoryName remote, oci
                       .reference = std::move(tag),
                       .platforms = upstream_->rules.platforms(remote)};
   request.listed_tags = std::move(listed);
+  request.unless = unless;
   CopyProgress bytes;
   double credited = 0;
   if (watch_ != nullptr) {
@@ -140,9 +222,11 @@ Tally RepositorySync::success(const std::string& what, const CopyOutcome& outcom
     tally.unchanged = 1;
   } else {
     tally.skipped = 1;
-    const bool pushed = outcome.result == CopyResult::pushed_tag;
-    announce("skipped " + what +
-             (pushed ? ": a client pushed this tag here, or an earlier upstream has it" : ": it is not signed"));
+    const char* reason = ": it is not signed";
+    if (outcome.result == CopyResult::pushed_tag)
+      reason = ": a client pushed this tag here, or an earlier upstream has it";
+    if (outcome.result == CopyResult::not_retained) reason = ": the retention policy would remove it";
+    announce("skipped " + what + reason);
   }
   counters_.update(upstream_->client->name(), [&](Counters& counters) {
     counters.copied_tags += tally.copied;

@@ -6,12 +6,14 @@
 
 #include <cstddef>
 #include <memory>
+#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
 
 #include "extensions/mirror/periodic/counter_table.h"
 #include "extensions/mirror/periodic/periodic.h"
+#include "registry/maintenance/retention/retention_scan.h"
 
 namespace hansa::mirror::periodic {
 
@@ -45,14 +47,20 @@ class RepositorySync {
   // Copies those of `listed` that the rules select.
   io::Task<Result<Tally>> sync_listed(oci::RepositoryName remote, oci::RepositoryName local,
                                       std::vector<oci::Tag> listed);
-  // Copies one tag, whatever the rules say. `listed` has all tags of the repository, and `weight` is as in Watch.
+  // Copies one tag, whatever the rules say. `listed` has all tags of the repository, `weight` is as in Watch,
+  // and `unless` as in CopyRequest.
   io::Task<Result<Tally>> sync_tag(oci::RepositoryName remote, oci::RepositoryName local, oci::Tag tag,
-                                   std::shared_ptr<const std::vector<oci::Tag>> listed, double weight);
+                                   std::shared_ptr<const std::vector<oci::Tag>> listed, double weight,
+                                   std::optional<oci::Digest> unless = {});
 
   // Logs and counts the failure of `what`, and returns it as a tally.
   Result<Tally> failure(const std::string& what, const Error& error);
 
  private:
+  io::Task<Result<maintenance::UnretainedTags>> find_unretained(const oci::RepositoryName& local,
+                                                                const std::vector<oci::Tag>& selected);
+  io::Task<Result<void>> remove_obsolete(const oci::RepositoryName& remote, const oci::RepositoryName& local,
+                                         const std::vector<oci::Tag>& listed, const std::vector<oci::Tag>& selected);
   Tally success(const std::string& what, const CopyOutcome& outcome);
   Tally unsupported(const std::string& what, const Error& error);
   void advance(double fraction, std::uint64_t bytes);

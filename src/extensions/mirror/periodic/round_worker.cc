@@ -75,7 +75,9 @@ Result<std::optional<RoundRecord>> RoundWorker::due_round() {
     progress_.reset();
     return std::optional<RoundRecord>();
   }
-  if (!progress_ || progress_->number != record.number || progress_->done != record.done) {
+  // A takeover lasts for the round. Otherwise its own first report would count as the progress of the other node.
+  const bool same_round = progress_ && progress_->number == record.number;
+  if (!same_round || (progress_->done != record.done && now - progress_->since < takeover_delay)) {
     progress_ = Progress{.number = record.number, .done = record.done, .since = now};
   }
   return std::optional(std::move(record));

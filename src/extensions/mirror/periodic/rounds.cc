@@ -67,12 +67,12 @@ bool is_periodic(const Upstream& upstream) {
 
 std::string round_key(const Upstream& upstream) {
   const UpstreamSettings& settings = upstream.settings;
-  Json all =
-      Json::array({upstream.client->identity(), settings.platforms, settings.only_signed, settings.legacy_cosign_tags});
+  Json all = Json::array({upstream.client->identity(), settings.platforms, settings.only_signed,
+                          settings.legacy_cosign_tags, settings.follow_deletions});
   for (const ContentSettings& entry : settings.content) {
     all.push_back(Json::array({entry.prefix, value_or_null(entry.tag_regex), value_or_null(entry.tag_exclude_regex),
                                value_or_null(entry.semver), entry.destination, entry.strip_prefix,
-                               value_or_null(entry.platforms)}));
+                               value_or_null(entry.platforms), entry.newest}));
   }
   return std::string(round_prefix) + sha256_of(format_json(all)).hex().substr(0, round_id_digits);
 }

@@ -23,6 +23,7 @@ using namespace std::chrono_literals;
 class Rounds : public ::testing::Test {
  protected:
   struct Member final : Copier {
+    io::Task<Result<bool>> remove(CopyRequest, bool) override { co_return false; }
     Member(Rounds& test, const std::string& id) : owner(test), clock(test.f.world, id), scope(test.f.executor) {}
     io::Task<Result<CopyOutcome>> copy(CopyRequest request) override {
       const std::string what = request.local.text() + ":" + oci::to_string(request.reference);

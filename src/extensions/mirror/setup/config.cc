@@ -2,6 +2,7 @@
 
 #include <fmt/core.h>
 
+#include <algorithm>
 #include <cmath>
 #include <cstdlib>
 #include <optional>
@@ -49,12 +50,18 @@ constexpr Key mirror_keys[] = {
      "Regular expression for the tags that periodic sync skips"},
     {"extensions.sync.registries.content.tags.semver", boolean, built, "false",
      "Copy only the tags that are semantic versions"},
+    {"extensions.sync.registries.content.tags.newest", integer, built, "0",
+     "Copy only this many of the highest semantic versions; 0 means all tags"},
     {"extensions.sync.registries.content.platforms", texts, built, "",
      "Replaces the upstream's platforms for this entry"},
     {"extensions.sync.registries.onlySigned", boolean, built, "false",
      "Mirror only images that have a signature, which is not verified"},
     {"extensions.sync.registries.syncLegacyCosignTags", boolean, built, "true",
      "Copy cosign's .sig, .att and .sbom tags along with an image"},
+    {"extensions.sync.registries.cacheSignatures", boolean, built, "true",
+     "Fetch the signatures of each image that is cached on demand"},
+    {"extensions.sync.registries.followDeletions", boolean, built, "false",
+     "Remove the tags and attachments that the upstream has deleted"},
     {"extensions.sync.registries.tlsVerify", boolean, built, "true", "Verify the upstream's certificate"},
     {"extensions.sync.registries.allowedHosts", texts, built, "",
      "host:port of internal servers that the upstream may name as its token service or in redirects (not in zot)"},
@@ -179,6 +186,7 @@ mirror::ContentSettings read_content(const Section& in) {
                               .semver = tags.flag("semver"),
                               .destination = in.text("destination"),
                               .strip_prefix = in.flag("stripPrefix")};
+  out.newest = static_cast<std::size_t>(tags.count("newest", 0));
   if (out.semver == false) out.semver.reset();  // Members compare this, so the default has one form.
   if (in.find("platforms") != nullptr) out.platforms = in.texts("platforms");
   return out;
@@ -192,6 +200,8 @@ mirror::UpstreamSettings read_behavior(const Section& in) {
   out.manifest_check_interval = in.interval("manifestCheckInterval");
   out.only_signed = in.flag("onlySigned");
   out.legacy_cosign_tags = in.flag("syncLegacyCosignTags");
+  out.cache_signatures = in.flag("cacheSignatures");
+  out.follow_deletions = in.flag("followDeletions");
   for (const Section& entry : in.objects("content")) out.content.push_back(read_content(entry));
   out.platforms = in.texts("platforms");
   out.namespaces = in.texts("namespaces");
@@ -253,7 +263,8 @@ std::string shared_content_settings(const mirror::ContentSettings& content) {
   const auto optional = [](const std::optional<std::string>& text) { return text ? "=" + *text : ""; };
   return bracketed({content.prefix, optional(content.tag_regex), optional(content.tag_exclude_regex),
                     content.semver ? std::to_string(int{*content.semver}) : "", content.destination,
-                    std::to_string(int{content.strip_prefix}), content.platforms ? bracketed(*content.platforms) : ""});
+                    std::to_string(int{content.strip_prefix}), content.platforms ? bracketed(*content.platforms) : "",
+                    std::to_string(content.newest)});
 }
 
 Sync read_sync(const Section& in) {
@@ -311,7 +322,8 @@ constinit const Feature mirror_feature{rows::mirror_keys, read_mirror_feature, c
 Result<Sync> on_demand_mirrors(const std::vector<std::string>& urls) {
   Sync out;
   for (const std::string& url : urls) {
-    SyncRegistry registry{.connection = {.section = "--mirror", .urls = {url}}, .behavior = {.on_demand = true}};
+    SyncRegistry registry{.connection = {.section = "--mirror", .urls = {url}},
+                          .behavior = {.on_demand = true, .cache_signatures = true}};
     if (auto name = upstream::remote::name_of(url); !name) return std::move(name).error().with_context("--mirror");
     out.registries.push_back(std::move(registry));
   }
@@ -325,7 +337,8 @@ std::string shared_sync_settings(const Sync& sync) {
                       std::to_string(int{behavior.on_demand_in_background}), format_duration(behavior.poll_interval),
                       format_duration(behavior.manifest_check_interval), std::to_string(int{behavior.only_signed}),
                       std::to_string(int{behavior.legacy_cosign_tags}), bracketed(behavior.platforms),
-                      bracketed(behavior.namespaces), std::to_string(behavior.max_bytes)});
+                      bracketed(behavior.namespaces), std::to_string(behavior.max_bytes),
+                      std::to_string(int{behavior.cache_signatures}), std::to_string(int{behavior.follow_deletions})});
     for (const mirror::ContentSettings& content : behavior.content) out += shared_content_settings(content);
   }
   return out;

@@ -64,7 +64,8 @@ TEST(SyncConfig, ReadsTheKeysOfAnUpstream) {
                                                 .content = {first, {.prefix = "c"}},
                                                 .platforms = {"linux/arm64"},
                                                 .namespaces = {"docker.io"},
-                                                .max_bytes = 2ULL << 30}));
+                                                .max_bytes = 2ULL << 30,
+                                                .cache_signatures = true}));
 }
 
 TEST(SyncConfig, TheDefaultsInTheKeyTableAreThoseOfAbsentKeys) {

@@ -197,7 +197,9 @@ MirrorPart::MirrorPart(node::Node& node, std::shared_ptr<Mirroring> configured)
        .clock = ports.clock,
        .log = ports.log,
        .node = parts.id,
-       .peers = parts.cluster ? mirror::periodic::responsive_peers(*parts.cluster) : nullptr});
+       .peers = parts.cluster ? mirror::periodic::responsive_peers(*parts.cluster) : nullptr,
+       .maintenance = parts.maintenance});
+  parts.hooks.set(mirror->signatures());
   mirror->start(scope);
 }
 
@@ -206,6 +208,7 @@ Result<void> configure_mirror_node(const config::Config& config, const SystemPor
   const auto upstreams = std::make_shared<Mirroring>(*server);
   upstreams->set_access(config.http);
   HANSA_CHECK(upstreams->configure(config.extensions.get<config::Sync>()));
+  options.mirror_use = std::bind_front(&Mirroring::use_of, upstreams);
   options.parts.emplace_back([upstreams](node::Node& node) { return std::make_unique<MirrorPart>(node, upstreams); });
   return {};
 }

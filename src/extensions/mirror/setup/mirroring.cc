@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <cstddef>
 
+#include "extensions/mirror/periodic/periodic.h"
 #include "host/server/system_ports.h"
 #include "net/http/curl/client.h"
 #include "net/upstream/remote/remote_client.h"
@@ -70,8 +71,14 @@ Result<void> Mirroring::configure(const config::Sync& sync) {
     upstreams.push_back(std::move(upstream));
   }
   sync_ = sync;
-  upstreams_ = std::move(upstreams);
+  const MutexLock guard(mutex_);
+  upstreams_.swap(upstreams);
   return {};
+}
+
+maintenance::MirrorUse Mirroring::use_of(const oci::RepositoryName& repository) const {
+  const MutexLock guard(mutex_);
+  return mirror::periodic::use_of(upstreams_, repository);
 }
 
 void Mirroring::set_access(const config::Http& http) {

@@ -1,7 +1,7 @@
 // Mirroring turns `extensions.sync` into the upstreams of a node, at the start and at each reload. It owns the HTTP
 // client of the upstreams, which exists only once there is an upstream, and counts their requests.
 //
-// Thread safety: use it on the main thread. requests() and is_public() may be called from any
+// Thread safety: use it on the main thread. requests(), is_public() and use_of() may be called from any
 // thread. Destroy it after the node and before the event loops.
 #pragma once
 
@@ -17,6 +17,7 @@
 #include "extensions/mirror/setup/config.h"
 #include "host/config/config.h"
 #include "host/server/extension.h"
+#include "registry/maintenance/options.h"
 
 namespace hansa::server {
 
@@ -32,6 +33,7 @@ class Mirroring {
   void set_access(const config::Http& http);
 
   bool is_public(const oci::RepositoryName& repository) const;
+  maintenance::MirrorUse use_of(const oci::RepositoryName& repository) const;
   const mirror::Upstreams& upstreams() const { return upstreams_; }
 
   using Requests = std::map<std::pair<std::string, std::string>, std::uint64_t>;  // By method and status code.
@@ -50,7 +52,7 @@ class Mirroring {
   std::shared_ptr<const auth::ConfiguredPolicy> policy_ HANSA_GUARDED_BY(mutex_);
   bool has_login_ HANSA_GUARDED_BY(mutex_) = true;
   config::Sync sync_;
-  mirror::Upstreams upstreams_;  // One for each entry of sync_.
+  mirror::Upstreams upstreams_;  // One for each entry of sync_. The main thread changes it under `mutex_`.
 };
 
 }  // namespace hansa::server

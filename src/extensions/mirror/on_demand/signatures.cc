@@ -1,0 +1,59 @@
+#include "extensions/mirror/on_demand/signatures.h"
+
+#include <utility>
+
+#include "base/io/wait.h"
+#include "catalog/plan/plan_adoption.h"
+#include "extensions/mirror/images/image_copy.h"
+
+namespace hansa::mirror {
+namespace {
+
+std::string signatures_key(const Target& target, const oci::Digest& digest) {
+  return target.local.text() + " " + digest.text() + " " + target.client().identity() + joined(target.source.via);
+}
+
+}  // namespace
+
+io::Task<Result<void>> Signatures::fetch_signatures(registry::ManifestRead read) {
+  const auto route = find_route(*context_.upstreams(), read.repository, read.who.mirror_hints(), context_.id);
+  if (!route || route->local != read.repository) co_return Result<void>{};
+  std::string origin;
+  {
+    HANSA_CO_TRY(auto view, context_.ports.catalog.snapshot());
+    HANSA_CO_TRY(const auto stored, view.manifest_record(read.repository, read.digest));
+    if (!stored || (stored->record.upstream.empty() && stored->record.pushed_by != catalog::adoption_user))
+      co_return Result<void>{};
+    origin = stored->record.upstream;
+  }
+  for (const Target& target : route->targets) {
+    std::string key = signatures_key(target, read.digest);
+    if ((!origin.empty() && target.name() != origin) || checks_.contains(key)) continue;
+    auto call = calls_.run(target.name(), std::move(key),
+                           [this, target, digest = read.digest] { return fetch(target, digest); });
+    HANSA_CO_CHECK(co_await io::with_deadline(max_signature_wait, std::move(call)));
+  }
+  co_return Result<void>{};
+}
+
+void Signatures::request(Target target, oci::Digest digest) {
+  std::string key = signatures_key(target, digest);
+  if (checks_.contains(key)) return;
+  target.source.background = true;
+  queue_.add(target.name(), std::move(key), [this, target, digest] { return fetch_unawaited(target, digest); });
+}
+
+io::Task<Result<void>> Signatures::fetch(Target target, oci::Digest digest) {
+  const UpstreamSettings& settings = target.upstream->settings;
+  ImageCopy copy(context_, manifests_, target);
+  const auto done = co_await io::with_deadline(settings.sync_timeout, copy.copy_signatures(digest));
+  if (done) checks_.add(signatures_key(target, digest), settings.manifest_check_interval);
+  if (!done) context_.note_failure(target, done.error());
+  co_return done;
+}
+
+io::Task<void> Signatures::fetch_unawaited(Target target, oci::Digest digest) {
+  [[maybe_unused]] const auto logged = co_await fetch(std::move(target), digest);
+}
+
+}  // namespace hansa::mirror

@@ -1,0 +1,39 @@
+// Signatures fetches the signatures of cached images, so that they can be verified at once and during an outage.
+//
+// Thread safety: may be used from any executor.
+#pragma once
+
+#include <chrono>
+
+#include "extensions/mirror/images/mirrored_manifests.h"
+#include "extensions/mirror/on_demand/recent_checks.h"
+#include "extensions/mirror/on_demand/route.h"
+#include "extensions/mirror/shared_calls.h"
+#include "extensions/mirror/work_queue.h"
+#include "registry/hooks.h"
+
+namespace hansa::mirror {
+
+inline constexpr io::Duration max_signature_wait = std::chrono::seconds(10);  // For a client. The fetch continues.
+
+class Signatures final : public registry::SignatureSource {
+ public:
+  Signatures(Context& context, MirroredManifests& manifests)
+      : context_(context), manifests_(manifests), calls_(context), queue_(context), checks_(context.ports.clock) {}
+
+  io::Task<Result<void>> fetch_signatures(registry::ManifestRead read) override;
+  // Queues the same, and does not wait for it.
+  void request(Target target, oci::Digest digest);
+
+ private:
+  io::Task<Result<void>> fetch(Target target, oci::Digest digest);
+  io::Task<void> fetch_unawaited(Target target, oci::Digest digest);
+
+  Context& context_;
+  MirroredManifests& manifests_;
+  SharedCalls calls_;
+  WorkQueue queue_;
+  RecentChecks checks_;
+};
+
+}  // namespace hansa::mirror
