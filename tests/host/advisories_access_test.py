@@ -62,7 +62,7 @@ FEATURE_ROUTES = [
     ('GET POST', '/v2/_zot/ext/search', 'login'), ('PUT', '/v2/_zot/ext/userprefs', 'its own'),
     ('GET', '/v2/_zot/ext/mgmt', 'nothing'), ('GET', '/v2/_hansa/assets/', 'nothing'), ('GET', '/v2/_hansa/me', 'login'),
     ('GET', '/v2/_hansa/mirrors', 'metrics'), ('GET', '/v2/_hansa/gc', 'metrics'),
-    ('GET', '/v2/{name}/_hansa/scan/{reference}', 'its own'),
+    ('GET', '/v2/{name}/_hansa/scan/{reference}', 'its own'), ('GET', '/v2/_hansa/vulnerabilities', 'its own'),
 ]
 RIGHTS = {'guest': [], 'reader': ['read'], 'creator': ['create'], 'updater': ['update'], 'deleter': ['delete'],
           'puller': ['read', 'create'], 'owner': ht.ALL_ACTIONS, 'watcher': []}

@@ -162,11 +162,15 @@ def jar(name, version):
     return data.getvalue()
 
 
-def image(debian=None, npm=None, maven=None, seed=0, architecture='amd64', created='2030-01-01T00:00:00Z'):
-    """Returns (manifest, blobs) of a Debian 12 image. Each of the first three arguments is {package: version}."""
+def image(debian=None, npm=None, maven=None, seed=0, architecture='amd64', created='2030-01-01T00:00:00Z', files=None):
+    """Returns (manifest, blobs) of a Debian 12 image. Each of the first three arguments is {package: version}.
+
+    `files` replaces files, or removes those that it maps to None.
+    """
     status = ''.join(f'Package: {name}\nStatus: install ok installed\nArchitecture: {architecture}\nVersion: {version}\n\n'
                      for name, version in (debian or {}).items())
-    files = {'etc/debian_version': b'12.5\n', 'var/lib/dpkg/status': status.encode(), 'seed': str(seed).encode()}
+    files = {'etc/debian_version': b'12.5\n', 'var/lib/dpkg/status': status.encode(), 'seed': str(seed).encode()} | (files or {})
+    files = {name: data for name, data in files.items() if data is not None}
     for name, version in (npm or {}).items():
         files[f'app/node_modules/{name}/package.json'] = json.dumps({'name': name, 'version': version}).encode()
     for name, version in (maven or {}).items():

@@ -22,6 +22,7 @@ Result<Analysis> analysis_of(const std::string& output) {
   }
   analysis.report_digest = oci::Digest::compute(oci::Algorithm::sha256, as_bytes(analysis.report));
   analysis.counts = count_findings(report);
+  analysis.warning = report.warning;
   return analysis;
 }
 
@@ -58,8 +59,8 @@ io::Task<Result<Analysis>> ImageAnalyzer::analyze(const Request& request) {
   if (auto why = why_not_scannable(catalog::references_of(image->manifest))) {
     co_return make_error(ErrorCode::unsupported, *std::move(why));
   }
-  if (const std::string name = trivy.ignore_file(); !name.empty()) {
-    const auto written = co_await workspace_.write_file(request.directory + "/" + name, trivy.ignore_list());
+  for (const auto& [name, content] : trivy.files()) {
+    const auto written = co_await workspace_.write_file(request.directory + "/" + name, content);
     if (!written) co_return hide_detail(request.target, written.error(), "the scanner could not write to its disk");
   }
   const std::string media_type = image->manifest.media_type;

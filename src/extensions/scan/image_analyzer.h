@@ -15,6 +15,7 @@ struct Analysis {
   std::string report;  // The stored form.
   oci::Digest report_digest;
   Counts counts;
+  std::string warning;              // See Report::warning.
   std::string media_type;           // Of the manifest.
   std::optional<std::string> sbom;  // Unset if none was wanted, or if it could not be made.
 };

@@ -75,7 +75,8 @@ class Census {
 
 std::string image_json(const oci::Digest& digest, const Status& status, const std::vector<const Report*>& reports) {
   json out = {{"digest", digest.text()},     {"state", to_string(status.state)}, {"reason", status.reason},
-              {"outdated", status.outdated}, {"manifests", json::array()},       {"findings", nullptr}};
+              {"outdated", status.outdated}, {"manifests", json::array()},       {"findings", nullptr},
+              {"warning", status.warning}};
   for (const auto& [manifest, summary] : status.results) {
     out["manifests"].push_back({{"digest", manifest.text()},
                                 {"scannedAt", time_json(summary.scanned_ms)},

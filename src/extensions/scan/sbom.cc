@@ -33,6 +33,7 @@ Result<catalog::Plan> plan_sbom(const catalog::Planning& planning, const Target&
   if (subject.upstream.empty()) return catalog::plan_put_manifest(planning, put);
   const catalog::MirrorChange change{
       .repository = image.repository, .digest = put.digest, .upstream = subject.upstream};
+  put.user = "(scanner)";  // A mirror that follows deletions must not expect its upstream to list it.
   return catalog::plan_mirror_manifest(planning, change, std::move(put));
 }
 

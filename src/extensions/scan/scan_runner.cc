@@ -115,7 +115,8 @@ io::Task<Result<void>> ScanRunner::store_result(const Job& job, Analysis analysi
                                               .databases = job.basis.databases,
                                               .database_version = job.databases.vulnerabilities->updated_at,
                                               .options = job.basis.options,
-                                              .scanned_ms = ports_.now_ms()},
+                                              .scanned_ms = ports_.now_ms(),
+                                              .warning = analysis.warning},
                            .failure = std::nullopt};
   RecordChange change = [&](const catalog::Planning& planning, meta::Commit& commit) -> Result<std::optional<Content>> {
     HANSA_TRY(const auto before, read_result(planning.view, target.digest));

@@ -7,9 +7,10 @@
 #include <utility>
 #include <vector>
 
+#include "base/json.h"
 #include "base/oci/digest.h"
-
 #include "base/strings.h"
+#include "extensions/scan/gateway.h"
 
 namespace hansa::scan {
 namespace {
@@ -53,19 +54,42 @@ std::string condense_diagnostics(std::string_view diagnostics, const TrivyRun& r
 
 }  // namespace
 
-Trivy::Trivy(std::string program, TrivySettings settings, std::string ignore_list)
-    : program_(std::move(program)), settings_(std::move(settings)), ignore_list_(std::move(ignore_list)) {
-  std::string all;
-  for (const std::string& argument : finding_arguments(settings_)) all += argument + "\n";
-  all += ignore_file() + "\n" + ignore_list_;
-  fingerprint_ = oci::Digest::compute(oci::Algorithm::sha256, as_bytes(all)).hex().substr(0, fingerprint_digits);
+Result<std::string> prepare_vex(std::string_view document) {
+  constexpr std::string_view scheme = "\"pkg:oci/";
+  const Json json = parse_json(document);
+  if (!json_member(json, "statements").is_array() && !json_member(json, "product_tree").is_object()) {
+    return make_error(ErrorCode::invalid, "it is not a JSON document of OpenVEX or CSAF");
+  }
+  std::string text = format_json(json);
+  for (std::size_t at = text.find(scheme); at != std::string::npos; at = text.find(scheme, at + 1)) {
+    const std::size_t begin = at + scheme.size();
+    const std::string product = text.substr(begin, text.find('"', begin) - begin);
+    const std::string_view name = std::string_view(product).substr(0, product.find('?'));
+    if (!name.contains('@')) {
+      return make_error(ErrorCode::invalid, "the product pkg:oci/" + product +
+                                                " has no digest; add one, or name the package as the product");
+    }
+    text.replace(begin, product.size(), std::string(gateway_repository).append(name.substr(name.find('@'))));
+  }
+  return text;
 }
 
-// Trivy chooses the format of the list by the extension.
-std::string Trivy::ignore_file() const {
-  const std::string& file = settings_.ignore_file;
-  if (file.empty()) return {};
-  return file.ends_with(".yaml") || file.ends_with(".yml") ? "ignore.yaml" : "ignore.txt";
+Trivy::Trivy(std::string program, TrivySettings settings, std::string ignore_list, std::vector<std::string> vex)
+    : program_(std::move(program)), settings_(std::move(settings)) {
+  const auto add_file = [this](const char* option, const std::string& name, std::string content) {
+    files_.emplace(name, std::move(content));
+    file_arguments_.push_back(option + name);
+  };
+  if (const std::string& file = settings_.ignore_file; !file.empty()) {
+    // Trivy chooses the format of the list by the extension.
+    add_file("--ignorefile=", file.ends_with(".yaml") || file.ends_with(".yml") ? "ignore.yaml" : "ignore.txt",
+             std::move(ignore_list));
+  }
+  for (std::size_t i = 0; i < vex.size(); ++i) add_file("--vex=", fmt::format("vex-{}.json", i), std::move(vex[i]));
+  std::string all;
+  for (const std::string& argument : finding_arguments(settings_)) all += argument + "\n";
+  for (const auto& [name, content] : files_) all += name + "\n" + content + "\n";
+  fingerprint_ = oci::Digest::compute(oci::Algorithm::sha256, as_bytes(all)).hex().substr(0, fingerprint_digits);
 }
 
 io::Command Trivy::command(const TrivyRun& run) const {
@@ -92,7 +116,7 @@ io::Command Trivy::scan_command(const TrivyRun& run, bool packages) const {
                              "--disable-telemetry", packages ? "--list-all-pkgs=true" : "--list-all-pkgs=false"});
   words.push_back("--timeout=" + seconds_text(2 * settings_.timeout));  // Its default of 5 minutes must not come first.
   for (std::string& argument : finding_arguments(settings_)) words.push_back(std::move(argument));
-  if (!ignore_file().empty()) words.push_back("--ignorefile=" + ignore_file());
+  words.insert(words.end(), file_arguments_.begin(), file_arguments_.end());
   words.push_back(run.image);
   scan.environment.push_back("TRIVY_REGISTRY_TOKEN=" + run.token);
   return scan;

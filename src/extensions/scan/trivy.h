@@ -1,8 +1,10 @@
 // Trivy builds the commands of the trivy program and explains their failures. It does no I/O and is immutable.
 #pragma once
 
+#include <map>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "base/io/process.h"
 #include "base/result.h"
@@ -22,16 +24,20 @@ struct TrivyRun {
   std::string token;
 };
 
+// Returns a VEX document in which each image has the name that trivy sees (gateway.h). Fails with ErrorCode::invalid if
+// it is not OpenVEX or CSAF, or names an image without its digest, because all repositories share the result of a scan.
+Result<std::string> prepare_vex(std::string_view document);
+
 class Trivy {
  public:
-  // `program` is an absolute path. `ignore_list` is the content of TrivySettings::ignore_file.
-  Trivy(std::string program, TrivySettings settings, std::string ignore_list);
+  // `program` is an absolute path. `ignore_list` is the content of TrivySettings::ignore_file, and `vex` has the
+  // results of prepare_vex().
+  Trivy(std::string program, TrivySettings settings, std::string ignore_list, std::vector<std::string> vex = {});
 
   // Changes with every setting that can change the findings.
   const std::string& fingerprint() const { return fingerprint_; }
-  const std::string& ignore_list() const { return ignore_list_; }
-  // Returns the name under which the directory of a scan must have ignore_list(), or empty text if it need not.
-  std::string ignore_file() const;
+  // The files that the directory of a scan must have, by name.
+  const std::map<std::string, std::string>& files() const { return files_; }
 
   // The command prints a JSON report. With `packages`, the report lists all packages, as an SBOM needs.
   io::Command scan_command(const TrivyRun& run, bool packages) const;
@@ -46,7 +52,8 @@ class Trivy {
 
   const std::string program_;
   const TrivySettings settings_;
-  const std::string ignore_list_;
+  std::map<std::string, std::string> files_;
+  std::vector<std::string> file_arguments_;
   std::string fingerprint_;
 };
 

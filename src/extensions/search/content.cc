@@ -162,7 +162,7 @@ SigningTool signing_tool_of(const ManifestFields& fields) {
   return signs ? SigningTool::cosign : SigningTool::none;
 }
 
-// Cosign and BuildKit give their attachments the configuration of an image, so only the layers reveal them.
+// Cosign, BuildKit and ollama give their artifacts the configuration of an image, so only the layers reveal them.
 Kind kind_of(const ManifestFields& fields) {
   const std::string layer_type = fields.layers.empty() ? std::string() : fields.layers.front().media_type;
   if (signing_tool_of(fields) != SigningTool::none || layer_type.contains("cosign.simplesigning")) {
@@ -171,8 +171,8 @@ Kind kind_of(const ManifestFields& fields) {
   if (fields.artifact_type == helm_config_type || fields.config.media_type == helm_config_type) return Kind::helm_chart;
   if (contains_any(fields.artifact_type + " " + layer_type, {"spdx", "cyclonedx", "syft", "sbom"})) return Kind::sbom;
   if (fields.is_index) return fields.artifact_type.empty() ? Kind::index : Kind::other;
-  const bool is_attestation = contains_any(layer_type, {"in-toto", "dsse"});
-  return is_image_config(fields.artifact_type) && !is_attestation ? Kind::image : Kind::other;
+  const bool is_artifact = contains_any(layer_type, {"in-toto", "dsse", "ollama"});
+  return is_image_config(fields.artifact_type) && !is_artifact ? Kind::image : Kind::other;
 }
 
 void add_image_config(const JsonValue& root, Content& content) {
@@ -268,7 +268,8 @@ Content describe_manifest(ManifestFields fields) {
   if (is_image_config(fields.config.media_type) || fields.config.media_type == helm_config_type) {
     summary.config_state = fields.config.size <= max_config_bytes ? ConfigState::pending : ConfigState::invalid;
   }
-  summary.artifact_type = cut(fields.artifact_type, max_name_bytes);
+  const bool is_ollama = !fields.layers.empty() && fields.layers.front().media_type.contains("ollama");
+  summary.artifact_type = cut(is_ollama ? fields.layers.front().media_type : fields.artifact_type, max_name_bytes);
   summary.config = std::move(fields.config);
   summary.layers = std::move(fields.layers);
   content.extras.annotations = std::move(fields.annotations);

@@ -4,10 +4,10 @@
 #include <limits>
 #include <utility>
 
+#include "base/oci/attachment.h"
+
 namespace hansa::search {
 namespace {
-
-constexpr std::string_view cosign_suffix = ".sig";
 
 struct TreeWalk {
   const FindManifest& find;
@@ -34,11 +34,7 @@ Instant updated_of(const Outline& outline) {
 
 // Returns the digest that a tag of the form sha256-<hex> stands for.
 std::optional<std::string> digest_in_tag(std::string_view tag) {
-  constexpr std::string_view prefix = "sha256-";
-  constexpr std::size_t digits = 64;
-  if (!tag.starts_with(prefix) || tag.size() != prefix.size() + digits) return std::nullopt;
-  if (tag.find_first_not_of("0123456789abcdef", prefix.size()) != std::string_view::npos) return std::nullopt;
-  return std::string("sha256:").append(tag.substr(prefix.size()));
+  return tag.contains('.') ? std::nullopt : oci::subject_in_tag(tag).transform(&oci::Digest::text);
 }
 
 }  // namespace
@@ -91,12 +87,12 @@ std::uint64_t distinct_size(std::vector<BlobSize> blobs) {
 std::string cosign_tag_of(std::string_view digest) {
   std::string tag(digest);
   std::ranges::replace(tag, ':', '-');
-  return tag.append(cosign_suffix);
+  return tag.append(oci::signature_suffix);
 }
 
 std::optional<std::string> digest_signed_by(std::string_view tag) {
-  if (!tag.ends_with(cosign_suffix)) return std::nullopt;
-  return digest_in_tag(tag.substr(0, tag.size() - cosign_suffix.size()));
+  if (!tag.ends_with(oci::signature_suffix)) return std::nullopt;
+  return digest_in_tag(tag.substr(0, tag.size() - oci::signature_suffix.size()));
 }
 
 bool is_hidden(std::string_view tag, const Outline& manifest) {

@@ -57,6 +57,12 @@ Scan scan_of(const scan::Status& status) {
   result.reason = status.reason;
   if (status.results.empty()) return result;
   result.partial = result.state != Scan::State::scanned;
+  result.warning = status.warning;
+  if (!result.partial && !status.warning.empty() && status.counts.total() == 0) {
+    result.state = Scan::State::unscannable;
+    result.reason = status.warning;
+    return result;
+  }
   if (!result.partial || status.counts.total() > 0) result.counts = scan::Counts{.all = status.counts.all};
   std::vector<Instant> scanned;
   std::vector<Instant> databases;
@@ -145,8 +151,13 @@ Result<AffectedImages> QueryRunner::affected(const AffectedQuery& query) {
   if (only != nullptr) add_fixed(*only, reports, listed);
   ManifestSet listed_or_unchecked = listed;
   std::size_t unindexed = 0;
+  std::uint64_t untagged = 0;
   ReadSet read_set = readable();
   const auto classify = [&](const RepositoryEntry& repository) {
+    for (const ScanEntry& scan : repository.untagged_scans) {
+      if (!query.fixed && exposure_of(scan, reports) != Exposure::unaffected && read_set.contains(repository))
+        ++untagged;
+    }
     for (std::size_t i = 0; i < repository.scans.size(); ++i) {
       const Exposure exposure = exposure_of(repository.scans[i], reports);
       const bool is_listed = exposure == Exposure::affected && !query.fixed;
@@ -169,7 +180,7 @@ Result<AffectedImages> QueryRunner::affected(const AffectedQuery& query) {
     return make_error(ErrorCode::unavailable, "this node has not read all scan reports yet; try again soon");
   }
   HANSA_TRY(auto page, read_images(query.images, &listed));
-  const std::uint64_t unchecked = candidates.total - page.total;
+  const std::uint64_t unchecked = candidates.total - page.total + untagged;
   return AffectedImages{.page = std::move(page), .unchecked = unchecked};
 }
 

@@ -27,6 +27,7 @@ struct Scan {
   State state = State::disabled;
   bool partial = false;  // The state is not `scanned`, but some platforms have a result.
   std::string reason;    // Explains the state. With `scanned`, it is empty unless a later scan has failed.
+  std::string warning;   // Why the findings may be incomplete.
   // Of distinct vulnerabilities, without Counts::fixable. They are zero only with `scanned`, and otherwise nullopt.
   std::optional<scan::Counts> counts;
   std::optional<io::WallTime> scanned;   // Of the oldest result, like the next one.
@@ -193,7 +194,9 @@ struct Page {
 
 struct AffectedImages {
   Page<Image> page;
-  std::uint64_t unchecked = 0;  // Tags that are not listed but might be, because a platform lacks the result of a scan.
+  // Tags that are not listed but might be, because a platform lacks the result of a scan, and images without a tag that
+  // have the vulnerability or may have it.
+  std::uint64_t unchecked = 0;
 };
 
 // Of the repositories that have tags.

@@ -22,8 +22,10 @@ class ScanEntryReader {
   ScanEntryReader(const RepositoryEntry* previous, catalog::Snapshot& view, ReportRows& reports)
       : view_(view), reports_(reports) {
     if (previous == nullptr) return;
-    for (const ScanEntry& scan : previous->scans) {
-      if (scan.has_result()) known_.emplace(scan.stamp, &scan);
+    for (const auto* scans : {&previous->scans, &previous->untagged_scans}) {
+      for (const ScanEntry& scan : *scans) {
+        if (scan.has_result()) known_.emplace(scan.stamp, &scan);
+      }
     }
   }
 
@@ -38,12 +40,14 @@ class ScanEntryReader {
     if (const auto known = known_.find(entry.stamp); known != known_.end()) {
       entry.report = known->second->report;
       entry.danger = known->second->danger;
+      entry.incomplete = known->second->incomplete;
       return entry;
     }
     const auto record = scan::decode_result(stored->value);
     if (!record || !record->summary) return entry;
     entry.report = fingerprint_of(record->summary->report.digest.text());
-    entry.danger = danger_of(record->summary->counts);
+    entry.incomplete = !record->summary->warning.empty();
+    entry.danger = std::max(danger_of(record->summary->counts), entry.incomplete ? danger_without_result : 0);
     HANSA_CHECK(reports_.want(record->summary->report));
     return entry;
   }
@@ -84,6 +88,12 @@ Result<void> add_scans(RepositoryEntry& entry, const RepositoryEntry* previous,
     HANSA_TRY(const ScanEntry scan, reader.read(*rows.at(leaf.id)));
     entry.scans.push_back(scan);
   }
+  for (const LeafEntry& leaf : entry.leaves) rows.erase(leaf.id);
+  for (const auto& [id, row] : rows) {
+    if (row->outline.is_index || row->outline.kind != Kind::image) continue;
+    HANSA_TRY(const ScanEntry scan, reader.read(*row));
+    entry.untagged_scans.push_back(scan);
+  }
   return {};
 }
 
@@ -91,6 +101,7 @@ std::unordered_set<Fingerprint> reports_in(const Table& table) {
   std::unordered_set<Fingerprint> reports;
   table.for_each([&reports](const RepositoryEntry& repository) {
     for (const ScanEntry& scan : repository.scans) reports.insert(scan.report);
+    for (const ScanEntry& scan : repository.untagged_scans) reports.insert(scan.report);
   });
   return reports;
 }
@@ -98,7 +109,8 @@ std::unordered_set<Fingerprint> reports_in(const Table& table) {
 Exposure exposure_of(const ScanEntry& scan, const ReportMatches& reports) {
   if (!scan.has_result()) return scan.danger == danger_of_artifact ? Exposure::no_image : Exposure::not_scanned;
   if (reports.unread.contains(scan.report)) return Exposure::not_indexed;
-  return reports.affected.contains(scan.report) ? Exposure::affected : Exposure::unaffected;
+  if (reports.affected.contains(scan.report)) return Exposure::affected;
+  return scan.incomplete ? Exposure::not_scanned : Exposure::unaffected;
 }
 
 void add_fixed(const RepositoryEntry& repository, const ReportMatches& reports, ManifestSet& fixed) {

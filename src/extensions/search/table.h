@@ -34,6 +34,7 @@ struct ScanEntry {
   Fingerprint report = 0;  // 0 without a result.
   std::int64_t danger = 0;
   Instant built = unknown_time;
+  bool incomplete = false;  // The result has a scan::Summary::warning.
 
   bool has_result() const { return report != 0; }
 };
@@ -76,7 +77,8 @@ struct RepositoryEntry {
   std::uint64_t downloads = 0;
   std::uint64_t stars = 0;
   std::vector<LeafEntry> leaves;
-  std::vector<ScanEntry> scans;  // One for each of `leaves`. Empty if scanning is off.
+  std::vector<ScanEntry> scans;           // One for each of `leaves`. Empty if scanning is off.
+  std::vector<ScanEntry> untagged_scans;  // Of the container images that no tag leads to.
   std::vector<std::string> vendors;
   std::vector<PullEntry> pulls;  // In the order of their fingerprints.
 

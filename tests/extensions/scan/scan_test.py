@@ -83,6 +83,10 @@ class RealTrivyTest(ScanCase):
         path = '/v2/app/_hansa/scan/v1'
         self.assertEqual(server.request('GET', path).status, 401)
         self.assertEqual(server.request('GET', path, certificate=tls.client('/CN=bob')).status, 403)
+        overviews = [server.request('GET', '/v2/_hansa/vulnerabilities', certificate=tls.client(name))
+                     for name in ('/CN=ann', '/CN=bob')]
+        self.assertEqual([sum(json.loads(one.body)['totals'].values()) for one in overviews], [1, 0])
+        self.assertEqual(server.request('GET', '/v2/_hansa/vulnerabilities').status, 401)
         query = json.dumps({'query': '{Image(image: "app:v1") {DownloadCount}}'})
         answer = server.request('POST', '/v2/_zot/ext/search', query, {'Content-Type': 'application/json'}, **ann)
         self.assertEqual(json.loads(answer.body), {'data': {'Image': {'DownloadCount': 0}}})

@@ -21,6 +21,7 @@ void for_fields(Is<Summary> auto& summary, auto field) {
   field("version", summary.database_version);
   field("options", summary.options);
   field("at", summary.scanned_ms);
+  field.sparse("warning", summary.warning);
 }
 
 void for_fields(Is<Failure> auto& failure, auto field) {

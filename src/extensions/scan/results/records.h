@@ -50,6 +50,7 @@ struct Summary {
   std::string database_version;  // DatabaseVersion::updated_at of the vulnerability database.
   std::string options;           // The fingerprint of the trivy options.
   std::int64_t scanned_ms = 0;
+  std::string warning = {};  // See Report::warning.
 };
 
 struct Failure {

@@ -96,6 +96,32 @@ Finding trivy_finding(const Element& vulnerability) {
   return finding;
 }
 
+// trivy 0.70.0 only logs that it cannot judge a system, and its report then looks like that of a clean image. A system
+// that it has judged has a result of the class "os-pkgs", even without findings.
+std::string coverage_warning(const Element& root) {
+  constexpr std::size_t max_name_bytes = 64;
+  if (!root["Metadata"].is_object()) return {};
+  const Element system = root["Metadata"]["OS"];
+  const std::string family = string_of(system["Family"]);
+  const std::string version = string_of(system["Name"]);
+  std::string name = (family + " " + version).substr(0, max_name_bytes);
+  std::ranges::replace_if(name, [](char c) { return c < ' ' || c > '~'; }, '?');
+  bool has_result = false;
+  bool has_system_result = false;
+  for_each_item(root["Results"], [&](const Element& target) {
+    has_result = true;
+    has_system_result = has_system_result || string_of(target["Class"]) == "os-pkgs";
+    return true;
+  });
+  if (family.empty()) return has_result ? "" : "trivy found neither a known system nor any package in it";
+  if (family == "none") return "it has packages of a system that trivy cannot identify";
+  const bool is_unreleased = family == "debian" && version.find_first_of("0123456789") != 0;
+  if (!has_system_result || is_unreleased) return "trivy has no advisories for its system, " + name;
+  bool ended = false;
+  if (system["EOSL"].get(ended) != simdjson::SUCCESS || !ended) return {};
+  return "its system, " + name + ", is past its end of life and gets no more advisories";
+}
+
 }  // namespace
 
 std::string_view to_string(Severity severity) {
@@ -217,7 +243,9 @@ Result<Report> parse_trivy_report(std::string_view output) {
   if (!for_each_item(root["Results"], read_target)) {
     return make_error(ErrorCode::invalid, "the report of trivy has a malformed list of vulnerabilities");
   }
-  return std::move(all).report();
+  Report report = std::move(all).report();
+  report.warning = coverage_warning(root);
+  return report;
 }
 
 }  // namespace hansa::scan

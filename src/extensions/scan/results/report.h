@@ -48,6 +48,8 @@ struct Finding {
 
 struct Report {
   std::vector<Finding> findings;  // Sorted by id, each id once.
+  // Why the findings may be incomplete, such as a system that trivy does not support. It is not stored with them.
+  std::string warning = {};
   bool operator==(const Report&) const = default;
 };
 

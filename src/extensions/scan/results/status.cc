@@ -40,6 +40,7 @@ void add_platform(Status& index, Status platform, const oci::Digest& digest) {
   }
   std::ranges::move(platform.results, std::back_inserter(index.results));
   index.outdated = index.outdated || platform.outdated;
+  if (index.warning.empty()) index.warning = std::move(platform.warning);
 }
 
 // Visits each manifest below one manifest once.
@@ -89,7 +90,8 @@ class StatusWalk {
                     .reason = failure ? failure->reason : "",
                     .counts = summary->counts,
                     .results = {{digest, *summary}},
-                    .outdated = summary->databases != databases_.fingerprint()};
+                    .outdated = summary->databases != databases_.fingerprint(),
+                    .warning = summary->warning};
     }
     if (failure) return unfinished(failure->not_scannable ? State::not_scannable : State::failed, failure->reason);
     if (!databases_.vulnerabilities) {

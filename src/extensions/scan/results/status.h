@@ -48,7 +48,8 @@ struct Status {
   Counts counts;
   // The results behind `counts`: at most one for an image, and one for each scanned platform of an index.
   std::vector<ScannedManifest> results;
-  bool outdated = false;  // A result comes from an earlier database. It is shown until the new one exists.
+  bool outdated = false;     // A result comes from an earlier database. It is shown until the new one exists.
+  std::string warning = {};  // The first Summary::warning among the results. A lack of findings then proves nothing.
 };
 
 // Returns the status of an image manifest or an index. An index has the first of these states that any of its platforms

@@ -38,6 +38,7 @@ struct TrivySettings {
   io::Duration timeout = std::chrono::minutes(15);  // Of one scan.
   std::vector<std::string> severity_sources;        // vulnSeveritySources. Empty selects trivy's default.
   std::string ignore_file;
+  std::vector<std::string> vex_files;
   bool comprehensive = false;     // detectionPriority
   bool removed_packages = false;  // scanRemovedPkgs
   std::optional<SbomFormat> sbom;

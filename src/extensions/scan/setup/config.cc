@@ -37,6 +37,8 @@ constexpr Key scan_keys[] = {
      "Sources of severity ratings in order of preference; trivy chooses if it is empty"},
     {"extensions.search.cve.trivy.ignoreFile", text, built, "",
      "File with the findings to ignore, as text or (*.yaml) as YAML; a reload reads it again"},
+    {"extensions.search.cve.trivy.vexFiles", texts, built, "",
+     "OpenVEX or CSAF documents whose statements remove findings; a reload reads them again"},
     {"extensions.search.cve.trivy.detectionPriority", text, built, "precise", "precise or comprehensive"},
     {"extensions.search.cve.trivy.scanRemovedPkgs", boolean, built, "false",
      "Also scan packages that the image has removed, where trivy can find them"},
@@ -77,6 +79,7 @@ scan::TrivySettings read_trivy(const Section& trivy) {
   out.timeout = trivy.timeout("timeout");
   out.severity_sources = trivy.texts("vulnSeveritySources");
   out.ignore_file = trivy.text("ignoreFile");
+  out.vex_files = trivy.texts("vexFiles");
   out.comprehensive = read_choice(trivy, "detectionPriority", "precise", "comprehensive");
   out.removed_packages = trivy.flag("scanRemovedPkgs");
   if (const Section sbom = trivy.object("sbom"); sbom.flag("enable")) {

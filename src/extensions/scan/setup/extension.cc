@@ -1,8 +1,8 @@
 // ScanExtension connects `extensions.search.cve` to the server. Without that section it only answers that scanning is
 // off. A reload reads trivy's ignore file again; all other settings need a restart.
-#include <chrono>
-
 #include <fmt/core.h>
+
+#include <chrono>
 #include <cstddef>
 #include <cstdint>
 #include <functional>
@@ -11,8 +11,10 @@
 #include <utility>
 
 #include "base/io/asio/posix_process.h"
+#include "base/resource_budget.h"
 #include "extensions/events/recorder.h"
 #include "extensions/scan/management.h"
+#include "extensions/scan/overview.h"
 #include "extensions/scan/ports.h"
 #include "extensions/scan/result_sweeper.h"
 #include "extensions/scan/scanner.h"
@@ -31,6 +33,8 @@
 
 namespace hansa::server {
 namespace {
+
+constexpr std::size_t max_overviews = 8;  // That are computed at a time.
 
 struct ScanParts {
   ScanParts(Host& server, events::Recorder& events, scan::Settings scan_settings)
@@ -52,6 +56,7 @@ struct ScanParts {
   scan::Statistics statistics;
   const scan::Ports ports;
   scan::ReportReader reports{ports.plane};
+  ResourceBudget overviews{"overviews of vulnerabilities at a time", max_overviews, PerClientQuota(max_overviews / 4)};
   scan::ResultSweeper sweeper{ports};
   scan::Gateway gateway{ports.plane, ports.random};
   // The next four are empty on a node without trivy.
@@ -74,6 +79,7 @@ class ScanExtension final : public Extension {
   Result<void> open_scanner(const config::Config& config);
   io::Task<Result<std::string>> run_verb(std::string verb);
   io::Task<Result<http::Response>> get_result(api::Call& call);
+  io::Task<Result<http::Response>> get_overview(api::Call& call);
 
   Host& host_;
 
@@ -135,7 +141,14 @@ Result<std::shared_ptr<const scan::Trivy>> make_trivy(io::Disk& disk, const std:
   Result<std::string> list = std::string();
   if (!settings.ignore_file.empty()) list = pki::read_file(disk, settings.ignore_file, max_ignore_file_bytes);
   if (!list) return std::move(list).error().with_context("extensions.search.cve.trivy.ignoreFile");
-  return std::make_shared<const scan::Trivy>(program, settings, *std::move(list));
+  std::vector<std::string> vex;
+  for (const std::string& file : settings.vex_files) {
+    auto document = pki::read_file(disk, file, max_ignore_file_bytes);
+    if (document) document = scan::prepare_vex(*document);
+    if (!document) return std::move(document).error().with_context("extensions.search.cve.trivy.vexFiles: " + file);
+    vex.push_back(*std::move(document));
+  }
+  return std::make_shared<const scan::Trivy>(program, settings, *std::move(list), std::move(vex));
 }
 
 Result<std::shared_ptr<upstream::Client>> make_database_client(const cloud::DriverPorts& ports,
@@ -176,6 +189,9 @@ Result<void> ScanExtension::start(const config::Config& config, Endpoints& endpo
   endpoints.routes.push_back({.pattern = "/v2/{name}/_hansa/scan/{reference}",
                               .need = api::Need::read,
                               .handler = std::bind_front(&ScanExtension::get_result, this)});
+  endpoints.routes.push_back({.pattern = "/v2/_hansa/vulnerabilities",
+                              .need = api::Need::identity,
+                              .handler = std::bind_front(&ScanExtension::get_overview, this)});
   add_scan_metrics(endpoints.metrics, parts_->ports, parts_->scanner != nullptr);
   return {};
 }
@@ -228,6 +244,16 @@ io::Task<Result<http::Response>> ScanExtension::get_result(api::Call& call) {
   HANSA_CO_TRY(auto reference, oci::parse_reference(call.parameter));
   HANSA_CO_TRY(std::string body,
                co_await scan::describe_image(parts_->ports, parts_->reports, call.repository, std::move(reference)));
+  co_return api::json_response(std::move(body));
+}
+
+io::Task<Result<http::Response>> ScanExtension::get_overview(api::Call& call) {
+  const auth::Access& who = call.access;
+  if (!who.may_list_catalog()) co_return make_error(ErrorCode::denied, "this credential may not list the repositories");
+  HANSA_CO_TRY(const auto slot,
+               parts_->overviews.reserve(1, 0, registry::quota_key(who.identity().user, call.credentials.client)));
+  const scan::MayRead may_read = [&who](const oci::RepositoryName& name) { return who.may(auth::Action::read, name); };
+  HANSA_CO_TRY(std::string body, co_await scan::describe_registry(parts_->ports, may_read));
   co_return api::json_response(std::move(body));
 }
 

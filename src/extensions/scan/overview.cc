@@ -1,0 +1,129 @@
+#include "extensions/scan/overview.h"
+
+#include <algorithm>
+#include <map>
+#include <tuple>
+#include <vector>
+
+#include "base/io/wait.h"
+#include "base/json.h"
+#include "catalog/query/reachability.h"
+#include "extensions/scan/needs.h"
+#include "extensions/scan/results/status.h"
+
+namespace hansa::scan {
+namespace {
+
+struct ListedImage {
+  Target target;
+  Counts counts;
+  std::string doubt;  // Why the counts may be incomplete.
+
+  auto danger() const {
+    auto by_severity = counts.all;
+    std::ranges::reverse(by_severity);
+    return by_severity;
+  }
+};
+
+Json counts_json(const std::array<std::uint32_t, severity_count>& counts) {
+  Json json = Json::object();
+  for (std::size_t i = 0; i < severity_count; ++i) json[to_string(static_cast<Severity>(i))] = counts[i];
+  return json;
+}
+
+// BuildKit's attestations and cosign's signatures have an image's configuration too.
+bool is_container_image(const catalog::ManifestRecord& record) {
+  const auto is_archive = [](const catalog::ReferenceItem& item) {
+    return item.kind != catalog::ReferenceKind::config && item.descriptor.media_type.contains(".tar");
+  };
+  return std::ranges::any_of(record.references, is_archive) &&
+         (record.artifact_type.empty() || record.artifact_type == oci::media_type::image_config);
+}
+
+class Overview {
+ public:
+  Overview(catalog::Catalog& catalog, const MayRead& may_read) : catalog_(catalog), may_read_(may_read) {}
+
+  Result<bool> step() {
+    HANSA_TRY(auto view, catalog_.snapshot());
+    HANSA_TRY(const TargetPage page, list_targets(view, after_));
+    for (const Target& target : page.targets) {
+      if (may_read_(target.repository)) HANSA_CHECK(add(view, target));
+    }
+    std::ranges::sort(listed_, [](const ListedImage& a, const ListedImage& b) {
+      return std::tuple(b.danger(), a.target.repository, a.target.digest) <
+             std::tuple(a.danger(), b.target.repository, b.target.digest);
+    });
+    truncated_ = truncated_ || listed_.size() > max_listed_images;
+    if (listed_.size() > max_listed_images) listed_.erase(listed_.begin() + max_listed_images, listed_.end());
+    after_ = page.next.value_or("");
+    return !page.next;
+  }
+
+  Result<std::string> text() {
+    HANSA_TRY(auto view, catalog_.snapshot());
+    Json images = Json::array();
+    for (const ListedImage& image : listed_) {
+      HANSA_TRY(Json tags, tags_of(view, image.target));
+      images.push_back({{"repository", image.target.repository.text()},
+                        {"digest", image.target.digest.text()},
+                        {"tags", std::move(tags)},
+                        {"counts", counts_json(image.counts.all)},
+                        {"fixable", image.counts.total_fixable()},
+                        {"warning", image.doubt}});
+    }
+    Json totals = counts_json(by_worst_severity_);
+    totals.update({{"clean", clean_}, {"unjudged", unjudged_}});
+    return format_json({{"totals", std::move(totals)}, {"images", std::move(images)}, {"truncated", truncated_}});
+  }
+
+ private:
+  Result<void> add(catalog::Snapshot& view, const Target& target) {
+    HANSA_TRY(const auto manifest, view.manifest_record(target.repository, target.digest));
+    if (!manifest || manifest->record.kind != oci::ManifestKind::image) return {};
+    HANSA_TRY(const Status status, read_status(view, target.repository, target.digest));
+    if (status.state == State::not_scannable && !is_container_image(manifest->record)) return {};
+    std::string doubt = status.state == State::scanned ? status.warning : status.reason;
+    const std::optional<Severity> worst = status.counts.highest();
+    ++(worst ? by_worst_severity_[std::to_underlying(*worst)] : doubt.empty() ? clean_ : unjudged_);
+    if (worst || !doubt.empty()) listed_.push_back({target, status.counts, std::move(doubt)});
+    return {};
+  }
+
+  // Includes the tags of the indexes that list it.
+  static Result<Json> tags_of(catalog::Snapshot& view, const Target& image) {
+    HANSA_TRY(auto owners, catalog::Reachability(view).indexes_of(image.repository, image.digest, max_overview_tags));
+    owners.insert(owners.begin(), image.digest);
+    Json all = Json::array();
+    for (const oci::Digest& owner : owners) {
+      HANSA_TRY(const auto tags, view.tags_of(image.repository, owner, max_overview_tags - all.size()));
+      for (const oci::Tag& tag : tags) all.push_back(tag.text());
+    }
+    return all;
+  }
+
+  catalog::Catalog& catalog_;
+  const MayRead& may_read_;
+  std::string after_;
+  std::array<std::uint32_t, severity_count> by_worst_severity_{};
+  std::uint32_t clean_ = 0;
+  std::uint32_t unjudged_ = 0;
+  std::vector<ListedImage> listed_;
+  bool truncated_ = false;
+};
+
+}  // namespace
+
+io::Task<Result<std::string>> describe_registry(const Ports& ports, const MayRead& may_read) {
+  HANSA_CO_CHECK(co_await ports.catalog.barrier());
+  Overview overview(ports.catalog, may_read);
+  auto step = [&overview] { return overview.step(); };
+  HANSA_CO_CHECK(co_await io::until_done(io::Pool::maintenance, std::move(step)));
+  auto finish = [&overview] { return overview.text(); };
+  auto text = co_await io::blocking(io::Pool::maintenance, std::move(finish));
+  HANSA_CO_CHECK(co_await ports.catalog.await_stable());
+  co_return text;
+}
+
+}  // namespace hansa::scan
