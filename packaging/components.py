@@ -46,7 +46,7 @@ def npm_licence_file(path, package):
     directory = ROOT / 'ui' / path
     if package.get('license') == 'Unlicense':
         return ''
-    return str(directory / 'license' if (directory / 'license').is_file() else directory / 'LICENSE')
+    return str(min(directory.glob('[Ll][Ii][Cc][Ee][Nn][Ss][Ee]*'), default=directory / 'LICENSE'))
 
 
 def compiled_in():

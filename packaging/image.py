@@ -62,7 +62,7 @@ def programs_layer(programs):
     tree = Tree()
     for program in programs:
         tree.file(f'usr/bin/{program.name}', program, 0o755)
-        # etcd and trivy have the same licence as Hansa.
+        # etcd, trivy and cosign have the same licence as Hansa.
         tree.file(f'usr/share/doc/{program.name}/LICENSE', ROOT / 'LICENSE')
     return tree
 
@@ -142,13 +142,13 @@ def add_image(layout, release, layers, diff_ids):
 
 def build(release, output, work, fast):
     """Writes the archive and returns its components."""
-    etcd, trivy = [tool('etcd'), tool('etcdutl')], [tool('trivy/bin/trivy')]
+    etcd, checkers = [tool('etcd'), tool('etcdutl')], [tool('trivy/bin/trivy'), tool('cosign/bin/cosign')]
     libraries = components.Libraries.of(release.binary, BUSYBOX, *etcd)
     packages = libraries.packages() | components.debian_packages(['busybox', *components.DATA_PACKAGES])
     contained = packages.union(components.compiled_in(), *(
-        components.go_modules(program, pinned_version(program.name)) for program in etcd + trivy))
+        components.go_modules(program, pinned_version(program.name)) for program in etcd + checkers))
     # The layers without Hansa have no time, so that releases share them.
-    trees = [(system_layer(libraries, packages), 0), (programs_layer(etcd), 0), (programs_layer(trivy), 0),
+    trees = [(system_layer(libraries, packages), 0), (programs_layer(etcd), 0), (programs_layer(checkers), 0),
              (hansa_layer(release, contained), release.time)]
     layout = Tree()
     layers, diff_ids = zip(*(add_layer(layout, tree, work / f'layer{number}', time, 0 if fast else 6)

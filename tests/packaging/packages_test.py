@@ -28,7 +28,7 @@ def require(*programs):
 
 
 def build_packages(output):
-    require('dpkg-shlibdeps', 'busybox', ht.CLIENTS / 'etcd', ht.CLIENTS / 'trivy/bin/trivy')
+    require('dpkg-shlibdeps', 'busybox', ht.CLIENTS / 'etcd', ht.CLIENTS / 'trivy/bin/trivy', ht.CLIENTS / 'cosign/bin/cosign')
     ht.run(sys.executable, ht.ROOT / 'packaging/build.py', '--fast', '--binary', ht.BINARY, '--output', output)
 
 
@@ -250,7 +250,7 @@ class Packages(ht.TestCase):
             with self.assertRaisesRegex(OSError, 'Read-only'):
                 (process / 'root/tmp/file').touch()
         ht.run('chroot', f'--userspec={config["User"]}', root, '/bin/sh', '-ec',
-               'etcd --version; etcdutl version; trivy --help; grep -q "BEGIN CERT" /usr/lib/ssl/cert.pem; '
+               'etcd --version; etcdutl version; trivy --help; cosign version; grep -q "BEGIN CERT" /usr/lib/ssl/cert.pem; '
                'test -f /usr/share/zoneinfo/Europe/Berlin', env={'PATH': '/usr/sbin:/usr/bin'})
 
     # --- all packages ---

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "base/json.h"
+#include "base/oci/attachment.h"
 #include "extensions/trust/cosign.h"
 #include "extensions/trust/notation.h"
 
@@ -14,9 +15,7 @@ namespace {
 
 // In the order of Format.
 const std::vector<std::string>& signature_artifact_types() {
-  static const std::vector<std::string> types = {"application/vnd.dev.cosign.artifact.sig.v1+json",
-                                                 "application/vnd.dev.sigstore.bundle.v0.3+json",
-                                                 "application/vnd.cncf.notary.signature"};
+  static const std::vector<std::string> types(oci::signature_types.begin(), oci::signature_types.end());
   return types;
 }
 
@@ -34,8 +33,7 @@ std::optional<Format> format_of(const catalog::ReferrerState& referrer) {
 
 Result<std::optional<Attachment>> tagged_attachment(catalog::Snapshot& view, const oci::RepositoryName& repository,
                                                     const oci::Digest& digest) {
-  // The name is too long for a tag if the digest is a SHA-512.
-  const auto tag = oci::Tag::parse(std::string(to_string(digest.algorithm())) + '-' + digest.hex() + ".sig");
+  const auto tag = oci::attachment_tag(digest, oci::signature_suffix);
   if (!tag) return std::optional<Attachment>();
   HANSA_TRY(const auto found, view.tag(repository, *tag));
   if (!found || found->manifest.kind != oci::ManifestKind::image) return std::optional<Attachment>();
@@ -88,9 +86,14 @@ Result<SignatureLayers> read_layers(Format format, std::string_view manifest) {
        ++layer) {
     const auto digest = oci::Digest::parse(json_text(*layer, "digest"));
     const Json& annotations = json_member(*layer, "annotations");
-    found.list.push_back({.digest = digest ? std::optional(*digest) : std::nullopt,
-                          .media_type = json_text(*layer, "mediaType"),
-                          .signature = json_text(annotations, "dev.cosignproject.cosign/signature")});
+    found.list.push_back(
+        {.digest = digest ? std::optional(*digest) : std::nullopt,
+         .media_type = json_text(*layer, "mediaType"),
+         .annotations = {.signature = json_text(annotations, "dev.cosignproject.cosign/signature"),
+                         .certificates = json_text(annotations, "dev.sigstore.cosign/certificate") + "\n" +
+                                         json_text(annotations, "dev.sigstore.cosign/chain"),
+                         .log_entry = json_text(annotations, "dev.sigstore.cosign/bundle"),
+                         .timestamp = json_text(annotations, "dev.sigstore.cosign/rfc3161timestamp")}});
   }
   return found;
 }
@@ -99,7 +102,7 @@ Evidence read_evidence(Format format, const SignatureLayer& layer, std::string_v
                        const oci::Descriptor& subject) {
   if (format == Format::notation) return evidence_of(Tool::notation, read_notation(layer.media_type, content, subject));
   if (format == Format::bundle) return evidence_of(Tool::cosign, read_bundle(content, subject.digest));
-  return evidence_of(Tool::cosign, read_simple_signing(content, layer.signature, subject.digest));
+  return evidence_of(Tool::cosign, read_simple_signing(content, layer.annotations, subject.digest));
 }
 
 }  // namespace hansa::trust

@@ -11,6 +11,7 @@
 #include "base/oci/manifest.h"
 #include "catalog/query/snapshot.h"
 #include "extensions/trust/claims.h"
+#include "extensions/trust/cosign.h"
 
 namespace hansa::trust {
 
@@ -41,7 +42,7 @@ Result<Attachments> find_attachments(catalog::Snapshot& view, const oci::Reposit
 struct SignatureLayer {
   std::optional<oci::Digest> digest;  // nullopt if the descriptor is malformed.
   std::string media_type;
-  std::string signature;  // The annotation of Format::simple_signing.
+  SimpleSigning annotations;  // Only for Format::simple_signing.
 };
 struct SignatureLayers {
   std::vector<SignatureLayer> list;  // Newest first, and never empty.

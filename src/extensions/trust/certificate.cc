@@ -5,6 +5,7 @@
 #include <openssl/x509.h>
 #include <openssl/x509v3.h>
 
+#include <algorithm>
 #include <cstdint>
 
 #include "base/bytes.h"
@@ -56,6 +57,23 @@ Result<void> check_authority(const Certificate& authority, std::size_t below) {
   return {};
 }
 
+std::string printable_text(std::string_view text) {
+  const bool fits =
+      text.size() <= max_subject_bytes && std::ranges::all_of(text, [](char c) { return c > ' ' && c <= '~'; });
+  return std::string(fits ? text : "");
+}
+
+std::string_view text_of(const ASN1_STRING* text) {
+  return {reinterpret_cast<const char*>(ASN1_STRING_get0_data(text)),
+          static_cast<std::size_t>(ASN1_STRING_length(text))};
+}
+
+std::string_view extension_of(X509* certificate, const char* oid) {
+  const Owned<ASN1_OBJECT, ASN1_OBJECT_free> id(OBJ_txt2obj(oid, 1));
+  const int at = X509_get_ext_by_OBJ(certificate, id.get(), -1);
+  return at < 0 ? std::string_view() : text_of(X509_EXTENSION_get_data(X509_get_ext(certificate, at)));
+}
+
 }  // namespace
 
 std::optional<Certificate> Certificate::parse_first(std::string_view der) {
@@ -78,6 +96,23 @@ std::string Certificate::subject() const {
   std::string text = print_name(name, ascii & ~static_cast<unsigned long>(ASN1_STRFLGS_ESC_MSB));
   if (text.size() <= max_subject_bytes && is_utf8(text)) return text;
   return print_name(name, ascii).substr(0, max_subject_bytes);
+}
+
+std::string Certificate::alternative_name() const {
+  const Owned<GENERAL_NAMES, GENERAL_NAMES_free> names(
+      static_cast<GENERAL_NAMES*>(X509_get_ext_d2i(get(), NID_subject_alt_name, nullptr, nullptr)));
+  if (!names || sk_GENERAL_NAME_num(names.get()) != 1) return {};
+  const GENERAL_NAME* const name = sk_GENERAL_NAME_value(names.get(), 0);
+  return name->type == GEN_EMAIL || name->type == GEN_URI ? printable_text(text_of(name->d.ia5)) : "";
+}
+
+std::string Certificate::identity_provider() const {
+  const std::string_view encoded = extension_of(get(), "1.3.6.1.4.1.57264.1.8");
+  if (encoded.empty()) return printable_text(extension_of(get(), "1.3.6.1.4.1.57264.1.1"));
+  const unsigned char* bytes = octets(encoded);
+  const Owned<ASN1_UTF8STRING, ASN1_UTF8STRING_free> text(
+      d2i_ASN1_UTF8STRING(nullptr, &bytes, static_cast<long>(encoded.size())));
+  return text ? printable_text(text_of(text.get())) : "";
 }
 
 bool Certificate::is_ca() const {
@@ -107,6 +142,31 @@ Result<void> check_signing_chain(const std::vector<Certificate>& chain) {
     return invalid_signature("its certificate chain does not end with a self-signed certificate");
   }
   return {};
+}
+
+bool is_certified_by(const std::vector<std::string>& chain, const Certificate& authority) {
+  const ErrorQueueGuard errors;
+  const auto free_list = [](STACK_OF(X509) * list) { sk_X509_free(list); };
+  const std::unique_ptr<STACK_OF(X509), decltype(free_list)> untrusted(sk_X509_new_null());
+  std::vector<Certificate> parsed;
+  for (const std::string& der : chain) {
+    auto one = Certificate::parse_first(der);
+    if (!one || sk_X509_push(untrusted.get(), one->get()) <= 0) return false;
+    parsed.push_back(*std::move(one));
+  }
+  X509* const signer = parsed.front().get();
+  const bool states_purpose = (X509_get_extension_flags(signer) & EXFLAG_XKUSAGE) != 0;
+  if (!states_purpose || (X509_get_extended_key_usage(signer) & XKU_CODE_SIGN) == 0) return false;
+  const Owned<X509_STORE, X509_STORE_free> store(X509_STORE_new());
+  const Owned<X509_STORE_CTX, X509_STORE_CTX_free> context(X509_STORE_CTX_new());
+  if (!store || !context || X509_STORE_add_cert(store.get(), authority.get()) != 1 ||
+      X509_STORE_CTX_init(context.get(), store.get(), signer, untrusted.get()) != 1) {
+    return false;
+  }
+  X509_VERIFY_PARAM* const rules = X509_STORE_CTX_get0_param(context.get());
+  X509_VERIFY_PARAM_set_flags(rules, X509_V_FLAG_PARTIAL_CHAIN | X509_V_FLAG_NO_CHECK_TIME);
+  X509_VERIFY_PARAM_set_auth_level(rules, 2);  // Excludes MD5 and SHA-1.
+  return X509_verify_cert(context.get()) == 1;
 }
 
 }  // namespace hansa::trust

@@ -20,9 +20,6 @@ namespace hansa::trust {
 inline constexpr std::size_t max_subject_bytes = 512;
 inline constexpr std::string_view usable_key_types = "RSA with 2048 to 8192 bits, P-256, P-384, P-521 or Ed25519";
 
-// Returns Key::id for this encoding.
-std::string id_of(std::string_view der);
-
 // Thread safety: immutable.
 class Certificate {
  public:
@@ -34,6 +31,10 @@ class Certificate {
   const jose::PublicKey& key() const { return key_; }
   Period validity() const { return validity_; }
   std::string subject() const;  // As in RFC 4514. It is valid UTF-8 without ASCII control characters.
+  // These two return printable ASCII, or empty text: the only address or URI among the alternative names, and the
+  // identity provider (Fulcio's "OID Information", 1.3.6.1.4.1.57264.1.8 or .1).
+  std::string alternative_name() const;
+  std::string identity_provider() const;
   bool is_ca() const;
   // Returns true if `issuer` has the name of this certificate's issuer, and its key has signed it.
   bool is_issued_by(const Certificate& issuer) const;
@@ -48,5 +49,8 @@ class Certificate {
 // Checks that `chain` leads from a code signing certificate to a self-signed one. It ignores the time and the trust
 // stores. Fails with invalid_signature(). REQUIRES: `chain` is not empty.
 Result<void> check_signing_chain(const std::vector<Certificate>& chain);
+
+// Returns true if the first of `chain` may sign code, and leads to `authority` through the others. It ignores the time.
+bool is_certified_by(const std::vector<std::string>& chain, const Certificate& authority);
 
 }  // namespace hansa::trust

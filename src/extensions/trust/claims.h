@@ -4,6 +4,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <memory>
 #include <optional>
 #include <string>
 #include <utility>
@@ -29,10 +30,22 @@ struct Period {  // Both ends are included.
   bool contains(Period inner) const { return from <= inner.from && inner.until <= until; }
 };
 
+// What the certificate of a cosign signature claims. Nothing of it has been verified.
+struct CertifiedSigner {
+  std::vector<std::string> chain;  // In DER format, starting with the signer's. It is never empty.
+  Period validity;                 // In which all of them are valid.
+  std::string name;                // The signer's alternative name, or else its subject.
+  std::string issuer;              // The identity provider that Fulcio has asked, or empty.
+  std::string bundle;              // The signature as a Sigstore bundle, for cosign. Empty without an issuer.
+  std::string artifact;            // The digest that the bundle signs.
+  bool is_statement = false;       // The bundle has a DSSE envelope.
+};
+
 // A message that names the image. Whether the signature is genuine is known only with the key.
 struct CosignClaim {
   std::string message;
   std::string signature;
+  std::shared_ptr<const CertifiedSigner> signer = nullptr;  // Null without a certificate.
 };
 
 // An intact envelope that names the image, with a well-formed chain.

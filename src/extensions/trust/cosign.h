@@ -16,8 +16,15 @@ inline constexpr std::string_view cosign_predicate = "https://sigstore.dev/cosig
 
 // Reads a Sigstore bundle with a DSSE envelope around an in-toto statement.
 Result<CosignClaim> read_bundle(std::string_view bundle, const oci::Digest& subject);
-// Reads a "simple signing" payload. `signature` is in base64.
-Result<CosignClaim> read_simple_signing(std::string_view payload, std::string_view signature,
+// The annotations of a "simple signing" layer (cosign's SIGNATURE_SPEC.md). All but the first may be empty.
+struct SimpleSigning {
+  std::string signature;          // In base64.
+  std::string certificates = {};  // In PEM format, starting with the signer's.
+  std::string log_entry = {};     // In JSON, like the next one.
+  std::string timestamp = {};
+};
+// Reads a "simple signing" payload.
+Result<CosignClaim> read_simple_signing(std::string_view payload, const SimpleSigning& annotations,
                                         const oci::Digest& subject);
 
 bool is_signed_by(const CosignClaim& claim, const jose::PublicKey& key);

@@ -4,6 +4,7 @@
 #include <utility>
 #include <variant>
 
+#include "extensions/trust/certificate.h"
 #include "registry/plane/whole_blob.h"
 
 namespace hansa::trust {
@@ -16,6 +17,10 @@ std::size_t memory_of(const Evidence& evidence) {
   std::size_t bytes = sizeof(Evidence) + sizeof(Match) + short_text_memory;
   if (const auto* claim = std::get_if<CosignClaim>(&evidence.claim)) {
     bytes += claim->message.capacity() + claim->signature.capacity();
+    if (claim->signer) {
+      bytes += sizeof(CertifiedSigner) + claim->signer->bundle.capacity() + 2 * max_subject_bytes;
+      for (const std::string& der : claim->signer->chain) bytes += der.capacity();
+    }
   }
   if (const auto* claim = std::get_if<NotationClaim>(&evidence.claim)) {
     bytes += claim->chain.size() * short_text_memory + claim->signer.capacity() + claim->timestamp.capacity();

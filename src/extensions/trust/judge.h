@@ -22,9 +22,10 @@ namespace hansa::trust {
 
 struct RingKey {
   std::string name;
-  std::string pem;  // Only for Store::cosign, like the next one.
+  std::string pem;  // Only for Store::cosign, like the next one. For Store::sigstore_root it is the JSON.
   jose::PublicKey public_key;
-  std::optional<Certificate> root;  // Only for Store::tsa.
+  std::optional<Certificate> root;  // Only for Store::tsa and Store::cosign_ca.
+  std::optional<Identity> identity;
   // Counts the keys in the order in which this process saw them, so that a signature is tried with each key only once.
   std::uint64_t serial = 0;
 };
@@ -49,11 +50,16 @@ class KeyRing {
 // The outcome of the search for the cosign key that made a signature, or for the root that certifies its timestamp.
 // This is the only expensive step that depends on the stored keys.
 struct Match {
-  std::string key_id = {};  // Empty if none was found.
-  std::uint64_t tried = 0;  // No key up to this RingKey::serial fits.
+  std::string key_id = {};        // Empty if none was found.
+  std::uint64_t tried = 0;        // No key up to this RingKey::serial fits.
+  std::string root_id = {};       // The Sigstore root against which cosign has verified it.
+  std::uint64_t tried_roots = 0;  // Like `tried`.
 };
 
-// Returns true if update_match() would compute nothing.
+// Returns the signer if cosign must be asked, because it claims a stored identity and no stored root has been found.
+const CertifiedSigner* unverified_signer(const Evidence& evidence, const Match& match, const KeyRing& ring);
+
+// Returns true if update_match() would compute nothing, and there is no unverified_signer().
 bool is_settled(const Evidence& evidence, const Match& match, const KeyRing& ring);
 Match update_match(const Evidence& evidence, const Match& match, const KeyRing& ring);
 

@@ -98,7 +98,8 @@ std::string keys_json(const std::vector<Key>& keys) {
              {"addedAt", key.added_at},
              {"addedBy", key.added_by},
              {"pem", key.pem()}};
-    if (key.store != Store::cosign) entry.update({{"subject", key.subject}, {"expiresAt", key.expires}});
+    if (key.store != Store::cosign) entry["subject"] = key.subject;
+    if (!key.expires.empty()) entry["expiresAt"] = key.expires;
   }
   return format_json({{"keys", std::move(list)}});
 }

@@ -1,9 +1,10 @@
 #include "extensions/trust/keys.h"
 
+#include <absl/time/time.h>
 #include <fmt/core.h>
-
 #include <openssl/evp.h>
 #include <openssl/x509.h>
+#include <re2/re2.h>
 
 #include <algorithm>
 #include <array>
@@ -12,16 +13,17 @@
 #include <utility>
 
 #include "base/crypto/base64.h"
+#include "base/crypto/digest.h"
+#include "base/json.h"
 #include "extensions/trust/certificate.h"
 #include "extensions/trust/openssl.h"
 #include "net/jose/key.h"
 
-#include <absl/time/time.h>
-
 namespace hansa::trust {
 namespace {
 
-constexpr std::array<std::string_view, 4> store_names = {"cosign", "ca", "signingAuthority", "tsa"};
+constexpr std::array<std::string_view, 7> store_names = {"cosign",   "ca",           "signingAuthority", "tsa",
+                                                         "cosignCa", "sigstoreRoot", "identity"};
 constexpr std::size_t pem_columns = 64;
 
 Error bad_upload(std::string message) {
@@ -40,7 +42,8 @@ std::string format_seconds(std::time_t seconds) {
 
 Result<Key> public_key_in(const jose::PemBlock& block) {
   if (!block.label.ends_with("PUBLIC KEY")) {
-    return bad_upload("expected a PEM public key, such as cosign.pub; certificates belong to notation");
+    return bad_upload(
+        "expected a PEM public key, such as cosign.pub; a certificate belongs to the store cosignCa or to notation");
   }
   const jose::PublicKey key{.id = {}, .algorithm = {}, .material = jose::key_of(block)};
   if (key.material == nullptr || !key.is_usable()) {
@@ -50,7 +53,7 @@ Result<Key> public_key_in(const jose::PemBlock& block) {
   std::string der(static_cast<std::size_t>(std::max(i2d_PUBKEY(key.material.get(), nullptr), 0)), '\0');
   auto* out = reinterpret_cast<unsigned char*>(der.data());
   if (der.empty() || i2d_PUBKEY(key.material.get(), &out) <= 0) return bad_upload("the public key is malformed");
-  return Key{.store = Store::cosign, .id = id_of(der), .der = der, .algorithm = algorithm_of(key)};
+  return Key{.store = Store::cosign, .id = crypto::sha256_hex(der), .der = der, .algorithm = algorithm_of(key)};
 }
 
 // notation refuses a whole trust store that breaks these rules.
@@ -64,7 +67,7 @@ Result<Key> stored_certificate(Store store, const Certificate& certificate) {
     return bad_upload(name + " is neither self-signed nor an authority's; upload the certificate of its issuer");
   }
   return Key{.store = store,
-             .id = id_of(certificate.der()),
+             .id = crypto::sha256_hex(certificate.der()),
              .der = certificate.der(),
              .algorithm = algorithm_of(certificate.key()),
              .subject = certificate.subject(),
@@ -97,7 +100,46 @@ Result<std::vector<jose::PemBlock>> blocks_of(Store store, std::string_view cont
   return blocks;
 }
 
+Result<Key> document_in(Store store, std::string_view content) {
+  const Json json = parse_json(content);
+  Key key{.store = store, .der = json.is_object() ? format_json(json) : ""};
+  if (store == Store::identity) {
+    HANSA_TRY(const Identity identity, parse_identity(content));
+    key.subject = json_string(json, "identity") + json_string(json, "identityRegexp") + " at " + identity.issuer;
+  } else {
+    const Json& authorities = json_member(json, "certificateAuthorities");
+    const bool has_clock = !json_member(json, "tlogs").empty() || !json_member(json, "timestampAuthorities").empty();
+    if (!json_string(json, "mediaType").starts_with("application/vnd.dev.sigstore.trustedroot") ||
+        !authorities.is_array() || authorities.empty() || !has_clock) {
+      return bad_upload(
+          "expected Sigstore's trusted_root.json, with a certificate authority and a log or a timestamp authority");
+    }
+    key.subject = json_string(authorities.back(), "uri").substr(0, max_subject_bytes);
+  }
+  key.id = crypto::sha256_hex(key.der);
+  return key;
+}
+
 }  // namespace
+
+bool Identity::matches(const std::string& provider, const std::string& name) const {
+  return provider == issuer && re2::RE2::FullMatch(name, *names);
+}
+
+Result<Identity> parse_identity(std::string_view text) {
+  const Json json = parse_json(text);
+  const std::string name = json_string(json, "identity");
+  const std::string pattern = json_string(json, "identityRegexp");
+  Identity identity{json_string(json, "issuer"), nullptr};
+  if (identity.issuer.empty() || name.empty() == pattern.empty() || text.size() > 4 * max_subject_bytes) {
+    return bad_upload(R"(expected a short JSON object with "issuer", and either "identity" or "identityRegexp")");
+  }
+  identity.names =
+      std::make_shared<const re2::RE2>(name.empty() ? pattern : re2::RE2::QuoteMeta(name), re2::RE2::Quiet);
+  if (!identity.names->ok())
+    return bad_upload("identityRegexp is not a valid regular expression: " + identity.names->error());
+  return identity;
+}
 
 std::string_view to_string(Store store) {
   return store_names.at(std::to_underlying(store));
@@ -110,6 +152,7 @@ std::optional<Store> parse_store(std::string_view name) {
 }
 
 std::string Key::pem() const {
+  if (store == Store::sigstore_root || store == Store::identity) return der;
   const std::string label = store == Store::cosign ? "PUBLIC KEY" : "CERTIFICATE";
   const std::string encoded = crypto::base64_encode(der);
   std::string text = "-----BEGIN " + label + "-----\n";
@@ -124,6 +167,10 @@ Result<std::vector<Key>> parse_upload(Store store, std::string_view content) {
                                   max_keys_per_upload, max_upload_bytes));
   };
   if (content.size() > max_upload_bytes) return too_much();
+  if (store == Store::sigstore_root || store == Store::identity) {
+    HANSA_TRY(Key key, document_in(store, content));
+    return std::vector{std::move(key)};
+  }
   HANSA_TRY(const auto blocks, blocks_of(store, content));
   std::vector<Key> keys;
   std::size_t count = 0;

@@ -8,6 +8,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/crypto/digest.h"
 #include "base/json.h"
 #include "extensions/trust/certificate.h"
 #include "extensions/trust/envelope.h"
@@ -108,7 +109,7 @@ Result<NotationClaim> read_notation(std::string_view media_type, std::string_vie
   claim.signer = signer.subject();
   claim.validity = signer.validity();
   for (const Certificate& certificate : chain) {
-    claim.chain.push_back(id_of(certificate.der()));
+    claim.chain.push_back(crypto::sha256_hex(certificate.der()));
     claim.validity.from = std::max(claim.validity.from, certificate.validity().from);
     claim.validity.until = std::min(claim.validity.until, certificate.validity().until);
   }

@@ -15,6 +15,7 @@
 #include "extensions/trust/attachments.h"
 #include "extensions/trust/evidence_reader.h"
 #include "extensions/trust/judge.h"
+#include "extensions/trust/keyless.h"
 #include "extensions/trust/records.h"
 #include "net/cloud/timestamp.h"
 #include "store/meta/replica/feed_thread.h"
@@ -108,7 +109,7 @@ SignatureVerdict unexamined(const Attachment& attachment, Status status) {
           .status = status,
           .reason = status == Status::disabled
                         ? "the registry does not verify signatures of " + std::string(to_string(tool))
-                        : "it could not be verified yet"};
+                        : "it could not be verified yet; if that lasts, the log says why"};
 }
 
 class CachingVerifier final : public Service {
@@ -187,22 +188,42 @@ class CachingVerifier final : public Service {
     }
     // Each signature is a step of its own, so that other images get their turn. What is done is kept.
     const io::TaskContext& context = co_await io::current_context();
+    Result<void> verified;
     for (std::size_t i = 0; i < examined.evidence.size() && !context.cancelled(); ++i) {
       if (is_settled(examined.evidence[i], examined.matches[i], *inquiry.ring)) continue;
       auto search = [&] { return update_match(examined.evidence[i], examined.matches[i], *inquiry.ring); };
       examined.matches[i] = co_await worker_.run(std::move(search));
+      if (const auto* signer = unverified_signer(examined.evidence[i], examined.matches[i], *inquiry.ring);
+          signer && verified) {
+        verified = co_await find_root(attachment, *signer, *inquiry.ring, examined.matches[i]);
+      }
     }
     const auto shared = std::make_shared<const Examined>(std::move(examined));
     if (!lacks_content(*shared)) cache_.put(std::move(key), shared);
+    HANSA_CO_CHECK(verified);
     if (!all_settled(*shared, *inquiry.ring)) co_return make_error(ErrorCode::cancelled, "verification was cancelled");
     co_return shared;
+  }
+
+  io::Task<Result<void>> find_root(const Attachment& attachment, const CertifiedSigner& signer, const KeyRing& ring,
+                                   Match& match) {
+    for (const auto& [id, root] : ring.keys(Store::sigstore_root)) {
+      if (root.serial <= match.tried_roots) continue;
+      if (ports_.keyless == nullptr) co_return make_error(ErrorCode::unsupported, "this node cannot run cosign");
+      HANSA_CO_TRY(const bool accepted, co_await ports_.keyless->verify(attachment.digest, signer, root.pem));
+      if (!accepted) continue;
+      match.root_id = id;
+      co_return Result<void>{};
+    }
+    match.tried_roots = ring.last_serial();
+    co_return Result<void>{};
   }
 
   void log_failure(const oci::RepositoryName& repository, const oci::Digest& digest, const Error& error) {
     const MutexLock lock(mutex_);
     if (const auto count = failures_.count(ports_.catalog.boot_time())) {
       ports_.log.warn(
-          "failed to read a signature; it counts as not verified",
+          "failed to read or verify a signature; it counts as not verified",
           {{"repository", repository.text()}, {"digest", digest.text()}, {"error", error.message}, {"count", *count}});
     }
   }

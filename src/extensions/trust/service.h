@@ -20,11 +20,14 @@ inline constexpr io::Duration max_verification_time = std::chrono::seconds(10); 
 inline constexpr std::size_t max_concurrent_examinations = 16;                   // Of signature manifests.
 inline constexpr std::size_t max_cache_bytes = 64 * MiB;                         // About 50,000 signatures.
 
+class KeylessVerifier;
+
 // They must exist while a call is in progress.
 struct Ports {
   catalog::Catalog& catalog;
   registry::BlobPlane& plane;
   Logger& log;
+  KeylessVerifier* keyless = nullptr;  // Keyless signatures stay pending without it.
 };
 
 struct Statistics {

@@ -18,7 +18,8 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   static_cast<void>(trust::read_notation(trust::jws_type, input, subject).has_value());
   static_cast<void>(trust::read_notation(trust::cose_type, input, subject).has_value());
   static_cast<void>(trust::read_bundle(input, subject.digest).has_value());
-  static_cast<void>(trust::read_simple_signing(input, "AAAA", subject.digest).has_value());
+  static_cast<void>(
+      trust::read_simple_signing(input, {"AAAA", std::string(input), std::string(input)}, subject.digest).has_value());
   static_cast<void>(trust::stamped_time(input, "signature"));
 
   // Mutations rarely keep encoded JSON valid, so the input also serves as the plain text of the inner documents.

@@ -20,7 +20,9 @@ std::string_view to_string(Status status) {
 
 const SignatureVerdict* Verdict::find_trusted(const std::vector<std::string>& keys) const {
   const auto found = std::ranges::find_if(signatures, [&keys](const SignatureVerdict& signature) {
-    const auto names_it = [&](const std::string& key) { return key == signature.key_name || key == signature.key_id; };
+    const auto names_it = [&](const std::string& key) {
+      return key == signature.key_name || key == signature.key_id || std::ranges::count(signature.also, key) > 0;
+    };
     return signature.status == Status::trusted && (keys.empty() || std::ranges::any_of(keys, names_it));
   });
   return found == signatures.end() ? nullptr : &*found;

@@ -31,7 +31,8 @@ struct SignatureVerdict {
   // The following are set only if it is trusted.
   std::string key_name = {};  // As given by the administrator. Several keys may have the same name.
   std::string key_id = {};    // The SHA-256 of the key or certificate, as 64 hexadecimal digits.
-  std::string author = {};    // As in zot: the PEM text of a cosign key, or the subject of the signing certificate.
+  std::string author = {};    // As in zot: the PEM text of a cosign key, or the name in the signing certificate.
+  std::vector<std::string> also = {};  // The names and ids of all stored identities that it has.
 };
 
 struct Verdict {

@@ -8,6 +8,8 @@
 // Thread safety: may be called from any executor.
 #pragma once
 
+#include <string>
+
 #include "base/io/task.h"
 #include "base/oci/digest.h"
 #include "base/oci/name.h"
@@ -30,6 +32,7 @@ class Verifier {
 struct Settings {
   bool cosign = false;
   bool notation = false;
+  std::string cosign_path = "cosign";  // The program that verifies keyless signatures.
 
   bool enabled() const { return cosign || notation; }
   bool operator==(const Settings&) const = default;

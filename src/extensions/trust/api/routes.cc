@@ -42,12 +42,16 @@ Answer upload(trust::KeyStore& keys, Call& call, trust::Store store) {
 }
 
 Answer upload_public_key(trust::KeyStore& keys, Call& call) {
-  return upload(keys, call, trust::Store::cosign);
+  const auto store = trust::parse_store(call.request.query.get("truststoreType").value_or("cosign"));
+  if (!store || !trust::is_for_cosign(*store)) {
+    co_return bad_parameter("the parameter truststoreType must be cosign, cosignCa, sigstoreRoot or identity");
+  }
+  co_return co_await upload(keys, call, *store);
 }
 
 Answer upload_certificates(trust::KeyStore& keys, Call& call) {
   const auto store = trust::parse_store(call.request.query.get("truststoreType").value_or("ca"));
-  if (!store || store == trust::Store::cosign) {
+  if (!store || trust::is_for_cosign(*store)) {
     co_return bad_parameter("the parameter truststoreType must be ca, signingAuthority or tsa");
   }
   co_return co_await upload(keys, call, *store);
@@ -60,7 +64,7 @@ Answer list_keys(trust::KeyStore& keys, Call& /*call*/) {
 Answer remove_key(trust::KeyStore& keys, Call& call) {
   const auto store_name = call.request.query.get("store");
   const auto store = store_name ? trust::parse_store(*store_name) : std::nullopt;
-  if (store_name && !store) co_return bad_parameter("the parameter store must be cosign, ca, signingAuthority or tsa");
+  if (store_name && !store) co_return bad_parameter("the parameter store must be that of a listed key");
   std::string id(call.request.query.get("id").value_or(""));
   co_return keys_response(co_await keys.remove(std::move(id), store, administrator(call)));
 }

@@ -6,6 +6,7 @@
 
 #include "base/crypto/base64.h"
 #include "base/io/asio/posix_disk.h"
+#include "base/json.h"
 #include "extensions/trust/keys.h"
 #include "extensions/trust/setup/commands.h"
 #include "extensions/trust/verifier.h"
@@ -20,6 +21,10 @@ namespace {
 struct TrustArguments : VerbArguments {
   std::string cosign_file;
   std::string notation_file;
+  std::string root_file;
+  std::string identity;
+  std::string identity_regexp;
+  std::string issuer;
   std::string store;
   std::string name;
   std::string id;
@@ -30,16 +35,28 @@ constexpr const char* trust_help = R"(In a cluster, any node can run these comma
 Examples:
   hansa trust add --cosign cosign.pub --name release config.json
   hansa trust add --notation root.crt config.json
+  hansa trust add --sigstore-root trusted_root.json config.json
+  hansa trust add --identity ci@example.org --issuer https://accounts.google.com --name ci config.json
   hansa trust list config.json
   hansa trust remove --id 3f9c0a51d2e7 config.json)";
 
 Result<nlohmann::json> trust_request(const std::string& verb, const TrustArguments& arguments) {
   nlohmann::json request = {{"verb", verb}, {"id", arguments.id}, {"store", arguments.store}, {"name", arguments.name}};
   if (verb != "add") return request;
-  const bool cosign = !arguments.cosign_file.empty();
-  if (arguments.store.empty()) request["store"] = cosign ? "cosign" : "ca";
-  const auto disk = io::asio::posix_disk();
-  HANSA_TRY(const std::string content, pki::read_file(*disk, cosign ? arguments.cosign_file : arguments.notation_file));
+  const std::string file = arguments.cosign_file + arguments.notation_file + arguments.root_file;
+  std::string content;
+  if (file.empty()) {
+    const bool exact = !arguments.identity.empty();
+    content =
+        format_json({{"issuer", arguments.issuer},
+                     {exact ? "identity" : "identityRegexp", exact ? arguments.identity : arguments.identity_regexp}});
+    request["store"] = "identity";
+  } else {
+    HANSA_TRY(content, pki::read_file(*io::asio::posix_disk(), file));
+  }
+  if (!arguments.cosign_file.empty()) request["store"] = content.contains("BEGIN CERTIFICATE") ? "cosignCa" : "cosign";
+  if (!arguments.root_file.empty()) request["store"] = "sigstoreRoot";
+  if (request["store"] == "") request["store"] = "ca";
   request["content"] = crypto::base64_encode(content);
   return request;
 }
@@ -63,7 +80,7 @@ Result<void> run_trust_verb(const config::Config& config, const std::string& ver
     if (verb != "list") std::puts(verb == "add" ? "stored:" : "removed:");
     print_trust_keys(std::move(answer["keys"]));
   }
-  const bool cosign = !arguments.cosign_file.empty();
+  const bool cosign = arguments.notation_file.empty();
   const auto& tools = config.extensions.get<trust::Settings>();
   if (verb == "add" && !(cosign ? tools.cosign : tools.notation)) {
     std::fprintf(stderr, "hansa: this has no effect until extensions.trust.%s is true\n",
@@ -79,9 +96,17 @@ void define_trust_command(CLI::App& app, TrustArguments& arguments) {
 
   CLI::App* const add = arguments.add_json_verb("add", "Trust a public key or certificates, or rename them");
   auto* what = add->add_option_group("What to trust");
-  what->add_option("--cosign", arguments.cosign_file, "File with a PEM public key")->check(CLI::ExistingFile);
+  what->add_option("--cosign", arguments.cosign_file,
+                   "File with a PEM public key, or with the certificate of an authority")
+      ->check(CLI::ExistingFile);
   CLI::Option* const notation = what->add_option("--notation", arguments.notation_file, "File with certificates");
   notation->check(CLI::ExistingFile);
+  what->add_option("--sigstore-root", arguments.root_file, "Sigstore's trusted_root.json, for keyless signatures")
+      ->check(CLI::ExistingFile);
+  CLI::Option* const issuer = add->add_option("--issuer", arguments.issuer, "Identity provider of a keyless signer");
+  what->add_option("--identity", arguments.identity, "Address or URI of a keyless signer")->needs(issuer);
+  what->add_option("--identity-regexp", arguments.identity_regexp, "Regular expression for the whole of it")
+      ->needs(issuer);
   what->require_option(1);
   add->add_option("--store", arguments.store, "Trust store of notation; the default is ca")
       ->check(CLI::IsMember({"ca", "signingAuthority", "tsa"}))
@@ -91,7 +116,7 @@ void define_trust_command(CLI::App& app, TrustArguments& arguments) {
   CLI::App* const remove = arguments.add_json_verb("remove", "Stop trusting a key or a certificate");
   remove->add_option("--id", arguments.id, "Its id, as `hansa trust list` shows it")->required();
   remove->add_option("--store", arguments.store, "Remove it only from this store")
-      ->check(CLI::IsMember({"cosign", "ca", "signingAuthority", "tsa"}));
+      ->check(CLI::IsMember({"cosign", "ca", "signingAuthority", "tsa", "cosignCa", "sigstoreRoot", "identity"}));
 }
 
 }  // namespace

@@ -5,16 +5,23 @@
 #include <vector>
 
 #include "base/crypto/base64.h"
+#include "base/io/asio/posix_process.h"
+#include "base/io/every.h"
 #include "base/json.h"
 #include "extensions/trust/api/routes.h"
 #include "extensions/trust/key_store.h"
+#include "extensions/trust/keyless.h"
 #include "extensions/trust/service.h"
 #include "extensions/trust/setup/commands.h"
 #include "extensions/trust/setup/config.h"
+#include "host/server/data_directory.h"
 #include "host/server/extension.h"
+#include "host/server/main_thread.h"
 
 namespace hansa::server {
 namespace {
+
+constexpr std::string_view cosign_directory = "/_keyless";  // No repository of an imported layout has this name.
 
 // `request` is a JSON object: {"verb": "list"}, {"verb": "add", "store", "name", "content" in base64} or
 // {"verb": "remove", "id", "store" or not}. Returns the JSON of the HTTP API.
@@ -43,11 +50,17 @@ class TrustExtension final : public Extension {
  public:
   explicit TrustExtension(Host& host) : host_(host), keys_(host.node.catalog(), host.audit) {}
   Result<void> start(const config::Config& config, Endpoints& endpoints) override;
+  void stop() override {
+    if (scope_) close_and_wait(host_.loops.executor(0), *scope_);
+  }
 
  private:
   Host& host_;
   trust::KeyStore keys_;
+  const std::unique_ptr<io::Process> process_ = io::asio::posix_process();
+  std::optional<trust::KeylessVerifier> keyless_;
   std::unique_ptr<trust::Service> service_;
+  std::optional<io::TaskScope> scope_;
 };
 
 Result<void> TrustExtension::start(const config::Config& config, Endpoints& endpoints) {
@@ -55,8 +68,20 @@ Result<void> TrustExtension::start(const config::Config& config, Endpoints& endp
   endpoints.verbs["trust"] = std::bind_front(answer_trust, std::ref(keys_));
   const auto& settings = config.extensions.get<trust::Settings>();
   if (!settings.enabled()) return {};
-  service_ = trust::make_service(
-      {.catalog = host_.node.catalog(), .plane = host_.node.components().plane, .log = host_.log}, settings);
+  keyless_.emplace(trust::KeylessPorts{host_.node.metadata(), host_.node.catalog(), *process_, host_.disk, host_.log,
+                                       process_->find(settings.cosign_path).value_or(""),
+                                       node_directory(config) + std::string(cosign_directory)});
+  service_ = trust::make_service({.catalog = host_.node.catalog(),
+                                  .plane = host_.node.components().plane,
+                                  .log = host_.log,
+                                  .keyless = &*keyless_},
+                                 settings);
+  io::Executor& executor = host_.loops.executor(0);
+  call_and_wait(executor, [&] {
+    scope_.emplace(executor).spawn("sweep the verdicts of cosign",
+                                   io::every(trust::rejection_lifetime, [this] { return keyless_->sweep(); },
+                                             {host_.log, LogLevel::warn, "failed to remove old verdicts of cosign"}));
+  });
   host_.services.set<trust::Verifier*>(service_.get());
   std::ranges::move(api::trust_routes(keys_, settings), std::back_inserter(endpoints.routes));
   endpoints.metrics.before_scrape([this, &registry = endpoints.metrics] {
@@ -65,6 +90,8 @@ Result<void> TrustExtension::start(const config::Config& config, Endpoints& endp
         .advance_to(static_cast<double>(now.examined));
     registry.counter("hansa_trust_pending_verdicts_total", "Verdicts with a signature that could not be read in time")
         .advance_to(static_cast<double>(now.pending));
+    registry.counter("hansa_trust_cosign_runs_total", "Runs of cosign for keyless signatures")
+        .advance_to(static_cast<double>(keyless_->runs()));
     registry.gauge("hansa_trust_cache_bytes", "Memory of the signatures that this node remembers")
         .set(static_cast<double>(now.cache_bytes));
   });
