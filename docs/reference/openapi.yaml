@@ -182,6 +182,7 @@ paths:
       summary: Trusts cosign public keys. Like the next two routes, it needs extensions.trust.
       parameters:
         - {name: name, in: query, description: The signer that verdicts show., example: release, schema: {type: string}}
+        - {name: truststoreType, in: query, schema: {type: string, enum: [cosign, cosignCa, sigstoreRoot, identity], default: cosign}}
       requestBody:
         required: true
         content:
@@ -240,6 +241,35 @@ paths:
         '200':
           description: The state of the scan and its findings.
           content: {application/json: {schema: {$ref: '#/components/schemas/ScanResult'}}}
+        default: {$ref: '#/components/responses/Error'}
+
+  /v2/_hansa/vulnerabilities:
+    get:
+      operationId: vulnerabilityOverview
+      tags: [content]
+      summary: The vulnerabilities of all images that the caller may read. It needs extensions.search.cve.
+      responses:
+        '200':
+          description: The number of images by their worst severity, and the worst images.
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [totals, images, truncated]
+                properties:
+                  totals: {type: object, additionalProperties: {type: integer}}
+                  truncated: {type: boolean}
+                  images:
+                    type: array
+                    items:
+                      type: object
+                      properties:
+                        repository: {type: string}
+                        digest: {type: string}
+                        tags: {type: array, items: {type: string}}
+                        counts: {type: object, additionalProperties: {type: integer}}
+                        fixable: {type: integer}
+                        warning: {type: string}
         default: {$ref: '#/components/responses/Error'}
 
   /v2/_hansa/me:
@@ -432,7 +462,7 @@ components:
                   properties:
                     id: {type: string, description: The SHA-256 of the DER encoding.}
                     name: {type: string}
-                    store: {type: string, enum: [cosign, ca, signingAuthority, tsa]}
+                    store: {type: string, enum: [cosign, ca, signingAuthority, tsa, cosignCa, sigstoreRoot, identity]}
                     algorithm: {type: string}
                     addedAt: {type: string, format: date-time}
                     addedBy: {type: string}
@@ -447,6 +477,7 @@ components:
         digest: {type: string}
         state: {type: string, enum: [not_scanned, pending, failed, not_scannable, scanned]}
         reason: {type: string}
+        warning: {type: string, description: Why the findings may be incomplete.}
         outdated: {type: boolean, description: The result comes from an earlier database.}
         manifests:
           type: array

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "base/oci/attachment.h"
 #include "registry/maintenance/retention/retention.h"
 
 namespace hansa::policy {
@@ -27,7 +28,7 @@ bool is_attachment_type(std::string_view type) {
 }  // namespace
 
 bool is_referrers_tag(std::string_view tag) {
-  return !tag.contains('.') && maintenance::subject_in_tag(tag);
+  return !tag.contains('.') && oci::subject_in_tag(tag);
 }
 
 bool is_cosign_signature_tag(std::string_view tag) {

@@ -1,27 +1,62 @@
 #include "extensions/policy/immutable_tags.h"
 
 #include <algorithm>
-#include <cstddef>
-#include <string>
+#include <array>
+#include <set>
 #include <utility>
-#include <variant>
-#include <vector>
+
+#include "base/json.h"
+#include "base/oci/attachment.h"
+#include "catalog/query/image_parts.h"
 
 namespace hansa::policy {
 namespace {
-
-constexpr std::size_t max_examined_tags = 10'000;  // Of one manifest that is deleted.
 
 Error immutable(const oci::RepositoryName& name, const oci::Tag& tag, const std::string& consequence) {
   return registry::policy_refusal("the tag " + name.text() + ":" + tag.text() + " is immutable" + consequence);
 }
 
-Result<void> require_unmoved(catalog::Snapshot& view, const registry::ManifestWrite& write) {
+bool has_immutable_tags(const Settings& settings, const oci::RepositoryName& name) {
+  return std::ranges::any_of(settings.rules,
+                             [&](const Rule& rule) { return !rule.immutable_tags.empty() && rule.applies_to(name); });
+}
+
+// Fails if the manifest has an immutable tag, or is a part of one that has.
+Result<void> require_unprotected(catalog::Snapshot& view, const Settings& settings, const oci::RepositoryName& name,
+                                 const oci::Digest& digest, const std::string& consequence) {
+  const auto tag =
+      find_tag_above(view, name, digest, [&](const oci::Tag& one) { return settings.is_immutable(name, one); });
+  if (tag) return *tag ? Result<void>(immutable(name, **tag, consequence)) : Result<void>();
+  if (tag.error().code != ErrorCode::too_many) return tag.error();
+  return registry::policy_refusal("the manifest has too many tags to show that none is immutable; delete tags first");
+}
+
+// A signature of cosign is an annotation of its layer, so whole entries are compared.
+bool has_all_entries(const std::string& later, const std::string& earlier) {
+  const Json before = parse_json(earlier);
+  const Json after = parse_json(later);
+  return std::ranges::all_of(std::array{"layers", "manifests"}, [&](const char* list) {
+    std::set<std::string> kept;
+    for (const Json& entry : json_member(after, list)) kept.insert(format_json(entry));
+    const Json& entries = json_member(before, list);
+    return std::all_of(entries.begin(), entries.end(),
+                       [&](const Json& entry) { return kept.contains(format_json(entry)); });
+  });
+}
+
+Result<void> require_unmoved(catalog::Snapshot& view, const Settings& settings, const registry::ManifestWrite& write,
+                             const std::vector<oci::Digest>& extended) {
   for (const oci::Tag& tag : write.tags) {
     HANSA_TRY(const auto current, view.tag(write.repository, tag));
     if (!current || current->manifest.digest == write.digest) continue;
-    return immutable(write.repository, tag,
-                     " and points to " + current->manifest.digest.text() + "; push the image under a new tag");
+    const auto subject = oci::subject_in_tag(tag.text());
+    if (!subject) {
+      return immutable(write.repository, tag,
+                       " and points to " + current->manifest.digest.text() + "; push the image under a new tag");
+    }
+    if (std::ranges::count(extended, current->manifest.digest) > 0) continue;
+    HANSA_CHECK(require_unprotected(view, settings, write.repository, *subject,
+                                    ", so " + tag.text() + " must keep the entries that it has; add to them instead"));
   }
   return {};
 }
@@ -29,37 +64,54 @@ Result<void> require_unmoved(catalog::Snapshot& view, const registry::ManifestWr
 Result<void> require_deletable(catalog::Snapshot& view, const Settings& settings,
                                const registry::ManifestDeletion& deletion) {
   const oci::RepositoryName& name = deletion.repository;
-  std::vector<oci::Tag> tags;
-  if (const auto* tag = std::get_if<oci::Tag>(&deletion.reference)) {
-    tags.push_back(*tag);
-  } else {
-    HANSA_TRY(tags, view.tags_of(name, std::get<oci::Digest>(deletion.reference), max_examined_tags));
-  }
-  for (const oci::Tag& tag : tags) {
-    if (!settings.is_immutable(name, tag)) continue;
-    return immutable(name, tag, "; it and its manifest can be deleted only after an administrator changes the policy");
-  }
-  if (tags.size() < max_examined_tags) return {};
-  return registry::policy_refusal("the manifest has too many tags to show that none is immutable; delete tags first");
+  const std::string consequence =
+      "; it, its manifest and their attachments can be deleted only after an administrator changes the policy";
+  const auto* tag = std::get_if<oci::Tag>(&deletion.reference);
+  if (tag == nullptr)
+    return require_unprotected(view, settings, name, std::get<oci::Digest>(deletion.reference), consequence);
+  if (settings.is_immutable(name, *tag)) return immutable(name, *tag, consequence);
+  const auto subject = oci::subject_in_tag(tag->text());
+  return subject ? require_unprotected(view, settings, name, *subject, consequence) : Result<void>();
 }
 
 }  // namespace
 
+io::Task<Result<std::vector<oci::Digest>>> ImmutableTags::find_extended(const registry::ManifestWrite& write) {
+  std::vector<oci::Digest> extended;
+  for (const oci::Tag& tag : write.tags) {
+    if (!oci::is_attachment_tag(tag)) continue;
+    HANSA_CO_CHECK(co_await catalog_.barrier());
+    const auto read_tag = [&]() -> Result<std::optional<catalog::TagState>> {
+      HANSA_TRY(auto view, catalog_.snapshot());
+      return view.tag(write.repository, tag);
+    };
+    HANSA_CO_TRY(const auto current, read_tag());
+    if (!current || current->manifest.digest == write.digest) continue;
+    HANSA_CO_TRY(const auto body,
+                 co_await loader_.load(write.repository, current->manifest.digest, current->manifest.size));
+    auto compare = [&] { return has_all_entries(*write.body, *body); };
+    if (co_await registry::offload_if_large(body->size() + write.body->size(), std::move(compare)))
+      extended.push_back(current->manifest.digest);
+  }
+  co_return extended;
+}
+
 io::Task<Result<registry::Amendment>> ImmutableTags::before_push(registry::ManifestWrite write) {
   const auto settings = settings_.get();
-  std::erase_if(write.tags, [&](const oci::Tag& tag) { return !settings->is_immutable(write.repository, tag); });
-  if (write.tags.empty()) co_return registry::Amendment();
-  co_return registry::Amendment([write = std::move(write)](const catalog::Planning& planning, catalog::Plan&) {
-    return require_unmoved(planning.view, write);
+  std::erase_if(write.tags, [&](const oci::Tag& tag) {
+    return !oci::is_attachment_tag(tag) && !settings->is_immutable(write.repository, tag);
+  });
+  if (write.tags.empty() || !has_immutable_tags(*settings, write.repository)) co_return registry::Amendment();
+  HANSA_CO_TRY(auto extended, co_await find_extended(write));
+  co_return registry::Amendment([settings, write = std::move(write), extended = std::move(extended)](
+                                    const catalog::Planning& planning, catalog::Plan&) {
+    return require_unmoved(planning.view, *settings, write, extended);
   });
 }
 
 io::Task<Result<registry::Amendment>> ImmutableTags::before_deletion(registry::ManifestDeletion deletion) {
   const auto settings = settings_.get();
-  const auto protects = [&](const Rule& rule) {
-    return !rule.immutable_tags.empty() && rule.applies_to(deletion.repository);
-  };
-  if (std::ranges::none_of(settings->rules, protects)) co_return registry::Amendment();
+  if (!has_immutable_tags(*settings, deletion.repository)) co_return registry::Amendment();
   co_return registry::Amendment(
       [settings, deletion = std::move(deletion)](const catalog::Planning& planning, catalog::Plan&) {
         return require_deletable(planning.view, *settings, deletion);

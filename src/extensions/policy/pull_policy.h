@@ -1,28 +1,30 @@
-// PullPolicy refuses to send a manifest that lacks a trusted signature or has too severe a vulnerability (ADR 41). It
-// decides from this node's view, after the barrier of the pull.
+// PullPolicy refuses to reveal a manifest that lacks a trusted signature or has too severe a vulnerability (ADR 41 and
+// 60). It selects the rules that apply to the caller, and counts and reports what they refuse.
 //
 // Thread safety: as for registry::PullHook. The referenced objects must outlive it.
 #pragma once
 
+#include <array>
 #include <atomic>
 #include <cstdint>
+#include <memory>
 #include <string>
-#include <vector>
 
+#include "base/log.h"
+#include "base/lru.h"
 #include "extensions/policy/current_settings.h"
-#include "extensions/scan/results/report_reader.h"
-#include "extensions/trust/verifier.h"
-#include "registry/hooks.h"
-#include "registry/manifest_loader.h"
+#include "extensions/policy/judgement.h"
 
 namespace hansa::policy {
 
-// The numbers of refused pulls since the process started.
-struct RefusedPulls {
-  std::atomic<std::uint64_t> signature = 0;
-  std::atomic<std::uint64_t> vulnerabilities = 0;
-  std::atomic<std::uint64_t> unscanned = 0;
-};
+inline constexpr std::size_t max_scan_waiters = 1024;  // Further pulls of unscanned images are refused at once.
+inline constexpr std::size_t max_remembered_pulls = 10'000;
+// An approval is reused while the catalog is unchanged, but only this long, because signatures expire.
+inline constexpr io::Duration approval_lifetime = std::chrono::seconds(1);
+inline constexpr io::Duration audit_log_interval = std::chrono::minutes(10);  // For one manifest and ground.
+
+// Numbers of pulls since the process started, by Ground.
+using PullsByGround = std::array<std::atomic<std::uint64_t>, 3>;
 
 class PullPolicy final : public registry::PullHook {
  public:
@@ -30,25 +32,40 @@ class PullPolicy final : public registry::PullHook {
     const CurrentSettings& settings;
     catalog::Catalog& catalog;
     registry::BlobPlane& plane;
+    const registry::Hooks& hooks;
+    Logger& log;
     trust::Verifier* verifier = nullptr;  // May be null only while no rule requires a signature.
   };
-  explicit PullPolicy(Dependencies deps) : deps_(deps), loader_(deps.plane, /*cache_bytes=*/0), reports_(deps.plane) {}
+  explicit PullPolicy(Dependencies deps) : deps_(deps), inspector_(deps.plane), reports_(deps.plane) {}
 
   bool applies_to(const oci::RepositoryName& repository) const override;
-  // Fails with a registry::policy_refusal(), or with ErrorCode::unavailable if the facts cannot be read now.
+  // Both fail with a registry::policy_refusal(), or with ErrorCode::unavailable if the facts cannot be read now.
   io::Task<Result<void>> check(registry::ManifestRead read) override;
-  const RefusedPulls& refused() const { return refused_; }
+  io::Task<Result<void>> check_blob(registry::ManifestRead read, std::uint64_t size) override;
+
+  const PullsByGround& refused() const { return refused_; }
+  const PullsByGround& audited() const { return audited_; }  // What rules in audit mode would have refused.
 
  private:
-  struct Pulled;
-  io::Task<Result<Pulled>> examine(const registry::ManifestRead& read);
-  io::Task<Result<void>> require_signature(const Pulled& pulled, const std::vector<std::string>& keys);
-  io::Task<Result<void>> limit_vulnerabilities(const Pulled& pulled, const VulnerabilityLimit& limit);
+  struct Approval {
+    std::shared_ptr<const Settings> settings;
+    catalog::Revision revision = 0;
+    io::BootTime at;
+  };
+
+  Result<bool> is_read_back(const Rule& rule, const registry::ManifestRead& read);
+  // Returns the refusal, or success if the rule only audits.
+  Result<void> enforce(const Rule& rule, const registry::ManifestRead& read, const Objection& objection);
 
   const Dependencies deps_;
-  registry::ManifestLoader loader_;
+  Inspector inspector_;
   scan::ReportReader reports_;
-  RefusedPulls refused_;
+  io::Semaphore scan_waiters_{"pulls that wait for a scan", max_scan_waiters};
+  const Evidence evidence_{deps_.catalog, deps_.hooks, deps_.verifier, inspector_, reports_, scan_waiters_};
+  LruCache<std::string, const Approval> approvals_{{.weight = max_remembered_pulls}};
+  LruCache<std::string, const io::BootTime> logged_{{.weight = max_remembered_pulls}};
+  PullsByGround refused_{};
+  PullsByGround audited_{};
 };
 
 }  // namespace hansa::policy

@@ -21,11 +21,12 @@ Result<void> compare_unchanged(catalog::Snapshot& view, std::string key, meta::C
   return {};
 }
 
-// The push compares the delete guard, so a repository that has a manifest in the snapshot has one at the commit.
+// The push compares the delete guard, so a repository that has a pushed manifest in the snapshot has one at the commit.
+// Mirrored content does not count, because any reader could use up the quota with it.
 Result<void> limit_repositories(const catalog::Planning& planning, const oci::RepositoryName& name, std::uint64_t limit,
                                 meta::Commit& commit) {
   HANSA_TRY(const auto state, planning.view.repository_state(name));
-  if (state && state->manifests > 0) return {};
+  if (state && state->manifests > state->mirrored) return {};
   HANSA_TRY(const std::uint64_t count, catalog::Reachability(planning.view).repositories_with_manifests());
   if (count >= limit) {
     return registry::quota_refusal("the registry has no space for the new repository " + name.text() +
@@ -51,10 +52,21 @@ Result<void> limit_bytes(catalog::Snapshot& view, const registry::ManifestWrite&
   if (!listed && std::ranges::none_of(write.tags, counts)) return {};
   catalog::Reachability reachability(view);
   const catalog::Reachability::Push push{.digest = write.digest, .manifest = *write.manifest, .tags = write.tags};
-  HANSA_TRY(const std::uint64_t projected, reachability.tagged_bytes(name, counts_towards_quota, &push));
+  HANSA_TRY(const auto state, view.repository_state(name));
+  const auto is_pushed = [&](std::string_view text) {
+    if (!state || state->mirrored == 0) return true;
+    const auto tag = oci::Tag::parse(text);
+    const auto stored = tag ? view.tag_record(name, *tag).value_or(std::nullopt) : std::nullopt;
+    return !stored || stored->record.upstream.empty();
+  };
+  const auto counts_now = [&](std::string_view tag) { return counts_towards_quota(tag) && is_pushed(tag); };
+  const auto counts_afterwards = [&](std::string_view tag) {
+    return counts_towards_quota(tag) && (std::ranges::count(write.tags, tag, &oci::Tag::text) > 0 || is_pushed(tag));
+  };
+  HANSA_TRY(const std::uint64_t projected, reachability.tagged_bytes(name, counts_afterwards, &push));
   if (projected <= limit) return {};
   // A repository that is above its limit accepts the pushes that do not make it larger.
-  HANSA_TRY(const std::uint64_t current, reachability.tagged_bytes(name, counts_towards_quota));
+  HANSA_TRY(const std::uint64_t current, reachability.tagged_bytes(name, counts_now));
   if (projected <= current) return {};
   return registry::quota_refusal("the tagged images of repository " + name.text() +
                                      " would have too many bytes; delete tags, or ask to raise maxRepoBytes",

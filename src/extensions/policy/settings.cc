@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "base/oci/attachment.h"
 #include "catalog/records/route.h"
 
 namespace hansa::policy {
@@ -21,7 +22,7 @@ bool Settings::is_immutable(const oci::RepositoryName& name, const oci::Tag& tag
     return rule.applies_to(name) && std::ranges::any_of(rule.immutable_tags, matches) &&
            std::ranges::none_of(rule.mutable_tags, matches);
   };
-  return std::ranges::any_of(rules, protects) && !maintenance::subject_in_tag(tag.text());
+  return std::ranges::any_of(rules, protects) && !oci::subject_in_tag(tag.text());
 }
 
 }  // namespace hansa::policy

@@ -6,17 +6,23 @@
 #include <string>
 #include <vector>
 
+#include "base/io/clock.h"
 #include "base/oci/glob.h"
 #include "base/oci/name.h"
 #include "registry/maintenance/retention/retention.h"
 
 namespace hansa::policy {
 
+inline constexpr io::Duration max_read_back = std::chrono::minutes(10);
+inline constexpr io::Duration max_scan_wait = std::chrono::minutes(5);
+
 struct VulnerabilityLimit {
   std::string severity;              // The lowest that is refused, such as "HIGH". Empty means no limit.
   std::vector<std::string> allowed;  // Ids of vulnerabilities that do not count.
   bool only_fixable = false;
   bool allow_unscanned = false;
+  bool allow_unsupported = false;  // Serve an image for which the scan has a scan::Summary::warning.
+  io::Duration scan_wait{};        // How long a pull waits for a scan that has not finished.
 };
 
 // One entry of extensions.policy.rules. Every rule that matches a repository applies to it.
@@ -27,7 +33,11 @@ struct Rule {
   bool require_signature = false;
   std::vector<std::string> trusted_keys;  // Names or ids. Empty accepts every stored key.
   VulnerabilityLimit vulnerabilities;
-  std::vector<std::string> exempt_users;  // These two concern only pulls.
+  // The rest concerns only pulls.
+  std::vector<std::string> allowed_artifacts;  // "chart", "model", or artifact types.
+  bool audit = false;                          // It only reports what it would refuse.
+  io::Duration read_back{};                    // How long the credential that first pushed a manifest may read it.
+  std::vector<std::string> exempt_users;
   std::vector<std::string> exempt_groups;
 
   bool limits_vulnerabilities() const { return !vulnerabilities.severity.empty(); }

@@ -6,6 +6,8 @@ import policy_testing as pt
 import real_clients
 import scan_testing as st
 import signers
+import tool_testing as tools
+import trust_testing as tt
 
 TRUST = {'trust': {'enable': True, 'cosign': True, 'notation': True}, 'metrics': {'enable': True}}
 SIGNED = {'repositories': ['prod/**'], 'requireSignature': True, 'exemptUsers': ['ci']}
@@ -29,12 +31,13 @@ class Case(ht.TestCase):
 
 
 class Signatures(Case):
-    def start(self, **extensions):
-        access = {'repositories': {'**': {'anonymousPolicy': ht.ALL_ACTIONS, 'defaultPolicy': ht.ALL_ACTIONS}},
+    def start(self, anonymous=ht.ALL_ACTIONS, **extensions):
+        access = {'repositories': {'**': {'anonymousPolicy': anonymous, 'defaultPolicy': ht.ALL_ACTIONS}},
+                  'metrics': {'users': ['admin']},
                   'adminPolicy': {'users': ['admin'], 'actions': ht.ALL_ACTIONS}}
         config = pt.rules(SIGNED) | {'http': {'accessControl': access}}
         config['extensions'] |= TRUST | extensions
-        self.registry = self.server(users={'admin': 'word', 'ci': 'word'}, config=config)
+        self.registry = self.server(users=dict.fromkeys(('admin', 'ci', 'dev'), 'word'), config=config)
         self.name = f'{self.registry.name}/prod/app'
 
     def trusted(self, kind, name):
@@ -95,11 +98,13 @@ class Signatures(Case):
         subject = pt.describe(pt.stage(self.registry, 'prod/app', b'subject'))
         signature_tag = subject['digest'].replace(':', '-') + '.sig'
         claims = {'subject': subject, 'artifactType': 'application/vnd.cncf.notary.signature'}
-        image = pt.stage(self.registry, 'prod/app', b'runnable', **claims)
+        image = pt.stage(self.registry, 'prod/app', st.tar({'bin/sh': b''}), **claims)
+        relabelled = pt.stage(self.registry, 'prod/app', st.tar({'bin/sh': b''}), layer_type='application/jose+json', **claims)
         signature = pt.stage(self.registry, 'prod/app', b'signature', layer_type='application/jose+json', **claims)
         large = signature | {'annotations': {'certificates': 'x' * 40_000}}
         for tag, manifest, status in [(None, image, 403), (signature_tag, image, 403), (None, signature, 200),
-                                      (signature_tag, large, 200), (signature_tag[:-4], pt.index_of(image), 200),
+                                      (signature_tag, large, 200), (signature_tag[:-4], pt.index_of(image), 403),
+                                      (signature_tag[:-4], pt.index_of(signature), 200), (None, relabelled, 403),
                                       ('latest', signature, 403)]:
             self.assertEqual(pt.put(self.registry, 'prod/app', tag, manifest).status, 201)
             self.assertEqual(self.get(tag or pt.describe(manifest)['digest']).status, status, tag)
@@ -124,12 +129,66 @@ class Signatures(Case):
         upstream = self.server('upstream')
         digest = upstream.push_image('prod/app', 'v1')
         self.start(sync={'registries': [{'urls': [f'http://{upstream.name}'], 'onDemand': True}]})
+        self.assertIn(self.get(digest, route='blobs').status, (403, 404))
         self.assert_refused('v1', 'has no signature')
         key = self.trusted(signers.Cosign, 'release')
-        key.sign(f'{upstream.name}/prod/app@{digest}')
-        key.login = None
-        self.assertTrue(key.verify(f'{self.name}@{digest}'), 'this fetches the signature')
-        self.assert_served('v1')
+        for seed, legacy in ((2, False), (3, True)):
+            key.sign(f'{upstream.name}/prod/app@{upstream.push_image("prod/app", f"v{seed}", seed)}', legacy=legacy)
+            self.assert_served(f'v{seed}')
+
+    def test_head_is_refused_unless_the_caller_may_push(self):
+        self.start(anonymous=['read'])
+        digest = self.registry.push_image('prod/app', 'v1', user='ci')
+        for path in ('manifests/v1', f'manifests/{digest}', f'blobs/{digest}'):
+            statuses = [self.registry.request('HEAD', f'/v2/prod/app/{path}', user=user).status for user in (None, 'admin')]
+            self.assertEqual(statuses, [403, 200], path)
+
+    def test_only_the_first_pusher_reads_a_manifest_back(self):
+        self.start()
+        self.registry.push_image('prod/app', 'v1', user='dev')
+        self.registry.push_image('prod/app', 'v2', user='admin')
+        self.assertEqual([self.get('v2', user=user).status for user in ('dev', 'admin', None)], [200, 403, 403])
+        pt.reload(self.registry, pt.rules(SIGNED | {'readBack': '1s'}))
+        ht.wait_for(lambda: self.get('v1', user='dev').status == 403, 30, 'the end of the read-back')
+
+    def test_clients_push_tag_copy_and_delete_under_the_rule(self):
+        self.start(anonymous=[])
+        dev = tools.Tools(self.directory, {self.registry.name: 'dev:word'})
+        dev.push_chart(f'{self.registry.name}/prod/chart:1.0.0')
+        source = dev.push_image(f'{self.registry.name}/dev/app:v1')
+        self.trusted(signers.Cosign, 'release').sign(source)
+        dev.attach_sbom(source)
+        dev.copy(source, f'{self.name}:v1')
+        other = tools.Tools(self.directory, {self.registry.name: 'admin:word'})
+        other.copy(f'{self.name}:v1', f'{self.registry.name}/copy:v1')  # With the SBOM, whose layer has oras's default type.
+        dev.push_image(f'{self.name}:v2')
+        dev.run('crane', 'tag', f'{self.name}:v2', 'latest')
+        dev.push_image(f'{self.name}:v3')
+        dev.run('skopeo', 'delete', '--tls-verify=false', '--creds', 'dev:word', f'docker://{self.name}:v3')
+
+    def test_a_rule_in_audit_mode_only_reports(self):
+        self.start()
+        pt.reload(self.registry, pt.rules(SIGNED | {'audit': True}))
+        digest = self.registry.push_image('prod/app', 'v1')
+        self.assertEqual([self.get('v1').status for _ in range(2)], [200, 200])
+        [line] = [line for line in self.registry.log().splitlines() if 'audit mode' in line]
+        self.assertIn(digest, line)
+        self.assertIn(b'hansa_policy_audited_pulls_total{reason="signature"} 2',
+                      self.registry.request('GET', '/metrics', user='admin').body)
+
+    def test_the_attachments_of_an_immutable_tag_can_be_added_but_not_removed(self):
+        self.start()
+        pt.reload(self.registry, pt.rules(SIGNED | {'immutableTags': ['^v']}))
+        keys = [self.trusted(signers.Cosign, name) for name in ('first', 'second')]
+        for seed, legacy in ((1, False), (2, True)):
+            image = f'{self.name}@{self.registry.push_image("prod/app", f"v{seed}", seed)}'
+            for key in keys:
+                key.sign(image, legacy=legacy)
+            keys[0].run('clean', '--force', *keys[0].options(False), image, check=False)
+            self.assertTrue(all(key.verify(image, legacy) for key in keys))
+        tag = image.rpartition('@')[2].replace(':', '-') + '.sig'
+        self.assertEqual(pt.put(self.registry, 'prod/app', tag, pt.stage(self.registry, 'prod/app', b'{}')).status, 403)
+
 
     def test_a_reload_cannot_add_a_rule_that_the_running_server_cannot_check(self):
         self.registry = self.server()
@@ -144,21 +203,11 @@ class Vulnerabilities(Case):
 
     def test_pulls_follow_the_scan_and_the_options(self):
         self.registry = self.server(config=st.config())
-        self.limit(denySeverity='high')
+        self.limit(denySeverity='high', scanWait='0s')
         _, platforms = st.push_index(self.registry, 'prod/app', 'v1', {'amd64': {'debian': {'openssl': '3.0.1-1'}},
                                                                       'arm64': {'debian': {'bash': '5.0-1'}}})
         critical, low = platforms['amd64'], platforms['arm64']
-        chart = pt.stage(self.registry, 'prod/app', b'chart', layer_type='application/vnd.example.chart')
-        disguised = json.loads(json.dumps(chart))
-        chart['config']['mediaType'] = 'application/vnd.example.config'
-        untyped = pt.stage(self.registry, 'prod/app', b'runnable')
-        untyped['config']['mediaType'] = 'application/octet-stream'
-        for tag, manifest in [('chart', chart), ('disguised', disguised), ('untyped', untyped)]:
-            self.assertEqual(pt.put(self.registry, 'prod/app', tag, manifest).status, 201)
         self.assert_refused(low, 'has not been scanned', 'try again')
-        self.assert_refused('disguised', 'has not been scanned')
-        self.assert_refused('untyped', 'has not been scanned')
-        self.assert_served('chart')
         self.limit(denySeverity='high', allowUnscanned=True)
         self.assert_served(critical)
 
@@ -166,10 +215,83 @@ class Vulnerabilities(Case):
         st.wait_scanned(self.registry, 'prod/app', 'v1')
         self.assert_refused(critical, 'HIGH or above: CVE-2030-0001, CVE-2030-0002;')
         for options, statuses in [({'denySeverity': 'HIGH'}, [200, 403, 200]),
-                                  ({'denySeverity': 'LOW'}, [200, 403, 403]),
+                                  ({'denySeverity': 'LOW'}, [403, 403, 403]),
                                   ({'denySeverity': 'LOW', 'onlyFixable': True}, [200, 403, 200]),
                                   ({'denySeverity': 'HIGH', 'allowedVulnerabilities': ['CVE-2030-0001']}, [200, 403, 200]),
                                   ({'denySeverity': 'CRITICAL', 'allowedVulnerabilities': ['CVE-2030-0001']}, [200, 200, 200])]:
             self.limit(**options)
             self.assertEqual([self.get(reference).status for reference in ('v1', critical, low)], statuses, options)
-        self.assertIn(b'hansa_policy_refused_pulls_total{reason="unscanned"} 3', self.registry.request('GET', '/metrics').body)
+        self.assertIn(b'hansa_policy_refused_pulls_total{reason="unscanned"} 1', self.registry.request('GET', '/metrics').body)
+
+    def start(self, **options):
+        self.registry = self.server(config=st.config())
+        self.limit(denySeverity='HIGH', **options)
+        st.wait_databases(self.registry.config_file, st.push_databases(self.registry))
+
+    def test_no_label_lets_the_layers_of_an_image_pass(self):
+        self.start(allowedArtifacts=['chart', 'model'], scanWait='4m')
+        clean = st.push(self.registry, 'prod/app', 'clean', *st.image(tools.CLEAN))
+        self.assert_served('clean')
+        image, blobs = st.image(tools.VULNERABLE)
+        st.push(self.registry, 'prod/app', 'plain', image, [*blobs, b'{}'])
+
+        def labelled(config, layer, **more):
+            return image | {'config': image['config'] | {'mediaType': config},
+                            'layers': [image['layers'][0] | {'mediaType': layer}], **more}
+
+        chart = 'application/vnd.cncf.helm.config.v1+json', 'application/vnd.cncf.helm.chart.content.v1.tar+gzip'
+        model = 'application/vnd.cncf.model.config.v1+json', 'application/vnd.cncf.model.weight.v1.tar+gzip'
+        empty = {'config': ht.descriptor('application/vnd.oci.empty.v1+json', b'{}'), 'artifactType': tools.CYCLONEDX}
+        forms = [image, labelled('application/example', ht.OCI_LAYER), labelled(ht.OCI_CONFIG, 'application/example'),
+                 labelled(*chart), labelled(*model), labelled(ht.OCI_CONFIG, 'application/vnd.in-toto+json'),
+                 labelled(ht.OCI_CONFIG, 'application/spdx+json', subject=clean), image | empty | {'subject': clean}]
+        for manifest in forms:
+            self.assert_refused(st.push(self.registry, 'prod/app', None, manifest)['digest'])
+        self.assert_refused(self.registry.push_blob('prod/app', json.dumps(image, indent=1).encode()), 'plain blob', route='blobs')
+
+    def test_only_the_listed_kinds_of_artifact_need_no_scan(self):
+        self.start()
+        dev = tools.Tools(self.directory)
+        dev.push_model(f'{self.registry.name}/prod/app:model')
+        self.assert_refused('model', 'allowedArtifacts')
+        self.limit(denySeverity='HIGH', allowedArtifacts=['model'])
+        self.assert_served('model')
+
+    def test_an_image_that_trivy_cannot_judge_is_not_called_clean(self):
+        self.start(scanWait='4m')
+        systems = {'ended': ({'etc/debian_version': b'9.13\n'}, 'end of life'),
+                   'unknown': ({'etc/debian_version': None}, 'cannot identify'),
+                   'empty': ({'etc/debian_version': None, 'var/lib/dpkg/status': None}, 'neither a known system')}
+        for tag, (files, reason) in systems.items():
+            st.push(self.registry, 'prod/app', tag, *st.image(tools.CLEAN, files=files))
+            self.assert_refused(tag, reason, 'allowUnsupported')
+            self.assertIn(reason, st.result(self.registry, 'prod/app', tag)['warning'])
+            found = tt.query(self.registry, f'Image(image: "prod/app:{tag}") {{Vulnerabilities {{MaxSeverity Status}}}}')
+            self.assertEqual(found['Vulnerabilities'], {'MaxSeverity': '', 'Status': 'unscannable'})
+        self.limit(denySeverity='HIGH', allowUnsupported=True)
+        self.assertEqual([self.get(tag).status for tag in systems], [200] * 3)
+
+    def test_an_untagged_image_is_counted_and_listed(self):
+        self.start()
+        digest = st.push_image(self.registry, 'pinned', None, tools.VULNERABLE)
+        st.wait_scanned(self.registry, 'pinned', digest)
+        query = 'ImageListForCVE(id: "CVE-2030-0001") {UncheckedCount}'
+        ht.wait_for(lambda: tt.query(self.registry, query)['UncheckedCount'] == 1, 60, 'the count')
+        overview = json.loads(self.registry.request('GET', '/v2/_hansa/vulnerabilities').body)
+        self.assertEqual([(image['digest'], image['tags']) for image in overview['images']], [(digest, [])])
+        self.assertEqual(overview['totals']['CRITICAL'], 1)
+
+    def test_a_vex_statement_lifts_a_finding_for_its_image_only(self):
+        images = [st.image({'openssl': '3.0.2-1'}, seed=seed) for seed in range(2)]
+        product = f'pkg:oci/app@{pt.describe(images[0][0])["digest"].replace(":", "%3A")}'
+        vex = self.directory / 'vex.json'
+        vex.write_text(json.dumps({
+            '@context': 'https://openvex.dev/ns/v0.2.0', '@id': 'https://example.org/vex', 'author': 'Example', 'version': 1,
+            'timestamp': '2026-01-01T00:00:00Z', 'statements': [
+                {'vulnerability': {'name': 'CVE-2030-0002'}, 'products': [{'@id': product}], 'status': 'not_affected',
+                 'justification': 'vulnerable_code_not_in_execute_path'}]}))
+        self.registry = self.server(config=st.config(vexFiles=[str(vex)]))
+        self.limit(denySeverity='HIGH', scanWait='4m')
+        st.wait_databases(self.registry.config_file, st.push_databases(self.registry))
+        digests = [st.push(self.registry, 'prod/app', None, *image)['digest'] for image in images]
+        self.assertEqual([self.get(digest).status for digest in digests], [200, 403])

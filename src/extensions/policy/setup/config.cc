@@ -22,7 +22,8 @@ namespace hansa::config {
 namespace rows {
 // clang-format off: one row per key
 constexpr Key policy_keys[] = {
-    {"storage.maxRepos", integer, reloaded, "0", "Maximum number of repositories with manifests; 0 means no limit"},
+    {"storage.maxRepos", integer, reloaded, "0",
+     "Maximum number of repositories with pushed manifests; 0 means no limit"},
     {"storage.maxRepoBytes", integer, reloaded, "0",
      "Maximum bytes of the tagged images of one repository; 0 means no limit"},
     {"extensions.lint", object, reloaded, "", "Require annotations on pushed images"},
@@ -46,6 +47,14 @@ constexpr Key policy_keys[] = {
     {"extensions.policy.rules.allowedVulnerabilities", texts, built, "", "Ids of vulnerabilities that do not count"},
     {"extensions.policy.rules.onlyFixable", boolean, built, "false", "Count only vulnerabilities that have a fix"},
     {"extensions.policy.rules.allowUnscanned", boolean, built, "false", "Allow pulls of images without a scan result"},
+    {"extensions.policy.rules.allowUnsupported", boolean, built, "false",
+     "Allow pulls of images whose system trivy does not support, or that is past its end of life"},
+    {"extensions.policy.rules.scanWait", duration, built, "20s", "How long a pull waits for the scan of a new image"},
+    {"extensions.policy.rules.allowedArtifacts", texts, built, "",
+     "Artifacts that need no scan, and no signature as attachments: chart, model, or artifact types"},
+    {"extensions.policy.rules.readBack", duration, built, "10m",
+     "How long the credential that first pushed a manifest may read it; 0s turns that off"},
+    {"extensions.policy.rules.audit", boolean, built, "false", "Only log and count what the rule would refuse"},
     {"extensions.policy.rules.exemptUsers", texts, built, "", "Users whose pulls the rule does not refuse"},
     {"extensions.policy.rules.exemptGroups", texts, built, "", "Groups whose pulls the rule does not refuse"},
 };
@@ -92,11 +101,19 @@ std::vector<maintenance::TagPattern> read_rule_tags(const Section& in, std::stri
   return patterns;
 }
 
+io::Duration read_bounded(const Section& in, std::string_view key, io::Duration most) {
+  const io::Duration value = in.interval(key);
+  if (value > most) in.error(key, "must be at most " + format_duration(most));
+  return value;
+}
+
 policy::VulnerabilityLimit read_vulnerability_limit(const Section& in) {
   policy::VulnerabilityLimit out{.severity = {},
                                  .allowed = in.texts("allowedVulnerabilities"),
                                  .only_fixable = in.flag("onlyFixable"),
-                                 .allow_unscanned = in.flag("allowUnscanned")};
+                                 .allow_unscanned = in.flag("allowUnscanned"),
+                                 .allow_unsupported = in.flag("allowUnsupported"),
+                                 .scan_wait = read_bounded(in, "scanWait", policy::max_scan_wait)};
   const std::string given = in.text("denySeverity");
   for (const char* name : {"UNKNOWN", "LOW", "MEDIUM", "HIGH", "CRITICAL"}) {
     if (lower(name) == lower(given)) out.severity = name;
@@ -114,10 +131,11 @@ void require_main_keys(const Section& in, const policy::Rule& rule) {
   };
   require("mutableTags", !rule.immutable_tags.empty(), "immutableTags");
   require("trustedKeys", in.find("requireSignature") != nullptr, "requireSignature");
-  for (const char* option : {"allowedVulnerabilities", "onlyFixable", "allowUnscanned"}) {
+  for (const char* option :
+       {"allowedVulnerabilities", "onlyFixable", "allowUnscanned", "allowUnsupported", "scanWait"}) {
     require(option, in.find("denySeverity") != nullptr, "denySeverity");
   }
-  for (const char* option : {"exemptUsers", "exemptGroups"}) {
+  for (const char* option : {"exemptUsers", "exemptGroups", "allowedArtifacts", "readBack", "audit"}) {
     require(option, rule.checks_pulls(), "requireSignature or denySeverity");
   }
 }
@@ -129,6 +147,9 @@ policy::Rule read_rule(const Section& in, const Config& config) {
                     .require_signature = in.flag("requireSignature"),
                     .trusted_keys = in.texts("trustedKeys"),
                     .vulnerabilities = read_vulnerability_limit(in),
+                    .allowed_artifacts = in.texts("allowedArtifacts"),
+                    .audit = in.flag("audit"),
+                    .read_back = read_bounded(in, "readBack", policy::max_read_back),
                     .exempt_users = in.texts("exemptUsers"),
                     .exempt_groups = in.texts("exemptGroups")};
   if (in.texts("repositories").empty()) in.error("repositories", "is missing; use [\"**\"] for all repositories");
@@ -137,6 +158,13 @@ policy::Rule read_rule(const Section& in, const Config& config) {
   }
   if (rule.limits_vulnerabilities() && !config.extensions.get<Scans>())
     in.error("denySeverity", "needs extensions.search.cve");
+  if (rule.audit && !rule.immutable_tags.empty())
+    in.error("audit", "concerns only pulls; give immutableTags a rule of its own");
+  for (const std::string& kind : rule.allowed_artifacts) {
+    if (kind == "chart" || kind == "model" || kind.contains('/')) continue;
+    in.error("allowedArtifacts",
+             "must list chart, model, or artifact types such as application/vnd.example, not \"" + kind + "\"");
+  }
   require_main_keys(in, rule);
   return rule;
 }

@@ -48,7 +48,7 @@ class PolicyExtension final : public Extension {
   bool scans_ = false;
   bool has_write_hooks_ = false;
   policy::Lint lint_;
-  policy::ImmutableTags immutable_tags_{settings_};
+  policy::ImmutableTags immutable_tags_{settings_, node_.catalog(), node_.components().plane};
   policy::Quotas quotas_{settings_};
   std::optional<policy::PullPolicy> pulls_;  // Set by start().
 };
@@ -64,6 +64,8 @@ Result<void> PolicyExtension::start(const config::Config& config, Endpoints& end
   pulls_.emplace(policy::PullPolicy::Dependencies{.settings = settings_,
                                                   .catalog = node_.catalog(),
                                                   .plane = node_.components().plane,
+                                                  .hooks = node_.components().hooks,
+                                                  .log = node_.components().ports.log,
                                                   .verifier = services_.get<trust::Verifier*>()});
   add_metrics(endpoints.metrics);
   add_needed_hooks();
@@ -97,14 +99,15 @@ void PolicyExtension::add_needed_hooks() {
 }
 
 void PolicyExtension::add_metrics(metrics::Registry& registry) {
-  registry.before_scrape([&registry, &refused = pulls_->refused()] {
-    const auto count = [&registry](const char* reason, std::uint64_t total) {
-      registry.counter("hansa_policy_refused_pulls_total", "Pulls that a policy refused", {{"reason", reason}})
-          .advance_to(static_cast<double>(total));
-    };
-    count("signature", refused.signature);
-    count("vulnerabilities", refused.vulnerabilities);
-    count("unscanned", refused.unscanned);
+  registry.before_scrape([&registry, &pulls = *pulls_] {
+    constexpr const char* reasons[] = {"signature", "vulnerabilities", "unscanned"};  // In the order of policy::Ground.
+    for (std::size_t i = 0; i < std::size(reasons); ++i) {
+      const metrics::Labels labels = {{"reason", reasons[i]}};
+      registry.counter("hansa_policy_refused_pulls_total", "Pulls that a policy refused", labels)
+          .advance_to(static_cast<double>(pulls.refused()[i]));
+      registry.counter("hansa_policy_audited_pulls_total", "Pulls that a rule in audit mode would have refused", labels)
+          .advance_to(static_cast<double>(pulls.audited()[i]));
+    }
   });
 }
 
