@@ -1,7 +1,10 @@
 """The content of a small company's registry, for the tests and the screenshots of the web UI."""
+import base64
+import gzip
 import json
 
 import hansa_testing as ht
+import scan_testing
 import search_catalog
 from search_catalog import NOTATION, SBOM, annotations, platform_of
 
@@ -10,6 +13,13 @@ CHART_CONFIG = 'application/vnd.cncf.helm.config.v1+json'
 CHART_LAYER = 'application/vnd.cncf.helm.chart.content.v1.tar+gzip'
 COSIGN = 'application/vnd.dev.cosign.simplesigning.v1+json'
 BUILT = '2026-09-14T09:30:00Z'
+SPDX = {'spdxVersion': 'SPDX-2.3', 'packages': [
+    {'name': 'gunicorn', 'versionInfo': '23.0.0', 'licenseConcluded': 'NOASSERTION', 'licenseDeclared': 'MIT',
+     'externalRefs': [{'referenceType': 'purl', 'referenceLocator': 'pkg:pypi/gunicorn@23.0.0'}]},
+    {'name': 'django', 'versionInfo': '5.1.5', 'licenseConcluded': 'BSD-3-Clause'}]}
+CHART_FILES = {'shop/charts/postgresql/values.yaml': b'auth: {}', 'shop/charts/postgresql/README.md': b'# Database',
+               'shop/values.yaml': b'replicaCount: 2\n',
+               'shop/README.md': b'# The shop\n\n| Value | Default |\n|:--|--:|\n| `replicaCount` | 2 |\n'}
 
 # A build step is its command and the size of its layer in units, or 0 if it has no layer.
 DEBIAN = [('/bin/sh -c #(nop) ADD file:debian-12-slim.tar.xz in /', 29.1), ('CMD ["bash"]', 0)]
@@ -63,7 +73,7 @@ def push_orders(orders):
                                    Labels=labels, Env=environment, User='app', WorkingDir='/app',
                                    Entrypoint=['gunicorn', 'orders.wsgi'], ExposedPorts={'8080/tcp': {}})
     signature = ('application/jose+json', b'{"signature": "x"}')
-    sbom = orders.artifact([], SBOM, (SBOM, b'{"spdxVersion": "SPDX-2.3"}'), subject=index, notes=annotations(created=BUILT),
+    sbom = orders.artifact([], SBOM, (SBOM, json.dumps(SPDX).encode()), subject=index, notes=annotations(created=BUILT),
                            layer_notes=annotations(title='orders.spdx.json'))
     for subject in (index, sbom):
         orders.artifact([], NOTATION, signature, subject=subject, notes=annotations(created=BUILT))
@@ -90,7 +100,7 @@ def push_shop(server, user, unit=1000):
     chart = {'name': 'shop', 'version': '1.8.0', 'appVersion': '2.4.1', 'description': 'Deploys the whole shop on Kubernetes',
              'home': 'https://git.example.org/shop', 'maintainers': [{'name': 'Platform team'}], 'kubeVersion': '>=1.30',
              'dependencies': [{'name': 'postgresql', 'version': '16.7.4', 'repository': 'https://charts.example.org'}]}
-    repository('charts/shop').artifact(['1.8.0'], None, (CHART_LAYER, b'chart'.ljust(unit // 20)),
+    repository('charts/shop').artifact(['1.8.0'], None, (CHART_LAYER, gzip.compress(scan_testing.tar(CHART_FILES), mtime=0)),
                                        (CHART_CONFIG, json.dumps(chart).encode()),
                                        notes=annotations(description=chart['description']))
     storefront = repository('shop/storefront')
@@ -99,6 +109,34 @@ def push_shop(server, user, unit=1000):
     storefront.artifact([signed['digest'].replace(':', '-') + '.sig'], None, (COSIGN, b'{"critical": {}}'),
                         (ht.OCI_CONFIG, b'{}'), layer_notes={'dev.cosignproject.cosign/signature': 'c2lnbmF0dXJl'})
     push_orders(repository('shop/orders'))
+
+
+def push_artifacts(repository):
+    """Pushes what artifacts.spec.ts expects."""
+    card = (f'---\nlicense: mit\n---\n# Ranker\n\n{HOSTILE}\n\n[Paper](https://example.org/paper) [run](javascript:x) '
+            '[next](/user/apikey) ![Chart of scores](https://example.org/scores.png)\n\n<p onclick="window.owned=1">Text</p><form><input name="password"></form>')
+    files = {'model.safetensors': ('weight.v1.raw', b'weights'),
+             'README.md': ('doc.v1.tar', scan_testing.tar({'README.md': card.encode()}))}
+    repository.manifest(['model'], {
+        'mediaType': ht.OCI_MANIFEST, 'artifactType': 'application/vnd.cncf.model.manifest.v1+json',
+        'config': repository.blob('application/vnd.cncf.model.config.v1+json', b'{}'),
+        'layers': [repository.blob(f'application/vnd.cncf.model.{kind}', data) |
+                   {'annotations': {'org.cncf.model.filepath': name}} for name, (kind, data) in files.items()]})
+    repository.artifact(['flux'], None, ('application/vnd.cncf.flux.content.v1.tar+gzip', b'files'),
+                        ('application/vnd.cncf.flux.config.v1+json', b'{}'))
+    repository.artifact(['ollama'], None, ('application/vnd.ollama.image.model', b'GGUF'),
+                        ('application/vnd.docker.container.image.v1+json', b'{"model_format": "gguf"}'))
+    repository.artifact(['nameless'], 'application/example', ('text/plain', b'text'))
+    repository.artifact(['notes'], 'application/example', ('application/vnd.oci.image.layer.v1.tar', b'# Notes'),
+                        layer_notes=annotations(title='README.md'))
+    repository.artifact(['huge'], None, (CHART_LAYER, gzip.compress(bytes(33 << 20), 1)), (CHART_CONFIG, b'{}'))
+    repository.artifact(['spdx'], SBOM, (SBOM, json.dumps(SPDX).encode()))
+    cyclonedx = {'bomFormat': 'CycloneDX', 'components': [{'group': '@shop', 'name': 'cart', 'version': '1.0.0', 'components': [
+        {'name': 'lodash', 'version': '4.17.0', 'licenses': [{'license': {'id': 'MIT'}}]}]}]}
+    envelope = {'payload': base64.b64encode(json.dumps({'predicate': cyclonedx}).encode()).decode()}
+    bundle = 'application/vnd.dev.sigstore.bundle.v0.3+json'
+    repository.artifact(['attested'], bundle, (bundle, json.dumps({'dsseEnvelope': envelope}).encode()),
+                        notes={'dev.sigstore.bundle.predicateType': 'https://cyclonedx.org/bom'})
 
 
 def push_oddities(server, user):
@@ -111,5 +149,6 @@ def push_oddities(server, user):
                          documentation='https://docs.example.org/odd', url='https://example.org@evil.example/')
     hostile = Repository(server, 'test/hostile', user, 1000)
     hostile.build(['v1'], [(HOSTILE, 1)], Labels=labels | {HOSTILE: HOSTILE}, Env=[f'{HOSTILE}={HOSTILE}'])
+    push_artifacts(Repository(server, 'test/artifacts', user, 1000))
     Repository(server, 'test/many', user, 1000).build([f'build-{number:02}' for number in range(30)], ALPINE)
     Repository(server, 'test/scratch', user, 1000).build(['keep', 'old-1', 'old-2', 'single'], ALPINE)

@@ -15,6 +15,7 @@ import { NotFoundPage } from './pages/NotFoundPage';
 import { RepositoryPage } from './pages/repository/RepositoryPage';
 import { TrustPage } from './pages/trust/TrustPage';
 import { AffectedImagesPage } from './pages/vulnerabilities/AffectedImagesPage';
+import { OverviewPage } from './pages/vulnerabilities/OverviewPage';
 import { clusterOnly } from './settings';
 
 /** Returns whether a page is shown to a visitor whom the registry does not admit. */
@@ -43,6 +44,7 @@ export function Routes({ path }: { path: string }) {
       <Route path="/home/*?">
         <Redirect to="/" replace />
       </Route>
+      <Route path={paths.vulnerabilities} component={OverviewPage} />
       <Route path="/explore/cve/*">{(rest) => <AffectedImagesPage id={rest['*']} />}</Route>
       <Route path="/explore/*?" component={ExplorePage} />
       <Route path="/image/*">{(rest) => imagePage(referenceIn(rest['*']))}</Route>

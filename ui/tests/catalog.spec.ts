@@ -94,6 +94,7 @@ test('referrers form a tree, and each has a page with its files', async ({ page 
   await expect(page.locator('.tree li', { hasText: 'SBOM (SPDX)' }).locator('li')).toContainText('Notation signature');
   await link(page, 'SBOM (SPDX)').click();
   await expect(page.getByText('Attached to')).toBeVisible();
+  await link(page, 'Files').click();
   const [download] = await Promise.all([
     page.waitForEvent('download'),
     link(page, 'Download orders.spdx.json').click(),

@@ -8,15 +8,15 @@ export const basic = (user: string, password: string) =>
   `Basic ${Buffer.from(`${user}:${password}`).toString('base64')}`;
 
 /** Every test fails on an uncaught error, a violation of the content security policy or a request to another host. */
-export const test = base.extend({
-  page: async ({ page, baseURL }, use) => {
+export const test = base.extend<{ expectedError: string }>({
+  expectedError: ['Failed to load resource', { option: true }],
+  page: async ({ page, baseURL, expectedError }, use) => {
     const allowed = [baseURL, process.env.HANSA_PROVIDER].filter((url) => url !== undefined);
     const problems: string[] = [];
     page.on('pageerror', (error) => problems.push(error.message));
     page.on('console', (message) => {
       // The browser logs each response with an error status, which several tests cause on purpose.
-      if (message.type() === 'error' && !message.text().startsWith('Failed to load resource'))
-        problems.push(message.text());
+      if (message.type() === 'error' && !message.text().startsWith(expectedError)) problems.push(message.text());
     });
     page.on('request', (request) => {
       if (!allowed.some((url) => request.url().startsWith(url))) problems.push(`request to ${request.url()}`);

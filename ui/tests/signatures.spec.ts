@@ -75,6 +75,20 @@ test('an administrator adds and removes a key, and the verdict follows', async (
   await expectVerdict('Untrusted');
 });
 
+test('an administrator trusts a keyless identity', async ({ page }) => {
+  await startSession(page, 'alice');
+  await page.goto('admin/trust');
+  await button(page, 'Add a key').click();
+  const dialog = page.getByRole('dialog');
+  await dialog.getByLabel(/^Type/).selectOption('identity');
+  await dialog.getByLabel(/^Issuer/).fill('https://ci.example.org');
+  await dialog.getByLabel(/^Identity/).fill('.*@example\\.org');
+  await dialog.getByLabel('It is a regular expression').check();
+  await expectAccessible(page);
+  await button(page, 'Trust it').click();
+  await expect(page.getByRole('row', { name: 'keyless cosign identity' })).toContainText('at https://ci.example.org');
+});
+
 test('other users cannot see the keys', async ({ page }) => {
   await startSession(page, 'carol');
   await page.goto('admin/trust');

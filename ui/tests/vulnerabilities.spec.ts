@@ -67,6 +67,24 @@ test('the vulnerabilities of an image can be filtered and exported', async ({ pa
   });
 });
 
+test('the overview counts all images and lists the worst first', async ({ page }) => {
+  await page.goto('explore');
+  await link(page, 'Vulnerabilities').click();
+  await expect(page.locator('.tiles > div')).toHaveText([
+    'Critical2',
+    'High3',
+    'Medium0',
+    'Low0',
+    'Unknown0',
+    'Not judged1',
+    'None found2',
+  ]);
+  await expect(page.locator('.row').last()).toContainText('odd/broken');
+  await expectUsable(page);
+  await page.locator('.row a').first().click();
+  await expect(listedIds(page)).toHaveText(ids(1, 2, 6, 3, 8, 4, 5));
+});
+
 test('no cell of an export starts like a formula', () => {
   const packages = [{ name: '=1+1', installedVersion: ' +1', fixedVersion: '1.0-1', path: 'a;=1,"b"' }];
   const csv = toCsv([{ id: 'A', severity: 'LOW', title: '-1', reference: '', packages }]);
@@ -80,7 +98,7 @@ test('an identifier in the search field leads to the affected images and platfor
   await expect(heading(page)).toHaveText('CVE-2030-0003');
   await expect(page.locator('.row-title')).toHaveText(['team/multi:v1', 'team/app:v1']);
   await expect(page.getByRole('main')).toContainText('The description of CVE-2030-0003.');
-  await expect(page.getByRole('main')).toContainText('1 other tag may have this vulnerability too');
+  await expect(page.getByRole('main')).toContainText('1 other image may have this vulnerability too');
   await expectUsable(page);
   await link(page, 'team/multi:v1').click();
   await expect(page.locator('.platform-picker [aria-current=true]')).toContainText('linux/arm64');

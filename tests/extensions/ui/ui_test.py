@@ -110,6 +110,9 @@ class Shop(ht.TestCase):
         ht.wait_for(lambda: pulls_of(self.shop, 'test/many') > 0, SECONDS, 'the pull is counted')
         self.assertEqual(pulls_of(self.shop, 'shop/orders'), 0)
 
+    def test_artifacts_are_shown_as_what_they_are(self):
+        run_playwright('artifacts', self.url)
+
     def test_users_log_in_and_manage_tags_stars_keys_and_sessions(self):
         run_playwright('account', self.url)
 

@@ -14,21 +14,24 @@ export const isPolicyRefusal = (error: unknown): error is ApiError =>
   error instanceof ApiError && error.refusedBy === 'policy';
 
 /**
- * Returns a small blob as text, or null if the registry does not have it or the caller may not read the repository.
+ * Returns a small blob, or null if the registry does not have it or the caller may not read the repository.
  * Fails if a pull rule refuses it.
  */
-export async function fetchDocument(repository: string, digest: string, signal: AbortSignal): Promise<string | null> {
+export async function fetchBlob(repository: string, digest: string, signal: AbortSignal, maxBytes = maxDocumentBytes) {
   if (!isDigest(digest)) return null;
   try {
     const response = await request(blobPath(repository, digest), { signal });
-    if (Number(response.headers.get('Content-Length')) <= maxDocumentBytes) return await response.text();
+    if (Number(response.headers.get('Content-Length')) <= maxBytes) return await response.blob();
     await response.body?.cancel();
-    throw new ApiError(`this page does not show documents of more than ${sizeText(maxDocumentBytes)}`, 413);
+    throw new ApiError(`this page does not show documents of more than ${sizeText(maxBytes)}`, 413);
   } catch (error) {
     if (hasStatus(error, 401, 403, 404) && !isPolicyRefusal(error)) return null;
     throw error;
   }
 }
+
+export const fetchDocument = async (repository: string, digest: string, signal: AbortSignal) =>
+  (await fetchBlob(repository, digest, signal))?.text() ?? null;
 
 /** Reads a manifest as a blob, because a request to /manifests/ would count as a pull. */
 export async function fetchManifest(repository: string, digest: string, signal: AbortSignal): Promise<Manifest | null> {

@@ -46,6 +46,7 @@ export interface RepositorySummary {
   NewestImage: {
     Tag: string;
     Kind: Kind;
+    ArtifactType: string | null;
     Description: string;
     SignatureInfo: SignatureState[] | null;
     Vulnerabilities: Scan;
@@ -67,6 +68,7 @@ export interface ImageSummary {
   Tag: string;
   Digest: string;
   Kind: Kind;
+  ArtifactType: string | null;
   Size: string;
   DownloadCount: number;
   TaggedTimestamp: string | null;
@@ -114,9 +116,9 @@ interface Paginated<T> {
 const signatureFields = 'SignatureInfo { Status KeyName Reason }';
 const scanFields = 'Status Count CriticalCount HighCount MediumCount LowCount UnknownCount';
 const repositoryFields = `Name LastUpdated Size TagCount DownloadCount StarCount Platforms { Os Arch }
-  NewestImage { Tag Kind Description ${signatureFields} Vulnerabilities { ${scanFields} } }`;
-export const imageFields = `RepoName Tag Digest Kind Size DownloadCount TaggedTimestamp ${signatureFields}
-  Manifests { Digest Size Platform { Os Arch } } Vulnerabilities { ${scanFields} }`;
+  NewestImage { Tag Kind ArtifactType Description ${signatureFields} Vulnerabilities { ${scanFields} } }`;
+export const imageFields = `RepoName Tag Digest Kind ArtifactType Size DownloadCount TaggedTimestamp
+  ${signatureFields} Manifests { Digest Size Platform { Os Arch } } Vulnerabilities { ${scanFields} }`;
 
 /** Is set when the node answers before its index has caught up. */
 export const indexWasLate = createStore(false);
@@ -194,7 +196,7 @@ export async function fetchImage(reference: Reference, signal: AbortSignal): Pro
         result: Image(image: $image) {
           ${imageFields} Description PushedBy PushTimestamp LastPullTimestamp IsDeletable
           SignatureInfo { Tool Digest Author }
-          Scans: Manifests { Digest Vulnerabilities { ${scanFields} Reason ScanTime DatabaseTime } }
+          Scans: Manifests { Digest Vulnerabilities { ${scanFields} Reason Warning ScanTime DatabaseTime } }
         }
       }`,
       { image: formatReference(reference) },

@@ -4,6 +4,9 @@ import { request, requestJson } from './http';
 
 export const storeNames = {
   cosign: 'cosign public key',
+  identity: 'keyless cosign identity',
+  sigstoreRoot: 'Sigstore trusted root',
+  cosignCa: 'cosign certificate authority',
   ca: 'notation certificate authority',
   signingAuthority: 'notation signing authority',
   tsa: 'notation timestamp authority',
@@ -23,7 +26,7 @@ export interface TrustedKey {
 }
 
 const keysPath = '/v2/_hansa/admin/trust-keys';
-const uploadPath = (store: Store) => `/v2/_zot/ext/${store === 'cosign' ? 'cosign' : 'notation'}`;
+const uploadPath = (store: Store) => `/v2/_zot/ext/${storeNames[store].startsWith('notation') ? 'notation' : 'cosign'}`;
 
 /** `stores` are those whose tool is enabled. There are none if verification is off. */
 export async function fetchTrust(signal: AbortSignal): Promise<{ stores: Store[]; keys: TrustedKey[] }> {
@@ -37,7 +40,7 @@ export async function fetchTrust(signal: AbortSignal): Promise<{ stores: Store[]
 }
 
 export const addTrustedKey = (store: Store, name: string, file: Blob) =>
-  request(withQuery(uploadPath(store), { name, truststoreType: store === 'cosign' ? undefined : store }), {
+  request(withQuery(uploadPath(store), { name, truststoreType: store }), {
     method: 'POST',
     body: file,
   });

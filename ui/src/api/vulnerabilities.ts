@@ -1,6 +1,7 @@
 // Queries of the results of vulnerability scans.
 import { formatReference, type Reference } from '../model/reference';
-import type { Vulnerability } from '../model/vulnerabilities';
+import type { Severity, Vulnerability } from '../model/vulnerabilities';
+import { hasStatus, requestJson } from './http';
 import { graphql, imageFields, type ImageSummary, type Page, type PageRequest } from './search';
 
 const vulnerabilityFields =
@@ -70,3 +71,26 @@ export async function fetchAffected(id: string, page: PageRequest, signal: Abort
   );
   return { items: found.Results, total: found.Page.TotalCount, unchecked: found.UncheckedCount };
 }
+
+export interface OverviewImage {
+  repository: string;
+  digest: string;
+  tags: string[];
+  counts: Record<Severity, number>;
+  fixable: number;
+  /** Why the counts may be incomplete, or empty. */
+  warning: string;
+}
+
+interface Overview {
+  totals: Record<Severity | 'clean' | 'unjudged', number>;
+  images: OverviewImage[];
+  truncated: boolean;
+}
+
+/** Returns null if the registry does not scan. */
+export const fetchOverview = (signal: AbortSignal) =>
+  requestJson<Overview>('/v2/_hansa/vulnerabilities', { signal }).catch((error) => {
+    if (hasStatus(error, 404)) return null;
+    throw error;
+  });

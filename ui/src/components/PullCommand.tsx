@@ -1,24 +1,32 @@
 import { useState } from 'preact/hooks';
-import type { Kind } from '../api/search';
+
 import { chosen } from '../lib/router';
 import { storedText } from '../lib/storage';
-import { pullCommands } from '../model/commands';
+import { pullCommands, type Pulled } from '../model/commands';
 import type { Reference } from '../model/reference';
 import { CopyField } from './Copy';
 
 const preferredTool = storedText('localStorage', 'tool');
 
 /** Returns the command with the tool that the user chose last. */
-export function preferredPullCommand(kind: Kind, reference: Reference): string {
-  const commands = pullCommands(kind, reference);
+export function preferredPullCommand(content: Pulled, reference: Reference): string {
+  const commands = pullCommands(content, reference);
   return commands[chosen(preferredTool.get(), commands)]!;
 }
 
 /** With `digest`, the user can pin the command to it. */
-export function PullCommand({ kind, reference, digest }: { kind: Kind; reference: Reference; digest?: string }) {
+export function PullCommand({
+  content,
+  reference,
+  digest,
+}: {
+  content: Pulled;
+  reference: Reference;
+  digest?: string;
+}) {
   const [wanted, setWanted] = useState(preferredTool.get());
   const [pinned, setPinned] = useState(false);
-  const commands = pullCommands(kind, pinned ? { ...reference, digest } : reference);
+  const commands = pullCommands(content, pinned ? { ...reference, digest } : reference);
   const tool = chosen(wanted, commands);
   function choose(name: string) {
     setWanted(name);

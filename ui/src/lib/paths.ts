@@ -9,6 +9,7 @@ export const paths = {
   vulnerability: (id: string) => `/explore/cve/${encodeURIComponent(id)}`,
   compare: (repository: string, from?: string, to?: string) => withQuery(`/compare/${repository}`, { from, to }),
   login: (next: string) => withQuery('/login', { next: next === '/' ? '' : next }),
+  vulnerabilities: '/explore/cve',
   apiKeys: '/user/apikey',
   trustedKeys: '/admin/trust',
   sessions: '/user/sessions',

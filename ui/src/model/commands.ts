@@ -2,12 +2,32 @@
 import type { Kind } from '../api/search';
 import { formatReference, type Reference } from './reference';
 
+/** What a command fetches. `hasNames` is false if a layer is known to lack the title that `oras pull` needs. */
+export interface Pulled {
+  Kind: Kind;
+  ArtifactType: string | null;
+  hasNames?: boolean;
+}
+
+function artifactCommands({ ArtifactType, hasNames }: Pulled, name: string, isPlain: boolean): Record<string, string> {
+  const type = ArtifactType ?? '';
+  const flag = (text: string) => (isPlain ? ` ${text}` : '');
+  const copy = { 'oras copy': `oras copy ${name} --to-oci-layout artifact${flag('--from-plain-http')}` };
+  if (type.includes('cncf.flux'))
+    return { flux: `flux pull artifact oci://${name} --output .${flag('--insecure-registry')}`, ...copy };
+  if (type.includes('cncf.model'))
+    return { modctl: `modctl pull ${name} --extract-dir .${flag('--plain-http')}`, ...copy };
+  if (type.includes('docker.ai')) return { 'docker model': `docker model pull ${name}`, ...copy };
+  if (type.includes('ollama')) return { ollama: `ollama pull ${name}${flag('--insecure')}`, ...copy };
+  return hasNames === false ? copy : { oras: `oras pull ${name}${flag('--plain-http')}`, ...copy };
+}
+
 /** Returns commands by the name of their tool, with the most common tool first. */
-export function pullCommands(kind: Kind, reference: Reference): Record<string, string> {
+export function pullCommands(content: Pulled, reference: Reference): Record<string, string> {
   const name = `${location.host}/${formatReference(reference)}`;
   const plainHttp = location.protocol === 'http:' ? ' --plain-http' : '';
-  if (kind === 'artifact') return { oras: `oras pull ${name}${plainHttp}` };
-  if (kind === 'image') {
+  if (content.Kind === 'artifact') return artifactCommands(content, name, plainHttp !== '');
+  if (content.Kind === 'image') {
     const podman = `podman pull ${name}${plainHttp && ' --tls-verify=false'}`;
     return { docker: `docker pull ${name}`, podman, reference: name };
   }

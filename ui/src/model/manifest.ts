@@ -107,6 +107,10 @@ export function typeOf({ artifactType, config, layers }: Manifest): string {
   return (imageConfigTypes.includes(config.mediaType) && layers[0]?.mediaType) || config.mediaType;
 }
 
+/** Returns the name of a layer's file as oras or ModelPack notes it, or an empty text. */
+export const fileName = ({ annotations }: Descriptor) =>
+  annotations.get('org.cncf.model.filepath') || annotations.get('org.opencontainers.image.title') || '';
+
 export function kindOf({ artifactType, config, layers }: Manifest): Kind {
   if (config?.mediaType === chartConfigType) return 'chart';
   const hasFileSystem = layers.length === 0 || layers.some((layer) => layer.mediaType.includes('tar'));

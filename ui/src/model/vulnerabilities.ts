@@ -11,6 +11,9 @@ export interface Scan extends Record<`${'' | Capitalize<Lowercase<Severity>>}Cou
 
 export interface ScanDetails extends Scan {
   Reason: string;
+  /** Why the findings may be incomplete, or empty. */
+  Warning: string;
+
   ScanTime: string | null;
   DatabaseTime: string | null;
 }
@@ -34,6 +37,17 @@ export const severityNames = {
 } as const;
 
 export const countOf = (scan: Scan, severity: Severity) => scan[`${severityNames[severity]}Count`] ?? 0;
+/** Returns a finished scan with these counts. */
+export const scanWith = ({ CRITICAL, HIGH, MEDIUM, LOW, UNKNOWN }: Record<Severity, number>) => ({
+  Status: 'scanned' as const,
+  Count: CRITICAL + HIGH + MEDIUM + LOW + UNKNOWN,
+  CriticalCount: CRITICAL,
+  HighCount: HIGH,
+  MediumCount: MEDIUM,
+  LowCount: LOW,
+  UnknownCount: UNKNOWN,
+});
+
 /** Returns the severities that a scan has found, the most severe first. */
 export const severitiesOf = (scan: Scan) => severities.filter((severity) => countOf(scan, severity) > 0);
 export const hasFix = ({ packages }: Vulnerability) => packages.some(({ fixedVersion }) => fixedVersion);

@@ -1,5 +1,6 @@
 import { Link } from 'wouter-preact';
 import { search, type Filter, type SortOrder } from '../../api/search';
+import { Icon } from '../../components/Icon';
 import { IndexNotice, useCatalog } from '../../components/IndexNotice';
 import { ResultList } from '../../components/lists';
 import { FilterField, Pagination, SortSelect, usePaging } from '../../components/navigation';
@@ -66,6 +67,11 @@ export function ExplorePage() {
         <p class="subtitle" role="status">
           {results.data && counted(results.data.total, 'result')}
         </p>
+        {shown.some(showsScan) && (
+          <Link class="button" to={paths.vulnerabilities}>
+            <Icon name="shield" /> Vulnerabilities
+          </Link>
+        )}
       </div>
       <IndexNotice catalog={catalog.data} />
       <div class="with-filters">

@@ -7,14 +7,16 @@ import { Icon } from '../../components/Icon';
 import { EmptyState } from '../../components/states';
 import { shortDigest, sizeText } from '../../lib/format';
 import { paths } from '../../lib/paths';
-import { artifactName, typeOf, type Descriptor } from '../../model/manifest';
+import { artifactName, fileName, typeOf, type Descriptor } from '../../model/manifest';
 import { isDigest } from '../../model/reference';
 import { prefix } from '../../settings';
 import type { ImageProps } from './ImageTabs';
 
 function FileRow({ repository, file, isManifest }: { repository: string; file: Descriptor; isManifest: boolean }) {
   const { digest } = file;
-  const name = file.annotations.get('org.opencontainers.image.title') || file.platform || shortDigest(digest);
+  const name = fileName(file) || file.platform || shortDigest(digest);
+  // ModelPack names the file inside a layer, also if the layer is an archive.
+  const savedName = name + (/\.model\..*(\.tar)/.exec(file.mediaType)?.[1] ?? '');
   return (
     <tr>
       <th scope="row">
@@ -31,7 +33,7 @@ function FileRow({ repository, file, isManifest }: { repository: string; file: D
           <a
             class="icon-button"
             href={prefix + blobPath(repository, digest)}
-            download={name}
+            download={savedName}
             aria-label={`Download ${name}`}
             title="Download"
           >

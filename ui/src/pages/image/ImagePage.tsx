@@ -6,6 +6,7 @@ import { sentence } from '../../lib/format';
 import { useTitle } from '../../lib/hooks';
 import { useQuery } from '../../lib/query';
 import { useLocation } from '../../lib/router';
+import { typeOf } from '../../model/manifest';
 import { formatReference, type Reference } from '../../model/reference';
 import { NotFoundPage } from '../NotFoundPage';
 import { ImageFacts } from './ImageFacts';
@@ -23,12 +24,17 @@ function ImageView({ reference, target }: { reference: Reference; target: Target
   );
   const kind = target.summary?.Kind ?? variant.data?.kind ?? 'image';
   const refusal = target.manifest.refusal ?? variant.data?.manifest.refusal;
+  const content = {
+    Kind: kind,
+    ArtifactType: typeOf(target.manifest) || (target.summary?.ArtifactType ?? null),
+    hasNames: target.manifest.layers.every(({ annotations }) => annotations.has('org.opencontainers.image.title')),
+  };
   useTitle(formatReference(reference));
   return (
     <>
       <ImageHead reference={reference} target={target} kind={kind} />
       {refusal && <Notice tone="warn">{sentence(refusal)}</Notice>}
-      <PullCommand kind={kind} reference={reference} digest={target.manifest.digest} />
+      <PullCommand content={content} reference={reference} digest={target.manifest.digest} />
       <PlatformPicker target={target} current={child} />
       <Async query={variant}>
         {(loaded) => {

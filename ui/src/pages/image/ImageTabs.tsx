@@ -2,7 +2,9 @@ import type { ComponentChildren } from 'preact';
 import type { Target, Variant } from '../../api/artifact';
 import { Tabs } from '../../components/navigation';
 import { changedQuery, chosen, useLocation } from '../../lib/router';
+import { artifactName, typeOf } from '../../model/manifest';
 import type { Reference } from '../../model/reference';
+import { sbomLayer } from '../../model/sbom';
 import { scanOf } from '../vulnerabilities/useScan';
 import { Vulnerabilities } from '../vulnerabilities/Vulnerabilities';
 import { ChartDetails } from './ChartDetails';
@@ -12,6 +14,8 @@ import { Files } from './Files';
 import { Layers } from './Layers';
 import { ReferrerTree } from './ReferrerTree';
 import { RelatedImages } from './RelatedImages';
+import { SbomPackages } from './SbomPackages';
+import { ChartValues, Readme, readmeLayer } from './Texts';
 
 /** What the sections of the page show. `variant` is the chosen platform if `target` is an index. */
 export interface ImageProps {
@@ -26,14 +30,23 @@ const sections = {
   configuration: { label: 'Configuration', Content: Configuration },
   related: { label: 'Base and derived', Content: RelatedImages },
   chart: { label: 'Chart', Content: ChartDetails },
+  card: { label: 'Model card', Content: Readme },
+  readme: { label: 'README', Content: Readme },
+  values: { label: 'Values', Content: ChartValues },
+  packages: { label: 'Packages', Content: SbomPackages },
   files: { label: 'Files', Content: Files },
   referrers: { label: 'Referrers', Content: ReferrerTree },
   manifest: { label: 'Manifest', Content: Documents },
 } satisfies Record<string, { label: string; Content: (props: ImageProps) => ComponentChildren }>;
 
 function sectionsOf({ reference, target, variant }: ImageProps): (keyof typeof sections)[] {
-  if (variant.kind === 'chart') return ['chart', 'files', 'referrers', 'manifest'];
-  if (variant.kind === 'artifact') return ['files', 'referrers', 'manifest'];
+  if (variant.kind === 'chart') return ['chart', 'readme', 'values', 'files', 'referrers', 'manifest'];
+  if (variant.kind === 'artifact') {
+    const text = artifactName(typeOf(variant.manifest)) === 'Model' ? 'card' : 'readme';
+    const readme = readmeLayer(variant.manifest) ? ([text] as const) : [];
+    const packages = sbomLayer(variant.manifest) ? (['packages'] as const) : [];
+    return [...readme, ...packages, 'files', 'referrers', 'manifest'];
+  }
   // The search finds related images only for a tag.
   const related = reference.tag ? (['related'] as const) : [];
   const scan = scanOf(target, variant)?.Status === 'disabled' ? [] : (['vulnerabilities'] as const);

@@ -27,7 +27,7 @@ function SignatureRow({ repository, signature }: { repository: string; signature
       <td>{signature.Tool}</td>
       <td class="signer">
         {trust === 'trusted' ? signature.KeyName : sentence(signature.Reason)}
-        {signature.Tool === 'notation' && <span class="detail">{signature.Author}</span>}
+        {!signature.Author.includes('PUBLIC KEY') && <span class="detail">{signature.Author}</span>}
       </td>
       <td>
         <Link to={paths.image({ repository, digest: signature.Digest })}>

@@ -68,7 +68,7 @@ function RepositoryView({ repository, lastPushed }: { repository: Repository; la
         <Marks repository={repository} />
       </div>
       {lastPushed && (
-        <PullCommand kind={lastPushed.Kind} reference={{ repository: repository.Name, tag: lastPushed.Tag }} />
+        <PullCommand content={lastPushed} reference={{ repository: repository.Name, tag: lastPushed.Tag }} />
       )}
       <div class="with-sidebar narrow">
         <TagList repository={repository.Name} mayDelete={repository.Permissions.Delete} />

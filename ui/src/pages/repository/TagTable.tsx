@@ -17,7 +17,7 @@ interface RowProps {
 }
 
 function TagRow({ image, withScans, checked, onToggle }: RowProps) {
-  const command = preferredPullCommand(image.Kind, { repository: image.RepoName, tag: image.Tag });
+  const command = preferredPullCommand(image, { repository: image.RepoName, tag: image.Tag });
   const badges = showsScan(image) && <ScanBadges scan={image.Vulnerabilities} />;
   return (
     <tr class={checked ? 'selected' : undefined}>

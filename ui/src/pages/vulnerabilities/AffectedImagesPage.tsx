@@ -1,4 +1,5 @@
 // The page of one vulnerability, which lists the images that have it.
+import { Link } from 'wouter-preact';
 import type { ImageSummary, SortOrder } from '../../api/search';
 import { fetchAffected, fetchVulnerability, type AffectedImages } from '../../api/vulnerabilities';
 import { Card, Fact } from '../../components/display';
@@ -59,8 +60,8 @@ function UncheckedNotice({ unchecked }: Pick<AffectedImages, 'unchecked'>) {
   if (unchecked === 0) return null;
   return (
     <Notice tone="warn">
-      {counted(unchecked, 'other tag')} may have this vulnerability too. {unchecked === 1 ? 'Its' : 'Their'} scans are
-      still due, have failed or are not possible.
+      {counted(unchecked, 'other image')} may have this vulnerability too, but {unchecked === 1 ? 'lacks' : 'lack'} a
+      tag or a full scan. See the <Link to={paths.vulnerabilities}>overview</Link>.
     </Notice>
   );
 }

@@ -59,6 +59,7 @@ export function Vulnerabilities(props: ImageProps) {
           This result is from an earlier scan, because the latest one has failed. {sentence(scan.Reason)}
         </Notice>
       )}
+      {scan.Warning && <Notice tone="warn">This list may be incomplete, because {scan.Warning}.</Notice>}
       {scan.Count ? <Findings {...props} scan={scan} /> : <NoFindings />}
       <ScanTimes scan={scan} />
     </>
