@@ -48,6 +48,8 @@ target_compile_definitions(extensions_migrate_zot_test PRIVATE HANSA_SOURCE_DIRE
 
 file(GLOB_RECURSE files CONFIGURE_DEPENDS ${CMAKE_SOURCE_DIR}/tests/inprocess/*_test.cc)
 hansa_add_test_program(inprocess "${files}" hansa_host_node)
+hansa_add_test_program(combined_features ${CMAKE_SOURCE_DIR}/tests/extensions/combined/seeded_test.cc
+                       hansa_host_node hansa_extensions_mirror_periodic hansa_extensions_policy)
 
 function(hansa_add_simulation name labels)
   add_test(NAME "sim: ${name}" COMMAND hansa_sim ${ARGN})
