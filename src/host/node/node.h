@@ -173,8 +173,7 @@ struct BucketOptions {
     std::function<std::string()> upload_error = nullptr;
   };
   std::map<std::string, Store> stores;  // "default", and one for each route of storage.subPaths.
-      // See maintenance::Options for both.
-
+  // See maintenance::Options for both.
   io::Duration upload_lifetime = maintenance::Options().upload_lifetime;
   io::Duration orphan_scan_interval = maintenance::Options().orphan_scan_interval;
   // The timings, limits and `on_stop` of the commit log, and the limits of the cache and of uploads. The node sets the
