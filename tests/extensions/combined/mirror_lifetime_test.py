@@ -34,7 +34,7 @@ class Case(ht.TestCase):
         ht.wait_for(lambda: ht.run(ht.BINARY, *words, self.mirror.config_file, check=False).returncode == 0, SECONDS, words)
 
     def tags(self, repository='app'):
-        with self.outage():
+        with self.proxy.failing(store_proxy.only(lambda request: '/tags/list' in request.path, mt.respond(404))):
             return set(json.loads(self.mirror.request('GET', f'/v2/{repository}/tags/list').body).get('tags') or [])
 
     def status(self, reference, repository='app', method='GET', **request):
