@@ -1,131 +1,173 @@
 #!/usr/bin/env python3
-"""Compares one Hansa node with zot on the same local SeaweedFS, and counts the requests of an idle cluster.
+"""Compares Hansa, zot (if ZOT_BIN is set) and docker-registry on a bucket with the latency and bandwidth of a distant S3.
 
-A proxy counts the requests. Times and memory are measured without it. zot runs if ZOT_BIN is set, with dedupe on.
-HANSA_BENCH_QUICK=1 shrinks the sizes and times, to check the benchmark itself.
+The bucket is a local SeaweedFS behind a proxy. HANSA_BENCH_QUICK=1 shrinks the slowest rows, to check the benchmark itself.
 """
-import collections
+import argparse
 import contextlib
-import hashlib
+import dataclasses
+import inspect
 import os
-import shutil
+import pathlib
 import statistics
+import sys
+import tempfile
 import time
 
-import bucket_testing as bt
 import hansa_testing as ht
 import report
+import s3_rows as rows
 import store_proxy
+import summary
+from s3_systems import BASELINE, HANSA, REGISTRY, ZOT, Deployment, System
 
 HEADING = '## On a bucket'
-QUICK = bool(os.environ.get('HANSA_BENCH_QUICK'))
-ROUNDS, LARGE_MIB, HUGE_MIB, IDLE_SECONDS = (1, 20, 40, 10) if QUICK else (5, 100, 2048, 180)
-IDLE_NODES = 3
-COUNTED = {'push': 'push of 10 layers of 10 KiB', 'cold': 'first pull of that image from another node', 'warm': 'second pull'}
+PEERS = (ZOT, REGISTRY)
 
 
-def start(program, directory, store, url=None):
-    storage = {'storageDriver': store.driver(url), 'dedupe': True, 'remoteCache': False}
-    return ht.Server(directory / bt.new_directory(), program=program, config={'storage': storage, 'log': {'level': 'error'}})
+@dataclasses.dataclass
+class Row:
+    """Less is better in every row. The target is `factor` times better than the system `rival`, or at most `limit`."""
+    name: str
+    text: str
+    measure: object
+    unit: str = 's'
+    others: tuple = PEERS
+    rival: str = None
+    factor: float = None
+    limit: float = None
+    rounds: int = 1
 
 
-def count_requests(program, directory):
-    """Returns {case of COUNTED: requests}. Each is the round with the fewest, because periodic requests only add."""
-    store, rounds, images = bt.Store(), collections.defaultdict(list), []
+ROWS = [
+    Row('cold', f'cold pull of {rows.BLOB_MIB} MiB', rows.cold_pull, rival=ZOT, factor=5),
+    Row('uncached', 'the same, larger than the cache, 3 clients', rows.pulls_beyond_the_cache, rival=ZOT, factor=3),
+    Row('pushed', 'the same, just pushed: read from the bucket', rows.pull_after_push, 'MiB', limit=0),
+    Row('peer', 'the same, cached at a peer: read from the bucket', rows.pull_cached_at_a_peer, 'MiB', limit=0),
+    Row('chunks', f'push of {rows.BLOB_MIB} MiB in chunks of {rows.CHUNK_MIB} MiB', rows.chunked_push, rival=ZOT, factor=8),
+    Row('push', f'crane push, {rows.LAYERS} small layers', rows.crane_push, rival=ZOT, factor=7, rounds=3),
+    Row('mounts', 'crane copy of that image by mounts', rows.crane_copy, rival=REGISTRY, factor=1.5, rounds=3),
+    Row('idle-pull', f'crane pull of it, cached, node idle for {rows.PULL_IDLE_SECONDS} s', rows.crane_pull_when_idle,
+        rival=REGISTRY, factor=2, rounds=3),
+    Row('slow-read', f"tag GET while another client's read takes {rows.DELAY_SECONDS} s", rows.tag_get_beside_a_slow_read,
+        others=(*PEERS, BASELINE), rival=BASELINE, factor=3),
+    Row('slow-write', f"tag PUT while another node's write takes {rows.DELAY_SECONDS} s", rows.tag_put_beside_a_slow_write,
+        others=(*PEERS, BASELINE), rival=BASELINE, factor=3),
+    Row('shared', f'{rows.NODES} nodes serve one cold image: read from the bucket', rows.reads_of_a_shared_image,
+        'x its size', (), limit=1.1),
+    Row('ranges', f'the same in {rows.RANGES} parallel ranges per layer', rows.reads_of_a_shared_image_in_ranges,
+        'x its size', (), limit=1.1),
+    Row('pull-memory', f'{rows.MANY_CLIENTS} clients pull different cold blobs of {rows.LARGE_MIB} MiB: peak private memory',
+        rows.memory_of_many_cold_pulls, 'MiB', (), limit=256),
+    Row('push-memory', f'push of {rows.HUGE_MIB} MiB, without the proxy: peak private memory', rows.memory_of_a_huge_push,
+        'MiB', (), limit=256),
+    Row('idle', f'{rows.NODES} idle nodes: requests', rows.idle_requests, 'per node and minute', (BASELINE,), BASELINE, 1),
+    Row('idle-writes', 'the same: writes', rows.idle_writes, 'per node and minute', (BASELINE,), limit=3),
+    Row('adoption', f"adoption of zot's bucket with {rows.IMAGES} images", rows.adoption, 's', (BASELINE,), BASELINE, 10),
+    Row('start', f'start of a new node until its first tag GET, {rows.TAGS:,} tags', rows.start_of_a_new_node, 's',
+        (ZOT, BASELINE), BASELINE, 2),
+]
+OVERVIEW = {'cold': f'Pull {rows.BLOB_MIB} MiB from a distant bucket', 'chunks': f'Push {rows.BLOB_MIB} MiB in chunks to it',
+            'push': 'Push a small image to it', 'mounts': 'Copy that image by mounts',
+            'idle-pull': 'Pull that image from an idle node', 'slow-read': 'Look up a tag while the bucket delays a read',
+            'slow-write': 'Push a tag while the bucket delays a write', 'start': 'Start a new node on the bucket'}
+
+
+def measure(chosen, systems, directory):
+    """Returns {row name: {system name: median}}. The rows with idle nodes begin first and end last."""
+    figures, waiting = {row.name: {} for row in chosen}, []
+
+    def record(row, system, figure):
+        figures[row.name].setdefault(system.name, []).append(figure)
+        print(f'{row.name}, {system.name}: {figure:.3f} {row.unit}', file=sys.stderr, flush=True)
+
+    runs = [(row, system) for row in chosen for _ in range(row.rounds) for system in systems
+            if system.name in (HANSA, *row.others)]
     with contextlib.ExitStack() as stack:
-        proxy = store_proxy.Proxy(store.url)
-        stack.callback(proxy.stop)
-        with start(program, directory, store, proxy.url) as server:
-            for number in range(ROUNDS):
-                rounds['push'].append(proxy.record(lambda: images.append(bt.push_like_a_client(bt.client(server), f'app{number}', 'v1'))))
-        server = stack.enter_context(start(program, directory, store, proxy.url))
-        for number, image in enumerate(images):
-            for case in ('cold', 'warm'):
-                rounds[case].append(proxy.record(lambda: bt.pull(bt.client(server), f'app{number}', 'v1', image)))
-    return {case: min(requests, key=len) for case, requests in rounds.items()}
+        for row, system in sorted(runs, key=lambda run: not inspect.isgeneratorfunction(run[0].measure)):
+            deployment = stack.enter_context(Deployment(system, directory))
+            result = row.measure(deployment)
+            if inspect.isgenerator(result):
+                waiting.append((next(result) + time.monotonic(), row, deployment, result))
+            else:
+                record(row, system, result)
+                deployment.close()
+        for due, row, deployment, steps in waiting:
+            store_proxy.sleep_until(due)
+            record(row, deployment.system, next(steps))
+            deployment.close()
+    return {name: {system: statistics.median(values) for system, values in row.items()} for name, row in figures.items()}
 
 
-def push_seconds(server, mebibytes):
-    """Pushes a new blob with POST and PUT, and returns the time that took."""
-    blocks = [os.urandom(bt.MIB)] * mebibytes
-    digest = hashlib.sha256()
-    for block in blocks:
-        digest.update(block)
-    node = bt.client(server)
-    node.timeout = 600
-    begin = time.monotonic()
-    bt.finish_upload(node, bt.begin_upload(node, 'large'), f'sha256:{digest.hexdigest()}', blocks,
-                     {'Content-Length': str(mebibytes * bt.MIB)})
-    return time.monotonic() - begin
+def verdict(row, figures, titles):
+    """Returns the cells for the target and for the result."""
+    if row.rival is None:
+        return f'at most {row.limit:g}', 'met' if round(figures[HANSA], 2) <= row.limit else 'missed'
+    target = f'{row.factor:g}x {titles[row.rival]}'
+    if row.rival not in figures:
+        return target, '-'
+    factor = round(figures[row.rival] / figures[HANSA], 1)
+    return target, f'{factor}x' + ('' if factor >= row.factor else ', missed')
 
 
-def time_pushes(programs, directory):
-    """Returns the median seconds for each program. The rounds alternate between them."""
-    with contextlib.ExitStack() as stack:
-        servers = [stack.enter_context(start(program, directory, bt.Store())) for program in programs]
-        rounds = [[push_seconds(server, LARGE_MIB) for server in servers] for _ in range(ROUNDS)]
-    return [statistics.median(column) for column in zip(*rounds)]
-
-
-def peak_mebibytes(program, directory):
-    with start(program, directory, bt.Store()) as server:
-        push_seconds(server, HUGE_MIB)
-        peak = ht.resident(server.process.pid, 'VmHWM') / bt.MIB
-    shutil.rmtree(server.directory)
-    return peak
-
-
-def idle_requests(directory):
-    store = bt.Store()
-    with contextlib.ExitStack() as stack:
-        proxy = store_proxy.Proxy(store.url)
-        stack.callback(proxy.stop)
-        cluster = bt.Cluster(directory / 'idle', IDLE_NODES, store.config(proxy.url))
-        stack.callback(cluster.stop)
-        cluster.begin()
-        cluster.clients(60.0)[0].push_image('app', 'v1')
-        time.sleep(IDLE_SECONDS / 6)  # Lets the work that follows a start and a push end.
-        return proxy.record(lambda: time.sleep(IDLE_SECONDS))
-
-
-def by_kind(requests, divisor=1):
-    counts = collections.Counter(request.kind for request in requests)
-    return ', '.join(f'{round(count / divisor, 1):g} {kind}' for kind, count in counts.most_common()) or 'none'
-
-
-def blob_reads(requests):
-    return sum(r.kind == 'GET' and ('/objects/' in r.path or '/blobs/' in r.path) for r in requests)
-
-
-def row(case, values, target=''):
-    """`values` has Hansa's result and, if there is one, zot's."""
-    return '| ' + ' | '.join([case, *map(str, [*values, '-'][:2]), target]) + ' |'
-
-
-def measure(directory):
-    programs = [ht.BINARY, *filter(None, [os.environ.get('ZOT_BIN')])]
-    counts = [count_requests(program, directory) for program in programs]
-    seconds = time_pushes(programs, directory)
-    peaks = [peak_mebibytes(program, directory) for program in programs]
-    idle, node_minutes = idle_requests(directory), IDLE_NODES * IDLE_SECONDS / 60
-    idle_writes = sum(request.kind in store_proxy.WRITES for request in idle) / node_minutes
-    rows = [row(f'{COUNTED["push"]}, requests', [len(count['push']) for count in counts], "1/4 of zot's"),
-            row(f'push of {LARGE_MIB} MiB, ms', [round(value * 1000) for value in seconds], "1/2 of zot's"),
-            row('warm pull, blobs read from the bucket', [blob_reads(count['warm']) for count in counts], '0'),
-            row(f'push of {HUGE_MIB} MiB, peak memory in MiB', [round(peak) for peak in peaks], '256'),
-            row(f'{IDLE_NODES} idle nodes, writes per node and minute', [f'{idle_writes:.1f}'], '3'),
-            *(row(f'{text}, by kind', [by_kind(count[case]) for count in counts]) for case, text in COUNTED.items()),
-            row('idle node and minute, by kind', [by_kind(idle, node_minutes)])]
+def table(chosen, results, baseline_name):
+    titles, link = {HANSA: HANSA, ZOT: ZOT, REGISTRY: REGISTRY, BASELINE: baseline_name}, store_proxy.DISTANT
+    lines = ''
+    for row in chosen:
+        figures = results[row.name]
+        cells = [f'{figures[name]:.{2 if figures[name] < 10 else 1}f}' if name in figures else '-' for name in titles]
+        lines += '| ' + ' | '.join([f'`{row.name}`', f'{row.text}, {row.unit}', *cells, *verdict(row, figures, titles)]) + ' |\n'
     return f'''{HEADING}
 
-`./dev bench s3` runs SeaweedFS, the registry and a sequential client on one 2-core machine. Hansa keeps its metadata in
-the bucket, so its counts include the commit log. zot has dedupe on and keeps its database on the local disk. Times are
-medians of {ROUNDS} alternating rounds.
+`./dev bench s3 [ROW...]` puts a proxy in front of SeaweedFS. It takes {link.read * 1000:.0f} ms per read and {link.write * 1000:.0f} ms per write, carries
+{link.rate / 1e6:.0f} MB/s per connection, and copies at {link.copy_rate / 1e6:.0f} MB/s. All servers have their default settings, except that docker-registry does not
+redirect to the bucket. Hansa keeps its metadata in the bucket, and zot keeps its database on the local disk. The rows
+with crane are medians of 3 rounds. A target such as "5x zot" means five times as fast. `--baseline` names the earlier
+version of Hansa that some targets refer to.
 
-| case | Hansa | zot | target |
-|---|---|---|---|
-''' + '\n'.join(rows) + '\n'
+| row | case | {' | '.join(titles.values())} | target | result |
+|---|---|---|---|---|---|---|---|
+{lines}'''
+
+
+def overview(results):
+    """Compares Hansa with zot, and also with docker-registry where that is the faster peer."""
+    found = []
+    for name, case in OVERVIEW.items():
+        figures = results.get(name, {})
+        peers = [peer for peer in PEERS if peer in figures]
+        if len(peers) == 2 and figures[REGISTRY] * summary.TIE > figures[ZOT]:
+            peers.remove(REGISTRY)
+        found += [summary.Row(case, 's', figures[HANSA], peer, figures[peer], more_is_better=False) for peer in peers]
+    return found
+
+
+def main():
+    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter,
+                                     epilog='rows:\n' + '\n'.join(f'  {row.name:12} {row.text}' for row in ROWS))
+    parser.add_argument('rows', nargs='*', metavar='ROW', help='measure only these rows')
+    parser.add_argument('--alone', action='store_true', help='leave out zot and docker-registry')
+    parser.add_argument('--baseline', type=pathlib.Path, metavar='BINARY', help='an earlier version of Hansa')
+    parser.add_argument('--baseline-name', default=BASELINE, metavar='TEXT', help='its name in the table')
+    parser.add_argument('--write', action='store_true', help='replace the table in docs/benchmarks.md with these rows')
+    options = parser.parse_args()
+    if unknown := set(options.rows) - {row.name for row in ROWS}:
+        parser.error(f'no row is named {", ".join(sorted(unknown))}; --help lists the rows')
+    chosen = [row for row in ROWS if row.name in options.rows or not options.rows]
+    systems = [System(HANSA, ht.BINARY)]
+    if not options.alone:
+        systems += [System(ZOT, os.environ['ZOT_BIN'])] if os.environ.get('ZOT_BIN') else []
+        systems.append(System(REGISTRY))
+    if options.baseline:
+        systems.append(System(BASELINE, options.baseline.resolve()))
+    with tempfile.TemporaryDirectory(prefix='hansa-bench-') as directory:
+        results = measure(chosen, systems, pathlib.Path(directory))
+    text = table(chosen, results, options.baseline_name)
+    print(text)
+    if options.write:
+        report.write(text, HEADING)
+        summary.record('s3', overview(results))
 
 
 if __name__ == '__main__':
-    report.run(__doc__, HEADING, measure)
+    main()

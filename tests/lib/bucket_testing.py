@@ -81,8 +81,8 @@ class TestCase(ht.TestCase):
         super().setUp()
         self.store = Store()
 
-    def proxy(self, target=None):
-        proxy = store_proxy.Proxy(target or self.store.url)
+    def proxy(self, target=None, link=None):
+        proxy = store_proxy.Proxy(target or self.store.url, link)
         self.addCleanup(proxy.stop)
         return proxy
 

@@ -166,8 +166,8 @@ class Server:
         if self.expect_ready:
             self.wait_ready()
 
-    def wait_ready(self):
-        end = time.monotonic() + START_SECONDS
+    def wait_ready(self, seconds=START_SECONDS):
+        end = time.monotonic() + seconds
         while time.monotonic() < end:
             if self.process.poll() is not None:
                 raise AssertionError(f'hansa exited with status {self.process.returncode}:\n{self.log()}')
@@ -177,7 +177,7 @@ class Server:
             except OSError:
                 pass
             time.sleep(0.02)
-        raise AssertionError(f'hansa was not ready within {START_SECONDS} s:\n{self.log()}')
+        raise AssertionError(f'hansa was not ready within {seconds} s:\n{self.log()}')
 
     def stop(self, how=signal.SIGTERM):
         if self.process and self.process.poll() is None:

@@ -1,4 +1,5 @@
-"""An HTTP proxy in front of an S3 or DynamoDB server, which counts requests and injects faults.
+"""An HTTP proxy in front of an S3 or DynamoDB server, which counts requests and bytes, injects faults and models a
+distant store.
 
 It forwards the Host header unchanged, so that signatures stay valid.
 """
@@ -7,13 +8,20 @@ import contextlib
 import http.client
 import http.server
 import threading
+import time
 import urllib.parse
 
 import hansa_testing as ht
+import store_servers
 
 Request = collections.namedtuple('Request', 'method path kind')
 WRITES = ('PUT', 'copy', 'multipart', 'DELETE', 'PutItem', 'DeleteItem')
 CONNECTION_HEADERS = ('connection', 'expect', 'transfer-encoding')
+PIECE = 256 * 1024  # of a response body; smaller pieces cost more CPU time
+
+# Seconds per read and per write, and bytes per second for each connection and for a copy within the store.
+Link = collections.namedtuple('Link', 'read write rate copy_rate')
+DISTANT = Link(read=0.025, write=0.050, rate=10e6, copy_rate=20e6)
 
 
 def kind_of(method, query, headers):
@@ -52,9 +60,33 @@ def lose_answer(handler, _):
     handler.close_connection = True
 
 
+class DelayOne:
+    """A fault that holds the first request for which `condition` is true for `seconds`, and then delivers it.
+
+    The event `began` is set when that request arrives.
+    """
+
+    def __init__(self, condition, seconds=3.0):
+        self.condition, self.seconds, self.began, self.first = condition, seconds, threading.Event(), threading.Lock()
+
+    def __call__(self, handler, request):
+        if self.condition(request) and self.first.acquire(blocking=False):
+            self.began.set()
+            time.sleep(self.seconds)
+        handler.relay(request)
+
+
 def only(condition, fault):
     """Returns a fault that affects only the requests for which `condition` is true."""
     return lambda handler, request: (fault if condition(request) else Handler.relay)(handler, request)
+
+
+def end_to_end_headers(response):
+    return [(name, value) for name, value in response.getheaders() if name.lower() not in CONNECTION_HEADERS]
+
+
+def sleep_until(moment):
+    time.sleep(max(0.0, moment - time.monotonic()))
 
 
 class Handler(http.server.BaseHTTPRequestHandler):
@@ -72,7 +104,7 @@ class Handler(http.server.BaseHTTPRequestHandler):
         pass
 
     def serve(self):
-        size = int(self.headers.get('Content-Length', 0))
+        self.arrived, size = time.monotonic(), int(self.headers.get('Content-Length', 0))
         self.body = self.rfile.read(size)
         if len(self.body) < size:
             return disconnect(self, None)
@@ -80,19 +112,26 @@ class Handler(http.server.BaseHTTPRequestHandler):
         query = urllib.parse.parse_qs(url.query, keep_blank_values=True)
         request = Request(self.command, urllib.parse.unquote(url.path), kind_of(self.command, query, self.headers))
         self.server.requests.append(request)
+        self.server.count(self.server.received, request, size)
         return (self.server.fault or Handler.relay)(self, request)
 
     do_GET = do_HEAD = do_PUT = do_POST = do_DELETE = serve
 
-    def forward(self):
-        """Sends the request to the server and returns (status, headers, body)."""
+    def send_upstream(self):
         self.upstream.putrequest(self.command, self.path, skip_host=True, skip_accept_encoding=True)
         for name, value in self.headers.items():
             self.upstream.putheader(name, value)
         self.upstream.endheaders(self.body)
-        response = self.upstream.getresponse()
+        return self.upstream.getresponse()
+
+    def forward(self):
+        """Sends the request to the server and returns (status, headers, body)."""
+        return self.read_whole(self.send_upstream())
+
+    @staticmethod
+    def read_whole(response):
         body = response.read()
-        headers = [(name, value) for name, value in response.getheaders() if name.lower() not in CONNECTION_HEADERS]
+        headers = end_to_end_headers(response)
         if 'Content-Length' not in response.headers and response.status != 204:
             headers.append(('Content-Length', len(body)))
         return response.status, headers, body
@@ -105,23 +144,70 @@ class Handler(http.server.BaseHTTPRequestHandler):
         if self.command != 'HEAD':
             self.wfile.write(body)
 
-    def relay(self, _):
-        self.answer(*self.forward())
+    def relay(self, request):
+        if link := self.server.link:
+            return self.relay_slowly(request, link)
+        status, headers, body = self.forward()
+        self.server.count(self.server.sent, request, len(body))
+        return self.answer(status, headers, body)
+
+    def relay_slowly(self, request, link):
+        """Answers when a store behind `link` would. The time that the real server takes is part of that delay."""
+        start = max(time.monotonic(), self.arrived + len(self.body) / link.rate)
+        start += link.write if request.kind in WRITES else link.read
+        if request.kind == 'copy':
+            start += self.copied_bytes() / link.copy_rate
+        response = self.send_upstream()
+        if (response.length or 0) > PIECE:
+            status, headers = response.status, end_to_end_headers(response)
+            pieces = iter(lambda: response.read(PIECE), b'')
+        else:
+            status, headers, *pieces = self.read_whole(response)
+        sleep_until(start)
+        self.answer(status, headers, b'')
+        due = time.monotonic()
+        for piece in pieces:
+            # A client that has paused may catch up by one piece only.
+            due = max(due + len(piece) / link.rate, time.monotonic() - PIECE / link.rate)
+            sleep_until(due)
+            self.server.count(self.server.sent, request, len(piece))
+            self.wfile.write(piece)
+
+    def copied_bytes(self):
+        if span := self.headers.get('X-Amz-Copy-Source-Range'):
+            first, last = map(int, span.removeprefix('bytes=').split('-'))
+            return last + 1 - first
+        key = urllib.parse.unquote(self.headers['X-Amz-Copy-Source']).lstrip('/').partition('/')[2]
+        return store_servers.Bucket(f'http://{self.server.target}').sizes(key).get(key, 0)
 
 
 class Proxy(http.server.ThreadingHTTPServer):
-    """Serves from its construction until stop(). `requests` lists all requests in order of arrival."""
-    request_queue_size = 256
+    """Serves from its construction until stop(). `requests` lists all requests in order of arrival.
 
-    def __init__(self, target):
+    `received` and `sent` count the bytes of the request bodies and of the relayed response bodies for each Request.
+    `link` is a Link or None, and may be changed at any time.
+    """
+    request_queue_size = 1024
+
+    def __init__(self, target, link=None):
         super().__init__(('127.0.0.1', ht.free_port()), Handler)
         self.url, self.target = f'http://127.0.0.1:{self.server_port}', urllib.parse.urlsplit(target).netloc
         self.requests, self.fault, self.healthy = [], None, threading.Event()
+        self.link, self.received, self.sent, self.lock = link, collections.Counter(), collections.Counter(), threading.Lock()
         threading.Thread(target=self.serve_forever, args=(0.05,), daemon=True).start()
 
     def stop(self):
         self.shutdown()
         self.server_close()
+
+    def count(self, counter, request, size):
+        with self.lock:
+            counter[request] += size
+
+    def bytes_sent(self, condition=lambda _: True):
+        """Returns the bytes of the response bodies so far, of the requests for which `condition` is true."""
+        with self.lock:
+            return sum(size for request, size in self.sent.items() if condition(request))
 
     @contextlib.contextmanager
     def failing(self, fault):
