@@ -1,25 +1,29 @@
 // Checks that any input is either accepted or rejected with a message, because a running server reloads its
 // configuration on every change. Input that starts with a brace is parsed as JSON, and other input as YAML.
 #include <cstdint>
+#include <utility>
+#include <vector>
 
 #include "base/assert.h"
-#include "extensions/accounts/setup/config.h"
-#include "extensions/bearer/setup/config.h"
-#include "extensions/cache/setup/config.h"
-#include "extensions/events/setup/config.h"
-#include "extensions/ldap/setup/config.h"
-#include "extensions/mirror/setup/config.h"
-#include "extensions/openid/setup/config.h"
-#include "extensions/policy/setup/config.h"
-#include "extensions/scan/setup/config.h"
-#include "extensions/search/setup/config.h"
-#include "extensions/trust/setup/config.h"
-#include "extensions/ui/setup/config.h"
+#include "host/config/config.h"
+#include "host/config/feature.h"
+
+// The references are weak, because an extension without keys defines no feature.
+namespace hansa::config {
+#define HANSA_EXTENSION(name) [[gnu::weak]] extern const Feature name##_feature;
+#include "app/extension_list.h"
+#undef HANSA_EXTENSION
+}  // namespace hansa::config
 
 [[maybe_unused]] static const bool installed = [] {
-  using namespace hansa::config;
-  install({&ldap_feature, &accounts_feature, &openid_feature, &bearer_feature, &events_feature, &scan_feature,
-           &trust_feature, &policy_feature, &mirror_feature, &cache_feature, &search_feature, &ui_feature});
+  std::vector<const hansa::config::Feature*> features = {
+#define HANSA_EXTENSION(name) &hansa::config::name##_feature,
+#include "app/extension_list.h"
+#undef HANSA_EXTENSION
+  };
+  std::erase(features, nullptr);
+  HANSA_ASSERT(!features.empty(), "the features of the extensions are linked");
+  hansa::config::install(std::move(features));
   return true;
 }();
 

@@ -1,5 +1,5 @@
 // The extensions of the program `hansa`, in the order in which they start. An extension may use those above it.
-// all_extensions.h includes this file with two definitions of the macro.
+// Its users include this file with their own definitions of the macro.
 HANSA_EXTENSION(ldap)
 HANSA_EXTENSION(accounts)
 HANSA_EXTENSION(openid)
