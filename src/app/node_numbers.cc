@@ -79,6 +79,7 @@ metrics::NodeNumbers node_numbers(node::Node& node) {
   if (const auto& bucket = status.bucket) {
     out.bucket = metrics::BucketNumbers{.requests = {},
                                         .downloaded_bytes = bucket->downloaded_bytes,
+                                        .peer_bytes = bucket->peer_bytes,
                                         .uploaded_bytes = bucket->uploaded_bytes,
                                         .cache_hits = bucket->cache_hits,
                                         .cache_misses = bucket->cache_misses,

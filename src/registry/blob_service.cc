@@ -109,7 +109,9 @@ io::Task<Result<BlobContent>> BlobService::get(auth::Access who, oci::Repository
   }
   std::shared_ptr<const catalog::BlobState> state;
   bool stale = false;
-  const auto wanted = [&] { return BlobRead{repository, digest, state->size, pull.offset, pull.length, pull.suffix}; };
+  const auto wanted = [&] {
+    return BlobRead{repository, digest, state->size, pull.offset, pull.length, pull.suffix, pull.further};
+  };
   if (caches_lookups()) {
     HANSA_CO_TRY(const auto barrier, co_await deps_.catalog.barrier());
     state = lookups_.find(barrier, repository, digest);

@@ -19,6 +19,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "base/io/byte_source.h"
@@ -74,6 +75,8 @@ struct BlobPull {
   // The caller has another source of the bytes and needs only the decision. A stored blob that is not a manifest is
   // then not opened. Requires that `may_redirect` is false.
   bool check_only = false;
+  // The offsets and lengths of the ranges that the caller will read after the first. They may reach past the end.
+  std::vector<std::pair<std::uint64_t, std::uint64_t>> further = {};
 };
 
 // Directs the client to another node or to a bucket for the blob's data.

@@ -213,6 +213,7 @@ void ServerMetrics::export_bucket(const BucketNumbers& bucket) {
   }
   set_counter("hansa_bucket_downloaded_bytes_total", bucket.downloaded_bytes, "Blob bytes read from buckets for pulls");
   set_counter("hansa_bucket_uploaded_bytes_total", bucket.uploaded_bytes, "Blob bytes written to buckets");
+  set_counter("hansa_cache_peer_bytes_total", bucket.peer_bytes, "Blob bytes read from the caches of other nodes");
   set_counter("hansa_cache_hits_total", bucket.cache_hits, "Blob reads served from the local cache");
   set_counter("hansa_cache_misses_total", bucket.cache_misses, "Blob reads that needed the bucket");
   set_counter("hansa_cache_evictions_total", bucket.cache_evictions, "Blobs evicted from the local cache");

@@ -82,6 +82,7 @@ struct BucketNumbers {
   };
   std::vector<Requests> requests;
   std::uint64_t downloaded_bytes = 0;
+  std::uint64_t peer_bytes = 0;
   std::uint64_t uploaded_bytes = 0;
   std::uint64_t cache_hits = 0;
   std::uint64_t cache_misses = 0;

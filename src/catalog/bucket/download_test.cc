@@ -1,3 +1,5 @@
+#include "catalog/bucket/prefetcher.h"
+#include "catalog/bucket/read_plan.h"
 #include "catalog/bucket/testing/fixture.h"
 #include "catalog/bucket/verify.h"
 
@@ -11,16 +13,9 @@ class BucketDownload : public Fixture {
   BucketDownload() {
     store.wrap_body = [this](auto body) { return std::make_shared<SlowSource>(std::move(body), break_after); };
   }
-  // Stores a blob of several parts, which does not enter the cache.
+  // A blob of up to one part also enters the cache.
   Object stored(const std::string& bytes) {
-    Object result = run(push(bytes)).value();
-    store.requests.clear();
-    return result;
-  }
-  void flip(const std::string& key, std::size_t offset) {
-    std::string bytes = *store.objects.at(key);
-    bytes[offset] ^= 1;
-    store.objects[key] = io::share_bytes(std::move(bytes));
+    return bytes.size() > options.upload.part_size ? push_elsewhere(bytes) : run(push(bytes)).value();
   }
   void set_cache_size(std::uint64_t bytes) {
     options.cache.max_bytes = bytes;
@@ -53,11 +48,11 @@ INSTANTIATE_TEST_SUITE_P(CacheSize, BucketDownloadAnyCache, ::testing::Values(0,
 
 TEST_F(BucketDownload, ConcurrentPullsShareOneFetchAndLaterOnesNeedNoBucket) {
   for (const Pulled& pulled : pull_concurrently(0, to_end)) EXPECT_TRUE(pulled.bytes == text);
-  EXPECT_EQ(store.requests["get"], 1U);
+  EXPECT_EQ(store.requests["get"], 2U);
   restart();
   EXPECT_TRUE(pulls(object, text));
   EXPECT_TRUE(pulls(object, text, 70'000, 10));
-  EXPECT_EQ(store.requests["get"], 1U);
+  EXPECT_EQ(store.requests["get"], 2U);
   EXPECT_EQ(storage->stats().cache_hits, 2U);
   EXPECT_EQ(disk.calls(sim::Call::sync), 0U);
 }
@@ -73,7 +68,7 @@ TEST_P(BucketDownloadAnyCache, BrokenTransferIsResumedWithARange) {
   break_after = 500'000;
   EXPECT_TRUE(pulls(object, text));
   EXPECT_EQ(storage->stats().downloaded_bytes, layer_size);
-  EXPECT_EQ(store.requests["get"], 5U);
+  EXPECT_EQ(store.requests["get"], 6U);
 }
 
 TEST_P(BucketDownloadAnyCache, OutageIsUnavailableAndMarksNothing) {
@@ -142,8 +137,9 @@ TEST_P(BucketDownloadAnyCache, AdoptedObjectIsHashedOnceBeforeARangeIsServed) {
   flip(object.key, 100);
   EXPECT_EQ(pull(object, MiB, 10).error, ErrorCode::corrupt);
   flip(object.key, 100);
+  const std::uint64_t before = storage->stats().downloaded_bytes;
   for (const Pulled& pulled : pull_concurrently(MiB, 10)) EXPECT_EQ(pulled.bytes, text.substr(MiB, 10));
-  EXPECT_LT(storage->stats().downloaded_bytes, 3 * layer_size);
+  EXPECT_LT(storage->stats().downloaded_bytes - before, layer_size + MiB);
 }
 
 TEST_P(BucketDownloadAnyCache, SmallBlobIsVerifiedBeforeItsFirstByte) {
@@ -159,6 +155,95 @@ TEST_F(BucketDownload, LargeRangeFillsTheCacheInTheBackground) {
   EXPECT_TRUE(pulls(object, text, 100));
   world.run_until_idle();
   EXPECT_TRUE(storage->is_cached(object.digest));
+}
+
+TEST_P(BucketDownloadAnyCache, LargeBlobIsReadOverManyConnections) {
+  const std::string large = content(16 * MiB);
+  const Object other = stored(large);
+  store.before = [](std::string, std::string) { return io::sleep_for(std::chrono::milliseconds(25)); };
+  const auto reader = run(storage->open(other)).value();
+  EXPECT_EQ(store.requests["get"], 8U) << "all are sent before the first byte arrives";
+  Pulled pulled;
+  for (std::vector<std::byte> buffer(MiB); pulled.bytes.size() < large.size();) {
+    pulled.bytes += as_text(Bytes(buffer).first(run(reader->read(pulled.bytes.size(), buffer)).value()));
+  }
+  EXPECT_TRUE(pulled.bytes == large);
+  EXPECT_EQ(storage->stats().downloaded_bytes, large.size());
+}
+
+TEST_F(BucketDownload, ParallelRangesAndAWholePullShareOneFill) {
+  const std::string large = content(8 * MiB);
+  const Object other = stored(large);
+  std::vector<Pulled> results(9);
+  io::TaskScope clients(executor);
+  for (std::size_t i = 0; i < 8; ++i) clients.spawn("pull", pull_into(&results[i], other, i * MiB, MiB));
+  clients.spawn("pull", pull_into(&results[8], other, 0, to_end));
+  run(clients.join());
+  for (std::size_t i = 0; i < 8; ++i) EXPECT_TRUE(results[i].bytes == large.substr(i * MiB, MiB)) << i;
+  EXPECT_TRUE(results[8].bytes == large);
+  EXPECT_EQ(storage->stats().downloaded_bytes, large.size());
+}
+
+TEST_F(BucketDownload, RangeAtTheEndDoesNotWaitForTheRestOfAFill) {
+  const std::string large = content(48 * MiB);
+  const Object other = stored(large);
+  EXPECT_TRUE(pulls(other, large, 46 * MiB, 2 * MiB));
+  EXPECT_LT(storage->stats().downloaded_bytes, 40 * MiB);
+}
+
+TEST_F(BucketDownload, SmallRangesFillTheCacheOnlyOnceTheyAddUp) {
+  EXPECT_TRUE(pulls(object, text, 0, 2));
+  world.run_until_idle();
+  EXPECT_FALSE(storage->is_cached(object.digest));
+  for (std::uint64_t at = 0; at < MiB; at += 128 * KiB) EXPECT_TRUE(pulls(object, text, at, 128 * KiB));
+  world.run_until_idle();
+  EXPECT_TRUE(storage->is_cached(object.digest));
+}
+
+TEST_F(BucketDownload, DamagedRangeOfAFillIsNeverReturned) {
+  flip(object.key, 700'000);
+  const Pulled pulled = pull(object, 100, MiB);
+  EXPECT_EQ(pulled.error, ErrorCode::corrupt);
+  EXPECT_TRUE(text.substr(100).starts_with(pulled.bytes));
+  EXPECT_EQ(reported, std::vector{object.key});
+}
+
+TEST_F(BucketDownload, AnnouncedRangesAreRequestedTogether) {
+  set_cache_size(0);
+  const std::string large = content(8 * MiB);
+  const Object other = stored(large);
+  std::vector<Span> further;
+  for (std::uint64_t at = 15; at > 0; --at) further.push_back({.offset = at * 512 * KiB, .end = at * 512 * KiB + 10});
+  const auto reader = run(storage->open(other, 5, 10, further)).value();
+  EXPECT_EQ(store.requests["get"], 16U);
+  for (const Span span : further) {
+    std::array<std::byte, 10> bytes{};
+    ASSERT_EQ(run(reader->read(span.offset, bytes)).value(), 10U);
+    EXPECT_EQ(as_text(bytes), large.substr(span.offset, 10));
+  }
+  EXPECT_EQ(store.requests["get"], 16U);
+}
+
+TEST_F(BucketDownload, ReadsContinueOnOneConnectionWhenStalledClientsHoldAllMemory) {
+  set_cache_size(0);
+  const std::string large = content(16 * MiB);
+  const Object other = stored(large);
+  std::vector<std::shared_ptr<blob::BlobReader>> stalled;
+  for (int count = 0; count < 6; ++count) stalled.push_back(run(storage->open(other)).value());
+  world.run_until_idle();
+  EXPECT_LE(storage->stats().downloaded_bytes, max_prefetch_memory);
+  EXPECT_TRUE(pulls(other, large));
+  EXPECT_TRUE(pulls(other, large, 100'000, 5 * MiB));
+}
+
+TEST(ReadPlan, RequestsHaveWholeChunksAndJoinNearSpans) {
+  constexpr std::uint64_t chunk = blob::chunk_size;
+  constexpr std::uint64_t size = 5 * MiB + 1;
+  using Spans = std::vector<Span>;
+  EXPECT_EQ(plan_requests({{1, 2}, {3 * chunk, 3 * chunk + 1}, {MiB, MiB + 1}, {7, 8}}, size),
+            (Spans{{0, 4 * chunk}, {MiB, MiB + chunk}, {0, chunk}}));
+  EXPECT_EQ(plan_requests({{MiB, to_end}}, size), (Spans{{MiB, 3 * MiB}, {3 * MiB, 5 * MiB}, {5 * MiB, size}}));
+  EXPECT_EQ(plan_requests({{9, 9}, {size, to_end}}, size), Spans{});
 }
 
 TEST_F(BucketDownload, LargeObjectHasSeparateChecksumsThatAScrubRestores) {

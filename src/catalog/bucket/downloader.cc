@@ -1,31 +1,26 @@
 #include "catalog/bucket/downloader.h"
 
-#include <fmt/core.h>
-
 #include <algorithm>
 #include <chrono>
+#include <optional>
 #include <utility>
 
 #include "base/bytes.h"
+#include "catalog/bucket/object_source.h"
+#include "catalog/bucket/read_plan.h"
+#include "catalog/bucket/verifying_readers.h"
 #include "store/blob/crc32c.h"
+#include "store/blob/fetch/pass_through.h"
 #include "store/blob/fetch/transfer.h"
 
 namespace hansa::bucket {
 namespace {
 
-constexpr std::uint64_t range_buffer_size = 4 * blob::chunk_size;
-constexpr std::uint64_t min_read_ahead = blob::chunk_size;
-constexpr std::uint64_t max_read_ahead = 64 * MiB;
-constexpr std::uint64_t read_ahead_growth = 4;
-
 // The drivers have shorter time-outs, after which ObjectSource resumes. This one only bounds their sum.
 constexpr io::Duration bucket_stall_timeout = std::chrono::minutes(5);
-// A read that has waited this long for a fill to begin bypasses the cache.
-constexpr io::Duration fill_queue_timeout = std::chrono::seconds(5);
+constexpr io::Duration hash_queue_timeout = std::chrono::seconds(5);
 // How often one read moves on to another object or another source of bytes.
-constexpr int max_replacements = 3;
-// A range of at least this size comes from a client that downloads the whole blob in pieces, so it starts a fill.
-constexpr std::uint64_t min_filling_range = 8 * MiB;
+constexpr int max_recoveries = 5;
 // What a streaming reader holds in memory, in bytes.
 constexpr std::uint64_t stream_memory = blob::transfer_buffer_size + blob::withheld_tail;
 // Streams leave this much of max_direct_memory to small blobs, so that layers cannot starve manifests.
@@ -36,136 +31,83 @@ bool is_damage(const Error& error) {
   return error.code == ErrorCode::corrupt || error.code == ErrorCode::invalid;
 }
 
-}  // namespace
-
-RangeReader::RangeReader(object_store::ObjectStore& store, Object object, std::shared_ptr<const ChunkSums> sums,
-                         Span expected, std::atomic<std::uint64_t>& downloaded_bytes, ResourceBudget::Handle memory)
-    : store_(store),
-      object_(std::move(object)),
-      sums_(std::move(sums)),
-      expected_(expected),
-      downloaded_bytes_(downloaded_bytes),
-      memory_(std::move(memory)) {}
-
-std::uint64_t RangeReader::request_end(std::uint64_t offset, bool sequential) {
-  read_ahead_ = std::clamp(sequential ? read_ahead_ * read_ahead_growth : 0, min_read_ahead, max_read_ahead);
-  const bool is_expected = offset >= expected_.offset && offset < expected_.end;
-  const std::uint64_t end = is_expected ? expected_.end : offset + read_ahead_;
-  return std::min(object_.size, blob::disk::chunk_count(end) * blob::chunk_size);
-}
-
-io::Task<Result<void>> RangeReader::load(std::uint64_t offset) {
-  const std::uint64_t start = offset - offset % blob::chunk_size;
-  const bool sequential = source_ && source_->offset() == start;
-  if (!sequential || source_->remaining() == 0) {
-    source_.emplace(store_, object_, start, request_end(offset, sequential), &downloaded_bytes_);
-  }
-  buffered_ = {};
-  buffer_.resize(std::min(range_buffer_size, source_->remaining()));
-  HANSA_CO_CHECK(co_await source_->read_exactly(buffer_));
-  for (std::size_t at = 0; at < buffer_.size(); at += blob::chunk_size) {
-    const ConstBytes chunk = ConstBytes(buffer_).subspan(at, std::min(blob::chunk_size, buffer_.size() - at));
-    // The checksums may come from another store's object of this digest, and this one may be too long.
-    const std::uint64_t index = (start + at) / blob::chunk_size;
-    if (index >= sums_->size() || blob::crc32c(chunk) != (*sums_)[index]) {
-      co_return damaged_object(store_, object_, fmt::format("does not match its checksum at offset {}", start + at));
-    }
-  }
-  buffered_ = {.offset = start, .end = start + buffer_.size()};
+// Returns when the first byte has arrived, so that a missing object or an outage leads to an error response.
+io::Task<Result<void>> await_first_byte(blob::BlobReader& reader) {
+  std::byte first{};
+  HANSA_CO_CHECK(co_await reader.read(0, Bytes(&first, 1)));
   co_return Result<void>{};
 }
 
-io::Task<Result<std::size_t>> RangeReader::read(std::uint64_t offset, Bytes out) {
-  if (offset >= object_.size || out.empty()) co_return std::size_t{0};
-  if (offset < buffered_.offset || offset >= buffered_.end) HANSA_CO_CHECK(co_await load(offset));
-  const std::size_t count = std::min<std::uint64_t>(out.size(), buffered_.end - offset);
-  std::ranges::copy(ConstBytes(buffer_).subspan(offset - buffered_.offset, count), out.begin());
-  co_return count;
-}
+}  // namespace
 
-// Supplies one blob from the bucket. ObjectSource resumes broken transfers, so only damage is left to recover from.
-class Downloader::Origin final : public blob::BlobOrigin {
+// Supplies an object that has no checksums to the Fetcher that computes them. Its waiters handle damage.
+class Downloader::HashOrigin final : public blob::BlobOrigin {
  public:
-  Origin(Downloader& owner, Object object, bool background)
-      : owner_(owner), object_(std::move(object)), background_(background) {}
+  HashOrigin(Downloader& owner, Object object) : owner_(owner), object_(std::move(object)) {}
 
-  io::Task<Result<io::Semaphore::Permit>> admit() override {
-    if (background_) return owner_.background_fills_.take(io::Duration::zero());
-    return (object_.size <= max_small_size ? owner_.small_fills_ : owner_.large_fills_).take(fill_queue_timeout);
-  }
+  io::Task<Result<io::Semaphore::Permit>> admit() override { return owner_.hashing_.take(hash_queue_timeout); }
 
-  io::Task<Result<blob::Transfer>> open(blob::FetchStatus status) override {
+  io::Task<Result<blob::Transfer>> open(blob::FetchStatus) override {
     HANSA_CO_TRY(auto* const store, owner_.environment_.find_store(object_.store));
-    auto source = std::make_shared<ObjectSource>(*store, object_, status.offset, object_.size,
-                                                 &owner_.environment_.downloaded_bytes);
-    // The bucket must answer before the cache makes space. Otherwise misses during an outage would empty the cache.
-    HANSA_CO_CHECK(co_await source->connect());
-    co_return blob::Transfer{.size = object_.size, .body = std::move(source)};
+    auto origin = std::make_shared<Origin>(owner_.environment_, *store, object_, std::nullopt);
+    auto reader = std::make_shared<Prefetcher>(owner_.environment_, owner_.prefetch_memory_, std::move(origin),
+                                               std::vector{Span{.end = object_.size}});
+    co_return blob::Transfer{.size = object_.size, .body = std::make_shared<blob::ReaderBody>(std::move(reader), 0)};
   }
 
-  io::Task<Result<void>> recover(Error error, blob::FetchStatus) override {
-    if (!is_damage(error) || ++replacements_ > max_replacements) co_return object_store::as_outage(std::move(error));
-    HANSA_CO_TRY(object_, co_await owner_.replace_damaged(object_, std::move(error)));
-    co_return Result<void>{};
-  }
+  io::Task<Result<void>> recover(Error error, blob::FetchStatus) override { co_return error; }
 
  private:
   Downloader& owner_;
-  Object object_;
-  const bool background_;
-  int replacements_ = 0;
+  const Object object_;
 };
 
 // Reads from one source after another, so that a client notices neither a failure of the cache nor a replaced object.
 // It has no file descriptor, because a response that is sent from a file cannot change its source.
-class Downloader::Reader final : public blob::BlobReader {
+class Downloader::Reader final : public StreamingReader {
  public:
-  Reader(Downloader& owner, Object object, Span span, Opened opened)
-      : owner_(owner), object_(std::move(object)), span_(span), current_(std::move(opened)) {}
+  Reader(Downloader& owner, Read read) : StreamingReader(read.object.size), owner_(owner), read_(std::move(read)) {}
 
-  std::uint64_t size() const override { return object_.size; }
-  io::Task<Result<void>> verify(std::uint64_t, std::uint64_t) override { co_return Result<void>{}; }
-  bool is_verified(std::uint64_t, std::uint64_t) const override { return false; }
-  int descriptor() const override { return -1; }
-  bool is_partial() const override { return current_.sequential; }
+  bool is_partial() const override { return read_.sequential; }
 
   io::Task<Result<std::size_t>> read(std::uint64_t offset, Bytes out) override {
-    if (offset >= object_.size || out.empty()) co_return std::size_t{0};
+    if (offset >= size() || out.empty()) co_return std::size_t{0};
     // A caller that announced the whole blob may read a range after all, which the withheld tail does not protect.
-    if (current_.reader == nullptr || (current_.sequential && offset != position_)) {
-      span_ = {.offset = offset, .end = std::min(object_.size, offset + out.size())};
-      HANSA_CO_TRY(current_, co_await owner_.open_uncached(object_, span_, false));
+    if (read_.reader == nullptr || (read_.sequential && offset != position_)) {
+      read_.spans = {{.offset = offset, .end = std::min(size(), offset + out.size())}};
+      read_.whole = false;
+      HANSA_CO_CHECK(co_await owner_.connect(read_));
     }
-    for (int attempt = 0;; ++attempt) {
-      auto count = co_await current_.reader->read(offset, out);
-      if (count && current_.sequential) {
+    while (true) {
+      auto count = co_await read_.reader->read(offset, out);
+      if (count && read_.sequential) {
         position_ += *count;
         returned_sum_ = blob::crc32c(out.first(*count), returned_sum_);
       }
-      if (count || count.error().code == ErrorCode::cancelled || attempt == max_replacements) co_return count;
-      HANSA_CO_CHECK(co_await recover(std::move(count).error(), offset));
+      if (count) co_return count;
+      HANSA_CO_CHECK(co_await change_source(std::move(count).error(), offset));
     }
   }
 
  private:
-  io::Task<Result<void>> recover(Error error, std::uint64_t offset) {
-    if (current_.from == Opened::From::bucket) {
-      if (!is_damage(error)) co_return object_store::as_outage(std::move(error));
-      HANSA_CO_TRY(object_, co_await owner_.replace_damaged(object_, std::move(error)));
-    } else if (current_.from == Opened::From::fill) {
-      if (blob::is_local_error(error.code)) owner_.cache_.pause(error);
-      // Unless the cache is at fault, the fill has already tried what a direct read would try.
-      if (!owner_.cache_.is_paused()) co_return object_store::as_outage(std::move(error));
-    }
-    if (!current_.sequential) {
-      const Span rest{.offset = offset, .end = std::max(span_.end, offset + 1)};
-      HANSA_CO_TRY(current_, co_await owner_.open_direct(object_, rest, false));
-      co_return Result<void>{};
-    }
-    HANSA_CO_TRY(Opened next, co_await owner_.open_direct(object_, span_, true));
-    HANSA_CO_CHECK(co_await replay(*next.reader));
-    current_ = std::move(next);
-    co_return Result<void>{};
+  // A failure leaves no reader, so a later call cannot continue from one that has not been compared.
+  io::Task<Result<void>> change_source(Error error, std::uint64_t offset) {
+    read_.whole = read_.sequential;
+    read_.reader = nullptr;
+    HANSA_CO_CHECK(co_await owner_.recover(read_, std::move(error)));
+    if (!read_.whole) drop_spans_before(offset);
+    HANSA_CO_CHECK(co_await owner_.connect(read_));
+    if (!read_.whole) co_return Result<void>{};
+    auto replayed = co_await replay(*read_.reader);
+    if (!replayed) read_.reader = nullptr;
+    co_return replayed;
+  }
+
+  void drop_spans_before(std::uint64_t offset) {
+    auto& spans = read_.spans;
+    spans.erase(spans.begin(), std::ranges::find_if(spans, [offset](Span span) { return span.contains(offset); }));
+    if (spans.empty()) spans.push_back({.end = offset + 1});
+    spans.front().offset = offset;
   }
 
   // The new reader verifies only the bytes that it reads itself, so those already returned must be the same.
@@ -180,126 +122,158 @@ class Downloader::Reader final : public blob::BlobReader {
       at += *count;
     }
     if (sum == returned_sum_) co_return Result<void>{};
-    co_return make_error(ErrorCode::unavailable, Subject::blob,
-                         "the bytes of blob " + object_.digest.text() + " that were sent so far are wrong; try again");
+    co_return make_error(
+        ErrorCode::unavailable, Subject::blob,
+        "the bytes of blob " + read_.object.digest.text() + " that were sent so far are wrong; try again");
   }
 
   Downloader& owner_;
-  Object object_;
-  Span span_;
-  Opened current_;
+  Read read_;
   std::uint64_t position_ = 0;      // The number of bytes returned from sequential readers.
   std::uint32_t returned_sum_ = 0;  // Their CRC32C.
 };
 
-Downloader::Downloader(Environment& environment, blob::Cache& cache)
-    : environment_(environment),
-      cache_(cache),
-      fills_(cache, bucket_stall_timeout),
-      hashes_(checksums_, bucket_stall_timeout) {}
+Downloader::Downloader(Environment& environment, blob::Cache& cache, Fills& fills)
+    : environment_(environment), cache_(cache), fills_(fills), hashes_(checksums_, bucket_stall_timeout) {}
 
-void Downloader::run(io::TaskScope& scope) {
-  fills_.run(scope);
-  hashes_.run(scope);
-}
-
-blob::FetchRequest Downloader::request_for(const Object& object, bool background) {
-  return {.key = {.digest = object.digest, .domain = object.store},
-          .make_origin = [this, object, background] { return std::make_unique<Origin>(*this, object, background); },
-          .background = background};
-}
-
-io::Task<Result<std::shared_ptr<blob::BlobReader>>> Downloader::open(Object object, std::uint64_t offset,
-                                                                     std::uint64_t length) {
-  if (object.size == 0)
+io::Task<Result<std::shared_ptr<blob::BlobReader>>> Downloader::open(Object object, std::vector<Span> spans) {
+  if (object.size == 0) {
     co_return ReaderPointer(std::make_shared<blob::MemoryReader>(std::vector<std::byte>(), nullptr));
-  offset = std::min(offset, object.size);
-  const Span span{.offset = offset, .end = offset + std::min(length, object.size - offset)};
+  }
+  const Span first = spans.front();
   auto cached = co_await cache_.open(object.digest);
   // A short range is verified at once. A long one is verified while it is sent, and gets sendfile() the next time.
-  const bool hit = cached && (span.length() > max_small_size || co_await (*cached)->verify(offset, span.length()));
+  const bool hit =
+      cached && (first.length() > max_small_size || co_await (*cached)->verify(first.offset, first.length()));
   ++(hit ? environment_.cache_hits : environment_.cache_misses);
-  if (hit && (*cached)->descriptor() >= 0 && (*cached)->is_verified(offset, span.length())) co_return cached;
-  Opened opened;
+  if (hit && (*cached)->descriptor() >= 0 && (*cached)->is_verified(first.offset, first.length())) co_return cached;
+  const bool whole = first.length() == object.size;
+  Read read{.object = std::move(object), .spans = std::move(spans), .whole = whole};
   if (hit) {
-    opened.reader = *std::move(cached);
-  } else if (span.length() > 0) {
+    read.reader = *std::move(cached);
+  } else if (first.length() > 0) {
     // For an empty span, the first read() does this, so that a response without a body needs no request.
-    HANSA_CO_TRY(opened, co_await open_uncached(object, span, span.length() == object.size));
+    HANSA_CO_CHECK(co_await connect(read));
   }
-  co_return ReaderPointer(std::make_shared<Reader>(*this, std::move(object), span, std::move(opened)));
+  co_return ReaderPointer(std::make_shared<Reader>(*this, std::move(read)));
 }
 
-io::Task<Result<Downloader::Opened>> Downloader::open_uncached(Object& object, Span span, bool whole) {
-  if (auto cached = co_await cache_.open(object.digest)) co_return Opened{.reader = *std::move(cached)};
-  if (!cache_.accepts(object.size)) co_return co_await open_direct(object, span, whole);
-  ChecksumCache::Sums sums;
-  if (!whole) {
-    HANSA_CO_TRY(sums, co_await find_checksums(object));
+io::Task<Result<void>> Downloader::connect(Read& read) {
+  while (true) {
+    auto connected = co_await try_connect(read);
+    if (connected) co_return connected;
+    read.reader = nullptr;
+    HANSA_CO_CHECK(co_await recover(read, std::move(connected).error()));
   }
-  if (sums == nullptr) {
-    HANSA_CO_TRY(auto filled, co_await open_fill(object, whole));
-    if (filled) co_return *std::move(filled);
-  } else if (span.length() >= std::min(min_filling_range, object.size / 2)) {
-    fills_.prefetch(request_for(object, true));
-  }
-  co_return co_await open_direct(object, span, whole);
 }
 
-io::Task<Result<std::optional<Downloader::Opened>>> Downloader::open_fill(const Object& object, bool whole) {
+// Only wrong bytes that came straight from the bucket prove that its object is damaged.
+io::Task<Result<void>> Downloader::recover(Read& read, Error error) {
+  if (error.code == ErrorCode::cancelled || error.code == ErrorCode::too_many) co_return error;
+  const bool cache_failed =
+      read.from == Read::From::cache || (read.from == Read::From::fill && blob::is_local_error(error.code));
+  if ((!cache_failed && !is_damage(error)) || ++read.recoveries > max_recoveries) {
+    co_return object_store::as_outage(std::move(error));
+  }
+  read.may_use_cache = false;
+  if (cache_failed) co_return Result<void>{};
+  if (read.origin->used_peer()) {
+    history_of(read.object.digest)->avoids_peers = true;
+  } else if (read.from == Read::From::origin) {
+    HANSA_CO_TRY(read.object, co_await replace_damaged(read.object, std::move(error)));
+  }
+  co_return Result<void>{};
+}
+
+std::shared_ptr<Downloader::History> Downloader::history_of(const oci::Digest& digest) {
+  auto history = histories_.find(digest);
+  if (history == nullptr) histories_.put(digest, history = std::make_shared<History>(), 1);
+  return history;
+}
+
+bool Downloader::should_fill(const Read& read) {
+  if (!read.may_use_cache || !cache_.accepts(read.object.size)) return false;
+  if (read.whole || read.object.checksums.empty()) return true;
+  auto& requested = history_of(read.object.digest)->range_bytes;
+  for (const Span request : plan_requests(read.spans, read.object.size)) requested += request.length();
+  return is_worth_filling(requested, read.object.size);
+}
+
+io::Task<Result<void>> Downloader::try_connect(Read& read) {
+  const oci::Digest digest = read.object.digest;
+  read.sequential = false;
+  read.from = Read::From::origin;
+  // A fill leaves the table only after it has entered the cache, so this order misses neither.
+  auto fill = read.may_use_cache ? fills_.find(read.object) : nullptr;
+  if (fill != nullptr) co_return co_await connect_to_fill(read, std::move(fill));
+  const bool wants_fill = should_fill(read);
+  std::optional<ChosenPeer> peer;
+  if (!history_of(digest)->avoids_peers) peer = co_await choose_peer(environment_.ports.peers, digest, wants_fill);
+  if (auto cached = co_await cache_.open(digest); cached && read.may_use_cache) {
+    read.from = Read::From::cache;
+    read.reader = *std::move(cached);
+    co_return Result<void>{};
+  }
+  HANSA_CO_TRY(auto* const store, environment_.find_store(read.object.store));
+  read.origin = std::make_shared<Origin>(environment_, *store, read.object, std::move(peer));
+  if (wants_fill) fill = fills_.start(read.origin, read.spans);
+  if (fill == nullptr) co_return co_await connect_to_origin(read);
+  history_of(digest)->range_bytes = 0;
+  co_return co_await connect_to_fill(read, std::move(fill));
+}
+
+io::Task<Result<void>> Downloader::connect_to_fill(Read& read, std::shared_ptr<Fill> fill) {
+  read.from = Read::From::fill;
+  read.origin = fill->origin();
   // A small blob is verified before its first byte is sent, so that damage leads to an error response.
-  auto fill = whole && object.size > max_small_size ? fills_.stream(request_for(object, false))
-                                                    : fills_.fetch(request_for(object, false));
-  auto reader = co_await std::move(fill);
-  if (reader) {
-    const bool partial = (*reader)->is_partial();
-    co_return Opened{.from = partial ? Opened::From::fill : Opened::From::cache,
-                     .reader = *std::move(reader),
-                     .sequential = partial};
+  if (read.whole && read.object.size > max_small_size) {
+    read.sequential = true;
+    read.reader = std::make_shared<WholeFillReader>(fill);
+    co_return co_await await_first_byte(*fill);
   }
-  const Error& error = reader.error();
-  // An outage of the bucket has no subject. With Subject::blob, the file was evicted before it could be opened.
-  const bool bucket_failed =
-      error.code == ErrorCode::corrupt || (error.code == ErrorCode::unavailable && error.subject == Subject::none);
-  if (bucket_failed || error.code == ErrorCode::cancelled) co_return error;
-  co_return std::optional<Opened>();
+  fill->prefer(read.spans);
+  auto sums = co_await find_checksums(read.object);
+  if (sums && *sums != nullptr) {
+    const auto reader = std::make_shared<RangeReader>(read.origin, std::move(fill), *std::move(sums), nullptr);
+    read.reader = reader;
+    co_return co_await reader->load(read.spans.front().offset);
+  }
+  // The checksums are also unavailable during an outage of the bucket, which a fill from a peer survives.
+  HANSA_CO_CHECK(co_await fill->await_end());
+  read.from = Read::From::cache;
+  HANSA_CO_TRY(read.reader, co_await cache_.open(read.object.digest));
+  co_return Result<void>{};
 }
 
-io::Task<Result<Downloader::Opened>> Downloader::open_direct(Object& object, Span span, bool whole) {
-  ChecksumCache::Sums sums;
-  if (!whole && object.size > max_small_size) {
-    HANSA_CO_TRY(sums, co_await find_checksums(object));
-    if (sums == nullptr) {
-      HANSA_CO_TRY(sums, co_await compute_checksums(object));
-    }
-  }
-  for (int replacements = 0;; ++replacements) {
-    auto opened = co_await try_direct(object, span, sums);
-    if (opened || !is_damage(opened.error())) co_return opened;
-    if (replacements == max_replacements) co_return object_store::as_outage(std::move(opened).error());
-    HANSA_CO_TRY(object, co_await replace_damaged(object, std::move(opened).error()));
-  }
-}
-
-// Reads the span if there are checksums, and otherwise the whole object.
-io::Task<Result<Downloader::Opened>> Downloader::try_direct(const Object& object, Span span, ChecksumCache::Sums sums) {
-  HANSA_CO_TRY(auto* const store, environment_.find_store(object.store));
+io::Task<Result<void>> Downloader::connect_to_origin(Read& read) {
+  const Object& object = read.object;
   const bool small = object.size <= max_small_size;
   HANSA_CO_TRY(auto memory,
                small ? direct_memory_.reserve(object.size) : direct_memory_.reserve(stream_memory, small_blob_memory));
-  if (sums != nullptr) {
-    auto reader = std::make_shared<RangeReader>(*store, object, std::move(sums), span, environment_.downloaded_bytes,
-                                                std::move(memory));
-    HANSA_CO_CHECK(co_await reader->load(span.offset));
-    co_return Opened{.from = Opened::From::bucket, .reader = std::move(reader)};
+  const bool by_digest = small || read.whole;
+  // The requests begin now, so the checksums cost no round trip of their own.
+  auto source = std::make_shared<Prefetcher>(environment_, prefetch_memory_, read.origin,
+                                             by_digest ? std::vector{Span{.end = object.size}} : read.spans);
+  if (!by_digest) {
+    HANSA_CO_TRY(auto sums, co_await find_checksums(object));
+    if (sums == nullptr) {
+      HANSA_CO_TRY(sums, co_await compute_checksums(object));
+    }
+    const auto reader =
+        std::make_shared<RangeReader>(read.origin, std::move(source), std::move(sums), std::move(memory));
+    read.reader = reader;
+    co_return co_await reader->load(read.spans.front().offset);
   }
-  auto source = std::make_shared<ObjectSource>(*store, object, 0, object.size, &environment_.downloaded_bytes);
-  HANSA_CO_CHECK(co_await source->connect());
-  auto stream = std::make_shared<blob::PassThroughReader>(object.digest, object.size, std::move(source),
+  auto stream = std::make_shared<blob::PassThroughReader>(object.digest, object.size,
+                                                          std::make_shared<blob::ReaderBody>(std::move(source), 0),
                                                           bucket_stall_timeout, memory);
-  if (!small) co_return Opened{.from = Opened::From::bucket, .reader = std::move(stream), .sequential = true};
-  HANSA_CO_TRY(auto buffered, co_await blob::read_whole(std::move(stream), std::move(memory)));
-  co_return Opened{.from = Opened::From::bucket, .reader = std::move(buffered)};
+  if (small) {
+    HANSA_CO_TRY(read.reader, co_await blob::read_whole(std::move(stream), std::move(memory)));
+    co_return Result<void>{};
+  }
+  read.sequential = true;
+  read.reader = stream;
+  co_return co_await await_first_byte(*stream);
 }
 
 io::Task<Result<ChecksumCache::Sums>> Downloader::find_checksums(const Object& object) {
@@ -310,7 +284,9 @@ io::Task<Result<ChecksumCache::Sums>> Downloader::find_checksums(const Object& o
 }
 
 io::Task<Result<ChecksumCache::Sums>> Downloader::compute_checksums(const Object& object) {
-  HANSA_CO_CHECK(co_await hashes_.join(request_for(object, false), blob::WaitUntil::finished));
+  blob::FetchRequest request{.key = {.digest = object.digest, .domain = object.store},
+                             .make_origin = [this, object] { return std::make_unique<HashOrigin>(*this, object); }};
+  HANSA_CO_CHECK(co_await hashes_.join(std::move(request), blob::WaitUntil::finished));
   if (auto sums = checksums_.find(object.digest)) co_return sums;
   co_return make_error(ErrorCode::too_many, "limit reached: checksums of blobs held in memory; try again later");
 }

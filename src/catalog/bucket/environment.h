@@ -4,6 +4,8 @@
 #include <atomic>
 #include <cstdint>
 #include <string>
+#include <string_view>
+#include <utility>
 
 #include "catalog/bucket/storage.h"
 #include "store/blob/cache/cache_index.h"
@@ -14,11 +16,13 @@ struct Environment {
   const StoragePorts ports;
   const StorageOptions options;
   const blob::TemporaryFiles temporary{ports.disk, ports.random, options.directory};
+  io::TaskScope* scope = nullptr;  // Set by Storage::start().
 
   // See StorageStats.
   std::atomic<std::uint64_t> cache_hits = 0;
   std::atomic<std::uint64_t> cache_misses = 0;
   std::atomic<std::uint64_t> downloaded_bytes = 0;
+  std::atomic<std::uint64_t> peer_bytes = 0;
   std::atomic<std::uint64_t> uploaded_bytes = 0;
   std::atomic<std::uint64_t> spilled_bytes = 0;
   std::atomic<std::uint64_t> damaged_objects = 0;
@@ -29,6 +33,13 @@ struct Environment {
     return make_error(ErrorCode::unavailable, "this node has no store \"" + name + "\"; add it to storage.subPaths");
   }
   std::string new_key() const { return new_object_key(options.cluster_id, ports.current_tick(), ports.random); }
+
+  // Runs a transfer that outlives the call which starts it. The task must own what it uses, except for the Storage.
+  void spawn(std::string_view name, io::Task<void> task) const {
+    if (scope->executor().on_this_thread()) return scope->spawn(name, std::move(task));
+    scope->executor().post(
+        [owner = scope, name, task = std::move(task)]() mutable { owner->spawn(name, std::move(task)); });
+  }
 };
 
 }  // namespace hansa::bucket

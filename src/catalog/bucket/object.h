@@ -28,6 +28,16 @@ struct Object {
   bool operator==(const Object&) const = default;
 };
 
+// The bytes [offset, end) of a blob.
+struct Span {
+  std::uint64_t offset = 0;
+  std::uint64_t end = 0;
+
+  std::uint64_t length() const { return end - offset; }
+  bool contains(std::uint64_t position) const { return position >= offset && position < end; }
+  bool operator==(const Span&) const = default;
+};
+
 inline constexpr std::size_t max_checksums_length = 1100;
 
 // Returns "_hansa/<cluster id>/objects/".

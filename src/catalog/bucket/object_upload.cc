@@ -17,8 +17,6 @@ namespace {
 constexpr std::size_t receive_buffer_size = 128 * KiB;
 // The buffer of the first part grows in these steps, so that a small blob does not reserve a whole part.
 constexpr std::array<std::uint64_t, 3> first_buffer_sizes = {32 * KiB, 256 * KiB, 2 * MiB};
-// Longer than the drivers take to give up on a part.
-constexpr io::Duration part_queue_timeout = std::chrono::hours(1);
 
 std::uint64_t first_buffer_size(std::uint64_t needed, std::uint64_t limit) {
   const auto step = std::ranges::lower_bound(first_buffer_sizes, needed);
@@ -45,26 +43,16 @@ io::Task<Result<Object>> put_object(UploadTarget target, io::SharedBytes content
   co_return object;
 }
 
-// The tasks that hash and send parts while one call receives the next.
-struct ObjectUpload::Pipeline {
-  Pipeline(io::Executor& executor, std::size_t parts)
-      : slots("sending the parts of one upload", parts), hashing(executor), sending(executor) {}
-  io::Task<void> join() {
-    co_await sending.join();
-    co_await hashing.join();
-  }
-
-  io::Semaphore slots;
-  io::TaskScope hashing;  // Has at most one task, which keeps the parts in order.
-  io::TaskScope sending;
-};
-
 ObjectUpload::ObjectUpload(UploadTarget target, PartMemory& memory, oci::Algorithm algorithm)
-    : target_(std::move(target)), algorithm_(algorithm), hasher_(algorithm), pending_(target_.environment, memory) {}
+    : target_(std::move(target)),
+      algorithm_(algorithm),
+      hasher_(algorithm),
+      pending_(target_.environment, memory),
+      copy_(target_.cache, target_.copies) {}
 
 // Returns the size of the part that is being received, or 0 if there can be none.
 std::uint64_t ObjectUpload::pending_capacity() const {
-  const auto number = static_cast<std::uint32_t>(parts_.size() + 1);
+  const auto number = static_cast<std::uint32_t>(part_count() + 1);
   return part_size(number, target_.environment.options.upload.part_size).value_or(0);
 }
 
@@ -83,26 +71,25 @@ Error ObjectUpload::fail(Error error) {
 // ---- Receiving --------------------------------------------------------------------------------------------------
 
 io::Task<Result<void>> ObjectUpload::append(io::ByteSource& body, std::optional<oci::Digest> final_digest) {
-  if (failure_) co_return *failure_;
+  if (auto failed = failure()) co_return *std::move(failed);
   if (final_digest) use_algorithm(final_digest->algorithm());
-  io::TaskContext& context = co_await io::current_context();
-  Pipeline pipeline(context.executor(), target_.environment.options.upload.parts_in_flight);
-  auto result = co_await receive(body, pipeline);
-  if (result && final_digest && multipart_) result = co_await send_last_part(*final_digest, pipeline);
-  // The parts in flight must arrive after an error too, because the client may resume after them.
-  co_await pipeline.join();
-  if (failure_) {
+  io::TaskScope hashing((co_await io::current_context()).executor());
+  auto result = co_await receive(body, hashing);
+  if (result && final_digest && sender_) result = co_await send_last_part(*final_digest, hashing);
+  co_await hashing.join();
+  if (auto failed = failure()) {
     sent_size_ = size();
     pending_.clear();
-    co_return context.cancelled() ? make_error(ErrorCode::cancelled, "cancelled during an upload") : *failure_;
+    co_await copy_.discard();
+    co_return *std::move(failed);
   }
   if (!result || !final_digest) co_await pending_.park();
   co_return result;
 }
 
-io::Task<Result<void>> ObjectUpload::receive(io::ByteSource& body, Pipeline& pipeline) {
+io::Task<Result<void>> ObjectUpload::receive(io::ByteSource& body, io::TaskScope& hashing) {
   const Memory memory = make_memory(receive_buffer_size);
-  while (!failure_) {
+  while (usable()) {
     if (const Bytes space = pending_.space(); !space.empty()) {
       HANSA_CO_TRY(const std::size_t count, co_await body.read(space));
       if (count == 0) co_return Result<void>{};
@@ -118,25 +105,28 @@ io::Task<Result<void>> ObjectUpload::receive(io::ByteSource& body, Pipeline& pip
     if (sealed_) {
       co_return make_error(ErrorCode::range, Subject::upload, "this upload is complete and accepts no more bytes");
     }
-    if (free == 0 && parts_.size() + 1 == object_store::max_parts) {
+    if (free == 0 && part_count() + 1 == object_store::max_parts) {
       co_return make_error(ErrorCode::too_large, Subject::blob,
                            fmt::format("a blob in a bucket can have at most {} bytes", size()));
     }
-    if (free == 0) HANSA_CO_CHECK(co_await send_pending(pipeline));
-    HANSA_CO_CHECK(co_await keep(buffer.first(count), pipeline));
+    if (free == 0) HANSA_CO_CHECK(co_await send_pending(hashing));
+    HANSA_CO_CHECK(co_await keep(buffer.first(count), hashing));
   }
-  co_return *failure_;
+  co_return *failure();
 }
 
 // Appends to the pending part, for which there is no free memory yet.
-io::Task<Result<void>> ObjectUpload::keep(ConstBytes data, Pipeline& pipeline) {
+io::Task<Result<void>> ObjectUpload::keep(ConstBytes data, io::TaskScope& hashing) {
   if (!pending_.is_spilled()) {
     const std::uint64_t capacity =
-        multipart_ ? pending_capacity() : first_buffer_size(pending_.size() + data.size(), pending_capacity());
-    if (!pending_.try_grow(capacity) && pipeline.sending.running() > 0) {
-      // This upload's own parts free their memory soon, and waiting for them costs less than the disk.
-      co_await pipeline.join();
-      pending_.try_grow(capacity);
+        sender_ ? pending_capacity() : first_buffer_size(pending_.size() + data.size(), pending_capacity());
+    // This upload's own parts free their memory soon, and waiting for them costs less than the disk.
+    while (!pending_.try_grow(capacity) && sender_) {
+      const bool was_hashing = hashing.running() > 0;
+      co_await hashing.join();
+      if (was_hashing) continue;
+      const std::size_t in_flight = sender_->in_flight();
+      if (in_flight == 0 || !co_await sender_->await_at_most(in_flight - 1)) break;
     }
   }
   co_return co_await pending_.append(data);
@@ -158,59 +148,45 @@ io::Task<Result<void>> ObjectUpload::hash_pending() {
 
 // ---- Sending parts ----------------------------------------------------------------------------------------------
 
-// Hands the pending bytes to the pipeline. They stay pending if this fails.
-io::Task<Result<void>> ObjectUpload::send_pending(Pipeline& pipeline) {
-  HANSA_CO_TRY(auto permit, co_await pipeline.slots.take(part_queue_timeout));
-  if (failure_) co_return *failure_;
-  co_await pipeline.hashing.join();
+// Hands the pending bytes to the sender. They stay pending if this fails.
+io::Task<Result<void>> ObjectUpload::send_pending(io::TaskScope& hashing) {
+  if (sender_) HANSA_CO_CHECK(co_await sender_->await_at_most(target_.environment.options.upload.parts_in_flight - 1));
+  co_await hashing.join();
   HANSA_CO_TRY(auto part, co_await load_pending());
-  if (!multipart_) {
+  if (!sender_) {
     auto begun = co_await target_.store.begin_upload(target_.environment.new_key());
     if (!begun) co_return object_store::as_outage(std::move(begun).error());
-    multipart_ = *std::move(begun);
+    sender_ = std::make_shared<PartSender>(target_.environment, target_.store, *std::move(begun));
   }
   // This fixes the length of the buffer before another thread reads it.
   part->share();
-  pipeline.hashing.spawn("hash a part", hash_part(part, hasher_.size() - sent_size_));
+  hashing.spawn("hash a part", hash_and_copy(part, hasher_.size() - sent_size_));
   sent_size_ += part->size();
   pending_.clear();
-  parts_.emplace_back();
-  const auto number = static_cast<std::uint32_t>(parts_.size());
-  pipeline.sending.spawn("send a part", send_part(std::move(part), number, std::move(permit)));
+  sender_->send(std::move(part));
   co_return Result<void>{};
 }
 
 // Sends the rest alongside the parts in flight. Wrong content is not sent, so that the client can still append to it.
-io::Task<Result<void>> ObjectUpload::send_last_part(oci::Digest expected, Pipeline& pipeline) {
+io::Task<Result<void>> ObjectUpload::send_last_part(oci::Digest expected, io::TaskScope& hashing) {
   if (sealed_) co_return Result<void>{};
-  co_await pipeline.hashing.join();
+  co_await hashing.join();
   HANSA_CO_CHECK(co_await hash_pending());
   if (hasher_.algorithm() == expected.algorithm() && hasher_.digest() != expected) co_return Result<void>{};
-  if (pending_.size() > 0) HANSA_CO_CHECK(co_await send_pending(pipeline));
+  if (pending_.size() > 0) HANSA_CO_CHECK(co_await send_pending(hashing));
   sealed_ = true;
   co_return Result<void>{};
 }
 
-io::Task<void> ObjectUpload::hash_part(std::shared_ptr<PartBuffer> part, std::size_t skip) {
+io::Task<void> ObjectUpload::hash_and_copy(std::shared_ptr<PartBuffer> part, std::size_t skip) {
   co_await hasher_.update(part->content().subspan(skip));
-}
-
-// The driver has already retried a part that fails here. Keeping it for a later request would tie up its memory for as
-// long as the bucket is away, so the upload fails instead.
-io::Task<void> ObjectUpload::send_part(std::shared_ptr<PartBuffer> part, std::uint32_t number, io::Semaphore::Permit) {
-  auto sent = co_await target_.store.put_part(*multipart_, number, part->share());
-  if (!sent) {
-    static_cast<void>(fail(std::move(sent).error()));
-    co_return;
-  }
-  parts_[number - 1] = *std::move(sent);
-  target_.environment.uploaded_bytes += part->size();
+  co_await copy_.append(part->content());
 }
 
 // ---- Finishing --------------------------------------------------------------------------------------------------
 
 io::Task<Result<bool>> ObjectUpload::matches(oci::Digest expected) {
-  if (failure_) co_return *failure_;
+  if (auto failed = failure()) co_return *std::move(failed);
   use_algorithm(expected.algorithm());
   if (hasher_.algorithm() != expected.algorithm()) co_return false;
   auto result = co_await hash_pending();
@@ -240,19 +216,20 @@ io::Task<Result<Object>> ObjectUpload::finish(oci::Digest expected) {
 
 io::Task<Result<Object>> ObjectUpload::create_object(oci::Digest expected) {
   HANSA_CO_TRY(const bool verified, co_await matches(expected));
-  if (!multipart_) {
+  if (!sender_) {
     HANSA_CO_TRY(const auto content, co_await load_pending());
     co_return co_await put_object(target_, content->share(), hasher_);
   }
-  Pipeline pipeline((co_await io::current_context()).executor(), 1);
-  auto sent = co_await send_last_part(expected, pipeline);
-  co_await pipeline.join();
-  if (failure_) co_return *failure_;
+  io::TaskScope hashing((co_await io::current_context()).executor());
+  auto sent = co_await send_last_part(expected, hashing);
+  co_await hashing.join();
   HANSA_CO_CHECK(sent);
+  HANSA_CO_CHECK(co_await sender_->await_at_most(0));
   HANSA_CO_CHECK(co_await complete());
   Object object{
-      .store = target_.store_name, .digest = expected, .key = multipart_->key, .size = size(), .checksums = {}};
+      .store = target_.store_name, .digest = expected, .key = sender_->upload().key, .size = size(), .checksums = {}};
   if (!verified) HANSA_CO_CHECK(co_await read_back(object));
+  co_await (verified ? copy_.install(hasher_) : copy_.discard());
   ChunkSums sums = hasher_.sums();
   object.checksums = describe_checksums(object.size, sums);
   HANSA_CO_CHECK(co_await write_checksums(target_.store, object, std::move(sums)));
@@ -261,10 +238,10 @@ io::Task<Result<Object>> ObjectUpload::create_object(oci::Digest expected) {
 
 io::Task<Result<void>> ObjectUpload::complete() {
   if (completed_) co_return Result<void>{};
-  auto result = co_await target_.store.complete_upload(*multipart_, parts_);
+  auto result = co_await target_.store.complete_upload(sender_->upload(), sender_->parts());
   if (!result && result.error().code == ErrorCode::not_found) {
     // Either an earlier attempt succeeded and its response was lost, or the parts have expired.
-    auto info = co_await target_.store.head(multipart_->key);
+    auto info = co_await target_.store.head(sender_->upload().key);
     if (!info && info.error().code != ErrorCode::not_found) co_return object_store::as_outage(std::move(info).error());
     if (!info || info->size != size()) co_return fail(std::move(result).error());
   } else if (!result) {
@@ -287,9 +264,11 @@ io::Task<void> ObjectUpload::abort() {
   failure_ = make_error(ErrorCode::not_found, Subject::upload, "this upload was cancelled; start a new one");
   sent_size_ = size();
   pending_.clear();
-  const auto multipart = std::exchange(multipart_, std::nullopt);
-  if (!multipart || object_) co_return;
-  auto request = completed_ ? target_.store.remove(multipart->key) : target_.store.abort_upload(*multipart);
+  co_await copy_.discard();
+  const auto sender = std::exchange(sender_, nullptr);
+  if (!sender || object_) co_return;
+  co_await sender->stop();
+  auto request = completed_ ? target_.store.remove(sender->upload().key) : target_.store.abort_upload(sender->upload());
   const auto removed = co_await io::with_deadline(cleanup_timeout, std::move(request));
   if (removed || removed.error().code == ErrorCode::cancelled) co_return;
   target_.environment.ports.log.warn("failed to remove an unfinished upload from the bucket",

@@ -6,12 +6,13 @@
 #include <memory>
 #include <optional>
 #include <string>
-#include <vector>
 
 #include "catalog/bucket/checksums.h"
 #include "catalog/bucket/environment.h"
+#include "catalog/bucket/part_sender.h"
 #include "catalog/bucket/pending_part.h"
 #include "catalog/bucket/upload.h"
+#include "catalog/bucket/upload_copy.h"
 #include "store/blob/cache/cache.h"
 
 namespace hansa::bucket {
@@ -22,6 +23,7 @@ inline constexpr io::Duration cleanup_timeout = std::chrono::seconds(10);
 struct UploadTarget {
   Environment& environment;
   blob::Cache& cache;
+  ResourceBudget& copies;  // The bytes of the cache for UploadCopy.
   std::string store_name;
   object_store::ObjectStore& store;
 };
@@ -35,28 +37,28 @@ class ObjectUpload final : public Upload {
 
   std::uint64_t size() const override { return sent_size_ + pending_.size(); }
   oci::Algorithm algorithm() const override { return algorithm_; }
-  bool usable() const override { return !failure_; }
+  bool usable() const override { return !failure(); }
   io::Task<Result<void>> append(io::ByteSource& body, std::optional<oci::Digest> final_digest) override;
   io::Task<Result<bool>> matches(oci::Digest expected) override;
   io::Task<Result<Object>> finish(oci::Digest expected) override;
   io::Task<void> abort() override;
 
  private:
-  struct Pipeline;
-
+  std::size_t part_count() const { return sender_ ? sender_->count() : 0; }
+  std::optional<Error> failure() const { return failure_ || !sender_ ? failure_ : sender_->failure(); }
   std::uint64_t pending_capacity() const;
   void use_algorithm(oci::Algorithm algorithm);
   // Makes the upload unusable, and returns the error for the client.
   Error fail(Error error);
 
-  io::Task<Result<void>> receive(io::ByteSource& body, Pipeline& pipeline);
-  io::Task<Result<void>> keep(ConstBytes data, Pipeline& pipeline);
+  // `hashing` has at most one task, which hashes and copies a part while the call receives the next.
+  io::Task<Result<void>> receive(io::ByteSource& body, io::TaskScope& hashing);
+  io::Task<Result<void>> keep(ConstBytes data, io::TaskScope& hashing);
   io::Task<Result<std::shared_ptr<PartBuffer>>> load_pending();
   io::Task<Result<void>> hash_pending();
-  io::Task<Result<void>> send_pending(Pipeline& pipeline);
-  io::Task<Result<void>> send_last_part(oci::Digest expected, Pipeline& pipeline);
-  io::Task<void> hash_part(std::shared_ptr<PartBuffer> part, std::size_t skip);
-  io::Task<void> send_part(std::shared_ptr<PartBuffer> part, std::uint32_t number, io::Semaphore::Permit permit);
+  io::Task<Result<void>> send_pending(io::TaskScope& hashing);
+  io::Task<Result<void>> send_last_part(oci::Digest expected, io::TaskScope& hashing);
+  io::Task<void> hash_and_copy(std::shared_ptr<PartBuffer> part, std::size_t skip);
 
   io::Task<Result<Object>> create_object(oci::Digest expected);
   io::Task<Result<void>> complete();
@@ -67,8 +69,8 @@ class ObjectUpload final : public Upload {
   // Has seen all parts that were sent, and possibly the start of the pending one.
   ContentHasher hasher_;
   PendingPart pending_;
-  std::optional<object_store::MultipartUpload> multipart_;  // Set when the first part is sent.
-  std::vector<object_store::UploadedPart> parts_;           // Includes those in flight.
+  std::shared_ptr<PartSender> sender_;  // Set when the first part is sent.
+  UploadCopy copy_;
   std::uint64_t sent_size_ = 0;
   bool sealed_ = false;     // No more bytes can follow.
   bool completed_ = false;  // The multipart upload has become an object.

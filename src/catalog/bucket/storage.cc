@@ -1,5 +1,6 @@
 #include "catalog/bucket/storage.h"
 
+#include <algorithm>
 #include <span>
 #include <utility>
 #include <vector>
@@ -7,8 +8,10 @@
 #include "base/io/wait.h"
 #include "catalog/bucket/downloader.h"
 #include "catalog/bucket/environment.h"
+#include "catalog/bucket/fill.h"
 #include "catalog/bucket/object_upload.h"
 #include "catalog/bucket/part_memory.h"
+#include "catalog/bucket/peer_server.h"
 #include "store/blob/cache/cache.h"
 
 namespace hansa::bucket {
@@ -18,18 +21,23 @@ struct Storage::Parts {
       : environment{.ports = std::move(ports), .options = std::move(options)},
         cache({environment.ports.disk, environment.ports.clock, environment.ports.random, environment.ports.log},
               environment.options.directory, environment.options.cache),
-        downloader(environment, cache),
-        memory(environment.options.upload) {}
+        fills(environment, cache),
+        downloader(environment, cache, fills),
+        memory(environment.options.upload),
+        upload_copies("copies of uploads in the cache", environment.options.cache.max_bytes / upload_copies_divisor) {}
 
   Result<UploadTarget> target(const std::string& name) {
     HANSA_TRY(auto* const store, environment.find_store(name));
-    return UploadTarget{.environment = environment, .cache = cache, .store_name = name, .store = *store};
+    return UploadTarget{
+        .environment = environment, .cache = cache, .copies = upload_copies, .store_name = name, .store = *store};
   }
 
   Environment environment;
   blob::Cache cache;
+  Fills fills;
   Downloader downloader;
   PartMemory memory;
+  ResourceBudget upload_copies;
 };
 
 Storage::Storage(StoragePorts ports, StorageOptions options)
@@ -38,6 +46,7 @@ Storage::Storage(StoragePorts ports, StorageOptions options)
 Storage::~Storage() = default;
 
 io::Task<void> Storage::start(io::TaskScope& scope) {
+  parts_->environment.scope = &scope;
   parts_->downloader.run(scope);
   co_await parts_->cache.load();
 }
@@ -70,8 +79,14 @@ io::Task<void> Storage::discard(Object object) {
 }
 
 io::Task<Result<std::shared_ptr<blob::BlobReader>>> Storage::open(Object object, std::uint64_t offset,
-                                                                  std::uint64_t length) {
-  return parts_->downloader.open(std::move(object), offset, length);
+                                                                  std::uint64_t length, std::vector<Span> further) {
+  offset = std::min(offset, object.size);
+  further.insert(further.begin(), {.offset = offset, .end = offset + std::min(length, object.size - offset)});
+  return parts_->downloader.open(std::move(object), std::move(further));
+}
+
+io::Task<Result<io::PeerResponse>> Storage::handle_peer(io::PeerRequest request) {
+  return serve_peer(parts_->environment, parts_->cache, parts_->fills, std::move(request));
 }
 
 io::Task<Result<std::string>> Storage::read(Object object) {
@@ -109,6 +124,7 @@ StorageStats Storage::stats() const {
           .cache_bytes = parts_->cache.index().bytes(),
           .cache_files = parts_->cache.index().files(),
           .downloaded_bytes = environment.downloaded_bytes,
+          .peer_bytes = environment.peer_bytes,
           .uploaded_bytes = environment.uploaded_bytes,
           .spilled_bytes = environment.spilled_bytes,
           .damaged_objects = environment.damaged_objects};

@@ -15,9 +15,12 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <string_view>
+#include <vector>
 
 #include "base/io/clock.h"
 #include "base/io/disk.h"
+#include "base/io/peer_network.h"
 #include "base/io/random.h"
 #include "base/io/scope.h"
 #include "base/log.h"
@@ -35,6 +38,17 @@ namespace hansa::bucket {
 // digest if there is one, and the read then continues from that.
 using DamageHandler = std::function<io::Task<Result<std::optional<Object>>>(Object object)>;
 
+// The nodes with which this one shares its cache. Without a network, it reads only from the bucket.
+struct Peers {
+  io::PeerNetwork* network = nullptr;
+  io::NodeId self = {};
+  std::function<std::vector<io::NodeId>()> responding = nullptr;  // The other nodes. Must be thread-safe.
+};
+
+// The verbs of the peer protocol that Storage::handle_peer() serves. See cluster/peer_dispatch.h.
+inline constexpr std::string_view cache_find_verb = "cache.find";
+inline constexpr std::string_view cache_get_verb = "cache.get";
+
 struct StoragePorts {
   io::Disk& disk;
   io::Clock& clock;
@@ -43,6 +57,7 @@ struct StoragePorts {
   std::map<std::string, object_store::ObjectStore*> stores;  // By name: "default" and the subPaths routes.
   std::function<std::uint64_t()> current_tick;               // The GC tick of this node's view. Must be thread-safe.
   DamageHandler on_damage;                                   // Called from any executor.
+  Peers peers = {};
 };
 
 using blob::CacheOptions;
@@ -52,7 +67,7 @@ struct UploadOptions {
   std::uint64_t part_size = 8 * MiB;     // Of the first parts. Later parts of a very large blob are larger.
   std::uint64_t memory = 80 * MiB;       // For the parts that all uploads together receive directly into memory.
   std::uint64_t idle_memory = 24 * MiB;  // The share of `memory` that uploads may keep between requests.
-  std::size_t parts_in_flight = 4;       // Per upload.
+  std::size_t parts_in_flight = 8;       // Per upload.
 };
 
 struct StorageOptions {
@@ -71,6 +86,7 @@ struct StorageStats {
   std::uint64_t cache_bytes = 0;
   std::uint64_t cache_files = 0;
   std::uint64_t downloaded_bytes = 0;  // From buckets, for reads.
+  std::uint64_t peer_bytes = 0;        // From the caches of other nodes.
   std::uint64_t uploaded_bytes = 0;
   std::uint64_t spilled_bytes = 0;    // Bytes of uploads that passed through the local disk.
   std::uint64_t damaged_objects = 0;  // Reads that found an object missing or wrong.
@@ -86,8 +102,8 @@ class Storage {
   Storage(StoragePorts ports, StorageOptions options);  // Performs no I/O.
   ~Storage();
 
-  // Loads the index of the cache, and sets the scope in which the cache is filled. Await it once before any other call.
-  // Closing the scope cancels the fills.
+  // Loads the index of the cache, and sets the scope in which transfers run. Await it once before any other call.
+  // Closing the scope cancels the transfers.
   io::Task<void> start(io::TaskScope& scope);
 
   // Begins an upload without any I/O. Fails with ErrorCode::unavailable if `store` is not configured.
@@ -98,7 +114,8 @@ class Storage {
   io::Task<void> discard(Object object);
 
   // Opens a blob for a caller that intends to read `length` bytes from `offset`. A cached blob needs no request to the
-  // bucket. Otherwise the call returns when the bucket has begun to answer, so the caller need not call verify().
+  // bucket. Otherwise the call returns when the first bytes have arrived, so the caller need not call verify(). The
+  // caller will then read the `further` spans in their order, so they are fetched at the same time.
   //
   // The reader serves one caller, on the executor that opened it, and read() may return fewer bytes than requested. If
   // the range is the whole blob, the caller must read it in order and to the end, because only the last bytes are
@@ -108,7 +125,8 @@ class Storage {
   // Fails with ErrorCode::corrupt (Subject::blob) if the object is missing or wrong and on_damage knows no other, and
   // with ErrorCode::too_many if too many blobs are being read past the cache.
   io::Task<Result<std::shared_ptr<blob::BlobReader>>> open(Object object, std::uint64_t offset = 0,
-                                                           std::uint64_t length = to_end);
+                                                           std::uint64_t length = to_end,
+                                                           std::vector<Span> further = {});
   // Returns a whole verified blob. The caller must have limited object.size. Fails like open().
   io::Task<Result<std::string>> read(Object object);
   bool is_cached(const oci::Digest& digest) const;
@@ -118,6 +136,9 @@ class Storage {
   // Returns a URL from which anyone can download the object for presigned_url_lifetime. Fails with
   // ErrorCode::unsupported if the credentials cannot sign URLs.
   io::Task<Result<std::string>> presign(Object object);
+
+  // Answers a request of another node for this node's cache.
+  io::Task<Result<io::PeerResponse>> handle_peer(io::PeerRequest request);
 
   StorageStats stats() const;
 

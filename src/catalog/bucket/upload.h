@@ -1,9 +1,9 @@
 // Upload is one blob on its way to a bucket. Storage::begin_upload() creates it.
 //
 // Full parts go to the bucket while more bytes arrive. The bytes after the last full part stay on this node, in memory
-// or in a temporary file, and do not survive a restart. A blob of up to one part costs a single PUT. No task runs
-// between calls, so an upload may be destroyed whenever no call is running. Without abort(), the parts already sent
-// remain until garbage collection removes them.
+// or in a temporary file, and do not survive a restart. A blob of up to one part costs a single PUT. Parts stay in
+// flight between calls, so a later call may report that one was lost. An upload may be destroyed whenever no call is
+// running. Without abort(), its parts remain until garbage collection removes them.
 //
 // Failures of the bucket and of the local disk are reported as ErrorCode::unavailable.
 //
@@ -32,7 +32,7 @@ class Upload {
   // start a new upload. After all other errors, the upload can continue at size().
   virtual bool usable() const = 0;
 
-  // Appends `body` up to its end, and returns when all full parts are in the bucket. Errors of `body` are returned
+  // Appends `body` up to its end, and returns when all full parts are on their way. Errors of `body` are returned
   // unchanged, and the bytes before them are kept. Pass `final_digest` if finish() will follow at once, which saves
   // time. Fails with ErrorCode::too_large if the blob needs more parts than a bucket allows.
   virtual io::Task<Result<void>> append(io::ByteSource& body, std::optional<oci::Digest> final_digest) = 0;

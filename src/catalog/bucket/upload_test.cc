@@ -68,13 +68,51 @@ TEST_F(BucketUpload, BlobOfUpToOnePartCostsOnePutAndIsCached) {
   }
 }
 
-TEST_F(BucketUpload, PartsAreSentInParallelWithoutDiskOrReadBack) {
+TEST_F(BucketUpload, PartsAreSentInParallelAndEnterTheCache) {
   slow_down_parts();
   const std::string text = content(9 * part + 1);
   EXPECT_TRUE(holds(run(push(text)), text));
   EXPECT_EQ(store.requests, (Requests{{"begin_upload", 1}, {"put_part", 10}, {"complete_upload", 1}}));
   EXPECT_EQ(most_in_flight, options.upload.parts_in_flight);
-  EXPECT_EQ(disk.calls(sim::Call::write), 0U);
+  EXPECT_EQ(storage->stats().spilled_bytes, 0U);
+  EXPECT_TRUE(storage->is_cached(digest_of(text)));
+}
+
+TEST_F(BucketUpload, PartsStayInFlightBetweenRequests) {
+  slow_down_parts();
+  const std::string text = content(8 * part);
+  const auto upload = begin();
+  for (std::size_t at = 0; at < text.size(); at += part) ASSERT_TRUE(run(append(upload, text.substr(at, part))));
+  EXPECT_GE(most_in_flight, 4U);
+  const auto object = run(upload->finish(digest_of(text)));
+  EXPECT_TRUE(holds(object, text));
+  EXPECT_TRUE(run(storage->read(*object)).value() == text);
+  EXPECT_EQ(store.requests["get"], 0U);
+}
+
+TEST_F(BucketUpload, PartThatIsLostBetweenRequestsFailsTheNextOne) {
+  store.before = [](std::string operation, std::string) -> io::Task<Result<void>> {
+    if (operation == "put_part") HANSA_CO_CHECK(co_await io::sleep_for(std::chrono::seconds(1)));
+    co_return co_await outcome(operation == "put_part");
+  };
+  const std::string text = content(2 * part);
+  const auto upload = begin();
+  ASSERT_TRUE(run(append(upload, text)));
+  EXPECT_EQ(run(upload->finish(digest_of(text))).error().code, ErrorCode::unavailable);
+  EXPECT_FALSE(upload->usable());
+  EXPECT_TRUE(store.objects.empty());
+  EXPECT_FALSE(storage->is_cached(digest_of(text)));
+}
+
+TEST_F(BucketUpload, LargeUploadDoesNotEmptyTheCache) {
+  options.cache.max_bytes = 8 * part;
+  restart();
+  const std::string small = content(part);
+  const std::string large = content(7 * part + 1);
+  ASSERT_TRUE(run(push(small)) && run(push(large)));
+  EXPECT_TRUE(storage->is_cached(digest_of(small)));
+  EXPECT_FALSE(storage->is_cached(digest_of(large)));
+  EXPECT_TRUE(disk.list("/cache/tmp")->empty());
 }
 
 TEST_F(BucketUpload, WrongDigestCreatesNoObjectAndTheUploadCanContinue) {
@@ -134,14 +172,17 @@ TEST_F(BucketUpload, FailedPartFailsTheUploadCleanly) {
   EXPECT_EQ(store.open_uploads(), 0U);
 }
 
-TEST_F(BucketUpload, CancelledRequestLeavesNoTaskAndNoObject) {
+TEST_F(BucketUpload, AbortAfterACancelledRequestLeavesNoTaskAndNoObject) {
   slow_down_parts();
   const std::string text = content(8 * part);
   const auto upload = begin();
   EXPECT_FALSE(run(io::with_deadline(std::chrono::milliseconds(20), append(upload, text, digest_of(text)))));
+  EXPECT_GT(in_flight, 0U);
+  run(upload->abort());
   EXPECT_EQ(in_flight, 0U);
-  EXPECT_FALSE(upload->usable());
+  EXPECT_EQ(store.open_uploads(), 0U);
   EXPECT_TRUE(store.objects.empty());
+  EXPECT_TRUE(disk.list("/cache/tmp")->empty());
 }
 
 TEST_F(BucketUpload, ResumesAfterTheMultipartUploadCouldNotBegin) {

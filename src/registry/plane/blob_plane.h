@@ -15,7 +15,9 @@
 #include <functional>
 #include <memory>
 #include <optional>
+#include <span>
 #include <string>
+#include <utility>
 #include <variant>
 #include <vector>
 
@@ -41,7 +43,8 @@ struct BlobRead {
   std::uint64_t size = 0;  // The blob's size according to the catalog.
   std::uint64_t offset = 0;
   std::uint64_t length = 0;
-  std::uint64_t suffix = 0;  // See BlobPull::suffix.
+  std::uint64_t suffix = 0;                                               // See BlobPull::suffix.
+  std::span<const std::pair<std::uint64_t, std::uint64_t>> further = {};  // See BlobPull::further.
 };
 
 struct PlaneRedirect {

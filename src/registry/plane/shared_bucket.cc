@@ -115,7 +115,9 @@ io::Task<BlobPlane::Opened> SharedBucket::open(const oci::RepositoryName& reposi
 io::Task<BlobPlane::Opened> SharedBucket::open_range(BlobRead read) {
   HANSA_CO_TRY(auto object, object_to_read(read.repository, read.digest));
   const ObjectRange range = range_of(read, object.size);
-  co_return co_await storage_.open(std::move(object), range.offset, range.length);
+  std::vector<bucket::Span> further;
+  for (const auto& [offset, length] : read.further) further.push_back({.offset = offset, .end = offset + length});
+  co_return co_await storage_.open(std::move(object), range.offset, range.length, std::move(further));
 }
 
 io::Task<Result<bool>> SharedBucket::is_available(const oci::RepositoryName& repository, const oci::Digest& digest) {

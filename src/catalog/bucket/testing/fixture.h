@@ -74,15 +74,18 @@ class Fixture : public ::testing::Test {
   void restart() {
     stop();
     scope.emplace(executor);
-    storage.emplace(StoragePorts{.disk = disk,
-                                 .clock = clock,
-                                 .random = random,
-                                 .log = log,
-                                 .stores = {{"default", &store}},
-                                 .current_tick = [] { return std::uint64_t{7}; },
-                                 .on_damage = [this](Object object) { return on_damage(std::move(object)); }},
-                    options);
+    storage.emplace(ports_of(disk), options);
     run(storage->start(*scope));
+  }
+  StoragePorts ports_of(io::Disk& own_disk, Peers peers = {}) {
+    return {.disk = own_disk,
+            .clock = clock,
+            .random = random,
+            .log = log,
+            .stores = {{"default", &store}},
+            .current_tick = [] { return std::uint64_t{7}; },
+            .on_damage = [this](Object object) { return on_damage(std::move(object)); },
+            .peers = std::move(peers)};
   }
   io::Task<Result<std::optional<Object>>> on_damage(Object object) {
     reported.push_back(object.key);
@@ -107,18 +110,36 @@ class Fixture : public ::testing::Test {
     SlowSource body(std::make_shared<io::BufferedSource>(std::move(text)), limit);
     co_return co_await upload->append(body, final_digest);
   }
-  io::Task<Result<Object>> push(std::string text) {
-    const auto upload = begin();
+  io::Task<Result<Object>> push(std::string text) { return push_to(*storage, std::move(text)); }
+  static io::Task<Result<Object>> push_to(Storage& node, std::string text) {
+    const auto upload = node.begin_upload("default", oci::Algorithm::sha256).value();
     const oci::Digest digest = digest_of(text);
     HANSA_CO_CHECK(co_await append(upload, std::move(text), digest));
     co_return co_await upload->finish(digest);
+  }
+  // Stores a blob through a node that has no cache.
+  Object push_elsewhere(const std::string& text) {
+    Storage other(ports_of(disk), {.cluster_id = "c1", .directory = "/other", .cache = {.max_bytes = 0}});
+    run(other.start(*scope));
+    Object object = run(push_to(other, text)).value();
+    store.requests.clear();
+    return object;
+  }
+  void flip(const std::string& key, std::size_t offset) {
+    std::string bytes = *store.objects.at(key);
+    bytes[offset] ^= 1;
+    store.objects[key] = io::share_bytes(std::move(bytes));
   }
   bool holds(const Result<Object>& object, const std::string& text) const {
     return object && store.objects.contains(object->key) && *store.objects.at(object->key) == text;
   }
 
   io::Task<void> pull_into(Pulled* pulled, Object object, std::uint64_t offset, std::uint64_t length) {
-    auto reader = co_await storage->open(object, offset, length);
+    return pull_from(*storage, pulled, std::move(object), offset, length);
+  }
+  static io::Task<void> pull_from(Storage& node, Pulled* pulled, Object object, std::uint64_t offset,
+                                  std::uint64_t length) {
+    auto reader = co_await node.open(object, offset, length);
     if (!reader) pulled->error = reader.error().code;
     length = std::min(length, object.size - offset);
     std::vector<std::byte> buffer(90'000);

@@ -185,4 +185,13 @@ std::uint64_t suffix_of(std::string_view range) {
   return ranges.list.front().offset < any_size / 2 ? 0 : ranges.list.front().length;
 }
 
+std::vector<std::pair<std::uint64_t, std::uint64_t>> further_ranges_of(std::string_view range) {
+  const std::vector<http::ByteRange> list = http::parse_ranges(range, any_size).list;
+  std::vector<std::pair<std::uint64_t, std::uint64_t>> further;
+  for (std::size_t index = 1; index < list.size(); ++index) {
+    if (list[index].offset < any_size / 2) further.emplace_back(list[index].offset, list[index].length);
+  }
+  return further;
+}
+
 }  // namespace hansa::api::distribution

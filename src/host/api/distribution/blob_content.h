@@ -5,6 +5,8 @@
 #include <limits>
 #include <memory>
 #include <string_view>
+#include <utility>
+#include <vector>
 
 #include "net/http/protocol/message.h"
 #include "net/http/protocol/range.h"
@@ -52,5 +54,8 @@ PullSpan span_of(std::string_view range);
 
 // Returns N if the value of a Range header is "bytes=-N", and otherwise 0.
 std::uint64_t suffix_of(std::string_view range);
+
+// Returns the value of BlobPull::further for the value of a Range header. It leaves out ranges of the form "-N".
+std::vector<std::pair<std::uint64_t, std::uint64_t>> further_ranges_of(std::string_view range);
 
 }  // namespace hansa::api::distribution

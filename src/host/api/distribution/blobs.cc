@@ -50,6 +50,9 @@ registry::BlobPull pull_of(const Call& call, const oci::Digest& digest) {
     pull.offset = span.offset;
     pull.length = span.length;
     pull.suffix = suffix_of(*field);
+    pull.further = further_ranges_of(*field);
+    // A bucket answers a request for several ranges with the whole blob.
+    if (field->contains(',')) pull.may_redirect = false;
   }
   return pull;
 }

@@ -193,7 +193,12 @@ io::Task<Result<void>> BucketNode::join_log() {
 }
 
 io::Task<Result<void>> BucketNode::join_cluster() {
-  group_->serve(*registry_, peer_verbs());
+  cluster::PeerDispatch verbs = peer_verbs();
+  for (const std::string_view verb : {bucket::cache_find_verb, bucket::cache_get_verb}) {
+    verbs.on(std::string(verb),
+             [this](io::NodeId, io::PeerRequest request) { return serve_cache(std::move(request)); });
+  }
+  group_->serve(*registry_, std::move(verbs));
   if (bucket_options().log.start_from_view) {
     scope_.spawn("join after the outage", join_after_outage());
   } else {
@@ -202,6 +207,12 @@ io::Task<Result<void>> BucketNode::join_cluster() {
   }
   group_->run(scope_);
   co_return Result<void>{};
+}
+
+// A start that fails would destroy the storage while a response is still being sent from it.
+io::Task<Result<io::PeerResponse>> BucketNode::serve_cache(io::PeerRequest request) {
+  if (!running_) co_return make_error(ErrorCode::unavailable, "this member is starting or stopping");
+  co_return co_await storage_->handle_peer(std::move(request));
 }
 
 io::Task<void> BucketNode::join_after_outage() {
@@ -234,7 +245,8 @@ io::Task<void> BucketNode::open_storage() {
                              .log = ports_.log,
                              .stores = ports_.stores,
                              .current_tick = [catalog = catalog_.get()] { return catalog->newest_tick(); },
-                             .on_damage = bucket::damage_handler(*catalog_)};
+                             .on_damage = bucket::damage_handler(*catalog_),
+                             .peers = group_ ? group_->cache_peers() : bucket::Peers{}};
   for (auto& [name, store] : ports.stores) {
     store = &upload_stores_.emplace_back(*store, ports_.clock, ports_.random, [this] { return await_writable_log(); });
   }

@@ -106,6 +106,19 @@ meta::log::Peers PeerGroup::known_members() const {
   return {.network = parts_.ports.peers, .self = members_->self(), .ranked = [ids] { return ids; }};
 }
 
+bucket::Peers PeerGroup::cache_peers() const {
+  auto responding = [this] {
+    std::vector<io::NodeId> ids;
+    for (const auto& member : members_->members()) {
+      const bool usable =
+          member.id != members_->self() && heartbeats_.fresh(member.id) && !heartbeats_.leaving(member.id);
+      if (usable) ids.push_back(member.id);
+    }
+    return ids;
+  };
+  return {.network = parts_.ports.peers, .self = members_->self(), .responding = std::move(responding)};
+}
+
 io::Task<Result<void>> PeerGroup::register_node(io::TaskScope& scope) {
   HANSA_CO_CHECK(co_await member_.start());
   member_.run(scope);

@@ -14,6 +14,7 @@
 #include <string>
 #include <vector>
 
+#include "catalog/bucket/storage.h"
 #include "cluster/membership/member_watch.h"
 #include "cluster/membership/members.h"
 #include "cluster/membership/stateless_member.h"
@@ -46,6 +47,7 @@ class PeerGroup {
   void serve(registry::RegistryService& registry, cluster::PeerDispatch verbs);  // Serves the peer verbs.
   // Returns the members that the view names, whether they respond or not, for meta::log::Store::join().
   meta::log::Peers known_members() const;
+  bucket::Peers cache_peers() const;  // The result is valid for as long as the group.
   // Registers the node, and keeps it registered with tasks in `scope`. It can be repeated after an error.
   io::Task<Result<void>> register_node(io::TaskScope& scope);
   void run(io::TaskScope& scope);  // Starts the heartbeats and the other background tasks.

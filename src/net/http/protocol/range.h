@@ -7,9 +7,8 @@
 
 namespace hansa::http {
 
-// The maximum number of ranges in one field. When podman pulls parts of a zstd:chunked layer and is rejected, it
-// retries with fewer, larger ranges. The versions that give up do so only below 64.
-inline constexpr std::size_t max_ranges = 64;
+// The maximum number of ranges in one field. podman asks for up to 1,024 parts of a zstd:chunked layer at once.
+inline constexpr std::size_t max_ranges = 1024;
 
 struct ByteRange {
   std::uint64_t offset = 0;

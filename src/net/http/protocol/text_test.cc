@@ -88,8 +88,8 @@ TEST(Range, MergesOverlappingButNotAdjacentRanges) {
 TEST(Range, ReportsTooManyRanges) {
   std::string field = "bytes=0-0";
   for (std::size_t i = 1; i < max_ranges; ++i) field += "," + std::to_string(i * 10) + "-" + std::to_string(i * 10);
-  EXPECT_EQ(parse_ranges(field, 1000).list.size(), max_ranges);
-  EXPECT_EQ(parse_ranges(field + ",900-901", 1000).outcome, RangeOutcome::too_many);
+  EXPECT_EQ(parse_ranges(field, 100'000).list.size(), max_ranges);
+  EXPECT_EQ(parse_ranges(field + ",90000-90001", 100'000).outcome, RangeOutcome::too_many);
 }
 
 // Decodes a body in pieces of `step` bytes, or returns nullopt if it is rejected. Stores trailing bytes in `rest`.

@@ -20,65 +20,62 @@ Error not_cached(const oci::Digest& digest) {
 
 }  // namespace
 
-// A temporary file and its reservation, until install() makes it part of the cache. All methods block.
-class Cache::NewFile {
- public:
-  NewFile(Cache& cache, std::string name) : cache_(cache), name_(std::move(name)) {}
-  ~NewFile() {
-    if (reserved_) cache_.index_.release(*reserved_);
+Cache::NewFile::~NewFile() {
+  release();
+}
+
+void Cache::NewFile::release() {
+  if (const auto size = std::exchange(reserved_, std::nullopt)) cache_.index_.release(*size);
+}
+
+Result<void> Cache::NewFile::reserve(std::uint64_t size) {
+  const std::uint64_t written = reserved_.value_or(0);
+  release();
+  HANSA_CHECK(cache_.reserve_now(size, written));
+  reserved_ = size;
+  if (is_open()) return {};
+  auto file = cache_.temporary_.create(name_);
+  if (!file) return cache_.write_failed(std::move(file).error());
+  file_ = *std::move(file);
+  return {};
+}
+
+Result<void> Cache::NewFile::write(std::uint64_t offset, ConstBytes data) {
+  auto written = file_->write(offset, data);
+  if (!written) return cache_.write_failed(std::move(written).error());
+  return {};
+}
+
+Result<std::unique_ptr<io::File>> Cache::NewFile::open_for_reading() {
+  auto file = cache_.ports_.disk.open(path(), io::OpenMode::read);
+  if (!file) return cache_.write_failed(std::move(file).error());
+  return file;
+}
+
+Result<void> Cache::NewFile::install(const oci::Digest& digest, disk::ChunkSums sums) {
+  const CacheEntry entry = cache_.index_.new_entry(digest, *reserved_);
+  HANSA_CHECK(write(entry.size, as_bytes(disk::encode_sidecar(digest, entry.size, sums))));
+  io::Disk& disk = cache_.ports_.disk;
+  auto renamed = disk.rename(path(), cache_.path_of(entry));
+  if (!renamed && renamed.error().code == ErrorCode::not_found && disk.make_directories(cache_.directory())) {
+    renamed = disk.rename(path(), cache_.path_of(entry));
   }
-  NewFile(const NewFile&) = delete;
-  NewFile& operator=(const NewFile&) = delete;
+  if (!renamed) return cache_.write_failed(std::move(renamed).error());
+  reserved_.reset();
+  if (const auto replaced = cache_.index_.commit(entry)) cache_.remove_file(*replaced);
+  auto blob = std::make_shared<disk::OpenBlob>(digest, std::move(file_), entry.size, std::move(sums));
+  blob->mark_verified(cache_.ports_.clock.boot());
+  cache_.open_files_.insert(blob);
+  return {};
+}
 
-  bool is_open() const { return file_ != nullptr; }
-
-  Result<void> create(std::uint64_t size) {
-    HANSA_CHECK(cache_.reserve_now(size));
-    reserved_ = size;
-    auto file = cache_.temporary_.create(name_);
-    if (!file) return cache_.write_failed(std::move(file).error());
-    file_ = *std::move(file);
-    return {};
-  }
-
-  Result<void> write(std::uint64_t offset, ConstBytes data) {
-    auto written = file_->write(offset, data);
-    if (!written) return cache_.write_failed(std::move(written).error());
-    return {};
-  }
-
-  Result<void> install(const oci::Digest& digest, disk::ChunkSums sums) {
-    const CacheEntry entry = cache_.index_.new_entry(digest, *reserved_);
-    HANSA_CHECK(write(entry.size, as_bytes(disk::encode_sidecar(digest, entry.size, sums))));
-    io::Disk& disk = cache_.ports_.disk;
-    auto renamed = disk.rename(path(), cache_.path_of(entry));
-    if (!renamed && renamed.error().code == ErrorCode::not_found && disk.make_directories(cache_.directory())) {
-      renamed = disk.rename(path(), cache_.path_of(entry));
-    }
-    if (!renamed) return cache_.write_failed(std::move(renamed).error());
-    reserved_.reset();
-    if (const auto replaced = cache_.index_.commit(entry)) cache_.remove_file(*replaced);
-    auto blob = std::make_shared<disk::OpenBlob>(digest, std::move(file_), entry.size, std::move(sums));
-    blob->mark_verified(cache_.ports_.clock.boot());
-    cache_.open_files_.insert(blob);
-    return {};
-  }
-
-  void remove() {
-    if (!is_open()) return;
-    // The next start removes a file that stays.
-    [[maybe_unused]] const auto removed = cache_.ports_.disk.remove(path());
-    file_.reset();
-  }
-
- private:
-  std::string path() const { return cache_.temporary_.path(name_); }
-
-  Cache& cache_;
-  const std::string name_;
-  std::optional<std::uint64_t> reserved_;  // The size of the blob.
-  std::unique_ptr<io::File> file_;
-};
+void Cache::NewFile::remove() {
+  release();
+  if (!is_open()) return;
+  // The next start removes a file that stays.
+  [[maybe_unused]] const auto removed = cache_.ports_.disk.remove(path());
+  file_.reset();
+}
 
 // A blob that the Fetcher is writing. check_space() creates the file.
 class Cache::Fill final : public StagedBlob {
@@ -89,7 +86,7 @@ class Cache::Fill final : public StagedBlob {
   oci::Algorithm algorithm() const override { return hasher.algorithm(); }
   bool usable() const override { return file.is_open(); }
   io::Task<Result<void>> check_space(std::uint64_t more) override {
-    return io::blocking(io::Pool::disk, [this, more] { return file.create(more); });
+    return io::blocking(io::Pool::disk, [this, more] { return file.reserve(more); });
   }
   io::Task<Result<void>> append(ConstBytes data) override {
     return io::blocking(io::Pool::disk, [this, data]() -> Result<void> {
@@ -248,8 +245,8 @@ void Cache::remove_evicted(const std::vector<CacheEntry>& evicted) {
   for (const CacheEntry& entry : evicted) remove_file(entry);
 }
 
-Result<void> Cache::reserve_now(std::uint64_t size) {
-  const auto evicted = index_.reserve(size, shortfall_now(cached_file_size(size)));
+Result<void> Cache::reserve_now(std::uint64_t size, std::uint64_t written) {
+  const auto evicted = index_.reserve(size, shortfall_now(cached_file_size(size) - written));
   if (!evicted) return make_error(ErrorCode::out_of_space, Subject::blob, "the cache has no space for this blob");
   remove_evicted(*evicted);
   return {};
@@ -267,10 +264,10 @@ io::Task<void> Cache::free_disk() {
 
 io::Task<void> Cache::put(oci::Digest digest, io::SharedBytes content, disk::ChunkSums sums) {
   if (content->empty() || !accepts(content->size()) || index_.contains(digest)) co_return;
-  NewFile file(*this, temporary_.new_name());
+  NewFile file(*this);
   auto work = [&] {
     const bool stored =
-        file.create(content->size()) && file.write(0, as_bytes(*content)) && file.install(digest, std::move(sums));
+        file.reserve(content->size()) && file.write(0, as_bytes(*content)) && file.install(digest, std::move(sums));
     if (!stored) file.remove();
   };
   co_await io::blocking(io::Pool::disk, std::move(work));

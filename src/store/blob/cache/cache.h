@@ -14,6 +14,7 @@
 #include <chrono>
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -38,6 +39,8 @@ struct CachePorts {
 
 class Cache final : public FetchStore {
  public:
+  class NewFile;
+
   // `directory` is an absolute path. The ports must outlive the cache, which must outlive its readers.
   Cache(CachePorts ports, std::string directory, CacheOptions options);
 
@@ -70,7 +73,6 @@ class Cache final : public FetchStore {
   io::Task<void> discard(std::shared_ptr<StagedBlob> staged, std::string id) override;
 
  private:
-  class NewFile;
   class Fill;
   class Reader;
 
@@ -84,7 +86,7 @@ class Cache final : public FetchStore {
   Result<std::shared_ptr<disk::OpenBlob>> open_now(const CacheEntry& entry);
   std::uint64_t shortfall_now(std::uint64_t more) const;
   void remove_evicted(const std::vector<CacheEntry>& evicted);
-  Result<void> reserve_now(std::uint64_t size);
+  Result<void> reserve_now(std::uint64_t size, std::uint64_t written);
   void remove_file(const CacheEntry& entry);
   void remove_unusable(const CacheEntry& entry, const Error& error);
 
@@ -97,6 +99,36 @@ class Cache final : public FetchStore {
   std::atomic<io::Duration> paused_until_ = io::Duration::zero();  // Since boot.
   std::atomic<std::uint64_t> evictions_ = 0;
   std::atomic<std::uint64_t> errors_ = 0;
+};
+
+// NewFile is a temporary file with a reservation in the cache, until install() makes it part of the cache. Its methods
+// block, and fail with ErrorCode::out_of_space or io. Only write() may run concurrently with itself.
+class Cache::NewFile {
+ public:
+  explicit NewFile(Cache& cache) : NewFile(cache, cache.temporary_.new_name()) {}
+  NewFile(Cache& cache, std::string name) : cache_(cache), name_(std::move(name)) {}
+  ~NewFile();
+  NewFile(const NewFile&) = delete;
+  NewFile& operator=(const NewFile&) = delete;
+
+  bool is_open() const { return file_ != nullptr; }
+  // Sets the size of the blob, which may evict others. The first call creates the file, and later ones enlarge it.
+  Result<void> reserve(std::uint64_t size);
+  Result<void> write(std::uint64_t offset, ConstBytes data);  // In any order.
+  // Returns a second handle, which stays valid after install() and remove().
+  Result<std::unique_ptr<io::File>> open_for_reading();
+  // REQUIRES: the content has this digest and these checksums.
+  Result<void> install(const oci::Digest& digest, disk::ChunkSums sums);
+  void remove();  // Does nothing after install().
+
+ private:
+  std::string path() const { return cache_.temporary_.path(name_); }
+  void release();
+
+  Cache& cache_;
+  const std::string name_;
+  std::optional<std::uint64_t> reserved_;  // The size of the blob.
+  std::unique_ptr<io::File> file_;
 };
 
 }  // namespace hansa::blob
