@@ -91,6 +91,33 @@ TEST_P(BucketDownloadAnyCache, CorruptObjectIsNeverServedCompletely) {
   EXPECT_TRUE(disk.list("/cache/tmp")->empty());
 }
 
+TEST_P(BucketDownloadAnyCache, CorruptObjectIsReportedWhereverItEnds) {
+  for (const std::size_t size : {2 * MiB, 2 * MiB + 200 * KiB}) {
+    const Object other = stored(content(size));
+    flip(other.key, 100);
+    reported.clear();
+    EXPECT_EQ(pull(other).error, ErrorCode::corrupt);
+    EXPECT_EQ(reported, std::vector{other.key});
+  }
+}
+
+TEST_F(BucketDownload, FillReportsDamageThatNoClientReads) {
+  flip(object.key, layer_size - 1);
+  EXPECT_TRUE(pulls(object, text, 0, 600 * KiB));
+  world.run_until_idle();
+  EXPECT_EQ(reported, std::vector{object.key});
+}
+
+TEST_F(BucketDownload, FaultOfTheCacheDiskDuringAFillIsNotBlamedOnTheBucket) {
+  // The second segment is complete long before the first, and is hashed after it.
+  const auto reader = run(storage->open(object, 2 * MiB - MiB / 2, MiB)).value();
+  disk.flip("/cache/tmp/" + disk.list("/cache/tmp")->at(0).name, 2 * MiB + 1);
+  world.run_until_idle();
+  EXPECT_TRUE(reported.empty());
+  EXPECT_FALSE(storage->is_cached(object.digest));
+  EXPECT_TRUE(pulls(object, text));
+}
+
 TEST_P(BucketDownloadAnyCache, WrongBytesAreNotCompletedFromAReplacement) {
   replacement = stored(text);
   flip(object.key, 100);

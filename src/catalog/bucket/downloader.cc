@@ -26,11 +26,6 @@ constexpr std::uint64_t stream_memory = blob::transfer_buffer_size + blob::withh
 // Streams leave this much of max_direct_memory to small blobs, so that layers cannot starve manifests.
 constexpr std::uint64_t small_blob_memory = 8 * MiB;
 
-// ErrorCode::invalid is a digest mismatch.
-bool is_damage(const Error& error) {
-  return error.code == ErrorCode::corrupt || error.code == ErrorCode::invalid;
-}
-
 // Returns when the first byte has arrived, so that a missing object or an outage leads to an error response.
 io::Task<Result<void>> await_first_byte(blob::BlobReader& reader) {
   std::byte first{};
@@ -72,6 +67,7 @@ class Downloader::Reader final : public StreamingReader {
 
   io::Task<Result<std::size_t>> read(std::uint64_t offset, Bytes out) override {
     if (offset >= size() || out.empty()) co_return std::size_t{0};
+    if (failure_) co_return *failure_;
     // A caller that announced the whole blob may read a range after all, which the withheld tail does not protect.
     if (read_.reader == nullptr || (read_.sequential && offset != position_)) {
       read_.spans = {{.offset = offset, .end = std::min(size(), offset + out.size())}};
@@ -85,22 +81,24 @@ class Downloader::Reader final : public StreamingReader {
         returned_sum_ = blob::crc32c(out.first(*count), returned_sum_);
       }
       if (count) co_return count;
-      HANSA_CO_CHECK(co_await change_source(std::move(count).error(), offset));
+      auto changed = co_await change_source(std::move(count).error(), offset);
+      if (!changed) co_return failure_.emplace(std::move(changed).error());
     }
   }
 
  private:
-  // A failure leaves no reader, so a later call cannot continue from one that has not been compared.
   io::Task<Result<void>> change_source(Error error, std::uint64_t offset) {
     read_.whole = read_.sequential;
-    read_.reader = nullptr;
-    HANSA_CO_CHECK(co_await owner_.recover(read_, std::move(error)));
     if (!read_.whole) drop_spans_before(offset);
-    HANSA_CO_CHECK(co_await owner_.connect(read_));
-    if (!read_.whole) co_return Result<void>{};
-    auto replayed = co_await replay(*read_.reader);
-    if (!replayed) read_.reader = nullptr;
-    co_return replayed;
+    while (true) {
+      read_.reader = nullptr;
+      HANSA_CO_CHECK(co_await owner_.recover(read_, std::move(error)));
+      HANSA_CO_CHECK(co_await owner_.connect(read_));
+      if (!read_.whole) co_return Result<void>{};
+      auto replayed = co_await replay(*read_.reader);
+      if (replayed) co_return replayed;
+      error = std::move(replayed).error();
+    }
   }
 
   void drop_spans_before(std::uint64_t offset) {
@@ -116,10 +114,9 @@ class Downloader::Reader final : public StreamingReader {
     std::uint32_t sum = 0;
     for (std::uint64_t at = 0; at < position_;) {
       const Bytes piece(memory.get(), std::min<std::uint64_t>(blob::chunk_size, position_ - at));
-      auto count = co_await reader.read(at, piece);
-      if (!count) co_return object_store::as_outage(std::move(count).error());
-      sum = blob::crc32c(piece.first(*count), sum);
-      at += *count;
+      HANSA_CO_TRY(const std::size_t count, co_await reader.read(at, piece));
+      sum = blob::crc32c(piece.first(count), sum);
+      at += count;
     }
     if (sum == returned_sum_) co_return Result<void>{};
     co_return make_error(
@@ -129,6 +126,7 @@ class Downloader::Reader final : public StreamingReader {
 
   Downloader& owner_;
   Read read_;
+  std::optional<Error> failure_;    // It lasts, because the bytes returned before it may be wrong.
   std::uint64_t position_ = 0;      // The number of bytes returned from sequential readers.
   std::uint32_t returned_sum_ = 0;  // Their CRC32C.
 };
@@ -167,7 +165,7 @@ io::Task<Result<void>> Downloader::connect(Read& read) {
   }
 }
 
-// Only wrong bytes that came straight from the bucket prove that its object is damaged.
+// A chunk that a peer sent or that was read back from a fill proves no damage in the bucket, so it is read again.
 io::Task<Result<void>> Downloader::recover(Read& read, Error error) {
   if (error.code == ErrorCode::cancelled || error.code == ErrorCode::too_many) co_return error;
   const bool cache_failed =
@@ -180,7 +178,9 @@ io::Task<Result<void>> Downloader::recover(Read& read, Error error) {
   if (read.origin->used_peer()) {
     history_of(read.object.digest)->avoids_peers = true;
   } else if (read.from == Read::From::origin) {
-    HANSA_CO_TRY(read.object, co_await replace_damaged(read.object, std::move(error)));
+    HANSA_CO_TRY(read.object, co_await read.origin->report_damage(std::move(error)));
+  } else if (auto replacement = read.fill->replacement(); replacement && read.origin->object() == read.object) {
+    HANSA_CO_TRY(read.object, *std::move(replacement));
   }
   co_return Result<void>{};
 }
@@ -225,6 +225,7 @@ io::Task<Result<void>> Downloader::try_connect(Read& read) {
 io::Task<Result<void>> Downloader::connect_to_fill(Read& read, std::shared_ptr<Fill> fill) {
   read.from = Read::From::fill;
   read.origin = fill->origin();
+  read.fill = fill;
   // A small blob is verified before its first byte is sent, so that damage leads to an error response.
   if (read.whole && read.object.size > max_small_size) {
     read.sequential = true;
@@ -234,7 +235,9 @@ io::Task<Result<void>> Downloader::connect_to_fill(Read& read, std::shared_ptr<F
   fill->prefer(read.spans);
   auto sums = co_await find_checksums(read.object);
   if (sums && *sums != nullptr) {
-    const auto reader = std::make_shared<RangeReader>(read.origin, std::move(fill), *std::move(sums), nullptr);
+    HANSA_CO_TRY(auto memory, direct_memory_.reserve(stream_memory, small_blob_memory));
+    const auto reader =
+        std::make_shared<RangeReader>(read.origin, std::move(fill), *std::move(sums), std::move(memory));
     read.reader = reader;
     co_return co_await reader->load(read.spans.front().offset);
   }
@@ -284,31 +287,11 @@ io::Task<Result<ChecksumCache::Sums>> Downloader::find_checksums(const Object& o
 }
 
 io::Task<Result<ChecksumCache::Sums>> Downloader::compute_checksums(const Object& object) {
-  blob::FetchRequest request{.key = {.digest = object.digest, .domain = object.store},
+  blob::FetchRequest request{.key = {.digest = object.digest, .domain = object.store + " " + object.key},
                              .make_origin = [this, object] { return std::make_unique<HashOrigin>(*this, object); }};
   HANSA_CO_CHECK(co_await hashes_.join(std::move(request), blob::WaitUntil::finished));
   if (auto sums = checksums_.find(object.digest)) co_return sums;
   co_return make_error(ErrorCode::too_many, "limit reached: checksums of blobs held in memory; try again later");
-}
-
-io::Task<Result<Object>> Downloader::replace_damaged(Object object, Error error) {
-  HANSA_CO_TRY(auto* const store, environment_.find_store(object.store));
-  if (error.code != ErrorCode::corrupt) error = damaged_object(*store, object, "does not match the digest");
-  std::optional<Object> other;
-  if (environment_.ports.on_damage) {
-    auto handled = co_await environment_.ports.on_damage(object);
-    if (!handled) co_return object_store::as_outage(std::move(handled).error().with_context(error.message));
-    other = *std::move(handled);
-  }
-  const bool usable = other && other->digest == object.digest && other->size == object.size &&
-                      (other->key != object.key || other->store != object.store);
-  // A key that was replaced and deleted after the read began is not damage.
-  if (usable && other->store == object.store) co_return *std::move(other);
-  ++environment_.damaged_objects;
-  environment_.ports.log.error("found a missing or corrupt object in the bucket",
-                               {{"digest", object.digest.text()}, {"error", error.message}});
-  if (usable) co_return *std::move(other);
-  co_return error;
 }
 
 }  // namespace hansa::bucket

@@ -20,7 +20,7 @@
 
 namespace hansa::bucket {
 
-// The memory for all reads that bypass the cache, in bytes, in addition to max_prefetch_memory.
+// The memory for all reads that bypass the cache or verify ranges, in bytes, in addition to max_prefetch_memory.
 inline constexpr std::uint64_t max_direct_memory = 64 * MiB;
 // The objects without checksums that are being hashed at the same time, because the cache cannot take them.
 inline constexpr std::size_t max_hashed_objects = 64;
@@ -50,6 +50,7 @@ class Downloader {
     enum class From : std::uint8_t { cache, fill, origin };
     From from = From::cache;
     std::shared_ptr<Origin> origin = nullptr;  // Null for From::cache.
+    std::shared_ptr<Fill> fill = nullptr;      // Set for From::fill.
     ReaderPointer reader = nullptr;
     // The reader returns bytes before they are verified, so the caller must read in order and to the end.
     bool sequential = false;
@@ -72,15 +73,13 @@ class Downloader {
   // Returns null if the object has no usable checksums.
   io::Task<Result<ChecksumCache::Sums>> find_checksums(const Object& object);
   io::Task<Result<ChecksumCache::Sums>> compute_checksums(const Object& object);
-  // Reports a damaged object and returns the one to read instead. `error` says what is wrong with it.
-  io::Task<Result<Object>> replace_damaged(Object object, Error error);
 
   Environment& environment_;
   blob::Cache& cache_;
   Fills& fills_;
   ChecksumCache checksums_;
   blob::Fetcher hashes_;
-  LruCache<oci::Digest, History> histories_{{.entries = max_read_histories}};
+  LruCache<oci::Digest, History> histories_{{.weight = max_read_histories}};
   io::Semaphore hashing_{"hashing objects in the bucket", max_hashed_objects};
   ResourceBudget direct_memory_{"blobs read from the bucket without the cache", max_direct_memory};
   ResourceBudget prefetch_memory_{"bytes read ahead of clients", max_prefetch_memory};

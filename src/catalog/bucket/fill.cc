@@ -6,6 +6,7 @@
 
 #include "catalog/bucket/checksums.h"
 #include "catalog/bucket/read_plan.h"
+#include "store/blob/crc32c.h"
 #include "store/blob/fetch/transfer.h"
 
 namespace hansa::bucket {
@@ -86,16 +87,28 @@ io::Task<void> Fill::run(io::Semaphore& shared_streams) {
   for (std::size_t count = 0; count < max_streams_per_fill && count * segment_size < size(); ++count) {
     streams.spawn("fetch segments of a blob", fetch_segments(count == 0 ? nullptr : &shared_streams));
   }
-  end(co_await verify_and_install());
+  auto outcome = co_await verify_and_install();
+  co_await end(std::move(outcome));
   co_await streams.close();
   if (file_.is_open()) co_await io::blocking(io::Pool::disk, [this] { file_.remove(); });
 }
 
-// Only the first outcome counts.
-void Fill::end(Result<void> outcome) {
+// Only the first outcome counts. The fill reports damage itself, because its readers may have left.
+io::Task<void> Fill::end(Result<void> outcome) {
+  if (std::exchange(ending_, true)) co_return;
+  std::optional<Result<Object>> replacement;
+  if (!outcome && is_damage(outcome.error()) && !origin_->used_peer()) {
+    replacement = co_await origin_->report_damage(outcome.error());
+  }
   const MutexLock guard(mutex_);
-  if (!outcome_) outcome_ = std::move(outcome);
+  replacement_ = std::move(replacement);
+  outcome_ = std::move(outcome);
   progressed_.notify();
+}
+
+std::optional<Result<Object>> Fill::replacement() const {
+  const MutexLock guard(mutex_);
+  return replacement_;
 }
 
 bool Fill::has_failed() const {
@@ -125,7 +138,7 @@ io::Task<void> Fill::fetch_segments(io::Semaphore* shared_streams) {
     }
     const auto index = claim();
     if (!index) co_return;
-    if (auto fetched = co_await fetch_segment(*index); !fetched) co_return end(std::move(fetched));
+    if (auto fetched = co_await fetch_segment(*index); !fetched) co_return co_await end(std::move(fetched));
   }
 }
 
@@ -134,15 +147,20 @@ io::Task<Result<void>> Fill::fetch_segment(std::size_t index) {
   const auto source = origin_->open(span);
   const std::size_t buffer_size = std::min<std::uint64_t>(blob::transfer_buffer_size, span.length());
   const Memory memory = make_memory(buffer_size);
+  std::uint32_t sum = 0;
   for (std::uint64_t at = span.offset; at < span.end;) {
     HANSA_CO_TRY(const std::size_t count, co_await source->read(Bytes(memory.get(), buffer_size)));
     // The origin must answer before the cache makes space. Otherwise misses during an outage would empty the cache.
     if (at == span.offset) HANSA_CO_CHECK(co_await create_file());
-    auto work = [this, at, data = ConstBytes(memory.get(), count)] { return file_.write(at, data); };
+    auto work = [this, at, &sum, data = ConstBytes(memory.get(), count)] {
+      sum = blob::crc32c(data, sum);
+      return file_.write(at, data);
+    };
     HANSA_CO_CHECK(co_await io::blocking(io::Pool::disk, std::move(work)));
     at += count;
     const MutexLock guard(mutex_);
     segments_[index].written = static_cast<std::uint32_t>(at - span.offset);
+    segments_[index].sum = sum;
     progressed_.notify();
   }
   co_return Result<void>{};
@@ -160,15 +178,31 @@ io::Task<Result<void>> Fill::create_file() {
   co_return *created_;
 }
 
+// Compares the segment before `end` with what was written, so that a fault of this disk is not blamed on the bucket.
+Result<void> Fill::check_read_back(std::uint64_t end, std::uint32_t sum) {
+  const MutexLock guard(mutex_);
+  if (segments_[(end - 1) / segment_size].sum == sum) return {};
+  const Error error = make_error(ErrorCode::io, "a file of the cache has changed while it was written");
+  cache_.pause(error);
+  return error;
+}
+
 // Hashes the file while it is written, so that little is left to do when the last segment arrives.
 io::Task<Result<void>> Fill::verify_and_install() {
   const oci::Digest& digest = origin_->object().digest;
   ContentHasher hasher(digest.algorithm());
   const std::size_t buffer_size = std::min<std::uint64_t>(blob::transfer_buffer_size, size());
   const Memory memory = make_memory(buffer_size);
-  while (hasher.size() < size()) {
+  for (std::uint32_t sum = 0; hasher.size() < size();) {
     HANSA_CO_TRY(const std::size_t count, co_await read_when_written(hasher.size(), Bytes(memory.get(), buffer_size)));
-    co_await hasher.update(ConstBytes(memory.get(), count));
+    auto hash = [&hasher, &sum, data = ConstBytes(memory.get(), count)] {
+      hasher.update_now(data);
+      sum = blob::crc32c(data, sum);
+    };
+    co_await io::blocking(io::Pool::disk, std::move(hash));
+    if (hasher.size() % segment_size == 0 || hasher.size() == size()) {
+      HANSA_CO_CHECK(check_read_back(hasher.size(), std::exchange(sum, 0)));
+    }
   }
   HANSA_CO_CHECK(hasher.check(digest));
   auto work = [&] { return file_.install(digest, hasher.sums()); };

@@ -40,6 +40,8 @@ class Fill final : public StreamingReader {
   // Waits until the blob has matched its digest and is in the cache.
   io::Task<Result<void>> await_end();
   bool has_failed() const;
+  // Returns the result of Origin::report_damage(), if the fill has failed because the bucket's object is damaged.
+  std::optional<Result<Object>> replacement() const;
 
   // Performs the fill. Call it once. `shared_streams` has max_shared_streams permits.
   io::Task<void> run(io::Semaphore& shared_streams);
@@ -47,13 +49,15 @@ class Fill final : public StreamingReader {
  private:
   struct Segment {
     std::uint32_t written = 0;  // Bytes from its start.
+    std::uint32_t sum = 0;      // Their CRC32C.
     bool preferred = false;
     bool claimed = false;
   };
 
   std::optional<std::size_t> claim();
   std::uint64_t available(std::uint64_t offset) const HANSA_REQUIRES(mutex_);
-  void end(Result<void> outcome);
+  io::Task<void> end(Result<void> outcome);
+  Result<void> check_read_back(std::uint64_t end, std::uint32_t sum);
   io::Task<void> fetch_segments(io::Semaphore* shared_streams);
   io::Task<Result<void>> fetch_segment(std::size_t index);
   io::Task<Result<void>> create_file();
@@ -64,6 +68,7 @@ class Fill final : public StreamingReader {
   const std::shared_ptr<Origin> origin_;
   blob::Cache::NewFile file_;
   io::Semaphore creating_{"creating a file in the cache", 1};
+  bool ending_ = false;
   std::optional<Result<void>> created_;
   std::unique_ptr<io::File> readable_;  // Set before any segment has a byte.
 
@@ -74,6 +79,7 @@ class Fill final : public StreamingReader {
   std::deque<std::size_t> preferred_ HANSA_GUARDED_BY(mutex_);
   std::size_t next_in_order_ HANSA_GUARDED_BY(mutex_) = 0;
   std::optional<Result<void>> outcome_ HANSA_GUARDED_BY(mutex_);
+  std::optional<Result<Object>> replacement_ HANSA_GUARDED_BY(mutex_);
   io::Condition progressed_{mutex_, "more bytes of a blob"};
 };
 

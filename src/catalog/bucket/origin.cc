@@ -55,4 +55,23 @@ std::unique_ptr<io::ByteSource> Origin::open(Span span) {
   return std::make_unique<Source>(*this, span);
 }
 
+io::Task<Result<Object>> Origin::report_damage(Error error) {
+  if (error.code != ErrorCode::corrupt) error = damaged_object(store_, object_, "does not match the digest");
+  std::optional<Object> other;
+  if (environment_.ports.on_damage) {
+    auto handled = co_await environment_.ports.on_damage(object_);
+    if (!handled) co_return object_store::as_outage(std::move(handled).error().with_context(error.message));
+    other = *std::move(handled);
+  }
+  const bool usable = other && other->digest == object_.digest && other->size == object_.size &&
+                      (other->key != object_.key || other->store != object_.store);
+  // A key that was replaced and deleted after the read began is not damage.
+  if (usable && other->store == object_.store) co_return *std::move(other);
+  ++environment_.damaged_objects;
+  environment_.ports.log.error("found a missing or corrupt object in the bucket",
+                               {{"digest", object_.digest.text()}, {"error", error.message}});
+  if (usable) co_return *std::move(other);
+  co_return error;
+}
+
 }  // namespace hansa::bucket

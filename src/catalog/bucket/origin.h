@@ -15,6 +15,11 @@
 
 namespace hansa::bucket {
 
+// Returns true for an error that says that an object is missing or wrong. ErrorCode::invalid is a digest mismatch.
+inline bool is_damage(const Error& error) {
+  return error.code == ErrorCode::corrupt || error.code == ErrorCode::invalid;
+}
+
 class Origin {
  public:
   Origin(Environment& environment, object_store::ObjectStore& store, Object object, std::optional<ChosenPeer> peer)
@@ -28,6 +33,8 @@ class Origin {
 
   // The first read sends the request. The source fails like ObjectSource, and never because of the peer.
   std::unique_ptr<io::ByteSource> open(Span span);
+  // Reports that the bucket's object is damaged, as `error` says, and returns the one to read instead.
+  io::Task<Result<Object>> report_damage(Error error);
 
  private:
   class Source;

@@ -14,6 +14,8 @@ namespace {
 constexpr std::uint64_t min_read_ahead = blob::chunk_size;
 constexpr std::uint64_t max_read_ahead = 64 * MiB;
 constexpr std::uint64_t read_ahead_growth = 4;
+// A reader that got no memory for parallel requests tries again after this many bytes.
+constexpr std::uint64_t max_streamed_length = 16 * MiB;
 
 std::uint64_t request_memory(Span span) {
   constexpr std::uint64_t connection_buffers = 512 * KiB;
@@ -117,8 +119,11 @@ io::Task<Result<std::size_t>> Prefetcher::read(std::uint64_t offset, Bytes out) 
   skip_to(offset);
   request_more();
   if (stream_ == nullptr && requested_.empty()) {
-    streamed_ = {.offset = offset, .end = planned_.front().end};
-    planned_.pop_front();
+    streamed_ = {.offset = offset, .end = offset};
+    do {
+      streamed_.end = planned_.front().end;
+      planned_.pop_front();
+    } while (!planned_.empty() && planned_.front().offset == streamed_.end && streamed_.length() < max_streamed_length);
     stream_ = origin_->open(streamed_);
   }
   auto next = stream_ != nullptr ? stream(offset, out) : requested_.front()->read(offset, out);

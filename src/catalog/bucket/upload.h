@@ -3,7 +3,8 @@
 // Full parts go to the bucket while more bytes arrive. The bytes after the last full part stay on this node, in memory
 // or in a temporary file, and do not survive a restart. A blob of up to one part costs a single PUT. Parts stay in
 // flight between calls, so a later call may report that one was lost. An upload may be destroyed whenever no call is
-// running. Without abort(), its parts remain until garbage collection removes them.
+// running. Without abort(), its parts remain until garbage collection removes them, and its copy in the cache until
+// the next start.
 //
 // Failures of the bucket and of the local disk are reported as ErrorCode::unavailable.
 //

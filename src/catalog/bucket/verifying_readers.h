@@ -20,7 +20,6 @@ namespace hansa::bucket {
 // fails with ErrorCode::corrupt on a mismatch.
 class RangeReader final : public StreamingReader {
  public:
-  // `memory` may be null.
   RangeReader(std::shared_ptr<Origin> origin, std::shared_ptr<blob::BlobReader> source, ChecksumCache::Sums sums,
               ResourceBudget::Handle memory)
       : StreamingReader(source->size()),
