@@ -4,6 +4,7 @@
 
 #include "base/mutant.h"
 #include "catalog/plan/plan_parts.h"
+#include "catalog/query/reachability.h"
 #include "catalog/records/mirror_records.h"
 
 namespace hansa::catalog {
@@ -93,10 +94,11 @@ Result<Plan> plan_mount(const Planning& planning, const Mount& mount) {
 Result<Plan> plan_renew_blob(const Planning& planning, const oci::RepositoryName& name, const oci::Digest& digest) {
   HANSA_TRY(const auto blob, planning.view.blob(name, digest));
   if (!blob) return no_blob(name, digest);
-  if (blob->referenced || !blob->linked) {
-    // A manifest references the blob, or the blob is itself a manifest, whose record protects it.
-    if (blob->referenced) return Plan{};
-    return plan_renew_manifest(planning, name, digest);
+  // Without a link, the blob's own manifest record or the tombstone of a manifest protects it.
+  if (!blob->linked) return blob->manifest ? plan_renew_manifest(planning, name, digest) : Plan{};
+  if (blob->referenced) {
+    HANSA_TRY(const bool kept, Reachability(planning.view).tag_keeps_blob(name, digest));
+    if (kept) return Plan{};
   }
   HANSA_TRY(auto link, planning.view.link(name, digest));
   if (!link) return no_blob(name, digest);
@@ -114,8 +116,9 @@ Result<Plan> plan_renew_blob(const Planning& planning, const oci::RepositoryName
 Result<Plan> plan_renew_manifest(const Planning& planning, const oci::RepositoryName& name, const oci::Digest& digest) {
   HANSA_TRY(auto manifest, planning.view.manifest_record(name, digest));
   if (!manifest) return no_manifest(name, digest);
-  HANSA_TRY(const bool retained, planning.view.is_manifest_retained(name, digest));
-  if (retained) return Plan{};
+  // A parent or subject without a tag is no protection, because the manifest is collected together with it.
+  HANSA_TRY(const bool kept, Reachability(planning.view).tag_keeps_manifest(name, digest));
+  if (kept) return Plan{};
   // Use the record's mod, not the time at which it became unreferenced. Views can disagree about that time, and garbage
   // collection may run on another node (H6).
   HANSA_TRY(const std::uint64_t age, planning.view.age(manifest->mod));
@@ -123,7 +126,8 @@ Result<Plan> plan_renew_manifest(const Planning& planning, const oci::Repository
   Draft draft(planning.operation);
   HANSA_CHECK(compare_tick(planning, draft));
   manifest->record.operation = planning.operation;
-  if (manifest->record.alone) {
+  HANSA_TRY(const bool retained, planning.view.is_manifest_retained(name, digest));
+  if (manifest->record.alone && !retained) {
     HANSA_TRY(const bool deleted, planning.view.subject_deleted_since(name, *manifest));
     manifest->record.alone = !deleted;  // The subject's tombstone will be gone by the time this manifest is old again.
   }

@@ -11,6 +11,26 @@
 #include "catalog/view/interning.h"
 
 namespace hansa::catalog {
+namespace {
+
+constexpr std::size_t max_tag_search_steps = 32;  // Manifests that one search for a tag visits.
+constexpr std::int64_t max_tag_search_fanout = 8;
+
+// Each lists the manifests that keep digest ?1 in repository ?2, at most ?3 and the newest first.
+constexpr std::string_view blob_parents_query =
+    "SELECT h.digest FROM catalog_ref r CROSS JOIN catalog_holder h ON h.id=r.holder "
+    "WHERE r.digest=?1 AND r.repo=?2 AND r.kind<2 AND h.manifest_create>0 ORDER BY r.holder DESC LIMIT ?3";
+constexpr std::string_view manifest_parents_query =
+    "SELECT s.digest FROM catalog_holder h CROSS JOIN catalog_holder s ON s.digest=h.subject AND s.repo=h.repo "
+    "WHERE h.digest=?1 AND h.repo=?2 AND s.manifest_create>0 "
+    "UNION ALL SELECT * FROM (SELECT h.digest FROM catalog_ref r CROSS JOIN catalog_holder h ON h.id=r.holder "
+    "WHERE r.digest=?1 AND r.repo=?2 AND (r.kind=2 OR (r.kind<2 AND h.is_index=1)) AND h.manifest_create>0 "
+    "ORDER BY r.holder DESC LIMIT ?3)";
+constexpr std::string_view has_visible_tag_query =
+    "SELECT 1 FROM catalog_holder h CROSS JOIN catalog_tag t ON t.digest=h.digest AND t.repo=h.repo "
+    "AND t.mod>=h.manifest_create WHERE h.digest=?1 AND h.repo=?2 AND h.manifest_create>0 LIMIT 1";
+
+}  // namespace
 
 // Collects the sizes of everything that some manifests reach. It works on the view's ids, which is much faster than
 // reading the records.
@@ -137,6 +157,49 @@ Result<std::vector<oci::Digest>> Reachability::indexes_of(const oci::RepositoryN
     HANSA_TRY(oci::Digest index, digest_from_blob(list.column_blob(0)));
     indexes.push_back(std::move(index));
   }
+}
+
+Result<Revision> Reachability::last_parent_removal(const oci::RepositoryName& name, const oci::Digest& digest) {
+  HANSA_TRY(const Snapshot::Id repo, view_.repo_id(name));
+  HANSA_TRY(const Snapshot::Id id, view_.digest_id(digest));
+  HANSA_TRY(const Snapshot::Id removed,
+            view_.lookup("SELECT max(h.grave_mod) FROM catalog_ref r CROSS JOIN catalog_holder h ON h.id=r.holder "
+                         "WHERE r.digest=?1 AND r.repo=?2 AND r.kind<3",
+                         id, repo));
+  return unsigned_of(removed);
+}
+
+Result<bool> Reachability::tag_keeps_manifest(const oci::RepositoryName& name, const oci::Digest& digest) {
+  return tag_keeps(name, digest, false);
+}
+
+Result<bool> Reachability::tag_keeps_blob(const oci::RepositoryName& name, const oci::Digest& digest) {
+  return tag_keeps(name, digest, true);
+}
+
+// Searches depth first, because the newest parent usually leads to a tag.
+Result<bool> Reachability::tag_keeps(const oci::RepositoryName& name, const oci::Digest& digest, bool as_blob) {
+  HANSA_TRY(const Snapshot::Id repo, view_.repo_id(name));
+  HANSA_TRY(const Snapshot::Id first, view_.digest_id(digest));
+  std::vector<Snapshot::Id> open = {first};
+  for (std::size_t step = 0; step < max_tag_search_steps && !open.empty(); ++step) {
+    const Snapshot::Id id = open.back();
+    open.pop_back();
+    const bool is_blob = as_blob && step == 0;
+    if (!is_blob) {
+      HANSA_TRY(const Snapshot::Id tagged, view_.lookup(has_visible_tag_query, id, repo));
+      if (tagged != 0) return true;
+    }
+    HANSA_TRY(auto parents, view_.read_->connection().prepare(is_blob ? blob_parents_query : manifest_parents_query));
+    parents.bind(1, id).bind(2, repo).bind(3, max_tag_search_fanout);
+    const auto end = static_cast<std::ptrdiff_t>(open.size());
+    while (true) {
+      HANSA_TRY(const bool row, parents.step());
+      if (!row) break;
+      open.insert(open.begin() + end, parents.column_int(0));
+    }
+  }
+  return false;
 }
 
 Result<std::uint64_t> Reachability::tagged_bytes(const oci::RepositoryName& name, const TagFilter& counts,

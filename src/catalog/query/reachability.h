@@ -28,6 +28,15 @@ class Reachability {
   Result<std::vector<oci::Digest>> indexes_of(const oci::RepositoryName& name, const oci::Digest& child,
                                               std::size_t limit);
 
+  // Returns the revision at which the latest manifest that references `digest` was removed, or 0 if none of them has a
+  // tombstone.
+  Result<Revision> last_parent_removal(const oci::RepositoryName& name, const oci::Digest& digest);
+
+  // Return true if a tag keeps the manifest or blob, directly or through manifests and subjects. It then gets a full
+  // grace period when that ends (H6). The search is bounded, so the result may be false although there is such a tag.
+  Result<bool> tag_keeps_manifest(const oci::RepositoryName& name, const oci::Digest& digest);
+  Result<bool> tag_keeps_blob(const oci::RepositoryName& name, const oci::Digest& digest);
+
   // Returns the total size of the distinct manifests, configs and layers that the tags selected by `counts` reach,
   // according to their descriptors. With `push`, returns the size after that push. Foreign layers count, and absent
   // children of an index do not. The time is proportional to the number of references, so call it on a pool thread.
@@ -40,6 +49,8 @@ class Reachability {
 
  private:
   class SizeWalk;
+  Result<bool> tag_keeps(const oci::RepositoryName& name, const oci::Digest& digest, bool as_blob);
+
   Snapshot& view_;
 };
 

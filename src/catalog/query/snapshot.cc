@@ -1,7 +1,9 @@
 #include "catalog/query/snapshot.h"
 
 #include "base/mutant.h"
+#include "catalog/query/reachability.h"
 #include "catalog/view/interning.h"
+#include "catalog/view/release.h"
 
 namespace hansa::catalog {
 
@@ -306,8 +308,8 @@ Result<bool> Snapshot::was_child(const oci::RepositoryName& name, const oci::Dig
   if (!state) return false;
   // Use the push revision, not mod. A renewal by HEAD does not turn a child into an image in its own right.
   HANSA_TRY(const Id lost, lookup("SELECT lost FROM catalog_holder WHERE digest=?1 AND repo=?2", digest, repo));
-  HANSA_TRY(const RetentionLoss last, retention_loss(repo, digest));
-  return last.parent > std::max(state->record.pushed_at(state->mod), unsigned_of(lost));
+  HANSA_TRY(const Revision parent_removed, Reachability(*this).last_parent_removal(name, d));
+  return parent_removed > std::max(state->record.pushed_at(state->mod), unsigned_of(lost));
 }
 
 Result<bool> Snapshot::is_manifest_retained(const oci::RepositoryName& name, const oci::Digest& d) {
@@ -340,19 +342,12 @@ Result<std::uint64_t> Snapshot::manifest_age(const oci::RepositoryName& name, co
   return age(loss.since());
 }
 
-// The tombstone of the parent or subject records when it was deleted. If the tombstone has been swept, the delete is
-// older than any age limit.
+// If the tombstone of a parent or subject has been swept, the loss is older than any age limit.
 Result<Snapshot::RetentionLoss> Snapshot::retention_loss(Id repo, Id digest) {
   HANSA_TRY(const Id own,
             lookup("SELECT max(manifest_mod, lost) FROM catalog_holder WHERE digest=?1 AND repo=?2", digest, repo));
-  HANSA_TRY(const Id parent,
-            lookup("SELECT max(h.grave_mod) FROM catalog_ref r CROSS JOIN catalog_holder h ON h.id=r.holder "
-                   "WHERE r.digest=?1 AND r.repo=?2 AND r.kind<3",
-                   digest, repo));
-  HANSA_TRY(const Id subject,
-            lookup("SELECT s.grave_mod FROM catalog_holder h CROSS JOIN catalog_holder s ON s.digest=h.subject AND "
-                   "s.repo=h.repo WHERE h.digest=?1 AND h.repo=?2 AND h.subject>0",
-                   digest, repo));
+  HANSA_TRY(const Id parent, lookup(released_by_parents_query, digest, repo));
+  HANSA_TRY(const Id subject, lookup(released_by_subject_query, digest, repo));
   return RetentionLoss{.own = unsigned_of(own), .parent = unsigned_of(parent), .subject = unsigned_of(subject)};
 }
 

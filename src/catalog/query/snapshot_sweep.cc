@@ -4,6 +4,7 @@
 #include "catalog/query/mirrored.h"
 #include "catalog/query/snapshot.h"
 #include "catalog/view/interning.h"
+#include "catalog/view/release.h"
 
 namespace hansa::catalog {
 
@@ -41,13 +42,18 @@ Result<bool> Snapshot::sweepable(const oci::RepositoryName& name, const SweepIte
 
 Result<bool> Snapshot::sweepable_by_id(Id repo, SweepKind kind, Id digest, const SweepRules& rules) {
   if (kind == SweepKind::link) {
-    // References from tombstones count too, so a `gone` link outlives the tombstones that it overrides.
     HANSA_TRY(const Id mod, lookup("SELECT mod FROM catalog_link WHERE digest=?1 AND repo=?2", digest, repo));
     if (mod == 0) return false;
+    // A tombstone protects its config and layers itself, but needs the links of other references for an undo. A `gone`
+    // link outlives the tombstones that it overrides.
     HANSA_TRY(const Id referenced,
-              lookup("SELECT holder FROM catalog_ref WHERE digest=?1 AND repo=?2 LIMIT 1", digest, repo));
+              lookup("SELECT r.holder FROM catalog_link l CROSS JOIN catalog_ref r ON r.digest=l.digest AND "
+                     "r.repo=l.repo CROSS JOIN catalog_holder h ON h.id=r.holder WHERE l.digest=?1 AND l.repo=?2 "
+                     "AND (h.manifest_create>0 OR r.kind>=2 OR l.gone=1) ORDER BY r.holder DESC LIMIT 1",
+                     digest, repo));
     if (referenced != 0) return false;
-    return is_aged(unsigned_of(mod), rules.age);
+    HANSA_TRY(const Id released, lookup(released_by_parents_query, digest, repo));
+    return is_aged(unsigned_of(std::max(mod, released)), rules.age);
   }
   if (kind == SweepKind::tombstone) {
     HANSA_TRY(const Id mod, lookup("SELECT grave_mod FROM catalog_holder WHERE digest=?1 AND repo=?2", digest, repo));

@@ -328,11 +328,9 @@ TEST(Sweep, AgesStartWhenTheLastTagParentOrSubjectGoes) {
   fixture.tick(1);
   EXPECT_EQ(fixture.sweep("app"), 3u);  // "moved", "child" and the tombstone of "idx".
   EXPECT_TRUE(fixture.now().manifest(app(), digest("signature")).value());
-  EXPECT_EQ(fixture.now().manifest_age(app(), digest("signature")).value(), 0u);  // Its subject was just swept.
+  EXPECT_EQ(fixture.sweep("app"), 1u);  // The signature is as old as its subject.
   fixture.tick(10);
-  EXPECT_EQ(fixture.sweep("app"), 3u);  // The signature and the tombstones of "moved" and "child".
-  fixture.tick(10);
-  EXPECT_EQ(fixture.sweep("app"), 1u);  // The tombstone of the signature.
+  EXPECT_EQ(fixture.sweep("app"), 3u);  // Their tombstones.
   EXPECT_TRUE(fixture.now().manifest(app(), digest("next")).value());
 }
 
@@ -370,8 +368,7 @@ TEST(Sweep, CollectsEarlyReferrerAfterSameUsersSubjectIsCollected) {
   fixture.put("app", "m", image({}));
   fixture.tick(10);
   EXPECT_EQ(fixture.sweep("app"), 1u);
-  fixture.tick(10);
-  EXPECT_EQ(fixture.sweep("app"), 2u);  // The signature and the tombstone of "m".
+  EXPECT_EQ(fixture.sweep("app"), 1u);
   EXPECT_FALSE(fixture.now().manifest(app(), digest("signature")).value());
 }
 
@@ -407,17 +404,19 @@ TEST(Sweep, ARenewalDoesNotForgetThatTheSubjectWasDeleted) {
   EXPECT_FALSE(fixture.now().manifest(app(), digest("signature")).value());
 }
 
-TEST(Sweep, LinkOutlivesTombstoneThatReferencesIt) {
+TEST(Sweep, TombstoneProtectsItsBlobsAfterTheirLinksHaveGone) {
   Fixture fixture;
   fixture.link("app", "layer");
   fixture.put("app", "m", image({"layer"}));
   fixture.tick(10);
   EXPECT_EQ(fixture.sweep("app"), 1u);  // The untagged manifest.
+  EXPECT_EQ(fixture.sweep("app"), 1u);  // The link.
   fixture.tick(9);
   EXPECT_TRUE(fixture.candidates("app").empty());
+  EXPECT_TRUE(fixture.now().is_referenced(digest("layer")).value());
+  EXPECT_TRUE(fixture.now().satisfies_push(app(), digest("layer")).value());
   fixture.tick(1);
-  EXPECT_EQ(fixture.sweep("app"), 1u);  // The tombstone, which still referenced the link during this scan.
-  EXPECT_EQ(fixture.sweep("app"), 1u);  // The link.
+  EXPECT_EQ(fixture.sweep("app"), 1u);  // The tombstone.
   EXPECT_FALSE(fixture.now().is_referenced(digest("layer")).value());
   EXPECT_EQ(fixture.now().repository_state(app()).value()->tombstones, 0u);
 }

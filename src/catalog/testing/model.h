@@ -63,7 +63,7 @@ class Model {
     }
     ++time_;
     repo.manifests[id] = tick_;
-    if (const auto old = repo.tags.find(tag); old != repo.tags.end() && old->second != id) lose(r, old->second);
+    if (const auto old = repo.tags.find(tag); old != repo.tags.end() && old->second != id) lose(r, old->second, tick_);
     repo.tags[tag] = id;
     return true;
   }
@@ -72,13 +72,13 @@ class Model {
     if (found == at(r).tags.end()) return false;
     const std::string id = found->second;
     at(r).tags.erase(found);
-    lose(r, id);
+    lose(r, id, tick_);
     return true;
   }
   bool delete_manifest(const std::string& r, const std::string& id) {
     if (!at(r).manifests.contains(id)) return false;
     if (is_child(r, id)) return false;
-    replace_with_tombstone(r, id);
+    replace_with_tombstone(r, id, tick_);
     return true;
   }
   bool delete_blob(const std::string& r, const std::string& b) {
@@ -95,7 +95,11 @@ class Model {
     std::vector<std::string> manifests_gone;
     std::vector<std::string> tombstones;
     for (const auto& [b, state] : repo.links) {
-      if (age(state.tick) >= 10 && !referenced(r, b) && tombstone_time(r, b) == 0) links.push_back(b);
+      const auto holds = [&](const auto& entry) {
+        return std::ranges::count(layers(entry.first), b) > 0 && (state.gone || age(entry.second.released) < 10);
+      };
+      if (age(state.tick) >= 10 && !referenced(r, b) && std::ranges::none_of(repo.tombstones, holds))
+        links.push_back(b);
     }
     for (const auto& [id, since] : repo.manifests) {
       if (age(since) >= 10 && !is_manifest_retained(r, id)) manifests_gone.push_back(id);
@@ -107,7 +111,7 @@ class Model {
     const std::size_t found = links.size() + manifests_gone.size() + tombstones.size();
     for (const auto& b : links) repo.links.erase(b);
     for (const auto& id : tombstones) repo.tombstones.erase(id);
-    for (const auto& id : manifests_gone) replace_with_tombstone(r, id);
+    for (const auto& id : manifests_gone) replace_with_tombstone(r, id, repo.manifests.at(id));
     swept_ += found;
     return found;
   }
@@ -141,6 +145,7 @@ class Model {
   struct Tombstone {
     std::uint64_t time = 0;
     std::uint64_t tick = 0;
+    std::uint64_t released = 0;  // The tick at which the age of its content starts.
   };
   struct Repository {
     std::map<std::string, Link> links;
@@ -182,18 +187,18 @@ class Model {
     const bool tagged = std::ranges::any_of(at(r).tags, [&id](const auto& entry) { return entry.second == id; });
     return tagged || is_child(r, id) || (!subject(id).empty() && has_manifest(r, subject(id)));
   }
-  void lose(const std::string& r, const std::string& id) {
+  void lose(const std::string& r, const std::string& id, std::uint64_t tick) {
     const auto found = at(r).manifests.find(id);
-    if (found != at(r).manifests.end()) found->second = tick_;
+    if (found != at(r).manifests.end()) found->second = std::max(found->second, tick);
   }
-  void replace_with_tombstone(const std::string& r, const std::string& id) {
+  void replace_with_tombstone(const std::string& r, const std::string& id, std::uint64_t released) {
     Repository& repo = at(r);
     repo.manifests.erase(id);
-    repo.tombstones[id] = {++time_, tick_};
+    repo.tombstones[id] = {++time_, tick_, released};
     std::erase_if(repo.tags, [&id](const auto& entry) { return entry.second == id; });
-    for (const auto& child : children(id)) lose(r, child);
+    for (const auto& child : children(id)) lose(r, child, released);
     for (const auto& other : manifests()) {
-      if (subject(other) == id) lose(r, other);
+      if (subject(other) == id) lose(r, other, released);
     }
   }
 

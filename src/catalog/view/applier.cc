@@ -1,7 +1,10 @@
 #include "catalog/view/applier.h"
 
+#include <algorithm>
+
 #include "catalog/plan/plan_adoption.h"
 #include "catalog/view/interning.h"
+#include "catalog/view/release.h"
 
 namespace hansa::catalog {
 namespace {
@@ -12,6 +15,24 @@ ManifestRecord unreadable_manifest() {
   ManifestRecord record;
   record.details_in_body = true;
   return record;
+}
+
+// Returns the revision since which nothing has kept or renewed a manifest that garbage collection removes at `removed`.
+Result<Revision> unreferenced_since(meta::sqlite::Connection& connection, std::int64_t repository, std::int64_t digest,
+                                    Revision removed) {
+  // A tombstone whose references are not loaded may be a parent.
+  HANSA_TRY(auto unloaded, connection.prepare("SELECT 1 FROM catalog_holder INDEXED BY catalog_holder_unloaded "
+                                              "WHERE loaded=0 AND repo=?1 LIMIT 1"));
+  HANSA_TRY(const bool unknown, unloaded.bind(1, repository).step());
+  if (unknown) return removed;
+  constexpr std::string_view own = "SELECT max(manifest_mod, lost) FROM catalog_holder WHERE digest=?1 AND repo=?2";
+  Revision since = 0;
+  for (const std::string_view sql : {own, released_by_parents_query, released_by_subject_query}) {
+    HANSA_TRY(auto find, connection.prepare(sql));
+    HANSA_TRY(const bool found, find.bind(1, digest).bind(2, repository).step());
+    if (found) since = std::max(since, unsigned_of(find.column_int(0)));
+  }
+  return since;
 }
 
 }  // namespace
@@ -59,7 +80,7 @@ Result<void> Applier::manifest(const meta::Change& change, std::int64_t reposito
   const bool rebuilding = change.now.mod < revision_;  // The view is being built from existing records.
   HANSA_TRY(auto update,
             connection_.prepare("UPDATE catalog_holder SET manifest_create=?2, manifest_mod=?3, origin=?6, "
-                                "lost=CASE WHEN ?4 THEN ?5 ELSE lost END WHERE id=?1"));
+                                "lost=CASE WHEN ?4 THEN ?5 WHEN manifest_create=0 THEN 0 ELSE lost END WHERE id=?1"));
   update.bind(1, parent.id).bind(2, signed_of(change.now.create)).bind(3, signed_of(change.now.mod));
   update.bind(4, std::int64_t{rebuilding}).bind(5, signed_of(revision_));
   const Origin origin = !record.upstream.empty()            ? Origin::mirrored
@@ -81,8 +102,8 @@ Result<void> Applier::manifest_removed(std::int64_t repository, const oci::Diges
   if (parent.subject != 0) HANSA_CHECK(drop_referrer(repository, parent.subject, digest));
   // The tombstone's key sorts first and was already applied, so this never drops references that are still needed.
   if (parent.tombstone_mod == 0) return drop_parent(repository, id, parent);
-  HANSA_TRY(auto update, connection_.prepare("UPDATE catalog_holder SET manifest_create=0, manifest_mod=0, lost=0 "
-                                             "WHERE id=?1"));
+  HANSA_TRY(auto update,
+            connection_.prepare("UPDATE catalog_holder SET manifest_create=0, manifest_mod=0 WHERE id=?1"));
   update.bind(1, parent.id);
   return update.run();
 }
@@ -90,6 +111,7 @@ Result<void> Applier::manifest_removed(std::int64_t repository, const oci::Diges
 Result<void> Applier::tombstone(const meta::Change& change, std::int64_t repository, const oci::Digest& digest) {
   ParentRow parent;
   Revision deleted_revision = 0;
+  Revision released = 0;  // See release.h. The manifest's record is removed after this, in the same commit.
   if (change.deleted) {
     HANSA_TRY(const std::int64_t id, find_digest(digest));
     HANSA_TRY(parent, find_parent(repository, id));
@@ -104,10 +126,14 @@ Result<void> Applier::tombstone(const meta::Change& change, std::int64_t reposit
     manifest_key.append(std::string_view(change.now.key).substr(std::string_view("grave").size()));  // Stored name.
     HANSA_TRY(parent, ensure_parent(repository, digest, manifest_key, record.manifest));
     if (parent.tombstone_mod == 0) deltas_[repository].tombstones += 1;
-    deleted_revision = record.deleted_at(change.now.mod);
+    released = deleted_revision = record.deleted_at(change.now.mod);
+    if (record.swept && parent.manifest_create != 0) {
+      HANSA_TRY(const std::int64_t id, find_digest(digest));
+      HANSA_TRY(released, unreferenced_since(connection_, repository, id, deleted_revision));
+    }
   }
-  HANSA_TRY(auto update, connection_.prepare("UPDATE catalog_holder SET grave_mod=?2 WHERE id=?1"));
-  update.bind(1, parent.id).bind(2, signed_of(deleted_revision));
+  HANSA_TRY(auto update, connection_.prepare("UPDATE catalog_holder SET grave_mod=?2, lost=max(lost, ?3) WHERE id=?1"));
+  update.bind(1, parent.id).bind(2, signed_of(deleted_revision)).bind(3, signed_of(released));
   return update.run();
 }
 

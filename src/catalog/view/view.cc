@@ -64,9 +64,10 @@ Result<void> View::apply(meta::sqlite::Connection& connection, const meta::Chang
   return applier.finish();
 }
 
-// A manifest may have been tagged and untagged during the missing history.
+// A manifest may have been tagged and untagged during the missing history, also one that has a tombstone now.
 Result<void> View::history_lost(meta::sqlite::Connection& connection, meta::Revision revision) {
-  HANSA_TRY(auto update, connection.prepare("UPDATE catalog_holder SET lost=?1 WHERE manifest_create>0"));
+  HANSA_TRY(auto update,
+            connection.prepare("UPDATE catalog_holder SET lost=CASE WHEN manifest_create>0 THEN ?1 ELSE 0 END"));
   return update.bind(1, static_cast<std::int64_t>(revision)).run();
 }
 

@@ -142,6 +142,40 @@ TEST_F(MaintenanceTest, ReferrerLivesAsLongAsItsSubject) {
   EXPECT_EQ(fixture.pull("team/app", digest(signature).text()), "not_found");
 }
 
+TEST_F(MaintenanceTest, AllLevelsOfAnImageGoAfterOneGracePeriod) {
+  const std::string child = fixture.push_image("team/app", "", {"one"});
+  const std::string more = R"(,"subject":)" + descriptor(oci::media_type::image_manifest, child);
+  const std::string signature = fixture.push_image("team/app", "", {"signature"}, more);
+  ASSERT_TRUE(fixture.put("team/app", "v1", index({child})));
+  tick_and_collect(12);
+  ASSERT_TRUE(fixture.remove("team/app", "v1"));
+  tick_and_collect(8);
+  EXPECT_TRUE(has_manifest(signature));
+  EXPECT_EQ(fixture.pull_blob("team/app", digest("signature")), "signature");
+  fixture.ticks(4);
+  fixture.collect();
+  EXPECT_FALSE(has_manifest(child));
+  EXPECT_FALSE(has_manifest(signature));
+  EXPECT_EQ(fixture.pull_blob("team/app", digest("signature")), "not_found");
+}
+
+TEST_F(MaintenanceTest, PartsThatClientsStillUseOutliveTheirUntaggedIndex) {
+  const std::string confirmed = fixture.push_image("team/app", "", {"one"});
+  const std::string pulled = fixture.push_image("team/app", "", {"two"});
+  const std::string unused = fixture.push_image("team/app", "", {"three"});
+  ASSERT_TRUE(fixture.put("team/app", "v1", index({confirmed, pulled, unused})));
+  ASSERT_TRUE(fixture.remove("team/app", "v1"));
+  tick_and_collect(7);
+  EXPECT_TRUE(fixture.run(fixture.registry().head_manifest(fixture.alice(), name("team/app"), digest(confirmed))));
+  EXPECT_EQ(fixture.pull("team/app", digest(pulled).text()), pulled);
+  EXPECT_TRUE(head(fixture.alice(), digest("three")));
+  tick_and_collect(8);
+  EXPECT_FALSE(has_manifest(unused));
+  EXPECT_TRUE(has_manifest(confirmed));
+  EXPECT_TRUE(has_manifest(pulled));
+  for (const char* layer : {"one", "two", "three"}) EXPECT_EQ(fixture.pull_blob("team/app", digest(layer)), layer);
+}
+
 // A control character takes six bytes in a record, so a few such manifests exceed the size limit of one commit.
 TEST_F(MaintenanceTest, ManifestsWithLargeRecordsAreCollectedAndDoNotBlockOthers) {
   std::string value;

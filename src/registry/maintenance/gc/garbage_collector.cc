@@ -12,6 +12,8 @@ namespace {
 constexpr std::size_t repository_page = 100;  // Names that are read at a time.
 
 constexpr std::size_t scan_rows = 1000;  // Rows that one read transaction examines, so that it stays short (T7).
+// Per repository and cycle. Each removes one level: an index, its children, their referrers, and so on to the links.
+constexpr int max_sweep_passes = 8;
 constexpr io::Duration busy_retry_delay = std::chrono::minutes(1);  // After a cycle that did not get the lock.
 // The wall clock may jump while a cycle waits for its time window, so it is read again after this time.
 constexpr io::Duration window_check_interval = std::chrono::minutes(1);
@@ -197,11 +199,17 @@ io::Task<Result<void>> GarbageCollector::sweep_or_skip_repository(oci::Repositor
 
 io::Task<Result<void>> GarbageCollector::sweep_repository(oci::RepositoryName name) {
   HANSA_CO_CHECK(co_await deps_.retention.expire_tags(name));
-  HANSA_CO_TRY(const auto policy, co_await deps_.retention.sweep_policy(name));
-  std::optional<catalog::SweepCursor> cursor = catalog::SweepCursor{};
-  while (cursor) {
-    HANSA_CO_TRY(auto items, co_await next_removals(name, policy, cursor));
-    if (!items.empty()) HANSA_CO_CHECK(co_await sweep_chunks(name, policy.rules, std::move(items)));
+  bool released = true;  // The last pass has removed a manifest, which may have been all that kept other records.
+  for (int pass = 0; pass < max_sweep_passes && std::exchange(released, false); ++pass) {
+    HANSA_CO_TRY(const auto policy, co_await deps_.retention.sweep_policy(name));
+    std::optional<catalog::SweepCursor> cursor = catalog::SweepCursor{};
+    while (cursor) {
+      HANSA_CO_TRY(auto items, co_await next_removals(name, policy, cursor));
+      const bool has_manifest = std::ranges::count(items, catalog::SweepKind::manifest, &catalog::SweepItem::kind) > 0;
+      const std::uint64_t before = swept_records_;
+      HANSA_CO_CHECK(co_await sweep_chunks(name, policy.rules, std::move(items)));
+      released = released || (has_manifest && swept_records_ != before);
+    }
   }
   co_return Result<void>{};
 }

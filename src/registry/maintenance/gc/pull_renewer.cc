@@ -4,6 +4,7 @@
 #include <optional>
 
 #include "base/io/every.h"
+#include "catalog/query/reachability.h"
 
 namespace hansa::maintenance {
 namespace {
@@ -69,9 +70,9 @@ Result<std::vector<PullRenewer::Pull>> PullRenewer::find_due() {
 Result<PullRenewer::Step> PullRenewer::next_step(catalog::Snapshot& view, const Pull& pull, Waiting& state) const {
   const RetentionPolicy* policy = options_.of(pull.repository).retention.policy_of(pull.repository);
   if (policy != nullptr && !policy->delete_untagged && !policy->delete_referrers) return Step::forget;
-  // A manifest gets a full grace period when it loses its last tag, parent or subject.
-  HANSA_TRY(const bool retained, view.is_manifest_retained(pull.repository, pull.digest));
-  if (retained) return Step::forget;
+  // A manifest gets a full grace period when the last tag that keeps it goes.
+  HANSA_TRY(const bool kept, catalog::Reachability(view).tag_keeps_manifest(pull.repository, pull.digest));
+  if (kept) return Step::forget;
   HANSA_TRY(const auto manifest, view.manifest(pull.repository, pull.digest));
   if (!manifest) return Step::forget;
   if (state.mod != 0 && state.mod != manifest->mod) return Step::forget;  // It was rewritten after the pull.

@@ -5,6 +5,7 @@
 #include "base/io/wait.h"
 #include "base/oci/attachment.h"
 #include "catalog/plan/plan_retention.h"
+#include "catalog/query/reachability.h"
 
 namespace hansa::maintenance {
 namespace {
@@ -37,6 +38,11 @@ Result<catalog::SweepRules> SweepPolicy::rules_in(catalog::Snapshot& view) const
 Result<bool> SweepPolicy::keeps(catalog::Snapshot& view, const oci::RepositoryName& name,
                                 const catalog::SweepItem& item) const {
   if (item.kind == catalog::SweepKind::manifest) {
+    if (evaluated_at != 0) {
+      // A child is old as soon as its index is collected, but the rules have not yet been evaluated for it.
+      HANSA_TRY(const auto parent_removed, catalog::Reachability(view).last_parent_removal(name, item.digest));
+      if (parent_removed > evaluated_at) return true;
+    }
     if (!keeps_only_mirrored || !kept.contains(item.digest)) return kept.contains(item.digest);
     HANSA_TRY(const auto stored, view.manifest_record(name, item.digest));
     return stored && !stored->record.upstream.empty();
