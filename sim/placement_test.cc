@@ -59,9 +59,11 @@ class PlacedReplicas : public ::testing::Test {
   }
 
   catalog::ClusterLayout layout() { return cluster.node(0)->catalog().snapshot()->layout().value()->record; }
-  Indexes assigned(const oci::Digest& digest) {
+  Indexes assigned(const oci::Digest& digest, const std::set<std::string>& skipped = {}) {
     Indexes members;
-    for (const auto& id : catalog::Placement(layout()).members_of(digest)) members.insert(cluster.index_of(id).value());
+    for (const auto& id : catalog::Placement(layout()).members_of(digest, skipped)) {
+      members.insert(cluster.index_of(id).value());
+    }
     return members;
   }
   Indexes stored_on(const oci::Digest& digest) {  // Among the members that are running.
@@ -134,14 +136,17 @@ TEST_F(PlacedReplicas, PushNeedsASecondZone) {
   EXPECT_FALSE(push(0, "second"));
 }
 
-TEST_F(PlacedReplicas, ReplicaStaysWhileAMemberOfThePlacementLacksTheBlob) {
-  start(4);
+TEST_F(PlacedReplicas, OneSubstituteStaysForAFullMemberAndOtherSurplusIsDropped) {
+  start(5);
   fill_disk(2);
-  // With several blobs, the member that lacks them is asked first for some and last for others.
   for (const char* prefix : {"a", "b", "c", "d", "e", "f"}) ASSERT_TRUE(push(0, content_for({1, 2}, prefix)));
-  world.run_for(std::chrono::seconds(20));
-  for (const oci::Digest& digest : pushed) EXPECT_TRUE(stored_on(digest).contains(0));
-  EXPECT_EQ(cluster.node(0)->status().repair.surplus, pushed.size());
+  const auto is_substituted = [this](const oci::Digest& digest) {
+    return stored_on(digest) == assigned(digest, {cluster.id(2).value()});
+  };
+  EXPECT_TRUE(eventually([&] { return std::ranges::all_of(pushed, is_substituted); }));
+  world.run_for(std::chrono::seconds(40));
+  EXPECT_TRUE(std::ranges::all_of(pushed, is_substituted));
+  EXPECT_TRUE(std::ranges::any_of(pushed, [this](const auto& digest) { return !stored_on(digest).contains(0); }));
   cluster.disk(2).set_capacity(std::nullopt);
   EXPECT_TRUE(balances());
 }

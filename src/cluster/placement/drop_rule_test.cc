@@ -74,6 +74,37 @@ TEST_F(DropRule, ConfirmationOfADrainingMemberDoesNotCount) {
   EXPECT_FALSE(allows(outsider));
 }
 
+TEST_F(DropRule, SubstituteCountsOnlyWhileTheMemberIsFull) {
+  layout.members.emplace_back("d");
+  members.emplace_back().id = io::NodeId("d");
+  const catalog::Placement placement(layout);
+  const std::string full = placement.members_of(blob).front();
+  const auto substitutes = placement.members_of(blob, {full});
+  confirmations.clear();
+  for (MemberState& member : members) {
+    const std::string& id = member.id.value();
+    if (catalog::lists_member(substitutes, id)) {
+      confirmations.push_back({id, member.record.disk, 5});
+    } else if (id != full) {
+      outsider = id;
+    }
+  }
+  EXPECT_FALSE(allows(outsider));
+  for (MemberState& member : members) member.load.full = member.id.value() == full;
+  EXPECT_TRUE(allows(outsider));
+  EXPECT_FALSE(allows(substitutes.back()));
+}
+
+TEST_F(DropRule, FullMemberKeepsTheOnlyReplicaOfASecondZone) {
+  layout.members = {"a", "b", "c", "d"};
+  members.emplace_back().id = io::NodeId("d");
+  for (MemberState& member : members) {
+    member.load.full = member.id.value() >= "c";
+    layout.attributes[member.id.value()].zone = member.load.full ? "east" : "west";
+  }
+  EXPECT_TRUE(substitute_placement(catalog::Placement(layout), MemberList(members), "c", blob).empty());
+}
+
 TEST(SurplusReplicasTest, NewReceiptInvalidatesARunningAttempt) {
   SurplusReplicas surplus;
   const io::MonotonicTime now;

@@ -80,7 +80,7 @@ io::Task<Result<io::PeerResponse>> ReplicaConfirmer::on_confirm(io::PeerRequest 
   Json confirmed = Json::array();
   for (const Json& entry : *digests) {
     HANSA_CO_TRY(const auto digest, confirmed_digest(entry));
-    if (!placement->assigns(ports_.members.self().value(), digest)) continue;
+    // If the replica is a substitute, its receipt ends this node's own attempt to drop it.
     const auto receipt = co_await confirm(digest);
     if (!receipt && receipt.error().code == ErrorCode::cancelled) co_return receipt.error();
     if (receipt) confirmed.push_back({{"digest", digest.text()}, {"disk", receipt->disk}, {"tick", receipt->tick}});

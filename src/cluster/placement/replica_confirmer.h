@@ -1,6 +1,6 @@
 // ReplicaConfirmer implements both sides of the peer verb blob.confirm, with which a member asks another one about its
 // replicas before it drops its own. A confirmation is a receipt with two further conditions: the member has verified
-// the file's checksums, and the caller's layout is its newest one and assigns the blob to it.
+// the file's checksums, and the caller's layout is its newest one.
 //
 // Thread safety: may be used from the thread of any executor. Must outlive the handler that serve() registers.
 #pragma once

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <map>
+#include <set>
 
 #include "base/io/every.h"
 #include "base/mutant.h"
@@ -44,6 +45,8 @@ io::Task<Result<void>> SurplusDropper::round() {
     // No earlier receipt has a later tick, and a later receipt invalidates the attempt.
     const catalog::TickNumber tick = ports_.replication.catalog.newest_tick();
     HANSA_CO_TRY(auto candidates, co_await select(*current, std::move(attempts)));
+    HANSA_CO_CHECK(co_await collect_confirmations(*current, candidates));
+    turn_to_substitutes(*current, candidates);
     HANSA_CO_CHECK(co_await collect_confirmations(*current, candidates));
     for (Candidate& candidate : candidates)
       HANSA_CO_CHECK(co_await drop_or_postpone(*current, std::move(candidate), tick));
@@ -117,7 +120,7 @@ io::Task<Result<void>> SurplusDropper::collect_confirmations(const catalog::Plac
   for (std::size_t step = 0; step < placement.replicas(); ++step) {
     std::map<std::string, std::vector<Candidate*>> by_member;
     for (Candidate& candidate : candidates) {
-      if (candidate.confirmations.size() < step) continue;
+      if (candidate.confirmations.size() < step || candidate.to_ask.empty()) continue;
       by_member[candidate.to_ask.back()].push_back(&candidate);
       candidate.to_ask.pop_back();
     }
@@ -138,6 +141,23 @@ io::Task<Result<void>> SurplusDropper::collect_confirmations(const catalog::Plac
     }
   }
   co_return Result<void>{};
+}
+
+// A full member keeps the blobs that it has, so the substitutes count only after the placement has failed to confirm.
+void SurplusDropper::turn_to_substitutes(const catalog::Placement& placement,
+                                         std::vector<Candidate>& candidates) const {
+  const auto members = ports_.replication.members.members();
+  for (Candidate& candidate : candidates) {
+    candidate.to_ask.clear();
+    if (candidate.confirmations.size() == placement.replicas()) continue;
+    const oci::Digest& digest = candidate.attempt.blob.digest;
+    auto substitutes = substitute_placement(placement, members, self(), digest);
+    const auto is_assigned = [&](const std::string& id) { return placement.assigns(id, digest); };
+    const auto is_alive = [&members](const std::string& id) { return members.find(io::NodeId(id))->alive; };
+    if (std::ranges::all_of(substitutes, is_assigned) || !std::ranges::all_of(substitutes, is_alive)) continue;
+    candidate.to_ask = std::move(substitutes);
+    candidate.confirmations.clear();
+  }
 }
 
 io::Task<Result<void>> SurplusDropper::drop_or_postpone(const catalog::Placement& placement, Candidate candidate,
@@ -170,6 +190,25 @@ bool is_surplus(const catalog::Placement& placement, std::string_view self, cons
          !placement.assigns(self, digest);
 }
 
+std::vector<std::string> substitute_placement(const catalog::Placement& placement, const MemberList& members,
+                                              std::string_view self, const oci::Digest& digest) {
+  const catalog::ClusterLayout& layout = placement.layout();
+  std::set<std::string> full;
+  for (const std::string& id : layout.members) {
+    const MemberState* member = members.find(io::NodeId(id));
+    if (member == nullptr) return {};
+    if (member->load.full) full.insert(id);
+  }
+  std::vector<std::string> chosen = placement.members_of(digest, full);
+  if (chosen.size() < layout.replicas || catalog::lists_member(chosen, self)) return {};
+  const auto count_in_zone_of = [&](std::string_view one) {
+    return std::ranges::count_if(chosen, [&](const std::string& id) { return catalog::share_zone(layout, one, id); });
+  };
+  const auto shares_its_zone = [&](const std::string& id) { return count_in_zone_of(id) > 1; };
+  if (count_in_zone_of(self) == 0 && std::ranges::any_of(chosen, shares_its_zone)) return {};
+  return chosen;
+}
+
 bool may_drop(const catalog::Placement& placement, const MemberList& members, std::string_view self,
               const oci::Digest& digest, const std::vector<catalog::ReplicaReceipt>& confirmations,
               catalog::TickNumber tick) {
@@ -181,8 +220,12 @@ bool may_drop(const catalog::Placement& placement, const MemberList& members, st
       return receipt.node == id && receipt.disk == member->record.disk && receipt.tick >= tick;
     });
   };
-  const auto confirmed = static_cast<std::uint64_t>(std::ranges::count_if(placement.members_of(digest), has_confirmed));
-  return confirmed >= (mutant(Mutant::replica_dropped_early) ? 1 : placement.layout().replicas);
+  const auto have_confirmed = [&](const std::vector<std::string>& ids) {
+    const auto confirmed = static_cast<std::uint64_t>(std::ranges::count_if(ids, has_confirmed));
+    return confirmed >= (mutant(Mutant::replica_dropped_early) ? 1 : placement.layout().replicas);
+  };
+  return have_confirmed(placement.members_of(digest)) ||
+         have_confirmed(substitute_placement(placement, members, self, digest));
 }
 
 }  // namespace hansa::cluster

@@ -1,6 +1,6 @@
 // SurplusDropper deletes the replicas on this disk that the layout does not assign to this node, once the members of
-// their placements have confirmed theirs. It learns of such files by listing the disk after each layout
-// change, and from every receipt that the disk gives. Under `replicas: all` it only watches the layout.
+// their placements, or their substitutes, have confirmed theirs. It learns of such files by listing the disk after each
+// layout change, and from every receipt that the disk gives. Under `replicas: all` it only watches the layout.
 //
 // Thread safety: call run() on the scope's executor. The other methods are thread-safe. The ports must outlive this
 // object, and the scope must be closed before it is destroyed.
@@ -50,7 +50,7 @@ class SurplusDropper {
  private:
   struct Candidate {
     SurplusReplicas::Attempt attempt;
-    std::vector<std::string> to_ask = {};  // The members of the placement that have not been asked. The last is next.
+    std::vector<std::string> to_ask = {};  // The members that have not been asked. The last is next.
     std::vector<catalog::ReplicaReceipt> confirmations = {};
   };
 
@@ -61,6 +61,7 @@ class SurplusDropper {
   io::Task<Result<std::vector<Candidate>>> select(const catalog::Placement& placement,
                                                   std::vector<SurplusReplicas::Attempt> attempts);
   io::Task<Result<void>> collect_confirmations(const catalog::Placement& placement, std::vector<Candidate>& candidates);
+  void turn_to_substitutes(const catalog::Placement& placement, std::vector<Candidate>& candidates) const;
   io::Task<Result<void>> drop_or_postpone(const catalog::Placement& placement, Candidate candidate,
                                           catalog::TickNumber tick);
   const std::string& self() const { return ports_.replication.members.self().value(); }
@@ -87,9 +88,15 @@ class SurplusDropper {
 // outside the layout has no surplus, because it is about to join or to leave.
 bool is_surplus(const catalog::Placement& placement, std::string_view self, const oci::Digest& digest);
 
-// Returns true if `self` may drop its replica. Each of the R members of the blob's placement must be active and must
-// have confirmed it under this layout (replica_confirmer.h), for its registered disk. No confirmation may be older than
-// `tick`, which is at least the tick of the newest receipt that `self` has given for the blob (H1).
+// Returns the R members that store the blob in place of its placement while some members are full. Returns none if
+// `self` cannot rely on them: if it is one of them, or if they lack its zone and have fewer than R zones.
+std::vector<std::string> substitute_placement(const catalog::Placement& placement, const MemberList& members,
+                                              std::string_view self, const oci::Digest& digest);
+
+// Returns true if `self` may drop its replica. Each of the R members of the blob's placement, or else of its substitute
+// placement, must be active and must have confirmed it under this layout (replica_confirmer.h), for its registered
+// disk. No confirmation may be older than `tick`, which is at least the tick of the newest receipt that `self` has
+// given for the blob (H1).
 bool may_drop(const catalog::Placement& placement, const MemberList& members, std::string_view self,
               const oci::Digest& digest, const std::vector<catalog::ReplicaReceipt>& confirmations,
               catalog::TickNumber tick);
