@@ -74,6 +74,22 @@ class Upstream(ht.TestCase):
         for tag in ('legacy', 'notation'):
             self.assertEqual(mt.pull(url, 'app', tag), images[tag])
 
+    def test_a_failed_fetch_of_signatures_is_repeated_without_a_request(self):
+        upstream = self.server('upstream')
+        tag = upstream.push_image('app', 'v1').replace(':', '-') + '.sig'
+        signature = upstream.push_image('app', tag, seed=2)
+        for mode in ('onDemand', 'onDemandInBackground'):
+            proxy = store_proxy.Proxy(url_of(upstream))
+            self.addCleanup(proxy.stop)
+            mirror = self.mirror(mode, proxy.url, **{mode: True})
+            with proxy.failing(store_proxy.only(lambda request: request.path.endswith(tag), mt.respond(503))):
+                mirror.request('GET', '/v2/app/manifests/v1')
+                ht.wait_for(lambda: '503' in mirror.log_file.read_text(), 20, 'the failure')
+            with proxy.failing(store_proxy.only(lambda request: '/tags/list' in request.path, mt.respond(404))):
+                ht.wait_for(lambda: tag.encode() in mirror.request('GET', '/v2/app/tags/list').body, 20, mode)
+            with proxy.failing(mt.respond(503)):
+                self.assertEqual(mt.pull(url_of(mirror), 'app', signature), signature)
+
     def test_a_tag_is_not_checked_again_within_the_interval(self):
         upstream = self.server('upstream')
         first = upstream.push_image('app', 'v1', seed=1)

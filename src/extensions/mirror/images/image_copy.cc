@@ -73,6 +73,7 @@ io::Task<Result<CopyOutcome>> ImageCopy::copy_image(oci::Reference reference, Pl
   HANSA_CO_TRY(outcome_.result, co_await copy_root(std::move(reference), std::move(local_tag), platforms, digest));
   if (outcome_.result != CopyResult::pushed_tag) outcome_.digest = digest;
   if (outcome_.result != CopyResult::unchanged) co_return outcome_;
+  copied_root_ = digest;
   if (referrers) HANSA_CO_CHECK(co_await copy_attachments());
   if (tag_moved_ || outcome_.manifests > 0) outcome_.result = CopyResult::copied;
   co_return outcome_;

@@ -32,6 +32,8 @@ class ImageCopy {
   // `local_tag` replaces the tag in `reference` as the tag to set.
   io::Task<Result<CopyOutcome>> copy_image(oci::Reference reference, PlatformFilter platforms, bool referrers,
                                            std::optional<oci::Tag> local_tag = std::nullopt);
+  // Returns the digest of the image if copy_image() has stored it, even if it then failed to copy an attachment.
+  std::optional<oci::Digest> copied_root() const { return copied_root_; }
   // Copies the direct referrers with one of `types`, or with any type if that is empty. Returns how many the upstream
   // listed.
   io::Task<Result<std::size_t>> copy_referrers(oci::Digest subject, std::vector<std::string> types);
@@ -58,6 +60,7 @@ class ImageCopy {
   std::set<oci::Digest> visited_;
   std::vector<oci::Digest> present_;  // The visited manifests that the repository contains, children first.
   CopyOutcome outcome_;
+  std::optional<oci::Digest> copied_root_;
   bool tag_moved_ = false;
 };
 

@@ -195,8 +195,27 @@ io::Task<void> ManifestRefresher::copy(Route route, oci::Reference reference) {
     if (outcome ? outcome->result != CopyResult::not_signed : outcome.error().code == ErrorCode::cancelled) co_return;
     if (outcome) continue;
     context_.note_failure(target, outcome.error());
+    // A client's next request finds the image, and so would not ask for its attachments again.
+    if (const auto digest = image.copied_root()) {
+      retries_.add(target, target.local.text() + " " + digest->text(), outcome.error(),
+                   [this, digest](Target current) { return copy_attachments(std::move(current), *digest); });
+    }
     if (local_tag && is_outage(outcome.error())) co_return;
   }
+}
+
+io::Task<Result<void>> ManifestRefresher::copy_attachments(Target target, oci::Digest digest) {
+  {
+    HANSA_CO_TRY(auto view, context_.ports.catalog.snapshot());
+    HANSA_CO_TRY(const auto stored, view.manifest(target.local, digest));
+    if (!stored) co_return Result<void>{};  // It has been evicted or deleted.
+  }
+  ImageCopy image(context_, manifests_, target);
+  auto task = image.copy_image(digest, target.upstream->rules.platforms(target.source.repository), true);
+  const auto outcome = co_await io::with_deadline(target.upstream->settings.sync_timeout, std::move(task));
+  if (outcome) co_return Result<void>{};
+  context_.note_failure(target, outcome.error());
+  co_return outcome.error();
 }
 
 }  // namespace hansa::mirror

@@ -24,6 +24,7 @@ class ManifestRefresher {
         signatures_(signatures),
         calls_(context),
         copies_(context),
+        retries_(context),
         checks_(context.ports.clock) {}
 
   bool was_checked_recently(const Route& route, const oci::Tag& tag) const;
@@ -46,6 +47,7 @@ class ManifestRefresher {
   io::Task<Result<void>> fetch_digest(Route route, oci::Digest digest);
   io::Task<Result<void>> admit(const Target& target, Document document, MirroredManifests::Claim claim);
   io::Task<void> copy(Route route, oci::Reference reference);
+  io::Task<Result<void>> copy_attachments(Target target, oci::Digest digest);
 
   Context& context_;
   MirroredManifests& manifests_;
@@ -53,6 +55,7 @@ class ManifestRefresher {
   Signatures& signatures_;
   SharedCalls calls_;
   WorkQueue copies_;
+  AttachmentRetries retries_;
   RecentChecks checks_;
 };
 

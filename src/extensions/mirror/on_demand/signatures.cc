@@ -53,7 +53,10 @@ io::Task<Result<void>> Signatures::fetch(Target target, oci::Digest digest) {
 }
 
 io::Task<void> Signatures::fetch_unawaited(Target target, oci::Digest digest) {
-  [[maybe_unused]] const auto logged = co_await fetch(std::move(target), digest);
+  const auto done = co_await fetch(target, digest);
+  if (done) co_return;
+  retries_.add(target, signatures_key(target, digest), done.error(),
+               [this, digest](Target current) { return fetch(std::move(current), digest); });
 }
 
 }  // namespace hansa::mirror

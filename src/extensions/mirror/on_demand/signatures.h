@@ -6,6 +6,7 @@
 #include <chrono>
 
 #include "extensions/mirror/images/mirrored_manifests.h"
+#include "extensions/mirror/on_demand/attachment_retries.h"
 #include "extensions/mirror/on_demand/recent_checks.h"
 #include "extensions/mirror/on_demand/route.h"
 #include "extensions/mirror/shared_calls.h"
@@ -19,10 +20,15 @@ inline constexpr io::Duration max_signature_wait = std::chrono::seconds(10);  //
 class Signatures final : public registry::SignatureSource {
  public:
   Signatures(Context& context, MirroredManifests& manifests)
-      : context_(context), manifests_(manifests), calls_(context), queue_(context), checks_(context.ports.clock) {}
+      : context_(context),
+        manifests_(manifests),
+        calls_(context),
+        queue_(context),
+        retries_(context),
+        checks_(context.ports.clock) {}
 
   io::Task<Result<void>> fetch_signatures(registry::ManifestRead read) override;
-  // Queues the same, and does not wait for it.
+  // Queues the same, and does not wait for it. A fetch that fails is repeated.
   void request(Target target, oci::Digest digest);
 
  private:
@@ -33,6 +39,7 @@ class Signatures final : public registry::SignatureSource {
   MirroredManifests& manifests_;
   SharedCalls calls_;
   WorkQueue queue_;
+  AttachmentRetries retries_;
   RecentChecks checks_;
 };
 

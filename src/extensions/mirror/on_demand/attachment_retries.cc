@@ -1,0 +1,57 @@
+#include "extensions/mirror/on_demand/attachment_retries.h"
+
+#include <utility>
+
+#include "base/io/backoff.h"
+#include "base/io/wait.h"
+#include "extensions/mirror/on_demand/route.h"
+#include "extensions/mirror/work_queue.h"
+
+namespace hansa::mirror {
+namespace {
+
+// A refusal is not repeated, because wrong credentials could get the account locked.
+bool is_worth_retrying(const Error& error) {
+  return is_outage(error) && error.code != ErrorCode::cancelled && error.code != ErrorCode::invalid &&
+         error.code != ErrorCode::too_large && error.code != ErrorCode::unsupported;
+}
+
+// Returns null if a reload has removed the target's upstream, changed its credentials or renamed the repository.
+std::shared_ptr<const Upstream> current_upstream(const Upstreams& upstreams, const Target& target) {
+  for (const auto& upstream : upstreams) {
+    const bool same = upstream->client->identity() == target.client().identity();
+    if (same && upstream->rules.upstream_name(target.local) == target.source.repository) return upstream;
+  }
+  return nullptr;
+}
+
+}  // namespace
+
+AttachmentRetries::Group::Group() : running("fetching attachments again", max_running_jobs) {}
+
+void AttachmentRetries::add(const Target& target, std::string key, const Error& error, Fetch fetch) {
+  if (!is_worth_retrying(error)) return;
+  const MutexLock guard(mutex_);
+  Group& group = groups_[target.name()];
+  if (group.keys.size() >= max_retried_fetches || !group.keys.insert(key).second) return;
+  context_.spawn("retry attachments", [this, target, key = std::move(key), fetch = std::move(fetch),
+                                       running = &group.running] { return repeat(target, key, fetch, *running); });
+}
+
+io::Task<void> AttachmentRetries::repeat(Target target, std::string key, Fetch fetch, io::Semaphore& running) {
+  io::Backoff backoff(first_attachment_retry_delay, max_attachment_retry_delay, &context_.ports.random);
+  for (int retry = 0; retry < max_attachment_retries; ++retry) {
+    if (!co_await io::sleep_for(backoff.next())) break;
+    const auto permit = co_await running.take(max_attachment_retry_delay);
+    if (!permit) continue;
+    auto upstream = current_upstream(*context_.upstreams(), target);
+    if (upstream == nullptr) break;
+    target.upstream = std::move(upstream);
+    const auto done = co_await fetch(target);
+    if (done || !is_worth_retrying(done.error())) break;
+  }
+  const MutexLock guard(mutex_);
+  groups_[target.name()].keys.erase(key);
+}
+
+}  // namespace hansa::mirror
