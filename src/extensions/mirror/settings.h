@@ -34,6 +34,7 @@ struct UpstreamSettings {
   std::uint64_t max_bytes = 0;
   bool cache_signatures = false;  // Fetch the signatures of each image that is cached on demand, in the background.
   bool follow_deletions = false;  // Remove the tags and attachments that the upstream no longer has.
+  bool forward_ranges = false;    // Ranges of a blob that has not arrived come from the upstream, unverified (ADR 63).
   bool operator==(const UpstreamSettings&) const = default;
 };
 

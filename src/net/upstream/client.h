@@ -86,6 +86,10 @@ class Client {
   virtual io::Task<Result<std::uint64_t>> head_blob(Source source, oci::Digest digest) = 0;
   // Returns as soon as the headers of the response have arrived. `offset` is less than the size, or 0.
   virtual io::Task<Result<BlobDownload>> open_blob(Source source, oci::Digest digest, std::uint64_t offset) = 0;
+  // Works like open_blob() for `length` bytes, which is not 0, within the blob. Fails with ErrorCode::unsupported if
+  // the upstream ignores ranges.
+  virtual io::Task<Result<BlobDownload>> open_range(Source source, oci::Digest digest, std::uint64_t offset,
+                                                    std::uint64_t length) = 0;
 
   // The lists are complete, sorted bytewise and free of duplicates. Invalid names are omitted.
   virtual io::Task<Result<std::vector<oci::Tag>>> list_tags(Source source) = 0;

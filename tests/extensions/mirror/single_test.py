@@ -1,8 +1,12 @@
-"""Checks the parts of a mirror that do not depend on the deployment: --mirror, TLS, signatures and a move from zot."""
+"""Checks the parts of a mirror that do not depend on the deployment: --mirror, TLS, ranges, signatures, a move from zot."""
+import concurrent.futures
+import contextlib
+import email
 import json
 import os
 import shutil
 import subprocess
+import threading
 
 import pytest
 
@@ -42,6 +46,83 @@ class CommandLine(ht.TestCase):
         self.assertEqual(done.returncode, 1)
         self.assertIn('--mirror', done.stderr)
         self.assertEqual(ht.run(ht.BINARY, 'serve', '--mirror', 'docker.io', 'c.json', env=environment, check=False).returncode, 2)
+
+
+class ForwardedRanges(mt.SharedMirror):
+    SIZE = 3_000_000
+
+    def setUp(self):
+        super().setUp()
+        _, (_, self.digest) = self.origin.push_image(self.repository, 'v1', layers=1, layer_size=self.SIZE)
+        self.path, self.ranges, self.release = self.blob_path(self.digest), [], threading.Event()
+        self.layer = mt.content(self.origin.url, self.path)
+        self.one.timeout = 10
+
+    @contextlib.contextmanager
+    def cold(self, serve_range=store_proxy.Handler.relay, **settings):
+        """Holds the download of the whole layer until `release` is set."""
+        def fault(handler, request):
+            if 'Range' in handler.headers:
+                self.ranges.append(handler.headers['Range'])
+                return serve_range(handler, request)
+            self.release.wait(mt.SECONDS)
+            return handler.relay(request)
+        self.mirror.configure(self.entry(**settings))
+        with self.proxy.failing(store_proxy.only(mt.is_download(self.digest), fault)):
+            self.manifest = mt.content(self.one.url, self.manifest_path('v1'))
+            try:
+                yield
+            finally:
+                self.release.set()
+
+    def ranged(self, ranges, status=206, **headers):
+        return self.one.expect(status, 'GET', self.path, None, {'Range': f'bytes={ranges}'} | headers)
+
+    def test_ranges_are_served_before_the_blob_has_arrived(self):
+        with self.cold(forwardRanges=True):
+            self.assertEqual(self.ranged('0-1').body, self.layer[:2])
+            self.assertEqual(self.ranged('-51').body, self.layer[-51:])
+            self.ranged(f'{self.SIZE}-{self.SIZE + 1}', 416)
+            self.assertEqual(self.ranges, ['bytes=0-1', f'bytes={self.SIZE - 51}-{self.SIZE - 1}'])
+            starts = [*range(5, self.SIZE - 1000, 29_000), 0]
+            answer = self.ranged(','.join(f'{start}-{start + 3}' for start in starts) + ',-7')
+            message = email.message_from_bytes(f'Content-Type: {answer.headers["Content-Type"]}\r\n\r\n'.encode() + answer.body)
+            self.assertEqual(len(message.get_payload()), len(starts) + 1)
+            for start, length in [*((start, 4) for start in starts), (self.SIZE - 7, 7)]:
+                part = f'{start}-{start + length - 1}/{self.SIZE}\r\n\r\n'.encode() + self.layer[start:start + length]
+                self.assertIn(part, answer.body)
+            self.assertLessEqual(len(self.ranges), 2 + 32 + 2)
+        self.wait_complete('v1')
+        self.assertEqual(self.proxy.record(lambda: self.ranged('7-9')), [])
+
+    def test_a_push_waits_for_the_blob_of_a_forwarded_head(self):
+        with self.cold(forwardRanges=True), concurrent.futures.ThreadPoolExecutor(1) as pool:
+            self.assertEqual(self.one.expect(200, 'HEAD', self.path).headers['Content-Length'], str(self.SIZE))
+            push = pool.submit(self.two.push_manifest, self.repository, 'mine', self.manifest)
+            self.assertFalse(concurrent.futures.wait([push], timeout=0.5).done)
+            self.release.set()
+            push.result()
+
+    def test_wrong_ranges_are_neither_stored_nor_part_of_a_whole_blob(self):
+        with self.cold(mt.change_body(lambda body: bytes(len(body))), forwardRanges=True):
+            self.assertEqual(self.ranged('0-99').body, bytes(100))
+            threading.Timer(0.3, self.release.set).start()
+            self.assertEqual(self.ranged('0-99', 200, **{'If-Range': '"another"'}).body, self.layer)
+            self.assertEqual(self.ranged('0-99').body, self.layer[:100])
+
+    def test_a_range_waits_if_the_upstream_ignores_it(self):
+        def whole(handler, request):
+            del handler.headers['Range']
+            self.release.set()
+            handler.relay(request)
+        with self.cold(whole, forwardRanges=True):
+            self.assertEqual(self.ranged('1000-1099').body, self.layer[1000:1100])
+
+    def test_nothing_is_forwarded_by_default(self):
+        with self.cold():
+            threading.Timer(0.3, self.release.set).start()
+            self.assertEqual(self.ranged('0-99').body, self.layer[:100])
+            self.assertEqual(self.ranges, [])
 
 
 class Upstream(ht.TestCase):

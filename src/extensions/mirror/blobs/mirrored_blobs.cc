@@ -101,6 +101,12 @@ io::Task<Result<void>> MirroredBlobs::store(BlobRequest request) {
   co_return Result<void>{};
 }
 
+Result<bool> MirroredBlobs::prefetch(BlobRequest request) {
+  request.target.source.background = true;
+  HANSA_TRY(const auto arrival, join(request));
+  return arrival->state().verified;
+}
+
 // ---- Requests of other members --------------------------------------------------------------------------------------
 
 void MirroredBlobs::serve(cluster::PeerDispatch& dispatch) {

@@ -36,6 +36,9 @@ class MirroredBlobs {
   io::Task<Result<Opened>> open(BlobRequest request, bool to_end);
   // Returns when the repository contains the blob. The bytes need not pass through this node.
   io::Task<Result<void>> store(BlobRequest request);
+  // Starts to fetch the blob in the background, unless that is under way. Returns true if its digest has matched
+  // already, so that open() would not wait for the upstream.
+  Result<bool> prefetch(BlobRequest request);
 
  private:
   // Starts or joins the arrival, and waits until it has left Stage::starting.

@@ -7,10 +7,13 @@
 #include <utility>
 #include <vector>
 
+#include "extensions/mirror/blobs/forwarded_ranges.h"
 #include "store/blob/fetch/transfer.h"
 
 namespace hansa::mirror {
 namespace {
+
+constexpr std::size_t max_blobs_awaited_by_push = 256;
 
 // Where a missing blob may come from.
 struct BlobSources {
@@ -66,6 +69,29 @@ std::uint64_t requested_bytes(const registry::BlobPull& pull, std::uint64_t size
   return std::min(pull.suffix != 0 ? pull.suffix : pull.length, size - std::min(size, pull.offset));
 }
 
+bool may_forward(const BlobSources& sources, const BlobRequest& request) {
+  return request.target.upstream->settings.forward_ranges && !sources.present;
+}
+
+// Returns the blob's size if the upstream has it, and fetches it in the background.
+io::Task<std::optional<std::uint64_t>> forward_head(MirroredBlobs& blobs, BlobRequest request) {
+  const auto size = co_await request.target.client().head_blob(request.target.source, request.digest);
+  if (!size || request.size.value_or(*size) != *size || !blobs.prefetch(request)) co_return std::nullopt;
+  co_return *size;
+}
+
+// Returns null if the ranges are not forwarded. The caller then waits for the blob, which also reports any failure.
+io::Task<std::shared_ptr<blob::BlobReader>> forward_ranges(Context& context, MirroredBlobs& blobs, BlobRequest request,
+                                                           const registry::BlobPull& pull) {
+  if (!is_partial_pull(pull, request.size.value_or(std::numeric_limits<std::uint64_t>::max()))) co_return nullptr;
+  if (!request.size) request.size = co_await forward_head(blobs, request);
+  if (!request.size || !is_partial_pull(pull, *request.size) || blobs.prefetch(request).value_or(true))
+    co_return nullptr;
+  auto reader = co_await open_forwarded(context, request, pull);
+  if (!reader) context.note_failure(request.target, reader.error());
+  co_return std::move(reader).value_or(nullptr);
+}
+
 }  // namespace
 
 io::Task<Result<registry::BlobHead>> BlobPulls::head(auth::Access who, Route route, oci::Digest digest) {
@@ -82,6 +108,9 @@ io::Task<Result<registry::BlobHead>> BlobPulls::head(auth::Access who, Route rou
   if (may_be_pushing(who, route)) {
     if (!sources.awaited && !sources.present) co_return stored;
     for (const BlobRequest& request : sources.requests) {
+      if (may_forward(sources, request)) {
+        if (const auto size = co_await forward_head(blobs_, request)) co_return sources.head(digest, *size);
+      }
       if (!sources.awaited || co_await blobs_.store(request)) break;
     }
     co_return co_await registry.head_blob(who, route.local, digest);
@@ -116,6 +145,25 @@ io::Task<Result<registry::BlobContent>> BlobPulls::get(auth::Access who, Route r
   co_return repaired ? std::move(repaired) : std::move(stored);
 }
 
+// The pusher may have skipped the upload of a blob because of a forwarded HEAD.
+io::Task<Result<registry::ManifestPushed>> BlobPulls::put_manifest(auth::Access who, Route route,
+                                                                   registry::ManifestPush push) {
+  for (std::size_t awaited = 0;; ++awaited) {
+    const auto pushed = co_await context_.ports.registry.put_manifest(who, route.local, push);
+    if (pushed || pushed.error().code != ErrorCode::missing_reference || awaited == max_blobs_awaited_by_push) {
+      co_return pushed;
+    }
+    const auto& details = pushed.error().details;
+    if (!details || !details->contains("digest")) co_return pushed;
+    HANSA_CO_TRY(const auto digest, oci::Digest::parse(details->at("digest")));
+    HANSA_CO_TRY(const BlobSources sources, find_blob_sources(context_, route, digest));
+    if (sources.present) continue;  // It has just arrived.
+    if (!sources.awaited) co_return pushed;
+    const auto stored = co_await store_from_any(blobs_, sources, blob_text(route, digest));
+    if (!stored) co_return stored.error().code == ErrorCode::not_found ? pushed.error() : stored.error();
+  }
+}
+
 io::Task<Result<registry::BlobContent>> BlobPulls::get_missing(const auth::Access& who, const Route& route,
                                                                const oci::Digest& digest,
                                                                const registry::BlobPull& pull) {
@@ -128,7 +176,8 @@ io::Task<Result<registry::BlobContent>> BlobPulls::get_missing(const auth::Acces
                         (pull.offset < size && pull.length >= size - pull.offset);
     Result<MirroredBlobs::Opened> opened = MirroredBlobs::Opened{};
     if (!needs_pull_hook(context_, route, request.size)) {
-      opened = co_await blobs_.open(request, to_end && pull.suffix == 0);
+      if (may_forward(sources, request)) opened->reader = co_await forward_ranges(context_, blobs_, request, pull);
+      if (!opened->reader) opened = co_await blobs_.open(request, to_end && pull.suffix == 0);
     } else if (const auto stored = co_await blobs_.store(request); !stored) {
       opened = stored.error();
     }

@@ -16,10 +16,12 @@ class BlobPulls {
 
   // A caller that may be pushing gets an answer only for stored bytes, because it will skip the upload. If an
   // incomplete manifest needs the blob, the call waits for them. Another mirror always waits for them, because it takes
-  // the answer as permission to share its own copy.
+  // the answer as permission to share its own copy. With forwardRanges, the upstream answers a pusher instead.
   io::Task<Result<registry::BlobHead>> head(auth::Access who, Route route, oci::Digest digest);
   io::Task<Result<registry::BlobContent>> get(auth::Access who, Route route, oci::Digest digest,
                                               registry::BlobPull pull);
+  // Pushes a manifest, and waits for those of its blobs that are on their way from an upstream with forwardRanges.
+  io::Task<Result<registry::ManifestPushed>> put_manifest(auth::Access who, Route route, registry::ManifestPush push);
 
  private:
   io::Task<Result<registry::BlobContent>> get_missing(const auth::Access& who, const Route& route,

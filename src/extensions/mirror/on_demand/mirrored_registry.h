@@ -73,13 +73,18 @@ class MirroredRegistry final : public registry::Registry {
     if (route) return lists_.referrers(std::move(who), *std::move(route), subject, std::move(types), std::move(page));
     return inner_.list_referrers(std::move(who), std::move(repository), subject, std::move(types), std::move(page));
   }
+  io::Task<Result<registry::ManifestPushed>> put_manifest(auth::Access who, oci::RepositoryName repository,
+                                                          registry::ManifestPush push) override {
+    auto route = route_of(who, repository);
+    const auto forwards = [](const Target& target) { return target.upstream->settings.forward_ranges; };
+    if (route && route->local == repository && std::ranges::any_of(route->targets, forwards)) {
+      return blobs_.put_manifest(std::move(who), *std::move(route), std::move(push));
+    }
+    return inner_.put_manifest(std::move(who), std::move(repository), std::move(push));
+  }
 
   // ---- Operations that never involve an upstream ----
 
-  io::Task<Result<registry::ManifestPushed>> put_manifest(auth::Access who, oci::RepositoryName repository,
-                                                          registry::ManifestPush push) override {
-    return inner_.put_manifest(std::move(who), std::move(repository), std::move(push));
-  }
   io::Task<Result<void>> delete_blob(auth::Access who, oci::RepositoryName repository, oci::Digest digest) override {
     return inner_.delete_blob(std::move(who), std::move(repository), digest);
   }

@@ -62,6 +62,8 @@ constexpr Key mirror_keys[] = {
      "Fetch the signatures of each image that is cached on demand"},
     {"extensions.sync.registries.followDeletions", boolean, built, "false",
      "Remove the tags and attachments that the upstream has deleted"},
+    {"extensions.sync.registries.forwardRanges", boolean, built, "false",
+     "Answer ranges and HEAD of a blob that has not arrived yet from the upstream, without verification"},
     {"extensions.sync.registries.tlsVerify", boolean, built, "true", "Verify the upstream's certificate"},
     {"extensions.sync.registries.allowedHosts", texts, built, "",
      "host:port of internal servers that the upstream may name as its token service or in redirects (not in zot)"},
@@ -202,6 +204,7 @@ mirror::UpstreamSettings read_behavior(const Section& in) {
   out.legacy_cosign_tags = in.flag("syncLegacyCosignTags");
   out.cache_signatures = in.flag("cacheSignatures");
   out.follow_deletions = in.flag("followDeletions");
+  out.forward_ranges = in.flag("forwardRanges");
   for (const Section& entry : in.objects("content")) out.content.push_back(read_content(entry));
   out.platforms = in.texts("platforms");
   out.namespaces = in.texts("namespaces");

@@ -90,6 +90,12 @@ class MemoryUpstream final : public upstream::Client {
     if (states_size) download.size = content.size();
     co_return download;
   }
+  io::Task<Result<upstream::BlobDownload>> open_range(upstream::Source source, oci::Digest digest, std::uint64_t offset,
+                                                      std::uint64_t length) override {
+    HANSA_CO_CHECK(co_await request("open_range", source.via, at(source).blobs.contains(digest)));
+    const std::string& content = at(source).blobs.at(digest);
+    co_return upstream::BlobDownload{content.size(), std::make_shared<Body>(*this, content.substr(offset, length), 0)};
+  }
   io::Task<Result<std::vector<oci::Tag>>> list_tags(upstream::Source source) override {
     HANSA_CO_CHECK(co_await request("list_tags", source.via, repositories.contains(source.repository.text())));
     std::vector<oci::Tag> tags;

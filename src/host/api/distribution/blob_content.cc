@@ -74,12 +74,6 @@ http::FileBody file_body(const std::shared_ptr<blob::BlobReader>& reader, std::u
   return body;
 }
 
-// If-Range contains an entity tag or a date. Only this blob's strong entity tag satisfies it.
-bool range_applies(const http::Headers& headers, const oci::Digest& digest) {
-  const auto condition = headers.get("If-Range");
-  return !condition || http::trimmed(*condition) == entity_tag(digest.text());
-}
-
 // Builds a multipart/byteranges response (RFC 9110, 14.6). The boundary is part of the blob's own hash, so the blob can
 // contain it only by chance.
 http::Response multipart(http::Response response, const registry::BlobContent& content,
@@ -134,6 +128,12 @@ http::Body body_of(const std::shared_ptr<blob::BlobReader>& reader, std::uint64_
   if (reader->descriptor() >= 0) return file_body(reader, offset, length);
   return http::StreamBody{.source = std::make_shared<ReaderSource>(reader, std::vector<Piece>{{"", offset, length}}),
                           .length = length};
+}
+
+// If-Range contains an entity tag or a date. Only this blob's strong entity tag satisfies it.
+bool range_applies(const http::Headers& headers, const oci::Digest& digest) {
+  const auto condition = headers.get("If-Range");
+  return !condition || http::trimmed(*condition) == entity_tag(digest.text());
 }
 
 // Treats a malformed byte range such as "bytes=500-0" as unsatisfiable (416). RFC 9110 allows that, and the OCI

@@ -52,6 +52,9 @@ struct PullSpan {
 // until the digest is verified (P4).
 PullSpan span_of(std::string_view range);
 
+// Returns false if an If-Range header turns the request into one for the whole blob.
+bool range_applies(const http::Headers& headers, const oci::Digest& digest);
+
 // Returns N if the value of a Range header is "bytes=-N", and otherwise 0.
 std::uint64_t suffix_of(std::string_view range);
 

@@ -45,7 +45,8 @@ registry::BlobPull pull_of(const Call& call, const oci::Digest& digest) {
     pull.length = 0;  // A 304 response has no body, so it needs no verification and no redirect.
     return pull;
   }
-  if (const auto field = call.request.headers.get("Range"); field && !pull.check_only) {
+  if (pull.check_only || !range_applies(call.request.headers, digest)) return pull;
+  if (const auto field = call.request.headers.get("Range")) {
     const PullSpan span = span_of(*field);
     pull.offset = span.offset;
     pull.length = span.length;

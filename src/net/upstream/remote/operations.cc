@@ -44,12 +44,12 @@ std::optional<Extent> extent_of(const Reply& reply) {
 
 class BlobBody final : public io::ByteSource {
  public:
-  BlobBody(std::shared_ptr<io::ByteSource> source, Extent extent, std::uint64_t offset, const io::Clock& clock,
-           io::MonotonicTime deadline, std::string context)
+  BlobBody(std::shared_ptr<io::ByteSource> source, std::uint64_t first, std::uint64_t offset, std::uint64_t end,
+           const io::Clock& clock, io::MonotonicTime deadline, std::string context)
       : source_(std::move(source)),
-        position_(extent.first),
+        position_(first),
         offset_(offset),
-        end_(extent.size.value_or(offset)),
+        end_(end),
         clock_(clock),
         deadline_(deadline),
         context_(std::move(context)) {}
@@ -88,16 +88,17 @@ class BlobBody final : public io::ByteSource {
 
 // Takes the stream of `reply`. Reading fails with ErrorCode::timeout after `deadline`, and its errors begin with
 // `context`. `clock` must outlive the body. Fails with ErrorCode::invalid if the response does not contain `offset`.
-Result<BlobDownload> make_download(Reply& reply, std::uint64_t offset, const io::Clock& clock,
-                                   io::MonotonicTime deadline, std::string context) {
+Result<BlobDownload> make_download(Reply& reply, std::uint64_t offset, std::optional<std::uint64_t> length,
+                                   const io::Clock& clock, io::MonotonicTime deadline, std::string context) {
   const auto extent = extent_of(reply);
   if (!extent || extent->first > offset || extent->size.value_or(offset) < offset) {
     return make_error(ErrorCode::invalid, Subject::blob,
                       fmt::format("the response does not contain the bytes from offset {}", offset));
   }
+  const std::uint64_t end = length ? offset + *length : extent->size.value_or(offset);
   return BlobDownload{.size = extent->size,
-                      .body = std::make_shared<BlobBody>(std::move(reply.stream), *extent, offset, clock, deadline,
-                                                         std::move(context))};
+                      .body = std::make_shared<BlobBody>(std::move(reply.stream), extent->first, offset, end, clock,
+                                                         deadline, std::move(context))};
 }
 
 constexpr std::size_t referrers_tag_hex_digits = 64;  // spec.md, "Referrers Tag Schema".
@@ -207,13 +208,20 @@ io::Task<Result<std::uint64_t>> Operations::head_blob(Source source, oci::Digest
 }
 
 io::Task<Result<BlobDownload>> Operations::open_blob(Source source, oci::Digest digest, std::uint64_t offset,
-                                                     io::MonotonicTime deadline, std::string context) {
+                                                     io::MonotonicTime deadline, std::string context,
+                                                     std::optional<std::uint64_t> length) {
   BlobDownload download;
   Request request = request_for(source, "blobs/" + digest.text());
   request.kind = RequestKind::blob;
-  if (offset > 0) request.headers.emplace_back("Range", fmt::format("bytes={}-", offset));
+  if (offset > 0 || length) {
+    const std::string last = length ? std::to_string(offset + *length - 1) : "";
+    request.headers.emplace_back("Range", fmt::format("bytes={}-{}", offset, last));
+  }
   request.accept = [&](Reply& reply) -> Result<void> {
-    HANSA_TRY(download, make_download(reply, offset, clock_, deadline, context));
+    if (length && reply.status != 206) {
+      return make_error(ErrorCode::unsupported, Subject::blob, "the response to a range is the whole blob");
+    }
+    HANSA_TRY(download, make_download(reply, offset, length, clock_, deadline, context));
     return {};
   };
   HANSA_CO_CHECK(co_await failover_.send(request));

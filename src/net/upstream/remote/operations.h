@@ -6,6 +6,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -26,9 +27,10 @@ class Operations {
   io::Task<Result<oci::Digest>> resolve(Source source, oci::Reference reference);
   io::Task<Result<FetchedManifest>> get_manifest(Source source, oci::Reference reference);
   io::Task<Result<std::uint64_t>> head_blob(Source source, oci::Digest digest);
-  // For `deadline` and `context`, see make_download().
+  // For `deadline` and `context`, see make_download(). With `length`, it implements Client::open_range().
   io::Task<Result<BlobDownload>> open_blob(Source source, oci::Digest digest, std::uint64_t offset,
-                                           io::MonotonicTime deadline, std::string context);
+                                           io::MonotonicTime deadline, std::string context,
+                                           std::optional<std::uint64_t> length = std::nullopt);
   io::Task<Result<std::vector<oci::Tag>>> list_tags(Source source);
   io::Task<Result<std::vector<oci::RepositoryName>>> list_repositories(Via via);
   io::Task<Result<std::vector<ListedReferrer>>> list_referrers(Source source, oci::Digest subject);

@@ -80,6 +80,12 @@ class RemoteClient final : public Client {
     const io::MonotonicTime deadline = ports_.clock.monotonic() + settings_.sync_timeout;
     return call(Subject::blob, context, operations_.open_blob(source, digest, offset, deadline, context));
   }
+  io::Task<Result<BlobDownload>> open_range(Source source, oci::Digest digest, std::uint64_t offset,
+                                            std::uint64_t length) override {
+    const std::string context = about(source, digest.text());
+    const io::MonotonicTime deadline = ports_.clock.monotonic() + settings_.sync_timeout;
+    return call(Subject::blob, context, operations_.open_blob(source, digest, offset, deadline, context, length));
+  }
   io::Task<Result<std::vector<oci::Tag>>> list_tags(Source source) override {
     return call(Subject::repository, about(source, "tags"), operations_.list_tags(source));
   }
