@@ -181,7 +181,14 @@ int main(int argc, char** argv) {
     total.acknowledged += outcome.acknowledged;
     total.crashes += outcome.crashes;
     total.leased_reads += outcome.leased_reads;
+    total.repeated_creates += outcome.repeated_creates;
+    total.late_creates += outcome.late_creates;
     total.time += outcome.time;
+  }
+  if (total.repeated_creates > 0) {
+    std::printf("%llu creates were repeated, and %llu copies arrived after their entry was trimmed\n",
+                static_cast<unsigned long long>(total.repeated_creates),
+                static_cast<unsigned long long>(total.late_creates));
   }
   const auto minutes = std::chrono::duration_cast<std::chrono::minutes>(total.time).count();
   std::printf(

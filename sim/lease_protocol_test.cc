@@ -4,6 +4,7 @@
 #include <functional>
 #include <optional>
 #include <string>
+#include <type_traits>
 #include <vector>
 
 #include "extensions/accounts/node_part.h"
@@ -182,7 +183,7 @@ TYPED_TEST(LeaseProtocol, RevokedSessionIsRefusedOnlyOnceNoLeaseAcceptsIt) {
   EXPECT_FALSE(this->statistics(2).held);
 }
 
-TYPED_TEST(LeaseProtocol, NewBlobWaitsForNoReaderAndIsNeverReportedAbsent) {
+TYPED_TEST(LeaseProtocol, NewBlobWaitsForReadersOnlyOnACommitLogAndIsNeverReportedAbsent) {
   this->take_leases();
   this->isolate(2);
   const std::string content = "layer";
@@ -190,8 +191,9 @@ TYPED_TEST(LeaseProtocol, NewBlobWaitsForNoReaderAndIsNeverReportedAbsent) {
   const auto upload = [&](node::Node& node) {
     return node.registry().push_blob(this->alice(), this->name("fresh"), sha256(content), source);
   };
-  EXPECT_LT(this->time_of([&] { EXPECT_TRUE(this->template call<void>(0, upload)); }), prompt);
-  ASSERT_TRUE(this->statistics(2).held);
+  const bool waits = std::is_same_v<TypeParam, BucketCluster>;
+  EXPECT_EQ(this->time_of([&] { EXPECT_TRUE(this->template call<void>(0, upload)); }) >= prompt, waits);
+  ASSERT_EQ(this->statistics(2).held, !waits);
   const auto pulled = this->template call<registry::BlobContent>(2, [&](node::Node& node) {
     return node.registry().get_blob(this->alice(), this->name("fresh"), sha256(content));
   });
@@ -245,6 +247,25 @@ TEST_F(LoneStatelessNode, TakesALeaseAndWaitsForNoReader) {
   EXPECT_TRUE(push(0, "app", "new"));
   EXPECT_EQ(time_of([&] { EXPECT_EQ(version(0), "new"); }), 0s);
   EXPECT_EQ(statistics(0).waits, 0U);
+}
+
+using LeasesOnALog = LeaseProtocol<BucketCluster>;
+
+TEST_F(LeasesOnALog, PusherLearnsOfAnAbsentBlobAtOnceButPassesABarrierForAPresentOne) {
+  take_leases();
+  const std::string content = "layer";
+  const auto head = [&](std::size_t i) {
+    return call<registry::BlobHead>(
+        i, [&](node::Node& node) { return node.registry().head_blob(alice(), name("fresh"), sha256(content)); });
+  };
+  EXPECT_EQ(time_of([&] { EXPECT_EQ(head(1).error().code, ErrorCode::not_found); }), 0s);
+  cluster.cut_from_metadata(2);
+  io::MemorySource source(as_bytes(content));
+  ASSERT_TRUE(call<void>(
+      0, [&](node::Node& node) { return node.registry().push_blob(alice(), name("fresh"), sha256(content), source); }));
+  EXPECT_GT(time_of([&] { EXPECT_TRUE(head(1)); }), 0s);
+  const auto cut_off = head(2);
+  EXPECT_TRUE(cut_off || cut_off.error().code == ErrorCode::unavailable);
 }
 
 using LeasesOnEtcd = LeaseProtocol<SimCluster>;

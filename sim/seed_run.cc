@@ -187,6 +187,10 @@ Outcome run_bucket(const SeedRun& run, bool verbose) {
     } else {
       run_workload(BucketPushPull(world, cluster, work));
     }
+    for (const BucketModel& service : cluster.services()) {
+      outcome.repeated_creates += service.repeated_creates();
+      outcome.late_creates += service.late_creates();
+    }
     outcome.leased_reads = cluster.leased_reads();
   }
   collect_world_totals(outcome, world);

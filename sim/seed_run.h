@@ -50,6 +50,8 @@ struct Outcome {
   std::uint64_t acknowledged = 0;  // Pushes, or requests in the oracle workload.
   std::uint64_t crashes = 0;
   std::uint64_t leased_reads = 0;
+  std::uint64_t repeated_creates = 0;  // See BucketModel.
+  std::uint64_t late_creates = 0;
   io::Duration time{};
   std::vector<std::string> violations;
 };

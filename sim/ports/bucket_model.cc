@@ -41,6 +41,7 @@ BucketFaults draw_bucket_faults(SimRandom& random) {
   faults.throttled_per_mille = rate(80);
   faults.lost_answer_per_mille = rate(80);
   faults.slow_per_mille = rate(15);
+  faults.slow_create_per_mille = rate(100);
   faults.late_per_mille = rate(120);
   faults.repeated_per_mille = rate(100);
   faults.false_conflict_per_mille = rate(100);
@@ -58,8 +59,9 @@ io::Duration BucketModel::draw_time(io::Duration most) {
   return io::Duration(random_.below(static_cast<std::uint64_t>(most.count()) + 1));
 }
 
-io::Duration BucketModel::draw_latency() {
-  return draw_time(draw(faults_.slow_per_mille) ? faults_.max_delay : faults_.max_latency);
+io::Duration BucketModel::draw_latency(bool of_create) {
+  const bool is_slow = draw(faults_.slow_per_mille) || (of_create && draw(faults_.slow_create_per_mille));
+  return draw_time(is_slow ? faults_.max_delay : faults_.max_latency);
 }
 
 template <class T>
@@ -67,8 +69,9 @@ io::Task<Result<T>> BucketClient::request(Kind kind, std::function<Result<T>(Buc
   using Done = io::Completion<Result<T>>;
   BucketModel& bucket = bucket_;
   const BucketFaults faults = bucket.faults_;
-  const auto answer = [&bucket](const Done& done, Result<T> result) {
-    bucket.executor_.start_timer(bucket.draw_latency(), [done, result] { done.complete(result); });
+  const bool is_create = kind == Kind::single_write;
+  const auto answer = [&bucket, is_create](const Done& done, Result<T> result) {
+    bucket.executor_.start_timer(bucket.draw_latency(is_create), [done, result] { done.complete(result); });
   };
   const auto apply_later = [&] {
     bucket.executor_.start_timer(bucket.draw_time(faults.max_delay), [&bucket, effect] { (void)effect(bucket); });
@@ -81,7 +84,7 @@ io::Task<Result<T>> BucketClient::request(Kind kind, std::function<Result<T>(Buc
       answer(done, make_error(ErrorCode::unavailable, "the bucket cannot be reached"));
     } else if (bucket.draw(faults.throttled_per_mille)) {
       answer(done, make_error(ErrorCode::unavailable, "the bucket answered 503 SlowDown"));
-    } else if (kind == Kind::single_write && bucket.draw(faults.false_conflict_per_mille)) {
+    } else if (is_create && bucket.draw(faults.false_conflict_per_mille)) {
       answer(done, make_error(ErrorCode::exists, "the bucket answered 409 ConditionalRequestConflict"));
     } else if (kind != Kind::read && bucket.draw(faults.late_per_mille)) {
       apply_later();
@@ -89,7 +92,7 @@ io::Task<Result<T>> BucketClient::request(Kind kind, std::function<Result<T>(Buc
     } else {
       if (kind == Kind::write && bucket.draw(faults.repeated_per_mille)) apply_later();
       const bool lost = bucket.draw(faults.lost_answer_per_mille);
-      bucket.executor_.start_timer(bucket.draw_latency(), [&bucket, answer, effect, done, lost, timeout] {
+      bucket.executor_.start_timer(bucket.draw_latency(is_create), [&bucket, answer, effect, done, lost, timeout] {
         Result<T> result = effect(bucket);
         answer(done, lost ? Result<T>(timeout) : std::move(result));
       });
@@ -107,10 +110,21 @@ io::Task<Result<void>> BucketClient::put(std::string key, io::SharedBytes body, 
 }
 
 io::Task<Result<void>> BucketClient::create(std::string key, io::SharedBytes body) {
-  return request<void>(Kind::single_write, [key, body](BucketModel& bucket) -> Result<void> {
-    if (bucket.objects_.emplace(key, body).second) return {};
-    return make_error(ErrorCode::exists, "model://bucket/" + key + " exists");
+  if (creating_.contains(key)) {
+    ++bucket_.repeated_creates_;
+    bucket_.repeated_keys_.insert(key);
+  }
+  creating_.insert(key);
+  auto sent = request<void>(Kind::single_write, [key, body](BucketModel& bucket) -> Result<void> {
+    if (!bucket.objects_.emplace(key, body).second) {
+      return make_error(ErrorCode::exists, "model://bucket/" + key + " exists");
+    }
+    if (bucket.repeated_keys_.contains(key) && bucket.deleted_.contains(key)) ++bucket.late_creates_;
+    return {};
   });
+  auto created = co_await std::move(sent);
+  creating_.erase(creating_.find(key));
+  co_return created;
 }
 
 io::Task<Result<object_store::ObjectBody>> BucketClient::get(std::string key,

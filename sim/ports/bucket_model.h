@@ -33,6 +33,7 @@ struct BucketFaults {
   std::uint64_t throttled_per_mille = 0;                    // The request is refused and has no effect.
   std::uint64_t lost_answer_per_mille = 0;                  // The request takes effect, but the caller gets a timeout.
   std::uint64_t slow_per_mille = 0;                         // The request or its answer is delayed by up to max_delay.
+  std::uint64_t slow_create_per_mille = 0;                  // The same for a create, in addition.
   std::uint64_t late_per_mille = 0;  // The caller of a write gets a timeout. The write follows within max_delay.
   // A write succeeds and is applied again within max_delay, like the first attempt of a request that was retried.
   std::uint64_t repeated_per_mille = 0;
@@ -72,12 +73,16 @@ class BucketModel {
   std::uint64_t deletions() const { return deletions_; }
   // Returns true if the object was among the first `count` deletions.
   bool was_deleted(const std::string& key, std::uint64_t count) const;
+  // Returns how many creates a client has sent while it still waited for another of the same key.
+  std::uint64_t repeated_creates() const { return repeated_creates_; }
+  // Returns how many of those, or of their first copies, have taken effect after the key was deleted.
+  std::uint64_t late_creates() const { return late_creates_; }
 
  private:
   friend class BucketClient;
   bool draw(std::uint64_t per_mille) { return per_mille != 0 && random_.below(1000) < per_mille; }
   io::Duration draw_time(io::Duration most);
-  io::Duration draw_latency();
+  io::Duration draw_latency(bool of_create);
 
   io::Executor& executor_;
   SimRandom random_;
@@ -88,6 +93,9 @@ class BucketModel {
   std::map<std::string, Upload> uploads_;
   std::map<std::string, std::uint64_t> deleted_;  // For each key, the value of deletions_ before its first deletion.
   std::uint64_t deletions_ = 0;
+  std::set<std::string> repeated_keys_;
+  std::uint64_t repeated_creates_ = 0;
+  std::uint64_t late_creates_ = 0;
   std::uint64_t last_upload_ = 0;
 };
 
@@ -126,6 +134,7 @@ class BucketClient final : public object_store::ObjectStore {
 
   BucketModel& bucket_;
   const std::string name_;
+  std::multiset<std::string> creating_;  // The keys of the creates for which a caller waits.
   bool disconnected_ = false;
 };
 

@@ -63,6 +63,11 @@ Result<void> check_record_kinds(const meta::Commit& commit) {
                                              " does not declare what a backup does with it (record_kinds.cc)");
 }
 
+bool has_advanced(Catalog& catalog, Revision since) {
+  const auto now = catalog.snapshot();
+  return now && now->revision() > since;
+}
+
 }  // namespace
 
 Catalog::Catalog(meta::MetadataStore& store, Read read, View& view, io::Clock& clock, io::Random& random, Logger& log)
@@ -205,10 +210,11 @@ io::Task<Result<Submitted>> Catalog::submit(Planner planner, Weight weight, std:
       co_return Submitted{outcome.revision, true, operation};
     }
     if (outcome.status == meta::CommitStatus::unknown) co_return ambiguous();
-    HANSA_CO_CHECK(co_await backoff(attempt));
+    // The next commit compares again. A commit log decides conflicts in the view, so the view already shows the cause.
+    if (attempt++ == 0 && changes_ == nullptr && has_advanced(*this, planned_at)) continue;
+    HANSA_CO_CHECK(co_await backoff(attempt - 1));
     HANSA_CO_CHECK(co_await barrier());
     barrier_passed = true;
-    ++attempt;
   }
   co_return make_error(ErrorCode::unavailable, "too many concurrent changes to the same records; try again later");
 }

@@ -41,6 +41,8 @@ inline constexpr std::string_view all_records;
 // Set in meta::BarrierResult::round if a lease took the place of the barrier. Reads of one scope have the same round
 // until that scope changes.
 inline constexpr std::uint64_t leased_round = std::uint64_t{1} << 63U;
+// Set beside leased_round if uploads wait for leases too, so that the view lacks no blob and no repository.
+inline constexpr std::uint64_t complete_round = std::uint64_t{1} << 62U;
 constexpr bool is_leased(const meta::BarrierResult& result) {
   return (result.round & leased_round) != 0;
 }

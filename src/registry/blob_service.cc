@@ -34,6 +34,21 @@ io::Task<Result<FoundBlob>> find_blob(ConsistentReader& reader, const oci::Repos
   });
 }
 
+bool view_lacks_blob(catalog::Catalog& catalog, const oci::RepositoryName& repository, const oci::Digest& digest) {
+  auto view = catalog.snapshot();
+  if (!view) return false;
+  const auto blob = view->blob(repository, digest);
+  return blob && !*blob;
+}
+
+// Returns the repositories from which the blob could be mounted.
+Result<std::vector<oci::RepositoryName>> mount_sources(catalog::Snapshot& view, const oci::Digest& digest,
+                                                       const std::optional<oci::RepositoryName>& from) {
+  if (!from) return view.repositories_with_blob(digest, max_mount_candidates);
+  HANSA_TRY(const auto blob, view.blob(*from, digest));
+  return blob ? std::vector{*from} : std::vector<oci::RepositoryName>();
+}
+
 // Returns a pointer to `reader` that also keeps `handle` alive.
 std::shared_ptr<blob::BlobReader> attach_handle(std::shared_ptr<blob::BlobReader> reader,
                                                 std::shared_ptr<const void> handle) {
@@ -50,6 +65,10 @@ std::shared_ptr<blob::BlobReader> attach_handle(std::shared_ptr<blob::BlobReader
 io::Task<Result<BlobHead>> BlobService::head(auth::Access who, oci::RepositoryName repository, oci::Digest digest) {
   HANSA_CO_CHECK(require(who, auth::Action::read, repository));
   const bool may_push = who.may_push(repository);
+  // A push to a bucket asks for each new blob, and a lease may prove that it is absent.
+  if (may_push && is_on_bucket() && view_lacks_blob(deps_.catalog, repository, digest)) {
+    HANSA_CO_CHECK(co_await find_blob(deps_.reader, repository, digest, Freshness::lease));
+  }
   // A renewal depends on the GC clock, which a lease does not keep current.
   const Freshness freshness = may_push ? Freshness::barrier_or_stale : Freshness::lease;
   HANSA_CO_TRY(const FoundBlob found, co_await find_blob(deps_.reader, repository, digest, freshness));
@@ -174,13 +193,25 @@ io::Task<Result<void>> BlobService::remove(auth::Access who, oci::RepositoryName
 io::Task<Result<bool>> BlobService::mount(auth::Access who, oci::RepositoryName repository, oci::Digest digest,
                                           std::optional<oci::RepositoryName> from) {
   HANSA_CO_CHECK(require(who, auth::Action::create, repository));
-  auto find_sources = [&](ReadView& view) -> Result<std::vector<oci::RepositoryName>> {
-    if (!from) return view.snapshot.repositories_with_blob(digest, max_mount_candidates);
-    HANSA_TRY(const auto blob, view.snapshot.blob(*from, digest));
-    return blob ? std::vector{*from} : std::vector<oci::RepositoryName>();
-  };
   const std::string_view scope = from ? std::string_view(from->text()) : catalog::all_records;
+  // The commit compares the source, so a stale view cannot mount what was deleted. Only a refusal needs a barrier (H9).
+  if (is_on_bucket()) {
+    Result<std::vector<oci::RepositoryName>> known;
+    if (auto view = deps_.catalog.snapshot()) known = mount_sources(*view, digest, from);
+    if (known && !known->empty()) {
+      HANSA_CO_CHECK(co_await deps_.catalog.await_stable(scope));
+      HANSA_CO_TRY(const bool mounted, co_await mount_from(who, repository, digest, *std::move(known)));
+      // The view has caught up with the commit, and may now show that the data is lost.
+      if (mounted) co_return co_await deps_.plane.is_available(repository, digest);
+    }
+  }
+  auto find_sources = [&](ReadView& view) { return mount_sources(view.snapshot, digest, from); };
   HANSA_CO_TRY(auto sources, co_await deps_.reader.read(scope, Freshness::barrier, find_sources));
+  co_return co_await mount_from(who, repository, digest, std::move(sources));
+}
+
+io::Task<Result<bool>> BlobService::mount_from(const auth::Access& who, const oci::RepositoryName& repository,
+                                               const oci::Digest& digest, std::vector<oci::RepositoryName> sources) {
   std::erase_if(sources, [&](const auto& source) {
     return !require(who, auth::Action::read, source) || !deps_.plane.shares_store(source, repository);
   });

@@ -5,6 +5,7 @@
 namespace hansa::registry {
 
 bool needs_barrier(const meta::BarrierResult& begun, const Error& error) {
+  if ((begun.round & catalog::complete_round) != 0) return false;
   return catalog::is_leased(begun) && error.code == ErrorCode::not_found && error.subject != Subject::manifest;
 }
 

@@ -49,10 +49,11 @@ std::optional<std::string_view> scope_of_write(std::string_view key, bool create
   return rest.substr(0, rest.find_first_of(":@"));
 }
 
-bool has_scoped_write(const meta::Commit& commit) {
-  const auto is_scoped_put = [&commit](const meta::Put& put) {
+bool has_scoped_write(const meta::Commit& commit, bool covers_uploads) {
+  const auto is_scoped_put = [&commit, covers_uploads](const meta::Put& put) {
     const auto requires_absence = [&put](const meta::Compare& one) { return one.equals == 0 && one.key == put.key; };
-    return scope_of_write(put.key, std::ranges::any_of(commit.compares, requires_absence)).has_value();
+    return scope_of_write(put.key, !covers_uploads && std::ranges::any_of(commit.compares, requires_absence))
+        .has_value();
   };
   const auto is_scoped_delete = [](std::string_view key) { return scope_of_write(key, false).has_value(); };
   return std::ranges::any_of(commit.puts, is_scoped_put) || std::ranges::any_of(commit.deletes, is_scoped_delete);

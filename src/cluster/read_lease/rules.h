@@ -19,8 +19,9 @@ io::Duration with_margin(io::Duration span);
 // Returns the scope (catalog/catalog.h) whose answers a write of `key` can change, as a part of `key`. Returns
 // nullopt if no answer under a lease depends on the write. `created` says that the key was absent before.
 std::optional<std::string_view> scope_of_write(std::string_view key, bool created);
-// Returns true if any write of `commit` has a scope.
-bool has_scoped_write(const meta::Commit& commit);
+// Returns true if any write of `commit` has a scope. With `covers_uploads`, a key that is created counts like one that
+// is changed.
+bool has_scoped_write(const meta::Commit& commit, bool covers_uploads);
 
 // What a process knows when it decides about its own registration.
 struct RegistrationState {

@@ -35,7 +35,7 @@ TEST(Scopes, OnlyTheFirstUploadOfABlobDoesNotConcernReaders) {
     bool scoped = false;
     const auto done = fixture.submit([&](const catalog::Planning& planning) {
       auto plan = planner(planning);
-      scoped = plan && has_scoped_write(plan->commit.value());
+      scoped = plan && has_scoped_write(plan->commit.value(), false);
       return plan;
     });
     EXPECT_TRUE(done);

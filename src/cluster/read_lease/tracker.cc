@@ -65,7 +65,7 @@ void Tracker::on_changes(const meta::ChangeSet& changes) {
   bool scoped = false;
   for (const meta::Change& change : changes.changes) {
     if (change.now.key.starts_with(catalog::reader_prefix)) apply_reader(change);
-    const auto scope = scope_of_write(change.now.key, change.now.version == 1);
+    const auto scope = scope_of_write(change.now.key, !ports_.covers_uploads && change.now.version == 1);
     if (!scope) continue;
     mark_changed(slots_[slot_of(*scope)], changes.revision);
     scoped = true;

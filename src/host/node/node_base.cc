@@ -120,7 +120,8 @@ Result<void> NodeBase::open_read_leases(const std::string& id, const std::string
                                                      .peers = cluster ? &cluster->peers : nullptr,
                                                      .members = cluster ? &cluster->members : nullptr,
                                                      .node = id,
-                                                     .boot = boot},
+                                                     .boot = boot,
+                                                     .covers_uploads = ports_.commit_log != nullptr},
                                                     options_.cluster->read_lease));
   return {};
 }

@@ -6,6 +6,7 @@
 #include <variant>
 
 #include "base/io/http_retry.h"
+#include "base/io/scope.h"
 #include "host/config/units.h"
 #include "host/server/cluster_settings.h"
 #include "host/server/data_directory.h"
@@ -46,6 +47,14 @@ std::string endpoint_setting(const object_store::Settings& settings) {
 
 io::Task<void> await_into(io::Task<Result<void>> task, Result<void>* out) {
   *out = co_await std::move(task);
+}
+
+// Sets `joined` if the default store has a cluster that accepts the stores.
+io::Task<void> join_existing_cluster(std::map<std::string, object_store::ObjectStore*> stores,
+                                     node::MetadataLocation metadata, std::optional<node::Descriptor>* joined) {
+  auto found = co_await node::read_descriptor(*stores.at(std::string(node::default_store)), std::move(metadata));
+  if (!found || !*found) co_return;
+  if (co_await node::register_stores(**found, std::move(stores))) *joined = *std::move(found);
 }
 
 }  // namespace
@@ -154,16 +163,33 @@ io::Task<Result<void>> BucketConnection::find_descriptor(Purpose purpose) {
 }
 
 io::Task<Result<void>> BucketConnection::connect(Purpose purpose) {
+  // With one store, a descriptor proves that the bucket is the right one, so the search need not wait for the checks.
+  // If it has not succeeded when they end, the steps below repeat it and report why.
+  std::optional<node::Descriptor> joined;
+  io::TaskScope search(ports_.loops.executor(0));
+  if (stores_.size() == 1) {
+    search.spawn("find the cluster", join_existing_cluster(store_pointers(), metadata_location(config_), &joined));
+  }
+  Result<void> checked;
   for (const auto& [name, settings] : stores_of(config_)) {
     ProviderStep check{endpoint_setting(*settings->bucket), provider_attempt_limit,
                        [this, store = stores_.at(name).get()] { return node::check_access(*store, ports_.random); }};
-    auto checked = co_await with_provider_retries(std::move(check));
-    if (!checked) co_return std::move(checked).error().with_context("failed to use " + settings->bucket->section);
+    checked = co_await with_provider_retries(std::move(check));
+    if (checked) continue;
+    checked = std::move(checked).error().with_context("failed to use " + settings->bucket->section);
+    break;
   }
-  HANSA_CO_CHECK(co_await find_descriptor(purpose));
-  ProviderStep mark{endpoint_setting(*config_.storage.bucket), provider_attempt_limit,
-                    [this] { return node::register_stores(descriptor_, store_pointers()); }};
-  HANSA_CO_CHECK(co_await with_provider_retries(std::move(mark)));
+  co_await search.close();
+  HANSA_CO_CHECK(std::move(checked));
+  if (joined) {
+    descriptor_ = *std::move(joined);
+    found_cluster_ = true;
+  } else {
+    HANSA_CO_CHECK(co_await find_descriptor(purpose));
+    ProviderStep mark{endpoint_setting(*config_.storage.bucket), provider_attempt_limit,
+                      [this] { return node::register_stores(descriptor_, store_pointers()); }};
+    HANSA_CO_CHECK(co_await with_provider_retries(std::move(mark)));
+  }
   using meta::dynamodb::MissingTable;
   co_return co_await open_log(purpose == Purpose::restore ? MissingTable::create : MissingTable::fail);
 }
@@ -229,6 +255,11 @@ void BucketConnection::configure(node::Ports& ports, node::Options& options) {
   cluster.cluster = descriptor_.cluster;
   cluster.max_staleness = config_.cluster.max_staleness;
   cluster.read_lease.span = config_.cluster.read_lease;
+  if (commit_log_) {
+    // Its barriers are slow. A registration costs no request while it lasts, and lets one barrier start a lease.
+    cluster.read_lease.reads_to_register = 1;
+    cluster.read_lease.idle_limit = io::Duration::max();
+  }
   if (const auto& etcd = config_.cluster.etcd) {
     ports.channels = etcd_->channels();
     cluster.endpoints = external_endpoints(*etcd, 0);

@@ -33,6 +33,8 @@ struct Ports {
   std::map<std::string, Store> stores;  // By name: "default" and the subPaths routes.
   // Optional. Receives the progress, such as "importing zot's images from s3://images/zot/ (3 of 20 repositories)".
   std::function<void(std::string activity)> on_activity = nullptr;
+  // The store applies concurrent commits in the order of their submission, as a commit log does.
+  bool keeps_order = false;
 };
 
 // Returns when every store has been adopted, by this node or by another. Once that is recorded, it makes no request to

@@ -76,11 +76,13 @@ class Adoption : public ::testing::Test {
             .catalog = *f.catalog,
             .log = f.log,
             .stores = {{"default", {&zot.bucket, zot.prefix}}, {"/team", {&team.bucket, team.prefix}}},
-            .on_activity = [this](std::string text) {
-              const bool final_list = text.starts_with("listing") && f.now().totals()->tags > 0;
-              if (final_list && meanwhile) std::exchange(meanwhile, nullptr)();
-              activities.push_back(std::move(text));
-            }};
+            .on_activity =
+                [this](std::string text) {
+                  const bool final_list = text.starts_with("listing") && f.now().totals()->tags > 0;
+                  if (final_list && meanwhile) std::exchange(meanwhile, nullptr)();
+                  activities.push_back(std::move(text));
+                },
+            .keeps_order = true};
   }
   template <class T>
   T run(io::Task<T> task) {
@@ -138,6 +140,24 @@ TEST_F(Adoption, AdoptsEveryTagInPlaceAndResolvesPlaceholders) {
   EXPECT_EQ(zot.bucket.objects, before);
   EXPECT_EQ(zot.bucket.requests["get"], 9U);  // Four index.json files and five manifests.
   EXPECT_THAT(activities, Contains("importing zot's images from memory://bucket/zot/ (4 of 4 repositories)"));
+}
+
+TEST_F(Adoption, ManyImagesAreReadInParallelAndKeepTheOrderOfTheirPushes) {
+  constexpr int first = 100;
+  constexpr int last = 220;
+  for (int i = first; i <= last; ++i) zot.push("app", "v" + std::to_string(i), {"base", std::to_string(i)});
+  // This manifest is too large to be committed with its neighbours.
+  zot.manifest("app", "v210", image({"base"}) + std::string(20 * KiB, ' '));
+  zot.bucket.before = [](std::string, std::string) { return io::sleep_for(std::chrono::seconds(1)); };
+  const io::Duration began = f.world.now();
+  adopt();
+  EXPECT_LT(f.world.now() - began, std::chrono::seconds(zot.bucket.requests["list"] + 10));
+  catalog::Revision previous = 0;
+  for (int i = first; i <= last; ++i) {
+    const auto stored = f.now().tag_record(name("app"), catalog::testing::tag("v" + std::to_string(i))).value();
+    EXPECT_GT(stored.value().mod, previous) << i;
+    previous = stored->mod;
+  }
 }
 
 TEST_F(Adoption, LaterStartsMakeNoRequestAndNoCommit) {

@@ -8,6 +8,7 @@
 
 #include "base/io/wait.h"
 #include "catalog/bucket/verify.h"
+#include "catalog/jobs/parallel.h"
 #include "catalog/plan/plan_adoption.h"
 #include "extensions/migrate/adoption/zot_key.h"
 #include "extensions/migrate/layout/importer.h"
@@ -36,9 +37,9 @@ io::Task<Result<std::string>> BucketLayouts::read(std::string key, std::size_t l
   co_return text;
 }
 
-io::Task<Result<void>> BucketLayouts::submit(catalog::Planner planner) {
+io::Task<Result<catalog::Submitted>> BucketLayouts::submit(catalog::Planner planner) {
   auto done = co_await work_.ports.catalog.submit(std::move(planner), catalog::Weight::heavy);
-  if (done) co_return Result<void>{};
+  if (done) co_return done;
   const ErrorCode code = done.error().code;
   if (code == ErrorCode::invalid || code == ErrorCode::missing_reference) co_return done.error();
   co_return classify(done.error());
@@ -57,6 +58,7 @@ importer::LayoutAccess::Entries BucketLayouts::in_order_of_push(const importer::
 }
 
 io::Task<Result<std::string>> BucketLayouts::read_manifest(importer::OciLayout layout, oci::Digest digest) {
+  if (const auto known = bodies_.find(digest); known != bodies_.end() && !outage_) co_return known->second;
   const auto copies = work_.inventory.copies_of(digest);
   for (const catalog::BucketObject& copy : copies) {
     auto body = co_await read(copy.key, oci::max_manifest_size);
@@ -126,6 +128,31 @@ Result<std::optional<oci::Digest>> pushed_target(catalog::Snapshot& view, const 
   return std::optional(stored->record.digest);
 }
 
+// Sets `put.tags` to those of `tags` that the commit writes. A client may have pushed one since fixed_target() was
+// asked. A manifest and tags that are unchanged keep their age, unless `again` names the tags to write once more.
+Result<catalog::Plan> plan_image(const catalog::Planning& planning, catalog::ManifestPut& put,
+                                 const std::vector<oci::Tag>& tags, const std::vector<oci::Tag>* again,
+                                 const catalog::TaskLeadership& task) {
+  put.tags.clear();
+  for (const oci::Tag& tag : tags) {
+    HANSA_TRY(const auto pushed, pushed_target(planning.view, put.repository, tag));
+    HANSA_TRY(const auto current, planning.view.tag(put.repository, tag));
+    const bool is_repeated = again != nullptr && std::ranges::find(*again, tag) != again->end();
+    if (!pushed && (!current || current->manifest.digest != put.digest || is_repeated)) put.tags.push_back(tag);
+  }
+  HANSA_TRY(const auto present, planning.view.manifest(put.repository, put.digest));
+  if (present && put.tags.empty() && again == nullptr) return catalog::Plan{};
+  return plan_adopt_manifest(planning, put, task);
+}
+
+// Retention ranks tags, and manifests without a subject, by the order of their commits.
+bool is_ranked(const ImageBatch::Image& image) {
+  return !image.manifest->subject || !image.tags.empty();
+}
+
+constexpr std::size_t entries_per_batch = 100;
+constexpr std::size_t early_commits_in_flight = 100;  // Per repository. They share entries of a commit log.
+
 }  // namespace
 
 io::Task<Result<std::optional<oci::Digest>>> BucketLayouts::fixed_target(oci::RepositoryName repository, oci::Tag tag) {
@@ -139,26 +166,84 @@ io::Task<Result<void>> BucketLayouts::put_manifest(oci::RepositoryName repositor
                                                    std::vector<oci::Tag> tags) {
   auto parse = [&media_type, &body] { return oci::parse_manifest(media_type, as_bytes(body)); };
   HANSA_CO_TRY(auto manifest, co_await io::blocking(io::Pool::maintenance, std::move(parse)));
+  const ImageBatch::Image image{digest, std::make_shared<const oci::Manifest>(std::move(manifest)), std::move(tags)};
+  catalog::ManifestPut put = put_of(repository, image);
+  // An early commit that had to be planned again, or that overtook an image of another kind, is repeated in its turn.
+  const auto early = early_.extract(digest);
+  const bool is_misplaced = early && is_ranked(image) && early.mapped().revision <= last_ranked_;
+  catalog::Planner plan = [&](const catalog::Planning& planning) {
+    return plan_image(planning, put, image.tags, is_misplaced ? &early.mapped().tags : nullptr, work_.task);
+  };
+  HANSA_CO_TRY(const catalog::Submitted done, co_await submit(std::move(plan)));
+  if (is_ranked(image) && (done.changed || early))
+    last_ranked_ = done.changed ? done.revision : early.mapped().revision;
+  co_return Result<void>{};
+}
+
+catalog::ManifestPut BucketLayouts::put_of(const oci::RepositoryName& repository,
+                                           const ImageBatch::Image& image) const {
   catalog::ManifestPut put;
-  put.repository = std::move(repository);
-  put.digest = digest;
-  put.manifest = std::make_shared<const oci::Manifest>(std::move(manifest));
+  put.repository = repository;
+  put.digest = image.digest;
+  put.manifest = image.manifest;
   put.user = catalog::adoption_user;
   put.check_sizes = false;
-  put.object = catalog::ObjectSource{work_.store, manifests_.at(digest)};
-  catalog::Planner plan = [this, &put, &tags](const catalog::Planning& planning) -> Result<catalog::Plan> {
-    // A client may have pushed one of the tags since fixed_target() was asked. Unchanged tags keep their age.
-    put.tags.clear();
-    for (const oci::Tag& tag : tags) {
-      HANSA_TRY(const auto pushed, pushed_target(planning.view, put.repository, tag));
-      HANSA_TRY(const auto current, planning.view.tag(put.repository, tag));
-      if (!pushed && (!current || current->manifest.digest != put.digest)) put.tags.push_back(tag);
-    }
-    HANSA_TRY(const auto present, planning.view.manifest(put.repository, put.digest));
-    if (present && put.tags.empty()) return catalog::Plan{};
-    return plan_adopt_manifest(planning, put, work_.task);
+  put.object = catalog::ObjectSource{work_.store, manifests_.at(image.digest)};
+  return put;
+}
+
+// A failure ends the preparation. The importer meets it again, and reports it for the image that it concerns.
+io::Task<std::size_t> BucketLayouts::prepare(importer::OciLayout layout, SomeEntries entries) {
+  entries = entries.first(std::min(entries.size(), entries_per_batch));
+  bodies_.clear();
+  ImageBatch batch(work_.inventory, layout.repository,
+                   [this, &layout](oci::Digest digest) { return read_manifest(layout, std::move(digest)); });
+  co_await batch.load(entries, reads_);
+  bodies_ = batch.take_bodies();
+  if (outage_ || !co_await link_early(layout.repository, batch.blobs()) || !work_.ports.keeps_order) {
+    co_return entries.size();
+  }
+  std::vector<ImageBatch::Image> ranked;
+  std::vector<ImageBatch::Image> referrers;  // The plan of a referrer depends on whether the view has its subject.
+  for (const ImageBatch::Image& image : batch.images()) (is_ranked(image) ? ranked : referrers).push_back(image);
+  auto done = co_await commit_early(layout.repository, std::move(ranked));
+  if (done) done = co_await commit_early(layout.repository, std::move(referrers));
+  co_return entries.size();
+}
+
+io::Task<Result<void>> BucketLayouts::link_early(const oci::RepositoryName& repository,
+                                                 std::span<const catalog::AdoptedBlob> blobs) {
+  constexpr std::size_t step_size = catalog::max_adopted_per_commit;
+  jobs::Step step = [&](std::size_t i) -> io::Task<Result<void>> {
+    const auto some = blobs.subspan(i * step_size, std::min(step_size, blobs.size() - i * step_size));
+    catalog::Planner plan = [&](const catalog::Planning& planning) {
+      return plan_adopt_blobs(planning, work_.store, repository, some, work_.task);
+    };
+    HANSA_CO_CHECK(co_await work_.ports.catalog.submit(std::move(plan), catalog::Weight::heavy));
+    co_return Result<void>{};
   };
-  co_return co_await submit(std::move(plan));
+  co_return co_await jobs::run_parallel((blobs.size() + step_size - 1) / step_size, early_commits_in_flight, step);
+}
+
+// The plans are light, so they run on this executor and reach the store in the order of the images.
+io::Task<Result<void>> BucketLayouts::commit_early(const oci::RepositoryName& repository,
+                                                   std::vector<ImageBatch::Image> images) {
+  jobs::Step step = [&](std::size_t i) -> io::Task<Result<void>> {
+    const ImageBatch::Image& image = images[i];
+    catalog::ManifestPut put = put_of(repository, image);
+    catalog::Planner plan = [&](const catalog::Planning& planning) -> Result<catalog::Plan> {
+      if (!is_ranked(image)) {
+        HANSA_TRY(const auto subject, planning.view.manifest(repository, image.manifest->subject->digest));
+        if (!subject) return catalog::Plan{};
+      }
+      return plan_image(planning, put, image.tags, nullptr, work_.task);
+    };
+    const auto done = co_await work_.ports.catalog.submit(std::move(plan), catalog::Weight::light);
+    if (!done || done->changed) early_[image.digest] = {.revision = done ? done->revision : 0, .tags = put.tags};
+    if (!done) co_return done.error();
+    co_return Result<void>{};
+  };
+  co_return co_await jobs::run_parallel(images.size(), early_commits_in_flight, step);
 }
 
 }  // namespace hansa::adoption

@@ -2,12 +2,16 @@
 //
 // It reads and verifies every manifest. It reads a blob only if no copy has the size that the manifest declares; all
 // other blobs are verified when a client pulls them or a scrub runs.
+//
+// Each request and each commit takes a round trip, so prepare() reads and commits many ordinary images at once. The
+// importer then finds them present, and handles the rest one by one.
 #pragma once
 
 #include <optional>
 #include <string>
 
 #include "catalog/plan/plan.h"
+#include "extensions/migrate/adoption/image_batch.h"
 #include "extensions/migrate/adoption/inventory.h"
 #include "extensions/migrate/layout/layout_index.h"
 
@@ -29,13 +33,15 @@ struct StoreWork {
 
 class BucketLayouts final : public importer::LayoutAccess {
  public:
-  explicit BucketLayouts(const StoreWork& work) : work_(work) {}
+  // `reads` limits the concurrent requests to the bucket.
+  BucketLayouts(const StoreWork& work, std::size_t reads) : work_(work), reads_(reads) {}
 
   // Returns the first failure of the bucket or the metadata store. All reads fail immediately after it.
   const std::optional<Error>& outage() const { return outage_; }
 
   io::Task<Result<std::string>> read_index(importer::OciLayout layout) override;
   Entries in_order_of_push(const importer::LayoutIndex& index, const importer::OciLayout& layout) override;
+  io::Task<std::size_t> prepare(importer::OciLayout layout, SomeEntries entries) override;
   io::Task<Result<std::string>> read_manifest(importer::OciLayout layout, oci::Digest digest) override;
   io::Task<bool> is_absent(importer::OciLayout layout, oci::Digest digest) override;
   io::Task<Result<void>> import_blobs(importer::OciLayout layout, std::vector<oci::Descriptor> blobs,
@@ -47,14 +53,27 @@ class BucketLayouts final : public importer::LayoutAccess {
                                       std::string body, std::vector<oci::Tag> tags) override;
 
  private:
+  // A manifest that prepare() has tried to commit.
+  struct EarlyCommit {
+    catalog::Revision revision = 0;  // 0 if the commit has failed or its outcome is unknown.
+    std::vector<oci::Tag> tags;      // Those that it sets.
+  };
+
   // Returns an error that concerns only one item unchanged, and records any other as the outage.
   Error classify(Error error);
   Error no_copy(const oci::RepositoryName& repository, const oci::Digest& digest, bool any_damaged) const;
   io::Task<Result<std::string>> read(std::string key, std::size_t limit);
   io::Task<Result<catalog::BucketObject>> choose_copy(oci::RepositoryName repository, oci::Descriptor blob);
-  io::Task<Result<void>> submit(catalog::Planner planner);
+  io::Task<Result<catalog::Submitted>> submit(catalog::Planner planner);
+  io::Task<Result<void>> link_early(const oci::RepositoryName& repository, std::span<const catalog::AdoptedBlob> blobs);
+  io::Task<Result<void>> commit_early(const oci::RepositoryName& repository, std::vector<ImageBatch::Image> images);
+  catalog::ManifestPut put_of(const oci::RepositoryName& repository, const ImageBatch::Image& image) const;
 
   const StoreWork& work_;
+  const std::size_t reads_;
+  std::map<oci::Digest, std::string> bodies_;  // The manifests that the last prepare() has read.
+  std::map<oci::Digest, EarlyCommit> early_;   // Until the importer reaches them.
+  catalog::Revision last_ranked_ = 0;          // The commit of the last ranked manifest that the importer has reached.
   std::map<oci::Digest, catalog::BucketObject> manifests_;  // The copies that read_manifest() has verified.
   std::optional<Error> outage_;
 };

@@ -14,7 +14,8 @@ namespace hansa::adoption {
 namespace {
 
 constexpr std::size_t repositories_in_flight = 16;
-constexpr std::size_t adopted_page = 1000;  // Object records that one read transaction examines (T7).
+constexpr std::size_t reads_in_flight = 64;  // Of all repositories together.
+constexpr std::size_t adopted_page = 1000;   // Object records that one read transaction examines (T7).
 
 Result<bool> is_adopted(const StoreWork& work, const oci::RepositoryName& name, const std::string& version) {
   HANSA_TRY(auto view, work.ports.catalog.snapshot());
@@ -42,7 +43,7 @@ io::Task<Result<void>> adopt_repository(const StoreWork& work, oci::RepositoryNa
   record.index_version = *work.inventory.directories().at(name).index_version;
   HANSA_CO_TRY(const bool done, is_adopted(work, name, record.index_version));
   if (done) co_return Result<void>{};
-  BucketLayouts layouts(work);
+  BucketLayouts layouts(work, reads_in_flight / std::min(repositories_in_flight, work.inventory.repositories().size()));
   importer::Importer importer(layouts, work.ports.log);
   const importer::OciLayout layout{.path = work.location(name.text()), .repository = name, .from_registry = true};
   co_await importer.run(std::vector(1, layout));

@@ -55,8 +55,11 @@ io::Task<Result<void>> Importer::import_layout(OciLayout layout) {
   if (!index) co_return std::move(index).error().with_context("index.json");
   for (const auto& problem : index->problems) report_.problems.push_back(layout.path + "/index.json: " + problem);
   const io::TaskContext& context = co_await io::current_context();
-  for (const auto& [digest, entry] : access_.in_order_of_push(*index, layout)) {
+  const LayoutAccess::Entries entries = access_.in_order_of_push(*index, layout);
+  for (std::size_t next = 0, prepared = 0; next < entries.size(); ++next) {
+    if (next == prepared) prepared += co_await access_.prepare(layout, std::span(entries).subspan(next));
     if (context.cancelled()) break;
+    const auto& [digest, entry] = entries[next];
     auto imported = co_await import_manifest(layout, digest, entry.media_type, entry.tags, max_layout_depth);
     if (imported) continue;
     report_problem(layout.path + ": the manifest " + digest.text() + with_tags(entry.tags), imported.error());

@@ -4,6 +4,7 @@
 #include <cstddef>
 #include <map>
 #include <optional>
+#include <span>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -57,12 +58,16 @@ struct OciLayout {
 class LayoutAccess {
  public:
   using Entries = std::vector<std::pair<oci::Digest, LayoutEntry>>;
+  using SomeEntries = std::span<const Entries::value_type>;
   virtual ~LayoutAccess() = default;
 
   virtual io::Task<Result<std::string>> read_index(OciLayout layout) = 0;
   // Sorts the entries by push order, because retention ranks manifests from the same GC tick by the order of their
   // records.
   virtual Entries in_order_of_push(const LayoutIndex& index, const OciLayout& layout) = 0;
+  // Announces the entries that are imported next, so that the work for some of them can be done in parallel. Returns
+  // for how many of the first entries, at least one, it need not be called again.
+  virtual io::Task<std::size_t> prepare(OciLayout, SomeEntries entries) { co_return entries.size(); }
   // Fails with ErrorCode::corrupt if the content does not match the digest.
   virtual io::Task<Result<std::string>> read_manifest(OciLayout layout, oci::Digest digest) = 0;
   virtual io::Task<bool> is_absent(OciLayout layout, oci::Digest digest) = 0;

@@ -107,7 +107,8 @@ adoption::Ports adoption_ports(node::Node& node) {
                         .catalog = node.catalog(),
                         .log = parts.ports.log,
                         .stores = {},
-                        .on_activity = parts.options.bucket->on_activity};
+                        .on_activity = parts.options.bucket->on_activity,
+                        .keeps_order = parts.ports.commit_log != nullptr};
   for (const auto& [name, store] : parts.options.bucket->stores)
     ports.stores[name] = {parts.ports.stores.at(name), store.zot_prefix};
   return ports;

@@ -3,6 +3,7 @@
 #include <fmt/core.h>
 
 #include <algorithm>
+#include <array>
 #include <cctype>
 #include <set>
 #include <utility>
@@ -11,6 +12,7 @@
 #include "base/io/scope.h"
 #include "base/io/wait.h"
 #include "base/json_fields.h"
+#include "catalog/jobs/parallel.h"
 
 namespace hansa::node {
 
@@ -103,6 +105,19 @@ io::Task<Result<bool>> has_conditional_writes(object_store::ObjectStore& store, 
   co_return created.error();
 }
 
+io::Task<Result<void>> check_object_access(object_store::ObjectStore& store, std::string key) {
+  HANSA_CO_CHECK(co_await store.put(key, io::share_bytes("test\n"), object_store::ObjectKind::content));
+  const auto read = co_await object_store::read_object(store, key, max_descriptor_bytes);
+  HANSA_CO_CHECK(co_await store.remove(key));
+  if (!read) co_return read.error();
+  co_return Result<void>{};
+}
+
+io::Task<Result<void>> check_upload_access(object_store::ObjectStore& store, std::string key) {
+  HANSA_CO_TRY(auto upload, co_await store.begin_upload(std::move(key)));
+  co_return co_await store.abort_upload(std::move(upload));
+}
+
 struct CreateRace {
   std::string key;
   std::size_t winners = 0;
@@ -168,12 +183,14 @@ io::Task<Result<void>> check_access(object_store::ObjectStore& store, io::Random
   const std::string key = probe_key(random.hex(access_probe_id_bytes));
   // Some servers create a missing bucket on the first write, which would hide a misspelled name.
   HANSA_CO_CHECK(co_await has_objects(store, key));
-  HANSA_CO_CHECK(co_await store.put(key, io::share_bytes("test\n"), object_store::ObjectKind::content));
-  const auto read = co_await object_store::read_object(store, key, max_descriptor_bytes);
-  HANSA_CO_CHECK(co_await store.remove(key));
-  if (!read) co_return read.error();
-  HANSA_CO_TRY(auto upload, co_await store.begin_upload(key));
-  co_return co_await store.abort_upload(std::move(upload));
+  // A missing permission to write fails both, and the error of the simpler request explains it best.
+  std::array<Result<void>, 2> results;
+  jobs::Step check = [&](std::size_t i) -> io::Task<Result<void>> {
+    results[i] = co_await (i == 0 ? check_object_access(store, key) : check_upload_access(store, key + "-parts"));
+    co_return Result<void>{};
+  };
+  HANSA_CO_CHECK(co_await jobs::run_parallel(results.size(), results.size(), std::move(check)));
+  co_return results[0] ? results[1] : results[0];
 }
 
 // The storage class of content may charge each object for a month, so the probe is stored as metadata.

@@ -11,6 +11,7 @@
 
 #include "base/io/http_retry.h"
 #include "store/meta/log/frame.h"
+#include "store/meta/log/tasks.h"
 
 namespace hansa::meta::log {
 namespace {
@@ -20,6 +21,9 @@ constexpr std::string_view view_marker = "view-";
 constexpr std::size_t checkpoint_name_random_bytes = 6;
 constexpr std::size_t records_per_read = 64;
 constexpr std::size_t max_checkpoint_object_bytes = max_checkpoint_part_bytes + MiB;  // A part ends after a record.
+// One connection to a bucket is slow, so a larger object is read in several ranges at once.
+constexpr std::uint64_t min_checkpoint_range = 256 * KiB;
+constexpr std::uint64_t max_checkpoint_ranges = 16;
 
 // Makes the names in a listing of the bucket easier to read. No code depends on their order.
 std::string padded(std::uint64_t number) {
@@ -75,6 +79,36 @@ Result<std::vector<KeyValue>> decode_part(std::string_view bytes, std::string_vi
   while (in.has_more()) records.push_back({in.text(), in.text(), in.u64(), in.u64(), in.u64()});
   if (!in.finished()) return malformed_error();
   return records;
+}
+
+io::Task<Result<void>> read_body_into(object_store::ObjectBody body, std::string& out) {
+  HANSA_CO_TRY(out, co_await io::read_to_end(std::move(body.bytes), max_checkpoint_object_bytes));
+  co_return Result<void>{};
+}
+
+io::Task<Result<void>> read_range_into(object_store::ObjectStore& bucket, const std::string& key,
+                                       object_store::ByteRange range, std::string& out) {
+  HANSA_CO_TRY(auto body, co_await bucket.get(key, range));
+  co_return co_await read_body_into(std::move(body), out);
+}
+
+// The objects of a checkpoint are never replaced, and the caller verifies the checksum of the whole.
+io::Task<Result<std::string>> read_in_ranges(object_store::ObjectStore& bucket, std::string key) {
+  HANSA_CO_TRY(auto first, co_await bucket.get(key, object_store::ByteRange{0, min_checkpoint_range}));
+  const std::uint64_t size = first.object_size;
+  if (size > max_checkpoint_object_bytes) co_return make_error(ErrorCode::too_large, "it is too large");
+  const std::uint64_t length = std::max(min_checkpoint_range, size / max_checkpoint_ranges + 1);
+  std::vector<std::string> pieces(max_checkpoint_ranges + 1);
+  std::vector<io::Task<Result<void>>> reads;
+  reads.push_back(read_body_into(std::move(first), pieces.front()));
+  for (std::uint64_t offset = min_checkpoint_range; offset < size; offset += length) {
+    reads.push_back(read_range_into(bucket, key, {offset, length}, pieces[reads.size()]));
+  }
+  HANSA_CO_CHECK(co_await run_all(std::move(reads)));
+  std::string bytes;
+  bytes.reserve(size);
+  for (std::string& piece : pieces) bytes += std::exchange(piece, {});
+  co_return bytes;
 }
 
 }  // namespace
@@ -184,9 +218,11 @@ io::Task<Result<void>> Checkpoints::verify(const Manifest& written) {
 }
 
 io::Task<Result<std::string>> Checkpoints::read(std::string key) {
-  auto bytes = co_await object_store::read_object(ports_.bucket, key, max_checkpoint_object_bytes);
-  if (bytes || bytes.error().code != ErrorCode::not_found) co_return bytes;
-  co_return about(key, make_error(ErrorCode::corrupt, "it is missing"));
+  auto bytes = co_await read_in_ranges(ports_.bucket, key);
+  if (bytes) co_return bytes;
+  const ErrorCode code = bytes.error().code;
+  if (code != ErrorCode::not_found && code != ErrorCode::range) co_return about(key, std::move(bytes).error());
+  co_return about(key, make_error(ErrorCode::corrupt, code == ErrorCode::range ? "it is empty" : "it is missing"));
 }
 
 io::Task<Result<Checkpoints::Manifest>> Checkpoints::read_manifest(CheckpointRef ref) {

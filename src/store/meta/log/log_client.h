@@ -1,5 +1,5 @@
-// LogClient makes the requests to the CommitLog, with time limits, and tracks the newest trim point. Private to this
-// module.
+// LogClient makes the requests to the CommitLog, with time limits, and tracks the newest trim point. It repeats slow
+// reads, and slow creates of entries. Private to this module.
 //
 // Thread safety: use it on one executor. Calls may overlap.
 #pragma once
@@ -12,6 +12,7 @@
 
 #include "store/meta/log/entry.h"
 #include "store/meta/log/health.h"
+#include "store/meta/log/hedger.h"
 #include "store/meta/log/store.h"
 
 namespace hansa::meta::log {
@@ -32,7 +33,12 @@ enum class Relation : std::uint8_t {
 class LogClient {
  public:
   LogClient(const StorePorts& ports, const StoreOptions& options, Health& health)
-      : log_(ports.commit_log), random_(ports.random), options_(options), health_(health) {}
+      : log_(ports.commit_log),
+        random_(ports.random),
+        options_(options),
+        health_(health),
+        reads_(ports.clock, options.timings.retry_interval),
+        creates_(ports.clock, options.timings.retry_interval) {}
 
   io::Task<Result<std::optional<std::string>>> get(ItemName name) { return get(name, options_.timings.read_timeout); }
   io::Task<Result<std::optional<std::string>>> get(ItemName name, io::Duration limit);
@@ -77,6 +83,9 @@ class LogClient {
   const TrimPoint& trim_point() const { return trim_point_; }
 
  private:
+  io::Task<Result<std::optional<std::string>>> get_once(ItemName name);
+  io::Task<Result<void>> create_once(ItemName name, io::SharedBytes value);
+  io::Task<Result<void>> create_again(ItemName name, io::SharedBytes value);
   Error about(ItemName name, Error error) const;
   Result<void> adopt(std::uint64_t number, std::string bytes);
 
@@ -84,6 +93,8 @@ class LogClient {
   io::Random& random_;
   const StoreOptions& options_;
   Health& health_;
+  Hedger reads_;
+  Hedger creates_;
   TrimPoint trim_point_;
   std::string trim_point_bytes_;
 };

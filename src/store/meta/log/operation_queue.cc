@@ -72,6 +72,11 @@ bool OperationQueue::has_urgent() const {
   return std::ranges::any_of(queue_, [](const auto& operation) { return operation->urgent; });
 }
 
+std::size_t OperationQueue::callers() const {
+  const MutexLock guard(mutex_);
+  return count_callers(queue_);
+}
+
 QueuedOperations OperationQueue::take_batch() {
   const MutexLock guard(mutex_);
   QueuedOperations batch;

@@ -3,6 +3,7 @@
 // Thread safety: all methods are thread-safe.
 #pragma once
 
+#include <algorithm>
 #include <atomic>
 #include <cstddef>
 #include <cstdint>
@@ -42,6 +43,12 @@ class QueuedOperation {
 
 using QueuedOperations = std::vector<std::shared_ptr<QueuedOperation>>;
 
+template <class Operations>
+std::size_t count_callers(const Operations& operations) {
+  const auto has_caller = [](const auto& operation) { return operation->done.has_value(); };
+  return static_cast<std::size_t>(std::ranges::count_if(operations, has_caller));
+}
+
 class OperationQueue {
  public:
   // `wakeup` is notified of every urgent operation.
@@ -52,6 +59,7 @@ class OperationQueue {
   void post(const Operation& operation, bool urgent);  // Queues an operation for which no caller waits.
 
   bool has_urgent() const;
+  std::size_t callers() const;    // The number of operations that were submitted and are not in a batch.
   QueuedOperations take_batch();  // Removes as many operations as fit a batch.
   void put_back(const QueuedOperations& operations);
   void fail_waiting(const Error& error);  // Removes all operations but those that must be retried.

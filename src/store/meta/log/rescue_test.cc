@@ -141,6 +141,7 @@ TEST_P(LogRescueTest, ADelayedWriteIntoAGapIsNotAcknowledged) {
   };
   BackgroundCommit late(b, put_commit("late", "x"));
   world.run_for(100ms);
+  b.items.next_create = [](ItemName, io::SharedBytes) { return io::sleep_for(1h); };  // The second copy is slow too.
   push(a, 2);
   lose(last_entry(a) - 1);
   const auto outcome = late.wait();

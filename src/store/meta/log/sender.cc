@@ -10,6 +10,10 @@ namespace {
 
 constexpr int max_local_appends = 3;  // An append leaves its batch undecided only if the view is reloaded meanwhile.
 constexpr io::Duration max_close_wait = std::chrono::seconds(4);
+// The wait for further callers is at most this fraction of the duration of a batch, and at most the limit.
+constexpr int gatherings_per_batch = 6;
+constexpr io::Duration max_gathering = std::chrono::milliseconds(20);
+constexpr std::size_t remembered_callers = 4;  // In batches.
 
 Error ended_lease_error() {
   return make_error(ErrorCode::invalid, "the commit uses a lease that has ended, or too many keys have a lease");
@@ -66,6 +70,7 @@ io::Task<void> Sender::run() {
   io::TaskContext& context = co_await io::current_context();
   io::Backoff backoff = log_backoff(timings_.retry_interval, ports_.random);
   while (!context.cancelled() && !health_.stopped()) {
+    if (queue_.callers() > 0) co_await gather();
     // After an outage the reader first checks that the log is still the same.
     if (!view_.ready() || health_.is_failing(Health::Access::read)) {
       backoff.reset();
@@ -127,6 +132,17 @@ io::Task<Result<void>> Sender::open_node_lease() {
   co_return Result<void>{};
 }
 
+// A client's parallel uploads commit at almost the same time. If the first took a batch for itself, the others would
+// wait for two. A node with one caller at a time does not wait here.
+io::Task<void> Sender::gather() {
+  const io::MonotonicTime until =
+      ports_.clock.monotonic() + std::min(last_batch_took_ / gatherings_per_batch, max_gathering);
+  while (queue_.callers() < std::ranges::max(recent_callers_)) {
+    const io::Duration left = until - ports_.clock.monotonic();
+    if (left <= io::Duration::zero() || !co_await wakeup_.wait(left)) break;
+  }
+}
+
 io::Task<Result<void>> Sender::send_batch() {
   QueuedOperations operations = queue_.take_batch();
   // A lease that is released after this check queues its release behind the commit.
@@ -149,6 +165,11 @@ io::Task<Result<void>> Sender::send_batch() {
   if (flight.results && view_.state().node_leases.contains(node_lease_)) {
     renewed_ = sent;
     leases_->renewed(node_lease_, sent);
+  }
+  if (const std::size_t callers = count_callers(flight.operations); callers > 0) {
+    last_batch_took_ = ports_.clock.boot() - sent;
+    recent_callers_.push_back(callers + queue_.callers());
+    if (recent_callers_.size() > remembered_callers) recent_callers_.pop_front();
   }
   settle(flight, decided);
   co_return decided ? Result<void>{} : delivered;

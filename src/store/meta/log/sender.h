@@ -7,6 +7,7 @@
 #pragma once
 
 #include <cstdint>
+#include <deque>
 #include <memory>
 #include <optional>
 #include <span>
@@ -45,6 +46,7 @@ class Sender {
   void fail_fast();
   void review_leases();
   io::Duration time_to_next_batch() const;
+  io::Task<void> gather();
   io::Task<Result<void>> send_batch();
   io::Task<Result<void>> deliver(std::span<const std::string_view> operations);
   bool is_decided() const;
@@ -66,6 +68,8 @@ class Sender {
   std::uint64_t sequence_ = 0;
   io::BootTime renewed_;  // When the last applied batch was sent.
   Flight flight_;
+  std::deque<std::size_t> recent_callers_{0};  // How many callers waited at the ends of the latest batches.
+  io::Duration last_batch_took_{};
   bool closing_ = false;
 };
 

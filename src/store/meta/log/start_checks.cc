@@ -3,8 +3,10 @@
 #include <fmt/core.h>
 
 #include <utility>
+#include <vector>
 
 #include "store/meta/log/checkpoints.h"
+#include "store/meta/log/tasks.h"
 
 namespace hansa::meta::log {
 namespace {
@@ -43,6 +45,21 @@ io::Task<Result<void>> probe_item(const StorePorts& ports, LogClient& client, It
   co_return require_private(co_await ports.commit_log.is_public(name), ports.commit_log.location());
 }
 
+io::Task<Result<void>> probe_log(const StorePorts& ports, LogClient& client, ItemName name) {
+  auto probed = co_await probe_item(ports, client, name);
+  auto removed = co_await client.remove(name);
+  co_return probed ? removed : probed;
+}
+
+io::Task<Result<void>> probe_checkpoints(const StorePorts& ports, std::string directory, std::uint64_t number) {
+  const std::string key = fmt::format("{}probe-{}", directory, number);
+  HANSA_CO_CHECK(co_await ports.bucket.put(key, io::share_bytes("probe"), object_store::ObjectKind::metadata));
+  auto is_public = co_await ports.bucket.is_public(key);
+  auto removed = co_await ports.bucket.remove(key);
+  HANSA_CO_CHECK(require_private(std::move(is_public), ports.bucket.location(directory)));
+  co_return removed;
+}
+
 }  // namespace
 
 Result<void> check_options(const StoreOptions& options) {
@@ -61,28 +78,24 @@ Result<void> check_options(const StoreOptions& options) {
 }
 
 io::Task<Result<void>> probe_provider(const StorePorts& ports, const StoreOptions& options, LogClient& client) {
-  const ItemName name{Series::probe, ports.random.below(probe_numbers)};
-  auto probed = co_await probe_item(ports, client, name);
-  auto removed = co_await client.remove(name);
-  HANSA_CO_CHECK(std::move(probed));
-  HANSA_CO_CHECK(std::move(removed));
-
-  const std::string directory = checkpoint_directory(options.prefix);
-  const std::string key = fmt::format("{}probe-{}", directory, name.number);
-  HANSA_CO_CHECK(co_await ports.bucket.put(key, io::share_bytes("probe"), object_store::ObjectKind::metadata));
-  auto is_public = co_await ports.bucket.is_public(key);
-  removed = co_await ports.bucket.remove(key);
-  HANSA_CO_CHECK(require_private(std::move(is_public), ports.bucket.location(directory)));
-  co_return removed;
+  const std::uint64_t number = ports.random.below(probe_numbers);
+  std::vector<io::Task<Result<void>>> probes;
+  probes.push_back(probe_log(ports, client, {Series::probe, number}));
+  probes.push_back(probe_checkpoints(ports, checkpoint_directory(options.prefix), number));
+  return run_all(std::move(probes));
 }
 
 io::Task<Result<void>> check_private(const StorePorts& ports, std::uint64_t entry, std::string manifest_key) {
-  if (entry != 0) {
-    auto is_public = co_await ports.commit_log.is_public({Series::entry, entry});
-    HANSA_CO_CHECK(require_private(std::move(is_public), ports.commit_log.location()));
-  }
-  if (manifest_key.empty()) co_return Result<void>{};
-  co_return require_private(co_await ports.bucket.is_public(manifest_key), ports.bucket.location(manifest_key));
+  const auto check_entry = [&]() -> io::Task<Result<void>> {
+    co_return require_private(co_await ports.commit_log.is_public({Series::entry, entry}), ports.commit_log.location());
+  };
+  const auto check_manifest = [&]() -> io::Task<Result<void>> {
+    co_return require_private(co_await ports.bucket.is_public(manifest_key), ports.bucket.location(manifest_key));
+  };
+  std::vector<io::Task<Result<void>>> checks;
+  if (entry != 0) checks.push_back(check_entry());
+  if (!manifest_key.empty()) checks.push_back(check_manifest());
+  co_return co_await run_all(std::move(checks));
 }
 
 io::Task<Result<bool>> has_content(const StorePorts& ports, const StoreOptions& options) {

@@ -232,8 +232,8 @@ class LogStore final : public Store {
     io::Backoff backoff = log_backoff(options_.timings.retry_interval, ports_.random);
     while (true) {
       Result<void> done;
-      while (done && progress_ < goal && !health_.damage()) done = co_await take_start_step();
-      if (health_.damage() && !health_.stopped()) done = co_await rescuer_.inspect(view_.from_disk() || from_view_);
+      while (done && progress_ < goal && !needs_repair()) done = co_await take_start_step();
+      if (needs_repair() && !health_.stopped()) done = co_await rescuer_.inspect(view_.from_disk() || from_view_);
       if (const auto reason = health_.stopped()) co_return *reason;
       if (done && progress_ >= goal) co_return done;
       // A node that already serves pulls stays read-only until the log is repaired.
@@ -248,11 +248,20 @@ class LogStore final : public Store {
     }
   }
 
+  // A repair writes to the log, so it waits for the probe.
+  bool needs_repair() const { return progress_ != Progress::none && health_.damage(); }
+
+  void start_reader() {
+    if (!std::exchange(reader_started_, true)) reader_.start(tasks_.scope());
+  }
+
   io::Task<Result<void>> take_start_step() {
     const Progress progress = progress_;
     if (progress == Progress::none) {
+      // The view loads during the probe. No entry is written and no barrier is admitted before it has succeeded.
+      if (!from_view_) start_reader();
       HANSA_CO_CHECK(co_await probe_provider(ports_, options_, client_));
-      reader_.start(tasks_.scope());
+      start_reader();
       tasks_.scope().spawn("append to the log", writer_.run());
     } else if (progress == Progress::reading) {
       HANSA_CO_CHECK(co_await check_log());
@@ -305,6 +314,7 @@ class LogStore final : public Store {
   std::atomic<Phase> phase_ = Phase::starting;
   std::atomic<bool> stopped_ = false;
   std::atomic<std::uint64_t> barriers_ = 0;
+  bool reader_started_ = false;
   bool from_view_ = false;  // The store began to serve before it had reached the log.
 };
 

@@ -87,6 +87,81 @@ TEST_F(LogStoreTest, AWriteThatArrivesAfterAnUnknownOutcomeIsAppliedOnce) {
   EXPECT_EQ(b.get("k").version, 1U);
 }
 
+TEST_F(LogStoreTest, ASlowReadIsRepeated) {
+  a.items.before_next_get = [] { return io::sleep_for(3s); };
+  const io::Duration began = world.now();
+  a.get("k");
+  EXPECT_LT(world.now() - began, 300ms);
+}
+
+TEST_F(LogStoreTest, ASlowCreateIsRepeatedAndItsLateCopyChangesNothingEvenAfterATrim) {
+  std::pair<ItemName, io::SharedBytes> late;
+  a.items.next_create = [&late](ItemName name, io::SharedBytes value) {
+    late = {name, value};
+    return io::sleep_for(1h);
+  };
+  const io::Duration began = world.now();
+  a.put("k", "old");
+  EXPECT_LT(world.now() - began, 300ms);
+  const std::string key = key_of(Series::entry, late.first.number);
+  EXPECT_EQ(*bucket.objects.at(key), *late.second);
+  b.executor.pause(3h);
+  a.put("k", "new");
+  trim(a);
+  world.run_for(2h);
+  ASSERT_TRUE(a.run(a.items.real.create(late.first, late.second)));
+  world.run_for(1h + 10s);
+  EXPECT_EQ(b.get("k").value, "new");
+  EXPECT_EQ(b.get("k").version, 2U);
+}
+
+TEST_F(LogStoreTest, ASecondCopyThatIsRefusedReadsWhoseEntryIsStored) {
+  a.items.next_create = [this](ItemName name, io::SharedBytes value) -> io::Task<Result<void>> {
+    HANSA_CO_CHECK(co_await a.items.real.create(name, value));
+    co_return co_await io::sleep_for(1h);
+  };
+  const io::Duration began = world.now();
+  EXPECT_EQ(a.commit(put_commit("k", "1", {{"k", 0}})), CommitStatus::committed);
+  a.items.next_create = [](ItemName, io::SharedBytes) { return io::sleep_for(1h); };
+  BackgroundCommit loser(a, put_commit("contested", "a", {{"contested", 0}}));
+  b.put("contested", "b");
+  EXPECT_EQ(loser.wait().value().status, CommitStatus::conflict);
+  EXPECT_LT(world.now() - began, 1s);
+}
+
+TEST_F(LogStoreTest, CallersThatReturnAtAlmostTheSameTimeShareAnEntryAndALoneOneDoesNotWait) {
+  a.items.latency = 30ms;
+  const auto entries_for_three_commits = [this] {
+    const std::uint64_t before = a.store->status().entry;
+    std::list<BackgroundCommit> commits;
+    for (int i = 0; i < 3; ++i, world.run_for(2ms)) commits.emplace_back(a, put_commit(std::to_string(i), "x"));
+    commits.clear();
+    return a.store->status().entry - before;
+  };
+  EXPECT_EQ(entries_for_three_commits(), 2U);
+  EXPECT_EQ(entries_for_three_commits(), 1U);
+  for (int i = 0; i < 4; ++i) a.put("k", "x");
+  const io::Duration began = world.now();
+  a.put("k", "x");
+  EXPECT_LT(world.now() - began, 2 * a.items.latency + 5ms);  // The wait would take 10 ms.
+}
+
+TEST_F(LogCluster, ALargeCheckpointIsReadInRanges) {
+  a.options.checkpoint_part_bytes = MiB;
+  ASSERT_TRUE(a.start());
+  for (const char letter : {'a', 'b', 'c'}) a.put({letter}, std::string(250 * KiB, letter));
+  a.checkpoint();
+  int reads = 0;
+  bucket.before = [&reads](std::string, std::string key) -> io::Task<Result<void>> {
+    if (key.contains("/part-")) ++reads;
+    co_return Result<void>{};
+  };
+  ASSERT_TRUE(b.start());
+  EXPECT_EQ(reads, 3);
+  for (const char letter : {'a', 'b', 'c'}) EXPECT_TRUE(b.get({letter}).value == std::string(250 * KiB, letter));
+  bucket.before = nullptr;
+}
+
 TEST_F(LogStoreTest, CallsFailFastDuringAnOutageWhileSnapshotsWork) {
   a.put("k", "1");
   for (const ErrorCode code : {ErrorCode::denied, ErrorCode::unavailable, ErrorCode::timeout}) {
