@@ -2,6 +2,7 @@
 """Measures a cold pull by several clients through a mirror of a slow upstream, and the mirror's memory.
 
 The upstream is a Hansa behind one rate-limited link. zot is measured too if ./dev zot has built it.
+With the argument `sequential`, it measures only the clients that pull their layers one after another.
 HANSA_BENCH_QUICK=1 shrinks the sizes, to check the benchmark itself.
 """
 import collections
@@ -15,6 +16,7 @@ import shutil
 import socket
 import socketserver
 import statistics
+import sys
 import threading
 import time
 import urllib.parse
@@ -29,6 +31,8 @@ HEADING = '## As a mirror'
 QUICK = bool(os.environ.get('HANSA_BENCH_QUICK'))
 ROUNDS, LAYER_MIB, LINK_MIB, MEMORY_MIB = (1, 2, 4, (8, 32)) if QUICK else (3, 16, 8, (256, 2048))
 CLIENTS, LAYERS, PARALLEL_LAYERS = 8, 4, 3  # containerd and docker fetch three layers at a time.
+SEQUENTIAL_HEADING = '## Sequential pulls through a mirror'
+SEQUENTIAL_ROUNDS, SEQUENTIAL_LAYERS, SEQUENTIAL_LINK = 1 if QUICK else 5, 6, 40e6  # The link in bytes per second.
 BLOCK = 64 * 1024
 ZOT = ht.CLIENTS / 'zot-sync'
 DEPLOYMENTS = {'single': 'one node', 'disks': 'three nodes on disks', 'bucket': 'three nodes on a bucket'}
@@ -53,12 +57,12 @@ class LinkHandler(socketserver.BaseRequestHandler):
 
 
 class Link(socketserver.ThreadingTCPServer):
-    """A TCP relay whose responses share LINK_MIB per second. `sent` has their bytes by the client's port."""
+    """A TCP relay whose responses share `rate` bytes per second. `sent` has their bytes by the client's port."""
     daemon_threads, allow_reuse_address, request_queue_size = True, True, 256
 
-    def __init__(self, target):
+    def __init__(self, target, rate=LINK_MIB * bt.MIB):
         super().__init__(('127.0.0.1', ht.free_port()), LinkHandler)
-        self.url, self.target = f'http://127.0.0.1:{self.server_address[1]}', target
+        self.url, self.target, self.rate = f'http://127.0.0.1:{self.server_address[1]}', target, rate
         self.sent, self.lock, self.free_at, self.busy_port = collections.Counter(), threading.Lock(), 0.0, None
         threading.Thread(target=self.serve_forever, args=(0.05,), daemon=True).start()
 
@@ -69,7 +73,7 @@ class Link(socketserver.ThreadingTCPServer):
     def transmit(self, port, size):
         with self.lock:
             # The link makes up for a few late milliseconds, so that a busy machine does not slow it down.
-            self.free_at = due = max(self.free_at, time.monotonic() - 0.02) + size / (LINK_MIB * bt.MIB)
+            self.free_at = due = max(self.free_at, time.monotonic() - 0.02) + size / self.rate
             self.sent[port] += size
             if size == BLOCK:
                 self.busy_port = port
@@ -95,36 +99,36 @@ def download(url, path, digest):
             return
 
 
-def pull(url, repository):
+def pull(url, repository, parallel):
     """Pulls the first platform of the index, and returns the bytes of its manifests and blobs."""
     index = mt.content(url, f'/v2/{repository}/manifests/v1')
     body = mt.content(url, f'/v2/{repository}/manifests/{json.loads(index)["manifests"][0]["digest"]}')
     blobs = [json.loads(body)['config'], *json.loads(body)['layers']]
-    with concurrent.futures.ThreadPoolExecutor(PARALLEL_LAYERS) as pool:
+    with concurrent.futures.ThreadPoolExecutor(parallel) as pool:
         list(pool.map(lambda blob: download(url, f'/v2/{repository}/blobs/{blob["digest"]}', blob['digest']), blobs))
     return len(index) + len(body) + sum(blob['size'] for blob in blobs)
 
 
-def new_image(upstream):
+def new_image(upstream, layers):
     repository = bt.new_directory()
-    mt.push_index(bt.client(upstream), repository, 'v1', layers=LAYERS, layer_size=LAYER_MIB * bt.MIB)
+    mt.push_index(bt.client(upstream), repository, 'v1', layers=layers, layer_size=LAYER_MIB * bt.MIB)
     return repository
 
 
-def cold_round(upstream, link, urls, interrupt=None):
+def cold_round(upstream, link, urls, interrupt=None, layers=LAYERS, parallel=PARALLEL_LAYERS):
     """Returns (upstream bytes, time of the last client) relative to one direct pull, and the most retries of a client.
 
     `interrupt` is called when half of the image has crossed the link. A client that fails then tries the next node.
     """
-    repository = new_image(upstream)
+    repository = new_image(upstream, layers)
     begin = time.monotonic()
-    size = pull(link.url, repository)
+    size = pull(link.url, repository, parallel)
     direct, before = time.monotonic() - begin, link.total()
 
     def client(number):
         for retries in range(len(urls) + 1):
             try:
-                pull(urls[(number + retries) % len(urls)], repository)
+                pull(urls[(number + retries) % len(urls)], repository, parallel)
                 return retries
             except (*ct.NO_ANSWER, AssertionError):
                 if not interrupt or retries == len(urls):
@@ -171,6 +175,28 @@ def cold_rows(directory, kind):
             rows.append(row(f'{DEPLOYMENTS[kind]}, a fetching one killed half-way',
                             [cold_round(upstream, link, mirror.urls, kill)], '-, -, 1'))
         return rows
+
+
+def sequential_row(directory):
+    with contextlib.ExitStack() as stack:
+        upstream = stack.enter_context(ht.Server(directory / 'upstream'))
+        link = stack.enter_context(Link(upstream.port, SEQUENTIAL_LINK))
+        mirror = mt.Deployment(stack, directory / 'mirror', 'single', on_demand(link.url))
+        rounds = [cold_round(upstream, link, mirror.urls, layers=SEQUENTIAL_LAYERS, parallel=1) for _ in range(SEQUENTIAL_ROUNDS)]
+        print('last client in each round:', *(f'{seconds:.2f}' for _, seconds, _ in rounds), file=sys.stderr)
+        return row(DEPLOYMENTS['single'], rounds, '1.01, 1.1, 0')
+
+
+def measure_sequential(directory):
+    return f'''{SEQUENTIAL_HEADING}
+
+In `./dev bench mirror sequential`, {CLIENTS} clients pull and verify {SEQUENTIAL_LAYERS} cold layers of {LAYER_MIB} MiB one after another, and so does
+the direct pull. The link to the upstream carries {SEQUENTIAL_LINK / 1e6:.0f} MB per second. The figures are medians of {SEQUENTIAL_ROUNDS} rounds.
+
+| mirror | upstream bytes | last client | most retries of a client | targets |
+|---|---|---|---|---|
+{sequential_row(directory)}
+'''
 
 
 def push_large_image(upstream, repository, mebibytes):
@@ -222,4 +248,8 @@ The peak memory of a node in MiB, while one layer is mirrored at full speed:
 
 
 if __name__ == '__main__':
-    report.run(__doc__, HEADING, measure)
+    if 'sequential' in sys.argv:
+        sys.argv.remove('sequential')
+    else:
+        report.run(__doc__, HEADING, measure)
+    report.run(__doc__, SEQUENTIAL_HEADING, measure_sequential)
