@@ -240,7 +240,7 @@ void Application::serve_api() {
   api::Services services{.registry = *endpoints_->registry,
                          .authenticator = *logins_,
                          .metrics = *metrics_,
-                         .log = log_,
+                         .log = log_.batched(),
                          .clock = clock_,
                          .live = {},
                          .unready_reason = [this] { return unready_reason(); },

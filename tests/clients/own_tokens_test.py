@@ -27,7 +27,7 @@ class OwnTokens(ht.TestCase):
     def log_in(self, *command):
         self.assertNotEqual(self.client(*command, '-p', 'wrong', check=False).returncode, 0)
         self.client(*command, '-p', PASSWORD)
-        self.assertIn('/v2/_hansa/token', self.registry.log())
+        self.assertIn('/v2/_hansa/token', self.registry.complete_log())
 
     def test_oras(self):
         self.log_in('oras', 'login', '--plain-http', self.host, '-u', USER)

@@ -70,7 +70,7 @@ class Library(Docker):
         answer = server.request('GET', '/v2/', None, ci)
         self.assertEqual(answer.headers['WWW-Authenticate'], challenge + ',error="invalid_token"')
         token = ci['Authorization'].removeprefix('Bearer ')
-        self.assertNotIn(token, server.log())
+        self.assertNotIn(token, server.complete_log())
         claims = base64.urlsafe_b64decode(token.split('.')[2] + '==')
         self.assertIn(USER.encode(), claims)
         for secret in (PASSWORD.encode(), base64.b64encode(f'{USER}:{PASSWORD}'.encode())):

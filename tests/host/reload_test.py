@@ -204,7 +204,7 @@ class Reload(ht.TestCase):
         log = self.directory / 'own.log'
         server = self.server(config={'log': {'level': 'info', 'output': str(log)}})
         server.request('GET', '/v2/')
-        self.assertIn('HTTP API', log.read_text())
+        self.until(lambda: 'HTTP API' in log.read_text())
         os.rename(log, self.directory / 'rotated.log')
         server.process.send_signal(signal.SIGHUP)
         self.until(lambda: log.exists() and 'loaded new configuration' in log.read_text())

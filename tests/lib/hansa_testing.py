@@ -20,6 +20,7 @@ import tarfile
 import tempfile
 import time
 import unittest
+import uuid
 
 import cluster as cluster_tool
 
@@ -191,6 +192,13 @@ class Server:
 
     def log(self):
         return self.log_file.read_text() if self.log_file.exists() else ''
+
+    def complete_log(self):
+        """Returns the log with the lines of all answered requests, which the server writes in batches."""
+        marker = f'/{uuid.uuid4().hex}'
+        self.request('GET', marker)
+        wait_for(lambda: marker in self.log(), START_SECONDS, 'the access log is complete')
+        return self.log()
 
     def log_warnings(self):
         """Returns the last log lines that are not info or debug. Under load, a plain tail would not include them."""

@@ -1,6 +1,8 @@
 #include "host/api/access_log.h"
 
-#include <map>
+#include <algorithm>
+#include <compare>
+#include <vector>
 
 #include "base/json.h"
 #include "net/http/protocol/text.h"
@@ -15,14 +17,27 @@ bool is_secret(std::string_view name) {
          http::same_name(name, "Proxy-Authorization") || http::same_name(name, "Hansa-Cache");
 }
 
-std::string cut(const std::string& text, std::size_t limit) {
-  return text.size() <= limit ? text : text.substr(0, limit) + "...";
-}
+constexpr std::string_view ellipsis = "...";
+
+// The start of a header's name or value.
+struct Excerpt {
+  explicit Excerpt(std::string_view whole) : text(whole.substr(0, max_logged_value)), cut(whole.size() > text.size()) {}
+  std::string_view text;
+  bool cut;
+  auto operator<=>(const Excerpt&) const = default;
+};
+
+struct LoggedHeader {
+  Excerpt name;
+  std::size_t position;  // Keeps the values of one name in their order.
+  Excerpt value;
+  auto operator<=>(const LoggedHeader&) const = default;
+};
 
 // Returns an upper bound of the size in the log, where the text is JSON-escaped twice.
-std::size_t written_size(std::string_view text) {
-  std::size_t size = 0;
-  for (const char c : text) {
+std::size_t written_size(const Excerpt& excerpt) {
+  std::size_t size = excerpt.cut ? ellipsis.size() : 0;
+  for (const char c : excerpt.text) {
     const bool quoted = c == '"' || c == '\\';
     const bool plain = c >= 0x20 && c < 0x7F;
     size += quoted ? 4 : plain ? 1 : 6;
@@ -30,26 +45,56 @@ std::size_t written_size(std::string_view text) {
   return size;
 }
 
-std::string headers_text(const http::Headers& headers) {
-  std::map<std::string, std::vector<std::string>> fields;
-  std::size_t size = 0;
-  std::size_t omitted = 0;
-  for (const auto& [name, value] : headers.fields()) {
-    std::string shown_name = cut(name, max_logged_value);
-    std::string shown = is_secret(name) ? "******" : cut(value, max_logged_value);
-    size += written_size(shown_name) + written_size(shown);
-    if (size > max_logged_headers) {
-      ++omitted;
-    } else {
-      fields[std::move(shown_name)].push_back(std::move(shown));
-    }
+void append_excerpt(std::string& json, const Excerpt& excerpt) {
+  const std::string_view end = excerpt.cut ? ellipsis : "";
+  if (written_size(excerpt) != excerpt.text.size() + end.size()) {
+    json += format_json(std::string(excerpt.text).append(end));
+    return;
   }
-  if (omitted > 0) fields["..."].push_back(std::to_string(omitted));
-  return format_json(fields);
+  json += '"';
+  json += excerpt.text;
+  json += end;
+  json += '"';
+}
+
+// Returns a JSON object with a list of values for each name. It builds no JSON tree, because every request pays for it.
+std::string headers_text(const http::Headers& headers) {
+  constexpr std::size_t punctuation = 8;  // Per header, as in "":[""],
+  std::vector<LoggedHeader> logged;
+  logged.reserve(headers.fields().size());
+  std::size_t size = 0;
+  for (const auto& [name, value] : headers.fields()) {
+    const LoggedHeader header{Excerpt(name), logged.size(),
+                              Excerpt(is_secret(name) ? std::string_view("******") : value)};
+    size += written_size(header.name) + written_size(header.value);
+    if (size > max_logged_headers) break;
+    logged.push_back(header);
+  }
+  const std::string omitted = std::to_string(headers.fields().size() - logged.size());
+  if (logged.size() < headers.fields().size()) logged.push_back({Excerpt(ellipsis), logged.size(), Excerpt(omitted)});
+  std::ranges::sort(logged);
+  std::string json = "{";
+  json.reserve(size + (logged.size() + 1) * punctuation);
+  const Excerpt* name = nullptr;
+  for (const LoggedHeader& header : logged) {
+    if (name != nullptr && *name == header.name) {
+      json += ',';
+    } else {
+      if (name != nullptr) json += "],";
+      name = &header.name;
+      append_excerpt(json, *name);
+      json += ":[";
+    }
+    append_excerpt(json, header.value);
+  }
+  json += name == nullptr ? "}" : "]}";
+  return json;
 }
 
 std::string seconds_text(io::Duration latency) {
-  return fmt::format("{:.6f}s", std::chrono::duration<double>(latency).count());
+  constexpr std::int64_t per_second = 1'000'000;
+  const std::int64_t microseconds = std::chrono::round<std::chrono::microseconds>(latency).count();
+  return fmt::format("{}.{:06}s", microseconds / per_second, microseconds % per_second);
 }
 
 struct SizeOf {
@@ -79,7 +124,9 @@ std::uint64_t body_size(const http::Body& body) {
 }
 
 std::string loggable_target(const http::Request& request) {
-  return cut(whole_target(request), max_logged_target);
+  std::string target = whole_target(request);
+  if (target.size() > max_logged_target) target.replace(max_logged_target, std::string::npos, ellipsis);
+  return target;
 }
 
 void log_access(Logger& log, const http::Request& request, const http::Response& response, const std::string& user,
@@ -87,19 +134,19 @@ void log_access(Logger& log, const http::Request& request, const http::Response&
   if (!log.enabled(LogLevel::info)) return;
   const std::string_view method = http::to_string(request.method);
   const std::uint64_t size = body_size(response.body);
-  const std::string headers = headers_text(request.headers);
+  std::string headers = headers_text(request.headers);
   const std::string latency_text = seconds_text(latency);
-  const std::string target = loggable_target(request);
+  std::string target = loggable_target(request);
   if (user.empty()) {
     log.info("HTTP API", {{"module", "http"},
                           {"component", "session"},
                           {"clientIP", request.connection.client},
                           {"method", method},
-                          {"path", target},
+                          {"path", std::move(target)},
                           {"statusCode", response.status},
                           {"latency", latency_text},
                           {"bodySize", size},
-                          {"headers", headers}});
+                          {"headers", std::move(headers)}});
     return;
   }
   log.info("HTTP API", {{"module", "http"},
@@ -107,11 +154,11 @@ void log_access(Logger& log, const http::Request& request, const http::Response&
                         {"component", "session"},
                         {"clientIP", request.connection.client},
                         {"method", method},
-                        {"path", target},
+                        {"path", std::move(target)},
                         {"statusCode", response.status},
                         {"latency", latency_text},
                         {"bodySize", size},
-                        {"headers", headers}});
+                        {"headers", std::move(headers)}});
 }
 
 void log_audit(Logger& audit, const http::Request& request, const http::Response& response, const std::string& user) {

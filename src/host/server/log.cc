@@ -1,23 +1,21 @@
 #include "host/server/log.h"
 
-#include <fmt/core.h>
-
-#include <fcntl.h>
-#include <spdlog/sinks/basic_file_sink.h>
-#include <spdlog/sinks/stdout_sinks.h>
-#include <sys/stat.h>
 #include <unistd.h>
 
 #include <algorithm>
 #include <array>
-#include <cerrno>
+#include <charconv>
 #include <cstdio>
 #include <nlohmann/json.hpp>
 
 #include <absl/time/time.h>
 
+#include "host/server/log_writer.h"
+
 namespace hansa::server {
 namespace {
+
+constexpr std::size_t usual_line_bytes = 1000;  // glibc serves larger blocks more slowly.
 
 std::string_view level_name(LogLevel level) {
   switch (level) {
@@ -40,99 +38,108 @@ bool is_printable(char c) {
   return c >= 0x20 && c < 0x7F;
 }
 
-struct FieldText {
+// Appends `text` as a quoted JSON string of printable ASCII. Invalid UTF-8 is replaced.
+void append_quoted(std::string& line, std::string_view text) {
+  unsigned unprintable = 0;
+  unsigned escapes = 0;
+  for (const char c : text) {  // Without branches, the compiler vectorizes this loop.
+    unprintable += static_cast<unsigned>(!is_printable(c));
+    escapes += static_cast<unsigned>(c == '"') + static_cast<unsigned>(c == '\\');
+  }
+  if (unprintable > 0) {
+    line += nlohmann::json(text).dump(-1, ' ', true, nlohmann::json::error_handler_t::replace);
+    return;
+  }
+  line += '"';
+  if (escapes == 0) {
+    line += text;
+  } else {
+    const std::size_t start = line.size();
+    line.resize(start + text.size() + escapes, '\\');
+    char* out = line.data() + start;
+    for (const char c : text) {
+      if (c == '"' || c == '\\') ++out;
+      *out++ = c;
+    }
+  }
+  line += '"';
+}
+
+template <class Integer>
+void append_integer(std::string& line, Integer value) {
+  std::array<char, 24> digits{};
+  const char* end = std::to_chars(digits.data(), digits.data() + digits.size(), value).ptr;
+  line.append(digits.data(), static_cast<std::size_t>(end - digits.data()));
+}
+
+void append_time(std::string& line, io::WallTime time) {
+  // The calendar costs as much as the rest of a line, so each thread remembers its latest second.
+  thread_local std::chrono::seconds second = std::chrono::seconds::min();
+  thread_local std::array<char, sizeof "2026-08-01T10:00:00" - 1> second_text{};
+  if (const auto now = std::chrono::floor<std::chrono::seconds>(time.time_since_epoch()); now != second) {
+    second = now;
+    absl::FormatTime("%E4Y-%m-%dT%H:%M:%S", absl::FromUnixSeconds(now.count()), absl::UTCTimeZone())
+        .copy(second_text.data(), second_text.size());
+  }
+  line.append(second_text.data(), second_text.size());
+  // An added second gives the fraction its leading zeros, and the point replaces that digit.
+  const std::size_t point = line.size();
+  append_integer(line, (time.time_since_epoch() - second + std::chrono::seconds(1)).count());
+  line[point] = '.';
+  line += 'Z';
+}
+
+struct AppendField {
+  std::string& line;
   bool json;
-  std::string operator()(std::int64_t value) const { return std::to_string(value); }
-  std::string operator()(std::uint64_t value) const { return std::to_string(value); }
-  std::string operator()(bool value) const { return value ? "true" : "false"; }
-  std::string operator()(double value) const {
+  void operator()(std::int64_t value) const { append_integer(line, value); }
+  void operator()(std::uint64_t value) const { append_integer(line, value); }
+  void operator()(bool value) const { line += value ? "true" : "false"; }
+  void operator()(double value) const {
     std::array<char, 32> text{};
     std::snprintf(text.data(), text.size(), "%.9g", value);
     const bool number = value - value == 0;  // JSON cannot represent infinity or NaN.
-    return number || !json ? text.data() : "null";
+    line += number || !json ? text.data() : "null";
   }
-  std::string operator()(const std::string& value) const {
-    const bool plain =
-        !value.empty() && std::ranges::all_of(value, is_printable) && value.find_first_of(" \"") == std::string::npos;
-    return json || !plain ? json_string(value) : value;
+  void operator()(const std::string& value) const {
+    if (json || value.empty() || !std::ranges::all_of(value, is_printable) || value.contains(' ') ||
+        value.contains('"')) {
+      append_quoted(line, value);
+    } else {
+      line += value;
+    }
   }
 };
 
-std::shared_ptr<spdlog::sinks::sink> make_sink(const LogOptions& options) {
-  std::shared_ptr<spdlog::sinks::sink> sink;
-  if (options.file.empty()) {
-    sink = std::make_shared<spdlog::sinks::stdout_sink_st>();
-  } else {
-    // Create the file before spdlog does, so that only the owner can read it.
-    const int made = ::open(options.file.c_str(), O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0600);
-    if (made >= 0) ::close(made);
-    sink = std::make_shared<spdlog::sinks::basic_file_sink_st>(options.file);
-  }
-  sink->set_pattern("%v");
-  return sink;
-}
-
-Result<std::shared_ptr<spdlog::sinks::sink>> open_sink(const LogOptions& options) {
-  try {
-    return make_sink(options);
-  } catch (const spdlog::spdlog_ex& error) {
-    return make_error(ErrorCode::io, Subject::config,
-                      "failed to open the log file (log.output, log.audit): " + options.file + ": " + error.what());
-  }
-}
-
-}  // namespace
-
-std::string format_time(io::WallTime time) {
-  const absl::Time instant = absl::FromUnixNanos(time.time_since_epoch().count());
-  return absl::FormatTime("%E4Y-%m-%dT%H:%M:%E9SZ", instant, absl::UTCTimeZone());
-}
-
-std::string json_string(std::string_view text) {
-  const auto special = [](char c) { return !is_printable(c) || c == '"' || c == '\\'; };
-  if (std::ranges::any_of(text, special)) {
-    return nlohmann::json(text).dump(-1, ' ', true, nlohmann::json::error_handler_t::replace);
-  }
-  std::string out = "\"";
-  out += text;
-  return out += '"';
-}
-
-Result<std::unique_ptr<ServerLog>> ServerLog::open(io::Clock& clock, LogOptions options) {
-  std::unique_ptr<ServerLog> log(new ServerLog(clock, std::move(options)));
-  HANSA_TRY(auto sink, open_sink(log->options_));
-  {
-    const MutexLock lock(log->mutex_);
-    log->sink_ = std::move(sink);
-  }
-  return log;
-}
-
-ServerLog::~ServerLog() = default;
-
-Result<void> ServerLog::reopen() {
-  if (options_.file.empty()) return {};
-  HANSA_TRY(auto fresh, open_sink(options_));
-  const MutexLock lock(mutex_);
-  sink_ = std::move(fresh);
-  return {};
-}
-
-std::string ServerLog::json_line(LogLevel level, std::string_view message, LogFields fields,
-                                 const std::source_location& where) const {
-  std::string line = "{\"time\":\"" + format_time(clock_.wall()) + "\",\"level\":\"";
+std::string json_log_line(io::WallTime time, LogLevel level, std::string_view message, LogFields fields,
+                          const std::source_location& where) {
+  thread_local const pid_t thread = ::gettid();
+  std::string line;
+  line.reserve(usual_line_bytes);
+  line += R"({"time":")";
+  append_time(line, time);
+  line += R"(","level":")";
   line += level_name(level);
-  line += "\",\"message\":" + json_string(message);
+  line += R"(","message":)";
+  append_quoted(line, message);
   for (const LogField& field : fields) {
-    line += ',' + json_string(field.key) + ':' + std::visit(FieldText{.json = true}, field.value);
+    line += ',';
+    append_quoted(line, field.key);
+    line += ':';
+    std::visit(AppendField{.line = line, .json = true}, field.value);
   }
-  line += ",\"caller\":" + json_string(fmt::format("{}:{}", short_path(where.file_name()), where.line()));
-  line += fmt::format(",\"goroutine\":{}}}", ::gettid());
+  line += R"(,"caller":)";
+  append_quoted(line, short_path(where.file_name()));
+  line.back() = ':';
+  append_integer(line, where.line());
+  line += R"(","goroutine":)";
+  append_integer(line, thread);
+  line += "}\n";
   return line;
 }
 
-std::string ServerLog::text_line(LogLevel level, std::string_view message, LogFields fields) const {
-  std::string line = format_time(clock_.wall()).substr(11, 12) + ' ';
+std::string text_log_line(io::WallTime time, LogLevel level, std::string_view message, LogFields fields) {
+  std::string line = format_time(time).substr(11, 12) + ' ';
   std::string name(level_name(level));
   std::ranges::transform(name, name.begin(), [](char c) { return static_cast<char>(c - 32); });
   name.resize(6, ' ');
@@ -140,22 +147,59 @@ std::string ServerLog::text_line(LogLevel level, std::string_view message, LogFi
   line += message;
   for (const LogField& field : fields) {
     if (field.key == "headers") continue;  // Too long for a terminal.
-    line += "  " + std::string(field.key) + '=' + std::visit(FieldText{.json = false}, field.value);
+    line += "  " + std::string(field.key) + '=';
+    std::visit(AppendField{.line = line, .json = false}, field.value);
   }
-  return line;
+  return line + '\n';
+}
+
+}  // namespace
+
+std::string format_time(io::WallTime time) {
+  std::string text;
+  append_time(text, time);
+  return text;
+}
+
+Result<std::unique_ptr<ServerLog>> ServerLog::open(io::Clock& clock, LogOptions options) {
+  std::unique_ptr<ServerLog> log(new ServerLog(clock, std::move(options)));
+  HANSA_CHECK(log->reopen());
+  return log;
+}
+
+ServerLog::ServerLog(io::Clock& clock, LogOptions options)
+    : clock_(clock),
+      options_(std::move(options)),
+      level_(options_.level),
+      writer_(std::make_unique<LogWriter>([this](std::uint64_t lost) {
+        return format(LogLevel::error, "failed to write earlier lines of this log", {{"count", lost}},
+                      std::source_location::current());
+      })) {}
+
+ServerLog::~ServerLog() = default;
+
+Result<void> ServerLog::reopen() {
+  if (options_.file.empty()) return {};
+  return writer_->open(options_.file);
+}
+
+std::string ServerLog::format(LogLevel level, std::string_view message, LogFields fields,
+                              const std::source_location& where) const {
+  return options_.text ? text_log_line(clock_.wall(), level, message, fields)
+                       : json_log_line(clock_.wall(), level, message, fields, where);
 }
 
 void ServerLog::write(LogLevel level, std::string_view message, LogFields fields, const std::source_location& where) {
-  const std::string line = options_.text ? text_line(level, message, fields) : json_line(level, message, fields, where);
-  const spdlog::details::log_msg record({}, spdlog::level::info, line);
-  const MutexLock lock(mutex_);
-  try {
-    sink_->log(record);
-    sink_->flush();
-  } catch (const spdlog::spdlog_ex& error) {
-    // A full disk must not stop the registry.
-    std::fprintf(stderr, "hansa: cannot write the log: %s\n", error.what());
+  writer_->write(format(level, message, fields, where));
+}
+
+void ServerLog::Batched::write(LogLevel level, std::string_view message, LogFields fields,
+                               const std::source_location& where) {
+  if (level > LogLevel::info) {
+    log_.write(level, message, fields, where);
+    return;
   }
+  log_.writer_->write_soon(log_.format(level, message, fields, where));
 }
 
 }  // namespace hansa::server

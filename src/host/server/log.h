@@ -14,14 +14,11 @@
 
 #include "base/io/clock.h"
 #include "base/log.h"
-#include "base/mutex.h"
 #include "base/result.h"
 
-namespace spdlog::sinks {
-class sink;
-}
-
 namespace hansa::server {
+
+class LogWriter;
 
 struct LogOptions {
   LogLevel level = LogLevel::info;
@@ -38,27 +35,37 @@ class ServerLog final : public Logger {
   bool enabled(LogLevel level) const override { return level >= level_.load(std::memory_order_relaxed); }
   void write(LogLevel level, std::string_view message, LogFields fields, const std::source_location& where) override;
 
+  // Returns a logger for the access log. Its debug and info lines are written in batches (see log_writer.h), which
+  // saves a system call for each. Any other line first writes the batch, so the order is kept.
+  Logger& batched() { return batched_; }
+
   void set_level(LogLevel level) { level_ = level; }
   // Reopens the file after log rotation. On failure the previous file stays in use.
   Result<void> reopen();
 
  private:
-  ServerLog(io::Clock& clock, LogOptions options)
-      : clock_(clock), options_(std::move(options)), level_(options_.level) {}
-  std::string json_line(LogLevel level, std::string_view message, LogFields fields,
-                        const std::source_location& where) const;
-  std::string text_line(LogLevel level, std::string_view message, LogFields fields) const;
+  class Batched final : public Logger {
+   public:
+    explicit Batched(ServerLog& log) : log_(log) {}
+    bool enabled(LogLevel level) const override { return log_.enabled(level); }
+    void write(LogLevel level, std::string_view message, LogFields fields, const std::source_location& where) override;
+
+   private:
+    ServerLog& log_;
+  };
+
+  ServerLog(io::Clock& clock, LogOptions options);
+  std::string format(LogLevel level, std::string_view message, LogFields fields,
+                     const std::source_location& where) const;
 
   io::Clock& clock_;
   const LogOptions options_;
   std::atomic<LogLevel> level_;
-  Mutex mutex_;
-  std::shared_ptr<spdlog::sinks::sink> sink_ HANSA_GUARDED_BY(mutex_);
+  const std::unique_ptr<LogWriter> writer_;
+  Batched batched_{*this};
 };
 
 // Formats `time` as RFC 3339 in UTC with nanoseconds.
 std::string format_time(io::WallTime time);
-// Returns `text` as a quoted JSON string of printable ASCII. Invalid UTF-8 is replaced.
-std::string json_string(std::string_view text);
 
 }  // namespace hansa::server

@@ -2,11 +2,14 @@
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
+#include <sys/resource.h>
 #include <sys/stat.h>
 
+#include <csignal>
 #include <filesystem>
 #include <fstream>
 #include <nlohmann/json.hpp>
+#include <thread>
 
 #include "sim/ports/clock.h"
 #include "sim/ports/world.h"
@@ -61,6 +64,7 @@ TEST_F(Log, WritesJsonLinesInZotFormat) {
 TEST_F(Log, FormatsTimeAsRfc3339WithNanoseconds) {
   const io::WallTime time(std::chrono::nanoseconds(1'786'000'000'123'456'789));
   EXPECT_EQ(format_time(time), "2026-08-06T07:06:40.123456789Z");
+  EXPECT_EQ(format_time(time + std::chrono::nanoseconds(876'543'218)), "2026-08-06T07:06:41.000000007Z");
 }
 
 TEST_F(Log, WritesReadableText) {
@@ -92,6 +96,74 @@ TEST_F(Log, ChangesLevelAndReopensRotatedFile) {
   log->info("three");
   EXPECT_EQ(lines("old").size(), 1U);
   EXPECT_EQ(lines("log").size(), 1U);
+}
+
+TEST_F(Log, EscapesQuotesAndBackslashes) {
+  auto log = *ServerLog::open(clock, {.level = LogLevel::info, .file = directory + "/new/log", .text = false});
+  const std::string text = R"("a\"\\b\)";
+  log->info("text", {{"text", text}});
+  EXPECT_EQ(nlohmann::json::parse(lines("new/log").at(0))["text"], text);
+}
+
+TEST_F(Log, OtherLinesAndRotationWriteTheBatchFirst) {
+  auto log = *ServerLog::open(clock, {.level = LogLevel::info, .file = directory + "/log", .text = true});
+  log->batched().info("one");
+  log->info("two");
+  log->batched().info("three");
+  log->batched().warn("four");
+  using testing::EndsWith;
+  EXPECT_THAT(lines("log"),
+              testing::ElementsAre(EndsWith("one"), EndsWith("two"), EndsWith("three"), EndsWith("four")));
+  log->batched().info("five");
+  std::filesystem::rename(directory + "/log", directory + "/old");
+  ASSERT_TRUE(log->reopen());
+  EXPECT_EQ(lines("old").size(), 5U);
+}
+
+TEST_F(Log, BatchesKeepEveryLineOfEveryThreadInOrderWhenTheReaderIsSlow) {
+  constexpr std::size_t threads = 4;
+  constexpr std::size_t each = 1000;
+  ASSERT_EQ(::mkfifo((directory + "/pipe").c_str(), 0600), 0);
+  std::vector<std::size_t> next(threads);
+  std::jthread reader([&] {
+    std::ifstream pipe(directory + "/pipe");
+    for (std::string line; std::getline(pipe, line);) {
+      const auto json = nlohmann::json::parse(line);
+      EXPECT_EQ(json["number"], next.at(json["writer"])++);
+    }
+  });
+  {
+    auto log = *ServerLog::open(clock, {.level = LogLevel::info, .file = directory + "/pipe", .text = false});
+    std::vector<std::jthread> writers;
+    for (std::size_t writer = 0; writer < threads; ++writer) {
+      writers.emplace_back([&log, writer] {
+        for (std::size_t n = 0; n < each; ++n) log->batched().info("line", {{"writer", writer}, {"number", n}});
+      });
+    }
+  }
+  reader.join();
+  EXPECT_THAT(next, testing::Each(each));
+}
+
+TEST_F(Log, ReportsRefusedLinesWhenTheFileAcceptsLinesAgain) {
+  auto log = *ServerLog::open(clock, {.level = LogLevel::info, .file = directory + "/log", .text = false});
+  log->info("before");
+  rlimit usual{};
+  ASSERT_EQ(::getrlimit(RLIMIT_FSIZE, &usual), 0);
+  const rlimit full{.rlim_cur = std::filesystem::file_size(directory + "/log") + 10, .rlim_max = usual.rlim_max};
+  const auto handler = std::signal(SIGXFSZ, SIG_IGN);
+  ASSERT_EQ(::setrlimit(RLIMIT_FSIZE, &full), 0);
+  log->batched().info("cut short");
+  log->info("refused");
+  log->info("refused too");
+  ASSERT_EQ(::setrlimit(RLIMIT_FSIZE, &usual), 0);
+  std::signal(SIGXFSZ, handler);
+  log->info("after");
+  const auto written = lines("log");
+  ASSERT_EQ(written.size(), 4U);
+  EXPECT_EQ(written[1].size(), 10U);
+  EXPECT_EQ(nlohmann::json::parse(written[2])["message"], "after");
+  EXPECT_EQ(nlohmann::json::parse(written[3])["count"], 3);
 }
 
 TEST_F(Log, OpenErrorNamesTheFile) {

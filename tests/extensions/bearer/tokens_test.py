@@ -126,7 +126,7 @@ class WithTokenServer(SharedRegistry):
             with self.subTest(name):
                 self.assert_invalid(token)
         self.assertNotIn('/jku', [request.path for request in self.service.requests])
-        self.assertNotIn(good.rpartition('.')[2], self.registry.log())
+        self.assertNotIn(good.rpartition('.')[2], self.registry.complete_log())
 
     def test_all_algorithms_and_key_forms_work_and_a_replaced_key_ends_cached_tokens(self):
         rsa, *others = map(tokens.SigningKey, ('RS256', 'ES256', 'ES384', 'ES512', 'EdDSA'))

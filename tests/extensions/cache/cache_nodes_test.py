@@ -229,7 +229,7 @@ class Access(Case):
             response = node.request('GET', target, headers=own)
             self.assertEqual((response.status, b'does not forward' in response.body), (400, True), target)
         self.assertEqual(self.store.request('GET', other, headers=relayed, user='ann').headers['Vary'], '*')
-        for log in (node.log(), self.store.log()):
+        for log in (node.complete_log(), self.store.complete_log()):
             self.assertNotIn(own['Hansa-Cache'].split('.')[1], log)
 
     def test_address_conditions_apply_to_the_client_and_to_a_node_that_is_not_trusted(self):
@@ -248,7 +248,7 @@ class Access(Case):
             return connection.getresponse().status
         for node, expected in ((plain, [200, 403, 403, 403]), (trusted, [200, 403, 200, 403])):
             self.assertEqual([status(node, *each) for each in itertools.product(paths, ('127.0.0.2', '127.0.0.3'))], expected)
-        self.assertIn('"clientIP":"127.0.0.3"', self.store.log())
+        self.assertIn('"clientIP":"127.0.0.3"', self.store.complete_log())
 
     def test_tls_is_verified_and_client_certificates_need_trust_and_the_same_authority(self):
         ours, theirs = ht.Certificates(self.directory / 'ours'), ht.Certificates(self.directory / 'theirs')

@@ -295,11 +295,9 @@ class LoginTest(ht.TestCase):
         refused, accepted = self.audited()[-2:]
         self.assertLessEqual({'login_failed', 'admin', 'openid:google name_taken'}, set(refused.values()))
         self.assertLessEqual({'session_started', 'audited@example.org', 'openid:oidc'}, set(accepted.values()))
-        marker = f'/{uuid.uuid4().hex}'
-        self.registry.request('GET', marker)
-        ht.wait_for(lambda: marker in self.registry.log(), 30, 'the log is complete')
+        logs = self.registry.complete_log() + self.audit.read_text()
         for secret in [*secrets, self.visitor.cookies(self.url)['session'].value]:
-            self.assertNotIn(secret, self.registry.log() + self.audit.read_text())
+            self.assertNotIn(secret, logs)
 
     def test_github_supplies_the_primary_address_organizations_and_all_teams(self):
         self.assert_logs_in(self.github_callback(), 'octo@example.org', may_read=True)

@@ -88,7 +88,7 @@ io::Task<http::Response> CacheNode::handle(http::Request& request) {
       .counter("hansa_cache_node_requests_total", "Requests of clients, by status",
                {{"code", std::to_string(response.status)}})
       .add();
-  api::log_access(ports_.system.log, request, response, {}, clock.monotonic() - began);
+  api::log_access(ports_.access_log, request, response, {}, clock.monotonic() - began);
   co_return response;
 }
 

@@ -22,6 +22,7 @@ class CacheNode {
     io::Executor& executor;
     http::Client& to_stores;
     http::Client& to_peers;
+    Logger& access_log;
   };
   struct Options {
     JoinUrl join;

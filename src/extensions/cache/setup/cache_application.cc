@@ -69,7 +69,8 @@ Result<void> CacheApplication::start() {
   HANSA_CHECK(listen());
   HANSA_TRY(auto options, node_options(std::move(join)));
   node_ = std::make_unique<cache::CacheNode>(
-      cache::CacheNode::Ports{{*disk_, clock_, *random_, log_}, loops_.executor(0), *to_stores_, *to_peers_},
+      cache::CacheNode::Ports{
+          {*disk_, clock_, *random_, log_}, loops_.executor(0), *to_stores_, *to_peers_, log_.batched()},
       std::move(options));
   HANSA_CHECK(read_client_authority());
   Result<void> started = wait_for_result(loops_.executor(0), node_->start());
