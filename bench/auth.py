@@ -78,8 +78,7 @@ counts and times of last use. CPU times are medians of {ROUNDS} alternating roun
 def measure(directory):
     ht.htpasswd(directory / 'htpasswd', {USER: PASSWORD})
     rules = {'repositories': {'team/**': {'defaultPolicy': ht.ALL_ACTIONS}}, 'adminPolicy': {'users': [USER]}}
-    config = {'log': {'level': 'warn'},
-              'http': {'auth': {'htpasswd': {'path': str(directory / 'htpasswd')}, 'apikey': True}, 'accessControl': rules}}
+    config = {'http': {'auth': {'htpasswd': {'path': str(directory / 'htpasswd')}, 'apikey': True}, 'accessControl': rules}}
     with ht.Server(directory / 'single', config=config) as server:
         results = {'one node': compare(f'http://127.0.0.1:{server.port}', [server.process.pid])}
     cluster = ct.TestCluster(directory / 'cluster', extra=config)

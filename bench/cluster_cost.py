@@ -112,8 +112,8 @@ counts only Hansa's processes. Results are medians of {ROUNDS} rounds that alter
 
 
 def measure(directory):
-    single = ht.Server(directory / 'single', config={'log': {'level': 'error'}})
-    cluster = ct.TestCluster(directory / 'cluster', extra={'log': {'level': 'error'}})
+    single = ht.Server(directory / 'single')
+    cluster = ct.TestCluster(directory / 'cluster')
     try:
         single.start()
         cluster.begin()

@@ -113,7 +113,7 @@ def inside(options):
     size = options.layer_mib * 1024 * 1024
     try:
         shares = {'cluster': {'replicas': options.replicas}} if options.replicas else {}
-        cluster.prepare(options.inside, {'log': {'level': 'warn'}, **shares}, NetNode)
+        cluster.prepare(options.inside, shares, NetNode)
         cluster.up()
         layers = 1 if options.ranges else options.layers
         size = size * options.layers // layers

@@ -60,7 +60,7 @@ def inside(options):
     cluster, source = harness.NetCluster(directory / 'cluster'), random.Random(options.inside)
     network = harness.Network(options.inside, options.rate)
     try:
-        cluster.prepare(options.inside, {'log': {'level': 'warn'}}, harness.NetNode)
+        cluster.prepare(options.inside, {}, harness.NetNode)
         cluster.up()
         time.sleep(2)
         ticks, rows = harness.busy(), []

@@ -144,7 +144,7 @@ def overview(reads, zot):
 
 
 def start_cluster(stack, directory, **settings):
-    cluster = ct.DisposableCluster(directory, extra={'log': {'level': 'error'}, 'cluster': settings})
+    cluster = ct.DisposableCluster(directory, extra={'cluster': settings})
     stack.callback(cluster.stop)
     cluster.begin()
     return cluster

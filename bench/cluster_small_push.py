@@ -30,7 +30,6 @@ BLOBS = LAYERS + 2  # With the configuration and the manifest.
 REPLICATION_SECONDS = 120
 BAR = 2.0
 HEADING = '## Small images in a cluster'
-QUIET = {'log': {'level': 'error'}}
 
 
 class Client:
@@ -101,7 +100,7 @@ class Servers:
 
 class HansaCluster:
     def __init__(self, stack, directory, program):
-        self.cluster = ct.TestCluster(directory, NODES, QUIET)
+        self.cluster = ct.TestCluster(directory, NODES)
         self.cluster.tool.program = program
         stack.callback(self.cluster.stop)
         self.cluster.begin()
@@ -125,14 +124,14 @@ class HansaCluster:
 def zot_cluster(directory):
     ports = [ht.free_port() for _ in range(NODES)]
     members = {'members': [f'127.0.0.1:{port}' for port in ports], 'hashKey': 'sixteen letters.'}
-    config = {**QUIET, 'cluster': members}
+    config = {'cluster': members}
     return [ht.Server(directory / str(port), port=port, config=config, program=os.environ['ZOT_BIN']) for port in ports]
 
 
 def start(stack, directory, baseline):
     """Returns the systems to compare, by name."""
     systems = {'cluster': HansaCluster(stack, directory / 'cluster', None),
-               'single': Servers(stack, [ht.Server(directory / 'single', config=QUIET)])}
+               'single': Servers(stack, [ht.Server(directory / 'single')])}
     if baseline:
         systems['baseline'] = HansaCluster(stack, directory / 'baseline', baseline.resolve())
     if 'ZOT_BIN' in os.environ:

@@ -14,7 +14,8 @@ import summary
 
 HEADING = '## Idle memory and the cost of a request'
 SETTLE_SECONDS, ROUNDS, SECONDS = 3, 5, 1
-CPU_BAR = 1.5
+CPU_BAR, LOG_BAR = 1.5, 1.25
+QUIET_HANSA, QUIET_NGINX = 'hansa without the access log', 'nginx without the access log'
 
 
 def table(memory, private, cpu, rate):
@@ -28,7 +29,9 @@ Private memory (`RssAnon`) is the resident memory without the code of the progra
 
 | server | resident, MiB | private, MiB | CPU µs per GET | vs. nginx (target {CPU_BAR}x) | requests/s |
 |---|---|---|---|---|---|
-{lines}'''
+{lines}
+The access log raises Hansa's CPU time to {cpu['hansa'] / cpu[QUIET_HANSA]:.2f}x (target {LOG_BAR}x).
+'''
 
 
 def measure(directory):
@@ -37,6 +40,9 @@ def measure(directory):
         for start in servers.starters():
             if start is not servers.start_registry:
                 peers.append(start(directory))
+        peers.append(servers.start_hansa(directory, 'hansa-quiet', log={'level': 'warn'}))
+        peers.append(servers.start_nginx(directory, 'nginx-quiet', logs=False))
+        peers[-2].name, peers[-1].name = QUIET_HANSA, QUIET_NGINX
         time.sleep(SETTLE_SECONDS)
         memory = {peer.name: peer.resident() / servers.MIB for peer in peers}
         private = {peer.name: peer.private() / servers.MIB for peer in peers}
@@ -46,7 +52,8 @@ def measure(directory):
         for peer in peers:
             peer.stop()
     cpu, rate = ({name: statistics.median(one[name][key] for one in rounds) for name in memory} for key in ('cpu', 'wall'))
-    rows = [summary.Row('CPU time to look up a tag', 'µs', cpu['hansa'], 'nginx', cpu['nginx'], more_is_better=False)]
+    rows = [summary.Row('CPU time to look up a tag', 'µs', cpu['hansa'], name, cpu[name], more_is_better=False)
+            for name in ('nginx', QUIET_NGINX)]
     if 'zot' in memory:
         rows.append(summary.Row(f'Look up a tag, {loads.CONNECTIONS} clients', 'requests/s', rate['hansa'], 'zot', rate['zot']))
         for kind, size in (('Private', private), ('Resident', memory)):

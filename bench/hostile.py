@@ -109,7 +109,7 @@ def send_slow_headers(port):
 def measure(directory):
     rights = {'**': {'policies': [{'users': [USER], 'actions': ht.ALL_ACTIONS}], 'anonymousPolicy': ['read']}}
     server = ht.Server(directory, users={USER: 'secret'},
-                       config={'log': {'level': 'error'}, 'http': {'accessControl': {'repositories': rights}}})
+                       config={'http': {'accessControl': {'repositories': rights}}})
     login = 'Basic ' + base64.b64encode(f'{USER}:secret'.encode()).decode()
     try:
         server.start()

@@ -11,7 +11,7 @@ import peers as servers
 
 MANY, SOME = 10_000, 1_000
 ROUNDS = 3
-SECONDS = 3
+SECONDS = 1
 ACTIVE_CONNECTIONS = 8
 IDLE_SHARE, OTHER_FILES = 0.75, 3_000  # Hansa gives connections this share of the files beyond OTHER_FILES.
 
@@ -86,7 +86,7 @@ def latency(peer, path):
     return statistics.median(loads.latencies(peer.url + path, ACTIVE_CONNECTIONS, SECONDS)[1] for _ in range(ROUNDS))
 
 
-EACH_BAR = 8  # KiB per idle connection.
+EACH_BAR = 4  # KiB per idle connection.
 
 
 def line(row):

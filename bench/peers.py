@@ -1,7 +1,7 @@
 """Starts the servers that are compared, sends requests to them and measures their resource use.
 
 Hansa runs in three configurations: plain, with passwords and access control, and with TLS. nginx runs plain and with
-TLS. docker-registry and zot (if ZOT_BIN is set) run plain.
+TLS. docker-registry and zot (if ZOT_BIN is set) run plain. All write their access log to a file.
 """
 import base64
 import http.client
@@ -33,13 +33,14 @@ def tree(pid):
 class Peer:
     """A server under test. `pushes` is true if it accepts blobs and manifests."""
 
-    def __init__(self, name, port, command, pushes=True, tls=None, user=None, server=None):
+    def __init__(self, name, port, command, pushes=True, tls=None, user=None, server=None, log=os.devnull):
         self.name, self.port, self.pushes, self.tls, self.paths, self.server = name, port, pushes, tls, {}, server
         self.fields = {}
         if user:
             self.fields['Authorization'] = 'Basic ' + base64.b64encode(f'{user}:{PASSWORD}'.encode()).decode()
-        self.process = server.process if server else subprocess.Popen(
-            [str(word) for word in command], stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
+        with open(log, 'ab') as output:
+            self.process = server.process if server else subprocess.Popen([str(word) for word in command], stdout=output,
+                                                                          stderr=output)
         self.wait()
 
     @property
@@ -146,7 +147,7 @@ def ssl_context(tls):
 def start_hansa(directory, name='hansa', tls=None, user=None, **options):
     """Starts Hansa. The option `root` selects a data directory, and the others are merged into the configuration."""
     # All clients share an address.
-    config = {'log': {'level': 'error'}, 'http': {'limits': {'connectionsPerClient': 0}}}
+    config = {'http': {'limits': {'connectionsPerClient': 0}}}
     if user:
         policies = [{'users': [user], 'actions': ht.ALL_ACTIONS}]
         config['http']['accessControl'] = {'repositories': {'**': {'policies': policies}}}
@@ -160,19 +161,19 @@ def start_hansa(directory, name='hansa', tls=None, user=None, **options):
 def start_registry(directory):
     port = ht.free_port()
     (directory / 'registry.yml').write_text(f'''version: 0.1
-log: {{level: error, accesslog: {{disabled: true}}}}
 storage: {{filesystem: {{rootdirectory: {directory}/registry}}, delete: {{enabled: true}}, cache: {{blobdescriptor: inmemory}}}}
 http: {{addr: "127.0.0.1:{port}"}}
 ''')
-    return Peer('docker-registry', port, ['docker-registry', 'serve', directory / 'registry.yml'])
+    return Peer('docker-registry', port, ['docker-registry', 'serve', directory / 'registry.yml'],
+                log=directory / 'registry.log')
 
 
 def start_zot(directory, name='zot', **storage):
     port = ht.free_port()
     config = {'distSpecVersion': '1.1.1', 'storage': {'rootDirectory': str(directory / name), **storage},
-              'http': {'address': '127.0.0.1', 'port': str(port)}, 'log': {'level': 'error'}}
+              'http': {'address': '127.0.0.1', 'port': str(port)}, 'log': {'level': 'info'}}
     (directory / f'{name}.json').write_text(json.dumps(config))
-    return Peer(name, port, [os.environ['ZOT_BIN'], 'serve', directory / f'{name}.json'])
+    return Peer(name, port, [os.environ['ZOT_BIN'], 'serve', directory / f'{name}.json'], log=directory / f'{name}.log')
 
 
 def starters():
@@ -180,8 +181,8 @@ def starters():
     return [start_hansa, start_nginx, start_registry, *([start_zot] if 'ZOT_BIN' in os.environ else [])]
 
 
-def start_nginx(directory, name='nginx', tls=None):
-    """Starts nginx tuned for speed, with sendfile, an open-file cache, no log and one worker per core."""
+def start_nginx(directory, name='nginx', tls=None, logs=True):
+    """Starts nginx tuned for speed, with sendfile, an open-file cache and one worker per core."""
     port, place = ht.free_port(), directory / name
     www = directory / 'www'
     www.mkdir(exist_ok=True)
@@ -190,7 +191,7 @@ def start_nginx(directory, name='nginx', tls=None):
     (place / 'nginx.conf').write_text(f'''worker_processes {len(os.sched_getaffinity(0))}; pid {place}/pid; daemon off; error_log /dev/null;
 user root; worker_rlimit_nofile 65536;
 events {{ worker_connections 16384; }}
-http {{ access_log off; sendfile on; tcp_nopush on; keepalive_requests 10000000; keepalive_timeout 600s;
+http {{ access_log {place / 'access.log' if logs else 'off'}; sendfile on; tcp_nopush on; keepalive_requests 10000000; keepalive_timeout 600s;
   open_file_cache max=1000 inactive=600s;
   client_body_temp_path {place}/body; proxy_temp_path {place}/p; fastcgi_temp_path {place}/f;
   uwsgi_temp_path {place}/u; scgi_temp_path {place}/s;

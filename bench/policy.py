@@ -20,7 +20,7 @@ REPOSITORIES = ('open', 'guarded')
 
 
 def measure(directory):
-    config = tt.config(directory) | {'log': {'level': 'warn'}}
+    config = tt.config(directory)
     for more in (st.config(), pt.rules({'repositories': ['guarded'], 'requireSignature': True, 'denySeverity': 'HIGH'})):
         ht.merge(config, more)
     with ht.Server(directory / 'server', config=config) as server:

@@ -32,8 +32,8 @@ SET_SECONDS = 3600  # The timeout for building a data set.
 ORPHANS = (10_000, 100_000)
 ORPHAN_SECONDS = 900  # The timeout for collecting the unreferenced blobs.
 HEADING = '## Scaling with registry size'
-IDLE = {'log': {'level': 'error'}, 'storage': {'gc': False}}
-COLLECTING = {'log': {'level': 'error'}, 'storage': {'gc': True, 'gcDelay': '4s', 'gcInterval': '1s'}}
+IDLE = {'storage': {'gc': False}}
+COLLECTING = {'storage': {'gc': True, 'gcDelay': '4s', 'gcInterval': '1s'}}
 
 
 def tag(number):

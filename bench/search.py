@@ -106,7 +106,7 @@ def latencies(peer):
 
 def measure_zot(directory):
     port = ht.free_port()
-    config = {'storage': {'rootDirectory': str(directory / 'zot'), 'gc': False}, 'log': {'level': 'error'},
+    config = {'storage': {'rootDirectory': str(directory / 'zot'), 'gc': False},
               'http': {'address': '127.0.0.1', 'port': str(port)}, 'extensions': SEARCH}
     (directory / 'zot.json').write_text(json.dumps(config))
     peer = peers.Peer('zot', port, ['eatmydata', os.environ['ZOT_SEARCH_BIN'], 'serve', directory / 'zot.json'])
