@@ -212,6 +212,7 @@ def main():
             series.setdefault(kind, {})[figures['nodes']] = figures['payload'] / figures['seconds'] * 8 / 1e6
             print(lines[-1], file=sys.stderr)
     if options.write:
+        report.forget_other_builds()
         plot.chart(ht.ROOT / 'docs/hot-image.svg', 'Pulling one image from N nodes through one address', series, options.rate, LEAST)
         lines += ['', '![aggregate throughput by number of nodes](hot-image.svg)']
     show(lines, HEADING, options.write)

@@ -1,6 +1,12 @@
-"""Prints a benchmark's table and, with --write, replaces its section in docs/benchmarks.md."""
+"""Prints a benchmark's table and, with --write, replaces its section in docs/benchmarks.md.
+
+All published figures are from one build. The first --write with another build removes the earlier figures.
+"""
 import argparse
+import hashlib
+import json
 import pathlib
+import re
 import shutil
 import sys
 import tempfile
@@ -9,17 +15,42 @@ import cluster_testing as ct
 import hansa_testing as ht
 
 DOCS = ht.ROOT / 'docs'
+PAGE, RESULTS, README = DOCS / 'benchmarks.md', DOCS / 'benchmarks.json', ht.ROOT / 'README.md'
+OVERVIEW, METHOD = '## Overview', '## How the results were measured'
+CHARTS = ('overview.svg', 'one-node.svg', 'hot-image.svg')
+README_TABLE = r'(<!-- {} -->\n)(?:\|.*\n)*'
+
+
+def forget_other_builds():
+    build = hashlib.sha256(ht.BINARY.read_bytes()).hexdigest()
+    if json.loads(RESULTS.read_text()).get('build') == build:
+        return
+    RESULTS.write_text(json.dumps({'build': build, 'overview': {}}, indent=1) + '\n')
+    title, *sections = re.split(r'^(?=## )', PAGE.read_text(), flags=re.MULTILINE)
+    method = next(section for section in sections if section.startswith(METHOD))
+    PAGE.write_text(f'{title}{OVERVIEW}\n\n{method}')
+    README.write_text(re.sub(README_TABLE.format(r'\./dev bench .*'), r'\1', README.read_text()))
+    for chart in CHARTS:
+        (DOCS / chart).unlink(missing_ok=True)
+
+
+def write_readme(table, command):
+    """Replaces the table after the comment that has `command`."""
+    forget_other_builds()
+    text, count = re.subn(README_TABLE.format(re.escape(command)), lambda found: found[1] + table, README.read_text())
+    assert count == 1, f'{README} must have the comment <!-- {command} --> once'
+    README.write_text(text)
 
 
 def write(text, heading):
-    file = DOCS / 'benchmarks.md'
-    whole = file.read_text()
+    forget_other_builds()
+    whole = PAGE.read_text()
     start = whole.find(heading)
     if start < 0:
-        file.write_text(whole.rstrip('\n') + '\n\n' + text)
+        PAGE.write_text(whole.rstrip('\n') + '\n\n' + text)
         return
     end = whole.find('\n## ', start + 1)
-    file.write_text(whole[:start] + text + ('' if end < 0 else whole[end:]))
+    PAGE.write_text(whole[:start] + text + ('' if end < 0 else whole[end:]))
 
 
 def run(description, heading, measure):

@@ -110,18 +110,29 @@ def verdict(row, figures, titles):
     return target, f'{factor}x' + ('' if factor >= row.factor else ', missed')
 
 
+def cells(figures, names):
+    return [f'{figures[name]:.{2 if figures[name] < 10 else 1}f}' if name in figures else '-' for name in names]
+
+
+def readme_table(chosen, results):
+    names = (HANSA, *PEERS)
+    lines = [['Less is better', *names], *([f'{row.text}, {row.unit}', *cells(results[row.name], names)]
+                                           for row in chosen if ZOT in row.others)]
+    header, *body = (f'| {" | ".join(line)} |\n' for line in lines)
+    return header + '|---|---|---|---|\n' + ''.join(body)
+
+
 def table(chosen, results, baseline_name):
     titles, link = {HANSA: HANSA, ZOT: ZOT, REGISTRY: REGISTRY, BASELINE: baseline_name}, store_proxy.DISTANT
     lines = ''
     for row in chosen:
         figures = results[row.name]
-        cells = [f'{figures[name]:.{2 if figures[name] < 10 else 1}f}' if name in figures else '-' for name in titles]
-        lines += '| ' + ' | '.join([f'`{row.name}`', f'{row.text}, {row.unit}', *cells, *verdict(row, figures, titles)]) + ' |\n'
+        lines += '| ' + ' | '.join([f'`{row.name}`', f'{row.text}, {row.unit}', *cells(figures, titles), *verdict(row, figures, titles)]) + ' |\n'
     return f'''{HEADING}
 
 `./dev bench s3 [ROW...]` puts a proxy in front of SeaweedFS. It takes {link.read * 1000:.0f} ms per read and {link.write * 1000:.0f} ms per write, carries
 {link.rate / 1e6:.0f} MB/s per connection, and copies at {link.copy_rate / 1e6:.0f} MB/s. All servers have their default settings, except that docker-registry does not
-redirect to the bucket. Hansa keeps its metadata in the bucket, and zot keeps its database on the local disk. The rows
+redirect to the bucket and logs errors only. Hansa keeps its metadata in the bucket, and zot keeps its database on the local disk. The rows
 with crane are medians of 3 rounds. A target such as "5x zot" means five times as fast. `--baseline` names the earlier
 version of Hansa that some targets refer to.
 
@@ -149,7 +160,7 @@ def main():
     parser.add_argument('--alone', action='store_true', help='leave out zot and docker-registry')
     parser.add_argument('--baseline', type=pathlib.Path, metavar='BINARY', help='an earlier version of Hansa')
     parser.add_argument('--baseline-name', default=BASELINE, metavar='TEXT', help='its name in the table')
-    parser.add_argument('--write', action='store_true', help='replace the table in docs/benchmarks.md with these rows')
+    parser.add_argument('--write', action='store_true', help='replace the table in docs/benchmarks.md and the README with these rows')
     options = parser.parse_args()
     if unknown := set(options.rows) - {row.name for row in ROWS}:
         parser.error(f'no row is named {", ".join(sorted(unknown))}; --help lists the rows')
@@ -166,6 +177,7 @@ def main():
     print(text)
     if options.write:
         report.write(text, HEADING)
+        report.write_readme(readme_table(chosen, results), './dev bench s3 --write')
         summary.record('s3', overview(results))
 
 

@@ -1,6 +1,6 @@
-"""Generates the picture and the table that open docs/benchmarks.md from the results in docs/benchmarks.json.
+"""Generates the picture and the table that open docs/benchmarks.md, and the first table of the README.
 
-A benchmark that runs with --write passes its main results to record(). Run this file to generate the section again.
+A benchmark that runs with --write passes its main results to record(), which keeps them in docs/benchmarks.json.
 """
 import dataclasses
 import json
@@ -8,8 +8,7 @@ import json
 import plot
 import report
 
-HEADING = '## Overview'
-RESULTS, PICTURE = report.DOCS / 'benchmarks.json', 'overview.svg'
+PICTURE = 'overview.svg'
 ORDER = ['footprint', 'large-push', 'cluster-reads', 'small-pushes']  # Other benchmarks follow these.
 TIE = 1.1  # Results within this factor differ by less than two runs do.
 
@@ -50,37 +49,36 @@ def run(description, heading, benchmark, measure):
 
 def record(benchmark, rows):
     """Replaces the stored rows of one benchmark, and generates the section."""
-    results = stored() | {benchmark: [dataclasses.asdict(row) for row in rows]}
+    report.forget_other_builds()
+    stored = json.loads(report.RESULTS.read_text())
+    results = stored['overview'] | {benchmark: [dataclasses.asdict(row) for row in rows]}
     names = sorted(results, key=lambda name: ORDER.index(name) if name in ORDER else len(ORDER))
-    RESULTS.write_text(json.dumps({name: results[name] for name in names}, indent=1) + '\n')
-    write()
-
-
-def stored():
-    return json.loads(RESULTS.read_text()) if RESULTS.exists() else {}
+    stored['overview'] = {name: results[name] for name in names}
+    report.RESULTS.write_text(json.dumps(stored, indent=1) + '\n')
+    write({name: [Row(**row) for row in results[name]] for name in names})
 
 
 def figure(value, unit):
     return f'{value:,.{0 if value >= 20 else 1 if value >= 2 else 2}f} {unit}'
 
 
-def write():
-    rows = [Row(**row) for rows in stored().values() for row in rows]
-    plot.advantages(report.DOCS / PICTURE, rows, TIE)
+def table(rows):
     lines = ''.join(f'| {row.case} | {figure(row.hansa, row.unit)} | {row.peer} | {figure(row.other, row.unit)} | '
                     f'{row.verdict} |\n' for row in rows)
-    report.write(f'''{HEADING}
+    return f'| Task | Hansa | Compared with | Its result | Hansa is |\n|---|---|---|---|---|\n{lines}'
+
+
+def write(results):
+    rows = [row for rows in results.values() for row in rows]
+    plot.advantages(report.DOCS / PICTURE, rows, TIE)
+    on_disks = [row for name, some in results.items() if name != 's3' for row in some]  # s3 has its own table there.
+    report.write_readme(table(on_disks), './dev bench NAME --write')
+    report.write(f'''{report.OVERVIEW}
 
 ![Hansa compared with other servers; the table below has the same figures]({PICTURE})
 
-| Task | Hansa | Compared with | Its result | Hansa is |
-|---|---|---|---|---|
-{lines}
+{table(rows)}
 Both figures of a row come from the same run on two cores. Hansa confirms a push only when it is safe on the disk
 (fsync). zot does that only with `commit: true`; by default, a power failure can lose a push that it has confirmed.
 nginx serves plain files and is not a registry, so it shows what the machine can do.
-''', HEADING)
-
-
-if __name__ == '__main__':
-    write()
+''', report.OVERVIEW)

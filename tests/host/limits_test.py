@@ -219,6 +219,24 @@ class PerClientLimits(ht.TestCase):
         self.assertEqual(self.request(server, HONEST, path=f'/v2/{NAME}/tags/list').status, 200)
 
 
+class IdleConnections(ht.TestCase):
+    def test_an_idle_connection_takes_at_most_4_kib(self):
+        if ht.is_sanitized():
+            self.skipTest('sanitizers retain freed memory')
+        server, count = self.server(config={'http': {'limits': {'connectionsPerClient': 0}}}), 400
+        server.push_image(NAME, 'v1')
+
+        def private_bytes_with_more_connections():
+            for _ in range(count):
+                connection = server.connect()
+                self.addCleanup(connection.close)
+                connection.request('GET', f'/v2/{NAME}/manifests/v1')
+                self.assertIn(b'schemaVersion', connection.getresponse().read())
+            return ht.resident(server.process.pid, 'RssAnon')
+        before = private_bytes_with_more_connections()  # These also fill the caches and the buffers of the log.
+        self.assertLessEqual((private_bytes_with_more_connections() - before) / count, 4 * 1024)
+
+
 class Trickle(ht.TestCase):
     def test_trickling_body_is_aborted_with_an_explanation(self):
         server = self.server(config={'http': {'readTimeout': '2s', 'writeTimeout': '2s'}})
