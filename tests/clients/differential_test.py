@@ -37,7 +37,7 @@ DELIBERATE = {
         'framing: HTTP/1.2', 'framing: bare line feeds', 'framing: a space after a chunk size',
         'framing: chunks and a length', 'framing: the same length twice', 'framing: a folded header'],
     'It exceeds a limit that bounds the cost of one request.': [
-        'framing: 200 headers', 'framing: a header of 128 KiB', 'header: a thousand ranges',
+        'framing: 200 headers', 'framing: a header of 128 KiB', 'header: two thousand ranges',
         'manifest: deep nesting in *'],
     'A web page must not write to a registry of another origin.': ['header: Origin: * in *'],
     'A proxy and Hansa could take the client for different users.': ['header: two logins'],

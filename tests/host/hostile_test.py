@@ -245,7 +245,9 @@ class Hostile(ht.TestCase):
         for trick in tricks:
             answer = self.target.request('GET', f'/v2/{NAME}/blobs/{self.layer}', None, {'Range': trick})
             self.assertIn(answer.status, (200, 206, 400, 416), trick[:100])
-            self.assertLessEqual(len(answer.body), 16 * size + 16 * 1024, trick[:100])
+            parts = answer.body.count(b'Content-Range: ')  # No byte is sent twice, and each part has a short header.
+            self.assertLessEqual(parts, 1024, trick[:100])
+            self.assertLessEqual(len(answer.body), size + 200 * parts + 1024, trick[:100])
             if answer.status == 200:
                 self.assertEqual(answer.body, whole)
             if answer.status == 206 and 'multipart' not in answer.headers['Content-Type']:

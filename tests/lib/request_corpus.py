@@ -207,6 +207,7 @@ def headers():
                   'bytes=+0-+5', 'bytes=0-0,500-', 'bytes=-0', 'bytes=5-1', 'bytes=20-', 'bytes 0-5', 'items=0-5'):
         yield f'Range: {value}', GET_BLOB.adding(f'Range: {value}')
     yield 'a thousand ranges', GET_BLOB.adding('Range: bytes=' + ','.join(['0-0'] * 1000))
+    yield 'two thousand ranges', GET_BLOB.adding('Range: bytes=' + ','.join(['0-0'] * 2000))
     for value in ('0-9', 'bytes 0-9/10', 'bytes 0-9/*', 'bytes=0-9', '0-10', '0-', '5-14', 'bytes */10', 'nonsense'):
         for name in ('patch', 'finish'):
             yield f'Content-Range: {value} in {name}', ORDINARY[name].adding(f'Content-Range: {value}')

@@ -68,6 +68,7 @@ class Trust(bt.TestCase):
         content = tt.bundle(key, subject).ljust(7777)
         tt.attach(writer, 'app', subject, content)
         [object_key] = self.store.keys_of_size(len(content))
+        writer.stop()  # The reader would get the signature from its cache.
         reader = self.server('reader', config=config)
         body = json.dumps({'query': '{Image(image: "app:v1") {SignatureInfo {IsTrusted Status}}}'})
 
