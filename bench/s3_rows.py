@@ -241,7 +241,7 @@ def peak_private_mebibytes(server, action):
 
 def memory_of_many_cold_pulls(deployment):
     maker = Blobs(LARGE_MIB)
-    server = deployment.node(direct=True, cacheSize='1MiB')
+    server = deployment.node(direct=True, cacheSize='16MiB')
     blobs = concurrently(lambda _: push(server, maker.new()), range(MANY_CLIENTS), threads=2)
     s3_systems.stop(server)
     server = deployment.node()
