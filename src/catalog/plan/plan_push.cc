@@ -94,12 +94,13 @@ Result<Plan> plan_mount(const Planning& planning, const Mount& mount) {
 Result<Plan> plan_renew_blob(const Planning& planning, const oci::RepositoryName& name, const oci::Digest& digest) {
   HANSA_TRY(const auto blob, planning.view.blob(name, digest));
   if (!blob) return no_blob(name, digest);
-  // Without a link, the blob's own manifest record or the tombstone of a manifest protects it.
-  if (!blob->linked) return blob->manifest ? plan_renew_manifest(planning, name, digest) : Plan{};
+  if (!blob->linked && blob->manifest) return plan_renew_manifest(planning, name, digest);
   if (blob->referenced) {
     HANSA_TRY(const bool kept, Reachability(planning.view).tag_keeps_blob(name, digest));
     if (kept) return Plan{};
   }
+  // The link was collected with a manifest that has since been restored or pushed again.
+  if (!blob->linked) return plan_mount(planning, {.repository = name, .from = name, .digest = digest});
   HANSA_TRY(auto link, planning.view.link(name, digest));
   if (!link) return no_blob(name, digest);
   if (mutant(Mutant::head_without_renewal)) return Plan{};

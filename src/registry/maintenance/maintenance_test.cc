@@ -176,6 +176,18 @@ TEST_F(MaintenanceTest, PartsThatClientsStillUseOutliveTheirUntaggedIndex) {
   for (const char* layer : {"one", "two", "three"}) EXPECT_EQ(fixture.pull_blob("team/app", digest(layer)), layer);
 }
 
+TEST_F(MaintenanceTest, HeadProtectsALayerWhoseLinkWasCollectedBeforeItsManifestReturned) {
+  const std::string body = fixture.push_image("team/app", "", {"one"});
+  tick_and_collect(12);
+  ASSERT_FALSE(has_manifest(body));
+  ASSERT_TRUE(fixture.put("team/app", digest(body).text(), body));
+  tick_and_collect(7);
+  EXPECT_TRUE(head(fixture.alice(), digest("one")));
+  tick_and_collect(8);
+  EXPECT_FALSE(has_manifest(body));
+  EXPECT_EQ(fixture.pull_blob("team/app", digest("one")), "one");
+}
+
 // A control character takes six bytes in a record, so a few such manifests exceed the size limit of one commit.
 TEST_F(MaintenanceTest, ManifestsWithLargeRecordsAreCollectedAndDoNotBlockOthers) {
   std::string value;

@@ -21,7 +21,8 @@ constexpr io::Duration window_check_interval = std::chrono::minutes(1);
 // Returns the text that a dry run prints for `item`, or an empty string if it prints nothing.
 std::string describe_removal(const catalog::SweepItem& item, const oci::RepositoryName& name) {
   switch (item.kind) {
-    case catalog::SweepKind::manifest: return "untagged manifest " + name.text() + "@" + item.digest.text();
+    case catalog::SweepKind::manifest:
+      return "untagged manifest " + name.text() + "@" + item.digest.text() + " with what only it keeps";
     case catalog::SweepKind::link: return "unused blob " + name.text() + "@" + item.digest.text();
     default: return {};  // Other kinds are leftovers of earlier removals.
   }
