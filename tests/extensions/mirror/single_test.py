@@ -118,6 +118,30 @@ class ForwardedRanges(mt.SharedMirror):
         with self.cold(whole, forwardRanges=True):
             self.assertEqual(self.ranged('1000-1099').body, self.layer[1000:1100])
 
+    def test_a_stalled_range_delays_no_download(self):
+        def stall(handler, request):
+            self.release.wait(mt.SECONDS)
+            handler.relay(request)
+        _, (_, other) = self.origin.push_image(self.repository, 'v2', layers=1, layer_size=1000)
+        with concurrent.futures.ThreadPoolExecutor(1) as pool, self.cold(stall, forwardRanges=True, reqConcurrent=2):
+            pool.submit(self.two.request, 'GET', self.path, None, {'Range': 'bytes=0-99'})
+            ht.wait_for(lambda: self.ranges, mt.SECONDS, 'the range is forwarded')
+            self.one.expect(200, 'GET', self.blob_path(other))
+
+    def test_descending_ranges_wait_for_the_blob_instead_of_taking_a_request_each(self):
+        with self.cold(forwardRanges=True):
+            threading.Timer(0.3, self.release.set).start()
+            self.ranged(','.join(f'{start}-{start}' for start in range(1000, 0, -10)))
+            self.assertEqual(self.ranges, [])
+
+    def test_a_pusher_is_told_to_upload_a_blob_that_the_upstream_refuses(self):
+        self.mirror.configure(self.entry(forwardRanges=True))
+        with self.proxy.failing(store_proxy.only(mt.is_download(self.digest), store_proxy.error(403, 'denied'))):
+            manifest = mt.content(self.one.url, self.manifest_path('v1'))
+            self.one.request('HEAD', self.path)
+            self.one.expect(400, 'PUT', self.manifest_path('mine'), manifest, {'Content-Type': ht.OCI_MANIFEST})
+            self.one.expect(404, 'HEAD', self.path)
+
     def test_nothing_is_forwarded_by_default(self):
         with self.cold():
             threading.Timer(0.3, self.release.set).start()

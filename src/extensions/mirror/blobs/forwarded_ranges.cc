@@ -29,6 +29,12 @@ std::vector<Span> close_gaps(const std::vector<Span>& spans) {
   return joined_spans;
 }
 
+// An offset outside the spans belongs to a range of the form "-N" among several, which reaches the end.
+std::uint64_t end_of_request(const std::vector<Span>& spans, std::uint64_t offset, std::uint64_t size) {
+  const auto span = std::ranges::upper_bound(spans, offset, {}, &Span::end);
+  return span != spans.end() && span->begin <= offset ? span->end : size;
+}
+
 class ForwardedReader final : public blob::BlobReader {
  public:
   ForwardedReader(Context& context, BlobRequest request, std::vector<Span> spans)
@@ -47,12 +53,10 @@ class ForwardedReader final : public blob::BlobReader {
     co_return co_await read_up_to(unread_.end, out);
   }
 
-  // An offset outside the spans belongs to a range of the form "-N" among several, which reaches the end.
   io::Task<Result<void>> open_at(std::uint64_t offset) {
-    body_.reset();  // It may hold the last download that the upstream's client allows at a time.
+    body_.reset();  // It may hold the last range that the upstream's client allows at a time.
     unread_ = {};
-    const auto span = std::ranges::upper_bound(spans_, offset, {}, &Span::end);
-    const std::uint64_t end = span != spans_.end() && span->begin <= offset ? span->end : size();
+    const std::uint64_t end = end_of_request(spans_, offset, size());
     const Target& target = request_.target;
     HANSA_CO_TRY(auto download,
                  co_await target.client().open_range(target.source, request_.digest, offset, end - offset));
@@ -103,6 +107,23 @@ std::vector<Span> spans_to_forward(const registry::BlobPull& pull, std::uint64_t
     spans.back().end = std::max(spans.back().end, end);
   }
   return close_gaps(spans);
+}
+
+std::size_t requests_to_forward(const registry::BlobPull& pull, std::uint64_t size) {
+  const std::vector<Span> spans = spans_to_forward(pull, size);
+  auto ranges = pull.further;
+  ranges.emplace(ranges.begin(), first_offset(pull, size), pull.length);
+  std::size_t requests = 0;
+  Span unread;
+  for (const auto& [offset, length] : ranges) {
+    if (offset >= size) continue;
+    if (offset < unread.begin || offset >= unread.end) {
+      ++requests;
+      unread.end = end_of_request(spans, offset, size);
+    }
+    unread.begin = offset + std::min(length, size - offset);
+  }
+  return requests;
 }
 
 io::Task<Result<std::shared_ptr<blob::BlobReader>>> open_forwarded(Context& context, BlobRequest request,

@@ -15,6 +15,8 @@ namespace hansa::mirror {
 
 // The spans of one client's request are fetched one after another, so each costs a round trip.
 inline constexpr std::size_t max_forwarded_spans = 32;
+// Ranges are served in the client's order, and each step backwards takes another request.
+inline constexpr std::size_t max_forwarded_requests = max_forwarded_spans + 8;
 inline constexpr std::uint64_t free_gap_bytes = 16 * KiB;  // A gap up to this size costs less than a request.
 
 // The bytes from `begin` up to, but not including, `end`.
@@ -31,6 +33,9 @@ bool is_partial_pull(const registry::BlobPull& pull, std::uint64_t size);
 // Returns what to request from the upstream for the ranges of `pull`: at most max_forwarded_spans disjoint spans in
 // ascending order. The smallest gaps between the ranges are fetched too.
 std::vector<Span> spans_to_forward(const registry::BlobPull& pull, std::uint64_t size);
+
+// Returns how many requests to the upstream the ranges of `pull` take.
+std::size_t requests_to_forward(const registry::BlobPull& pull, std::uint64_t size);
 
 // Returns a reader of the ranges of `pull` once the upstream has answered the first request. That and the reads fail
 // with the errors of upstream::Client, and with ErrorCode::invalid if the upstream states another size.

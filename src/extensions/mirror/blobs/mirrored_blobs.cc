@@ -15,6 +15,7 @@ constexpr std::size_t max_arrivals = 4096;  // Per upstream.
 constexpr io::Duration loop_suspicion = std::chrono::seconds(15);
 // A peer gets an answer after this time at the latest, so that its connection does not time out.
 constexpr io::Duration peer_poll_interval = std::chrono::seconds(25);
+constexpr io::Duration failure_memory = std::chrono::hours(1);
 
 std::string arrival_key(const BlobRequest& request) {
   const Target& target = request.target;
@@ -49,6 +50,7 @@ bool MirroredBlobs::is_running(const BlobRequest& request) const {
 
 io::Task<void> MirroredBlobs::load(BlobRequest request, std::shared_ptr<Arrival> arrival) {
   const Result<void> result = co_await loader_.load(request, arrival);
+  if (!result && request.target.upstream->settings.forward_ranges) failures_.add(arrival_key(request), failure_memory);
   const MutexLock guard(mutex_);
   arrivals_.erase(arrival_key(request));
   --counts_[request.target.name()];
@@ -105,6 +107,10 @@ Result<bool> MirroredBlobs::prefetch(BlobRequest request) {
   request.target.source.background = true;
   HANSA_TRY(const auto arrival, join(request));
   return arrival->state().verified;
+}
+
+bool MirroredBlobs::has_failed_recently(const BlobRequest& request) const {
+  return failures_.contains(arrival_key(request));
 }
 
 // ---- Requests of other members --------------------------------------------------------------------------------------

@@ -14,6 +14,7 @@
 #include <string>
 
 #include "extensions/mirror/blobs/blob_loader.h"
+#include "extensions/mirror/recent_checks.h"
 
 namespace hansa::mirror {
 
@@ -25,7 +26,7 @@ class MirroredBlobs {
   };
 
   MirroredBlobs(Context& context, const Owners& owners)
-      : context_(context), owners_(owners), loader_(context, owners) {}
+      : context_(context), owners_(owners), loader_(context, owners), failures_(context.ports.clock) {}
   void run(io::TaskScope& scope) { loader_.run(scope); }
   void serve(cluster::PeerDispatch& dispatch);
   // Makes later requests of peers fail, so that they turn to the next member. Call it when the scope is cancelled.
@@ -39,6 +40,8 @@ class MirroredBlobs {
   // Starts to fetch the blob in the background, unless that is under way. Returns true if its digest has matched
   // already, so that open() would not wait for the upstream.
   Result<bool> prefetch(BlobRequest request);
+  // Returns true if this node's fetch of the blob from an upstream with forwardRanges has failed within the last hour.
+  bool has_failed_recently(const BlobRequest& request) const;
 
  private:
   // Starts or joins the arrival, and waits until it has left Stage::starting.
@@ -52,6 +55,7 @@ class MirroredBlobs {
   Context& context_;
   const Owners& owners_;
   BlobLoader loader_;
+  RecentChecks failures_;
   std::atomic<bool> stopped_ = false;
   mutable Mutex mutex_;
   std::map<std::string, std::shared_ptr<Arrival>> arrivals_ HANSA_GUARDED_BY(mutex_);

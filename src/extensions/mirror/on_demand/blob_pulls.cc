@@ -85,8 +85,9 @@ io::Task<std::shared_ptr<blob::BlobReader>> forward_ranges(Context& context, Mir
                                                            const registry::BlobPull& pull) {
   if (!is_partial_pull(pull, request.size.value_or(std::numeric_limits<std::uint64_t>::max()))) co_return nullptr;
   if (!request.size) request.size = co_await forward_head(blobs, request);
-  if (!request.size || !is_partial_pull(pull, *request.size) || blobs.prefetch(request).value_or(true))
-    co_return nullptr;
+  if (!request.size || !is_partial_pull(pull, *request.size)) co_return nullptr;
+  if (requests_to_forward(pull, *request.size) > max_forwarded_requests) co_return nullptr;
+  if (blobs.prefetch(request).value_or(true)) co_return nullptr;
   auto reader = co_await open_forwarded(context, request, pull);
   if (!reader) context.note_failure(request.target, reader.error());
   co_return std::move(reader).value_or(nullptr);
@@ -108,7 +109,8 @@ io::Task<Result<registry::BlobHead>> BlobPulls::head(auth::Access who, Route rou
   if (may_be_pushing(who, route)) {
     if (!sources.awaited && !sources.present) co_return stored;
     for (const BlobRequest& request : sources.requests) {
-      if (may_forward(sources, request)) {
+      // After a failed fetch, the retry of a push must be told to upload the blob.
+      if (may_forward(sources, request) && !blobs_.has_failed_recently(request)) {
         if (const auto size = co_await forward_head(blobs_, request)) co_return sources.head(digest, *size);
       }
       if (!sources.awaited || co_await blobs_.store(request)) break;

@@ -8,9 +8,9 @@
 #include <utility>
 
 #include "extensions/mirror/images/completer.h"
-#include "extensions/mirror/on_demand/recent_checks.h"
 #include "extensions/mirror/on_demand/route.h"
 #include "extensions/mirror/on_demand/signatures.h"
+#include "extensions/mirror/recent_checks.h"
 #include "extensions/mirror/shared_calls.h"
 
 namespace hansa::mirror {

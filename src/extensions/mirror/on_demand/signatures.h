@@ -7,8 +7,8 @@
 
 #include "extensions/mirror/images/mirrored_manifests.h"
 #include "extensions/mirror/on_demand/attachment_retries.h"
-#include "extensions/mirror/on_demand/recent_checks.h"
 #include "extensions/mirror/on_demand/route.h"
+#include "extensions/mirror/recent_checks.h"
 #include "extensions/mirror/shared_calls.h"
 #include "extensions/mirror/work_queue.h"
 #include "registry/hooks.h"

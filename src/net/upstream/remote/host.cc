@@ -117,7 +117,7 @@ io::Task<Attempt> Host::attempt(const Request& request, bool is_retry) {
 }
 
 io::Task<Result<Reply>> Host::perform(const Request& request, Exchange& exchange) {
-  HANSA_CO_TRY(Throttle::Slot slot, co_await throttle_.enter(request.kind, request.background));
+  HANSA_CO_TRY(Throttle::Slot slot, co_await throttle_.enter(request));
   exchange.had_slot = true;
   exchange.began = ports_.clock.monotonic();
   Reply reply;

@@ -44,6 +44,7 @@ struct Request {
   io::HttpHeaders headers = {};
   Via via = {};
   bool background = false;
+  bool is_range = false;  // A part of a blob that is read at the pace of a client.
   // True if a waiting client can often be served from the cache instead. The request then fails at once while all URLs
   // are known to be down.
   bool has_fallback = false;

@@ -31,16 +31,18 @@ Throttle::Throttle(const io::Clock& clock, const Settings& settings)
       timeout_(settings.sync_timeout),
       interval_(request_interval(settings.requests_per_second)),
       blobs_(settings.concurrent_requests),
+      ranges_(settings.concurrent_requests),
       others_(settings.concurrent_requests) {}
 
-io::Task<Result<Throttle::Slot>> Throttle::enter(RequestKind kind, bool background) {
-  Slots& slots = kind == RequestKind::blob ? blobs_ : others_;
+io::Task<Result<Throttle::Slot>> Throttle::enter(const Request& request) {
+  const RequestKind kind = request.is_range ? RequestKind::lookup : request.kind;
+  Slots& slots = request.is_range ? ranges_ : kind == RequestKind::blob ? blobs_ : others_;
   std::optional<io::Semaphore::Permit> share;
-  if (background) {
+  if (request.background) {
     HANSA_CO_TRY(auto taken, co_await slots.background.take(timeout_));
     share.emplace(std::move(taken));
   }
-  HANSA_CO_TRY(auto permit, co_await slots.all.take(slot_timeout(timeout_, kind, background)));
+  HANSA_CO_TRY(auto permit, co_await slots.all.take(slot_timeout(timeout_, kind, request.background)));
   co_return Slot{std::move(share), std::move(permit)};
 }
 

@@ -1,5 +1,6 @@
 // Throttle applies reqConcurrent and reqPerSec to one URL. Downloads of blobs have their own slots, so that they cannot
-// delay manifests. Background requests get at most half of each kind of slot, but at least one.
+// delay manifests, and so have ranges, whose slow clients would otherwise delay downloads. Background requests get at
+// most half of each kind of slot, but at least one.
 //
 // Thread safety: may be used from any executor.
 #pragma once
@@ -30,8 +31,8 @@ class Throttle {
 
   Throttle(const io::Clock& clock, const Settings& settings);
 
-  // Waits for a slot, and fails with ErrorCode::too_many after slot_timeout().
-  io::Task<Result<Slot>> enter(RequestKind kind, bool background);
+  // Waits for a slot, and fails with ErrorCode::too_many after slot_timeout(). A range waits like a lookup.
+  io::Task<Result<Slot>> enter(const Request& request);
   // Waits until the next request may be sent.
   io::Task<Result<void>> pace();
 
@@ -47,6 +48,7 @@ class Throttle {
   const io::Duration timeout_;
   const io::Duration interval_;
   Slots blobs_;
+  Slots ranges_;
   Slots others_;
   Mutex mutex_;
   io::MonotonicTime next_turn_ HANSA_GUARDED_BY(mutex_);

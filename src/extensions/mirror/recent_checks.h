@@ -1,4 +1,5 @@
-// RecentChecks remembers which questions an upstream need not be asked again yet (manifestCheckInterval). Thread-safe.
+// RecentChecks remembers keys for a while, such as the questions that an upstream need not be asked again yet
+// (manifestCheckInterval). Thread-safe.
 #pragma once
 
 #include <cstddef>
