@@ -107,6 +107,8 @@ void Session::cancel_if_abandoned() {
   }
 }
 
+// This frame lasts as long as the connection. The compiler may put the frame of an inlined coroutine into it, so the
+// steps with large frames are never inlined.
 io::Task<void> Session::run() {
   bool more = true;
   if (loop_.server.options.tls) more = co_await handshake();
@@ -121,7 +123,7 @@ io::Task<void> Session::run() {
   if (end_ == End::linger) co_await linger();
 }
 
-io::Task<bool> Session::handshake() {
+[[gnu::noinline]] io::Task<bool> Session::handshake() {
   Stream& stream = channel_.stream;
   const Tick deadline = loop_.idle_timer.deadline(channel_.limits().header_timeout);
   std::byte first{};
@@ -256,7 +258,7 @@ io::Task<Result<void>> Session::send_stream(Response& response, ResponseContext 
   co_return co_await send_response(loop_, channel_, response, facts).in(watched.context());
 }
 
-io::Task<bool> Session::exchange() {
+[[gnu::noinline]] io::Task<bool> Session::exchange() {
   Request request;
   const auto head = co_await read_head(request);
   if (!head) {
@@ -303,7 +305,7 @@ io::Task<bool> Session::exchange() {
   co_return reusable;
 }
 
-io::Task<void> Session::refuse(Refusal refusal) {
+[[gnu::noinline]] io::Task<void> Session::refuse(Refusal refusal) {
   Response response = text_response(refusal.status, refusal.message);
   if (refusal.status == 429 || refusal.status == 503) response.headers.add("Retry-After", retry_after_seconds);
   const auto sent = co_await send_response(loop_, channel_, response, {.close = true});
