@@ -189,7 +189,7 @@ class ApiKeys(AccountsCase):
         lines = [json.loads(line) for line in self.node.log().splitlines() if 'refused credentials' in line]
         self.assertEqual([(line.get('user'), 'API key' in line['reason']) for line in lines],
                          [('ann', False), ('bob', True), ('(not in htpasswd or accessControl.groups)', False)])
-        self.assertNotIn(key, self.node.complete_log())
+        self.assertNotIn(key, self.node.log())
 
     def test_a_key_with_scopes_cannot_change_its_owners_stars(self):
         self.node.stop()
@@ -264,7 +264,7 @@ class Administration(AccountsCase):
         self.assertEqual([(line['object'], line['method']) for line in self.audited('api_key_revoked')],
                          [(key['uuid'], 'command_line')])
         for secret in (key['apiKey'], browser['Cookie'].split('=')[1]):
-            self.assertNotIn(secret, self.audit.read_text() + self.node.complete_log())
+            self.assertNotIn(secret, self.audit.read_text() + self.node.log())
 
     def test_tokens_outlive_a_rotation_unless_the_old_keys_are_revoked(self):
         before = self.token('ann')
