@@ -21,7 +21,7 @@ QUICK = bool(os.environ.get('HANSA_BENCH_QUICK'))
 BLOB_MIB, CHUNK_MIB, LAYERS, RANGES, NODES, MANY_CLIENTS = 64, 8, 10, 8, 3, 32
 LARGE_MIB, HUGE_MIB, IMAGES, TAGS = (16, 64, 20, 1000) if QUICK else (256, 2048, 200, 20_000)
 PULL_IDLE_SECONDS, SETTLE_SECONDS, COUNT_SECONDS = (5, 5, 10) if QUICK else (60, 30, 120)
-DELAY_SECONDS, CLIENT_SECONDS, SAMPLE_SECONDS = 3, 600, 0.02
+DELAY_SECONDS, MEET_SECONDS, CLIENT_SECONDS, SAMPLE_SECONDS = 3, 15, 600, 0.02
 CRANE = ht.CLIENTS / 'crane'
 
 
@@ -212,6 +212,7 @@ def tag_put_beside_a_slow_write(deployment):
     first, second = deployment.node(), deployment.node()
     with deployment.preparing():
         slow, timed = tiny_manifest(first, 'slow'), tiny_manifest(second, 'timed')
+    time.sleep(MEET_SECONDS)  # Nodes share one writer only once they have heard from each other.
     return beside_a_slow_request(deployment, store_proxy.WRITES, lambda: client(first).push_manifest('slow', 'v1', slow),
                                  lambda: client(second).push_manifest('timed', 'v1', timed))
 
