@@ -397,7 +397,7 @@ class Secrets(ht.TestCase):
         for path in ('/metrics', '/v2/_hansa/cluster', '/cluster'):
             answers.append(server.request('GET', path, user='alice'))
         status = ht.run(ht.BINARY, 'cluster', 'status', server.config_file, check=False)
-        written = [server.log(), audit.read_text(), status.stdout, status.stderr]
+        written = [server.complete_log(), audit.read_text(), status.stdout, status.stderr]
         written += [str(answer.headers) + answer.body.decode() for answer in answers]
         secrets = re.findall(r'"secret":\s*"([0-9a-f]{16,})"', ''.join(
             path.read_text(errors='replace') for path in server.root.glob('*.json')))
@@ -443,7 +443,7 @@ class Secrets(ht.TestCase):
             connection.getresponse().read()
             connection.close()
         server.push_blob('team/app', b'x')
-        lines = server.log().splitlines() + audit.read_text().splitlines()
+        lines = server.complete_log().splitlines() + audit.read_text().splitlines()
         self.assertGreater(len(lines), 5)
         for line in lines:
             record = json.loads(line)

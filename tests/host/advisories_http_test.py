@@ -191,7 +191,7 @@ class Http(ht.TestCase):
         connection.sock.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, struct.pack('ii', 1, 0))
         connection.close()
         ht.wait_for(lambda: 'failed to send a response' in server.log(), 20, 'the aborted response is logged')
-        self.assertNotIn(ticket, server.log())
+        self.assertNotIn(ticket, server.complete_log())
 
     def test_golang_jwt_cve_2025_30204_header_full_of_separators_is_cheap_to_reject(self):
         """A header that a parser could split into many parts is rejected by its length or its scheme."""

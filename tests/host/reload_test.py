@@ -6,6 +6,7 @@ import shutil
 import signal
 import threading
 import time
+import uuid
 
 import pytest
 
@@ -238,9 +239,13 @@ class Reload(ht.TestCase):
         self.assertEqual(audit.stat().st_mode & 0o777, 0o600)
 
     def quiet(self, server, log):
-        before = log.read_text()
-        server.request('GET', '/v2/')
-        return log.read_text() == before
+        marker, rotated = f'/{uuid.uuid4().hex}', self.directory / 'rotated.log'
+        server.request('GET', marker)
+        for path in (rotated, self.directory / 'next.log'):  # The second rotation follows the batch of the first.
+            os.rename(log, path)
+            server.process.send_signal(signal.SIGHUP)
+            self.until(log.exists)
+        return marker not in rotated.read_text()
 
     def test_permissions_decide_what_each_user_may_do(self):
         rights = {'groups': {'dev': {'users': ['bob']}},

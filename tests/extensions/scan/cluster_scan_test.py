@@ -29,7 +29,7 @@ class Scans:
         st.wait_databases(self.nodes.config_files[0], self.databases)
 
     def downloads(self):
-        lines = [line for line in self.source.log().splitlines() if '"method":"GET"' in line]
+        lines = [line for line in self.source.complete_log().splitlines() if '"method":"GET"' in line]
         return [sum(f'/blobs/{digest}' in line for line in lines) for digest in self.databases]
 
     def test_each_image_is_scanned_once_and_each_database_is_fetched_once(self):

@@ -239,7 +239,7 @@ class StandInTest(ScanCase):
         self.assertEqual(environment.keys() - {'PWD', 'SHLVL', '_'},
                          {'HOME', 'TMPDIR', 'HTTP_PROXY', 'HTTPS_PROXY', 'TRIVY_REGISTRY_TOKEN'})
         token, (_, _, arguments) = environment['TRIVY_REGISTRY_TOKEN'], self.trivy.runs()[0]
-        self.assertNotIn(token, arguments + server.log())
+        self.assertNotIn(token, arguments + server.complete_log())
         gateway = ct.Node('http://' + re.search(r'127\.0\.0\.1:\d+', arguments)[0], 60)
         bearer, layer = {'Authorization': f'Bearer {token}'}, f'/v2/image/blobs/{ht.sha256(blobs[1])}'
         self.assertEqual(gateway.expect(200, 'GET', layer, None, bearer).body, blobs[1])
