@@ -68,13 +68,19 @@ Identity with_configured_groups(const AuthSettings& settings, const Login& login
   return caller;
 }
 
+bool is_stored_administrator(const AuthSettings& settings, const Login& login) {
+  if (!settings.stored_users || !settings.stored_users->is_administrator(login)) return false;
+  return login.rights == Rights::configured || login.policy->is_admin(login.identity);
+}
+
 Privileges privileges_of(const AuthSettings& settings, const Admission& admission) {
   const Identity& caller = admission.access.identity();
   const Rights rights = admission.login.rights;
   Privileges out;
   const bool is_user = !caller.anonymous() && rights != Rights::replaced && !admission.own_token;
   out.account = is_user && rights == Rights::configured;  // No scope of a key covers the account itself.
-  out.admin = is_user && settings.policy && admission.access.is_admin();
+  out.admin = is_user &&
+              ((settings.policy && admission.access.is_admin()) || is_stored_administrator(settings, admission.login));
   const bool as_user = out.account || (is_user && admission.login.metrics_in_scope);
   if (settings.policy) {
     out.metrics = as_user ? settings.policy->may_read_metrics(caller) : settings.policy->metrics_anonymous();

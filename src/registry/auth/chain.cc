@@ -114,7 +114,8 @@ class Chain::Methods {
         htpasswd(settings.users ? file : nullptr),
         htpasswd_history(std::move(file)),
         tokens(settings, htpasswd.get(), chain.clock_),
-        passwords_(verifiers_in_order(htpasswd, settings), chain.clock_, chain.key_, chain.audit_) {}
+        passwords_(verifiers_in_order(htpasswd, settings), chain.clock_, chain.key_, chain.audit_,
+                   settings.stored_users) {}
 
   io::Task<Result<Admission>> authenticate(const Credentials& credentials) {
     if (credentials.several) co_return unauthenticated_error("there is more than one Authorization field");

@@ -19,12 +19,12 @@ Result<TokenClaims> OwnTokens::claims_for(const Admission& caller) const {
       .identity = {}, .password_fingerprint = caller.login.password_fingerprint, .issued = clock_.wall()};
   // The client presents its certificate with every request, so the token need not stand in for it.
   if (identity.method == Method::certificate) return claims;
-  if (identity.method == Method::htpasswd &&
+  if (identity.method == Method::htpasswd && !is_stored_password(caller.login) &&
       (htpasswd_ == nullptr || htpasswd_->fingerprint(identity.user) != claims.password_fingerprint)) {
     return unauthenticated_error("the password was changed while it was being checked");
   }
   claims.identity = {.user = identity.user, .groups = {}, .method = identity.method, .credential = identity.credential};
-  if (identity.method == Method::ldap) claims.identity.credential = caller.login.subject;
+  if (!caller.login.subject.empty()) claims.identity.credential = caller.login.subject;
   if (identity.method == Method::ldap && settings_.policy) {
     // A user may be in hundreds of groups, which would not fit.
     std::ranges::copy_if(identity.groups, std::back_inserter(claims.identity.groups),
@@ -68,12 +68,17 @@ io::Task<Verdict> OwnTokens::resolve(const TokenClaims& claims) const {
     if (!settings_.resolver) co_return std::nullopt;
     co_return co_await settings_.resolver->resolve(named);
   }
+  Login login{.identity = named};
+  login.subject = std::exchange(login.identity.credential, {});
+  if (is_stored_password(login)) {
+    if (!settings_.stored_users) co_return std::nullopt;
+    login.password_fingerprint = claims.password_fingerprint;
+    co_return co_await settings_.stored_users->refresh(login);
+  }
   if (named.method == Method::htpasswd &&
       (htpasswd_ == nullptr || !htpasswd_->still_holds(named.user, claims.password_fingerprint, claims.issued))) {
     co_return std::nullopt;
   }
-  Login login{.identity = named};
-  if (named.method == Method::ldap) login.subject = std::exchange(login.identity.credential, {});
   co_return login;
 }
 

@@ -29,8 +29,8 @@ io::Task<Verdict> CheckLimiter::run(std::string key, std::string client, io::Tas
 }
 
 PasswordMethod::PasswordMethod(const std::vector<std::shared_ptr<PasswordVerifier>>& verifiers, io::Clock& clock,
-                               std::string key, Audit audit)
-    : clock_(clock), key_(std::move(key)), audit_(audit) {
+                               std::string key, Audit audit, std::shared_ptr<StoredUsers> stored_users)
+    : clock_(clock), key_(std::move(key)), audit_(audit), stored_users_(std::move(stored_users)) {
   for (const auto& verifier : verifiers) {
     Step& step = steps_.emplace_back();
     step.verifier = verifier;
@@ -50,11 +50,17 @@ io::Task<Verdict> PasswordMethod::authenticate(const Credentials& credentials) {
   // Search every cache first, so that a user of a later verifier does not pay for the earlier ones on each request.
   for (const Step& step : steps_) {
     auto login = step.cache ? step.cache->find(cache_key, clock_.monotonic()) : std::nullopt;
+    // A stored user may have had this password, lost it, and been given it again, so a stale entry refuses nothing.
+    if (login && is_stored_password(*login)) {
+      HANSA_CO_TRY(login, co_await stored_users_->refresh(*login));
+    }
     if (login) co_return login;
   }
   sent.client = credentials.client;
   const Attempt attempt{.sent = std::move(sent), .cache_key = std::move(cache_key), .credentials = credentials};
   Verdict verdict = co_await ask_verifiers(attempt);
+  // This request may have shared a check that began before a change of the user was acknowledged.
+  if (verdict && *verdict && is_stored_password(**verdict)) verdict = co_await stored_users_->refresh(**verdict);
   if (verdict && !*verdict) verdict = unauthenticated_error("no source of users has this name and password");
   // An earlier verifier may have refused the password before a later one failed, so every failure may be a guess.
   if (!verdict) {
@@ -90,7 +96,8 @@ io::Task<Verdict> PasswordMethod::verify_and_cache(Step& step, const Attempt& at
     audit_.record({.action = "login",
                    .user = login->identity.user,
                    .method = login->identity.method,
-                   .client = attempt.credentials.address});
+                   .client = attempt.credentials.address,
+                   .detail = login->origin});
   }
   co_return login;
 }

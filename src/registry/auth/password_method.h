@@ -15,6 +15,7 @@
 #include "base/resource_budget.h"
 #include "registry/auth/audit.h"
 #include "registry/auth/method.h"
+#include "registry/auth/stored_users.h"
 
 namespace hansa::auth {
 
@@ -62,9 +63,9 @@ class PasswordCache {
 // Thread-safe. `clock` must outlive it.
 class PasswordMethod final : public AuthMethod {
  public:
-  // `key` is the secret under which passwords are cached.
+  // `key` is the secret under which passwords are cached. `stored_users` may be null.
   PasswordMethod(const std::vector<std::shared_ptr<PasswordVerifier>>& verifiers, io::Clock& clock, std::string key,
-                 Audit audit);
+                 Audit audit, std::shared_ptr<StoredUsers> stored_users = nullptr);
 
   // Returns nullopt for another scheme, or if there are no verifiers. Audits each check, but not each use of the cache.
   io::Task<Verdict> authenticate(const Credentials& credentials) override;
@@ -89,6 +90,7 @@ class PasswordMethod final : public AuthMethod {
   io::Clock& clock_;
   const std::string key_;
   const Audit audit_;
+  const std::shared_ptr<StoredUsers> stored_users_;
 };
 
 }  // namespace hansa::auth

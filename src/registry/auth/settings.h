@@ -12,6 +12,7 @@
 #include "registry/auth/method.h"
 #include "registry/auth/policy.h"
 #include "registry/auth/signing_keys.h"
+#include "registry/auth/stored_users.h"
 
 namespace hansa::auth {
 
@@ -34,6 +35,7 @@ struct AuthSettings {
   std::shared_ptr<SessionMethod> sessions;                   // May be null.
   std::shared_ptr<AuthMethod> certificates;                  // May be null.
   std::shared_ptr<NameRegistry> names;                       // May be null.
+  std::shared_ptr<StoredUsers> stored_users;                 // May be null.
   bool directory_has_local_names = false;  // A password that the htpasswd file refuses goes on to the verifiers.
   bool anonymous_fallback = false;         // See the key http.auth.anonymousFallback.
   // Asked if there is no method. If it returns true, no request is admitted. May be null.

@@ -1,0 +1,27 @@
+// The interface through which the chain follows users whose password hashes are in the metadata store. Such a user
+// changes without a reload, so the chain asks about every password login and every token again.
+//
+// A PasswordVerifier proves the password. Its Login has Method::htpasswd, because Hansa compares a hash as it does for
+// the file. Unlike a login with the file, it has a `subject`.
+#pragma once
+
+#include "registry/auth/method.h"
+
+namespace hansa::auth {
+
+inline bool is_stored_password(const Login& login) {
+  return login.identity.method == Method::htpasswd && !login.subject.empty();
+}
+
+// Thread-safe.
+class StoredUsers {
+ public:
+  virtual ~StoredUsers() = default;
+  // `proven` has the user, the subject and the password fingerprint of an earlier login. Returns that login as it is
+  // now, or nullopt if the user is gone or disabled, or has another password. `proven` outlives the task.
+  virtual io::Task<Verdict> refresh(const Login& proven) = 0;
+  // Returns true if the login, which may be of any method, is that of a stored user who is an administrator.
+  virtual bool is_administrator(const Login& login) const = 0;
+};
+
+}  // namespace hansa::auth
