@@ -55,6 +55,12 @@ Result<void> AccountEdit::check_subject(const std::string& origin, const std::st
   return make_error(ErrorCode::unauthenticated, Subject::request, "the name is no longer bound to this account");
 }
 
+Result<void> AccountEdit::check_login_stamp(const std::string& stamp) const {
+  const Binding* const binding = record_.enabled_local_user();
+  if (binding != nullptr && binding->login_stamp == stamp) return {};
+  return make_error(ErrorCode::unauthenticated, Subject::request, "the user was changed during the login");
+}
+
 Result<void> AccountEdit::put_binding(const std::string& origin, Binding binding) {
   if (!record_.bindings.contains(origin)) {
     if (totals_.bindings >= max_bindings / totals_shards) return registry_is_full("user names");

@@ -1,5 +1,6 @@
 // AccountEdit builds one commit that changes the sessions, keys and bindings of one user. It keeps the user's record
-// and the totals in step with them, and its commit conflicts with any other edit of that user. Private to this module.
+// and the totals in step with them, and its commit conflicts with any other edit of that user. It is for this module
+// and for the extension `users`.
 #pragma once
 
 #include <cstddef>
@@ -31,6 +32,8 @@ class AccountEdit {
   const UserRecord& record() const { return record_; }  // With the changes so far.
   // Fails with unauthenticated unless `subject` is empty or has the name at `origin`.
   Result<void> check_subject(const std::string& origin, const std::string& subject) const;
+  // Fails with unauthenticated unless the name is that of an enabled local user with this Binding::login_stamp.
+  Result<void> check_login_stamp(const std::string& stamp) const;
 
   // Fails with too_large beyond max_groups_bytes.
   Result<void> set_groups(const std::string& origin, std::vector<std::string> groups);

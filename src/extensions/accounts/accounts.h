@@ -34,6 +34,7 @@ class Accounts {
         preferences_(catalog) {}
 
   catalog::Catalog& catalog() { return catalog_; }
+  RecordReader& reader() { return reader_; }
   Sessions& sessions() { return sessions_; }
   ApiKeys& api_keys() { return api_keys_; }
   Bindings& bindings() { return bindings_; }

@@ -72,6 +72,14 @@ Result<void> inherit_from_key(catalog::Snapshot& view, const std::string& parent
   }
   key.parent = parent->id;
   key.origin = parent->origin;
+  if (key.origin == local_origin) key.password_fingerprint = parent->password_fingerprint;
+  return {};
+}
+
+Result<void> inherit_from_local_user(const AccountEdit& edit, const std::string& login_stamp, ApiKeyRecord& key) {
+  HANSA_CHECK(edit.check_login_stamp(login_stamp));
+  key.origin = local_origin;
+  key.password_fingerprint = edit.record().enabled_local_user()->key_stamp;
   return {};
 }
 
@@ -84,6 +92,7 @@ Result<void> inherit_from_creator(catalog::Snapshot& view, const KeyRequest& req
   if (creator.method == auth::Method::session) {
     HANSA_TRY(const auto session, find_record<SessionRecord>(view, keys::session(creator.credential)));
     if (!session) return creator_revoked();
+    if (session->origin == local_origin) return inherit_from_local_user(edit, session->password_fingerprint, key);
     key.origin = session->origin;
     return {};
   }
@@ -91,6 +100,7 @@ Result<void> inherit_from_creator(catalog::Snapshot& view, const KeyRequest& req
     return refuse_key(ErrorCode::denied,
                       "a certificate or a token cannot create a key, which would outlive it; log in with a password");
   }
+  if (!request.login_stamp.empty()) return inherit_from_local_user(edit, request.login_stamp, key);
   key.origin = creator.method == auth::Method::ldap ? ldap_origin : htpasswd_origin;
   HANSA_CHECK(edit.check_subject(key.origin, request.subject));
   return edit.set_groups(key.origin, creator.groups);

@@ -66,6 +66,7 @@ struct KeyRequest {
   std::string user_agent = {};
   std::string subject = {};               // Of a creator with an LDAP password. It must have the name (Binding).
   std::string password_fingerprint = {};  // Of the creator's line in the htpasswd file, if there is one.
+  std::string login_stamp = {};           // Of a creator with the password of a local user (Binding).
 };
 
 struct CreatedKey {

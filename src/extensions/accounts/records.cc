@@ -32,6 +32,9 @@ void for_fields(Is<Binding> auto& binding, auto field) {
   field("refreshExpires", binding.refresh_expires_ms);
   field("offline", binding.offline);
   field("busyUntil", binding.busy_until_ms);
+  field.sparse("disabled", binding.disabled);
+  field.sparse("loginStamp", binding.login_stamp);
+  field.sparse("keyStamp", binding.key_stamp);
 }
 
 void for_fields(Is<LoginRequirementRecord> auto& record, auto field) {

@@ -36,6 +36,7 @@ inline constexpr std::size_t totals_shards = 16;
 
 // An origin names the source that vouched for a user.
 inline constexpr std::string_view htpasswd_origin = "htpasswd";
+inline constexpr std::string_view local_origin = "local";  // The extension `users` writes its bindings and groups.
 inline constexpr std::string_view ldap_origin = "ldap";
 inline constexpr std::string_view certificate_origin = "certificate";
 inline constexpr std::string_view workload_origin = "workload";
@@ -47,9 +48,10 @@ inline std::string openid_origin(std::string_view provider) {
 
 // Says which subject of one source has a name. The htpasswd file needs none, because its names are reserved.
 struct Binding {
-  // The id of the directory's entry, or the issuer and "sub" of a provider. Empty if the name is the subject.
+  // The id of the directory's entry or of a local user, or the issuer and "sub" of a provider. Empty if the name is the
+  // subject.
   std::string subject = {};
-  // The remaining fields are used only for identity providers.
+  // These fields are used only for identity providers.
   std::int64_t confirmed_ms = 0;        // When the provider last vouched for the subject.
   bool withdrawn = false;               // It has since stopped doing so.
   std::string refresh_token = {};       // See Bindings::seal(). May be empty.
@@ -57,6 +59,11 @@ struct Binding {
   bool offline = false;                 // See auth::RefreshToken.
   // Until then a node is using the token. A provider may end a token that is used twice.
   std::int64_t busy_until_ms = 0;
+  // These are used only for local users. A credential holds while it has the stamp that is here, so one commit can end
+  // any number of them. Stamps are random and never recur.
+  bool disabled = false;
+  std::string login_stamp = {};  // Of sessions, tokens and cached passwords.
+  std::string key_stamp = {};    // Of API keys.
 };
 
 // Exists while the name has a binding, a session or a key. Every commit that adds or removes one compares and writes
@@ -74,6 +81,11 @@ struct UserRecord : catalog::RecordBase {
     const auto found = bindings.find(origin);
     return found == bindings.end() ? nullptr : &found->second;
   }
+  // Returns the binding of the local user of this name, or null if there is none or the user is disabled.
+  const Binding* enabled_local_user() const {
+    const Binding* const binding = binding_of(std::string(local_origin));
+    return binding != nullptr && !binding->disabled ? binding : nullptr;
+  }
   // Returns the source that answers for a key of this origin.
   const std::string& source_of(const std::string& origin) const {
     return origin == zot_origin && !imported_origin.empty() ? imported_origin : origin;
@@ -90,7 +102,7 @@ struct SessionRecord : catalog::RecordBase {
   std::string id;  // A hash of the secret in the cookie.
   std::string user;
   std::string origin;
-  std::string password_fingerprint;  // Of the htpasswd entry. Empty for other origins.
+  std::string password_fingerprint;  // Of the htpasswd entry, or Binding::login_stamp. Empty for other origins.
   std::string subject;               // See Binding.
   std::string provider_session;      // The claim "sid" of an identity provider, or empty.
   std::string user_agent;
@@ -111,7 +123,8 @@ struct ApiKeyRecord : catalog::RecordBase {
   std::shared_ptr<const ScopePolicy> policy;  // Compiled from `scopes` by the decoder. Null if there are none.
   std::vector<std::string> zot_scopes;        // Free text from zot, which is only shown.
   // For an owner in the htpasswd file, the latest line that is known to be the owner's. After a node has found the file
-  // without the name, the key holds only with that line, because another one belongs to another person.
+  // without the name, the key holds only with that line, because another one belongs to another person. For a local
+  // user it is Binding::key_stamp.
   std::string password_fingerprint;
   bool owner_left = false;
   bool imported = false;

@@ -39,7 +39,11 @@ Result<catalog::Plan> plan_start_session(const catalog::Planning& planning, cons
     }
     edit.remove(sessions.front());
   }
-  HANSA_CHECK(edit.set_groups(login.origin, login.groups));
+  if (login.origin == local_origin) {  // The stored groups may be newer than those of the login.
+    HANSA_CHECK(edit.check_login_stamp(login.password_fingerprint));
+  } else {
+    HANSA_CHECK(edit.set_groups(login.origin, login.groups));
+  }
   HANSA_CHECK(edit.add(new_session(login, id, now_ms)));
   return std::move(edit).finish();
 }

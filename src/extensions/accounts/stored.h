@@ -1,4 +1,4 @@
-// Helpers with which planners read and write account records. Private to this module.
+// Helpers with which planners read and write account records. For this module and for the extension `users`.
 #pragma once
 
 #include <algorithm>

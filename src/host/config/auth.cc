@@ -77,6 +77,7 @@ std::string read_htpasswd_path(const Section& in) {
 std::vector<std::string> user_sources_of(const Auth& auth, bool client_certificates) {
   std::vector<std::string> sources;
   if (!auth.htpasswd.empty()) sources.emplace_back("htpasswd");
+  if (auth.local_users) sources.emplace_back("local");
   if (auth.directory) sources.emplace_back("ldap");
   if (client_certificates) sources.emplace_back("certificate");
   if (auth.workloads) sources.emplace_back("workload");
@@ -85,7 +86,7 @@ std::vector<std::string> user_sources_of(const Auth& auth, bool client_certifica
 }
 
 bool Auth::has_passwords() const {
-  return !htpasswd.empty() || directory || api_keys;
+  return !htpasswd.empty() || local_users || directory || api_keys;
 }
 
 bool Auth::has_methods() const {
@@ -94,6 +95,7 @@ bool Auth::has_methods() const {
 
 void Auth::adopt_reloadable(const Auth& fresh) {
   Auth next = fresh;
+  next.local_users = local_users;
   next.api_keys = api_keys;
   next.browser_login = browser_login;
   if (!browser_login) next.providers.clear();

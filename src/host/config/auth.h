@@ -32,6 +32,7 @@ struct Auth {
 
   // Extensions state here which further kinds of login exist, because the core and other extensions depend on that.
   bool directory = false;
+  bool local_users = false;
   bool api_keys = false;
   bool browser_login = false;  // Whether there was a provider at the start. Only then can a reload change `providers`.
   std::vector<IdentityProvider> providers;

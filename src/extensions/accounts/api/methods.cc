@@ -1,5 +1,7 @@
 #include "extensions/accounts/api/methods.h"
 
+#include "registry/auth/stored_users.h"
+
 namespace hansa::api {
 
 io::Task<auth::Verdict> SessionLogin::authenticate(const auth::Credentials& credentials) {
@@ -32,6 +34,7 @@ io::Task<Result<std::vector<std::string>>> SessionLogin::start(const auth::Login
                          .origin = std::string(from_ldap ? accounts::ldap_origin : accounts::htpasswd_origin),
                          .password_fingerprint = login.password_fingerprint,
                          .subject = login.subject};
+  if (auth::is_stored_password(login)) proven.origin = accounts::local_origin;
   co_return co_await browsers_.start(credentials, std::move(proven));
 }
 

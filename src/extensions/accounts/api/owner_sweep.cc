@@ -40,7 +40,7 @@ class OwnerSweep {
 
   io::Task<Result<void>> sweep(const std::string& origin, const OwnerNames& users) {
     if (origin == accounts::zot_origin) co_return co_await bind_imported(users);
-    if (!checks_.sources().has(origin)) co_return Result<void>{};
+    if (!checks_.sources().has(origin) || origin == accounts::local_origin) co_return Result<void>{};
     if (origin == accounts::htpasswd_origin) co_return co_await sweep_file(users);
     if (origin == accounts::ldap_origin) co_return co_await sweep_directory(users);
     co_return co_await sweep_provider(origin, users);

@@ -13,6 +13,14 @@ bool is_bound_entry(const std::optional<auth::DirectoryEntry>& entry, const acco
   return entry && (binding == nullptr || binding->subject == entry->subject || mutant(Mutant::owner_unchecked));
 }
 
+Result<void> check_stamp(const accounts::UserRecord& owner, std::string accounts::Binding::* current,
+                         const std::string& stamp) {
+  const accounts::Binding* const binding = owner.enabled_local_user();
+  if (binding == nullptr) return auth::unauthenticated_error("its owner is disabled or has been deleted");
+  if (binding->*current == stamp) return {};
+  return auth::unauthenticated_error("its owner has a new password, or was deleted and created again");
+}
+
 }  // namespace
 
 Result<void> Owners::check_local(const accounts::ApiKeyRecord& key) const {
@@ -43,6 +51,9 @@ io::Task<Result<Owners::Groups>> Owners::groups_for(const accounts::Credential<a
     co_return auth::unauthenticated_error("its owner's line in the htpasswd file has changed or is missing");
   }
   HANSA_CO_CHECK(check_source(record.user, record.origin, *session.owner));
+  if (record.origin == accounts::local_origin) {
+    HANSA_CO_CHECK(check_stamp(*session.owner, &accounts::Binding::login_stamp, record.password_fingerprint));
+  }
   if (record.origin != accounts::ldap_origin) co_return session.groups();
   Result<Groups> groups = co_await groups_in_directory(record.user, *session.owner);
   // A recent login is as good as an answer. An older one is not, because this node may have forgotten a later refusal.
@@ -60,6 +71,9 @@ io::Task<Result<Owners::Groups>> Owners::groups_for(const accounts::Credential<a
     co_return Groups();
   }
   HANSA_CO_CHECK(check_source(user, origin, *key.owner));
+  if (origin == accounts::local_origin) {
+    HANSA_CO_CHECK(check_stamp(*key.owner, &accounts::Binding::key_stamp, key.record->password_fingerprint));
+  }
   if (origin == accounts::ldap_origin) co_return co_await groups_in_directory(user, *key.owner);
   if (origin == accounts::zot_origin) {
     Result<Groups> groups = auth::unauthenticated_error("it is from zot, and no configured source can have its owner");

@@ -8,6 +8,7 @@
 #include "host/api/api.h"
 #include "host/api/body.h"
 #include "host/api/credentials.h"
+#include "registry/auth/stored_users.h"
 
 #include "base/strings.h"
 
@@ -106,6 +107,7 @@ Answer create_key(AccountRoutes ports, Call& call) {
   request.creator = caller.login.identity;
   request.subject = caller.login.subject;
   request.password_fingerprint = checks->ports().users.password_fingerprint(request.creator.user).value_or("");
+  if (auth::is_stored_password(caller.login)) request.login_stamp = caller.login.password_fingerprint;
   request.user_agent = call.credentials.user_agent;
   co_return private_json(co_await ports.management.create_api_key(std::move(request), call.credentials.address), 201);
 }

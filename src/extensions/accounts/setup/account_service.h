@@ -56,6 +56,9 @@ class AccountService final : public Extension {
 
   api::BrowserSessions& browser_sessions() { return browsers_; }
   std::shared_ptr<api::NameClaims> names() const { return current()->names; }  // Thread-safe after commit_logins().
+  api::UserSources sources() const { return current()->checks->sources(); }    // Likewise.
+  // Returns the sources of a configuration that is being prepared.
+  api::UserSources user_sources(const config::Http& http, const auth::AuthSettings& settings);
   // Call these before the first commit_logins().
   void set_end_session_url(api::EndSessionUrl url) { end_session_url_ = std::move(url); }
   void set_ask_provider(auth::AskProvider ask) { ask_provider_ = std::move(ask); }
@@ -71,7 +74,6 @@ class AccountService final : public Extension {
     bool has_login = false;
   };
   std::shared_ptr<const Configured> current() const;
-  api::UserSources user_sources(const config::Http& http, const auth::AuthSettings& settings);
   const cluster::Membership* members() const;  // Null on a single node.
   bool members_share(const Configured& configured, const char* rule) const;
   api::SweepOptions sweep_options(const Configured& configured) const;

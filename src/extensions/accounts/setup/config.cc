@@ -13,7 +13,7 @@ constexpr Key accounts_keys[] = {
     {"http.auth.recheckInterval", duration, reloaded, "10m",
      "Interval at which providers and directories are asked about the owners of keys and sessions (not in zot)"},
     {"http.auth.linkedSources", texts, reloaded, "",
-     "Sources in which a name means the same person: htpasswd, ldap, certificate, workload, openid:KEY (not in zot)"},
+     "Sources in which a name is one person: htpasswd, local, ldap, certificate, workload, openid:KEY (not in zot)"},
     {"http.auth.secureSession", boolean, reloaded, "false", "Restricts cookies to HTTPS even for plain requests"},
 };
 // clang-format on
@@ -53,7 +53,7 @@ void check_accounts_feature(const ValidFile& file) {
                  "keeps browsers from sending cookies to http.externalUrl, which starts with http://; use https://");
   }
   const bool has_remote_users = logins.directory || !logins.providers.empty();
-  if (logins.api_keys && logins.htpasswd.empty() && !has_remote_users) {
+  if (logins.api_keys && logins.htpasswd.empty() && !logins.local_users && !has_remote_users) {
     section.warn("apikey", "no user can create a key; configure htpasswd, ldap or openid in http.auth");
   }
   if (logins.api_keys && file.in.optional_text("http.auth.apikey") == "false") {
