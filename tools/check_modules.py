@@ -9,7 +9,7 @@ INCLUDE = re.compile(r'^\s*#\s*include\s*([<"])([^>"]+)[>"]')
 # Every module may include the headers of C and POSIX, and those of the libraries that `base` passes on.
 SYSTEM_HEADER = re.compile(r'(sys|arpa|netinet|linux|sanitizer)/|(ifaddrs|netdb|link|fcntl|unistd|signal|malloc|poll|'
                            r'immintrin|nmmintrin|cpuid|pthread|sched|pwd|spawn|dirent|stdlib|string|stdio|stdint|'
-                           r'errno|time)\.h|absl/(strings|time)/|fmt/core\.h')
+                           r'errno|termios|time)\.h|absl/(strings|time)/|fmt/core\.h')
 SETUP = re.compile(r'extensions/\w+/setup/')
 LAYERS = ['base', 'net', 'store', 'catalog', 'cluster', 'registry', 'host', 'extensions', 'app', 'sim']
 TEST_FILE = re.compile(r'_(test|fuzz)\.cc$|/testing/')

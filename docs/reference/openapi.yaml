@@ -14,6 +14,7 @@ tags:
   - {name: health, description: Probes and metrics.}
   - {name: status, description: For administrators and readers of the metrics.}
   - {name: administration, description: For administrators.}
+  - {name: users, description: 'For administrators, with http.auth.localUsers. A key with scopes can only read.'}
   - {name: content, description: For those who may read the repository.}
   - {name: account, description: The caller's own identity and credentials.}
 
@@ -175,6 +176,130 @@ paths:
       parameters:
         - {name: revoke, in: query, description: Invalidates all tokens., schema: {type: boolean, default: false}}
       responses: *signingKeys
+  /v2/_hansa/admin/users:
+    get:
+      operationId: listUsers
+      tags: [users]
+      summary: The local users, by name.
+      parameters:
+        - {name: prefix, in: query, description: The start of the names., schema: {type: string}}
+        - {name: n, in: query, description: The page size., schema: {type: integer, minimum: 1, maximum: 1000, default: 100}}
+        - {name: last, in: query, description: The field `next` of the previous page., schema: {type: string}}
+      responses:
+        '200':
+          description: A page of users.
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [users]
+                properties:
+                  users: {type: array, items: {$ref: '#/components/schemas/User'}}
+                  next: {type: string, description: Present if there is another page.}
+        default: {$ref: '#/components/responses/Error'}
+    post:
+      operationId: createUser
+      tags: [users]
+      summary: Creates a user. A name that is taken, also by another source, gets 409.
+      requestBody:
+        required: true
+        content:
+          application/json:
+            example: {name: ann, password: correct horse, groups: [dev]}
+            schema:
+              type: object
+              required: [name, password]
+              properties:
+                name: {type: string, pattern: '^[A-Za-z0-9][A-Za-z0-9._+@-]{0,127}$'}
+                password: &password {type: string, format: password, description: From 8 to 72 bytes.}
+                groups: &groups {type: array, maxItems: 64, items: {type: string, minLength: 1, maxLength: 128}}
+                admin: {type: boolean, default: false}
+                disabled: {type: boolean, default: false}
+      responses:
+        '201': {$ref: '#/components/responses/User'}
+        default: {$ref: '#/components/responses/Error'}
+  /v2/_hansa/admin/users/{user}:
+    get:
+      operationId: getUser
+      tags: [users]
+      summary: One user.
+      parameters:
+        - &userName {name: user, in: path, required: true, example: ann, schema: {type: string}}
+      responses: &user
+        '200': {$ref: '#/components/responses/User'}
+        default: {$ref: '#/components/responses/Error'}
+    patch:
+      operationId: changeUser
+      tags: [users]
+      summary: Sets the given fields. A new password or `disabled` ends the user's sessions and tokens.
+      parameters: [*userName]
+      requestBody:
+        required: true
+        content:
+          application/json:
+            example: {disabled: true}
+            schema:
+              type: object
+              properties:
+                password: *password
+                keepApiKeys: &keepApiKeys {type: boolean, default: false, description: Otherwise a new password revokes them.}
+                groups: *groups
+                admin: {type: boolean}
+                disabled: {type: boolean}
+                version: {type: string, description: 'If the user has another version, the answer is 409. `groups` needs it.'}
+      responses: *user
+    delete:
+      operationId: deleteUser
+      tags: [users]
+      summary: Deletes a user with all sessions and API keys, and returns the user.
+      parameters:
+        - *userName
+        - {name: version, in: query, description: 'If the user has another version, the answer is 409.', schema: {type: string}}
+      responses: *user
+  /v2/_hansa/admin/user-imports:
+    post:
+      operationId: importUsers
+      tags: [users]
+      summary: Creates the users of an htpasswd file. If the request is interrupted, a repetition adds the rest.
+      requestBody:
+        required: true
+        content:
+          application/json:
+            example: {htpasswd: 'bob:$5$salt$Oo0nc86Ktkc05wTAggFOZIQJhfxhAZY1mlIogZJN.i.'}
+            schema: {type: object, required: [htpasswd], properties: {htpasswd: {type: string}}}
+      responses:
+        '200':
+          description: The names of the file.
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [created, existing]
+                properties:
+                  created: {type: array, items: {type: string}}
+                  existing: {type: array, items: {type: string}, description: These users were not changed.}
+        default: {$ref: '#/components/responses/Error'}
+  /v2/_hansa/me/password:
+    put:
+      operationId: changeOwnPassword
+      tags: [account]
+      summary: Changes the password of a local user, and ends all sessions and tokens. A browser gets a new session.
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              required: [currentPassword, password]
+              properties:
+                currentPassword: {type: string, format: password}
+                password: *password
+                keepApiKeys: *keepApiKeys
+      responses:
+        '200':
+          description: The password has been changed.
+          content: {application/json: {schema: {type: object}}}
+        default: {$ref: '#/components/responses/Error'}
   /v2/_zot/ext/cosign:
     post:
       operationId: trustCosignKeys
@@ -291,6 +416,7 @@ paths:
                   method:
                     type: string
                     enum: [anonymous, htpasswd, ldap, api_key, session, bearer, workload, certificate]
+                  localUser: {type: boolean, description: Present with http.auth.localUsers.}
                   privileges:
                     type: object
                     properties: {account: {type: boolean}, status: {type: boolean}, admin: {type: boolean}}
@@ -404,7 +530,11 @@ components:
                       type: object
                       properties:
                         description: {type: string, description: Says what to do. Its wording may change.}
+                        field: {type: string, description: The field of the request that was refused.}
                         refusedBy: {type: string, enum: [lint, policy, quota]}
+    User:
+      description: A local user.
+      content: {application/json: {schema: {$ref: '#/components/schemas/User'}}}
     Revoked:
       description: The number of revoked credentials. They are refused on every node from now on.
       content: {application/json: {schema: {type: object, required: [revoked], properties: {revoked: {type: integer}}}}}
@@ -470,6 +600,19 @@ components:
                     subject: {type: string, description: Only for a certificate.}
                     expiresAt: {type: string, format: date-time, description: Only for a certificate.}
   schemas:
+    User:
+      type: object
+      required: [name, id, groups, admin, disabled, inHtpasswd, createdAt, passwordSetAt, version]
+      properties:
+        name: {type: string}
+        id: {type: string, description: A later user of the same name has another.}
+        groups: {type: array, items: {type: string}}
+        admin: {type: boolean}
+        disabled: {type: boolean}
+        inHtpasswd: {type: boolean, description: 'The htpasswd file of this node has the name, and decides about its logins.'}
+        createdAt: {type: string, format: date-time}
+        passwordSetAt: {type: string, format: date-time}
+        version: {type: string, description: Changes with every edit.}
     ScanResult:
       type: object
       required: [digest, state, findings]

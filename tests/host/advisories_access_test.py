@@ -57,6 +57,8 @@ FEATURE_ROUTES = [
     ('POST', '/zot/auth/backchannel-logout', 'nothing'),
     ('GET DELETE', '/v2/_hansa/admin/sessions', 'admin'), ('GET DELETE', '/v2/_hansa/admin/apikeys', 'admin'),
     ('GET POST', '/v2/_hansa/admin/signing-keys', 'admin'),
+    ('GET POST', '/v2/_hansa/admin/users', 'admin'), ('GET PATCH DELETE', '/v2/_hansa/admin/users/{user}', 'admin'),
+    ('POST', '/v2/_hansa/admin/user-imports', 'admin'), ('PUT', '/v2/_hansa/me/password', 'login'),
     ('GET DELETE', '/v2/_hansa/admin/trust-keys', 'admin'), ('POST', '/v2/_zot/ext/cosign', 'admin'),
     ('POST', '/v2/_zot/ext/notation', 'admin'),
     ('GET POST', '/v2/_zot/ext/search', 'login'), ('PUT', '/v2/_zot/ext/userprefs', 'its own'),
@@ -89,6 +91,7 @@ class Matrix(ht.TestCase):
         self.layer = json.loads(self.image)['layers'][0]['digest']
 
     def path(self, text):
+        text = text.replace('{user}', 'ann')
         return text.replace('{name}', NAME).replace('{digest}', self.digest).replace('{layer}', self.layer)
 
     def is_allowed(self, user, need):
@@ -126,6 +129,9 @@ class Matrix(ht.TestCase):
                 other_routes.update(pattern or path for pattern, path in found)
         self.assertEqual(other_routes - {pattern for _, pattern, *_ in ROUTES}, {path for _, path, _ in FEATURE_ROUTES},
                          'a route is missing from FEATURE_ROUTES')
+        self.target.stop()
+        self.target.config['http']['auth']['localUsers'] = True
+        self.target.start()
         # This server lacks the routes that have their own tests in tokens_test.py, search_api_test.py and
         # scan_test.py.
         features = [(method, path, path, need) for methods, path, need in FEATURE_ROUTES if need != 'its own'
@@ -198,7 +204,7 @@ class Matrix(ht.TestCase):
                     self.assertEqual(answers[0][0], status)
 
     def test_cve_2019_16097_no_request_creates_a_user_or_an_administrator(self):
-        """No route creates users, and privilege fields in a pushed manifest have no effect."""
+        """No route lets a guest create users, and privilege fields in a pushed manifest have no effect."""
         new_user = json.dumps({'username': 'eve', 'password': 'eve', 'has_admin_role': True, 'role_id': 1}).encode()
         for path in ('/api/users', '/api/v2.0/users', '/v2/_zot/ext/mgmt', '/v2/_hansa/users', '/auth/apikey'):
             for method in ('POST', 'PUT'):

@@ -18,7 +18,7 @@ OPENAPI_SCHEMA = pathlib.Path('/usr/share/openapi-specification/schemas/v3.0/sch
 # These serve the files of the web UI and the other nodes.
 NOT_FOR_CLIENTS = {'/v2/_hansa/assets/', '/v2/_hansa/join', '/v2/_hansa/peer/', '/v2/_hansa/cache/blob',
                    '/v2/_hansa/cache/heartbeat'}
-METHOD_ORDER = ['post', 'put', 'get', 'delete']  # So that the lists have entries.
+METHOD_ORDER = ['post', 'put', 'patch', 'get', 'delete']  # So that the lists have entries.
 
 
 def strict(node):
@@ -81,6 +81,7 @@ class OpenApi(ht.TestCase):
         ht.merge(config, {'http': {'auth': {'htpasswd': {'path': str(self.directory / 'htpasswd')}, 'apikey': True},
                                    'accessControl': {'adminPolicy': {'users': ['alice'], 'actions': ht.ALL_ACTIONS},
                                                      'metrics': {'users': ['alice']}}}})
+        ht.merge(config, {'http': {'auth': {'localUsers': True}}})
         ht.merge(config, scan_testing.config())
         ht.merge(config, {'extensions': {'trust': {'enable': True, 'cosign': True}}})
         stack = self.enterContext(contextlib.ExitStack())

@@ -30,7 +30,7 @@ class Routes(ht.TestCase):
         config = self.enterContext(op.Provider(self.directory, [self.url])).config(self.url)
         policies = [{'users': ['reader'], 'actions': ['read']}, {'users': ['writer'], 'actions': ht.ALL_ACTIONS[:3]}]
         ht.merge(config, {
-            'http': {'auth': {'apikey': True, 'bearer': {
+            'http': {'auth': {'apikey': True, 'localUsers': True, 'bearer': {
                 'realm': f'{self.url}/zot/auth/token', 'service': 'hansa',
                 'oidc': [self.enterContext(tokens.WorkloadIssuer()).config()]}},
                      'accessControl': {'repositories': {'team/**': {'policies': policies}},

@@ -56,6 +56,8 @@ constexpr RecordKind record_kinds[] = {
     {"account/cache/", InBackup::credential},
     {"account/key-hash/", InBackup::data},
     {"account/user/", InBackup::data},
+    {"account/local-user/", InBackup::data},
+    {"account/local-admins", InBackup::data},
     {"account/totals/", InBackup::data},
     {"account/marks/", InBackup::data},
     {"account/stars/", InBackup::data},

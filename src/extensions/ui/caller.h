@@ -5,6 +5,7 @@
 
 namespace hansa::api::ui {
 
-Route caller_route();
+// With `local_users`, the response also says whether the caller is one.
+Route caller_route(bool local_users);
 
 }  // namespace hansa::api::ui

@@ -51,7 +51,7 @@ void add_search_metrics(metrics::Registry& registry, const search::Service& sear
 std::optional<api::search::ServerInfo::Logins> logins_of(const config::Http& http) {
   if (!http.auth.has_methods()) return std::nullopt;
   api::search::ServerInfo::Logins logins;
-  logins.passwords = !http.auth.htpasswd.empty() || http.auth.directory;
+  logins.passwords = !http.auth.htpasswd.empty() || http.auth.local_users || http.auth.directory;
   logins.api_keys = http.auth.api_keys;
   if (http.auth.workloads || http.auth.token_server) logins.bearer = {http.auth.token_realm, http.auth.token_service};
   for (const auto& provider : http.auth.providers) logins.openid_providers[provider.key] = provider.name;

@@ -1,0 +1,70 @@
+#include "extensions/users/login.h"
+
+#include <algorithm>
+#include <memory>
+#include <string>
+
+#include "extensions/users/passwords.h"
+#include "extensions/users/records.h"
+#include "extensions/users/requests.h"
+#include "registry/auth/htpasswd_verifier.h"
+
+namespace hansa::users {
+namespace {
+
+io::Task<accounts::RecordReader::Found<User>> find_for_login(accounts::RecordReader& reader,
+                                                             const auth::UserPassword& sent) {
+  const std::string key = key_of(sent.user);
+  HANSA_CO_TRY(const accounts::ReadPoint point, co_await reader.begin(key, sent.client));
+  auto found = co_await reader.read<User>(point, key);
+  if (found || !point.outage) co_return found;
+  // The users of a directory need no metadata store, so a name that the view lacks must reach the next verifier.
+  HANSA_CO_TRY(const auto known, co_await reader.read_recent<User>(key));
+  if (known != nullptr) co_return found;
+  co_return known;
+}
+
+}  // namespace
+
+std::optional<auth::CheckLimits> LocalLogin::limits() const {
+  return auth::CheckLimits{auth::password_cache_ttl, auth::max_password_checks};
+}
+
+io::Task<auth::Verdict> LocalLogin::verify(const auth::UserPassword& sent) {
+  if (!is_user_name(sent.user) || file_.password_fingerprint(sent.user)) co_return std::nullopt;
+  HANSA_CO_TRY(const auto user, co_await find_for_login(reader_, sent));
+  const std::string hash = user != nullptr ? user->password_hash : std::string();
+  const bool correct = co_await matches_password(hash, sent.password);
+  if (user == nullptr || (!correct && shares_names_)) co_return std::nullopt;
+  if (!correct) co_return auth::unauthenticated_error("the password is not that of the local user");
+  if (user->disabled) co_return auth::unauthenticated_error("the local user is disabled");
+  co_return auth::Login{.identity = {.user = user->name, .groups = {}, .method = auth::Method::htpasswd},
+                        .password_fingerprint = user->login_stamp,
+                        .subject = user->id,
+                        .origin = std::string(accounts::local_origin)};
+}
+
+io::Task<auth::Verdict> LocalLogin::refresh(const auth::Login& proven) {
+  const std::string& name = proven.identity.user;
+  if (file_.password_fingerprint(name)) co_return std::nullopt;  // The names of the file are reserved.
+  const std::string key = accounts::keys::user(name);
+  HANSA_CO_TRY(const accounts::ReadPoint point, co_await reader_.begin(key, "user " + name));
+  HANSA_CO_TRY(const auto record, co_await reader_.read<accounts::UserRecord>(point, key));
+  const accounts::Binding* const binding = record != nullptr ? record->enabled_local_user() : nullptr;
+  if (binding == nullptr || binding->login_stamp != proven.password_fingerprint) co_return std::nullopt;
+  auth::Login login{.identity = {.user = name, .groups = {}, .method = auth::Method::htpasswd},
+                    .password_fingerprint = binding->login_stamp,
+                    .barrier = point.passed(),
+                    .subject = binding->subject,
+                    .origin = std::string(accounts::local_origin)};
+  if (const auto groups = record->groups.find(login.origin); groups != record->groups.end()) {
+    login.identity.groups = groups->second;
+  }
+  co_return login;
+}
+
+bool LocalLogin::is_administrator(const auth::Login& login) const {
+  return login.origin == accounts::local_origin && std::ranges::count(login.identity.groups, administrators_group) > 0;
+}
+
+}  // namespace hansa::users

@@ -1,0 +1,225 @@
+#include "extensions/users/management.h"
+
+#include <algorithm>
+#include <chrono>
+#include <map>
+#include <utility>
+#include <vector>
+
+#include "base/io/wait.h"
+#include "base/strings.h"
+#include "extensions/accounts/stored.h"
+#include "extensions/accounts/times.h"
+#include "extensions/users/passwords.h"
+
+namespace hansa::users {
+namespace {
+
+constexpr std::size_t stamp_bytes = 12;
+constexpr io::Duration max_commit_time = std::chrono::seconds(30);
+
+// A client that leaves does not cancel the commit, because it could otherwise make a change without its audit line.
+io::Task<Result<catalog::Submitted>> submit_to_end(catalog::Catalog& catalog, catalog::Planner planner) {
+  return io::uncancelled(
+      io::with_deadline(max_commit_time, catalog.submit(std::move(planner), catalog::Weight::heavy)));
+}
+
+// Runs `query` on a pool thread, with all acknowledged changes.
+template <class Query>
+io::Task<std::invoke_result_t<Query, catalog::Snapshot&>> read_current(catalog::Catalog& catalog, Query query) {
+  HANSA_CO_CHECK(co_await catalog.barrier());
+  auto read = [&]() -> std::invoke_result_t<Query, catalog::Snapshot&> {
+    HANSA_TRY(auto view, catalog.snapshot());
+    return query(view);
+  };
+  auto result = co_await io::blocking(io::Pool::metadata, std::move(read));
+  HANSA_CO_CHECK(co_await catalog.await_stable());
+  co_return result;
+}
+
+// Returns the values that a change sets, for the audit log.
+std::string summary_of(const Change& change) {
+  std::string text;
+  if (change.admin) strings::append_item(text, " ", *change.admin ? "admin=true" : "admin=false");
+  if (change.disabled) strings::append_item(text, " ", *change.disabled ? "disabled=true" : "disabled=false");
+  if (change.password) strings::append_item(text, " ", "password");
+  if (change.keep_api_keys) strings::append_item(text, " ", "keepApiKeys");
+  if (change.groups) strings::append_item(text, " ", "groups=" + format_json(*change.groups));
+  return text;
+}
+
+// Returns the names that are not yet those of local users.
+Result<std::vector<std::string>> names_to_import(catalog::Snapshot& view, const PasswordHashes& hashes,
+                                                 const api::UserSources& sources) {
+  std::vector<std::string> names;
+  for (const auto& [name, hash] : hashes) {
+    HANSA_TRY(const meta::Revision existing, view.mod_of(key_of(name)));
+    if (existing != 0) continue;
+    HANSA_TRY(const auto record, accounts::find_record<accounts::UserRecord>(view, accounts::keys::user(name)));
+    if (const auto free = check_name_is_free(name, record.value_or(accounts::UserRecord{}), sources); !free) {
+      return field_error(ErrorCode::exists, "htpasswd", "nothing was imported; " + free.error().message);
+    }
+    names.push_back(name);
+  }
+  return names;
+}
+
+// One commit can change each record of totals only once.
+std::vector<std::vector<Edit>> batches_of(std::vector<Edit> edits) {
+  std::vector<std::vector<Edit>> batches;
+  std::map<std::string, std::size_t> next_batch;
+  for (Edit& edit : edits) {
+    const std::size_t index = next_batch[accounts::keys::totals(edit.name)]++;
+    if (index == batches.size()) batches.emplace_back();
+    batches[index].push_back(std::move(edit));
+  }
+  return batches;
+}
+
+}  // namespace
+
+Json Management::describe(const User& user) const {
+  return {{"name", user.name},
+          {"id", user.id},
+          {"groups", user.groups},
+          {"admin", user.admin},
+          {"disabled", user.disabled},
+          {"inHtpasswd", ports_.file.password_fingerprint(user.name).has_value()},
+          {"createdAt", accounts::format_time(user.created_ms)},
+          {"passwordSetAt", accounts::format_time(user.password_set_ms)},
+          {"version", user.operation}};
+}
+
+void Management::record(std::string_view action, const accounts::Actor& actor, std::string object,
+                        std::string detail) const {
+  ports_.audit.record({.action = action,
+                       .user = actor.identity.user,
+                       .method = actor.identity.method,
+                       .client = actor.address,
+                       .object = std::move(object),
+                       .detail = std::move(detail)});
+}
+
+io::Task<Result<Json>> Management::list(PageQuery query) {
+  const std::size_t limit = std::min(query.limit, accounts::max_page_size);
+  auto read = [&](catalog::Snapshot& view) -> Result<Json> {
+    HANSA_TRY(auto page, view.range(key_of(query.prefix), query.after.empty() ? "" : key_of(query.after), limit + 1));
+    Json json = {{"users", Json::array()}};
+    if (page.size() > limit) {
+      page.pop_back();
+      json["next"] = page.back().key.substr(user_prefix.size());
+    }
+    for (const meta::KeyValue& stored : page) {
+      HANSA_TRY(const User user, accounts::decode<User>(stored.value));
+      json["users"].push_back(describe(user));
+    }
+    return json;
+  };
+  co_return co_await read_current(ports_.catalog, std::move(read));
+}
+
+io::Task<Result<Json>> Management::get(std::string name) {
+  auto read = [&](catalog::Snapshot& view) { return accounts::find_record<User>(view, key_of(name)); };
+  HANSA_CO_TRY(const auto user, co_await read_current(ports_.catalog, std::move(read)));
+  if (!user) co_return no_such_user(name);
+  co_return describe(*user);
+}
+
+io::Task<Result<Edit>> Management::prepare(std::string name, Change change, const accounts::Actor& actor) {
+  Edit edit{.name = std::move(name), .change = std::move(change), .stamp = ports_.random.hex(stamp_bytes)};
+  if (!edit.change.password) co_return edit;
+  HANSA_CO_TRY(const auto slot, hashes_.reserve(1, 0, actor.identity.user));
+  HANSA_CO_TRY(edit.password_hash, co_await hash_password(*edit.change.password, ports_.random));
+  co_return edit;
+}
+
+io::Task<Result<Json>> Management::create(NewUser user, accounts::Actor actor) {
+  if (ports_.file.password_fingerprint(user.name)) {
+    co_return field_error(ErrorCode::exists, "name",
+                          "\"" + user.name + "\" is in the htpasswd file; import the file, or choose another name");
+  }
+  HANSA_CO_TRY(const Edit edit, co_await prepare(std::move(user.name), std::move(user.values), actor));
+  const api::UserSources sources = ports_.sources();
+  User created;
+  catalog::Planner planner = [&](const catalog::Planning& now) { return plan_create(now, edit, sources, created); };
+  HANSA_CO_CHECK(co_await submit_to_end(ports_.catalog, std::move(planner)));
+  record("user_created", actor, created.name, summary_of(edit.change));
+  co_return describe(created);
+}
+
+io::Task<Result<User>> Management::apply(const Edit& edit, const accounts::Actor& actor) {
+  const api::UserSources sources = ports_.sources();
+  User changed;
+  catalog::Planner planner = [&](const catalog::Planning& now) { return plan_update(now, edit, sources, changed); };
+  HANSA_CO_CHECK(co_await submit_to_end(ports_.catalog, std::move(planner)));
+  record(edit.login_stamp.empty() ? "user_changed" : "password_changed", actor, edit.name, summary_of(edit.change));
+  if (edit.change.password) co_await remove_ended_keys(edit.name, actor);
+  co_return changed;
+}
+
+io::Task<Result<Json>> Management::update(std::string name, Change change, accounts::Actor actor) {
+  // A success would suggest that the user, or the old password, can no longer log in.
+  if ((change.password || change.disabled == true) && ports_.file.password_fingerprint(name)) {
+    co_return field_error(ErrorCode::exists, change.password ? "password" : "disabled",
+                          "would have no effect while the htpasswd file has this name; remove it there first");
+  }
+  HANSA_CO_TRY(const Edit edit, co_await prepare(std::move(name), std::move(change), actor));
+  HANSA_CO_TRY(const User changed, co_await apply(edit, actor));
+  co_return describe(changed);
+}
+
+io::Task<Result<User>> Management::change_own_password(auth::Login login, Change change, accounts::Actor actor) {
+  HANSA_CO_TRY(Edit edit, co_await prepare(login.identity.user, std::move(change), actor));
+  edit.login_stamp = login.password_fingerprint;  // An administrator's reset in the meantime must win.
+  co_return co_await apply(edit, actor);
+}
+
+io::Task<Result<Json>> Management::remove(std::string name, std::string version, accounts::Actor actor) {
+  const Edit edit{.name = std::move(name), .change = {.version = std::move(version)}};
+  User removed;
+  catalog::Planner planner = [&](const catalog::Planning& now) { return plan_delete(now, edit, removed); };
+  HANSA_CO_CHECK(co_await submit_to_end(ports_.catalog, std::move(planner)));
+  record("user_deleted", actor, edit.name, "");
+  co_await remove_ended_keys(edit.name, actor);
+  co_return describe(removed);
+}
+
+// The keys are already refused, so a failure only leaves them in the lists.
+io::Task<void> Management::remove_ended_keys(const std::string& name, const accounts::Actor& actor) {
+  std::vector<std::string> removed;
+  const catalog::Planner planner = [&](const catalog::Planning& now) {
+    return plan_remove_ended_keys(now, name, removed);
+  };
+  do {
+    const auto done = co_await submit_to_end(ports_.catalog, planner);
+    if (!done) {
+      ports_.log.warn("failed to remove API keys that have ended", {{"user", name}, {"error", done.error().message}});
+      co_return;
+    }
+    for (const std::string& id : removed) record("api_key_revoked", actor, id, name);
+  } while (removed.size() == accounts::max_keys_per_edit);
+}
+
+io::Task<Result<Json>> Management::import_hashes(PasswordHashes hashes, accounts::Actor actor) {
+  const api::UserSources sources = ports_.sources();
+  auto read = [&](catalog::Snapshot& view) { return names_to_import(view, hashes, sources); };
+  HANSA_CO_TRY(const auto names, co_await read_current(ports_.catalog, std::move(read)));
+  std::vector<Edit> edits;
+  for (const std::string& name : names) {
+    auto entry = hashes.extract(name);
+    edits.push_back(
+        {.name = name, .password_hash = std::move(entry.mapped()), .stamp = ports_.random.hex(stamp_bytes)});
+  }
+  for (const std::vector<Edit>& batch : batches_of(std::move(edits))) {
+    catalog::Planner planner = [&](const catalog::Planning& now) { return plan_import(now, batch, sources); };
+    HANSA_CO_CHECK(co_await submit_to_end(ports_.catalog, std::move(planner)));
+    for (const Edit& edit : batch) record("user_created", actor, edit.name, "imported");
+    if ((co_await io::current_context()).cancelled())
+      co_return make_error(ErrorCode::cancelled, "the import was cancelled");
+  }
+  Json existing = Json::array();
+  for (const auto& [name, hash] : hashes) existing.push_back(name);
+  co_return Json{{"created", names}, {"existing", std::move(existing)}};
+}
+
+}  // namespace hansa::users

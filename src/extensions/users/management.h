@@ -1,0 +1,69 @@
+// Management carries out the requests about local users for the HTTP routes and for the admin socket, and records them
+// in the audit log. The caller has checked the permission. Results have the JSON form of docs/reference/openapi.yaml.
+//
+// The methods fail like the parsers (requests.h), the planners (plans.h) and catalog::Catalog.
+//
+// Thread safety: all methods may be called concurrently. The ports must outlive the object.
+#pragma once
+
+#include <cstddef>
+#include <functional>
+#include <string>
+
+#include "base/json.h"
+#include "base/log.h"
+#include "base/resource_budget.h"
+#include "extensions/accounts/management.h"
+#include "extensions/users/plans.h"
+
+namespace hansa::users {
+
+inline constexpr std::size_t default_page_size = 100;
+inline constexpr std::size_t max_concurrent_hashes = 32;  // Of new passwords. One caller may use a quarter.
+
+struct Ports {
+  catalog::Catalog& catalog;
+  const auth::UserDirectory& file;
+  io::Random& random;
+  Logger& log;
+  auth::Audit audit;
+  std::function<api::UserSources()> sources;  // Those of the configuration that is in force.
+};
+
+struct PageQuery {
+  std::string prefix = {};  // Of the names.
+  std::string after = {};   // The name after which the page starts.
+  std::size_t limit = default_page_size;
+};
+
+class Management {
+ public:
+  explicit Management(Ports ports) : ports_(std::move(ports)) {}
+
+  io::Task<Result<Json>> list(PageQuery query);
+  io::Task<Result<Json>> get(std::string name);
+
+  io::Task<Result<Json>> create(NewUser user, accounts::Actor actor);
+  io::Task<Result<Json>> update(std::string name, Change change, accounts::Actor actor);
+  // Changes the password of the user who has just proven the current one with `login`. Returns the new user record.
+  io::Task<Result<User>> change_own_password(auth::Login login, Change change, accounts::Actor actor);
+  // `version` may be empty.
+  io::Task<Result<Json>> remove(std::string name, std::string version, accounts::Actor actor);
+  // Creates the users that do not exist, and changes no other. If a name belongs to another source, it creates none.
+  // It needs a commit for every few users. After an outage or a concurrent change, a repetition adds the rest.
+  io::Task<Result<Json>> import_hashes(PasswordHashes hashes, accounts::Actor actor);
+
+ private:
+  Json describe(const User& user) const;
+  io::Task<Result<Edit>> prepare(std::string name, Change change, const accounts::Actor& actor);
+  io::Task<Result<User>> apply(const Edit& edit, const accounts::Actor& actor);
+  io::Task<void> remove_ended_keys(const std::string& name, const accounts::Actor& actor);
+  void record(std::string_view action, const accounts::Actor& actor, std::string object, std::string detail) const;
+
+  const Ports ports_;
+  ResourceBudget hashes_{make_error(ErrorCode::too_many, Subject::request,
+                                    "too many passwords are being set at once; try again in a moment"),
+                         max_concurrent_hashes, PerClientQuota(max_concurrent_hashes / 4)};
+};
+
+}  // namespace hansa::users

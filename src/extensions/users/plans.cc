@@ -1,0 +1,169 @@
+#include "extensions/users/plans.h"
+
+#include <algorithm>
+#include <iterator>
+#include <utility>
+
+#include "extensions/accounts/stored.h"
+
+namespace hansa::users {
+namespace {
+
+const std::string local(accounts::local_origin);
+
+void append_commit(meta::Commit& commit, meta::Commit more) {
+  std::ranges::move(more.compares, std::back_inserter(commit.compares));
+  std::ranges::move(more.puts, std::back_inserter(commit.puts));
+  std::ranges::move(more.deletes, std::back_inserter(commit.deletes));
+}
+
+User with_edit(User user, const Edit& edit, const catalog::Planning& planning) {
+  const Change& change = edit.change;
+  if (!edit.password_hash.empty()) {
+    user.password_hash = edit.password_hash;
+    user.password_set_ms = io::unix_ms(planning.wall);
+    user.login_stamp = edit.stamp;
+    if (!change.keep_api_keys) user.key_stamp = edit.stamp;
+  }
+  // Tokens are not stored, and would otherwise hold again once the user is enabled.
+  if (change.disabled == true) user.login_stamp = edit.stamp;
+  user.groups = change.groups.value_or(user.groups);
+  user.admin = change.admin.value_or(user.admin);
+  user.disabled = change.disabled.value_or(user.disabled);
+  user.operation = planning.operation;
+  return user;
+}
+
+// `field` is the one to name in a refusal.
+Result<void> count_administrators(catalog::Snapshot& view, bool before, bool after, const char* field,
+                                  meta::Commit& commit) {
+  if (before == after) return {};
+  const std::string key(administrators_key);
+  HANSA_TRY(const auto stored, accounts::find_for_update<Administrators>(view, key, commit));
+  Administrators record = stored.value_or(Administrators{});
+  if (before && record.count <= 1) {
+    return field_error(ErrorCode::exists, field, "this is the last administrator; appoint another one first");
+  }
+  record.count = after ? record.count + 1 : record.count - 1;
+  accounts::put_record(commit, key, std::move(record));
+  return {};
+}
+
+Result<void> end_other_sessions(accounts::AccountEdit& account, const std::string& login_stamp) {
+  HANSA_TRY(const auto sessions, account.sessions());
+  for (const accounts::SessionRecord& session : sessions) {
+    if (session.origin == local && session.password_fingerprint != login_stamp) account.remove(session);
+  }
+  return {};
+}
+
+Result<void> put_user(const catalog::Planning& planning, const User& user, const api::UserSources& sources,
+                      meta::Commit& commit) {
+  HANSA_TRY(auto account, accounts::AccountEdit::begin(planning, user.name));
+  // Sources that were linked may share a name for good, and that must not keep the user from being disabled.
+  if (account.record().binding_of(local) == nullptr)
+    HANSA_CHECK(check_name_is_free(user.name, account.record(), sources));
+  HANSA_CHECK(account.put_binding(
+      local,
+      {.subject = user.id, .disabled = user.disabled, .login_stamp = user.login_stamp, .key_stamp = user.key_stamp}));
+  std::vector<std::string> groups = user.groups;
+  if (user.admin) groups.emplace_back(administrators_group);
+  HANSA_CHECK(account.set_groups(local, std::move(groups)));
+  HANSA_CHECK(end_other_sessions(account, user.login_stamp));
+  append_commit(commit, *std::move(account).finish().commit);
+  accounts::put_record(commit, key_of(user.name), user);
+  return {};
+}
+
+Result<User> find_to_edit(catalog::Snapshot& view, const Edit& edit, meta::Commit& commit) {
+  HANSA_TRY(auto user, accounts::find_for_update<User>(view, key_of(edit.name), commit));
+  if (!user) return no_such_user(edit.name);
+  if (!edit.change.version.empty() && edit.change.version != user->operation) {
+    return field_error(ErrorCode::exists, "version", "the user has been changed since; load it and repeat the change");
+  }
+  if (!edit.login_stamp.empty() && edit.login_stamp != user->login_stamp) {
+    return auth::unauthenticated_error("the login has ended");
+  }
+  return *std::move(user);
+}
+
+}  // namespace
+
+Error no_such_user(const std::string& name) {
+  return make_error(ErrorCode::not_found, Subject::request,
+                    is_user_name(name) ? "there is no local user \"" + name + "\"" : "there is no such local user");
+}
+
+Result<void> check_name_is_free(const std::string& name, const accounts::UserRecord& record,
+                                const api::UserSources& sources) {
+  const auto others = api::conflicting_origins(record, local, "", sources);
+  if (others.empty()) return {};
+  return field_error(ErrorCode::exists, "name",
+                     "\"" + name + "\" belongs to a user of " + others.front() +
+                         "; http.auth.linkedSources shares it, and `hansa auth release --user` frees it");
+}
+
+Result<catalog::Plan> plan_create(const catalog::Planning& planning, const Edit& edit, const api::UserSources& sources,
+                                  User& result) {
+  meta::Commit commit = accounts::empty_commit(planning);
+  HANSA_TRY(const auto existing, accounts::find_for_update<User>(planning.view, key_of(edit.name), commit));
+  if (existing) return field_error(ErrorCode::exists, "name", "the user \"" + edit.name + "\" already exists");
+  result = with_edit({}, edit, planning);
+  result.name = edit.name;
+  result.id = edit.stamp;
+  result.created_ms = io::unix_ms(planning.wall);
+  HANSA_CHECK(count_administrators(planning.view, false, result.administers(), "admin", commit));
+  HANSA_CHECK(put_user(planning, result, sources, commit));
+  return accounts::plan_of(std::move(commit));
+}
+
+Result<catalog::Plan> plan_update(const catalog::Planning& planning, const Edit& edit, const api::UserSources& sources,
+                                  User& result) {
+  meta::Commit commit = accounts::empty_commit(planning);
+  HANSA_TRY(const User before, find_to_edit(planning.view, edit, commit));
+  result = with_edit(before, edit, planning);
+  HANSA_CHECK(count_administrators(planning.view, before.administers(), result.administers(),
+                                   result.disabled ? "disabled" : "admin", commit));
+  HANSA_CHECK(put_user(planning, result, sources, commit));
+  return accounts::plan_of(std::move(commit));
+}
+
+Result<catalog::Plan> plan_delete(const catalog::Planning& planning, const Edit& edit, User& result) {
+  meta::Commit commit = accounts::empty_commit(planning);
+  HANSA_TRY(result, find_to_edit(planning.view, edit, commit));
+  HANSA_CHECK(count_administrators(planning.view, result.administers(), false, "name", commit));
+  HANSA_TRY(auto account, accounts::AccountEdit::begin(planning, edit.name));
+  account.remove_binding(local);
+  HANSA_CHECK(end_other_sessions(account, ""));
+  if (auto unbound = std::move(account).finish().commit) append_commit(commit, *std::move(unbound));
+  commit.deletes.push_back(key_of(edit.name));
+  return accounts::plan_of(std::move(commit));
+}
+
+Result<catalog::Plan> plan_import(const catalog::Planning& planning, std::span<const Edit> edits,
+                                  const api::UserSources& sources) {
+  meta::Commit commit = accounts::empty_commit(planning);
+  for (const Edit& edit : edits) {
+    User created;
+    HANSA_TRY(catalog::Plan plan, plan_create(planning, edit, sources, created));
+    append_commit(commit, *std::move(plan.commit));
+  }
+  return accounts::plan_of(std::move(commit));
+}
+
+Result<catalog::Plan> plan_remove_ended_keys(const catalog::Planning& planning, const std::string& name,
+                                             std::vector<std::string>& removed) {
+  removed.clear();
+  HANSA_TRY(auto account, accounts::AccountEdit::begin(planning, name));
+  const accounts::Binding* const binding = account.record().binding_of(local);
+  HANSA_TRY(const auto keys, account.api_keys());
+  for (const accounts::ApiKeyRecord& key : keys) {
+    if (key.origin != local || (binding != nullptr && binding->key_stamp == key.password_fingerprint)) continue;
+    account.remove(key);
+    removed.push_back(key.id);
+    if (removed.size() == accounts::max_keys_per_edit) break;
+  }
+  return std::move(account).finish();
+}
+
+}  // namespace hansa::users

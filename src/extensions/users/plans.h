@@ -1,0 +1,51 @@
+// The planners that change local users (catalog/plan/plan.h). Each commit writes the user together with the binding of
+// its name, so it conflicts with any other edit of the user, with a login that takes the name, and with the start of a
+// session or the creation of a key.
+//
+// They fail with not_found for an unknown user, and with exists for a conflict with the stored state: a name that is
+// taken, an outdated version, or the last administrator.
+#pragma once
+
+#include <cstddef>
+#include <span>
+#include <string>
+
+#include "catalog/plan/plan.h"
+#include "extensions/accounts/api/user_sources.h"
+#include "extensions/users/records.h"
+#include "extensions/users/requests.h"
+
+namespace hansa::users {
+
+// A Change with what a pure planner cannot compute.
+struct Edit {
+  std::string name;
+  Change change = {};
+  std::string password_hash = {};  // Of the new password, if there is one.
+  std::string stamp = {};          // Random. It becomes the id of a new user, and each stamp that changes.
+  std::string login_stamp = {};    // If set, the edit fails with unauthenticated unless the user still has it.
+};
+
+// `result` receives the user as the commit stores it, or as it was before its deletion.
+Result<catalog::Plan> plan_create(const catalog::Planning& planning, const Edit& edit, const api::UserSources& sources,
+                                  User& result);
+Result<catalog::Plan> plan_update(const catalog::Planning& planning, const Edit& edit, const api::UserSources& sources,
+                                  User& result);
+// Uses only the name and the version of `edit`.
+Result<catalog::Plan> plan_delete(const catalog::Planning& planning, const Edit& edit, User& result);
+
+// Creates several users, who must be no administrators and must differ in accounts::keys::totals().
+Result<catalog::Plan> plan_import(const catalog::Planning& planning, std::span<const Edit> edits,
+                                  const api::UserSources& sources);
+
+// Removes some of the keys that a new password or a deletion has ended. `removed` receives their ids, and is empty if
+// none is left.
+Result<catalog::Plan> plan_remove_ended_keys(const catalog::Planning& planning, const std::string& name,
+                                             std::vector<std::string>& removed);
+
+// Fails if the name belongs to another source.
+Result<void> check_name_is_free(const std::string& name, const accounts::UserRecord& record,
+                                const api::UserSources& sources);
+Error no_such_user(const std::string& name);
+
+}  // namespace hansa::users

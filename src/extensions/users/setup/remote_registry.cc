@@ -1,0 +1,72 @@
+#include "extensions/users/setup/remote_registry.h"
+
+#include <fmt/core.h>
+
+#include <chrono>
+#include <utility>
+
+#include "extensions/users/setup/docker_login.h"
+#include "host/server/main_thread.h"
+#include "net/cloud/exchange.h"
+#include "net/http/curl/client.h"
+
+namespace hansa::cli {
+namespace {
+
+constexpr io::Duration remote_answer_timeout = std::chrono::minutes(5);  // An import makes many commits.
+
+Error refusal_of_registry(const cloud::Response& response, const std::string& host) {
+  if (response.status == 401) {
+    return make_error(ErrorCode::unauthenticated, host + " refuses the stored login; run: docker login " + host);
+  }
+  const Json body = parse_json(response.body);
+  const Json& errors = json_member(body, "errors");
+  std::string description;
+  if (errors.is_array() && !errors.empty()) description = json_string(json_member(errors[0], "detail"), "description");
+  if (description.empty()) description = fmt::format("the response has the status {}", response.status);
+  return make_error(ErrorCode::invalid, host + ": " + cloud::quote_provider(description));
+}
+
+}  // namespace
+
+CLI::Option* add_remote_options(CLI::App& verb, RemoteOptions& options) {
+  // An unset shell variable must not select the server on this machine.
+  CLI::Option* const registry =
+      verb.add_option("--registry", options.registry, "HOST[:PORT] or URL of a registry to which docker has logged in")
+          ->check([](const std::string& value) { return std::string(value.empty() ? "must not be empty" : ""); });
+  verb.add_option("--ca-file", options.ca_file, "PEM file of an authority to trust for --registry")->needs(registry);
+  return registry;
+}
+
+RemoteRegistry::RemoteRegistry(cloud::Endpoint endpoint, std::string ca_file)
+    : endpoint_(std::move(endpoint)), ca_file_(std::move(ca_file)), http_(http::curl::make_client(loops_)) {}
+
+Result<std::unique_ptr<RemoteRegistry>> RemoteRegistry::open(const RemoteOptions& options) {
+  auto endpoint = cloud::parse_endpoint(options.registry);
+  if (!endpoint) return std::move(endpoint).error().with_context("--registry");
+  std::unique_ptr<RemoteRegistry> remote(new RemoteRegistry(*std::move(endpoint), options.ca_file));
+  HANSA_TRY(remote->authorization_,
+            server::wait_for_result(remote->loops_.executor(0), docker_authorization(remote->host())));
+  return remote;
+}
+
+Result<Json> RemoteRegistry::request(const std::string& method, const std::string& target, const Json& body) {
+  io::HttpExchange exchange;
+  exchange.method = method;
+  exchange.url = endpoint_.url() + target;
+  exchange.headers = {{"Authorization", authorization_}, {"User-Agent", "hansa"}};
+  exchange.idle_timeout = remote_answer_timeout;
+  if (!ca_file_.empty()) exchange.tls.ca_files = {ca_file_};
+  if (!body.is_null()) {
+    exchange.headers.emplace_back("Content-Type", "application/json");
+    cloud::set_body(exchange, io::share_bytes(format_json(body)));
+  }
+  HANSA_TRY(const cloud::Response response,
+            server::wait_for_result(loops_.executor(0), cloud::fetch(*http_, std::move(exchange))));
+  if (!cloud::is_success(response.status)) return refusal_of_registry(response, host());
+  Json answer = parse_json(response.body);
+  if (!answer.is_object()) return make_error(ErrorCode::corrupt, host() + ": the response is not a JSON object");
+  return answer;
+}
+
+}  // namespace hansa::cli
