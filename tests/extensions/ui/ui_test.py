@@ -145,6 +145,12 @@ class OtherDeployments(ht.TestCase):
         self.server(port=port, config=config)
         run_playwright('providers', url + '/', HANSA_PROVIDER=provider.issuer, HANSA_TOKEN=issuer.token(sub='robot'))
 
+    def test_local_users_are_managed_and_change_their_passwords(self):
+        server = self.server(config=with_ui({'http': {'auth': {'localUsers': True}}}))
+        ht.run(ht.BINARY, 'users', 'create', 'root', '--admin', server.config_file, stdin='root-secret')
+        ht.htpasswd(self.directory / 'users', {'bob': 'bob-secret'})
+        run_playwright('users', f'http://127.0.0.1:{server.port}/', HANSA_HTPASSWD=str(self.directory / 'users'))
+
     def test_verdicts_on_signatures_and_trusted_keys(self):
         key = tt.new_key()
         server = self.enterContext(signing_registry(self.directory, key))

@@ -9,6 +9,8 @@ export interface Caller {
   user: string;
   groups: string[];
   method: string;
+  /** Whether the caller is a local user. It is absent if the registry has none. */
+  localUser?: boolean;
   privileges: { account: boolean; status: boolean; admin: boolean };
 }
 

@@ -37,6 +37,7 @@ export function UserMenu() {
             <Link to={paths.explore({ bookmarked: 1 })}>Bookmarks</Link>
             {server.apiKeys && <Link to={paths.apiKeys}>API keys</Link>}
             <Link to={paths.sessions}>Sessions</Link>
+            {caller.localUser && <Link to={paths.password}>Password</Link>}
           </>
         )}
         {caller.privileges.admin && <Link to={paths.trustedKeys}>Trusted keys</Link>}

@@ -107,3 +107,22 @@ export function FilterField({ label, placeholder = label }: { label: string; pla
     </div>
   );
 }
+
+/** Pages a list by a cursor, which takes the place of the page number. `current` is empty on the first page. */
+export function CursorPagination({ current, next }: { current: string; next?: string }) {
+  if (!current && !next) return null;
+  return (
+    <nav class="pagination" aria-label="Pages">
+      {current && (
+        <Link class="button" to={changedQuery({ page: undefined })}>
+          First page
+        </Link>
+      )}
+      {next && (
+        <Link class="button" to={changedQuery({ page: next })}>
+          Next <Icon name="right" />
+        </Link>
+      )}
+    </nav>
+  );
+}

@@ -13,6 +13,8 @@ export const paths = {
   apiKeys: '/user/apikey',
   trustedKeys: '/admin/trust',
   sessions: '/user/sessions',
+  password: '/user/password',
+  users: '/admin/users',
 };
 
 /** Returns `text` as a URL if it is an absolute HTTP or HTTPS URL. Any other scheme could run a script. */

@@ -10,6 +10,7 @@ import { useTitle } from '../../lib/hooks';
 import { paths } from '../../lib/paths';
 import { useQuery } from '../../lib/query';
 import { useViewer } from '../../lib/viewer';
+import { OwnPassword } from '../users/OwnPassword';
 import { KeyTable } from './KeyTable';
 import { NewKeyDialog } from './NewKeyDialog';
 import { SessionTable } from './SessionTable';
@@ -49,16 +50,17 @@ function OwnSessions() {
 
 export function AccountPage({ section }: { section: string }) {
   const { caller, server } = useViewer();
-  const showsKeys = Boolean(server.apiKeys) && section !== 'sessions';
-  useTitle(showsKeys ? 'API keys' : 'Sessions');
+  const tabs = [
+    { label: 'API keys', to: paths.apiKeys, offered: server.apiKeys, Content: OwnKeys },
+    { label: 'Sessions', to: paths.sessions, offered: true, Content: OwnSessions },
+    { label: 'Password', to: paths.password, offered: caller?.localUser, Content: OwnPassword },
+  ].filter((tab) => tab.offered);
+  const shown = tabs.find((tab) => tab.to === `/user/${section}`) ?? tabs[0]!;
+  useTitle(shown.label);
   if (caller?.method === 'anonymous' && offersLogin(server.login))
     return <Redirect to={paths.login(`/user/${section}`)} replace />;
   if (!caller?.privileges.account)
     return <EmptyState icon="lock" title="You have no account on this registry" heading="h1" />;
-  const tabs = [
-    { label: 'API keys', to: paths.apiKeys, current: showsKeys },
-    { label: 'Sessions', to: paths.sessions, current: !showsKeys },
-  ];
   return (
     <>
       <div class="page-head">
@@ -69,8 +71,8 @@ export function AccountPage({ section }: { section: string }) {
           </p>
         </div>
       </div>
-      {server.apiKeys && <Tabs label="Account" tabs={tabs} />}
-      {showsKeys ? <OwnKeys /> : <OwnSessions />}
+      {tabs.length > 1 && <Tabs label="Account" tabs={tabs.map((tab) => ({ ...tab, current: tab === shown }))} />}
+      <shown.Content />
     </>
   );
 }

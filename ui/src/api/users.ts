@@ -1,0 +1,50 @@
+// The users that the registry keeps in its metadata.
+import { withQuery } from '../lib/router';
+import { request, requestJson } from './http';
+
+export interface LocalUser {
+  name: string;
+  groups: string[];
+  admin: boolean;
+  disabled: boolean;
+  /** Whether the htpasswd file has the name, and therefore decides about its logins. */
+  inHtpasswd: boolean;
+  createdAt: string;
+  passwordSetAt: string;
+  version: string;
+}
+
+export interface UserChange {
+  password?: string;
+  keepApiKeys?: boolean;
+  groups?: string[];
+  admin?: boolean;
+  disabled?: boolean;
+}
+
+const usersPath = '/v2/_hansa/admin/users';
+const pathOf = (user: LocalUser) => `${usersPath}/${encodeURIComponent(user.name)}`;
+const importTimeoutMs = 300_000;
+
+export const fetchUsers = (filter: { prefix: string; last: string }, signal: AbortSignal) =>
+  requestJson<{ users: LocalUser[]; next?: string }>(withQuery(usersPath, filter), { signal });
+
+export const createUser = (name: string, values: UserChange) =>
+  request(usersPath, { method: 'POST', body: { name, ...values } });
+
+/** Fails with status 409 if the user has changed since it was loaded, as does deleteUser(). */
+export const changeUser = (user: LocalUser, change: UserChange) =>
+  request(pathOf(user), { method: 'PATCH', body: { ...change, version: user.version } });
+
+export const deleteUser = (user: LocalUser) =>
+  request(withQuery(pathOf(user), { version: user.version }), { method: 'DELETE' });
+
+export const importUsers = (htpasswd: string) =>
+  requestJson<{ created: string[]; existing: string[] }>('/v2/_hansa/admin/user-imports', {
+    method: 'POST',
+    body: { htpasswd },
+    timeoutMs: importTimeoutMs,
+  });
+
+export const changeOwnPassword = (currentPassword: string, change: UserChange) =>
+  request('/v2/_hansa/me/password', { method: 'PUT', body: { currentPassword, ...change } });

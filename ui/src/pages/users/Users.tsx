@@ -1,0 +1,110 @@
+import type { FunctionComponent, VNode } from 'preact';
+import { useState } from 'preact/hooks';
+import { fetchUsers, type LocalUser } from '../../api/users';
+import { Table, Time } from '../../components/display';
+import { Icon } from '../../components/Icon';
+import { CursorPagination, FilterField } from '../../components/navigation';
+import { Async, EmptyState } from '../../components/states';
+import { useDebounced } from '../../lib/hooks';
+import { useQuery } from '../../lib/query';
+import { useLocation } from '../../lib/router';
+import {
+  DeleteDialog,
+  EditDialog,
+  ImportDialog,
+  NewUserDialog,
+  ResetDialog,
+  type UserDialogProps,
+} from './UserDialogs';
+
+type OpenDialog = (Dialog: FunctionComponent<UserDialogProps>, user: LocalUser) => void;
+
+function UserRow({ user, open }: { user: LocalUser; open: OpenDialog }) {
+  return (
+    <tr>
+      <th scope="row">
+        {user.name} {user.admin && <span class="badge">administrator</span>}{' '}
+        {user.disabled && <span class="badge warn">disabled</span>}{' '}
+        {user.inHtpasswd && <span class="badge warn">the htpasswd file decides</span>}
+        <span class="detail">
+          created <Time time={user.createdAt} />
+        </span>
+      </th>
+      <td>
+        <ul class="chips">
+          {user.groups.map((group) => (
+            <li key={group} class="chip">
+              {group}
+            </li>
+          ))}
+        </ul>
+      </td>
+      <td>
+        <Time time={user.passwordSetAt} />
+      </td>
+      <td class="control">
+        <button class="button" aria-label={`Edit ${user.name}`} onClick={() => open(EditDialog, user)}>
+          Edit
+        </button>{' '}
+        <button class="button" aria-label={`Reset password of ${user.name}`} onClick={() => open(ResetDialog, user)}>
+          Reset password
+        </button>{' '}
+        <button class="button destructive" aria-label={`Delete ${user.name}`} onClick={() => open(DeleteDialog, user)}>
+          Delete
+        </button>
+      </td>
+    </tr>
+  );
+}
+
+function UserTable({ users, open }: { users: LocalUser[]; open: OpenDialog }) {
+  if (users.length === 0) return <EmptyState icon="user" title="No local user was found" />;
+  return (
+    <Table label="Table of users">
+      <thead>
+        <tr>
+          <th scope="col">User</th>
+          <th scope="col">Groups</th>
+          <th scope="col">Password set</th>
+          <td />
+        </tr>
+      </thead>
+      <tbody>
+        {users.map((user) => (
+          <UserRow key={user.name} user={user} open={open} />
+        ))}
+      </tbody>
+    </Table>
+  );
+}
+
+export function Users() {
+  const { query } = useLocation();
+  const filter = { prefix: useDebounced(query.get('q')?.trim() ?? ''), last: query.get('page') ?? '' };
+  const listing = useQuery(['users', filter], (signal) => fetchUsers(filter, signal), { keepPrevious: true });
+  const [dialog, setDialog] = useState<VNode>();
+  const close = () => setDialog(undefined);
+  const open: OpenDialog = (Dialog, user) => setDialog(<Dialog user={user} onClose={close} />);
+  return (
+    <div class="card" aria-busy={listing.loading}>
+      <div class="toolbar">
+        <FilterField label="Start of the name" />
+        <button class="button" onClick={() => setDialog(<ImportDialog onClose={close} />)}>
+          Import
+        </button>
+        <button class="button primary" onClick={() => setDialog(<NewUserDialog onClose={close} />)}>
+          <Icon name="plus" /> New user
+        </button>
+      </div>
+      <Async query={listing}>
+        {({ users, next }) => (
+          <>
+            <UserTable users={users} open={open} />
+            <CursorPagination current={filter.last} next={next} />
+          </>
+        )}
+      </Async>
+      {dialog}
+    </div>
+  );
+}
