@@ -274,9 +274,11 @@ paths:
             application/json:
               schema:
                 type: object
-                required: [created, existing]
+                required: [created, updated, locked, existing]
                 properties:
                   created: {type: array, items: {type: string}}
+                  updated: {type: array, items: {type: string}, description: Their imported hashes were replaced.}
+                  locked: {type: array, items: {type: string}, description: Local users of these names are disabled.}
                   existing: {type: array, items: {type: string}, description: These users were not changed.}
         default: {$ref: '#/components/responses/Error'}
   /v2/_hansa/me/password:

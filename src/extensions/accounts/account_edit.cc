@@ -95,8 +95,9 @@ Result<void> AccountEdit::set_groups(const std::string& origin, std::vector<std:
         fmt::format("the names of the user's groups exceed {} bytes; make the identity provider send fewer groups",
                     max_groups_bytes));
   }
-  // Imported keys follow any login of their owner, because their origin is unknown.
-  if (const auto imported = record_.groups.find(std::string(zot_origin)); imported != record_.groups.end()) {
+  // Imported keys follow any login of their owner, because their origin is unknown. zot has no local users.
+  const auto imported = record_.groups.find(std::string(zot_origin));
+  if (imported != record_.groups.end() && origin != local_origin) {
     imported->second = groups;
   }
   record_.groups[origin] = std::move(groups);

@@ -30,12 +30,22 @@ std::optional<auth::CheckLimits> LocalLogin::limits() const {
   return auth::CheckLimits{auth::password_cache_ttl, auth::max_password_checks};
 }
 
+bool LocalLogin::is_reserved(const std::string& name) const {
+  return file_names_->contains(name) || file_.password_fingerprint(name);
+}
+
 io::Task<auth::Verdict> LocalLogin::verify(const auth::UserPassword& sent) {
-  if (!is_user_name(sent.user) || file_.password_fingerprint(sent.user)) co_return std::nullopt;
-  HANSA_CO_TRY(const auto user, co_await find_for_login(reader_, sent));
+  std::shared_ptr<const User> user;
+  if (is_user_name(sent.user) && !is_reserved(sent.user)) {
+    HANSA_CO_TRY(user, co_await find_for_login(reader_, sent));
+  }
   const std::string hash = user != nullptr ? user->password_hash : std::string();
-  const bool correct = co_await matches_password(hash, sent.password);
-  if (user == nullptr || (!correct && shares_names_)) co_return std::nullopt;
+  const bool correct = user != nullptr && co_await matches_password(hash, sent.password);
+  if (!correct || user->disabled) co_await pad_refusal(hash);
+  if (user == nullptr && !shared_.of_file && file_.password_fingerprint(sent.user)) {
+    co_return auth::unauthenticated_error("the password is not that of the htpasswd file");
+  }
+  if (user == nullptr || (!correct && shared_.of_local_users)) co_return std::nullopt;
   if (!correct) co_return auth::unauthenticated_error("the password is not that of the local user");
   if (user->disabled) co_return auth::unauthenticated_error("the local user is disabled");
   co_return auth::Login{.identity = {.user = user->name, .groups = {}, .method = auth::Method::htpasswd},
@@ -46,7 +56,7 @@ io::Task<auth::Verdict> LocalLogin::verify(const auth::UserPassword& sent) {
 
 io::Task<auth::Verdict> LocalLogin::refresh(const auth::Login& proven) {
   const std::string& name = proven.identity.user;
-  if (file_.password_fingerprint(name)) co_return std::nullopt;  // The names of the file are reserved.
+  if (is_reserved(name)) co_return std::nullopt;
   const std::string key = accounts::keys::user(name);
   HANSA_CO_TRY(const accounts::ReadPoint point, co_await reader_.begin(key, "user " + name));
   HANSA_CO_TRY(const auto record, co_await reader_.read<accounts::UserRecord>(point, key));

@@ -5,19 +5,31 @@
 // Thread safety: all methods may be called concurrently. The references must outlive the object.
 #pragma once
 
+#include <memory>
 #include <optional>
+#include <utility>
 
 #include "extensions/accounts/record_reader.h"
+#include "extensions/users/password_file.h"
 #include "registry/auth/stored_users.h"
 
 namespace hansa::users {
 
+// Says for which names a wrong password is left to the next verifier.
+struct SharedNames {
+  bool of_file = false;
+  bool of_local_users = false;
+};
+
 class LocalLogin final : public auth::PasswordVerifier, public auth::StoredUsers {
  public:
-  // With `shares_names`, a wrong password for the name of a local user is left to the next verifier.
-  LocalLogin(accounts::RecordReader& reader, const auth::UserDirectory& file, bool shares_names)
-      : reader_(reader), file_(file), shares_names_(shares_names) {}
+  // `file_names` has those of locked lines too. No local user logs in with one of them.
+  LocalLogin(accounts::RecordReader& reader, const auth::UserDirectory& file, std::shared_ptr<const Names> file_names,
+             SharedNames shared)
+      : reader_(reader), file_(file), file_names_(std::move(file_names)), shared_(shared) {}
 
+  // Unless it accepts the password, it computes at least one hash of the standard cost. A cheap hash in the file or
+  // from an import would otherwise reveal that the name exists.
   io::Task<auth::Verdict> verify(const auth::UserPassword& sent) override;
   std::optional<auth::CheckLimits> limits() const override;
 
@@ -25,9 +37,12 @@ class LocalLogin final : public auth::PasswordVerifier, public auth::StoredUsers
   bool is_administrator(const auth::Login& login) const override;
 
  private:
+  bool is_reserved(const std::string& name) const;
+
   accounts::RecordReader& reader_;
   const auth::UserDirectory& file_;
-  const bool shares_names_;
+  const std::shared_ptr<const Names> file_names_;
+  const SharedNames shared_;
 };
 
 }  // namespace hansa::users

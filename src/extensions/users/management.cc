@@ -48,20 +48,39 @@ std::string summary_of(const Change& change) {
   return text;
 }
 
-// Returns the names that are not yet those of local users.
-Result<std::vector<std::string>> names_to_import(catalog::Snapshot& view, const PasswordHashes& hashes,
-                                                 const api::UserSources& sources) {
-  std::vector<std::string> names;
+// What an import has to do. The edits have no stamps yet.
+struct ImportWork {
+  std::vector<Edit> creations;
+  std::vector<Edit> changes;
+  Json names = {
+      {"created", Json::array()}, {"updated", Json::array()}, {"locked", Json::array()}, {"existing", Json::array()}};
+};
+
+Result<ImportWork> work_of_import(catalog::Snapshot& view, const PasswordHashes& hashes,
+                                  const api::UserSources& sources) {
+  ImportWork work;
   for (const auto& [name, hash] : hashes) {
-    HANSA_TRY(const meta::Revision existing, view.mod_of(key_of(name)));
-    if (existing != 0) continue;
-    HANSA_TRY(const auto record, accounts::find_record<accounts::UserRecord>(view, accounts::keys::user(name)));
-    if (const auto free = check_name_is_free(name, record.value_or(accounts::UserRecord{}), sources); !free) {
-      return field_error(ErrorCode::exists, "htpasswd", "nothing was imported; " + free.error().message);
+    HANSA_TRY(const auto user, accounts::find_record<User>(view, key_of(name)));
+    if (hash.empty()) {
+      if (user && !user->disabled) work.changes.push_back({.name = name, .change = {.disabled = true}});
+      work.names["locked"].push_back(name);
+    } else if (!user) {
+      HANSA_TRY(const auto record, accounts::find_record<accounts::UserRecord>(view, accounts::keys::user(name)));
+      if (auto free = check_name_is_free(view, name, record.value_or(accounts::UserRecord{}), sources); !free) {
+        if (free.error().code != ErrorCode::exists) return std::move(free).error();
+        return field_error(ErrorCode::exists, "htpasswd", "nothing was imported; " + free.error().message);
+      }
+      work.creations.push_back({.name = name, .password_hash = hash});
+      work.names["created"].push_back(name);
+    } else if (user->hash_imported && user->password_hash != hash) {
+      // The version protects a password that is set in the meantime.
+      work.changes.push_back({.name = name, .change = {.version = user->operation}, .password_hash = hash});
+      work.names["updated"].push_back(name);
+    } else {
+      work.names["existing"].push_back(name);
     }
-    names.push_back(name);
   }
-  return names;
+  return work;
 }
 
 // One commit can change each record of totals only once.
@@ -84,7 +103,7 @@ Json Management::describe(const User& user) const {
           {"groups", user.groups},
           {"admin", user.admin},
           {"disabled", user.disabled},
-          {"inHtpasswd", ports_.file.password_fingerprint(user.name).has_value()},
+          {"inHtpasswd", ports_.file_has_line(user.name)},
           {"createdAt", accounts::format_time(user.created_ms)},
           {"passwordSetAt", accounts::format_time(user.password_set_ms)},
           {"version", user.operation}};
@@ -134,7 +153,7 @@ io::Task<Result<Edit>> Management::prepare(std::string name, Change change, cons
 }
 
 io::Task<Result<Json>> Management::create(NewUser user, accounts::Actor actor) {
-  if (ports_.file.password_fingerprint(user.name)) {
+  if (ports_.file_has_line(user.name)) {
     co_return field_error(ErrorCode::exists, "name",
                           "\"" + user.name + "\" is in the htpasswd file; import the file, or choose another name");
   }
@@ -152,17 +171,22 @@ io::Task<Result<User>> Management::apply(const Edit& edit, const accounts::Actor
   User changed;
   catalog::Planner planner = [&](const catalog::Planning& now) { return plan_update(now, edit, sources, changed); };
   HANSA_CO_CHECK(co_await submit_to_end(ports_.catalog, std::move(planner)));
-  record(edit.login_stamp.empty() ? "user_changed" : "password_changed", actor, edit.name, summary_of(edit.change));
-  if (edit.change.password) co_await remove_ended_keys(edit.name, actor);
+  record(edit.login_stamp.empty() ? "user_changed" : "password_changed", actor, edit.name,
+         edit.imports_hash() ? "password imported" : summary_of(edit.change));
+  if (!edit.password_hash.empty()) co_await remove_ended_keys(edit.name, actor);
   co_return changed;
 }
 
 io::Task<Result<Json>> Management::update(std::string name, Change change, accounts::Actor actor) {
+  const auto no_effect = [](const char* field) {
+    return field_error(ErrorCode::exists, field,
+                       "would have no effect while the htpasswd file has this name; remove it there first");
+  };
   // A success would suggest that the user, or the old password, can no longer log in.
-  if ((change.password || change.disabled == true) && ports_.file.password_fingerprint(name)) {
-    co_return field_error(ErrorCode::exists, change.password ? "password" : "disabled",
-                          "would have no effect while the htpasswd file has this name; remove it there first");
-  }
+  if (change.password && ports_.file_has_line(name)) co_return no_effect("password");
+  if (change.disabled == true && ports_.file.password_fingerprint(name)) co_return no_effect("disabled");
+  // An administrator who cannot log in would allow the removal of the last one who can.
+  if (change.admin == true && ports_.file_has_line(name)) co_return no_effect("admin");
   HANSA_CO_TRY(const Edit edit, co_await prepare(std::move(name), std::move(change), actor));
   HANSA_CO_TRY(const User changed, co_await apply(edit, actor));
   co_return describe(changed);
@@ -202,24 +226,24 @@ io::Task<void> Management::remove_ended_keys(const std::string& name, const acco
 
 io::Task<Result<Json>> Management::import_hashes(PasswordHashes hashes, accounts::Actor actor) {
   const api::UserSources sources = ports_.sources();
-  auto read = [&](catalog::Snapshot& view) { return names_to_import(view, hashes, sources); };
-  HANSA_CO_TRY(const auto names, co_await read_current(ports_.catalog, std::move(read)));
-  std::vector<Edit> edits;
-  for (const std::string& name : names) {
-    auto entry = hashes.extract(name);
-    edits.push_back(
-        {.name = name, .password_hash = std::move(entry.mapped()), .stamp = ports_.random.hex(stamp_bytes)});
+  auto read = [&](catalog::Snapshot& view) { return work_of_import(view, hashes, sources); };
+  HANSA_CO_TRY(ImportWork work, co_await read_current(ports_.catalog, std::move(read)));
+  const Error cancelled = make_error(ErrorCode::cancelled, "the import was cancelled");
+  for (Edit& edit : work.changes) {
+    edit.stamp = ports_.random.hex(stamp_bytes);
+    if (auto changed = co_await apply(edit, actor); !changed) {
+      co_return std::move(changed).error().with_context("the import stopped at \"" + edit.name + "\"");
+    }
+    if ((co_await io::current_context()).cancelled()) co_return cancelled;
   }
-  for (const std::vector<Edit>& batch : batches_of(std::move(edits))) {
+  for (Edit& edit : work.creations) edit.stamp = ports_.random.hex(stamp_bytes);
+  for (const std::vector<Edit>& batch : batches_of(std::move(work.creations))) {
     catalog::Planner planner = [&](const catalog::Planning& now) { return plan_import(now, batch, sources); };
     HANSA_CO_CHECK(co_await submit_to_end(ports_.catalog, std::move(planner)));
     for (const Edit& edit : batch) record("user_created", actor, edit.name, "imported");
-    if ((co_await io::current_context()).cancelled())
-      co_return make_error(ErrorCode::cancelled, "the import was cancelled");
+    if ((co_await io::current_context()).cancelled()) co_return cancelled;
   }
-  Json existing = Json::array();
-  for (const auto& [name, hash] : hashes) existing.push_back(name);
-  co_return Json{{"created", names}, {"existing", std::move(existing)}};
+  co_return std::move(work.names);
 }
 
 }  // namespace hansa::users

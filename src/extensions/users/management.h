@@ -27,7 +27,8 @@ struct Ports {
   io::Random& random;
   Logger& log;
   auth::Audit audit;
-  std::function<api::UserSources()> sources;  // Those of the configuration that is in force.
+  std::function<api::UserSources()> sources;              // Those of the configuration that is in force.
+  std::function<bool(const std::string&)> file_has_line;  // For this name. Unlike `file`, it counts locked lines.
 };
 
 struct PageQuery {
@@ -49,7 +50,8 @@ class Management {
   io::Task<Result<User>> change_own_password(auth::Login login, Change change, accounts::Actor actor);
   // `version` may be empty.
   io::Task<Result<Json>> remove(std::string name, std::string version, accounts::Actor actor);
-  // Creates the users that do not exist, and changes no other. If a name belongs to another source, it creates none.
+  // Creates the users that do not exist, replaces the hashes that are still those of an earlier import, and disables
+  // the users whom the file locks. If a new name belongs to another source, it changes nothing.
   // It needs a commit for every few users. After an outage or a concurrent change, a repetition adds the rest.
   io::Task<Result<Json>> import_hashes(PasswordHashes hashes, accounts::Actor actor);
 

@@ -8,6 +8,7 @@
 #include <span>
 
 #include "base/io/wait.h"
+#include "extensions/users/password_file.h"
 #include "registry/auth/htpasswd.h"
 
 namespace hansa::users {
@@ -42,6 +43,12 @@ io::Task<Result<std::string>> hash_password(const std::string& password, io::Ran
 io::Task<bool> matches_password(const std::string& hash, const std::string& password) {
   auto compare = [&] { return auth::Htpasswd::parse("user:" + hash).verify("user", password, 0); };
   co_return co_await io::blocking(io::Pool::auth, std::move(compare));
+}
+
+io::Task<void> pad_refusal(const std::string& compared) {
+  if (bcrypt_cost_of(compared) >= bcrypt_cost) co_return;
+  auto compare = [] { return auth::Htpasswd().verify("user", "password", 0); };
+  static_cast<void>(co_await io::blocking(io::Pool::auth, std::move(compare)));
 }
 
 }  // namespace hansa::users

@@ -1,4 +1,4 @@
-// Hashes and compares the passwords of local users. Both functions work on io::Pool::auth for tens of milliseconds.
+// Hashes and compares the passwords of local users. The functions work on io::Pool::auth for tens of milliseconds.
 //
 // Thread safety: they keep no state. Their arguments must outlive the task.
 #pragma once
@@ -13,8 +13,9 @@ namespace hansa::users {
 
 // Returns a bcrypt hash with a new salt.
 io::Task<Result<std::string>> hash_password(const std::string& password, io::Random& random);
-// `hash` is one that an htpasswd file may have. An empty one matches nothing, but takes as long as one of
-// hash_password(), so that timing does not reveal which names exist.
+// `hash` is one that an htpasswd file may have.
 io::Task<bool> matches_password(const std::string& hash, const std::string& password);
+// Spends the time of one hash of hash_password(), unless a comparison with `compared` has taken at least as long.
+io::Task<void> pad_refusal(const std::string& compared);
 
 }  // namespace hansa::users

@@ -21,6 +21,7 @@ User with_edit(User user, const Edit& edit, const catalog::Planning& planning) {
   const Change& change = edit.change;
   if (!edit.password_hash.empty()) {
     user.password_hash = edit.password_hash;
+    user.hash_imported = edit.imports_hash();
     user.password_set_ms = io::unix_ms(planning.wall);
     user.login_stamp = edit.stamp;
     if (!change.keep_api_keys) user.key_stamp = edit.stamp;
@@ -62,7 +63,7 @@ Result<void> put_user(const catalog::Planning& planning, const User& user, const
   HANSA_TRY(auto account, accounts::AccountEdit::begin(planning, user.name));
   // Sources that were linked may share a name for good, and that must not keep the user from being disabled.
   if (account.record().binding_of(local) == nullptr)
-    HANSA_CHECK(check_name_is_free(user.name, account.record(), sources));
+    HANSA_CHECK(check_name_is_free(planning.view, user.name, account.record(), sources));
   HANSA_CHECK(account.put_binding(
       local,
       {.subject = user.id, .disabled = user.disabled, .login_stamp = user.login_stamp, .key_stamp = user.key_stamp}));
@@ -94,8 +95,14 @@ Error no_such_user(const std::string& name) {
                     is_user_name(name) ? "there is no local user \"" + name + "\"" : "there is no such local user");
 }
 
-Result<void> check_name_is_free(const std::string& name, const accounts::UserRecord& record,
+Result<void> check_name_is_free(catalog::Snapshot& view, const std::string& name, const accounts::UserRecord& record,
                                 const api::UserSources& sources) {
+  for (const std::string& id : record.api_keys) {
+    HANSA_TRY(const auto key, accounts::find_record<accounts::ApiKeyRecord>(view, accounts::keys::api_key(id)));
+    if (!key || record.source_of(key->origin) != accounts::zot_origin) continue;
+    return field_error(ErrorCode::exists, "name",
+                       "\"" + name + "\" has API keys from zot; `hansa auth release --user` revokes them and frees it");
+  }
   const auto others = api::conflicting_origins(record, local, "", sources);
   if (others.empty()) return {};
   return field_error(ErrorCode::exists, "name",

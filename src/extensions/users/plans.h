@@ -24,6 +24,8 @@ struct Edit {
   std::string password_hash = {};  // Of the new password, if there is one.
   std::string stamp = {};          // Random. It becomes the id of a new user, and each stamp that changes.
   std::string login_stamp = {};    // If set, the edit fails with unauthenticated unless the user still has it.
+
+  bool imports_hash() const { return !password_hash.empty() && !change.password; }
 };
 
 // `result` receives the user as the commit stores it, or as it was before its deletion.
@@ -43,8 +45,8 @@ Result<catalog::Plan> plan_import(const catalog::Planning& planning, std::span<c
 Result<catalog::Plan> plan_remove_ended_keys(const catalog::Planning& planning, const std::string& name,
                                              std::vector<std::string>& removed);
 
-// Fails if the name belongs to another source.
-Result<void> check_name_is_free(const std::string& name, const accounts::UserRecord& record,
+// Fails if the name belongs to another source, or has keys from zot whose owner has not logged in yet.
+Result<void> check_name_is_free(catalog::Snapshot& view, const std::string& name, const accounts::UserRecord& record,
                                 const api::UserSources& sources);
 Error no_such_user(const std::string& name);
 

@@ -9,6 +9,7 @@
 #include "base/json_fields.h"
 #include "base/strings.h"
 #include "extensions/accounts/api_keys.h"
+#include "extensions/users/password_file.h"
 #include "extensions/users/records.h"
 #include "registry/auth/htpasswd.h"
 
@@ -21,10 +22,6 @@ Error bad_field(const std::string& field, const std::string& problem) {
 
 bool is_letter_or_digit(char c) {
   return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9');
-}
-
-bool is_visible(char c) {
-  return c > ' ' && c <= '~';
 }
 
 bool is_control(char c) {
@@ -105,6 +102,27 @@ Result<Change> read_change(const Json& body) {
   return change;
 }
 
+Result<std::string> hash_to_import(const FileLine& line) {
+  const auto refuse = [&line](const std::string& problem) {
+    return bad_field("htpasswd", fmt::format("nothing was imported; line {}: {}", line.number, problem));
+  };
+  if (line.name.empty()) return refuse("must have the form NAME:HASH");
+  if (!is_user_name(line.name)) return refuse("the name " + name_rule());
+  if (line.is_locked()) return std::string();
+  const auth::Htpasswd parsed = auth::Htpasswd::parse("user:" + std::string(line.hash));  // It removes a comment.
+  const std::string hash = parsed.size() == 1 ? parsed.hashes().begin()->second : std::string();
+  const unsigned cost = bcrypt_cost_of(hash);
+  const unsigned rounds = sha_rounds_of(hash);
+  if (cost == 0 && rounds == 0) {
+    return refuse("is not a complete bcrypt or SHA-crypt hash; use htpasswd -B, or lock the user with ! as the hash");
+  }
+  if (cost > max_bcrypt_cost || rounds > max_sha_rounds) {
+    return refuse(fmt::format("the hash exceeds the bcrypt cost {} or {} rounds of SHA-crypt; use htpasswd -B -C 10",
+                              max_bcrypt_cost, max_sha_rounds));
+  }
+  return hash;
+}
+
 }  // namespace
 
 Error field_error(ErrorCode code, const std::string& field, const std::string& problem) {
@@ -147,19 +165,12 @@ Result<OwnPasswordChange> parse_own_password_change(const Json& body) {
 Result<PasswordHashes> parse_import(const Json& body) {
   HANSA_CHECK(check_fields(body, {"htpasswd"}));
   HANSA_TRY(const std::string text, required_text(body, "htpasswd"));
-  const auth::Htpasswd file = auth::Htpasswd::parse(text);
-  if (!file.warnings().empty()) {
-    return bad_field(
-        "htpasswd", "nothing was imported; as a password file it would cause this warning: " + file.warnings().front());
+  PasswordHashes hashes;
+  for (const FileLine& line : lines_of_file(text)) {
+    HANSA_TRY(hashes[std::string(line.name)], hash_to_import(line));  // The last line of a name wins, as in a login.
   }
-  for (const auto& [name, hash] : file.hashes()) {
-    const std::string user = "nothing was imported; the user \"" + name + "\" ";
-    if (!is_user_name(name)) return bad_field("htpasswd", user + name_rule());
-    if (hash.size() > max_hash_bytes || !std::ranges::all_of(hash, is_visible)) {
-      return bad_field("htpasswd", user + "has a malformed hash");
-    }
-  }
-  return file.hashes();
+  if (hashes.empty()) return bad_field("htpasswd", "has no users");
+  return hashes;
 }
 
 }  // namespace hansa::users

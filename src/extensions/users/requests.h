@@ -20,8 +20,7 @@ namespace hansa::users {
 inline constexpr std::size_t max_name_bytes = 128;  // Of a user or a group.
 inline constexpr std::size_t max_groups = 64;       // Of one user.
 inline constexpr std::size_t min_password_bytes = 8;
-inline constexpr std::size_t max_password_bytes = 72;  // bcrypt would ignore the rest.
-inline constexpr std::size_t max_hash_bytes = 256;
+inline constexpr std::size_t max_password_bytes = 72;        // bcrypt would ignore the rest.
 inline constexpr std::size_t max_request_bytes = 120 * KiB;  // The admin socket accepts little more.
 
 // A change of one user. An absent member keeps its value.
@@ -44,12 +43,13 @@ struct OwnPasswordChange {
   Change change;  // It has a password.
 };
 
-using PasswordHashes = std::map<std::string, std::string, std::less<>>;  // By user name.
+// By user name. The hash of a user whom the file locks is empty.
+using PasswordHashes = std::map<std::string, std::string, std::less<>>;
 
 Result<NewUser> parse_new_user(const Json& body);
 Result<Change> parse_change(const Json& body);
 Result<OwnPasswordChange> parse_own_password_change(const Json& body);
-// Fails if any line of the file in the field "htpasswd" is unusable.
+// Fails if any line of the file in the field "htpasswd" is malformed or beyond the limits of password_file.h.
 Result<PasswordHashes> parse_import(const Json& body);
 
 bool is_user_name(std::string_view name);

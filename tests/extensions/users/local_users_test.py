@@ -1,20 +1,25 @@
 """Tests local users on one node, and on three nodes with disks and on a bucket."""
 import concurrent.futures
 import contextlib
+import hashlib
 import json
 import os
 import shutil
+import uuid
 
 import pytest
 
+import bucket_testing as bt
 import hansa_testing as ht
 import login_testing as lt
 import mirror_testing as mt
 import openid_provider as op
 import slapd
 from login_testing import basic
+from zot_databases import Redis
 
 USERS = '/v2/_hansa/admin/users'
+IMPORTS = '/v2/_hansa/admin/user-imports'
 PASSWORD = '/v2/_hansa/me/password'
 ROOT = basic('root', 'root-secret')
 ANN = basic('ann', 'ann-secret')
@@ -50,6 +55,10 @@ def change(url, name, **fields):
     response = call(url, 'PATCH', f'{USERS}/{name}', fields)
     assert response.status == 200, response.body
     return response.json
+
+
+def line_of(name, password):
+    return ht.run('htpasswd', '-nbB', '-C', '4', name, password).stdout.strip()
 
 
 def credentials_of(url, user, password):
@@ -113,7 +122,7 @@ class OneNode(ht.TestCase):
                   ROOT | {'Sec-Fetch-Site': 'cross-site'}]
         for method, path, body in [('POST', USERS, {'name': 'eve', 'password': 'eve-secret'}),
                                    ('PATCH', f'{USERS}/ann', {'admin': True}), ('DELETE', f'{USERS}/ann', None),
-                                   ('POST', '/v2/_hansa/admin/user-imports', {'htpasswd': 'eve:$5$salt$hash'}),
+                                   ('POST', IMPORTS, {'htpasswd': 'eve:$5$salt$hash'}),
                                    ('PUT', PASSWORD, {'currentPassword': 'root-secret', 'password': 'eve-secret'})]:
             for credential in others:
                 self.assertIn(call(url, method, path, body, credential).status, (401, 403), (method, path, credential))
@@ -147,16 +156,99 @@ class OneNode(ht.TestCase):
         self.assertIn('line 63', hansa_users('import', file, self.node.config_file, check=False).stderr)
         self.assertEqual(refusal(call(url, 'POST', USERS, {'name': 'ann', 'password': 'other-secret'})), (409, 'name'))
         file.write_text('\n'.join(lines))
-        self.assertIn('created 61 users, and left 1 existing user', hansa_users('import', file, self.node.config_file).stdout)
+        self.assertIn('created 61 users, updated 0 passwords, and left 1 existing user', hansa_users('import', file, self.node.config_file).stdout)
         self.assertEqual(reads(url, basic('user59', 'ann-secret'), basic('root', 'ann-secret')), [403, 401])
         ann = call(url, 'GET', f'{USERS}/ann').json
-        self.assertTrue(change(url, 'ann', admin=True, groups=['dev'], version=ann['version'])['inHtpasswd'])
+        self.assertTrue(change(url, 'ann', groups=['dev'], version=ann['version'])['inHtpasswd'])
         self.assertEqual(refusal(call(url, 'PATCH', f'{USERS}/ann', {'disabled': True})), (409, 'disabled'))
         of_file = credentials_of(url, 'ann', ANN)
         self.assertEqual(reads(url, *of_file) + [call(url, 'GET', USERS, None, ANN).status], [403] * 5)
         (self.node.directory / 'htpasswd').write_text(lines[2])
         ht.wait_for(lambda: reads(url, ANN) == [ALLOWED], 60, 'the local user has the name')
         self.assertEqual(reads(url, *of_file[1:]), [401] * 3)
+
+    def test_a_locked_line_keeps_its_name(self):
+        url = self.start(users={'ann': 'ann-secret', 'bob': 'bob-secret'})
+        file = self.node.directory / 'htpasswd'
+        hansa_users('import', file, self.node.config_file)
+        locked = file.read_text().replace('ann:', 'ann:!') + 'dan:!\n' + line_of('cy', 'cy-secret')
+        (self.directory / 'next').write_text(locked)
+        (self.directory / 'next').replace(file)
+        ht.wait_for(lambda: reads(url, basic('cy', 'cy-secret')) == [403], 60, 'the file is reloaded')
+        self.assertEqual(reads(url, ANN, basic('bob', 'wrong-secret'), basic('bob', 'bob-secret')), [401, 401, 403])
+        self.assertTrue(call(url, 'GET', f'{USERS}/ann').json['inHtpasswd'])
+        self.assertEqual(refusal(call(url, 'POST', USERS, {'name': 'dan', 'password': 'dan-secret'})), (409, 'name'))
+        self.assertEqual(refusal(call(url, 'PATCH', f'{USERS}/ann', {'admin': True})), (409, 'admin'))
+
+    def test_a_repeated_import_follows_the_file_unless_a_password_was_set(self):
+        url = self.start()
+        names = ['ann', 'bob', 'cy']
+        call(url, 'POST', IMPORTS, {'htpasswd': '\n'.join(line_of(name, 'old-secret') for name in names)})
+        change(url, 'bob', password='own-secret')
+        earlier = credentials_of(url, 'ann', basic('ann', 'old-secret'))
+        file = self.directory / 'import'
+        file.write_text('\n'.join([*(line_of(name, 'new-secret') for name in names), 'cy:!', 'dan:*']))
+        output = hansa_users('import', file, self.node.config_file).stdout
+        self.assertIn('created 0 users, updated 1 password, and left 1 existing user', output)
+        self.assertIn('cy is locked', output)
+        self.assertEqual(reads(url, *earlier, basic('bob', 'new-secret'), basic('cy', 'old-secret')), [401] * 6)
+        self.assertEqual(reads(url, basic('ann', 'new-secret'), basic('bob', 'own-secret')), [403] * 2)
+        self.assertEqual(call(url, 'POST', IMPORTS, {'htpasswd': file.read_text()}).json,
+                         {'created': [], 'updated': [], 'locked': ['cy', 'dan'], 'existing': ['ann', 'bob']})
+        self.assertEqual(refusal(call(url, 'POST', IMPORTS, {'htpasswd': 'root:!'}))[0], 409)
+
+    def test_an_import_refuses_malformed_and_costly_hashes(self):
+        url = self.start()
+        good = ['# A comment', '', f'a:$2b$14${"a" * 53}:the robot', f'b:$5$salt${"a" * 43}',
+                f'c:$6$rounds=1000000$salt${"a" * 86}']
+        for line in ['x:$2b$', 'x:$2y$05$short', 'x:$5$', f'x:$6$salt${"a" * 43}', 'no colon', f'x:$2b$03${"a" * 53}',
+                     f'x:$2b$15${"a" * 53}', f'x:$6$rounds=1000001$salt${"a" * 86}']:
+            response = call(url, 'POST', IMPORTS, {'htpasswd': '\n'.join([*good, line])})
+            self.assertEqual(response.status, 400, line)
+            self.assertIn('line 6', response.body.decode())
+        self.assertEqual(call(url, 'POST', IMPORTS, {'htpasswd': '\r\n'.join(good)}).json['created'], ['a', 'b', 'c'])
+
+    def test_a_name_of_the_file_cannot_become_an_administrator(self):
+        url = self.start(users={'ann': 'ann-secret'})
+        hansa_users('import', self.node.directory / 'htpasswd', self.node.config_file)
+        self.assertEqual(call(url, 'PATCH', f'{USERS}/ann', {'admin': True}).status, 409)
+        self.assertEqual(refusal(call(url, 'DELETE', f'{USERS}/root')), (409, 'name'))
+
+    def test_a_name_is_not_released_while_local_users_are_off(self):
+        self.start(users={'ann': 'ann-secret'})
+        self.node.stop()
+        self.node.config['http']['auth']['localUsers'] = False
+        self.node.start()
+        released = ht.run(ht.BINARY, 'auth', 'release', '--user', 'root', self.node.config_file, check=False)
+        self.assertIn('is a local user', released.stderr)
+
+    def test_an_administrator_with_a_certificate_cannot_change_users(self):
+        tls = ht.Certificates(self.directory / 'tls')
+        settings = config()
+        settings['http']['tls'] = {'cacert': str(tls.ca)}
+        settings['http']['accessControl']['adminPolicy'] = {'users': ['pod'], 'actions': ['read']}
+        self.start(settings, tls=tls)
+        pod = tls.client('/CN=pod')
+        self.assertEqual(self.node.request('GET', USERS, certificate=pod).status, 200)
+        body = json.dumps({'name': 'eve', 'password': 'eve-secret', 'admin': True})
+        self.assertEqual(self.node.request('POST', USERS, body, certificate=pod).status, 403)
+
+    def plain_http_errors(self, *registries):
+        self.start()
+        env = os.environ | {'REGISTRY_AUTH_FILE': str(self.directory / 'auth.json')}
+        registries = [registry.format(port=self.node.port) for registry in registries]
+        login = {'auth': ROOT['Authorization'].split()[1]}
+        (self.directory / 'auth.json').write_text(json.dumps({'auths': {f'localhost:{self.node.port}': login}}))
+        return [hansa_users('list', '--registry', registry, env=env, check=False).stderr for registry in registries]
+
+    def test_the_command_uses_plain_http_only_for_loopback_hosts(self):
+        local, *others = self.plain_http_errors('http://localhost:{port}', 'http://192.0.2.1', 'http://127.0.0.1.invalid')
+        self.assertEqual(local, '')
+        for error in others:
+            self.assertIn('only for loopback hosts', error)
+
+    def test_the_command_suggests_plain_http(self):
+        self.assertIn('write --registry http://localhost:', self.plain_http_errors('localhost:{port}')[0])
 
     def test_a_name_belongs_to_a_local_user_or_to_the_directory(self):
         ldap = self.enterContext(slapd.Slapd(self.directory / 'ldap', {'ann': 'in-ldap', 'bob': 'in-ldap'}, {}))
@@ -225,12 +317,28 @@ class OneNode(ht.TestCase):
         ht.run(ht.BINARY, 'backup', self.directory / 'backup', self.node.config_file)
         self.node.stop()
         shutil.rmtree(self.node.root)
-        ht.run(ht.BINARY, 'restore', '--credentials', 'keep', self.directory / 'backup', self.node.config_file)
+        restored = ht.run(ht.BINARY, 'restore', '--credentials', 'keep', self.directory / 'backup', self.node.config_file)
+        self.assertRegex(restored.stdout, 'old passwords are valid again; see `hansa users list`')
         self.node.start()
         self.assertEqual(reads(url, *credentials), [ALLOWED, 401, 401, ALLOWED])
         hansa_users('reset-password', 'root', self.node.config_file, stdin='found-again\n')
         self.assertEqual(call(url, 'GET', USERS).status, 401)
         self.assertEqual(refusal(call(url, 'DELETE', f'{USERS}/root', None, basic('root', 'found-again'))), (409, 'name'))
+
+
+class AfterZot(bt.TestCase):
+    def test_a_name_with_keys_from_zot_is_taken_unless_the_file_has_it(self):
+        redis = Redis(self)
+        for name in ('ann', 'bob'):
+            keys = {hashlib.sha256(name.encode()).hexdigest(): {'uuid': str(uuid.uuid4()),
+                                                                'expirationDate': '0001-01-01T00:00:00Z'}}
+            redis.call('HSET', 'zot:UserData', name, json.dumps({'APIKeys': keys}))
+        settings = self.store.config(remoteCache=True, cacheDriver={'name': 'redis', 'url': f'redis://{redis.address}'})
+        node = self.server(users={'ann': 'ann-secret'}, config=settings | config())
+        self.assertIn('created 1 user', hansa_users('import', node.directory / 'htpasswd', node.config_file).stdout)
+        self.assertIn('keys from zot', hansa_users('create', 'bob', node.config_file, stdin='bob-secret', check=False).stderr)
+        ht.run(ht.BINARY, 'auth', 'release', '--user', 'bob', node.config_file)
+        hansa_users('create', 'bob', node.config_file, stdin='bob-secret')
 
 
 class ThreeNodes(ht.TestCase):

@@ -40,7 +40,7 @@ export const deleteUser = (user: LocalUser) =>
   request(withQuery(pathOf(user), { version: user.version }), { method: 'DELETE' });
 
 export const importUsers = (htpasswd: string) =>
-  requestJson<{ created: string[]; existing: string[] }>('/v2/_hansa/admin/user-imports', {
+  requestJson<Record<'created' | 'updated' | 'locked' | 'existing', string[]>>('/v2/_hansa/admin/user-imports', {
     method: 'POST',
     body: { htpasswd },
     timeoutMs: importTimeoutMs,

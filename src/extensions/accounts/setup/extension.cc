@@ -25,17 +25,19 @@ io::Task<void> store_last_key_uses(accounts::KeyUsage& usage, Logger& log) {
   if (!stored) log.info("failed to save when API keys were last used", {{"error", stored.error().message}});
 }
 
-// Without its binding, a local user would still be listed and count as an administrator.
+// Without its binding, a local user would still be listed and count as an administrator. That also holds
+// while http.auth.localUsers is off, because the users stay stored.
 io::Task<Result<void>> check_not_local(accounts::Bindings& bindings, std::string user) {
   HANSA_CO_TRY(const accounts::UserRecord record, co_await bindings.current(user));
   if (record.binding_of(std::string(accounts::local_origin)) == nullptr) co_return Result<void>{};
-  co_return make_error(ErrorCode::invalid, "\"" + user + "\" is a local user; hansa users delete frees the name");
+  co_return make_error(
+      ErrorCode::invalid,
+      "\"" + user + "\" is a local user; hansa users delete frees the name, and needs http.auth.localUsers");
 }
 
 // `line` is a JSON object: {"verb": "list" or "revoke", "kind": "sessions" or "apiKeys", "id", "user", "after"} or
 // {"verb": "signing-keys" or "rotate", "revokeOld"}. The answer is the JSON of the HTTP API.
-// `local_users` is null without http.auth.localUsers.
-io::Task<Result<std::string>> run_auth_request(accounts::Management& management, accounts::Bindings* local_users,
+io::Task<Result<std::string>> run_auth_request(accounts::Management& management, accounts::Bindings& bindings,
                                                std::string line) {
   const auto request = nlohmann::json::parse(line, nullptr, false);
   if (!request.is_object()) co_return make_error(ErrorCode::invalid, "the request is malformed or too long");
@@ -45,7 +47,7 @@ io::Task<Result<std::string>> run_auth_request(accounts::Management& management,
   if (verb == "signing-keys") co_return co_await management.list_signing_keys();
   if (verb == "rotate") co_return co_await management.rotate_signing_key(json_flag(request, "revokeOld"), actor);
   if (verb == "enable") co_return co_await management.enable_keys({.id = text("id"), .user = text("user")}, actor);
-  if (verb == "release" && local_users != nullptr) HANSA_CO_CHECK(co_await check_not_local(*local_users, text("user")));
+  if (verb == "release") HANSA_CO_CHECK(co_await check_not_local(bindings, text("user")));
   if (verb == "release") co_return co_await management.release_name(text("user"), actor);
   if (verb == "allow-anonymous") co_return co_await management.allow_anonymous(actor);
   const auto kind = text("kind") == "sessions" ? accounts::CredentialKind::session : accounts::CredentialKind::api_key;
@@ -220,15 +222,14 @@ io::Task<void> AccountService::sweep_loop() {
   }
 }
 
-Result<void> AccountService::start(const config::Config& config, Endpoints& endpoints) {
+Result<void> AccountService::start(const config::Config&, Endpoints& endpoints) {
   std::ranges::move(api::account_routes({.management = management_,
                                          .browsers = browsers_,
                                          .end_session_url = end_session_url_,
                                          .checks = [this] { return current()->checks; },
                                          .api_keys = api_keys_}),
                     std::back_inserter(endpoints.routes));
-  endpoints.verbs["auth"] = std::bind_front(run_auth_request, std::ref(management_),
-                                            config.http.auth.local_users ? &accounts_.bindings() : nullptr);
+  endpoints.verbs["auth"] = std::bind_front(run_auth_request, std::ref(management_), std::ref(accounts_.bindings()));
   return {};
 }
 

@@ -73,6 +73,9 @@ std::string logins_note(const RestoreArguments& arguments) {
   } else if (!arguments.credentials.empty()) {
     note += "API keys and credentials of cache nodes that were revoked after the backup are valid again. ";
   }
+  note +=
+      "Local users are as they were in the backup and are not suspended: those deleted or disabled since can log in, "
+      "and old passwords are valid again; see `hansa users list`. ";
   return note + "Signature keys that were removed after the backup are trusted again; see `hansa trust list`.";
 }
 

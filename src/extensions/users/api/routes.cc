@@ -28,7 +28,10 @@ accounts::Actor actor_of(const api::Call& call) {
 
 // The scope "admin" does not suffice, because the key could make a user who has the rights that its scopes withhold.
 Result<void> check_may_change(const auth::Admission& caller) {
-  if (caller.privileges.admin && caller.privileges.account) return {};
+  // A certificate or a workload's token expires, and must not be exchanged for a password that does not.
+  const auth::Method method = caller.login.identity.method;
+  const bool expires = method == auth::Method::certificate || method == auth::Method::workload;
+  if (caller.privileges.admin && caller.privileges.account && !expires) return {};
   return make_error(ErrorCode::denied, Subject::request,
                     "only an administrator with a password, a session or an API key without scopes may change users");
 }

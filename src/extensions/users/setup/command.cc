@@ -143,9 +143,13 @@ Result<void> import_htpasswd(UsersClient& client, const std::string& file) {
                       file + ": is larger than " + format_size(users::max_request_bytes) + "; import it in parts");
   }
   HANSA_TRY(const Json answer, client.import_file(body));
-  std::printf("created %s, and left %s unchanged\n",
+  std::printf("created %s, updated %s, and left %s unchanged\n",
               format_count(json_member(answer, "created").size(), "user", "users").c_str(),
+              format_count(json_member(answer, "updated").size(), "password", "passwords").c_str(),
               format_count(json_member(answer, "existing").size(), "existing user", "existing users").c_str());
+  for (const std::string& name : json_strings(answer, "locked")) {
+    std::printf("%s is locked in the file; a local user of this name, if there is one, is disabled\n", name.c_str());
+  }
   return {};
 }
 

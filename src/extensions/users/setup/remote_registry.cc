@@ -2,6 +2,8 @@
 
 #include <fmt/core.h>
 
+#include <arpa/inet.h>
+
 #include <chrono>
 #include <utility>
 
@@ -14,6 +16,22 @@ namespace hansa::cli {
 namespace {
 
 constexpr io::Duration remote_answer_timeout = std::chrono::minutes(5);  // An import makes many commits.
+
+bool is_loopback_registry(const cloud::Endpoint& endpoint) {
+  const std::string host = endpoint.host();
+  in_addr address{};
+  return host == "localhost" || host == "[::1]" ||
+         (host.starts_with("127.") && ::inet_pton(AF_INET, host.c_str(), &address) == 1);
+}
+
+// Only OpenSSL's text tells that the server answered without TLS.
+Error with_plain_http_hint(Error error, const cloud::Endpoint& endpoint) {
+  if (!error.message.contains("wrong version number")) return error;
+  error.message += "\nThe registry seems to use plain HTTP; ";
+  error.message += is_loopback_registry(endpoint) ? "write --registry http://" + endpoint.authority + endpoint.path
+                                                  : "give it TLS, or run the command on one of its nodes";
+  return error;
+}
 
 Error refusal_of_registry(const cloud::Response& response, const std::string& host) {
   if (response.status == 401) {
@@ -44,6 +62,11 @@ RemoteRegistry::RemoteRegistry(cloud::Endpoint endpoint, std::string ca_file)
 Result<std::unique_ptr<RemoteRegistry>> RemoteRegistry::open(const RemoteOptions& options) {
   auto endpoint = cloud::parse_endpoint(options.registry);
   if (!endpoint) return std::move(endpoint).error().with_context("--registry");
+  if (!endpoint->is_https() && !is_loopback_registry(*endpoint)) {
+    return make_error(ErrorCode::invalid,
+                      "--registry: http:// would send your login unencrypted, and is allowed only for loopback hosts; "
+                      "use HTTPS, or run the command on a node with its configuration file");
+  }
   std::unique_ptr<RemoteRegistry> remote(new RemoteRegistry(*std::move(endpoint), options.ca_file));
   HANSA_TRY(remote->authorization_,
             server::wait_for_result(remote->loops_.executor(0), docker_authorization(remote->host())));
@@ -61,8 +84,9 @@ Result<Json> RemoteRegistry::request(const std::string& method, const std::strin
     exchange.headers.emplace_back("Content-Type", "application/json");
     cloud::set_body(exchange, io::share_bytes(format_json(body)));
   }
-  HANSA_TRY(const cloud::Response response,
-            server::wait_for_result(loops_.executor(0), cloud::fetch(*http_, std::move(exchange))));
+  auto fetched = server::wait_for_result(loops_.executor(0), cloud::fetch(*http_, std::move(exchange)));
+  if (!fetched) return with_plain_http_hint(std::move(fetched).error(), endpoint_);
+  const cloud::Response& response = *fetched;
   if (!cloud::is_success(response.status)) return refusal_of_registry(response, host());
   Json answer = parse_json(response.body);
   if (!answer.is_object()) return make_error(ErrorCode::corrupt, host() + ": the response is not a JSON object");

@@ -25,7 +25,7 @@ CLI::Option* add_remote_options(CLI::App& verb, RemoteOptions& options);
 
 class RemoteRegistry {
  public:
-  // Finds the login, and sends nothing.
+  // Finds the login, and sends nothing. Refuses plain HTTP unless the host is a loopback address or "localhost".
   static Result<std::unique_ptr<RemoteRegistry>> open(const RemoteOptions& options);
 
   // Sends one request and returns the object of a successful response. `target` starts with '/'. A null `body` is not

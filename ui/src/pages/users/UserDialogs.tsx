@@ -31,15 +31,17 @@ export function NewUserDialog({ onClose }: { onClose: () => void }) {
 
 export function ImportDialog({ onClose }: { onClose: () => void }) {
   async function action(fields: FormData) {
-    const { created, existing } = await importUsers(await (fields.get('file') as File).text());
-    return `Imported ${created.length} of ${created.length + existing.length} users.`;
+    const { created, updated, locked, existing } = await importUsers(await (fields.get('file') as File).text());
+    const imported = created.length + updated.length;
+    const note = locked.length > 0 ? ` The file locks ${locked.join(', ')}.` : '';
+    return `Imported ${imported} of ${imported + locked.length + existing.length} users.${note}`;
   }
   return (
     <FormDialog title="Import an htpasswd file" verb="Import the users" action={action} onClose={onClose}>
       <label>
         File
         <input name="file" type="file" required />
-        <span class="detail">The users keep their passwords. A user who already exists is not changed.</span>
+        <span class="detail">Replaces passwords of earlier imports, and disables users whom the file locks.</span>
       </label>
     </FormDialog>
   );

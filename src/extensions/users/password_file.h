@@ -1,0 +1,39 @@
+// Reads what auth::Htpasswd leaves out of an htpasswd file: the lines that it skips, and the form and the cost of a
+// hash. Pure functions.
+#pragma once
+
+#include <cstddef>
+#include <functional>
+#include <set>
+#include <string>
+#include <string_view>
+#include <vector>
+
+namespace hansa::users {
+
+// Anyone who knows a name can make a thread compute its hash, which takes about a second at these limits.
+inline constexpr unsigned max_bcrypt_cost = 14;
+inline constexpr unsigned max_sha_rounds = 1'000'000;
+
+using Names = std::set<std::string, std::less<>>;
+
+// The views point into the text of the file.
+struct FileLine {
+  std::size_t number = 0;  // From 1.
+  std::string_view name;   // Empty if the line has no colon.
+  std::string_view hash;   // With any comment that follows it.
+
+  bool is_locked() const { return hash.starts_with('!') || hash.starts_with('*'); }
+};
+
+// Leaves out blank lines, and comments that have no colon.
+std::vector<FileLine> lines_of_file(std::string_view text);
+// Returns the name of every line, whether or not its hash is usable.
+Names names_in_file(std::string_view text);
+
+// Returns the cost of a well-formed bcrypt hash, and 0 for any other text.
+unsigned bcrypt_cost_of(std::string_view hash);
+// Returns the rounds of a well-formed SHA-crypt hash, and 0 for any other text.
+unsigned sha_rounds_of(std::string_view hash);
+
+}  // namespace hansa::users
