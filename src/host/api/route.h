@@ -39,7 +39,7 @@ enum class Need : std::uint8_t {
   metrics,  // Permission to read the metrics.
   user,     // A user with an account (auth::Privileges). An anonymous caller gets 401.
   status,   // Permission to see the status of the cluster.
-  admin,    // An administrator. There is none without accessControl, and it is never anonymous.
+  admin,    // An administrator, by adminPolicy or as a local user. It is never anonymous.
 };
 
 // Returns the name of the enumerator, or "delete" for `remove`.
