@@ -58,7 +58,7 @@ HANSA_MUTANT(blob_delete_unguarded, "sim", 1000,
 HANSA_MUTANT(rejection_without_barrier, "sim --cluster", 1000,
              "P9 (H9): A write is rejected based on the local view, which may be behind what another member told the "
              "client.")
-HANSA_MUTANT(link_commit_skipped, "sim --cluster", 1000,
+HANSA_MUTANT(link_commit_skipped, "sim --bucket", 1000,
              "P7, P9 (H9): An upload of a blob that the view already shows ends without a commit, although its link "
              "may be about to be deleted.")
 HANSA_MUTANT(unknown_commit_acked, "sim --cluster", 1000,
