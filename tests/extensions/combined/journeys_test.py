@@ -6,26 +6,38 @@ import tempfile
 
 import pytest
 
+import event_sinks
 import hansa_testing as ht
 import mirror_testing as mt
+import openid_provider
 import scan_testing as st
 import signers
+import slapd
 import store_proxy
 import tool_testing as tools
 
 pytestmark = pytest.mark.slow
 
-PASSWORD = 'word'
+PASSWORD = 'a-long-password'
 ADMIN, CI, READER = (f'{user}:{PASSWORD}' for user in ('admin', 'ci', 'reader'))
 
 
-def all_features(directory, upstream):
-    ht.htpasswd(directory / 'users', dict.fromkeys(('admin', 'ci', 'reader'), PASSWORD))
+def all_logins(stack, directory):
+    """Returns http.auth. The administrator is in a file and the reader in LDAP. The user ci is created as a local user."""
+    ht.htpasswd(directory / 'users', {'admin': PASSWORD})
+    ldap = stack.enter_context(slapd.Slapd(directory / 'ldap', {'reader': PASSWORD}, {}))
+    provider = stack.enter_context(openid_provider.Provider(directory / 'provider', ['http://127.0.0.1']))
+    return {'htpasswd': {'path': str(directory / 'users')}, 'apikey': True, 'localUsers': True, 'ldap': ldap.config(),
+            'openid': {'providers': {'oidc': provider.section()}}}
+
+
+def all_features(logins, upstream, sink):
     rights = {'defaultPolicy': ['read'], 'policies': [{'users': ['ci'], 'actions': ht.ALL_ACTIONS}]}
     mirror = {'urls': [upstream], 'maxRetries': 1, 'retryDelay': '10ms'}
     config = st.config()
+    ht.merge(config, event_sinks.config(sink))
     ht.merge(config, {
-        'http': {'auth': {'htpasswd': {'path': str(directory / 'users')}, 'apikey': True},
+        'http': {'auth': logins,
                  'accessControl': {'repositories': {'**': rights}, 'adminPolicy': {'users': ['admin'], 'actions': ht.ALL_ACTIONS}}},
         'storage': {'maxRepos': 10, 'maxRepoBytes': 1_000_000, 'retention': {'policies': [
             {'repositories': ['synced/**'], 'deleteReferrers': True, 'keepTags': [{'mostRecentlyPushedCount': 2}]},
@@ -52,9 +64,13 @@ class Journeys:
         cls.upstream = stack.enter_context(ht.Server(cls.home / 'upstream'))
         cls.proxy = store_proxy.Proxy(f'http://127.0.0.1:{cls.upstream.port}')
         stack.callback(cls.proxy.stop)
-        cls.registry = mt.Deployment(stack, cls.home / 'registry', cls.kind, all_features(cls.home, cls.proxy.url))
+        cls.events = stack.enter_context(event_sinks.HttpReceiver().start())
+        config = all_features(all_logins(stack, cls.home), cls.proxy.url, cls.events.sink())
+        cls.registry = mt.Deployment(stack, cls.home / 'registry', cls.kind, config)
         cls.first, cls.last = (mt.host_of(cls.registry.urls[at]) for at in (0, -1))
         cls.admin = tools.Client(cls.registry.urls[0], ADMIN)
+        cls.admin.expect(201, 'POST', '/v2/_hansa/admin/users', json.dumps({'name': 'ci', 'password': PASSWORD}),
+                         {'Content-Type': 'application/json'})
         cls.ci, cls.reader = (tools.Tools(cls.home, dict.fromkeys((cls.first, cls.last), login)) for login in (CI, READER))
         cls.cosign, cls.notation = signers.Cosign(cls.home / 'cosign', CI), signers.Notation(cls.home / 'notation', CI)
         for signer in (cls.cosign, cls.notation):
@@ -100,6 +116,7 @@ class Journeys:
         self.pull(prod)
         self.verify(prod)
         self.assertEqual(self.reader.pull_sbom(f'{prod}/app:1.0.0')['bomFormat'], 'CycloneDX')
+        self.registry.wait(lambda: ('updated', '1.0.0') in self.events.changes('prod/app'), 'the event of the promotion')
 
         self.ci.push_image(f'{dev}/app:1.1.0')
         self.ci.copy(f'{dev}/app:1.1.0', f'{prod}/app:1.1.0')
