@@ -85,8 +85,7 @@ class HungStore(Case):
         with concurrent.futures.ThreadPoolExecutor(len(requests)) as pool:
             self.assertEqual([response.status for response in pool.map(lambda words: node.request(*words), requests)],
                              [503] * 3)
-        # On a busy machine, the count has been a few short of 50.
-        ht.wait_for(lambda: node.metric('requests_total{code="499"}') >= 25, cache.SECONDS, 'the requests are cancelled')
+        ht.wait_for(lambda: node.metric('requests_total{code="499"}') == 50, cache.SECONDS, 'the requests are cancelled')
         self.assertIn(b'none answers', node.request('GET', '/v2/').body)
 
         self.store.process.send_signal(signal.SIGCONT)
