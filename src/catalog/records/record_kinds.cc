@@ -15,6 +15,8 @@ constexpr RecordKind record_kinds[] = {
     {"tag/", InBackup::data},
     {"repo/", InBackup::data},
     {"format", InBackup::data},
+    // The activity log and the history of tags.
+    {"activity/", InBackup::data},
     // Download counts.
     {"pulls/", InBackup::data},
     {"stats/", InBackup::data},

@@ -17,6 +17,8 @@ constexpr std::string_view unleased_kinds[] = {
     "in", "quota",
     // Background work.
     "task", "sync", "event", "event-progress", "trash", "horizon", "scrubbed", "adoption", "adopted",
+    // The activity log, whose readers pass a barrier.
+    "activity",
     // Pull counts, which only search shows.
     "pulls", "folded", "stats"};
 // The kinds whose keys continue with the name of a repository.

@@ -1,0 +1,35 @@
+#include "catalog/plan/plan_activity.h"
+
+#include <fmt/core.h>
+
+#include <utility>
+
+#include "catalog/plan/plan_parts.h"
+
+namespace hansa::catalog {
+
+void add_activity(const Planning& planning, const Activity& activity, Plan& plan) {
+  ActivityRecord record;
+  record.time_ms = wall_ms(planning);
+  record.author = activity.author;
+  record.action = activity.action;
+  record.scope = activity.scope;
+  record.object = activity.object;
+  record.detail = activity.detail;
+  add_activity_record(planning, std::move(record), plan);
+}
+
+void add_activity_record(const Planning& planning, ActivityRecord record, Plan& plan) {
+  if (!plan.commit) return;
+  for (std::string* text : {&record.author.user, &record.author.credential, &record.object, &record.detail}) {
+    if (text->size() > max_activity_text) text->resize(max_activity_text);
+  }
+  record.operation = planning.operation;
+  // The position among the writes keeps the entries of one commit apart and in order.
+  std::string key =
+      fmt::format("{}-{}-{:02x}", activity_key_at(record.time_ms), planning.operation, plan.commit->puts.size());
+  plan.commit->compares.push_back({.key = key, .equals = 0});
+  plan.commit->puts.push_back({.key = std::move(key), .value = encode(record)});
+}
+
+}  // namespace hansa::catalog

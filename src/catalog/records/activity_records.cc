@@ -1,0 +1,44 @@
+#include "catalog/records/activity_records.h"
+
+#include <fmt/core.h>
+
+#include <algorithm>
+
+#include "catalog/records/record_json.h"
+
+namespace hansa::catalog {
+
+void for_fields(Is<TagChange> auto& change, auto field) {
+  field.sparse("from", change.from);
+  field.sparse("to", change.to);
+  field.sparse("tags", change.tags);
+  field.sparse("manifest", change.deletes_manifest);
+  field.sparse("keeps", change.keeps);
+}
+
+void for_fields(Is<ActivityRecord> auto& record, auto field) {
+  field("when", record.time_ms);
+  field("action", record.action);
+  field.sparse("by", record.author.user);
+  field.sparse("method", record.author.method);
+  field.sparse("credential", record.author.credential);
+  field.sparse("in", record.scope);
+  field.sparse("object", record.object);
+  field.sparse("detail", record.detail);
+  field.sparse("changes", record.changes);
+}
+
+std::string activity_key_at(std::int64_t time_ms) {
+  constexpr std::int64_t latest_ms = 99'999'999'999'999;
+  return fmt::format("{}{:014}", activity_prefix, std::clamp<std::int64_t>(time_ms, 0, latest_ms));
+}
+
+std::string encode(const ActivityRecord& record) {
+  return json::encode(record);
+}
+
+Result<ActivityRecord> decode_activity(std::string_view value) {
+  return json::decode<ActivityRecord>("activity", value);
+}
+
+}  // namespace hansa::catalog

@@ -1,0 +1,62 @@
+// The records of the cluster's activity log, which is also the history of tags. See records.h
+// for the rules of all records.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "catalog/records/records.h"
+
+namespace hansa::catalog {
+
+// A key continues with the id of its entry. Ids sort by ActivityRecord::time_ms.
+inline constexpr std::string_view activity_prefix = "activity/";
+
+// The actions that change tags or delete manifests. They are stored, and the API shows them.
+namespace cause {
+inline constexpr std::string_view push = "push";
+inline constexpr std::string_view deletion = "delete";
+inline constexpr std::string_view restore = "restore";
+inline constexpr std::string_view retention = "retention";
+inline constexpr std::string_view undo = "gc_undo";
+inline constexpr std::string_view mirror = "mirror";
+inline constexpr std::string_view eviction = "eviction";
+inline constexpr std::string_view import = "import";
+}  // namespace cause
+
+// Who made a change. All fields are empty for the registry's own work.
+struct Author {
+  std::string user = {};
+  std::string method = {};      // auth::to_string(Method), or "command_line" for the admin socket.
+  std::string credential = {};  // The public id of the API key or session.
+};
+
+// Tags that one commit changed in the same way.
+struct TagChange {
+  std::optional<oci::Digest> from = {};  // Unset if the tags are new.
+  std::optional<oci::Digest> to = {};    // Unset if they were removed.
+  std::vector<oci::Tag> tags = {};
+  bool deletes_manifest = false;  // `from` was deleted too. Only then can `tags` be empty.
+  bool keeps = false;             // The entry keeps `from` and its parts from garbage collection.
+};
+
+struct ActivityRecord : RecordBase {
+  std::int64_t time_ms = 0;  // Wall-clock time, raised if necessary so that it increases with each change of a tag.
+  Author author;
+  std::string action;
+  std::string scope;  // A repository, a namespace, or empty for the whole registry.
+  std::string object;
+  std::string detail;
+  std::vector<TagChange> changes;  // Empty in an administrative entry.
+};
+
+// Returns the lowest key that an entry of that time can have.
+std::string activity_key_at(std::int64_t time_ms);
+
+std::string encode(const ActivityRecord& record);
+Result<ActivityRecord> decode_activity(std::string_view value);
+
+}  // namespace hansa::catalog

@@ -1,0 +1,45 @@
+// What the history of tags needs to know about those who own repositories, and what it offers to them.
+//
+// Thread safety: all methods may be called concurrently, on any thread.
+#pragma once
+
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "base/io/task.h"
+#include "catalog/plan/plan_activity.h"
+#include "registry/auth/access.h"
+
+namespace hansa::history {
+
+// An extension that gives repositories owners implements it. Without one, the configured time applies everywhere, and
+// only administrators manage the history.
+class Owners {
+ public:
+  virtual ~Owners() = default;
+  // Returns how long the history keeps replaced and deleted images of the repository, or nullopt for the configured
+  // time. Planners call it for each such change, so it may read only `view`. A shorter time ends the older holds.
+  virtual Result<std::optional<io::Duration>> keep_content_for(catalog::Snapshot& view,
+                                                               const oci::RepositoryName& repository) const = 0;
+  // Returns true if the caller may purge content and see the administrative entries in `scope`, which is a namespace or
+  // a repository. It is not called for administrators. `view` has all changes that preceded the request.
+  virtual Result<bool> manages(catalog::Snapshot& view, const auth::Access& who, std::string_view scope) const = 0;
+};
+
+// The extension `history` puts a `history::Service*` into server::Host::services. It is null in a program without it.
+class Service {
+ public:
+  virtual ~Service() = default;
+  // Call it in the constructor of the extension, and whatever the configuration says: from start() on, holds that are
+  // older than the time in force are ended. `owners` must stay valid until the node has stopped.
+  virtual void set_owners(const Owners& owners) = 0;
+  // Removes all entries of the namespace and of its repositories, which ends their holds. It takes a commit for every
+  // few entries and may be repeated after an error. Call it before the commit that deletes the namespace.
+  virtual io::Task<Result<void>> forget(std::string name_space) = 0;
+};
+
+// `address` is that of the client. The admin socket (auth::admin_socket_address) has no identity.
+catalog::Author author_of(const auth::Identity& caller, std::string_view address = {});
+
+}  // namespace hansa::history
