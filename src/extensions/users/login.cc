@@ -31,7 +31,7 @@ std::optional<auth::CheckLimits> LocalLogin::limits() const {
 }
 
 bool LocalLogin::is_reserved(const std::string& name) const {
-  return file_names_->contains(name) || file_.password_fingerprint(name);
+  return sources_.file_has_line(name) || file_.password_fingerprint(name);
 }
 
 io::Task<auth::Verdict> LocalLogin::verify(const auth::UserPassword& sent) {

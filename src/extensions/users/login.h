@@ -5,12 +5,11 @@
 // Thread safety: all methods may be called concurrently. The references must outlive the object.
 #pragma once
 
-#include <memory>
 #include <optional>
 #include <utility>
 
+#include "extensions/accounts/api/user_sources.h"
 #include "extensions/accounts/record_reader.h"
-#include "extensions/users/password_file.h"
 #include "registry/auth/stored_users.h"
 
 namespace hansa::users {
@@ -23,10 +22,9 @@ struct SharedNames {
 
 class LocalLogin final : public auth::PasswordVerifier, public auth::StoredUsers {
  public:
-  // `file_names` has those of locked lines too. No local user logs in with one of them.
-  LocalLogin(accounts::RecordReader& reader, const auth::UserDirectory& file, std::shared_ptr<const Names> file_names,
+  LocalLogin(accounts::RecordReader& reader, const auth::UserDirectory& file, api::UserSources sources,
              SharedNames shared)
-      : reader_(reader), file_(file), file_names_(std::move(file_names)), shared_(shared) {}
+      : reader_(reader), file_(file), sources_(std::move(sources)), shared_(shared) {}
 
   // Unless it accepts the password, it computes at least one hash of the standard cost. A cheap hash in the file or
   // from an import would otherwise reveal that the name exists.
@@ -41,7 +39,7 @@ class LocalLogin final : public auth::PasswordVerifier, public auth::StoredUsers
 
   accounts::RecordReader& reader_;
   const auth::UserDirectory& file_;
-  const std::shared_ptr<const Names> file_names_;
+  const api::UserSources sources_;
   const SharedNames shared_;
 };
 

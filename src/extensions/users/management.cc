@@ -103,7 +103,7 @@ Json Management::describe(const User& user) const {
           {"groups", user.groups},
           {"admin", user.admin},
           {"disabled", user.disabled},
-          {"inHtpasswd", ports_.file_has_line(user.name)},
+          {"inHtpasswd", ports_.sources().file_has_line(user.name)},
           {"createdAt", accounts::format_time(user.created_ms)},
           {"passwordSetAt", accounts::format_time(user.password_set_ms)},
           {"version", user.operation}};
@@ -153,7 +153,7 @@ io::Task<Result<Edit>> Management::prepare(std::string name, Change change, cons
 }
 
 io::Task<Result<Json>> Management::create(NewUser user, accounts::Actor actor) {
-  if (ports_.file_has_line(user.name)) {
+  if (ports_.sources().file_has_line(user.name)) {
     co_return field_error(ErrorCode::exists, "name",
                           "\"" + user.name + "\" is in the htpasswd file; import the file, or choose another name");
   }
@@ -183,10 +183,10 @@ io::Task<Result<Json>> Management::update(std::string name, Change change, accou
                        "would have no effect while the htpasswd file has this name; remove it there first");
   };
   // A success would suggest that the user, or the old password, can no longer log in.
-  if (change.password && ports_.file_has_line(name)) co_return no_effect("password");
+  if (change.password && ports_.sources().file_has_line(name)) co_return no_effect("password");
   if (change.disabled == true && ports_.file.password_fingerprint(name)) co_return no_effect("disabled");
   // An administrator who cannot log in would allow the removal of the last one who can.
-  if (change.admin == true && ports_.file_has_line(name)) co_return no_effect("admin");
+  if (change.admin == true && ports_.sources().file_has_line(name)) co_return no_effect("admin");
   HANSA_CO_TRY(const Edit edit, co_await prepare(std::move(name), std::move(change), actor));
   HANSA_CO_TRY(const User changed, co_await apply(edit, actor));
   co_return describe(changed);
@@ -201,7 +201,8 @@ io::Task<Result<User>> Management::change_own_password(auth::Login login, Change
 io::Task<Result<Json>> Management::remove(std::string name, std::string version, accounts::Actor actor) {
   const Edit edit{.name = std::move(name), .change = {.version = std::move(version)}};
   User removed;
-  catalog::Planner planner = [&](const catalog::Planning& now) { return plan_delete(now, edit, removed); };
+  const api::UserSources sources = ports_.sources();
+  catalog::Planner planner = [&](const catalog::Planning& now) { return plan_delete(now, edit, sources, removed); };
   HANSA_CO_CHECK(co_await submit_to_end(ports_.catalog, std::move(planner)));
   record("user_deleted", actor, edit.name, "");
   co_await remove_ended_keys(edit.name, actor);

@@ -27,8 +27,7 @@ struct Ports {
   io::Random& random;
   Logger& log;
   auth::Audit audit;
-  std::function<api::UserSources()> sources;              // Those of the configuration that is in force.
-  std::function<bool(const std::string&)> file_has_line;  // For this name. Unlike `file`, it counts locked lines.
+  std::function<api::UserSources()> sources;  // Those of the configuration that is in force.
 };
 
 struct PageQuery {

@@ -52,12 +52,6 @@ std::vector<FileLine> lines_of_file(std::string_view text) {
   return lines;
 }
 
-Names names_in_file(std::string_view text) {
-  Names names;
-  for (const FileLine& line : lines_of_file(text)) names.emplace(line.name);
-  return names;
-}
-
 unsigned bcrypt_cost_of(std::string_view hash) {
   if (!hash.starts_with("$2a$") && !hash.starts_with("$2b$") && !hash.starts_with("$2y$")) return 0;
   const auto parts = parts_between(hash.substr(4), '$');

@@ -3,9 +3,6 @@
 #pragma once
 
 #include <cstddef>
-#include <functional>
-#include <set>
-#include <string>
 #include <string_view>
 #include <vector>
 
@@ -14,8 +11,6 @@ namespace hansa::users {
 // Anyone who knows a name can make a thread compute its hash, which takes about a second at these limits.
 inline constexpr unsigned max_bcrypt_cost = 14;
 inline constexpr unsigned max_sha_rounds = 1'000'000;
-
-using Names = std::set<std::string, std::less<>>;
 
 // The views point into the text of the file.
 struct FileLine {
@@ -28,8 +23,6 @@ struct FileLine {
 
 // Leaves out blank lines, and comments that have no colon.
 std::vector<FileLine> lines_of_file(std::string_view text);
-// Returns the name of every line, whether or not its hash is usable.
-Names names_in_file(std::string_view text);
 
 // Returns the cost of a well-formed bcrypt hash, and 0 for any other text.
 unsigned bcrypt_cost_of(std::string_view hash);

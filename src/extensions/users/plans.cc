@@ -35,16 +35,27 @@ User with_edit(User user, const Edit& edit, const catalog::Planning& planning) {
   return user;
 }
 
-// `field` is the one to name in a refusal.
-Result<void> count_administrators(catalog::Snapshot& view, bool before, bool after, const char* field,
-                                  meta::Commit& commit) {
+// An administrator whose name the htpasswd file has taken since cannot log in, and so does not count.
+Result<void> require_other_administrator(catalog::Snapshot& view, const std::string& name,
+                                         const api::UserSources& sources, const char* field) {
+  constexpr std::size_t page_size = 256;
+  for (std::string after;;) {
+    HANSA_TRY(const auto page, view.range(user_prefix, after, page_size));
+    for (const meta::KeyValue& stored : page) {
+      const auto user = accounts::decode<User>(stored.value);
+      if (user && user->administers() && user->name != name && !sources.file_has_line(user->name)) return {};
+    }
+    if (page.size() < page_size) break;
+    after = page.back().key;
+  }
+  return field_error(ErrorCode::exists, field, "this is the last administrator; appoint another one first");
+}
+
+Result<void> count_administrators(catalog::Snapshot& view, bool before, bool after, meta::Commit& commit) {
   if (before == after) return {};
   const std::string key(administrators_key);
   HANSA_TRY(const auto stored, accounts::find_for_update<Administrators>(view, key, commit));
   Administrators record = stored.value_or(Administrators{});
-  if (before && record.count <= 1) {
-    return field_error(ErrorCode::exists, field, "this is the last administrator; appoint another one first");
-  }
   record.count = after ? record.count + 1 : record.count - 1;
   accounts::put_record(commit, key, std::move(record));
   return {};
@@ -119,7 +130,7 @@ Result<catalog::Plan> plan_create(const catalog::Planning& planning, const Edit&
   result.name = edit.name;
   result.id = edit.stamp;
   result.created_ms = io::unix_ms(planning.wall);
-  HANSA_CHECK(count_administrators(planning.view, false, result.administers(), "admin", commit));
+  HANSA_CHECK(count_administrators(planning.view, false, result.administers(), commit));
   HANSA_CHECK(put_user(planning, result, sources, commit));
   return accounts::plan_of(std::move(commit));
 }
@@ -129,16 +140,20 @@ Result<catalog::Plan> plan_update(const catalog::Planning& planning, const Edit&
   meta::Commit commit = accounts::empty_commit(planning);
   HANSA_TRY(const User before, find_to_edit(planning.view, edit, commit));
   result = with_edit(before, edit, planning);
-  HANSA_CHECK(count_administrators(planning.view, before.administers(), result.administers(),
-                                   result.disabled ? "disabled" : "admin", commit));
+  if (before.administers() && !result.administers()) {
+    HANSA_CHECK(require_other_administrator(planning.view, edit.name, sources, result.disabled ? "disabled" : "admin"));
+  }
+  HANSA_CHECK(count_administrators(planning.view, before.administers(), result.administers(), commit));
   HANSA_CHECK(put_user(planning, result, sources, commit));
   return accounts::plan_of(std::move(commit));
 }
 
-Result<catalog::Plan> plan_delete(const catalog::Planning& planning, const Edit& edit, User& result) {
+Result<catalog::Plan> plan_delete(const catalog::Planning& planning, const Edit& edit, const api::UserSources& sources,
+                                  User& result) {
   meta::Commit commit = accounts::empty_commit(planning);
   HANSA_TRY(result, find_to_edit(planning.view, edit, commit));
-  HANSA_CHECK(count_administrators(planning.view, result.administers(), false, "name", commit));
+  if (result.administers()) HANSA_CHECK(require_other_administrator(planning.view, edit.name, sources, "name"));
+  HANSA_CHECK(count_administrators(planning.view, result.administers(), false, commit));
   HANSA_TRY(auto account, accounts::AccountEdit::begin(planning, edit.name));
   account.remove_binding(local);
   HANSA_CHECK(end_other_sessions(account, ""));

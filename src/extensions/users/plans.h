@@ -34,7 +34,8 @@ Result<catalog::Plan> plan_create(const catalog::Planning& planning, const Edit&
 Result<catalog::Plan> plan_update(const catalog::Planning& planning, const Edit& edit, const api::UserSources& sources,
                                   User& result);
 // Uses only the name and the version of `edit`.
-Result<catalog::Plan> plan_delete(const catalog::Planning& planning, const Edit& edit, User& result);
+Result<catalog::Plan> plan_delete(const catalog::Planning& planning, const Edit& edit, const api::UserSources& sources,
+                                  User& result);
 
 // Creates several users, who must be no administrators and must differ in accounts::keys::totals().
 Result<catalog::Plan> plan_import(const catalog::Planning& planning, std::span<const Edit> edits,

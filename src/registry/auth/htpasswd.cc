@@ -53,6 +53,7 @@ Htpasswd Htpasswd::parse(std::string_view text) {
     // A separator after the hash starts a comment. Any other trailing text is a deliberate lockout.
     const bool comment = hash.size() > bcrypt_length && std::string_view(": \t").contains(hash[bcrypt_length]);
     if (hash.starts_with("$2") && comment) hash = hash.substr(0, bcrypt_length);
+    file.names_.emplace(user);
     const std::string where = fmt::format("line {}: ", number);
     if (user.empty() || user.size() > max_user) {
       file.warnings_.push_back(where + "skipped because the user name is empty or too long");

@@ -6,6 +6,7 @@
 #pragma once
 
 #include <map>
+#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -27,11 +28,14 @@ class Htpasswd {
   bool verify(const std::string& user, const std::string& password, std::uint64_t salt) const;
 
   const std::map<std::string, std::string, std::less<>>& hashes() const { return hashes_; }  // By user.
+  using Names = std::set<std::string, std::less<>>;
+  const Names& names() const { return names_; }  // Also those of locked lines and insecure hashes.
   std::size_t size() const { return hashes_.size(); }
   const std::vector<std::string>& warnings() const { return warnings_; }
 
  private:
   std::map<std::string, std::string, std::less<>> hashes_;
+  Names names_;
   std::vector<std::string> warnings_;
 };
 

@@ -180,6 +180,18 @@ class OneNode(ht.TestCase):
         self.assertEqual(refusal(call(url, 'POST', USERS, {'name': 'dan', 'password': 'dan-secret'})), (409, 'name'))
         self.assertEqual(refusal(call(url, 'PATCH', f'{USERS}/ann', {'admin': True})), (409, 'admin'))
 
+    def test_a_line_that_is_added_later_ends_the_credentials_and_the_role_of_a_local_user(self):
+        url = self.start(users={'bob': 'bob-secret'})
+        call(url, 'POST', USERS, {'name': 'ann', 'password': 'ann-secret', 'admin': True})
+        earlier = credentials_of(url, 'ann', ANN)
+        file = self.node.directory / 'htpasswd'
+        (self.directory / 'next').write_text(file.read_text() + '\nann:!\n')
+        (self.directory / 'next').replace(file)
+        ht.wait_for(lambda: reads(url, ANN) == [401], 60, 'the file is reloaded')
+        self.assertEqual(reads(url, *earlier), [401] * len(earlier))
+        self.assertEqual(refusal(call(url, 'DELETE', f'{USERS}/root')), (409, 'name'))
+        self.assertEqual(call(url, 'DELETE', f'{USERS}/ann').status, 204)
+
     def test_a_repeated_import_follows_the_file_unless_a_password_was_set(self):
         url = self.start()
         names = ['ann', 'bob', 'cy']

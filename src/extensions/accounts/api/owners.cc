@@ -37,7 +37,11 @@ Result<void> Owners::check_source(const std::string& user, const std::string& or
   if (origin != accounts::zot_origin && !sources_.has(origin)) {
     return auth::unauthenticated_error("its owner is from " + origin + ", which is not configured");
   }
-  if (!sources_.are_linked(origin, accounts::htpasswd_origin) && users_.password_fingerprint(user)) {
+  const bool in_file = users_.password_fingerprint(user).has_value();
+  if (origin == accounts::local_origin && !in_file && sources_.file_has_line(user)) {
+    return auth::unauthenticated_error("the htpasswd file has a locked line for its owner");
+  }
+  if (in_file && !sources_.are_linked(origin, accounts::htpasswd_origin)) {
     return auth::unauthenticated_error("its owner is from " + origin + ", but the htpasswd file now has the name");
   }
   if (owner.binding_of(origin) != nullptr || conflicting_origins(owner, origin, "", sources_).empty()) return {};

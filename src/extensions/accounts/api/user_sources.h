@@ -10,6 +10,7 @@
 
 #include "base/io/clock.h"
 #include "extensions/accounts/records.h"
+#include "registry/auth/htpasswd.h"
 #include "registry/auth/method.h"
 #include "registry/auth/provider_lookup.h"
 
@@ -21,7 +22,10 @@ struct UserSources {
   std::vector<std::string> origins = {};                   // See extensions/accounts/records.h.
   std::vector<std::vector<std::string>> links = {};        // In the origins of one link, a name means the same person.
   io::Duration recheck_interval = std::chrono::minutes(10);
+  std::shared_ptr<const auth::Htpasswd::Names> file_names = nullptr;  // Null without an htpasswd file.
 
+  // Returns true if the file has a line for the name, also a locked one. No local user can then use the name.
+  bool file_has_line(std::string_view name) const { return file_names != nullptr && file_names->contains(name); }
   bool has(std::string_view origin) const { return std::ranges::count(origins, origin) > 0; }
   bool are_linked(std::string_view one, std::string_view other) const {
     return std::ranges::any_of(links, [one, other](const std::vector<std::string>& link) {

@@ -89,6 +89,7 @@ api::UserSources AccountService::user_sources(const config::Http& http, const au
       .origins = config::user_sources_of(http.auth, http.client_certificates()),
       .links = {configured.linked_sources},
       .recheck_interval = configured.recheck_interval};
+  if (settings.users) sources.file_names = std::make_shared<const auth::Htpasswd::Names>(settings.users->names());
   for (const auto& provider : http.auth.providers) {
     if (!provider.allow_local_users) continue;
     sources.links.push_back({std::string(accounts::htpasswd_origin), accounts::openid_origin(provider.key)});

@@ -1,11 +1,8 @@
 // Connects local users to the chain, the routes and the admin socket.
-#include <fstream>
 #include <memory>
-#include <sstream>
 #include <string>
 #include <utility>
 
-#include "base/mutex.h"
 #include "extensions/accounts/node_part.h"
 #include "extensions/accounts/setup/account_service.h"
 #include "extensions/users/api/routes.h"
@@ -51,16 +48,6 @@ io::Task<Result<std::string>> answer_users_request(users::Management* management
   co_return format_json(answer);
 }
 
-// The chain's copy of the file lacks the locked lines.
-Result<users::Names> read_names_of_htpasswd(const std::string& path) {
-  if (path.empty()) return users::Names();
-  const std::ifstream file(path, std::ios::binary);
-  if (!file) return make_error(ErrorCode::io, Subject::config, "http.auth.htpasswd.path: failed to read " + path);
-  std::ostringstream text;
-  text << file.rdbuf();
-  return users::names_in_file(text.str());
-}
-
 class LocalUsers final : public Extension {
  public:
   explicit LocalUsers(Host& host)
@@ -71,29 +58,21 @@ class LocalUsers final : public Extension {
                      .random = host.random,
                      .log = host.log,
                      .audit = host.audit,
-                     .sources = [this] { return accounts_.sources(); },
-                     .file_has_line = [this](const std::string& name) { return file_has_line(name); }}) {}
+                     .sources = [this] { return accounts_.sources(); }}) {}
 
   Result<void> prepare_logins(const config::Config& config, auth::AuthSettings& settings) override {
     if (!config.http.auth.local_users) return {};
     const api::UserSources sources = accounts_.user_sources(config.http, settings);
-    HANSA_TRY(users::Names names, read_names_of_htpasswd(config.http.auth.htpasswd));
-    next_file_names_ = std::make_shared<const users::Names>(std::move(names));
     // Every password that the file refuses must reach LocalLogin, which evens out the time and then refuses it too.
     const users::SharedNames shared{
         .of_file = std::exchange(settings.directory_has_local_names, true),
         .of_local_users = sources.are_linked(accounts::local_origin, accounts::ldap_origin)};
     const auto login =
-        std::make_shared<users::LocalLogin>(accounts::of(host_.node).reader(), host_.users, next_file_names_, shared);
+        std::make_shared<users::LocalLogin>(accounts::of(host_.node).reader(), host_.users, sources, shared);
     // It precedes the directory, which must not receive the passwords of local users.
     settings.verifiers.insert(settings.verifiers.begin(), login);
     settings.stored_users = login;
     return {};
-  }
-
-  void commit_logins() override {
-    const MutexLock lock(mutex_);
-    file_names_ = next_file_names_;
   }
 
   Result<void> start(const config::Config& config, Endpoints& endpoints) override {
@@ -105,16 +84,8 @@ class LocalUsers final : public Extension {
   }
 
  private:
-  bool file_has_line(const std::string& name) const {
-    const MutexLock lock(mutex_);
-    return file_names_ != nullptr && file_names_->contains(name);
-  }
-
   Host& host_;
   AccountService& accounts_;
-  std::shared_ptr<const users::Names> next_file_names_;
-  mutable Mutex mutex_;
-  std::shared_ptr<const users::Names> file_names_ HANSA_GUARDED_BY(mutex_);
   users::Management management_;
 };
 
