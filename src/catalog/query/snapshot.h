@@ -306,7 +306,9 @@ class Snapshot {
                                                      bool as_child);
 
  private:
-  friend class Reachability;  // Has more queries on the same transaction.
+  // These have more queries on the same transaction.
+  friend class Reachability;
+  friend class Usage;
 
   using Id = std::int64_t;  // Id of an interned name; 0 if the view does not contain the name.
   Result<Id> repo_id(const oci::RepositoryName& name);

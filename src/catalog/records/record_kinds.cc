@@ -24,7 +24,7 @@ constexpr RecordKind record_kinds[] = {
     {"folded/", InBackup::omitted},
     // Conflict keys and work in progress.
     {"in/", InBackup::omitted},
-    {"quota/repositories", InBackup::omitted},
+    {"quota/", InBackup::omitted},
     {"task/", InBackup::omitted},
     {"restore", InBackup::omitted},
     {"sync/", InBackup::omitted},

@@ -5,6 +5,7 @@
 #include "catalog/plan/plan_adoption.h"
 #include "catalog/view/interning.h"
 #include "catalog/view/release.h"
+#include "catalog/view/usage_counter.h"
 
 namespace hansa::catalog {
 namespace {
@@ -87,6 +88,8 @@ Result<void> Applier::manifest(const meta::Change& change, std::int64_t reposito
                         : record.pushed_by == adoption_user ? Origin::imported
                                                             : Origin::pushed;
   HANSA_CHECK(update.bind(6, static_cast<std::int64_t>(origin)).run());
+  const Counted counted = parent.loaded ? Counted::everything : Counted::body;
+  HANSA_CHECK(count_usage(connection_, parent.id, origin == Origin::mirrored ? Counted::nothing : counted));
   deltas_[repository].count(origin, 1);
   if (parent.manifest_create != 0) deltas_[repository].count(parent.origin, -1);
   if (parent.manifest_create != 0 || parent.subject == 0) return {};
@@ -98,6 +101,7 @@ Result<void> Applier::manifest_removed(std::int64_t repository, const oci::Diges
   HANSA_TRY(ParentRow parent, find_parent(repository, id));
   if (parent.id == 0 || parent.manifest_create == 0) return {};
   deltas_[repository].count(parent.origin, -1);
+  HANSA_CHECK(count_usage(connection_, parent.id, Counted::nothing));
   parent.manifest_create = 0;
   if (parent.subject != 0) HANSA_CHECK(drop_referrer(repository, parent.subject, digest));
   // The tombstone's key sorts first and was already applied, so this never drops references that are still needed.

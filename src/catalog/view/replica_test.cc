@@ -49,6 +49,7 @@ std::string tables(TestReplica& copy) {
   std::string all =
       rows(copy, "SELECT name, manifests, tags, links, graves, unloaded FROM catalog_repo ORDER BY name", 6);
   all += rows(copy, "SELECT * FROM catalog_total", 4);
+  all += rows(copy, "SELECT name, bytes, unloaded FROM catalog_usage WHERE bytes<>0 ORDER BY name", 3);
   all += rows(copy,
               "SELECT r.name, " + resolved("h.digest") + ", manifest_create, manifest_mod, grave_mod, loaded, " +
                   resolved("h.subject") +

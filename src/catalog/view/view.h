@@ -12,6 +12,7 @@
 //   catalog_referrer(repo, subject, name, ...)     existing manifests that have a subject, in digest order
 //   catalog_tag(repo, name, digest, mod)           tags, including invisible ones
 //   catalog_link(digest, repo, mod, size, gone)    blob links
+//   catalog_usage, catalog_usage_blob              the bytes of each namespace (usage_counter.h)
 //   catalog_total(...)                             counters for the whole registry
 // clang-format on
 //
@@ -41,7 +42,7 @@ namespace hansa::catalog {
 class View final : public meta::sqlite::Projection {
  public:
   std::string_view name() const override { return "catalog"; }
-  int schema_version() const override { return 2; }
+  int schema_version() const override { return 3; }
   Result<void> create(meta::sqlite::Connection& connection) override;
   Result<void> apply(meta::sqlite::Connection& connection, const meta::ChangeSet& changes) override;
   Result<void> history_lost(meta::sqlite::Connection& connection, meta::Revision revision) override;

@@ -1,0 +1,42 @@
+// The bytes that a namespace stores: the distinct manifests, configs and layers of all its repositories, with or
+// without tags. Mirrored manifests do not count, because any reader can add them, nor does deleted content.
+//
+// The view keeps the sum, so the time of these queries does not depend on the size of the namespace. They have the
+// errors and the thread rule of Snapshot.
+#pragma once
+
+#include <cstdint>
+#include <string_view>
+
+#include "catalog/query/snapshot.h"
+
+namespace hansa::catalog {
+
+// An imported descriptor can declare any size. It counts as at most this many bytes, so that sums cannot overflow.
+inline constexpr std::uint64_t max_counted_size = std::uint64_t{1} << 44U;
+
+// Returns the first component of a repository's name.
+constexpr std::string_view namespace_of(std::string_view repository) {
+  return repository.substr(0, repository.find('/'));
+}
+
+struct NamespaceUsage {
+  std::uint64_t bytes = 0;
+  bool complete = true;  // False while the references of one of its manifests are not loaded (H15).
+};
+
+class Usage {
+ public:
+  explicit Usage(Snapshot& view) : view_(view) {}
+
+  Result<NamespaceUsage> of(std::string_view name);
+  // Returns by how many bytes the usage grows if `manifest` is pushed to a repository of the namespace.
+  Result<std::uint64_t> added_by(std::string_view name, const oci::Digest& digest, const oci::Manifest& manifest);
+
+ private:
+  Result<bool> counts(std::string_view name, const oci::Digest& digest);
+
+  Snapshot& view_;
+};
+
+}  // namespace hansa::catalog

@@ -1,0 +1,101 @@
+#include "catalog/view/usage_counter.h"
+
+#include <algorithm>
+#include <string>
+#include <vector>
+
+#include "catalog/query/usage.h"
+#include "catalog/view/interning.h"
+
+namespace hansa::catalog {
+namespace {
+
+struct UsedBlob {
+  std::int64_t digest = 0;
+  std::int64_t size = 0;
+};
+
+Result<std::int64_t> intern_usage(meta::sqlite::Connection& connection, std::string_view name) {
+  {
+    HANSA_TRY(auto find, connection.prepare("SELECT id FROM catalog_usage WHERE name=?1"));
+    HANSA_TRY(const bool found, find.bind(1, name).step());
+    if (found) return find.column_int(0);
+  }
+  HANSA_TRY(auto insert, connection.prepare("INSERT INTO catalog_usage(name, bytes, unloaded) VALUES(?1, 0, 0)"));
+  HANSA_CHECK(insert.bind(1, name).run());
+  return connection.last_insert_id();
+}
+
+// The children of an index have records of their own, and foreign layers are not stored.
+Result<std::vector<UsedBlob>> stored_references(meta::sqlite::Connection& connection, std::int64_t parent) {
+  HANSA_TRY(auto list, connection.prepare("SELECT digest, size FROM catalog_ref WHERE holder=?1 AND kind<2"));
+  list.bind(1, parent);
+  std::vector<UsedBlob> blobs;
+  while (true) {
+    HANSA_TRY(const bool row, list.step());
+    if (!row) return blobs;
+    blobs.push_back({.digest = list.column_int(0), .size = list.column_int(1)});
+  }
+}
+
+// Adds `step`, which is 1 or -1, to the uses of a blob. Returns the change of the namespace's bytes.
+Result<std::int64_t> count_use(meta::sqlite::Connection& connection, std::int64_t usage, const UsedBlob& blob,
+                               std::int64_t step) {
+  std::int64_t uses = 0;
+  std::int64_t before = 0;
+  {
+    HANSA_TRY(auto find, connection.prepare("SELECT uses, size FROM catalog_usage_blob WHERE digest=?1 AND usage=?2"));
+    HANSA_TRY(const bool found, find.bind(1, blob.digest).bind(2, usage).step());
+    if (found) {
+      uses = find.column_int(0);
+      before = find.column_int(1);
+    }
+  }
+  if (uses + step <= 0) {
+    HANSA_TRY(auto remove, connection.prepare("DELETE FROM catalog_usage_blob WHERE digest=?1 AND usage=?2"));
+    HANSA_CHECK(remove.bind(1, blob.digest).bind(2, usage).run());
+    return -before;
+  }
+  // Only imported manifests can disagree about a size.
+  const std::int64_t after = std::max(before, signed_of(std::min(unsigned_of(blob.size), max_counted_size)));
+  HANSA_TRY(auto put, connection.prepare("INSERT OR REPLACE INTO catalog_usage_blob VALUES(?1, ?2, ?3, ?4)"));
+  HANSA_CHECK(put.bind(1, blob.digest).bind(2, usage).bind(3, uses + step).bind(4, after).run());
+  return after - before;
+}
+
+}  // namespace
+
+Result<void> count_usage(meta::sqlite::Connection& connection, std::int64_t parent, Counted wanted) {
+  Counted present = Counted::nothing;
+  UsedBlob body;
+  std::string repository;
+  {
+    HANSA_TRY(auto find, connection.prepare("SELECT h.counted, h.digest, h.size, r.name FROM catalog_holder h "
+                                            "CROSS JOIN catalog_repo r ON r.id=h.repo WHERE h.id=?1"));
+    HANSA_TRY(const bool found, find.bind(1, parent).step());
+    if (!found) return {};
+    present = static_cast<Counted>(find.column_int(0));
+    if (present == wanted) return {};
+    body = {.digest = find.column_int(1), .size = find.column_int(2)};
+    repository = find.column_text(3);
+  }
+  std::vector<UsedBlob> blobs;
+  if (present == Counted::everything || wanted == Counted::everything) {
+    HANSA_TRY(blobs, stored_references(connection, parent));
+  }
+  if (present == Counted::nothing || wanted == Counted::nothing) blobs.push_back(body);
+  HANSA_TRY(const std::int64_t usage, intern_usage(connection, namespace_of(repository)));
+  std::int64_t bytes = 0;
+  for (const UsedBlob& blob : blobs) {
+    HANSA_TRY(const std::int64_t change, count_use(connection, usage, blob, wanted > present ? 1 : -1));
+    bytes += change;
+  }
+  const std::int64_t unloaded = std::int64_t{wanted == Counted::body} - std::int64_t{present == Counted::body};
+  HANSA_TRY(auto total,
+            connection.prepare("UPDATE catalog_usage SET bytes=bytes+?2, unloaded=unloaded+?3 WHERE id=?1"));
+  HANSA_CHECK(total.bind(1, usage).bind(2, bytes).bind(3, unloaded).run());
+  HANSA_TRY(auto mark, connection.prepare("UPDATE catalog_holder SET counted=?2 WHERE id=?1"));
+  return mark.bind(1, parent).bind(2, static_cast<std::int64_t>(wanted)).run();
+}
+
+}  // namespace hansa::catalog
