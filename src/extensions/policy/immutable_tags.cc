@@ -16,14 +16,10 @@ Error immutable(const oci::RepositoryName& name, const oci::Tag& tag, const std:
   return registry::policy_refusal("the tag " + name.text() + ":" + tag.text() + " is immutable" + consequence);
 }
 
-bool has_immutable_tags(const Settings& settings, const oci::RepositoryName& name) {
-  return std::ranges::any_of(settings.rules,
-                             [&](const Rule& rule) { return !rule.immutable_tags.empty() && rule.applies_to(name); });
-}
-
 // Fails if the manifest has an immutable tag, or is a part of one that has.
-Result<void> require_unprotected(catalog::Snapshot& view, const Settings& settings, const oci::RepositoryName& name,
-                                 const oci::Digest& digest, const std::string& consequence) {
+Result<void> require_unprotected(catalog::Snapshot& view, const RepositorySettings& settings,
+                                 const oci::RepositoryName& name, const oci::Digest& digest,
+                                 const std::string& consequence) {
   const auto tag =
       find_tag_above(view, name, digest, [&](const oci::Tag& one) { return settings.is_immutable(name, one); });
   if (tag) return *tag ? Result<void>(immutable(name, **tag, consequence)) : Result<void>();
@@ -44,8 +40,8 @@ bool has_all_entries(const std::string& later, const std::string& earlier) {
   });
 }
 
-Result<void> require_unmoved(catalog::Snapshot& view, const Settings& settings, const registry::ManifestWrite& write,
-                             const std::vector<oci::Digest>& extended) {
+Result<void> require_unmoved(catalog::Snapshot& view, const RepositorySettings& settings,
+                             const registry::ManifestWrite& write, const std::vector<oci::Digest>& extended) {
   for (const oci::Tag& tag : write.tags) {
     HANSA_TRY(const auto current, view.tag(write.repository, tag));
     if (!current || current->manifest.digest == write.digest) continue;
@@ -61,11 +57,11 @@ Result<void> require_unmoved(catalog::Snapshot& view, const Settings& settings, 
   return {};
 }
 
-Result<void> require_deletable(catalog::Snapshot& view, const Settings& settings,
+Result<void> require_deletable(catalog::Snapshot& view, const RepositorySettings& settings,
                                const registry::ManifestDeletion& deletion) {
   const oci::RepositoryName& name = deletion.repository;
   const std::string consequence =
-      "; it, its manifest and their attachments can be deleted only after an administrator changes the policy";
+      "; it, its manifest and their attachments can be deleted only after the policy has been changed";
   const auto* tag = std::get_if<oci::Tag>(&deletion.reference);
   if (tag == nullptr)
     return require_unprotected(view, settings, name, std::get<oci::Digest>(deletion.reference), consequence);
@@ -97,24 +93,24 @@ io::Task<Result<std::vector<oci::Digest>>> ImmutableTags::find_extended(const re
 }
 
 io::Task<Result<registry::Amendment>> ImmutableTags::before_push(registry::ManifestWrite write) {
-  const auto settings = settings_.get();
+  HANSA_CO_TRY(const RepositorySettings settings, settings_.of(write.repository));
   std::erase_if(write.tags, [&](const oci::Tag& tag) {
-    return !oci::is_attachment_tag(tag) && !settings->is_immutable(write.repository, tag);
+    return !oci::is_attachment_tag(tag) && !settings.is_immutable(write.repository, tag);
   });
-  if (write.tags.empty() || !has_immutable_tags(*settings, write.repository)) co_return registry::Amendment();
+  if (write.tags.empty() || !settings.has_immutable_tags(write.repository)) co_return registry::Amendment();
   HANSA_CO_TRY(auto extended, co_await find_extended(write));
   co_return registry::Amendment([settings, write = std::move(write), extended = std::move(extended)](
                                     const catalog::Planning& planning, catalog::Plan&) {
-    return require_unmoved(planning.view, *settings, write, extended);
+    return require_unmoved(planning.view, settings, write, extended);
   });
 }
 
 io::Task<Result<registry::Amendment>> ImmutableTags::before_deletion(registry::ManifestDeletion deletion) {
-  const auto settings = settings_.get();
-  if (!has_immutable_tags(*settings, deletion.repository)) co_return registry::Amendment();
+  HANSA_CO_TRY(const RepositorySettings settings, settings_.of(deletion.repository));
+  if (!settings.has_immutable_tags(deletion.repository)) co_return registry::Amendment();
   co_return registry::Amendment(
       [settings, deletion = std::move(deletion)](const catalog::Planning& planning, catalog::Plan&) {
-        return require_deletable(planning.view, *settings, deletion);
+        return require_deletable(planning.view, settings, deletion);
       });
 }
 

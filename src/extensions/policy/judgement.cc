@@ -184,6 +184,10 @@ io::Task<Outcome> Judgement::judge(const Pulled& pulled) {
 }
 
 io::Task<Outcome> Judgement::require_signature(const Pulled& pulled) {
+  // The rule of a namespace can outlast the configuration under which it was set.
+  if (evidence_.verifier == nullptr) {
+    co_return Objection{Ground::signature, "its signature cannot be verified while extensions.trust is off"};
+  }
   std::vector<oci::Digest> candidates{pulled.digest};
   Outcome outcome = co_await find_signature(candidates);
   registry::SignatureSource* const source = evidence_.hooks.signature_source();

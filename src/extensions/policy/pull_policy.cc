@@ -20,10 +20,10 @@ bool is_exempt(const Rule& rule, const auth::Identity& caller) {
 }
 
 // Returns the positions of the rules that apply to the read.
-std::vector<std::size_t> rules_for(const Settings& settings, const registry::ManifestRead& read) {
+std::vector<std::size_t> rules_for(const RepositorySettings& settings, const registry::ManifestRead& read) {
   std::vector<std::size_t> found;
-  for (std::size_t i = 0; i < settings.rules.size(); ++i) {
-    const Rule& rule = settings.rules[i];
+  for (std::size_t i = 0; i < settings.rule_count(); ++i) {
+    const Rule& rule = settings.rule(i);
     if (rule.checks_pulls() && rule.applies_to(read.repository) && !is_exempt(rule, read.who.identity()))
       found.push_back(i);
   }
@@ -39,14 +39,14 @@ std::string approval_key(const registry::ManifestRead& read, const std::vector<s
 }  // namespace
 
 bool PullPolicy::applies_to(const oci::RepositoryName& repository) const {
-  const auto settings = deps_.settings.get();
-  return std::ranges::any_of(settings->rules,
-                             [&](const Rule& rule) { return rule.checks_pulls() && rule.applies_to(repository); });
+  const auto settings = deps_.settings.of(repository);
+  return !settings || settings->checks_pulls(repository);  // check() reports the error.
 }
 
 io::Task<Result<void>> PullPolicy::check(registry::ManifestRead read) {
-  Approval approval{.settings = deps_.settings.get(), .revision = 0, .at = deps_.catalog.boot_time()};
-  const std::vector<std::size_t> rules = rules_for(*approval.settings, read);
+  HANSA_CO_TRY(RepositorySettings settings, deps_.settings.of(read.repository));
+  Approval approval{.settings = std::move(settings), .revision = 0, .at = deps_.catalog.boot_time()};
+  const std::vector<std::size_t> rules = rules_for(approval.settings, read);
   if (rules.empty()) co_return Result<void>{};
   {
     HANSA_CO_TRY(const auto view, deps_.catalog.snapshot());
@@ -60,7 +60,7 @@ io::Task<Result<void>> PullPolicy::check(registry::ManifestRead read) {
   }
   bool holds_for_all = true;
   for (const std::size_t position : rules) {
-    const Rule& rule = approval.settings->rules[position];
+    const Rule& rule = approval.settings.rule(position);
     HANSA_CO_TRY(const bool read_back, is_read_back(rule, read));
     Judgement judgement(evidence_, rule, read);
     Outcome outcome = std::nullopt;
@@ -74,9 +74,9 @@ io::Task<Result<void>> PullPolicy::check(registry::ManifestRead read) {
 }
 
 io::Task<Result<void>> PullPolicy::check_blob(registry::ManifestRead read, std::uint64_t size) {
-  const auto settings = deps_.settings.get();
-  for (const std::size_t position : rules_for(*settings, read)) {
-    const Rule& rule = settings->rules[position];
+  HANSA_CO_TRY(const RepositorySettings settings, deps_.settings.of(read.repository));
+  for (const std::size_t position : rules_for(settings, read)) {
+    const Rule& rule = settings.rule(position);
     if (!rule.require_signature && rule.vulnerabilities.allow_unscanned) continue;
     const auto disguised = co_await inspector_.is_disguised_manifest(read.repository, read.digest, size);
     if (!disguised && !rule.audit) {

@@ -34,7 +34,7 @@ class PullPolicy final : public registry::PullHook {
     registry::BlobPlane& plane;
     const registry::Hooks& hooks;
     Logger& log;
-    trust::Verifier* verifier = nullptr;  // May be null only while no rule requires a signature.
+    trust::Verifier* verifier = nullptr;  // If it is null, no signature is trusted.
   };
   explicit PullPolicy(Dependencies deps) : deps_(deps), inspector_(deps.plane), reports_(deps.plane) {}
 
@@ -48,7 +48,7 @@ class PullPolicy final : public registry::PullHook {
 
  private:
   struct Approval {
-    std::shared_ptr<const Settings> settings;
+    RepositorySettings settings;
     catalog::Revision revision = 0;
     io::BootTime at;
   };

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "catalog/query/reachability.h"
+#include "catalog/query/usage.h"
 #include "extensions/policy/attachments.h"
 
 namespace hansa::policy {
@@ -73,18 +74,45 @@ Result<void> limit_bytes(catalog::Snapshot& view, const registry::ManifestWrite&
                                  {.current = current, .projected = projected, .limit = limit});
 }
 
+// Every push that makes the namespace larger writes and compares one key, so the snapshot has all the earlier ones.
+Result<void> limit_namespace(const catalog::Planning& planning, const registry::ManifestWrite& write,
+                             std::uint64_t limit, meta::Commit& commit) {
+  const std::string name(catalog::namespace_of(write.repository.text()));
+  catalog::Usage usage(planning.view);
+  HANSA_TRY(const auto stored, planning.view.manifest_record(write.repository, write.digest));
+  if (stored && stored->record.upstream.empty()) return {};  // The commit compares this record.
+  HANSA_TRY(const std::uint64_t added, usage.added_by(name, write.digest, *write.manifest));
+  HANSA_TRY(const catalog::NamespaceUsage current, usage.of(name));
+  if (!current.complete) {
+    return make_error(ErrorCode::unavailable, Subject::repository,
+                      "the size of namespace " + name +
+                          " is unknown while the references of its manifests are loading; try again soon");
+  }
+  if (added > 0 && current.bytes + added > limit) {
+    return registry::quota_refusal("namespace " + name +
+                                       " would exceed its quota of bytes; delete images, or ask an administrator to "
+                                       "raise the quota",
+                                   {.current = current.bytes, .projected = current.bytes + added, .limit = limit});
+  }
+  const std::string guard = namespace_quota_guard(name);
+  commit.puts.push_back({guard, catalog::encode_operation_id(planning.operation), 0});
+  return compare_unchanged(planning.view, guard, commit);
+}
+
 }  // namespace
 
 io::Task<Result<registry::Amendment>> Quotas::before_push(registry::ManifestWrite write) {
-  const auto settings = settings_.get();
-  const std::uint64_t repositories = settings->max_repositories;
-  const std::uint64_t bytes = settings->max_bytes_of(write.repository);
-  if (repositories == 0 && bytes == 0) co_return registry::Amendment();
-  co_return registry::Amendment([write = std::move(write), repositories, bytes](const catalog::Planning& planning,
-                                                                                catalog::Plan& plan) -> Result<void> {
+  HANSA_CO_TRY(const RepositorySettings settings, settings_.of(write.repository));
+  const std::uint64_t repositories = settings.file->max_repositories;
+  const std::uint64_t bytes = settings.file->max_bytes_of(write.repository);
+  const std::uint64_t namespace_bytes = settings.of_namespace ? settings.of_namespace->max_namespace_bytes : 0;
+  if (repositories == 0 && bytes == 0 && namespace_bytes == 0) co_return registry::Amendment();
+  co_return registry::Amendment([write = std::move(write), repositories, bytes, namespace_bytes](
+                                    const catalog::Planning& planning, catalog::Plan& plan) -> Result<void> {
     if (!plan.commit) return {};
     if (repositories != 0) HANSA_CHECK(limit_repositories(planning, write.repository, repositories, *plan.commit));
     if (bytes != 0) HANSA_CHECK(limit_bytes(planning.view, write, bytes, *plan.commit));
+    if (namespace_bytes != 0) HANSA_CHECK(limit_namespace(planning, write, namespace_bytes, *plan.commit));
     return {};
   });
 }

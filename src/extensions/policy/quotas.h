@@ -1,4 +1,5 @@
-// Quotas refuses a manifest push that would exceed storage.maxRepos or maxRepoBytes (ADR 41).
+// Quotas refuses a manifest push that would exceed storage.maxRepos, maxRepoBytes or the quota of a namespace
+// (ADR 41).
 //
 // The usage is computed from the planner's snapshot and never stored. The commit compares a key that every competing
 // push writes, so two pushes on different nodes cannot both take the last of a quota.
@@ -6,10 +7,18 @@
 // Thread safety: as for registry::WriteHook. The settings must outlive it.
 #pragma once
 
+#include <string>
+#include <string_view>
+
 #include "extensions/policy/current_settings.h"
 #include "registry/hooks.h"
 
 namespace hansa::policy {
+
+// Returns the conflict key of the pushes that add manifests to a namespace with a quota.
+inline std::string namespace_quota_guard(std::string_view name) {
+  return "quota/namespace/" + std::string(name);
+}
 
 class Quotas final : public registry::WriteHook {
  public:

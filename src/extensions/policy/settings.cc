@@ -25,4 +25,26 @@ bool Settings::is_immutable(const oci::RepositoryName& name, const oci::Tag& tag
   return std::ranges::any_of(rules, protects) && !oci::subject_in_tag(tag.text());
 }
 
+const Rule& RepositorySettings::rule(std::size_t position) const {
+  return position < file->rules.size() ? file->rules[position] : of_namespace->rules[position - file->rules.size()];
+}
+
+bool RepositorySettings::has_immutable_tags(const oci::RepositoryName& name) const {
+  for (std::size_t i = 0; i < rule_count(); ++i) {
+    if (!rule(i).immutable_tags.empty() && rule(i).applies_to(name)) return true;
+  }
+  return false;
+}
+
+bool RepositorySettings::checks_pulls(const oci::RepositoryName& name) const {
+  for (std::size_t i = 0; i < rule_count(); ++i) {
+    if (rule(i).checks_pulls() && rule(i).applies_to(name)) return true;
+  }
+  return false;
+}
+
+bool RepositorySettings::is_immutable(const oci::RepositoryName& name, const oci::Tag& tag) const {
+  return file->is_immutable(name, tag) || (of_namespace && of_namespace->is_immutable(name, tag));
+}
+
 }  // namespace hansa::policy

@@ -3,6 +3,7 @@
 
 #include <cstdint>
 #include <map>
+#include <memory>
 #include <string>
 #include <vector>
 
@@ -49,12 +50,28 @@ struct Settings {
   std::vector<std::string> mandatory_annotations;
   std::uint64_t max_repositories = 0;                         // 0 means no limit.
   std::map<std::string, std::uint64_t> max_repository_bytes;  // For each store, by its name. 0 means no limit.
+  std::uint64_t max_namespace_bytes = 0;                      // Only in the settings of a namespace. 0 means no limit.
   std::vector<Rule> rules;
   std::string canonical;  // Equal for equal settings, and empty if they restrict nothing.
 
   std::uint64_t max_bytes_of(const oci::RepositoryName& name) const;
   // Tags such as sha256-HEX.sig are never immutable, because each new signature or referrer moves them.
   bool is_immutable(const oci::RepositoryName& name, const oci::Tag& tag) const;
+};
+
+// The settings that concern one repository. The rules of both sources apply, so a namespace cannot lift a restriction
+// of the file.
+struct RepositorySettings {
+  std::shared_ptr<const Settings> file;
+  std::shared_ptr<const Settings> of_namespace = nullptr;  // Null if it has none.
+
+  // The rules are numbered with those of the file first. They need not match the repository.
+  std::size_t rule_count() const { return file->rules.size() + (of_namespace ? of_namespace->rules.size() : 0); }
+  const Rule& rule(std::size_t position) const;
+  bool has_immutable_tags(const oci::RepositoryName& name) const;
+  bool checks_pulls(const oci::RepositoryName& name) const;
+  bool is_immutable(const oci::RepositoryName& name, const oci::Tag& tag) const;
+  bool operator==(const RepositorySettings&) const = default;
 };
 
 }  // namespace hansa::policy

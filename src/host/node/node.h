@@ -211,7 +211,8 @@ struct Options {
   std::optional<maintenance::TimeWindow> gc_window = std::nullopt;  // When periodic collection may start.
   // The above settings for the routes of storage.subPaths. On disks, all routes share one blob store.
   std::map<std::string, maintenance::StoreOptions> sub_paths = {};
-  maintenance::IsImmutable is_immutable = nullptr;  // See maintenance::Options, also for the next one.
+  maintenance::IsImmutable is_immutable = nullptr;  // See maintenance::Options, also for the next two.
+  maintenance::FindRetention stored_retention = nullptr;
   maintenance::FindMirrorUse mirror_use = nullptr;
 
   io::Duration scrub_interval{};                        // 0 disables periodic scrubs.

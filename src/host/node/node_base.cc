@@ -45,6 +45,7 @@ maintenance::Options NodeBase::maintenance_options() const {
   options.scrub_interval = options_.scrub_interval;
   options.sub_paths = options_.sub_paths;
   options.is_immutable = options_.is_immutable;
+  options.stored_retention = options_.stored_retention;
   options.mirror_use = options_.mirror_use;
   if (options_.bucket) {
     options.upload_lifetime = options_.bucket->upload_lifetime;

@@ -27,6 +27,15 @@ const StoreOptions& Options::of(const oci::RepositoryName& name) const {
   return of_store(catalog::store_of(name, sub_paths));
 }
 
+Result<RepositoryRetention> Options::retention_of(const oci::RepositoryName& name) const {
+  RepositoryRetention retention;
+  if (stored_retention) {
+    HANSA_TRY(retention, stored_retention(name));
+  }
+  if (!retention.policy) retention.policy = {std::shared_ptr<void>(), of(name).retention.policy_of(name)};
+  return retention;
+}
+
 std::vector<std::string> Options::collected_stores() const {
   std::vector<std::string> stores;
   if (collect) stores.emplace_back(catalog::default_store);

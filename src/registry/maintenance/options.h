@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <functional>
 #include <map>
+#include <memory>
 #include <optional>
 #include <string>
 #include <vector>
@@ -33,6 +34,16 @@ struct StoreOptions {
 // Returns true if a policy forbids the removal of the tag. It may be called from any thread.
 using IsImmutable = std::function<bool(const oci::RepositoryName&, const oci::Tag&)>;
 
+// The retention of one repository.
+struct RepositoryRetention {
+  std::shared_ptr<const RetentionPolicy> policy;  // Null if none applies.
+  // The key of the stored rules, or empty text. A tag may be removed only while the key has the revision `mod`.
+  std::string key = {};
+  catalog::Revision mod = 0;
+};
+// Reads the retention that is stored in the metadata. It may be called from any thread, and blocks for a short read.
+using FindRetention = std::function<Result<RepositoryRetention>(const oci::RepositoryName&)>;
+
 // How a mirror fills a repository.
 struct MirrorUse {
   bool cached = false;  // On demand. Without a retention policy, its untagged mirrored images outlast the grace period.
@@ -46,6 +57,7 @@ inline constexpr io::Duration cache_lifetime = std::chrono::days(30);        // 
 struct Options : StoreOptions {
   std::map<std::string, StoreOptions> sub_paths = {};  // The other stores, by route.
   IsImmutable is_immutable = nullptr;                  // Retention keeps these tags. Null means that there are none.
+  FindRetention stored_retention = nullptr;            // Null if only the stores have policies.
   FindMirrorUse mirror_use = nullptr;                  // Null without a mirror.
   io::Duration scrub_interval{};                       // Time between scrubs; 0 disables the periodic scrub.
   std::uint64_t scrub_bytes_per_second = 50 * MiB;     // Rate limit of the periodic scrub.
@@ -59,6 +71,9 @@ struct Options : StoreOptions {
   // Return the settings of a store, and of the store of a repository.
   const StoreOptions& of_store(const std::string& store) const;
   const StoreOptions& of(const oci::RepositoryName& name) const;
+  // Returns the stored policy, or else that of the store, which is valid as long as this object. Passes on the errors
+  // of `stored_retention`.
+  Result<RepositoryRetention> retention_of(const oci::RepositoryName& name) const;
   // Returns the names of the stores that are collected periodically.
   std::vector<std::string> collected_stores() const;
 };

@@ -133,7 +133,8 @@ io::Task<Result<Tally>> RepositorySync::sync_listed(oci::RepositoryName remote, 
 io::Task<Result<maintenance::UnretainedTags>> RepositorySync::find_unretained(const oci::RepositoryName& local,
                                                                               const std::vector<oci::Tag>& selected) {
   const maintenance::StoreOptions& store = ports_.maintenance.of(local);
-  const maintenance::RetentionPolicy* const policy = store.retention.policy_of(local);
+  HANSA_CO_TRY(const auto retention, ports_.maintenance.retention_of(local));
+  const maintenance::RetentionPolicy* const policy = retention.policy.get();
   if (policy == nullptr || store.retention.dry_run || !store.collect || mutant(Mutant::sync_ignores_retention)) {
     co_return maintenance::UnretainedTags();
   }

@@ -140,35 +140,6 @@ void require_main_keys(const Section& in, const policy::Rule& rule) {
   }
 }
 
-policy::Rule read_rule(const Section& in, const Config& config) {
-  policy::Rule rule{.repositories = read_patterns<oci::Glob>(in, "repositories"),
-                    .immutable_tags = read_rule_tags(in, "immutableTags"),
-                    .mutable_tags = read_rule_tags(in, "mutableTags"),
-                    .require_signature = in.flag("requireSignature"),
-                    .trusted_keys = in.texts("trustedKeys"),
-                    .vulnerabilities = read_vulnerability_limit(in),
-                    .allowed_artifacts = in.texts("allowedArtifacts"),
-                    .audit = in.flag("audit"),
-                    .read_back = read_bounded(in, "readBack", policy::max_read_back),
-                    .exempt_users = in.texts("exemptUsers"),
-                    .exempt_groups = in.texts("exemptGroups")};
-  if (in.texts("repositories").empty()) in.error("repositories", "is missing; use [\"**\"] for all repositories");
-  if (rule.require_signature && !config.extensions.get<trust::Settings>().enabled()) {
-    in.error("requireSignature", "needs extensions.trust with cosign or notation");
-  }
-  if (rule.limits_vulnerabilities() && !config.extensions.get<Scans>())
-    in.error("denySeverity", "needs extensions.search.cve");
-  if (rule.audit && !rule.immutable_tags.empty())
-    in.error("audit", "concerns only pulls; give immutableTags a rule of its own");
-  for (const std::string& kind : rule.allowed_artifacts) {
-    if (kind == "chart" || kind == "model" || kind.contains('/')) continue;
-    in.error("allowedArtifacts",
-             "must list chart, model, or artifact types such as application/vnd.example, not \"" + kind + "\"");
-  }
-  require_main_keys(in, rule);
-  return rule;
-}
-
 std::uint64_t read_quota(const Section& in, std::string_view key) {
   const std::int64_t limit = in.integer(key);
   if (limit < 0) in.error(key, "must not be negative; 0 means no limit");
@@ -205,7 +176,8 @@ policy::Settings read_policy_settings(const Section& in, const Config& config) {
   out.canonical = canonical_quotas_and_lint(out);
   if (!in.flag("extensions.policy.enable")) return out;
   const Section section = in.object("extensions.policy");
-  for (const Section& rule : section.objects("rules")) out.rules.push_back(read_rule(rule, config));
+  for (const Section& rule : section.objects("rules"))
+    out.rules.push_back(read_policy_rule(rule, policy_evidence_of(config)));
   if (out.rules.size() > max_policy_rules) {
     section.error("rules", fmt::format("may have at most {} entries", max_policy_rules));
   }
@@ -248,6 +220,39 @@ void check_policy_feature(const ValidFile& file) {
 }
 
 }  // namespace
+
+PolicyEvidence policy_evidence_of(const Config& config) {
+  return {.signatures = config.extensions.get<trust::Settings>().enabled(),
+          .scans = config.extensions.get<Scans>().has_value()};
+}
+
+policy::Rule read_policy_rule(const Section& in, PolicyEvidence evidence) {
+  policy::Rule rule{.repositories = read_patterns<oci::Glob>(in, "repositories"),
+                    .immutable_tags = read_rule_tags(in, "immutableTags"),
+                    .mutable_tags = read_rule_tags(in, "mutableTags"),
+                    .require_signature = in.flag("requireSignature"),
+                    .trusted_keys = in.texts("trustedKeys"),
+                    .vulnerabilities = read_vulnerability_limit(in),
+                    .allowed_artifacts = in.texts("allowedArtifacts"),
+                    .audit = in.flag("audit"),
+                    .read_back = read_bounded(in, "readBack", policy::max_read_back),
+                    .exempt_users = in.texts("exemptUsers"),
+                    .exempt_groups = in.texts("exemptGroups")};
+  if (in.texts("repositories").empty()) in.error("repositories", "is missing; use [\"**\"] for all repositories");
+  if (rule.require_signature && !evidence.signatures) {
+    in.error("requireSignature", "needs extensions.trust with cosign or notation");
+  }
+  if (rule.limits_vulnerabilities() && !evidence.scans) in.error("denySeverity", "needs extensions.search.cve");
+  if (rule.audit && !rule.immutable_tags.empty())
+    in.error("audit", "concerns only pulls; give immutableTags a rule of its own");
+  for (const std::string& kind : rule.allowed_artifacts) {
+    if (kind == "chart" || kind == "model" || kind.contains('/')) continue;
+    in.error("allowedArtifacts",
+             "must list chart, model, or artifact types such as application/vnd.example, not \"" + kind + "\"");
+  }
+  require_main_keys(in, rule);
+  return rule;
+}
 
 constinit const Feature policy_feature{rows::policy_keys, read_policy_feature, check_policy_feature};
 

@@ -9,4 +9,14 @@ namespace hansa::config {
 
 extern const Feature policy_feature;
 
+// What a deployment can find out about an image. A rule must not ask for more.
+struct PolicyEvidence {
+  bool signatures = true;
+  bool scans = true;
+};
+PolicyEvidence policy_evidence_of(const Config& config);
+
+// Reads one entry of extensions.policy.rules, and reports errors to the section.
+policy::Rule read_policy_rule(const Section& in, PolicyEvidence evidence);
+
 }  // namespace hansa::config

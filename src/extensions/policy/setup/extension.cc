@@ -10,18 +10,13 @@
 #include "extensions/policy/pull_policy.h"
 #include "extensions/policy/quotas.h"
 #include "extensions/policy/setup/config.h"
+#include "extensions/policy/setup/part.h"
 #include "extensions/scan/setup/config.h"
 #include "host/node/components.h"
 #include "host/server/extension.h"
 
 namespace hansa::server {
 namespace {
-
-// The settings exist before the node starts, because retention needs them.
-struct PolicyPart final : node::Part {
-  explicit PolicyPart(std::shared_ptr<policy::CurrentSettings> current) : settings(std::move(current)) {}
-  const std::shared_ptr<policy::CurrentSettings> settings;
-};
 
 Result<void> configure_policy_node(const config::Config& config, const SystemPorts*, node::Options& options) {
   const auto settings = std::make_shared<policy::CurrentSettings>(config.extensions.get<policy::Settings>());
@@ -90,8 +85,9 @@ Result<void> PolicyExtension::reload(const config::Config& fresh, config::Config
 void PolicyExtension::add_needed_hooks() {
   const auto settings = settings_.get();
   registry::Hooks& hooks = node_.components().hooks;
-  if (std::ranges::any_of(settings->rules, &policy::Rule::checks_pulls)) hooks.set(*pulls_);
-  if (has_write_hooks_ || settings->canonical.empty()) return;
+  const bool any_time = settings_.has_namespaces();
+  if (any_time || std::ranges::any_of(settings->rules, &policy::Rule::checks_pulls)) hooks.set(*pulls_);
+  if (has_write_hooks_ || (settings->canonical.empty() && !any_time)) return;
   has_write_hooks_ = true;
   hooks.add(lint_);
   hooks.add(immutable_tags_);

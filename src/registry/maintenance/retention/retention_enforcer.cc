@@ -21,6 +21,16 @@ RetentionPolicy cache_policy(std::optional<io::Duration> lifetime) {
   return policy;
 }
 
+// Makes `plan` depend on the stored rules from which it follows. It is empty if they have changed.
+Result<catalog::Plan> only_while_unchanged(const RepositoryRetention& retention, const catalog::Planning& planning,
+                                           Result<catalog::Plan> plan) {
+  if (retention.key.empty() || !plan || !plan->commit) return plan;
+  HANSA_TRY(const catalog::Revision mod, planning.view.mod_of(retention.key));
+  if (mod != retention.mod) return catalog::Plan{};
+  plan->commit->compares.push_back({retention.key, mod});
+  return plan;
+}
+
 }  // namespace
 
 Result<catalog::SweepRules> SweepPolicy::rules_in(catalog::Snapshot& view) const {
@@ -66,7 +76,7 @@ Result<bool> SweepPolicy::keeps(catalog::Snapshot& view, const oci::RepositoryNa
   return false;
 }
 
-catalog::SweepRules RetentionEnforcer::rules_for(const oci::RepositoryName& name) const {
+catalog::SweepRules RetentionEnforcer::rules_for(const oci::RepositoryName& name, const RetentionPolicy* policy) const {
   const auto age = [](io::Duration grace) {
     // Two extra ticks are needed because the current tick is incomplete and another may have begun in the meantime
     // (H6). If the grace period is longer than these ticks, or earlier ticks had another length, the measured time
@@ -76,7 +86,7 @@ catalog::SweepRules RetentionEnforcer::rules_for(const oci::RepositoryName& name
   catalog::SweepRules rules;
   rules.age = age(options_.of(name).grace);
   rules.manifest_age = age(options_.of(name).untagged_grace);
-  if (const RetentionPolicy* policy = options_.of(name).retention.policy_of(name)) {
+  if (policy != nullptr) {
     rules.manifests = policy->delete_untagged;
     rules.referrers = policy->delete_referrers ? catalog::SweepReferrers::all : catalog::SweepReferrers::none;
   }
@@ -87,18 +97,20 @@ MirrorUse RetentionEnforcer::mirror_use(const oci::RepositoryName& name) const {
   return options_.mirror_use ? options_.mirror_use(name) : MirrorUse{};
 }
 
-const RetentionPolicy* RetentionEnforcer::policy_of(const oci::RepositoryName& name) const {
+const RetentionPolicy* RetentionEnforcer::policy_in(const RepositoryRetention& retention,
+                                                    const oci::RepositoryName& name) const {
   static const RetentionPolicy with_limit = cache_policy(std::nullopt);
   static const RetentionPolicy without_limit = cache_policy(cache_lifetime);
-  if (const RetentionPolicy* configured = options_.of(name).retention.policy_of(name)) return configured;
+  if (retention.policy) return retention.policy.get();
   const MirrorUse use = mirror_use(name);
   return !use.cached ? nullptr : use.limited ? &with_limit : &without_limit;
 }
 
 io::Task<Result<SweepPolicy>> RetentionEnforcer::sweep_policy(oci::RepositoryName name) {
-  SweepPolicy out{.rules = rules_for(name), .kept = {}};
+  HANSA_CO_TRY(const RepositoryRetention retention, options_.retention_of(name));
+  SweepPolicy out{.rules = rules_for(name, retention.policy.get()), .kept = {}};
   out.keeps_expired_mirrored = mirror_use(name).synced;
-  const RetentionPolicy* policy = policy_of(name);
+  const RetentionPolicy* policy = policy_in(retention, name);
   if (policy == nullptr || !policy->keep_untagged || !policy->delete_untagged) co_return out;
   out.keeps_only_mirrored = policy->only_mirrored;
   auto query = [this, &name, policy, &out]() -> Result<std::set<oci::Digest>> {
@@ -121,17 +133,26 @@ io::Task<Result<SweepPolicy>> RetentionEnforcer::sweep_policy(oci::RepositoryNam
 }
 
 io::Task<Result<std::vector<Expiring>>> RetentionEnforcer::find_expiring_tags(oci::RepositoryName name) {
-  const RetentionPolicy* policy = policy_of(name);
+  HANSA_CO_TRY(RepositoryRetention retention, options_.retention_of(name));
+  co_return co_await find_expiring_under(std::move(name), std::move(retention));
+}
+
+io::Task<Result<std::vector<Expiring>>> RetentionEnforcer::find_expiring_under(oci::RepositoryName name,
+                                                                               RepositoryRetention retention) {
+  const RetentionPolicy* policy = policy_in(retention, name);
   if (policy == nullptr || (policy->keep_tags.empty() && !policy->delete_referrers)) {
     co_return std::vector<Expiring>();
   }
   // A client may verify a signature through a cache without pulling the image.
   const io::Duration grace = policy->only_mirrored ? cache_lifetime : options_.of(name).grace;
-  auto query = [this, &name, policy, grace] { return expiring_tags(deps_.catalog, name, *policy, grace); };
+  auto query = [this, &name, policy, grace] {
+    auto found = expiring_tags(deps_.catalog, name, *policy, grace);
+    if (found && options_.is_immutable) {
+      std::erase_if(*found, [&](const Expiring& one) { return options_.is_immutable(name, one.tag.tag); });
+    }
+    return found;
+  };
   auto expiring = co_await io::blocking(io::Pool::metadata, std::move(query));
-  if (expiring && options_.is_immutable) {
-    std::erase_if(*expiring, [&](const Expiring& one) { return options_.is_immutable(name, one.tag.tag); });
-  }
   if (expiring || expiring.error().code != ErrorCode::too_many) co_return expiring;
   deps_.log.warn("failed to evaluate the retention policy; keeping all tags of the repository",
                  {{"error", expiring.error().message}});
@@ -141,7 +162,8 @@ io::Task<Result<std::vector<Expiring>>> RetentionEnforcer::find_expiring_tags(oc
 io::Task<Result<void>> RetentionEnforcer::expire_tags(oci::RepositoryName name) {
   std::size_t reported = 0;
   while (true) {
-    HANSA_CO_TRY(auto expiring, co_await find_expiring_tags(name));
+    HANSA_CO_TRY(const RepositoryRetention retention, options_.retention_of(name));
+    HANSA_CO_TRY(auto expiring, co_await find_expiring_under(name, retention));
     if (expiring.empty()) co_return Result<void>{};
     const std::size_t round = tags_of_round(expiring.size());
     const bool more = expiring.size() > round;
@@ -153,13 +175,14 @@ io::Task<Result<void>> RetentionEnforcer::expire_tags(oci::RepositoryName name) 
                                                                    {"digest", one.digest.text()},
                                                                    {"cause", one.reason}});
     }
-    HANSA_CO_TRY(const std::size_t removed, co_await remove_tags(name, std::move(expiring)));
+    HANSA_CO_TRY(const std::size_t removed, co_await remove_tags(name, std::move(expiring), retention));
     // No progress means that another node is the leader or that pushes won every race. The next cycle continues.
     if (!more || removed == 0) co_return Result<void>{};
   }
 }
 
-io::Task<Result<std::size_t>> RetentionEnforcer::remove_tags(oci::RepositoryName name, std::vector<Expiring> expiring) {
+io::Task<Result<std::size_t>> RetentionEnforcer::remove_tags(oci::RepositoryName name, std::vector<Expiring> expiring,
+                                                             RepositoryRetention retention) {
   std::size_t removed = 0;
   for (std::size_t at = 0; at < expiring.size(); at += tags_per_commit) {
     HANSA_CO_TRY(const auto leader, co_await deps_.remover.hold_leadership());
@@ -168,8 +191,8 @@ io::Task<Result<std::size_t>> RetentionEnforcer::remove_tags(oci::RepositoryName
     for (std::size_t i = at; i < std::min(at + tags_per_commit, expiring.size()); ++i) {
       chunk.push_back(std::move(expiring[i].tag));
     }
-    catalog::Planner plan = [&name, &chunk, &leader](const catalog::Planning& planning) {
-      return plan_expire(planning, name, chunk, leader);
+    catalog::Planner plan = [&name, &chunk, &leader, &retention](const catalog::Planning& planning) {
+      return only_while_unchanged(retention, planning, plan_expire(planning, name, chunk, leader));
     };
     HANSA_CO_TRY(const std::size_t count, co_await deps_.remover.remove(std::move(plan)));
     removed += count;

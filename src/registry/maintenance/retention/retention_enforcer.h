@@ -63,11 +63,13 @@ class RetentionEnforcer {
   std::uint64_t expired_tags() const { return expired_tags_; }
 
  private:
-  catalog::SweepRules rules_for(const oci::RepositoryName& name) const;
+  catalog::SweepRules rules_for(const oci::RepositoryName& name, const RetentionPolicy* policy) const;
   MirrorUse mirror_use(const oci::RepositoryName& name) const;
-  // Returns the configured policy, or that of a cache, or null.
-  const RetentionPolicy* policy_of(const oci::RepositoryName& name) const;
-  io::Task<Result<std::size_t>> remove_tags(oci::RepositoryName name, std::vector<Expiring> expiring);
+  // Returns the policy of `retention`, or that of a cache, or null.
+  const RetentionPolicy* policy_in(const RepositoryRetention& retention, const oci::RepositoryName& name) const;
+  io::Task<Result<std::vector<Expiring>>> find_expiring_under(oci::RepositoryName name, RepositoryRetention retention);
+  io::Task<Result<std::size_t>> remove_tags(oci::RepositoryName name, std::vector<Expiring> expiring,
+                                            RepositoryRetention retention);
 
   Dependencies deps_;
   const Options& options_;
