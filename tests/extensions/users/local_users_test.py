@@ -190,7 +190,7 @@ class OneNode(ht.TestCase):
         ht.wait_for(lambda: reads(url, ANN) == [401], 60, 'the file is reloaded')
         self.assertEqual(reads(url, *earlier), [401] * len(earlier))
         self.assertEqual(refusal(call(url, 'DELETE', f'{USERS}/root')), (409, 'name'))
-        self.assertEqual(call(url, 'DELETE', f'{USERS}/ann').status, 204)
+        self.assertEqual(call(url, 'DELETE', f'{USERS}/ann').status, 200)
 
     def test_a_repeated_import_follows_the_file_unless_a_password_was_set(self):
         url = self.start()
