@@ -1,6 +1,6 @@
 """Checks `hansa verify` with the configurations in tests/zot-configs, which follow zot's examples.
 
-zot_examples_test.py verifies the originals.
+Together they have every key of the examples of zot 2.1.23. With ZOT_SRC, zot_examples_test.py verifies the originals.
 """
 import json
 import os

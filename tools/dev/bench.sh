@@ -1,0 +1,34 @@
+# shellcheck shell=bash
+# Installs what a benchmark needs, and runs it.
+
+bench() {
+  local at baseline program
+  need "the comparison" "${BENCH_PACKAGES[@]}" python3 && build release hansa
+  export PYTHONPATH=$ROOT/tests/lib:$ROOT/tools
+  if [ -z "${ZOT_BIN:-}" ] && [ -x "$CLIENTS/zot" ]; then export ZOT_BIN=$CLIENTS/zot; fi
+  if [ "${1:-}" = busy ]; then oha; fi
+  if [ "${1:-}" = policy ]; then conda_program trivy trivy "$TRIVY_PACKAGE"; fi
+  if [ "${1:-}" = search ] && [ -z "${ZOT_SEARCH_BIN:-}" ]; then zot && export ZOT_SEARCH_BIN=$CLIENTS/zot-search; fi
+  if [ "${1:-}" = large-push ] && [ ! -x "$CLIENTS/zb" ]; then zot && export ZOT_BIN=${ZOT_BIN:-$CLIENTS/zot}; fi
+  if [[ ${1:-} =~ ^(mirror|auth|cluster.*)$ ]]; then need "a cluster" etcd-server iproute2 curl; fi
+  if [[ ${1:-} =~ ^(s3|mirror)$ ]]; then install_seaweedfs; fi
+  if [ "${1:-}" = cluster ]; then
+    shift
+    python3 bench/cluster_pull.py --layer-mib 64 --both "$@"
+    exec python3 bench/cluster_push.py "$@"
+  fi
+  if [ "${1:-}" = s3 ]; then need_go "the rows with crane" && go_programs "${GO_CLIENTS[0]}"; fi
+  for ((at = 1; at < $#; at++)); do
+    if [ "${!at}" != --baseline ]; then continue; fi
+    baseline=${*:at+1:1}
+    previous_binary "$baseline"
+    set -- "${@:1:at}" "$PREVIOUS" --baseline-name "$(basename "$baseline")" "${@:at+2}"
+  done
+  if [[ ${1:-} =~ ^[a-z] ]]; then
+    program=bench/${1//-/_}.py
+    grep -qs __main__ "$program" || die "unknown benchmark '$1'; ./dev help lists them"
+    shift
+    exec python3 "$program" "$@"
+  fi
+  exec python3 bench/bench.py "$@"
+}

@@ -1,0 +1,124 @@
+# shellcheck shell=bash
+# Builds, packages, checks and runs Hansa.
+
+# Runs a script of ui/package.json.
+ui_script() {
+  need_node
+  python3 tools/build_ui.py --install && npm --prefix ui run --silent "$1"
+}
+
+configure() {
+  need "the build" "${BUILD_PACKAGES[@]}"
+  case $1 in asan | tsan | fuzz) need "the sanitizers" "${SANITIZER_PACKAGES[@]}" ;; esac
+  [ -f "build/$1/build.ninja" ] || cmake --preset "$1" >"$(mkdir -p build; echo "build/configure-$1.log")" 2>&1 \
+    || { tail -n 30 "build/configure-$1.log" >&2; die "cmake failed; the full log is build/configure-$1.log"; }
+}
+
+build() { # preset, targets
+  local preset=$1
+  shift
+  configure "$preset"
+  # Without targets, everything is built. The simulator and the fuzz targets do not contain the web UI.
+  if [[ " ${*:-hansa} " == *" hansa "* ]]; then need_node; fi
+  say "building $preset"
+  if [ -t 1 ]; then
+    ninja -C "build/$preset" -j "$JOBS" "$@"
+  else
+    NINJA_STATUS='[%f/%t %es] ' ninja -C "build/$preset" -j "$JOBS" "$@" | thin_out_progress
+  fi || die "the build failed; its errors are above"
+}
+
+# Keeps one of ninja's lines of progress for every 20 seconds, and all other lines.
+thin_out_progress() {
+  local line shown=0 progress='^\[[0-9]+/[0-9]+ ([0-9]+)[.0-9]*s\] '
+  while IFS= read -r line; do
+    if [[ $line == 'ninja: Entering'* ]]; then continue; fi
+    if [[ $line =~ $progress ]]; then
+      if ((BASH_REMATCH[1] < shown + 20)); then continue; fi
+      shown=${BASH_REMATCH[1]}
+    fi
+    printf '%s\n' "$line"
+  done
+}
+
+setup() {
+  need "the build" "${BUILD_PACKAGES[@]}" "${CHECK_PACKAGES[@]}"
+  need_node
+}
+
+build_command() {
+  local preset
+  [ $# -eq 0 ] || [ "$*" = --dev ] || die "usage: ./dev build [--dev]"
+  if [ $# -eq 0 ]; then preset=release; else preset=dev; fi
+  build $preset hansa && say "built build/$preset/hansa"
+}
+
+cluster() {
+  need "a cluster" python3 etcd-server
+  if [[ " $* " == *" --store"[\ =]* ]]; then install_seaweedfs >&2; fi
+  if [[ " $* " == *[\ =]"dynamodb "* ]]; then install_npm_servers >&2; fi
+  # Standard output is reserved for the result, which scripts read with --json.
+  if [ "${1:-}" = up ] && [ -z "${HANSA_BINARY:-}" ]; then build release hansa >&2; fi
+  exec python3 tools/cluster.py "$@"
+}
+
+package() {
+  if [[ " $* " =~ \ (-h|--help)\  ]]; then exec python3 packaging/build.py --help; fi
+  need "the packages" "${BUILD_PACKAGES[@]}" "${PACKAGING_PACKAGES[@]}"
+  need_node
+  if [[ " $* " == *" image "* || ! " $* " =~ \ (deb|tarball)\  ]]; then
+    need_go "the programs in the image"
+    etcd_clients
+    conda_program trivy trivy "$TRIVY_PACKAGE"
+    conda_program cosign cosign "$COSIGN_PACKAGE"
+  fi
+  if [[ " $* " != *" --binary"[\ =]* ]]; then build release hansa; fi
+  HANSA_CLIENTS=$CLIENTS python3 packaging/build.py "$@"
+}
+
+# Sets PREVIOUS to the binary of an earlier version, which it builds if necessary.
+previous_binary() { # a commit, or a binary
+  local commit sources
+  PREVIOUS=$1
+  if [ -f "$PREVIOUS" ]; then return; fi
+  commit=$(git rev-parse --verify --quiet "$1^{commit}") || die "$1 is neither a file nor a commit"
+  sources=$ROOT/build/previous/$commit
+  PREVIOUS=$sources/build/release/hansa
+  if [ ! -x "$PREVIOUS" ]; then
+    say "building $1"
+    mkdir -p "$sources"
+    git archive "$commit" | tar -x -C "$sources"
+    CCACHE_BASEDIR=$sources "$sources/dev" build
+  fi
+}
+
+format_files() { find src sim tests bench -name '*.h' -o -name '*.cc' 2>/dev/null; }
+
+check() {
+  need "the checks" "${CHECK_PACKAGES[@]}"
+  local failed=0
+  format_files | xargs -r clang-format-19 --dry-run -Werror || failed=1
+  python3 tools/check_modules.py || failed=1
+  python3 tools/lint.py || failed=1
+  ui_script check || failed=1
+  return $failed
+}
+
+# Runs clang-tidy on the sources that differ from a commit. A header is checked through the source file of the same name.
+tidy() { # commit
+  need "clang-tidy" clang-tidy-19
+  build dev hansa_library_headers hansa_etcd_proto
+  local file files=()
+  for file in $({ git diff --name-only "${1:-HEAD}" -- src sim; git ls-files --others --exclude-standard src sim; } \
+    | sed -n 's/\.\(h\|cc\)$/.cc/p' | grep -vE '_(test|fuzz)\.cc$' | sort -u); do
+    if [ -f "$file" ]; then files+=("$file"); fi
+  done
+  say "running clang-tidy on ${#files[@]} files"
+  printf '%s\n' "${files[@]}" | xargs -r -n 1 -P "$JOBS" clang-tidy-19 -p build/dev --quiet
+}
+
+format() {
+  need "formatting" "${CHECK_PACKAGES[@]}"
+  format_files | xargs -r clang-format-19 -i
+  ui_script format
+}

@@ -1,0 +1,171 @@
+# shellcheck shell=bash
+# Installs the test tools of pins.sh into $CLIENTS.
+
+go_is_new_enough() {
+  command -v go >/dev/null || return 1
+  local have
+  have=$(go env GOVERSION 2>/dev/null | sed 's/^go//')
+  [ "$(printf '%s\n%s\n' "$GO_MINIMUM" "$have" | sort -V | head -n 1)" = "$GO_MINIMUM" ]
+}
+
+need_go() { # what needs it
+  go_is_new_enough || die "$1 need Go >= $GO_MINIMUM on PATH (Debian 12's is too old); found: $(go version 2>/dev/null || echo none)"
+}
+
+go_programs() { # package@version...
+  mkdir -p "$CLIENTS"
+  local module name
+  for module in "$@"; do
+    name=${module%@*}
+    name=${name##*/}
+    if [ -x "$CLIENTS/$name" ] && [ "$(cat "$CLIENTS/$name.version" 2>/dev/null)" = "$module" ]; then continue; fi
+    say "building $module"
+    GOBIN=$CLIENTS GOFLAGS=-mod=mod go install "$module" || die "go install $module failed"
+    echo "$module" >"$CLIENTS/$name.version"
+  done
+}
+
+clients() {
+  need_go "the clients"
+  go_programs "${GO_CLIENTS[@]}" "$FAKE_GCS_MODULE"
+  module_program notation "$NOTATION_MODULE/cmd/notation" "$NOTATION_MODULE" "$NOTATION_VERSION"
+  etcd_clients
+  porcupine
+}
+
+# Builds the second linearizability checker, from tests/porcupine.
+porcupine() {
+  local version
+  version=$(cat tests/porcupine/main.go tests/porcupine/go.sum | sha256sum)
+  if [ -x "$CLIENTS/porcupine-check" ] && [ "$(cat "$CLIENTS/porcupine-check.version" 2>/dev/null)" = "$version" ]; then return; fi
+  say "building porcupine-check"
+  (cd tests/porcupine && go build -trimpath -o "$CLIENTS/porcupine-check" .) || die "go build of tests/porcupine failed"
+  echo "$version" >"$CLIENTS/porcupine-check.version"
+}
+
+oha() {
+  if [ "$(cat "$CLIENTS/oha.version" 2>/dev/null)" = "$OHA_VERSION" ]; then return; fi
+  command -v cargo >/dev/null || die "this benchmark needs oha $OHA_VERSION; put cargo (Rust 1.85 or later) on PATH to build it"
+  say "building oha $OHA_VERSION"
+  local work
+  work=$(mktemp -d)
+  # Link-time optimisation is turned off because it takes ten minutes.
+  CARGO_PROFILE_RELEASE_LTO=off CARGO_PROFILE_RELEASE_CODEGEN_UNITS=16 CARGO_TARGET_DIR=$work/target cargo install --quiet --locked \
+    --no-default-features --features rustls --root "$work" "oha@$OHA_VERSION" || die "cargo install oha failed"
+  mkdir -p "$CLIENTS"
+  mv "$work/bin/oha" "$CLIENTS/oha"
+  rm -rf "$work"
+  echo "$OHA_VERSION" >"$CLIENTS/oha.version"
+}
+
+# Builds a Go program in a temporary module, because "go install" refuses modules with replace directives, such as etcd.
+module_program() { # name, the program's package, its module, version, optional build tags
+  local name=$1 package=$2 module=$3 version=$4 tags=${5:-} work
+  if [ -x "$CLIENTS/$name" ] && [ "$(cat "$CLIENTS/$name.version" 2>/dev/null)" = "$package@$version" ]; then return; fi
+  say "building $package@$version"
+  mkdir -p "$CLIENTS"
+  work=$(mktemp -d)
+  printf 'module hansa/%s\n\ngo %s\n\nrequire %s %s\n' "$name" "$GO_MINIMUM" "$module" "$version" >"$work/go.mod"
+  (cd "$work" && GOFLAGS=-mod=mod go build -tags "$tags" -trimpath -ldflags "-s -w" -o "$CLIENTS/$name.new" "$package") \
+    || die "go build $package@$version failed"
+  mv "$CLIENTS/$name.new" "$CLIENTS/$name"
+  rm -rf "$work"
+  echo "$package@$version" >"$CLIENTS/$name.version"
+}
+
+etcd_clients() {
+  local program module
+  for program in "${ETCD_PROGRAMS[@]}"; do
+    module=${program#*=}
+    module_program "${program%%=*}" "$module" "$module" "$ETCD_VERSION"
+  done
+}
+
+zot() {
+  need_go "zot and the comparison with it"
+  GOTOOLCHAIN=$ZOT_TOOLCHAIN module_program zot "$ZOT_MODULE/cmd/zot" "$ZOT_MODULE" "$ZOT_VERSION"
+  # Mirroring is an extension, which the minimal build of the benchmarks lacks.
+  GOTOOLCHAIN=$ZOT_TOOLCHAIN module_program zot-sync "$ZOT_MODULE/cmd/zot" "$ZOT_MODULE" "$ZOT_VERSION" sync
+  GOTOOLCHAIN=$ZOT_TOOLCHAIN module_program zot-search "$ZOT_MODULE/cmd/zot" "$ZOT_MODULE" "$ZOT_VERSION" search,mgmt,userprefs
+  GOTOOLCHAIN=$ZOT_TOOLCHAIN module_program zli "$ZOT_MODULE/cmd/zli" "$ZOT_MODULE" "$ZOT_VERSION" search
+  GOTOOLCHAIN=$ZOT_TOOLCHAIN module_program zb "$ZOT_MODULE/cmd/zb" "$ZOT_MODULE" "$ZOT_VERSION"
+}
+
+# Installs a package of conda-forge into its own directory. Without it, the tests that need it are skipped.
+conda_program() { # directory name, program, package
+  local directory=$CLIENTS/$1 program=$2 package=$3
+  if [ -x "$directory/bin/$program" ] && [ "$(cat "$directory.version" 2>/dev/null)" = "$package" ]; then return; fi
+  rm -rf "$directory"
+  if ! command -v micromamba >/dev/null; then
+    say "no micromamba: the tests with $1 will be skipped and counted"
+    return
+  fi
+  say "installing $package"
+  mkdir -p "$CLIENTS"
+  if micromamba create --quiet --yes --prefix "$directory" --override-channels --channel conda-forge "$package"; then
+    echo "$package" >"$directory.version"
+  else
+    say "micromamba could not install $package: the tests with $1 will be skipped and counted"
+  fi
+}
+
+install_seaweedfs() { conda_program seaweedfs weed "$SEAWEEDFS_PACKAGE"; }
+
+# Installs the npm packages that tests/NAME/package-lock.json pins.
+install_npm_packages() { # name, what the packages are, minimum version of Node.js
+  local directory=$CLIENTS/$1 version
+  version=$(sha256sum <"tests/$1/package-lock.json")
+  if [ "$(cat "$directory.version" 2>/dev/null)" = "$version" ] && [ -d "$directory" ]; then return; fi
+  rm -rf "$directory"
+  if ! command -v npm >/dev/null || [ "$(node -p 'parseInt(process.versions.node)')" -lt "$3" ]; then
+    say "no npm with Node.js >= $3: the tests with $2 will be skipped and counted"
+    return
+  fi
+  say "installing $2"
+  mkdir -p "$directory"
+  cp "tests/$1/package.json" "tests/$1/package-lock.json" "$directory"
+  if (cd "$directory" && npm ci --ignore-scripts --no-audit --no-fund --loglevel=error); then
+    echo "$version" >"$directory.version"
+  else
+    rm -rf "$directory"
+    say "npm could not install $2: the affected tests will be skipped and counted"
+  fi
+}
+
+install_npm_servers() { install_npm_packages store-servers "dynalite and azurite" $NODE_MINIMUM; }
+
+install_keycloak() {
+  conda_program java java "$JAVA_PACKAGE"
+  local home=$CLIENTS/keycloak
+  if [ "$(cat "$home.version" 2>/dev/null)" = "$KEYCLOAK_VERSION" ]; then return; fi
+  command -v mvn >/dev/null || need "Keycloak" maven
+  say "installing Keycloak $KEYCLOAK_VERSION"
+  rm -rf "$home"
+  mvn --quiet org.apache.maven.plugins:maven-dependency-plugin:3.8.1:copy -DoutputDirectory="$home" \
+    -Dartifact="org.keycloak:keycloak-quarkus-dist:$KEYCLOAK_VERSION:tar.gz"
+  tar -xzf "$home"/*.tar.gz -C "$home" --strip-components=1
+  rm "$home"/*.tar.gz
+  echo "$KEYCLOAK_VERSION" >"$home.version"
+}
+
+install_test_tools() {
+  need "the tests" "${PYTEST_PACKAGES[@]}" "${TEST_PACKAGES[@]}"
+  need_node
+  conda_program ollama ollama "$OLLAMA_PACKAGE"
+  conda_program cosign cosign "$COSIGN_PACKAGE"
+  conda_program kubernetes kube-apiserver "$KUBERNETES_PACKAGE"
+  conda_program compose docker-compose "$COMPOSE_PACKAGE"
+  conda_program trivy trivy "$TRIVY_PACKAGE"
+  conda_program actionlint actionlint "$ACTIONLINT_PACKAGE"
+  install_seaweedfs
+  install_npm_servers
+  install_npm_packages openid-provider oidc-provider 18
+  install_npm_packages graphql-js "the reference implementation of GraphQL" 18
+  if go_is_new_enough; then
+    clients
+  elif [ "${CI:-}" = true ]; then
+    die "CI needs Go >= $GO_MINIMUM for the client and conformance tests"
+  else
+    say "no Go >= $GO_MINIMUM: the tests with crane, oras, regctl, helm, GCS and the OCI conformance program will be skipped and counted"
+  fi
+}

@@ -1,0 +1,83 @@
+# shellcheck shell=bash
+# The packages of the distribution, and their installation. In "a|b", the first one that apt offers is installed.
+
+BUILD_PACKAGES=(clang-19 lld-19 cmake ninja-build ccache pkg-config git ca-certificates
+  'libboost1.81-dev|libboost1.83-dev|libboost-dev' 'libboost-url1.81-dev|libboost-url1.83-dev|libboost-url-dev'
+  libssl-dev libsqlite3-dev nlohmann-json3-dev libsimdjson-dev libyaml-cpp-dev
+  libfmt-dev prometheus-cpp-dev libre2-dev libabsl-dev tzdata libcrypt-dev libcurl4-openssl-dev zlib1g-dev
+  libgrpc++-dev protobuf-compiler-grpc libprotobuf-dev golang-etcd-server-dev python3
+  libarchive-dev libpugixml-dev libhiredis-dev libprotozero-dev libldap-dev tao-pegtl-dev libcbor-dev libnats-dev
+  libcli11-dev libgtest-dev libgmock-dev)
+CHECK_PACKAGES=(clang-format-19 python3)
+PYTEST_PACKAGES=(python3 python3-pytest python3-pytest-xdist python3-pytest-timeout python3-cryptography python3-jwt
+  python3-yaml python3-jsonschema)
+TEST_PACKAGES=(openssl apache2-utils curl skopeo podman buildah umoci etcd-server etcd-client haproxy iproute2
+  chromium chromium-driver docker-registry redis-server slapd ldap-utils nats-server prometheus openapi-specification)
+# Docker's build of containerd also works, and installing Debian's would replace it.
+command -v containerd >/dev/null && command -v ctr >/dev/null || TEST_PACKAGES+=(containerd)
+NEMESIS_PACKAGES=(iproute2 nftables faketime)
+TEST_PACKAGES+=("${NEMESIS_PACKAGES[@]}")
+PACKAGING_PACKAGES=(binutils busybox dpkg-dev)
+TEST_PACKAGES+=("${PACKAGING_PACKAGES[@]}" lintian man-db systemd zsh fish)
+IMAGE_PACKAGES=(debootstrap)
+KUBERNETES_NODE_PACKAGES=(containernetworking-plugins procps tini)
+command -v runc >/dev/null || KUBERNETES_NODE_PACKAGES+=(runc)
+SANITIZER_PACKAGES=(libclang-rt-19-dev llvm-19)
+BENCH_PACKAGES=(nginx-light docker-registry wrk eatmydata openssl apache2-utils)
+# Debian starts these servers when it installs them. Each entry is package=service.
+SERVICES=(docker-registry=docker-registry etcd-server=etcd haproxy=haproxy nginx-light=nginx redis-server=redis-server
+  slapd=slapd nats-server=nats-server prometheus=prometheus)
+
+is_installed() { # package, or alternatives
+  local package
+  for package in ${1//|/ }; do
+    if [ "$(dpkg-query -W -f='${db:Status-Status}' "$package" 2>/dev/null)" = installed ]; then return 0; fi
+    # A later alternative may be too old, so it counts only where apt lacks this one.
+    if [[ $1 == *'|'* ]] && is_offered "$package"; then return 1; fi
+  done
+  return 1
+}
+
+is_offered() { [[ $(LC_ALL=C apt-cache policy "$1" 2>/dev/null) =~ Candidate:\ [0-9] ]]; }
+
+first_offered() { # package, or alternatives
+  local package
+  for package in ${1//|/ }; do
+    if [[ $1 != *'|'* ]] || is_offered "$package"; then break; fi
+  done
+  echo "$package"
+}
+
+# Installs the named packages that are missing. The first argument says what needs them.
+need() {
+  local purpose=$1 missing=() root=() package entry
+  shift
+  for package in "$@"; do is_installed "$package" || missing+=("$package"); done
+  [ ${#missing[@]} -eq 0 ] && return 0
+  command -v apt-get >/dev/null \
+    || die "$purpose needs packages of Debian or Ubuntu; on other systems, use the Containerfile (see CONTRIBUTING.md)"
+  if [ "$(id -u)" -ne 0 ]; then
+    command -v sudo >/dev/null || die "$purpose needs these packages, and there is no sudo to install them: ${missing[*]}"
+    root=(sudo)
+  fi
+  "${root[@]}" env DEBIAN_FRONTEND=noninteractive apt-get update -qq || say "apt-get update failed; trying with the old lists"
+  mapfile -t missing < <(for package in "${missing[@]}"; do first_offered "$package"; done)
+  say "installing for $purpose: ${missing[*]}"
+  "${root[@]}" env DEBIAN_FRONTEND=noninteractive apt-get install -y -qq --no-install-recommends "${missing[@]}" >/dev/null \
+    || die "apt-get could not install: ${missing[*]} (Debian 12 and 13 have them in 'main')"
+  # The tests start their own servers. Those of the system would listen on all addresses, docker-registry on the port
+  # of ./dev serve. A server that was installed before is left alone.
+  for entry in "${SERVICES[@]}"; do
+    if [[ -d /run/systemd/system && " ${missing[*]} " == *" ${entry%=*} "* ]]; then
+      "${root[@]}" systemctl disable --quiet --now "${entry#*=}" || say "could not stop the service ${entry#*=}"
+    fi
+  done
+}
+
+# Other builds of Node.js include npm and conflict with Debian's package of it, so only what is missing is installed.
+need_node() {
+  command -v node >/dev/null || need "the web UI" nodejs
+  command -v npm >/dev/null || need "the web UI" npm
+  [ "$(node -p 'parseInt(process.versions.node)')" -ge $UI_NODE_MINIMUM ] \
+    || die "the web UI needs Node.js >= $UI_NODE_MINIMUM on PATH; found $(node --version)"
+}

@@ -1,0 +1,37 @@
+# shellcheck shell=bash
+# The versions of all test tools that do not come from the distribution. Those of npm packages are in the files
+# tests/*/package-lock.json.
+
+GO_MINIMUM=1.26
+GO_CLIENTS=(
+  github.com/google/go-containerregistry/cmd/crane@v0.22.1
+  oras.land/oras/cmd/oras@v1.3.6
+  github.com/regclient/regclient/cmd/regctl@v0.11.5
+  helm.sh/helm/v3/cmd/helm@v3.19.0
+  github.com/opencontainers/distribution-spec/conformance@v0.0.0-20260831232431-97274622c111
+)
+NOTATION_MODULE=github.com/notaryproject/notation
+NOTATION_VERSION=v1.3.2
+# zot is only used for comparisons. It needs a newer Go than the clients, which the go command downloads.
+ZOT_MODULE=zotregistry.dev/zot/v2
+ZOT_VERSION=v2.1.23
+ZOT_TOOLCHAIN=go1.27.3
+OLLAMA_PACKAGE='ollama=0.24.0=cpu*'  # From conda-forge. The builds for GPUs are far larger.
+COSIGN_PACKAGE='cosign=3.0.4'        # From conda-forge.
+TRIVY_PACKAGE='trivy=0.70.0'        # From conda-forge.
+KUBERNETES_PACKAGE='kubernetes-server=1.34.3'  # From conda-forge.
+KUBECTL_PACKAGE='kubernetes-client=1.34.3'     # From conda-forge.
+COREDNS_PACKAGE='coredns=1.8.4'                # From conda-forge.
+JAVA_PACKAGE='openjdk=21.0.6'                  # From conda-forge. It runs Keycloak.
+KEYCLOAK_VERSION=26.7.3                        # From Maven Central.
+COMPOSE_PACKAGE='docker-compose=5.5.1'         # From conda-forge.
+SEAWEEDFS_PACKAGE='seaweedfs=4.18'   # From conda-forge. An S3 server whose conditional writes are atomic.
+ACTIONLINT_PACKAGE='actionlint=1.7.12'  # From conda-forge.
+FAKE_GCS_MODULE=github.com/fsouza/fake-gcs-server@v1.56.1
+VERSITYGW_MODULE=github.com/versity/versitygw/cmd/versitygw@v1.8.0  # A second S3 server, for the tests on Kubernetes.
+NODE_MINIMUM=20  # For dynalite and azurite, which tests/store-servers/package-lock.json pins.
+UI_NODE_MINIMUM=18
+OHA_VERSION=1.16.0  # An open-loop HTTP load generator.
+# Debian's etcd is 3.4, so the tests also run on a current version. Each entry is program=package.
+ETCD_VERSION=v3.6.9
+ETCD_PROGRAMS=(etcd=go.etcd.io/etcd/server/v3 etcdutl=go.etcd.io/etcd/etcdutl/v3)

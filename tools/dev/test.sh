@@ -1,0 +1,210 @@
+# shellcheck shell=bash
+# Runs the tests. docs/testing.md describes the tiers.
+
+# The Python tests mostly wait for leases and elections, so they run on more workers than there are cores.
+PYTEST_WORKERS=${HANSA_PYTEST_WORKERS:-$((JOBS * 2 + 1))}
+PYTEST_NO_TESTS=5  # The exit status of pytest when it selected no test.
+
+# Starts the S3, DynamoDB, Azure and GCS servers of the tests in the background, once. They stop when their standard
+# input closes, which it does however this shell ends.
+start_store_servers() {
+  [ -z "${STORES_STARTED:-}" ] || return 0
+  STORES_STARTED=1
+  coproc STORES { HANSA_CLIENTS=$CLIENTS exec python3 tools/store_servers.py; }
+}
+
+# Waits for the servers and exports their addresses. tools/store_servers.py names the variables.
+await_store_servers() {
+  [ -z "${STORES_READY:-}" ] || return 0
+  start_store_servers
+  local settings setting
+  [ -n "${STORES[0]:-}" ] && read -r -a settings -u "${STORES[0]}" || die "the store servers of the tests did not start"
+  for setting in "${settings[@]}"; do export "${setting?}"; done
+  STORES_READY=1
+}
+
+# Returns whether a C++ test program that ctest would run reads the address of a store server.
+needs_store_servers() { # preset, options of ctest
+  local preset=$1 program
+  shift
+  for program in $(ctest --test-dir "build/$preset" -N -V "$@" | awk '$2 == "Test" && $3 == "command:" { print $4 }' | sort -u); do
+    if grep -qsE 'HANSA_TEST_(S3|DYNAMODB|AZURE|GCS)' "$program"; then return 0; fi
+  done
+  return 1
+}
+
+# Runs the C++ tests of a preset. Further arguments go to ctest.
+run_ctest() {
+  local preset=$1
+  shift
+  (cd "build/$preset" && HANSA_CLIENTS=$CLIENTS "$ROOT/tools/sanitized" \
+    ctest --output-on-failure --timeout 900 -j "$JOBS" "$@")
+}
+
+# Runs the Python tests on the server of a preset. Further arguments go to pytest.
+run_pytest() {
+  local preset=$1
+  shift
+  HANSA_BINARY=$ROOT/build/$preset/hansa HANSA_CLIENTS=$CLIENTS tools/sanitized /usr/bin/python3 -m pytest "$@"
+}
+
+# Runs both kinds of tests, or only those whose name contains a pattern.
+run_suites() { # preset, pattern
+  local preset=$1 pattern=$2 ctest_options=() pytest_options=(-n "$PYTEST_WORKERS") failed=0 status=0
+  case $preset in asan | tsan) ctest_options+=(-LE release-only) pytest_options=(-n "$JOBS" -m "not release_only") ;; esac
+  if [ -n "$pattern" ]; then ctest_options+=(-R "$pattern") pytest_options+=(-k "${pattern//[^[:alnum:]_.-]/_}"); fi
+  # The Python tests start a missing server themselves, so a run of a few tests need not wait for all four.
+  if [ -z "$pattern" ] || needs_store_servers "$preset" "${ctest_options[@]}"; then await_store_servers; fi
+  run_ctest "$preset" "${ctest_options[@]}" || failed=1
+  run_pytest "$preset" "${pytest_options[@]}" || status=$?
+  if [ -n "$pattern" ] && [ $status -eq $PYTEST_NO_TESTS ]; then
+    ctest --test-dir "build/$preset" -N "${ctest_options[@]}" | grep -q '^Total Tests: [1-9]' \
+      || die "no test has '$pattern' in its name"
+    status=0
+  fi
+  [ $failed -eq 0 ] || say "C++ tests failed; see the ctest summary above"
+  [ $failed -eq 0 ] && [ $status -eq 0 ]
+}
+
+NIGHTLY_STAGES=fuzz,asan,tsan,full,mutants,seeds,kubernetes,keycloak
+NIGHTLY_STAGES_WITH_PATTERN=asan,tsan,full  # A pattern without stages runs these.
+
+run_tests() {
+  local tier=default preset=release stages='' pattern='' stage
+  while [ $# -gt 0 ]; do
+    case $1 in
+      --fast) tier=fast ;;
+      --dev) preset=dev ;;
+      --nightly) tier=nightly ;;
+      --nightly=?*) tier=nightly stages=${1#--nightly=} ;;
+      -*) die "unknown option $1; see ./dev help" ;;
+      *) pattern=$1 ;;
+    esac
+    shift
+  done
+  [ $tier != fast ] || [ -z "$pattern" ] || die "--fast takes no pattern; use ./dev test PATTERN"
+  [ $tier != nightly ] || [ $preset != dev ] || die "--nightly chooses its own builds; leave out --dev"
+  for stage in ${stages//,/ }; do
+    [[ ",$NIGHTLY_STAGES," == *",$stage,"* ]] || die "--nightly has no stage $stage; its stages are $NIGHTLY_STAGES"
+  done
+  install_test_tools
+  if [ $tier = nightly ]; then
+    if [ -n "$pattern" ]; then : "${stages:=$NIGHTLY_STAGES_WITH_PATTERN}"; else : "${stages:=$NIGHTLY_STAGES}"; fi
+    for stage in ${stages//,/ }; do run_nightly_stage "$stage" "$pattern"; done
+    return
+  fi
+  if [ -z "$pattern" ]; then check || die "the checks failed; their messages are above"; fi
+  if [ -z "$pattern" ]; then start_store_servers; fi
+  build $preset
+  if [ $tier = fast ]; then
+    await_store_servers
+    run_ctest $preset -L fast
+    run_pytest $preset -n "$PYTEST_WORKERS" -m fast
+    return
+  fi
+  if [ "${CI:-}" = true ] && [ -z "$pattern" ]; then HANSA_SEED=1 fuzz 5; fi
+  run_suites $preset "$pattern"
+}
+
+# The sanitizers run the default test volumes, because a few rounds show their faults. Full volumes need the fast build.
+run_nightly_stage() { # stage, pattern
+  say "nightly stage: $1"
+  case $1 in
+    fuzz) fuzz 60 ;;
+    asan | tsan)
+      build "$1"
+      run_suites "$1" "$2"
+      ;;
+    full)
+      need "the real image" "${IMAGE_PACKAGES[@]}"
+      if go_is_new_enough; then zot; fi
+      install_keycloak
+      build release
+      HANSA_FULL=1 PYTEST_WORKERS=$JOBS run_suites release "$2"
+      ;;
+    kubernetes)
+      need_go "the tests on Kubernetes"
+      need "a Kubernetes node" "${KUBERNETES_NODE_PACKAGES[@]}"
+      conda_program kubectl kubectl "$KUBECTL_PACKAGE"
+      conda_program coredns coredns "$COREDNS_PACKAGE"
+      go_programs "$VERSITYGW_MODULE"
+      build release hansa
+      run_pytest release --nightly tests/kubernetes -k "${2//[^[:alnum:]_.-]/_}"
+      ;;
+    keycloak)
+      install_keycloak
+      build release hansa
+      run_pytest release --nightly tests/extensions/openid/keycloak_test.py -k "${2//[^[:alnum:]_.-]/_}"
+      ;;
+    mutants) mutants ;;
+    seeds)
+      build release hansa_sim
+      python3 tools/seeds.py --seeds 1000 --from 1000 || die "a seed failed; its command is above"
+      python3 tools/seeds.py --cluster --seeds 1000 --from 1000 || die "a seed failed; its command is above"
+      python3 tools/seeds.py --bucket --seeds 2000 --from 1000 || die "a seed failed; its command is above"
+      python3 tools/seeds.py --placement --seeds 2000 --from 1000 || die "a seed failed; its command is above"
+      python3 tools/seeds.py --oracle --seeds 500 --from 1000 || die "a seed failed; its command is above"
+      python3 tools/seeds.py --scale || die "100 disk nodes exceed a limit; it is named above"
+      python3 tools/seeds.py --scale --bucket || die "100 stateless nodes exceed a limit; it is named above"
+      ;;
+  esac
+}
+
+mutants() {
+  local programs
+  programs=$(python3 tools/mutants.py --programs "$@")
+  # shellcheck disable=SC2086  # The names are meant to be split.
+  build mutants $programs
+  python3 tools/mutants.py "$@"
+}
+
+fuzz() {
+  build fuzz fuzz_targets
+  python3 tools/fuzz.py "$@"
+}
+
+nemesis() {
+  need "a cluster" "${PYTEST_PACKAGES[@]}" etcd-server
+  build release hansa
+  case ${1:-} in
+    --faults) nemesis_faults "$@" ;;
+    tags) HANSA_TAG_WRITES=${HANSA_TAG_WRITES:-100000} HANSA_TAG_FAULTS=${HANSA_TAG_FAULTS:-15} run_scenario tag_faults ;;
+    catch-up) HANSA_CHANGES=${HANSA_CHANGES:-100000} run_scenario catch_up ;;
+    clients)
+      install_test_tools
+      HANSA_KILLS=${HANSA_KILLS:-20} HANSA_FREEZES=${HANSA_FREEZES:-20} HANSA_DRAINS=${HANSA_DRAINS:-5} run_scenario clients
+      ;;
+    control)
+      clients
+      build mutants hansa
+      HANSA_MUTANT=nemesis_control HANSA_UNGUARDED=1 run_pytest mutants -s tests/cluster/races_test.py
+      ;;
+    voters | outage | resize) run_scenario "$1" ;;
+    *) die "./dev nemesis takes --faults N, clients, control, tags, catch-up, voters, outage or resize, not '${1:-}'" ;;
+  esac
+}
+
+run_scenario() { run_pytest release --nightly -s --timeout 0 "tests/nemesis/$1_test.py"; }
+
+nemesis_faults() { # --faults N [--json FILE]
+  local count=${2:-} file=
+  [[ $count =~ ^[1-9][0-9]{0,5}$ ]] || die "--faults takes a number, not '$count'"
+  if [ $# -eq 4 ] && [ "$3" = --json ]; then file=$(realpath -m "$4"); elif [ $# -ne 2 ]; then die "usage: ./dev nemesis --faults N [--json FILE]"; fi
+  need "the nemesis" "${NEMESIS_PACKAGES[@]}"
+  clients
+  HANSA_FAULTS=$count HANSA_NEMESIS_JSON=$file run_scenario faults
+}
+
+upgrade_test() { # a commit, or a binary
+  [ $# -eq 1 ] || die "usage: ./dev upgrade-test COMMIT|BINARY"
+  previous_binary "$1"
+  need "the upgrade test" "${PYTEST_PACKAGES[@]}" etcd-server haproxy
+  install_seaweedfs
+  build release hansa
+  HANSA_PREVIOUS_BINARY=$(realpath "$PREVIOUS") run_pytest release -s tests/cluster/upgrade_test.py
+}
+
+simulate() {
+  need "many seeds" libtcmalloc-minimal4
+  build release hansa_sim && exec python3 tools/seeds.py "$@"
+}
