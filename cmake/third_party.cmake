@@ -1,4 +1,4 @@
-# Maps the header prefixes of tools/modules.txt to libraries. All are Debian 12 packages; nothing is downloaded.
+# Maps the header prefixes of tools/modules.txt to libraries. Debian 12 and 13 have all of them; nothing is downloaded.
 find_package(Threads REQUIRED)
 find_package(OpenSSL 3 REQUIRED)
 find_package(SQLite3 3.40 REQUIRED)
