@@ -15,7 +15,7 @@ import components
 import deb
 import image
 import tarball
-from release import ROOT, PackagingError, Release, architecture, run
+from release import ROOT, SYSTEM, PackagingError, Release, architecture, run
 
 KINDS = {'deb': (deb.build, 'deb'), 'tarball': (tarball.build, 'tar.gz'), 'image': (image.build, 'oci.tar')}
 
@@ -32,7 +32,7 @@ def sbom(release, digest, contained):
     libraries = [{'type': 'library', 'name': part.name, 'version': part.version, 'purl': part.purl,
                   'bom-ref': part.purl} for part in sorted(contained)]
     # Scanners match Debian packages against advisories only if the system is named.
-    system = {'type': 'operating-system', 'name': 'debian', 'version': '12', 'bom-ref': 'debian'}
+    system = {'type': 'operating-system', 'name': SYSTEM['ID'], 'version': SYSTEM['VERSION_ID'], 'bom-ref': 'debian'}
     debian = [part.purl for part in sorted(contained) if part.source]
     others = [part.purl for part in sorted(contained) if not part.source]
     return json.dumps({'bomFormat': 'CycloneDX', 'specVersion': '1.5', 'version': 1,

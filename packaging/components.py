@@ -6,12 +6,12 @@ import pathlib
 import re
 import urllib.parse
 
-from release import ROOT, PackagingError, run
+from release import ROOT, SYSTEM, PackagingError, run
 from tree import Tree
 
 # The compiler puts these into the binary, so its list of libraries does not show them.
-COMPILED_IN = ('libboost1.81-dev', 'libcli11-dev', 'libprotozero-dev', 'nlohmann-json3-dev', 'tao-pegtl-dev',
-               'golang-etcd-server-dev')
+COMPILED_IN = ('libcli11-dev', 'libprotozero-dev', 'nlohmann-json3-dev', 'tao-pegtl-dev', 'golang-etcd-server-dev')
+BOOST_HEADER = '/usr/include/boost/version.hpp'  # The name of its package differs between releases.
 DATA_PACKAGES = ('ca-certificates', 'tzdata')
 # A header of 32 bytes, the length of the version of Go, and that version. The list of modules follows.
 GO_BUILD_INFO = rb'\xff Go buildinf:.{19}go(1\.[0-9.]*[0-9])'
@@ -36,7 +36,8 @@ def debian_packages(names):
     found = set()
     for line in run('dpkg-query', '--show', '--showformat', fields, *names).splitlines():
         name, version, architecture, source, source_version = line.split()
-        url = f'{purl("deb", "debian/" + name, version)}?arch={architecture}&distro=debian-12&upstream={source}'
+        url = (f'{purl("deb", SYSTEM["ID"] + "/" + name, version)}?arch={architecture}'
+               f'&distro={SYSTEM["ID"]}-{SYSTEM["VERSION_ID"]}&upstream={source}')
         found.add(Component(name, version, url, f'/usr/share/doc/{name}/copyright', f'{source}={source_version}'))
     return found
 
@@ -51,7 +52,7 @@ def npm_licence_file(path, package):
 
 def compiled_in():
     """Returns what the binary itself contains, including the packages of the web UI."""
-    found = debian_packages(COMPILED_IN)
+    found = debian_packages([*COMPILED_IN, run('dpkg-query', '--search', BOOST_HEADER).partition(':')[0]])
     for path, package in json.loads((ROOT / 'ui/package-lock.json').read_text())['packages'].items():
         if path and not package.get('dev'):
             name, version = path.rpartition('node_modules/')[2], package['version']
@@ -144,7 +145,7 @@ def notices(components):
     tree = licences(components)
     for file in pathlib.Path('/usr/share/common-licenses').iterdir():
         tree.file(f'common-licenses/{file.name}', file)
-    tree.file('README', 'The libraries in this package are unmodified files of Debian 12. Each release has an\n'
-                        'archive of their sources, which are also at https://snapshot.debian.org:\n\n' +
+    tree.file('README', f'The libraries in this package are unmodified files of {SYSTEM["PRETTY_NAME"]}.\n'
+                        "Each release has an archive of their sources, which are also in that system's archive:\n\n" +
               sources(components))
     return tree

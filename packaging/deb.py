@@ -5,7 +5,7 @@ import os
 
 import components
 import install
-from release import ROOT, architecture, run, template
+from release import ROOT, SYSTEM, architecture, run, template
 from tree import Tree, compressed
 
 CONFIGURATION = 'etc/hansa/config.json'
@@ -18,7 +18,7 @@ def maintainer():
 
 
 def changelog(release):
-    return (f'hansa ({release.version}) bookworm; urgency=medium\n\n'
+    return (f'hansa ({release.version}) {SYSTEM["VERSION_CODENAME"]}; urgency=medium\n\n'
             '  * See /usr/share/doc/hansa/NEWS.gz for the changes.\n\n'
             f' -- {maintainer()}  {email.utils.format_datetime(release.date)}\n')
 
@@ -26,7 +26,9 @@ def changelog(release):
 def content(release, embedded):
     support = install.support_files(release, '/usr')
     tree = Tree()
-    tree.file(install.UNIT, support.entries[install.UNIT].content)  # Debian 12 has its units outside /usr.
+    # Debian 12 is the last release that has its units outside /usr.
+    unit = install.UNIT if SYSTEM['VERSION_CODENAME'] == 'bookworm' else f'usr/{install.UNIT}'
+    tree.file(unit, support.entries[install.UNIT].content)
     for path, entry in support.files().items():
         if path not in (install.UNIT, 'share/doc/hansa/LICENSE'):
             tree.put(f'usr/{path}', entry)

@@ -3,9 +3,12 @@ import dataclasses
 import datetime
 import os
 import pathlib
+import platform
 import subprocess
 
 ROOT = pathlib.Path(__file__).resolve().parent.parent
+# The system whose libraries the packages use. An unreleased one has no number.
+SYSTEM = {'VERSION_ID': 'unstable', 'VERSION_CODENAME': 'unstable'} | platform.freedesktop_os_release()
 SUMMARY = 'registry for container images and other OCI artifacts'
 
 
