@@ -17,13 +17,15 @@ jobs:
   build:
     strategy:
       matrix:
+        debian: [12, 13]
+        architecture: [amd64, arm64]
         include:
           - { architecture: amd64, runner: ubuntu-24.04 }
           - { architecture: arm64, runner: ubuntu-24.04-arm }
     runs-on: ${{ matrix.runner }}
     timeout-minutes: 120
     container:
-      image: debian:12
+      image: debian:${{ matrix.debian }}
       options: --privileged # The tests of the packages create namespaces.
     steps:
       - name: Update the system, whose libraries go into the packages
@@ -53,8 +55,15 @@ jobs:
           ./dev test --fast
           ./dev test packages_test
       - name: Package
+        if: matrix.debian == 12
         run: ./dev package
+      - name: Package for Debian 13, whose libraries differ
+        if: matrix.debian == 13
+        run: |
+          ./dev package deb
+          for file in build/packages/hansa_*; do mv "$file" "${file/_${{ matrix.architecture }}/+deb13_${{ matrix.architecture }}}"; done
       - name: Collect the sources of the bundled libraries, as their licences require
+        if: matrix.debian == 12
         run: |
           list=$(realpath build/packages/*.sources.txt)
           mkdir build/sources
@@ -62,7 +71,7 @@ jobs:
           tar -C build -cf "${list%.txt}.tar" sources
       - uses: actions/upload-artifact@v4
         with:
-          name: ${{ matrix.architecture }}
+          name: debian-${{ matrix.debian }}-${{ matrix.architecture }}
           path: build/packages/hansa_*
           if-no-files-found: error
 

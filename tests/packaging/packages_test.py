@@ -288,7 +288,7 @@ class Installation(ht.TestCase):
         self.assertIn('ExecStart=/opt/x/bin/hansa ', (self.directory / 'opt/x/lib/systemd/system/hansa.service').read_text())
         ht.run(self.directory / 'opt/x/bin/hansa', 'verify', self.directory / 'opt/x/share/doc/hansa/examples/config.json')
 
-    def test_release_workflow_passes_actionlint(self):
+    def test_workflows_pass_actionlint(self):
         program = ht.CLIENTS / 'actionlint/bin/actionlint'
         require(program)
-        ht.run(program, ht.ROOT / '.github/workflows/release.yml')
+        ht.run(program, *(ht.ROOT / '.github/workflows').iterdir())
