@@ -205,6 +205,7 @@ Outcome run_node(const SeedRun& run, bool verbose) {
   options.gc_delay = std::chrono::seconds(4);
   options.gc_interval = std::chrono::seconds(2);
   if (draw.one_in(3)) options.verify_every = {};
+  add_history(options);
   PushPullOptions work{.grace = options.gc_delay};
   if (run.clients != 0) work.clients = run.clients;
   if (run.operations != 0) work.operations = run.operations;

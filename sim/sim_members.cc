@@ -4,6 +4,7 @@
 
 #include "base/assert.h"
 #include "sim/ports/disk_tree.h"
+#include "sim/workloads/history_client.h"
 
 namespace hansa::sim {
 namespace {
@@ -37,6 +38,7 @@ io::Task<void> SimMembers::start_node(Machine* machine, std::shared_ptr<Process>
     for (std::size_t i = 0; customise_ && i < size(); ++i) {
       if (&machines_[i] == machine) customise_(i, ports, options);
     }
+    add_history(options);
     options.root = data_root;
     options.cluster->read_lease = draw_read_lease();
     options.own_metadata_thread = false;

@@ -16,6 +16,7 @@ tags:
   - {name: administration, description: For administrators.}
   - {name: users, description: 'For administrators, with http.auth.localUsers. A key with scopes can only read.'}
   - {name: content, description: For those who may read the repository.}
+  - {name: history, description: The history of tags and the activity log. Each caller sees a part of it.}
   - {name: account, description: The caller's own identity and credentials.}
 
 paths:
@@ -280,6 +281,199 @@ paths:
                   updated: {type: array, items: {type: string}, description: Their imported hashes were replaced.}
                   locked: {type: array, items: {type: string}, description: Local users of these names are disabled.}
                   existing: {type: array, items: {type: string}, description: These users were not changed.}
+        default: {$ref: '#/components/responses/Error'}
+  /v2/_hansa/activity:
+    get:
+      operationId: listActivity
+      tags: [history]
+      summary: Lists the changes of tags and settings, the newest first. A page may be short although there is another.
+      parameters:
+        - {name: repository, in: query, example: app, schema: {type: string}}
+        - {name: namespace, in: query, description: This name and all below it., schema: {type: string}}
+        - {name: user, in: query, schema: {type: string}}
+        - {name: action, in: query, schema: {type: string}}
+        - {name: tag, in: query, schema: {type: string}}
+        - {name: digest, in: query, description: The old or the new digest of a tag., schema: {type: string}}
+        - {name: since, in: query, schema: {type: string, format: date-time}}
+        - {name: until, in: query, schema: {type: string, format: date-time}}
+        - &historyPageSize {name: n, in: query, schema: {type: integer, default: 100, minimum: 1, maximum: 1000}}
+        - &historyCursor {name: last, in: query, description: The `next` of the previous page., schema: {type: string}}
+      responses:
+        '200':
+          description: A page of entries.
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [entries]
+                properties:
+                  entries:
+                    type: array
+                    items:
+                      type: object
+                      required: [id, time, action, user, method, credential, scope, object, detail, changes]
+                      properties:
+                        id: {type: string}
+                        time: {type: string, format: date-time}
+                        action:
+                          type: string
+                          description: For tags, push, delete, restore, retention, gc_undo, mirror, eviction or import.
+                        user: {type: string, description: Empty for an anonymous caller and for the registry itself.}
+                        method: {type: string, description: 'How the user logged in, or command_line.'}
+                        credential:
+                          type: string
+                          description: The id of the key or session. Only that user, owners and administrators see it.
+                        scope: {type: string, description: 'A repository, a namespace, or empty for the registry.'}
+                        object: {type: string, description: What an administrative entry concerns.}
+                        detail: {type: string}
+                        changes:
+                          type: array
+                          description: Empty in an administrative entry.
+                          items:
+                            type: object
+                            required: [tags, from, to, deletesManifest, kept]
+                            properties:
+                              tags: &historyTexts {type: array, items: {type: string}}
+                              from: &digestOrNull {type: string, nullable: true}
+                              to: *digestOrNull
+                              deletesManifest: {type: boolean}
+                              kept: {type: boolean, description: The entry keeps the image `from`.}
+                  next: {type: string, description: Present if there may be another page.}
+                  repository:
+                    type: object
+                    description: Present if the query names a repository.
+                    properties:
+                      keepContentSeconds: {type: integer}
+                      mayRestore: {type: boolean}
+                      mayPurge: {type: boolean}
+        default: {$ref: '#/components/responses/Error'}
+  /v2/_hansa/untagged:
+    get:
+      operationId: listUntagged
+      tags: [history]
+      summary: Lists the images of a repository that have no tag, index or subject, including those that are only kept.
+      parameters:
+        - {name: repository, in: query, required: true, example: app, schema: {type: string}}
+        - *historyPageSize
+        - *historyCursor
+      responses:
+        '200':
+          description: A page of images, the newest first.
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [images]
+                properties:
+                  images:
+                    type: array
+                    items:
+                      type: object
+                      required: [digest, pullable, kept]
+                      properties:
+                        digest: {type: string}
+                        mediaType: {type: string}
+                        artifactType: {type: string}
+                        pushedAt: {type: string, format: date-time}
+                        pushedBy: {type: string}
+                        lastTag: {type: string, description: Known only for a kept image.}
+                        pullable: {type: boolean}
+                        kept: {type: boolean}
+                  next: {type: string, description: Present if there may be another page.}
+        default: {$ref: '#/components/responses/Error'}
+  /v2/_hansa/restores:
+    post:
+      operationId: restoreTags
+      tags: [history]
+      summary: Restores one image, or up to 100 tags to a point in time. Repeat it with `last` while there is a `next`.
+      requestBody:
+        required: true
+        content:
+          application/json:
+            example: {repository: app, to: '2026-01-31T14:30:00Z', dryRun: true}
+            schema:
+              type: object
+              properties:
+                repository: {type: string}
+                namespace: {type: string, description: 'Instead of a repository, this name and all below it.'}
+                tag: {type: string, description: Without `digest` or `to` it gets the digest that it lost last.}
+                digest: {type: string}
+                to: {type: string, format: date-time, description: Required without `tag` and `digest`.}
+                removeNewer: {type: boolean, description: Deletes the tags that did not exist at that time.}
+                dryRun: {type: boolean, description: 'Checks content and permissions, but not rules and quotas.'}
+                last: {type: string}
+      responses:
+        '200':
+          description: The tags and images that differed. An item that failed does not stop the others.
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [dryRun, items]
+                properties:
+                  dryRun: {type: boolean}
+                  items:
+                    type: array
+                    items:
+                      type: object
+                      required: [repository, tag, from, to, outcome]
+                      properties:
+                        repository: {type: string}
+                        tag: {type: string, nullable: true}
+                        from: *digestOrNull
+                        to: *digestOrNull
+                        outcome: {type: string, enum: [restored, removed, newer, failed]}
+                        reason: {type: string, description: 'Why it failed, or what a restored index lacks.'}
+                  next: {type: string}
+                  incompleteUntil:
+                    type: string
+                    format: date-time
+                    description: Present if entries after `to` have been dropped, in any repository.
+        default: {$ref: '#/components/responses/Error'}
+  /v2/_hansa/purges:
+    post:
+      operationId: purge
+      tags: [history]
+      summary: Stops keeping an image, or all images with a blob. For owners and administrators.
+      requestBody:
+        required: true
+        content:
+          application/json:
+            example: {repository: app, all: true}
+            schema:
+              type: object
+              required: [repository]
+              properties:
+                repository: {type: string}
+                digest: {type: string}
+                all: {type: boolean, description: 'Instead of a digest, everything that the repository keeps.'}
+                dryRun: {type: boolean}
+      responses:
+        '200':
+          description: What was purged, and where it may still be. Backups and exports since its push have it too.
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [dryRun, manifests, images, truncated, hiddenImages, caches, targets]
+                properties:
+                  dryRun: {type: boolean}
+                  manifests: *historyTexts
+                  images:
+                    type: array
+                    description: Those that have the digest or a part of it. The rarest parts come first.
+                    items:
+                      type: object
+                      properties:
+                        repository: {type: string}
+                        digest: {type: string}
+                        tags: *historyTexts
+                        pullable: {type: boolean, description: 'If it is false, the history keeps the image.'}
+                        shares: {type: string, description: The digest of the shared part.}
+                  truncated: {type: boolean}
+                  hiddenImages: {type: boolean, description: There are more in repositories that the caller cannot see.}
+                  caches: {type: array, items: {type: string}, description: The sites with cache nodes.}
+                  targets: {type: array, items: {type: string}, description: The registries that get copies.}
         default: {$ref: '#/components/responses/Error'}
   /v2/_hansa/me/password:
     put:

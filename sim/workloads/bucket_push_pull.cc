@@ -159,6 +159,7 @@ void BucketPushPull::check_all() {
   run(world_, executor_, check_leases_resume(clients_.back()));
   // Checkpoints are expensive, and without faults nothing is learned from more of them.
   cluster_.options().checkpoint_entries = meta::log::Timings().checkpoint_entries;
+  run(world_, executor_, history_.check());
   if (!expect_none(faults_.replace_all(1))) return;
   run(world_, executor_, check_images(clients_.back()));
   run(world_, executor_, audit(0, offered_));
@@ -179,6 +180,7 @@ void BucketPushPull::run_all() {
   auditing.spawn("audit", audit_loop(clients_.back()));
   for (std::size_t i = 0; i < options_.clients; ++i) scope.spawn("client", client_loop(clients_[i]));
   scope.spawn("client", push_collected_blobs(clients_[options_.clients]));
+  scope.spawn("history", history_.run());
   run_with_faults(world_, scope, random_, [this] { faults_.inject(); });
   run(world_, executor_, auditing.close());
   check_all();

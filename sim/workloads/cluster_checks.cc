@@ -11,6 +11,7 @@ void ClusterPushPull::check_all() {
   world_.run_for(settle);
   run(world_, executor_, check_images(clients_.back()));
   run(world_, executor_, check_leases_resume(clients_.back()));
+  run(world_, executor_, history_.check());
   check_histories();
   for (const auto& difference : cluster_.compare_views()) violation(difference);
   check_health();

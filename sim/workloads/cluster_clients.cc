@@ -22,7 +22,13 @@ ClusterClients::ClusterClients(World& world, SimMembers& members, io::Duration g
       executor_(world, "clients"),
       random_(world.random("workload")),
       blob_random_(world.random("blobs")),
-      tag_count_(random_.between(1, 3)) {
+      tag_count_(random_.between(1, 3)),
+      history_(
+          world, grace,
+          [&members](SimRandom& random, HistoryClient::Action action) {
+            return members.call_node<Result<void>>(random.below(members.size()), std::move(action));
+          },
+          [this](const std::string& what) { violation(what); }) {
   for (std::size_t i = 0; i <= clients; ++i) clients_.emplace_back(i, world.seed());
   repositories_.push_back(*oci::RepositoryName::parse("team/app"));
   if (random_.one_in(2)) repositories_.push_back(*oci::RepositoryName::parse("team/lib"));

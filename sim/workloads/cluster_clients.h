@@ -25,6 +25,7 @@
 #include "sim/checkers/history.h"
 #include "sim/sim_members.h"
 #include "sim/workloads/answer.h"
+#include "sim/workloads/history_client.h"
 #include "sim/workloads/image.h"
 
 namespace hansa::sim {
@@ -176,6 +177,7 @@ class ClusterClients {
   std::vector<std::string> violations_;
   std::uint64_t acknowledged_ = 0;
   std::uint64_t crashes_ = 0;
+  HistoryClient history_;
 };
 
 }  // namespace hansa::sim

@@ -51,6 +51,7 @@ void ClusterPushPull::run_all() {
     io::TaskScope operating(executor_);
     operating.spawn("operator", operate(clients_.back()));
     for (std::size_t i = 0; i < options_.clients; ++i) scope.spawn("client", client_loop(clients_[i]));
+    scope.spawn("history", history_.run());
     run_with_faults(world_, scope, random_, [this] { inject_faults(); });
     heal_all();
     wait_until_drained();

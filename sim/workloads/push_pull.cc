@@ -8,6 +8,13 @@ namespace {
 // Maximum delay between the blobs and the manifest; less than the grace period.
 constexpr std::uint64_t slowest_client_ms = 3500;
 
+io::Task<Answer<void>> send_to(SimNode& node, HistoryClient::Action action) {
+  const auto incarnation = node.incarnation();
+  if ((co_await io::current_context()).cancelled()) co_return std::nullopt;
+  Result<void> result = co_await action(node.node());
+  co_return incarnation == node.incarnation() ? Answer<void>(std::move(result)) : std::nullopt;
+}
+
 }  // namespace
 
 PushPull::PushPull(World& world, SimNode& node, PushPullOptions options)
@@ -15,7 +22,11 @@ PushPull::PushPull(World& world, SimNode& node, PushPullOptions options)
       node_(node),
       options_(options),
       random_(world.random("workload")),
-      process_random_(world.random("process")) {
+      process_random_(world.random("process")),
+      history_(
+          world, options.grace,
+          [&node](SimRandom&, HistoryClient::Action action) { return send_to(node, std::move(action)); },
+          [this](const std::string& what) { violations_.push_back(what); }) {
   for (std::size_t i = 0; i < options_.clients; ++i) {
     const std::string text = "team/app" + std::to_string(i);
     clients_.emplace_back(i, *oci::RepositoryName::parse(text), world.seed());

@@ -20,6 +20,7 @@
 #include <vector>
 
 #include "sim/sim_node.h"
+#include "sim/workloads/history_client.h"
 #include "sim/workloads/image.h"
 
 namespace hansa::sim {
@@ -131,6 +132,7 @@ class PushPull {
   std::uint64_t acknowledged_ = 0;
   std::uint64_t crashes_ = 0;
   std::uint64_t power_cuts_ = 0;
+  HistoryClient history_;
 };
 
 // Returns true for errors caused by injected disk faults, which imply nothing about the stored content.

@@ -112,6 +112,7 @@ void PushPull::run_all() {
     if (!node_.running() && !restart_and_check()) return;
     io::TaskScope scope(node_.executor());
     for (auto& client : clients_) scope.spawn("client", client_loop(client));
+    scope.spawn("history", history_.run());
     run_until_crash(scope);
     if (scope.running() == 0) break;
     ++crashes_;
@@ -121,6 +122,8 @@ void PushPull::run_all() {
   }
   if (node_.running()) node_.stop();
   if (!restart_and_check()) return;
+  run(world_, node_.executor(), history_.check());
+  run(world_, node_.executor(), history_.remove_all());
   world_.run_for(gc_settle_time);
   run(world_, node_.executor(), check_all());
   check_disk();

@@ -2,6 +2,7 @@
 // Its users include this file with their own definitions of the macro.
 HANSA_EXTENSION(ldap)
 HANSA_EXTENSION(accounts)
+HANSA_EXTENSION(history)
 HANSA_EXTENSION(users)
 HANSA_EXTENSION(openid)
 HANSA_EXTENSION(bearer)

@@ -148,6 +148,8 @@ HANSA_MUTANT(blob_route_unchecked, "combined_features_test", 1000,
              "A manifest that a pull rule refuses is served as a blob.")
 HANSA_MUTANT(sync_ignores_retention, "combined_features_test", 1000,
              "Periodic sync copies the tags that retention removes, so the two never come to rest.")
+HANSA_MUTANT(kept_content_collected, "sim", 1000,
+             "P7: The sweep removes an old tombstone although the history keeps it, so its tag cannot be restored.")
 HANSA_MUTANT(nemesis_control, "nemesis control", 1000,
              "Commits compare neither the conflict keys between pushes and deletes nor the tag that they write. The "
              "cluster loses updates and parts of images, and the nemesis checkers must report that.")

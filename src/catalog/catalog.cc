@@ -5,6 +5,7 @@
 #include "base/io/backoff.h"
 #include "base/io/wait.h"
 #include "base/mutant.h"
+#include "catalog/plan/plan_history.h"
 #include "catalog/records/backup_records.h"
 #include "catalog/records/record_kinds.h"
 
@@ -183,10 +184,17 @@ io::Task<Result<Submitted>> Catalog::submit(Planner planner, Weight weight, std:
     const std::string operation = random_.hex(operation_id_bytes);
     Revision planned_at = 0;
     Result<Plan> plan = Plan{};
+    const HistoryRules* const history = history_;
+    std::optional<ActivityRecord> entry;
     auto run_planner = [&]() -> Result<void> {
       HANSA_TRY(Snapshot now, snapshot());
       planned_at = now.revision();
-      plan = planner(Planning{now, operation, clock_.wall()});
+      const Planning planning{now, operation, clock_.wall()};
+      plan = planner(planning);
+      if (!plan || history == nullptr) return {};
+      auto added = add_tag_history(planning, *history, *plan);
+      if (added) entry = *std::move(added);
+      if (!added) plan = std::move(added).error();
       return {};
     };
     if (weight == Weight::heavy) {
@@ -206,6 +214,7 @@ io::Task<Result<Submitted>> Catalog::submit(Planner planner, Weight weight, std:
     const bool must_wait = leases != nullptr && leases->affects_readers(*plan->commit);
     HANSA_CO_TRY(const meta::CommitOutcome outcome, co_await commit(*std::move(plan), planned_at));
     if (outcome.status == meta::CommitStatus::committed) {
+      if (entry && history->on_commit) history->on_commit(*entry);
       if (must_wait && !co_await leases->await_commit(outcome.revision)) co_return ambiguous();
       co_return Submitted{outcome.revision, true, operation};
     }

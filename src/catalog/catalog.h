@@ -78,6 +78,8 @@ using Planner = std::function<Result<Plan>(const Planning&)>;
 // - heavy: hundreds of records. It runs on a pool thread so that it does not block an event loop.
 enum class Weight : std::uint8_t { predictable, light, heavy };
 
+struct HistoryRules;  // plan/plan_history.h
+
 struct Submitted {
   Revision revision = 0;  // Revision of the commit, or of the snapshot if there was nothing to do.
   bool changed = false;
@@ -120,6 +122,8 @@ class Catalog {
   }
   // `leases` may be null. Otherwise it must exist until it has been replaced and all calls have returned.
   void set_read_leases(ReadLeases* leases) { leases_ = leases; }
+  // Makes submit() add each change of a tag to the history. The rule of set_read_leases() applies to `rules`.
+  void set_history(const HistoryRules* rules) { history_ = rules; }
   // Returns true if any barrier that this process started within the last `span` (of boot time) has succeeded.
   bool passed_within(io::Duration span) const;
   io::BootTime boot_time() const { return clock_.boot(); }
@@ -163,6 +167,7 @@ class Catalog {
   View& view_;
   const Changes* changes_ = nullptr;
   std::atomic<ReadLeases*> leases_ = nullptr;
+  std::atomic<const HistoryRules*> history_ = nullptr;
   io::Clock& clock_;
   io::Random& random_;
   Logger& log_;

@@ -38,6 +38,11 @@ Result<void> require_no_tag_collision(const catalog::Planning& planning, const o
                         tags[1].text() + "; delete the tags first (detectManifestCollision)");
 }
 
+Result<catalog::Plan> made_by(const catalog::Author& author, Result<catalog::Plan> plan) {
+  if (plan) plan->author = author;
+  return plan;
+}
+
 // Computes the digest of `body`. For a push by digest, fails if the two digests differ.
 Result<oci::Digest> verified_digest(const ManifestPush& push, const std::string& body) {
   const auto* expected = std::get_if<oci::Digest>(&push.reference);
@@ -208,14 +213,16 @@ io::Task<Result<ManifestPushed>> ManifestService::put(auth::Access who, oci::Rep
                               .may_put_manifest = nullptr,
                               .check_sizes = push.check_sizes};
   change.credential = credential_of(who.identity());
+  change.from_history = push.from_history;
   set_permission_checks(change, who);
-  PlannerFactory make_planner = [change = std::move(change), amendment](const Durability& durability) {
+  PlannerFactory make_planner = [change = std::move(change), amendment,
+                                 author = author_of(who.identity(), who.client())](const Durability& durability) {
     auto put = change;
     put.receipts = durability.receipts;
     put.object = durability.object;
-    return amended(
-        [put = std::move(put)](const catalog::Planning& planning) { return plan_put_manifest(planning, put); },
-        amendment);
+    return amended([put = std::move(put), author](
+                       const catalog::Planning& planning) { return made_by(author, plan_put_manifest(planning, put)); },
+                   amendment);
   };
   // An amendment may read the whole repository, as a quota does.
   const catalog::Weight weight = amendment ? catalog::Weight::heavy : planning_weight(*manifest);
@@ -230,11 +237,14 @@ io::Task<Result<void>> ManifestService::remove(auth::Access who, oci::Repository
                                                oci::Reference reference) {
   HANSA_CO_CHECK(require(who, auth::Action::remove, repository));
   const bool detect = who.detects_collisions(repository);
-  catalog::Planner plan = [repository, reference, detect](const catalog::Planning& planning) -> Result<catalog::Plan> {
-    if (const auto* tag = std::get_if<oci::Tag>(&reference)) return plan_delete_tag(planning, repository, *tag);
+  catalog::Planner plan = [repository, reference, detect, author = author_of(who.identity(), who.client())](
+                              const catalog::Planning& planning) -> Result<catalog::Plan> {
+    if (const auto* tag = std::get_if<oci::Tag>(&reference)) {
+      return made_by(author, plan_delete_tag(planning, repository, *tag));
+    }
     const auto& digest = std::get<oci::Digest>(reference);
     if (detect) HANSA_CHECK(require_no_tag_collision(planning, repository, digest));
-    return plan_delete_manifest(planning, repository, digest);
+    return made_by(author, plan_delete_manifest(planning, repository, digest));
   };
   if (deps_.hooks != nullptr) {
     ManifestDeletion deletion{.who = who, .repository = repository, .reference = reference};

@@ -6,6 +6,7 @@
 
 #include "base/oci/digest.h"
 #include "catalog/internal_repository.h"
+#include "registry/auth/audit.h"
 
 namespace hansa::registry {
 namespace {
@@ -41,6 +42,11 @@ Result<void> require_push(const auth::Access& who, const oci::RepositoryName& re
 std::string quota_key(std::string_view user, std::string_view address) {
   if (!user.empty()) return "user " + std::string(user);
   return address.empty() ? std::string() : "client " + std::string(address);
+}
+
+catalog::Author author_of(const auth::Identity& caller, std::string_view address) {
+  if (address == auth::admin_socket_address) return {.method = "command_line"};
+  return {.user = caller.user, .method = std::string(auth::to_string(caller.method)), .credential = caller.credential};
 }
 
 std::string credential_of(const auth::Identity& caller) {

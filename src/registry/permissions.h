@@ -4,6 +4,7 @@
 #include <string>
 #include <string_view>
 
+#include "catalog/records/activity_records.h"
 #include "registry/registry.h"
 
 namespace hansa::registry {
@@ -21,5 +22,8 @@ std::string quota_key(std::string_view user, std::string_view address);
 
 // Returns a short text that identifies the password, session or key of the caller, or empty text if it is anonymous.
 std::string credential_of(const auth::Identity& caller);
+
+// Returns the caller as the activity log names it. `address` tells the admin socket from a client.
+catalog::Author author_of(const auth::Identity& caller, std::string_view address);
 
 }  // namespace hansa::registry

@@ -120,7 +120,8 @@ struct ManifestPush {
   // none of the tags may exist.
   std::optional<oci::Digest> if_match;
   bool if_none_match = false;
-  bool check_sizes = true;  // Reject descriptors whose size is not that of the content. An import does not.
+  bool check_sizes = true;    // Reject descriptors whose size is not that of the content. An import does not.
+  bool from_history = false;  // See catalog::ManifestPut. No client's request may set it.
 };
 
 struct ManifestPushed {

@@ -63,6 +63,8 @@ FEATURE_ROUTES = [
     ('POST', '/v2/_zot/ext/notation', 'admin'),
     ('GET POST', '/v2/_zot/ext/search', 'login'), ('PUT', '/v2/_zot/ext/userprefs', 'its own'),
     ('GET', '/v2/_zot/ext/mgmt', 'nothing'), ('GET', '/v2/_hansa/assets/', 'nothing'), ('GET', '/v2/_hansa/me', 'login'),
+    ('GET', '/v2/_hansa/activity', 'its own'), ('GET', '/v2/_hansa/untagged', 'its own'),
+    ('POST', '/v2/_hansa/restores', 'its own'), ('POST', '/v2/_hansa/purges', 'its own'),
     ('GET', '/v2/_hansa/mirrors', 'metrics'), ('GET', '/v2/_hansa/gc', 'metrics'),
     ('GET', '/v2/{name}/_hansa/scan/{reference}', 'its own'), ('GET', '/v2/_hansa/vulnerabilities', 'its own'),
 ]

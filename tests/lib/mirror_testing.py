@@ -33,7 +33,8 @@ class Deployment:
             self.config_files, self.log_files = [self.server.config_file], [self.server.log_file]
             return
         if kind == 'bucket':
-            ht.merge(config, bt.Store().config())
+            self.store = bt.Store()
+            ht.merge(config, self.store.config())
             self.cluster = bt.Cluster(directory, nodes, config)
         else:
             ct.TestCase.setUpClass()

@@ -15,6 +15,15 @@ std::optional<Tag> attachment_tag(const Digest& subject, std::string_view suffix
   return tag ? std::optional(*std::move(tag)) : std::nullopt;
 }
 
+std::vector<Tag> attachment_tags(const Digest& subject) {
+  std::vector<Tag> tags;
+  for (const std::string_view suffix :
+       {std::string_view(), cosign_suffixes[0], cosign_suffixes[1], cosign_suffixes[2]}) {
+    if (auto tag = attachment_tag(subject, suffix)) tags.push_back(*std::move(tag));
+  }
+  return tags;
+}
+
 std::optional<Digest> subject_in_tag(std::string_view tag) {
   constexpr std::string_view prefix = "sha256-";
   if (!tag.starts_with(prefix)) return std::nullopt;

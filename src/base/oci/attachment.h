@@ -8,6 +8,7 @@
 #include <array>
 #include <optional>
 #include <string_view>
+#include <vector>
 
 #include "base/oci/digest.h"
 #include "base/oci/name.h"
@@ -28,6 +29,8 @@ bool is_signature_type(std::string_view artifact_type);
 // Returns the tag "sha256-<hex><suffix>", or nullopt for a digest that is too long for a tag. Without a suffix it is
 // the tag of the index of referrers (distribution-spec, "Referrers Tag Schema").
 std::optional<Tag> attachment_tag(const Digest& subject, std::string_view suffix);
+// Returns those tags of the subject: that of its referrers, and cosign's.
+std::vector<Tag> attachment_tags(const Digest& subject);
 // The reverse, for any suffix that starts with a dot. Such a tag shares the lifetime of its subject.
 std::optional<Digest> subject_in_tag(std::string_view tag);
 inline bool is_attachment_tag(const Tag& tag) {

@@ -21,6 +21,7 @@
 
 #include "base/io/clock.h"
 #include "catalog/query/snapshot.h"
+#include "catalog/records/activity_records.h"
 #include "catalog/records/object_records.h"
 #include "catalog/records/records.h"
 #include "store/meta/store.h"
@@ -52,6 +53,10 @@ struct Plan {
   std::optional<Supply> supply;
   // True if the plan creates nothing, so that it can safely be planned again after an unknown outcome.
   bool repeatable = false;
+  // For the history (plan_history.h). Every planner that changes a visible tag or deletes a manifest for a client sets
+  // the cause, which is one of the constants in activity_records.h.
+  std::string_view cause = {};
+  Author author = {};
 };
 
 // ---- pushes -----------------------------------------------------------------------------------------------------
@@ -121,6 +126,9 @@ struct ManifestPut {
   std::optional<ObjectSource> object = std::nullopt;  // The manifest body in a bucket. `receipts` is then ignored.
   std::string upstream = {};    // ManifestRecord::upstream. Only the planners in plan_mirror.h may get a value here.
   std::string credential = {};  // See ManifestRecord::first_credential.
+  // If the manifest is absent, the history must keep it, or the push fails with ErrorCode::not_found. Its tombstone
+  // then stands in for its blobs.
+  bool from_history = false;
 };
 Result<Plan> plan_put_manifest(const Planning& planning, const ManifestPut& put);
 

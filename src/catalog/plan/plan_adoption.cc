@@ -94,6 +94,7 @@ Result<Plan> plan_adopt_blobs(const Planning& planning, std::string_view store, 
 
 Result<Plan> plan_adopt_manifest(const Planning& planning, const ManifestPut& put, const TaskLeadership& task) {
   HANSA_TRY(Plan plan, plan_put_manifest(planning, put));
+  plan.cause = cause::import;
   return led_by(planning, task, std::move(plan));
 }
 

@@ -119,7 +119,7 @@ Result<void> draft_pending_tag(const Planning& planning, const MirrorChange& cha
 // Planning one of these commits again is harmless, because it compares what the caller saw or only evicts.
 Plan mirror_plan(Draft draft) {
   if (draft.writes() == 0) return Plan{};
-  Plan plan = std::move(draft).plan();
+  Plan plan = std::move(draft).plan(cause::mirror);
   plan.repeatable = true;
   return plan;
 }
@@ -155,6 +155,7 @@ Result<Plan> plan_mirror_manifest(const Planning& planning, const MirrorChange& 
   HANSA_CHECK(draft_completion(planning, change, put.manifest->media_type, draft));
   put.upstream = change.upstream;
   HANSA_TRY(Plan plan, plan_put_manifest(planning, put));
+  plan.cause = cause::mirror;
   meta::Commit more = *std::move(draft).plan().commit;
   std::ranges::move(more.compares, std::back_inserter(plan.commit->compares));
   std::ranges::move(more.puts, std::back_inserter(plan.commit->puts));
@@ -210,6 +211,7 @@ Result<Plan> plan_evict(const Planning& planning, const oci::RepositoryName& nam
                       "manifest " + digest.text() + " was pushed to repository " + name.text() + " and is not evicted");
   }
   HANSA_TRY(Plan plan, plan_delete_manifest(planning, name, digest));
+  plan.cause = cause::eviction;
   if (task) plan.commit->compares.push_back({task->key, task->create, meta::Compare::Field::create});
   return plan;
 }
@@ -218,7 +220,10 @@ Result<Plan> plan_remove_mirrored_tag(const Planning& planning, const oci::Repos
                                       const std::string& upstream) {
   HANSA_TRY(const MirrorTag state, mirror_tag(planning.view, name, tag));
   if (!state.digest || state.upstream != upstream) return Plan{};
-  return state.pending ? plan_remove_pending_tag(planning, name, tag) : plan_delete_tag(planning, name, tag);
+  if (state.pending) return plan_remove_pending_tag(planning, name, tag);
+  HANSA_TRY(Plan plan, plan_delete_tag(planning, name, tag));
+  plan.cause = cause::mirror;
+  return plan;
 }
 
 Result<Plan> plan_forget_expired(const Planning& planning, const oci::RepositoryName& name,

@@ -34,7 +34,8 @@ class Draft {
   }
   std::size_t bytes() const { return bytes_; }
   std::size_t writes() const { return commit_.puts.size() + commit_.deletes.size(); }
-  Plan plan() && { return Plan{std::move(commit_), std::nullopt}; }
+  // See Plan::cause.
+  Plan plan(std::string_view cause = {}) && { return Plan{std::move(commit_), std::nullopt, false, cause}; }
 
  private:
   meta::Commit commit_;

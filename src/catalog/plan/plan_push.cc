@@ -4,6 +4,7 @@
 
 #include "base/mutant.h"
 #include "catalog/plan/plan_parts.h"
+#include "catalog/query/history.h"
 #include "catalog/query/reachability.h"
 #include "catalog/records/mirror_records.h"
 
@@ -155,6 +156,14 @@ Result<void> check_references(const Planning& planning, const ManifestPut& put) 
   return {};
 }
 
+// A purge and a sweep of the tombstone write the delete guard, which the push compares.
+Result<void> require_kept(const Planning& planning, const ManifestPut& put) {
+  HANSA_TRY(const bool kept, History(planning.view).keeps_tombstone(put.repository, put.digest));
+  if (kept) return {};
+  return make_error(ErrorCode::not_found, Subject::manifest,
+                    "the history no longer keeps the content of " + put.digest.text());
+}
+
 // Returns the size of content that the repository has, or nullopt. Other repositories are not consulted for content
 // that it lacks, because the error would reveal what they contain.
 //
@@ -212,6 +221,11 @@ ManifestRecord record_for_push(const Planning& planning, const ManifestPut& put)
   if (!record.first_credential.empty()) {
     record.first_pushed_ms = earlier != nullptr ? earlier->first_pushed_ms : wall_ms(planning);
   }
+  // A client's push of a mirrored manifest is its first one.
+  if (earlier != nullptr && earlier->upstream.empty()) {
+    record.created_ms = earlier->first_push_ms();
+    record.created_by = earlier->first_pusher();
+  }
   return record;
 }
 
@@ -257,7 +271,7 @@ Result<Plan> plan_put_manifest(const Planning& planning, const ManifestPut& put)
   if (tags.empty() && put.if_match && (mod == 0 || *put.if_match != put.digest)) {
     return not_as_expected("the manifest is not " + put.if_match->text());
   }
-  HANSA_CHECK(check_references(planning, put));
+  HANSA_CHECK(put.from_history && mod == 0 ? require_kept(planning, put) : check_references(planning, put));
   // A manifest that was imported with wrong sizes can still get more tags.
   if (put.check_sizes && mod == 0) HANSA_CHECK(check_sizes(planning, put));
 
@@ -290,7 +304,8 @@ Result<Plan> plan_put_manifest(const Planning& planning, const ManifestPut& put)
   draft.same(key, mod).put(key, encode(record));
   for (const oci::Tag& tag : tags) HANSA_CHECK(draft_tag(planning, put, record.media_type, tag, draft));
 
-  Plan plan = std::move(draft).plan();
+  Plan plan = std::move(draft).plan(put.from_history ? cause::restore : cause::push);
+  plan.author.user = put.user;
   if (record.details_in_body) plan.supply = Plan::Supply{put.repository, put.digest, put.manifest};
   return plan;
 }

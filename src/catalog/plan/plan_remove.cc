@@ -2,14 +2,15 @@
 
 #include "base/mutant.h"
 #include "catalog/plan/plan_parts.h"
+#include "catalog/query/history.h"
 
 namespace hansa::catalog {
 
 namespace {
 
-// These limits leave space in the commit for the delete guard and `head`.
+// These limits leave space in the commit for the delete guard, `head`, an event and the history.
 constexpr std::size_t sweep_bytes = meta::max_commit_bytes - 64 * 1024;
-constexpr std::size_t most_removals = meta::max_writes - 2;
+constexpr std::size_t most_removals = meta::max_writes - 4;
 constexpr std::size_t writes_per_tag = 2;  // The tag record and its expired/ record.
 
 // Replaces a manifest record with a tombstone.
@@ -64,7 +65,7 @@ Result<Plan> plan_delete_tag(const Planning& planning, const oci::RepositoryName
   }
   Draft draft(planning.operation);
   HANSA_CHECK(draft_tag_removal(planning, name, tag, current->mod, draft));
-  return std::move(draft).plan();
+  return std::move(draft).plan(cause::deletion);
 }
 
 Result<Plan> plan_delete_manifest(const Planning& planning, const oci::RepositoryName& name,
@@ -91,7 +92,7 @@ Result<Plan> plan_delete_manifest(const Planning& planning, const oci::Repositor
     HANSA_TRY(const Revision mod, planning.view.mod_of(keys::tag(name, tag)));
     HANSA_CHECK(draft_tag_removal(planning, name, tag, mod, draft));
   }
-  return std::move(draft).plan();
+  return std::move(draft).plan(cause::deletion);
 }
 
 Result<Plan> plan_delete_blob(const Planning& planning, const oci::RepositoryName& name, const oci::Digest& digest) {
@@ -121,6 +122,25 @@ Result<Plan> plan_delete_blob(const Planning& planning, const oci::RepositoryNam
 
 namespace {
 
+// Removes an old tombstone, or marks it if the history keeps it.
+Result<void> draft_tombstone_sweep(const Planning& planning, const oci::RepositoryName& name, const oci::Digest& digest,
+                                   Draft& draft) {
+  const std::string key = keys::tombstone(name, digest);
+  HANSA_TRY(const Revision mod, planning.view.mod_of(key));
+  HANSA_TRY(const bool kept, History(planning.view).keeps_tombstone(name, digest));
+  draft.same(key, mod);
+  if (!kept || mutant(Mutant::kept_content_collected)) {
+    draft.remove(key);
+    return {};
+  }
+  HANSA_TRY(auto tombstone, planning.view.tombstone(name, digest));
+  tombstone->record.operation = planning.operation;
+  tombstone->record.deleted_mod = tombstone->record.deleted_at(mod);
+  tombstone->record.state = TombstoneState::kept;
+  draft.put(key, encode(tombstone->record));
+  return {};
+}
+
 Result<void> draft_sweep(const Planning& planning, const oci::RepositoryName& name, const SweepItem& item,
                          Draft& draft) {
   std::string key;
@@ -131,7 +151,7 @@ Result<void> draft_sweep(const Planning& planning, const oci::RepositoryName& na
     }
     case SweepKind::expired: key = keys::expired(name, item.tag); break;
     case SweepKind::link: key = keys::link(name, item.digest); break;
-    case SweepKind::tombstone: key = keys::tombstone(name, item.digest); break;
+    case SweepKind::tombstone: return draft_tombstone_sweep(planning, name, item.digest, draft);
     case SweepKind::manifest: {
       HANSA_TRY(auto manifest, planning.view.manifest_record(name, item.digest));
       if (!manifest) return {};

@@ -52,7 +52,7 @@ Result<Plan> plan_expire(const Planning& planning, const oci::RepositoryName& na
     HANSA_CHECK(draft_expiry(planning, name, tags[i], draft));
   }
   if (draft.writes() == 0) return Plan{};
-  return std::move(draft).plan();
+  return std::move(draft).plan(cause::retention);
 }
 
 Result<Plan> plan_restore_manifest(const Planning& planning, const oci::RepositoryName& name,
@@ -61,7 +61,7 @@ Result<Plan> plan_restore_manifest(const Planning& planning, const oci::Reposito
   HANSA_TRY(const Revision manifest_mod, planning.view.mod_of(key));
   if (manifest_mod != 0) return Plan{};
   HANSA_TRY(auto tombstone, planning.view.tombstone(name, digest));
-  if (!tombstone || !tombstone->record.swept) {
+  if (!tombstone || !tombstone->record.swept || tombstone->record.state != TombstoneState::recent) {
     return make_error(ErrorCode::not_found, Subject::manifest,
                       "manifest " + digest.text() + " was not garbage collected from repository " + name.text() +
                           " recently enough to be restored");
@@ -102,7 +102,7 @@ Result<Plan> plan_restore_tag(const Planning& planning, const oci::RepositoryNam
   if (mod != 0) return Plan{};  // The tag was pushed again, and a client then deleted its manifest.
   draft.same(manifest, target->mod).same(key, 0).same(expired_key, expired->mod);
   draft.put(key, encode(record)).remove(expired_key);
-  return std::move(draft).plan();
+  return std::move(draft).plan(cause::undo);
 }
 
 }  // namespace hansa::catalog

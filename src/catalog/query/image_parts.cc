@@ -15,11 +15,8 @@ constexpr std::size_t max_attachment_annotation_bytes = 16 * MiB;
 Result<std::vector<AttachedManifest>> attachments_of(Snapshot& view, const oci::RepositoryName& name,
                                                      const oci::Digest& subject) {
   std::vector<AttachedManifest> found;
-  for (const std::string_view suffix :
-       {std::string_view(), oci::cosign_suffixes[0], oci::cosign_suffixes[1], oci::cosign_suffixes[2]}) {
-    const auto tag = oci::attachment_tag(subject, suffix);
-    if (!tag) continue;
-    HANSA_TRY(const auto tagged, view.tag(name, *tag));
+  for (const oci::Tag& tag : oci::attachment_tags(subject)) {
+    HANSA_TRY(const auto tagged, view.tag(name, tag));
     if (tagged) found.push_back({tagged->manifest.digest, tag});
   }
   HANSA_TRY(const auto page, view.list_referrers(name, subject, {}, std::nullopt, max_listed_attachments,

@@ -18,7 +18,7 @@ constexpr std::string_view newest_parent_query =
     "WHERE r.digest=?1 AND r.repo=?2 AND r.kind<2 AND h.manifest_create>0 ORDER BY r.holder DESC LIMIT 1";
 constexpr std::string_view newest_tombstone_query =
     "SELECT max(h.grave_mod) FROM catalog_ref r CROSS JOIN catalog_holder h ON h.id=r.holder "
-    "WHERE r.digest=?1 AND r.repo=?2 AND r.kind<2 AND h.grave_mod>0";
+    "WHERE r.digest=?1 AND r.repo=?2 AND r.kind<2 AND h.grave_mod>0 AND h.state=0";
 // An index entry with an unknown media type is recorded as a layer, although it may be a manifest.
 constexpr std::string_view parent_index_query =
     "SELECT h.id FROM catalog_ref r CROSS JOIN catalog_holder h ON h.id=r.holder "

@@ -223,8 +223,8 @@ class Snapshot {
   Result<std::optional<TagState>> tag(const oci::RepositoryName& name, const oci::Tag& tag);
   // Returns only blobs that are present in the repository (H14).
   Result<std::optional<BlobState>> blob(const oci::RepositoryName& name, const oci::Digest& d);
-  // Returns true if a pushed manifest may reference the blob: the blob is present, or a tombstone references it and the
-  // blob was not deleted after that (H14).
+  // Returns true if a pushed manifest may reference the blob: the blob is present, or a recent tombstone references it
+  // and the blob was not deleted after that (H14).
   Result<bool> satisfies_push(const oci::RepositoryName& name, const oci::Digest& d);
   // Returns any manifest in the repository that references the blob, other than as a foreign blob.
   Result<std::optional<oci::Digest>> parent_of(const oci::RepositoryName& name, const oci::Digest& d);
@@ -290,7 +290,7 @@ class Snapshot {
   Result<SweepPage> sweep_candidates(const oci::RepositoryName& name, const SweepRules& rules, SweepCursor from,
                                      std::size_t scan);
   // Returns true if `item` is unreferenced and old enough and the repository has no unloaded parents. A tombstone only
-  // needs to be old enough.
+  // needs to be old enough. One that the history keeps is sweepable until the sweep has marked it as such.
   Result<bool> sweepable(const oci::RepositoryName& name, const SweepItem& item, const SweepRules& rules);
   struct Unloaded {
     oci::RepositoryName repository;
@@ -307,6 +307,7 @@ class Snapshot {
 
  private:
   // These have more queries on the same transaction.
+  friend class History;
   friend class Reachability;
   friend class Usage;
 

@@ -58,7 +58,8 @@ Result<std::vector<oci::Digest>> Snapshot::swept_manifests(const oci::Repository
     if (!row) break;
     HANSA_TRY(oci::Digest digest, digest_from_blob(list.column_blob(0)));
     HANSA_TRY(const auto stored, tombstone(name, digest));
-    if (stored && stored->record.swept) swept.push_back(std::move(digest));
+    if (stored && stored->record.swept && stored->record.state == TombstoneState::recent)
+      swept.push_back(std::move(digest));
   }
   return swept;
 }

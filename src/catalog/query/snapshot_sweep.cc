@@ -1,6 +1,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "catalog/query/history.h"
 #include "catalog/query/mirrored.h"
 #include "catalog/query/snapshot.h"
 #include "catalog/view/interning.h"
@@ -58,7 +59,11 @@ Result<bool> Snapshot::sweepable_by_id(Id repo, SweepKind kind, Id digest, const
   if (kind == SweepKind::tombstone) {
     HANSA_TRY(const Id mod, lookup("SELECT grave_mod FROM catalog_holder WHERE digest=?1 AND repo=?2", digest, repo));
     if (mod == 0) return false;
-    return is_aged(unsigned_of(mod), rules.tombstone_age());
+    HANSA_TRY(const bool aged, is_aged(unsigned_of(mod), rules.tombstone_age()));
+    HANSA_TRY(const Id state, lookup("SELECT state FROM catalog_holder WHERE digest=?1 AND repo=?2", digest, repo));
+    if (!aged || state != std::to_underlying(TombstoneState::kept)) return aged;
+    HANSA_TRY(const bool kept, History(*this).keeps_tombstone(repo, digest));
+    return !kept;
   }
   HANSA_TRY(const Id exists,
             lookup("SELECT manifest_create FROM catalog_holder WHERE digest=?1 AND repo=?2", digest, repo));

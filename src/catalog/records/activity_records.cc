@@ -28,6 +28,18 @@ void for_fields(Is<ActivityRecord> auto& record, auto field) {
   field.sparse("changes", record.changes);
 }
 
+void for_fields(Is<DroppedActivity> auto& record, auto field) {
+  field("until", record.until_ms);
+}
+
+std::string encode(const DroppedActivity& record) {
+  return json::encode(record);
+}
+
+Result<DroppedActivity> decode_dropped_activity(std::string_view value) {
+  return json::decode<DroppedActivity>("dropped activity", value);
+}
+
 std::string activity_key_at(std::int64_t time_ms) {
   constexpr std::int64_t latest_ms = 99'999'999'999'999;
   return fmt::format("{}{:014}", activity_prefix, std::clamp<std::int64_t>(time_ms, 0, latest_ms));

@@ -1,4 +1,4 @@
-// The records of the cluster's activity log, which is also the history of tags. See records.h
+// The records of the cluster's activity log, which is also the history of tags (docs/design/history.md). See records.h
 // for the rules of all records.
 #pragma once
 
@@ -53,10 +53,23 @@ struct ActivityRecord : RecordBase {
   std::vector<TagChange> changes;  // Empty in an administrative entry.
 };
 
+// Stored at activity_dropped_key. The history may lack earlier values of tags up to this time.
+inline constexpr std::string_view activity_dropped_key = "activity-dropped";
+struct DroppedActivity : RecordBase {
+  std::int64_t until_ms = 0;
+};
+
+// Returns the name under which the view counts the kept changes of a repository: its first component.
+inline std::string_view history_group_of(std::string_view repository) {
+  return repository.substr(0, repository.find('/'));
+}
+
 // Returns the lowest key that an entry of that time can have.
 std::string activity_key_at(std::int64_t time_ms);
 
 std::string encode(const ActivityRecord& record);
+std::string encode(const DroppedActivity& record);
 Result<ActivityRecord> decode_activity(std::string_view value);
+Result<DroppedActivity> decode_dropped_activity(std::string_view value);
 
 }  // namespace hansa::catalog

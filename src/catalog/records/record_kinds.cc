@@ -17,6 +17,8 @@ constexpr RecordKind record_kinds[] = {
     {"format", InBackup::data},
     // The activity log and the history of tags.
     {"activity/", InBackup::data},
+    {"activity-dropped", InBackup::data},
+    {"grave/", InBackup::data},  // Only the tombstones that the history keeps.
     // Download counts.
     {"pulls/", InBackup::data},
     {"stats/", InBackup::data},
@@ -33,7 +35,6 @@ constexpr RecordKind record_kinds[] = {
     {"event/", InBackup::omitted},
     {"event-progress", InBackup::omitted},
     // Deleted content.
-    {"grave/", InBackup::omitted},
     {"expired/", InBackup::omitted},
     // The metadata store and its members. Of the layout, only the number of replicas applies to other members.
     {"layout", InBackup::settings},

@@ -123,15 +123,28 @@ struct ManifestRecord : RecordBase {
   // The credential that first put the digest into the repository, and when. Empty if that was no authenticated client.
   std::string first_credential;
   std::int64_t first_pushed_ms = 0;
+  // The first push. Both are empty until a later one replaces `pushed_ms` and `pushed_by`.
+  std::int64_t created_ms = 0;
+  std::string created_by;
+  std::int64_t first_push_ms() const { return created_ms != 0 ? created_ms : pushed_ms; }
+  const std::string& first_pusher() const { return created_ms != 0 ? created_by : pushed_by; }
   Revision pushed_at(Revision mod) const { return pushed_mod != 0 ? pushed_mod : mod; }
 };
 ManifestRecord make_manifest_record(const oci::Manifest& manifest);
+
+// In the later two states, no push may use the tombstone's blobs and `hansa gc --undo` ignores it (P8).
+enum class TombstoneState : std::uint8_t {
+  recent,
+  kept,    // Its grace period is over, and it stays only for the history of tags.
+  purged,  // The history no longer keeps it as a part of another image.
+};
 
 // Records that a manifest was deleted.
 struct ManifestTombstone : RecordBase {
   ManifestRecord manifest;  // The deleted record, including the operation that wrote it (H8).
   // True if garbage collection, not a client, deleted the manifest. Only then can it be restored (plan_retention.h).
   bool swept = false;
+  TombstoneState state = TombstoneState::recent;
   Revision deleted_mod = 0;  // If the tombstone was rewritten, the revision of the original delete; otherwise 0 (H14).
   Revision deleted_at(Revision mod) const { return deleted_mod != 0 ? deleted_mod : mod; }
 };

@@ -43,6 +43,8 @@ void for_fields(Is<ManifestRecord> auto& record, auto field) {
   field.sparse("refs", record.references);
   field.sparse("firstBy", record.first_credential);
   field.sparse("first", record.first_pushed_ms);
+  field.sparse("created", record.created_ms);
+  field.sparse("createdBy", record.created_by);
   bool index = record.kind == oci::ManifestKind::index;
   field.sparse("index", index);
   if constexpr (field.reads) record.kind = index ? oci::ManifestKind::index : oci::ManifestKind::image;
@@ -67,6 +69,7 @@ Result<ManifestRecord> decode_manifest(std::string_view value) {
 // The field "was" is a record of its own, with its operation id and unknown fields.
 void for_fields(Is<ManifestTombstone> auto& record, auto field) {
   field.sparse("swept", record.swept);
+  field.sparse("state", record.state, TombstoneState::recent);
   field.sparse("buried", record.deleted_mod);  // Stored name.
 }
 

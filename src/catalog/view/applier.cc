@@ -1,8 +1,10 @@
 #include "catalog/view/applier.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "catalog/plan/plan_adoption.h"
+#include "catalog/view/activity_tables.h"
 #include "catalog/view/interning.h"
 #include "catalog/view/release.h"
 #include "catalog/view/usage_counter.h"
@@ -45,6 +47,7 @@ Result<void> Applier::skip_unreadable(std::int64_t repository) {
 }
 
 Result<void> Applier::change(const meta::Change& change) {
+  if (change.now.key.starts_with(activity_prefix)) return apply_activity(connection_, change);
   const KeyParts parts = split_key(change.now.key);
   switch (parts.kind) {
     case KeyKind::delete_guard:
@@ -116,6 +119,7 @@ Result<void> Applier::tombstone(const meta::Change& change, std::int64_t reposit
   ParentRow parent;
   Revision deleted_revision = 0;
   Revision released = 0;  // See release.h. The manifest's record is removed after this, in the same commit.
+  TombstoneState state = TombstoneState::recent;
   if (change.deleted) {
     HANSA_TRY(const std::int64_t id, find_digest(digest));
     HANSA_TRY(parent, find_parent(repository, id));
@@ -130,15 +134,17 @@ Result<void> Applier::tombstone(const meta::Change& change, std::int64_t reposit
     manifest_key.append(std::string_view(change.now.key).substr(std::string_view("grave").size()));  // Stored name.
     HANSA_TRY(parent, ensure_parent(repository, digest, manifest_key, record.manifest));
     if (parent.tombstone_mod == 0) deltas_[repository].tombstones += 1;
+    state = record.state;
     released = deleted_revision = record.deleted_at(change.now.mod);
     if (record.swept && parent.manifest_create != 0) {
       HANSA_TRY(const std::int64_t id, find_digest(digest));
       HANSA_TRY(released, unreferenced_since(connection_, repository, id, deleted_revision));
     }
   }
-  HANSA_TRY(auto update, connection_.prepare("UPDATE catalog_holder SET grave_mod=?2, lost=max(lost, ?3) WHERE id=?1"));
+  HANSA_TRY(auto update,
+            connection_.prepare("UPDATE catalog_holder SET grave_mod=?2, lost=max(lost, ?3), state=?4 WHERE id=?1"));
   update.bind(1, parent.id).bind(2, signed_of(deleted_revision)).bind(3, signed_of(released));
-  return update.run();
+  return update.bind(4, std::int64_t{std::to_underlying(state)}).run();
 }
 
 Result<Applier::ParentRow> Applier::find_parent(std::int64_t repository, std::int64_t digest) {

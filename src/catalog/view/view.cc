@@ -1,6 +1,7 @@
 #include "catalog/view/view.h"
 
 #include "base/assert.h"
+#include "catalog/view/activity_tables.h"
 #include "catalog/view/applier.h"
 #include "catalog/view/usage_counter.h"
 
@@ -29,7 +30,8 @@ CREATE TABLE catalog_media(id INTEGER PRIMARY KEY, name TEXT NOT NULL UNIQUE);
 CREATE TABLE catalog_holder(id INTEGER PRIMARY KEY, repo INTEGER NOT NULL, digest INTEGER NOT NULL,
   manifest_create INTEGER NOT NULL, manifest_mod INTEGER NOT NULL, grave_mod INTEGER NOT NULL, lost INTEGER NOT NULL,
   loaded INTEGER NOT NULL, subject INTEGER NOT NULL, is_index INTEGER NOT NULL, media INTEGER NOT NULL,
-  size INTEGER NOT NULL, origin INTEGER NOT NULL DEFAULT 0, counted INTEGER NOT NULL DEFAULT 0, UNIQUE(digest, repo));
+  size INTEGER NOT NULL, origin INTEGER NOT NULL DEFAULT 0, counted INTEGER NOT NULL DEFAULT 0,
+  state INTEGER NOT NULL DEFAULT 0, UNIQUE(digest, repo));
 CREATE INDEX catalog_holder_repo ON catalog_holder(repo);
 CREATE INDEX catalog_holder_subject ON catalog_holder(subject) WHERE subject>0;
 CREATE INDEX catalog_holder_unloaded ON catalog_holder(id) WHERE loaded=0;
@@ -53,6 +55,7 @@ INSERT INTO catalog_total VALUES(0, 0, 0, 0);
 
 Result<void> View::create(meta::sqlite::Connection& connection) {
   HANSA_CHECK(connection.execute(schema));
+  HANSA_CHECK(create_activity_tables(connection));
   return connection.execute(usage_schema);
 }
 

@@ -7,7 +7,7 @@
 //   catalog_digest(id, name)                       `name` is an algorithm byte and the hash, and sorts like the text
 //   catalog_media(id, name)                        media types
 //   catalog_holder(id, repo, digest, ...)          one row per parent, which is a manifest, its tombstone or both:
-//                                                  their revisions, the subject, `lost` and `loaded`
+//                                                  their revisions, the subject, `lost`, `loaded` and a TombstoneState
 //   catalog_ref(digest, repo, ..., kind, size)     one row per reference from a parent
 //   catalog_referrer(repo, subject, name, ...)     existing manifests that have a subject, in digest order
 //   catalog_tag(repo, name, digest, mod)           tags, including invisible ones
@@ -15,6 +15,8 @@
 //   catalog_usage, catalog_usage_blob              the bytes of each namespace (usage_counter.h)
 //   catalog_total(...)                             counters for the whole registry
 // clang-format on
+//
+// activity_tables.h has the tables of the activity log.
 //
 // A manifest and its tombstone share one set of references. References that are too large for the record are passed to
 // the view through supply(). A parent whose references are missing is "unloaded". Until it is loaded, only old

@@ -18,7 +18,7 @@ constexpr std::string_view unleased_kinds[] = {
     // Background work.
     "task", "sync", "event", "event-progress", "trash", "horizon", "scrubbed", "adoption", "adopted",
     // The activity log, whose readers pass a barrier.
-    "activity",
+    "activity", "activity-dropped",
     // Pull counts, which only search shows.
     "pulls", "folded", "stats"};
 // The kinds whose keys continue with the name of a repository.

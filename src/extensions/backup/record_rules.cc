@@ -82,6 +82,12 @@ Result<RestoredRecord> restored_record(const RecordEntry& record, std::uint64_t 
       link.on.clear();
       return RestoredRecord{.value = catalog::encode(link)};
     }
+    case catalog::KeyKind::tombstone: {
+      HANSA_TRY(auto tombstone, catalog::decode_tombstone(record.value));
+      tombstone.deleted_mod = tombstone.manifest.pushed_mod = 0;
+      tombstone.state = catalog::TombstoneState::kept;  // The backup lacks the links that say which blobs were deleted.
+      return RestoredRecord{.value = catalog::encode(tombstone)};
+    }
     default: return without_sessions(record);
   }
 }

@@ -2,12 +2,19 @@
 
 #include <utility>
 
+#include "catalog/query/history.h"
 #include "extensions/backup/record_rules.h"
 
 namespace hansa::backup {
 namespace {
 
 constexpr std::size_t snapshot_page = 100;  // Records that are read and written at a time.
+
+Result<catalog::ManifestRecord> manifest_in(const meta::KeyValue& record, catalog::KeyKind kind) {
+  if (kind != catalog::KeyKind::tombstone) return catalog::decode_manifest(record.value);
+  HANSA_TRY(auto tombstone, catalog::decode_tombstone(record.value));
+  return std::move(tombstone.manifest);
+}
 
 // Turns records into entries.
 class EntryEncoder {
@@ -44,13 +51,17 @@ class EntryEncoder {
       if (!link.gone) add_blob({name, digest, link.size});
       return !link.gone;
     }
-    HANSA_TRY(const auto manifest, catalog::decode_manifest(record.value));
+    if (key.kind == catalog::KeyKind::tombstone) {
+      HANSA_TRY(const bool kept, catalog::History(view_).keeps_tombstone(name, digest));
+      if (!kept) return false;
+    }
+    HANSA_TRY(const auto manifest, manifest_in(record, key.kind));
     add_blob({name, digest, manifest.size});
     HANSA_CHECK(add_unlinked_blobs(name, digest));
     return true;
   }
 
-  // A layer has no link if it was pushed as a manifest, and it outlives that manifest.
+  // A layer has no link if it was pushed as a manifest, and it outlives that manifest. A tombstone's lose theirs.
   Result<void> add_unlinked_blobs(const oci::RepositoryName& name, const oci::Digest& manifest) {
     HANSA_TRY(const auto references, view_.references(name, manifest));
     if (!references) {
@@ -61,7 +72,8 @@ class EntryEncoder {
     }
     for (const oci::Digest& digest : references->blobs) {
       HANSA_TRY(const auto blob, view_.blob(name, digest));
-      if (blob && !blob->linked) add_blob({name, digest, blob->size});
+      HANSA_TRY(const std::uint64_t size, blob ? blob->size : view_.size_of(digest));
+      if (!blob || !blob->linked) add_blob({name, digest, size});
     }
     return {};
   }

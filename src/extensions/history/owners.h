@@ -3,9 +3,11 @@
 // Thread safety: all methods may be called concurrently, on any thread.
 #pragma once
 
+#include <functional>
 #include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "base/io/task.h"
 #include "catalog/plan/plan_activity.h"
@@ -37,6 +39,10 @@ class Service {
   // Removes all entries of the namespace and of its repositories, which ends their holds. It takes a commit for every
   // few entries and may be repeated after an error. Call it before the commit that deletes the namespace.
   virtual io::Task<Result<void>> forget(std::string name_space) = 0;
+  // Names the other registries to which a repository is copied, for the answer of a purge. Call it before the first
+  // request. The function must not block.
+  using Targets = std::function<std::vector<std::string>(const oci::RepositoryName&)>;
+  virtual void set_targets(Targets targets) = 0;
 };
 
 // `address` is that of the client. The admin socket (auth::admin_socket_address) has no identity.

@@ -7,6 +7,7 @@
 
 #include "base/json.h"
 #include "base/oci/attachment.h"
+#include "catalog/query/history.h"
 #include "extensions/policy/attachments.h"
 #include "registry/maintenance/retention/retention.h"
 
@@ -68,7 +69,8 @@ io::Task<Result<registry::Amendment>> Lint::before_push(registry::ManifestWrite 
     if (repeated) co_return registry::Amendment();
     // Reading a blob of another repository would reveal its labels.
     HANSA_CO_TRY(const bool present, view.satisfies_push(write.repository, config));
-    if (!present) {
+    HANSA_CO_TRY(const bool kept, catalog::History(view).keeps_tombstone(write.repository, write.digest));
+    if (!present && !kept) {
       co_return make_error(ErrorCode::missing_reference, Subject::manifest,
                            "the configuration " + config.text() + " is not in repository " + write.repository.text() +
                                "; push that first")

@@ -84,6 +84,10 @@ Result<Image> ImageReader::image(const ManifestRow& root, const TagEntry* tag, c
   image.tagged = tag != nullptr ? to_timestamp(tag->tagged) : image.pushed;
   image.last_pull = to_timestamp(pulls.last);
   image.pushed_by = root.push.user;
+  if (tag != nullptr) {
+    HANSA_TRY(auto row, rows_.tag(repository_.name, tag->name));
+    if (row) image.tagged_by = std::move(row->user);
+  }
   image.upstream = root.push.upstream;
   image.downloads = pulls.count;
   image.description = std::move(own.summary.description);

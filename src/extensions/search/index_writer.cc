@@ -95,8 +95,8 @@ class UpdateBuilder {
     if (!record) return {};
     change.push = {.stamp = stamp_of(*stored),
                    .created = stored->create,
-                   .time = from_milliseconds(record->pushed_ms),
-                   .user = record->pushed_by,
+                   .time = from_milliseconds(record->first_push_ms()),
+                   .user = record->first_pusher(),
                    .upstream = record->upstream,
                    .media_type = record->media_type};
     const bool known = row && row->push.media_type == record->media_type && attempts == 0;
@@ -120,7 +120,8 @@ class UpdateBuilder {
                         .stamp = stamp_of(*stored),
                         .mod = stored->mod,
                         .tagged = from_milliseconds(record->pushed_ms),
-                        .digest = record->digest.text()};
+                        .digest = record->digest.text(),
+                        .user = record->pushed_by};
     // The tag may have moved on to a manifest that is still queued. Without its row, the tag would vanish meanwhile.
     return add(catalog::keys::manifest(*repository, record->digest));
   }

@@ -156,7 +156,8 @@ struct Image {
   Timestamp pushed;        // When the manifest was last pushed.
   Timestamp tagged;        // When the tag was last pushed.
   Timestamp last_pull;
-  std::string pushed_by;  // Empty if the pusher was anonymous or is unknown.
+  std::string pushed_by;  // The first pusher. Empty if that was anonymous or is unknown.
+  std::string tagged_by;  // Who last pushed the tag. Likewise.
   std::string upstream;   // The upstream from which the image was mirrored, or empty.
   std::uint64_t downloads = 0;
   Description description;

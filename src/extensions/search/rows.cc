@@ -16,7 +16,7 @@ using meta::sqlite::Statement;
 // `fingerprint` finds the manifests that have or reference a digest, and `document.digests` has those digests in full.
 constexpr std::string_view tables = R"sql(
 CREATE TABLE tag(key TEXT PRIMARY KEY, stamp INTEGER NOT NULL, mod INTEGER NOT NULL, tagged INTEGER NOT NULL,
-  digest TEXT NOT NULL) WITHOUT ROWID;
+  digest TEXT NOT NULL, user TEXT NOT NULL) WITHOUT ROWID;
 CREATE TABLE manifest(id INTEGER PRIMARY KEY, key TEXT NOT NULL UNIQUE, stamp INTEGER NOT NULL,
   created INTEGER NOT NULL, pushed INTEGER NOT NULL, pushed_by TEXT NOT NULL, upstream TEXT NOT NULL,
   media_type TEXT NOT NULL, outline BLOB NOT NULL, fingerprint INTEGER NOT NULL, signs INTEGER NOT NULL, subject TEXT,
@@ -55,7 +55,7 @@ std::string chain_of(const Outline& outline) {
 }
 
 std::string select_tags(std::string_view condition) {
-  return std::string("SELECT key, stamp, mod, tagged, digest FROM tag WHERE ").append(condition);
+  return std::string("SELECT key, stamp, mod, tagged, digest, user FROM tag WHERE ").append(condition);
 }
 
 Result<TagRow> tag_row(const Statement& row) {
@@ -63,7 +63,8 @@ Result<TagRow> tag_row(const Statement& row) {
                 .stamp = row.column_int(1),
                 .mod = static_cast<meta::Revision>(row.column_int(2)),
                 .tagged = row.column_int(3),
-                .digest = std::string(row.column_text(4))};
+                .digest = std::string(row.column_text(4)),
+                .user = std::string(row.column_text(5))};
 }
 
 std::string select_manifests(std::string_view condition) {
@@ -266,7 +267,8 @@ Result<void> RowWriter::create_tables() {
 
 Result<void> RowWriter::put_tag(std::string_view repository, const TagRow& tag) {
   const std::string key = tag_key(repository, tag.name);
-  HANSA_TRY(auto put, connection_.prepare("INSERT OR REPLACE INTO tag VALUES(?1, ?2, ?3, ?4, ?5)"));
+  HANSA_TRY(auto put, connection_.prepare("INSERT OR REPLACE INTO tag VALUES(?1, ?2, ?3, ?4, ?5, ?6)"));
+  put.bind(6, tag.user);
   return put.bind(1, key).bind(2, tag.stamp).bind(3, signed_of(tag.mod)).bind(4, tag.tagged).bind(5, tag.digest).run();
 }
 

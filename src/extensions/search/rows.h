@@ -33,6 +33,7 @@ struct TagRow {
   meta::Revision mod = 0;
   Instant tagged = unknown_time;
   std::string digest;
+  std::string user = {};
 };
 
 // The part of a manifest's row that comes from its catalog record.

@@ -10,6 +10,7 @@
 #include "base/strings.h"
 #include "extensions/accounts/stored.h"
 #include "extensions/accounts/times.h"
+#include "extensions/history/owners.h"
 #include "extensions/users/passwords.h"
 
 namespace hansa::users {
@@ -22,6 +23,17 @@ constexpr io::Duration max_commit_time = std::chrono::seconds(30);
 io::Task<Result<catalog::Submitted>> submit_to_end(catalog::Catalog& catalog, catalog::Planner planner) {
   return io::uncancelled(
       io::with_deadline(max_commit_time, catalog.submit(std::move(planner), catalog::Weight::heavy)));
+}
+
+// Returns `plan` with an entry of the activity log.
+Result<catalog::Plan> logged(Result<catalog::Plan> plan, const catalog::Planning& now, const accounts::Actor& actor,
+                             std::string_view action, std::string user, std::string detail) {
+  const catalog::Activity activity{.author = history::author_of(actor.identity, actor.address),
+                                   .action = std::string(action),
+                                   .object = std::move(user),
+                                   .detail = std::move(detail)};
+  if (plan) catalog::add_activity(now, activity, *plan);
+  return plan;
 }
 
 // Runs `query` on a pool thread, with all acknowledged changes.
@@ -160,7 +172,10 @@ io::Task<Result<Json>> Management::create(NewUser user, accounts::Actor actor) {
   HANSA_CO_TRY(const Edit edit, co_await prepare(std::move(user.name), std::move(user.values), actor));
   const api::UserSources sources = ports_.sources();
   User created;
-  catalog::Planner planner = [&](const catalog::Planning& now) { return plan_create(now, edit, sources, created); };
+  catalog::Planner planner = [&](const catalog::Planning& now) {
+    return logged(plan_create(now, edit, sources, created), now, actor, "user_created", edit.name,
+                  summary_of(edit.change));
+  };
   HANSA_CO_CHECK(co_await submit_to_end(ports_.catalog, std::move(planner)));
   record("user_created", actor, created.name, summary_of(edit.change));
   co_return describe(created);
@@ -168,11 +183,14 @@ io::Task<Result<Json>> Management::create(NewUser user, accounts::Actor actor) {
 
 io::Task<Result<User>> Management::apply(const Edit& edit, const accounts::Actor& actor) {
   const api::UserSources sources = ports_.sources();
+  const char* const action = edit.login_stamp.empty() ? "user_changed" : "password_changed";
+  const std::string detail = edit.imports_hash() ? "password imported" : summary_of(edit.change);
   User changed;
-  catalog::Planner planner = [&](const catalog::Planning& now) { return plan_update(now, edit, sources, changed); };
+  catalog::Planner planner = [&](const catalog::Planning& now) {
+    return logged(plan_update(now, edit, sources, changed), now, actor, action, edit.name, detail);
+  };
   HANSA_CO_CHECK(co_await submit_to_end(ports_.catalog, std::move(planner)));
-  record(edit.login_stamp.empty() ? "user_changed" : "password_changed", actor, edit.name,
-         edit.imports_hash() ? "password imported" : summary_of(edit.change));
+  record(action, actor, edit.name, detail);
   if (!edit.password_hash.empty()) co_await remove_ended_keys(edit.name, actor);
   co_return changed;
 }
@@ -202,7 +220,9 @@ io::Task<Result<Json>> Management::remove(std::string name, std::string version,
   const Edit edit{.name = std::move(name), .change = {.version = std::move(version)}};
   User removed;
   const api::UserSources sources = ports_.sources();
-  catalog::Planner planner = [&](const catalog::Planning& now) { return plan_delete(now, edit, sources, removed); };
+  catalog::Planner planner = [&](const catalog::Planning& now) {
+    return logged(plan_delete(now, edit, sources, removed), now, actor, "user_deleted", edit.name, "");
+  };
   HANSA_CO_CHECK(co_await submit_to_end(ports_.catalog, std::move(planner)));
   record("user_deleted", actor, edit.name, "");
   co_await remove_ended_keys(edit.name, actor);
@@ -239,7 +259,11 @@ io::Task<Result<Json>> Management::import_hashes(PasswordHashes hashes, accounts
   }
   for (Edit& edit : work.creations) edit.stamp = ports_.random.hex(stamp_bytes);
   for (const std::vector<Edit>& batch : batches_of(std::move(work.creations))) {
-    catalog::Planner planner = [&](const catalog::Planning& now) { return plan_import(now, batch, sources); };
+    std::string names;
+    for (const Edit& edit : batch) strings::append_item(names, " ", edit.name);
+    catalog::Planner planner = [&](const catalog::Planning& now) {
+      return logged(plan_import(now, batch, sources), now, actor, "users_imported", names, "");
+    };
     HANSA_CO_CHECK(co_await submit_to_end(ports_.catalog, std::move(planner)));
     for (const Edit& edit : batch) record("user_created", actor, edit.name, "imported");
     if ((co_await io::current_context()).cancelled()) co_return cancelled;

@@ -32,6 +32,7 @@ class Audit {
   explicit Audit(Logger* log = nullptr) : log_(log) {}
   // Writes one "identity audit" line. Long values are truncated.
   void record(const AuditEvent& event) const;
+  Logger* log() const { return log_; }  // For lines of other kinds. May be null.
 
  private:
   Logger* log_;

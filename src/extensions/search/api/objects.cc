@@ -153,6 +153,7 @@ Output image_output(const results::Image& image, const auth::Access& caller) {
     if (field == "PushTimestamp") return time_output(image.pushed);
     if (field == "TaggedTimestamp") return time_output(image.tagged);
     if (field == "PushedBy") return image.pushed_by;
+    if (field == "TaggedBy") return image.tagged_by;
     if (field == "Description") return image.description.description;
     if (field == "Licenses") return image.description.licenses;
     if (field == "Labels") return image.description.labels;

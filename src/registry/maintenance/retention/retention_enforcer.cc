@@ -194,7 +194,12 @@ io::Task<Result<std::size_t>> RetentionEnforcer::remove_tags(oci::RepositoryName
     catalog::Planner plan = [&name, &chunk, &leader, &retention](const catalog::Planning& planning) {
       return only_while_unchanged(retention, planning, plan_expire(planning, name, chunk, leader));
     };
-    HANSA_CO_TRY(const std::size_t count, co_await deps_.remover.remove(std::move(plan)));
+    auto done = co_await deps_.remover.remove(std::move(plan));
+    if (!done && done.error().code == ErrorCode::too_many) {  // The history is full. The sweep must still run.
+      deps_.log.warn("failed to remove tags under the retention policy", {{"error", done.error().message}});
+      break;
+    }
+    HANSA_CO_TRY(const std::size_t count, std::move(done));
     removed += count;
     expired_tags_ += count;
   }

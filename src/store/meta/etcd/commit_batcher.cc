@@ -36,7 +36,7 @@ bool may_share_revision(const Commit& commit) {
     // A push only creates the record of a repository. A removal writes it again.
     if (key.starts_with("repo/")) return expects_absent(commit, key);
     return key.starts_with("link/") || key.starts_with("manifest/") || key.starts_with("tag/") ||
-           key.starts_with("in/");
+           key.starts_with("in/") || key.starts_with("activity/");
   };
   return commit.deletes.empty() && !commit.puts.empty() && std::ranges::all_of(commit.puts, adds_content);
 }

@@ -1,0 +1,295 @@
+#include "catalog/plan/plan_history.h"
+
+#include <fmt/core.h>
+
+#include <algorithm>
+#include <ranges>
+#include <utility>
+#include <vector>
+
+#include "base/oci/attachment.h"
+#include "catalog/internal_repository.h"
+#include "catalog/plan/plan_activity.h"
+#include "catalog/plan/plan_parts.h"
+#include "catalog/query/history.h"
+#include "catalog/query/image_parts.h"
+
+namespace hansa::catalog {
+namespace {
+
+constexpr std::size_t max_rewritten_bytes = meta::max_commit_bytes / 2;  // The last record may go beyond it.
+constexpr std::size_t max_purged_manifests = 50'000;
+constexpr std::size_t json_bytes_per_tag = 3;
+
+// Collects the changes of one commit, which all concern one repository.
+class ChangeFinder {
+ public:
+  ChangeFinder(Snapshot& view, ActivityRecord& record) : view_(view), record_(record) {}
+
+  Result<void> examine(const meta::Commit& commit) {
+    for (const std::string& key : commit.deletes) {
+      const KeyParts parts = split_key(key);
+      if (parts.kind == KeyKind::manifest) return add_deleted_manifest(parts);
+      if (parts.kind == KeyKind::tag) HANSA_CHECK(add_tag(parts, std::nullopt));
+    }
+    for (const meta::Put& put : commit.puts) {
+      const KeyParts parts = split_key(put.key);
+      if (parts.kind != KeyKind::tag) continue;
+      HANSA_TRY(const TagRecord tag, decode_tag(put.value));
+      HANSA_CHECK(add_tag(parts, tag.digest));
+    }
+    return {};
+  }
+  const oci::RepositoryName& repository() const { return name_; }
+  bool complete() const { return complete_; }
+
+ private:
+  Result<void> add_tag(const KeyParts& parts, const std::optional<oci::Digest>& to) {
+    HANSA_TRY(name_, oci::RepositoryName::parse(parts.repository));
+    HANSA_TRY(oci::Tag tag, oci::Tag::parse(parts.rest));
+    HANSA_TRY(const auto current, view_.tag(name_, tag));
+    const auto from = current ? std::optional(current->manifest.digest) : std::nullopt;
+    if (from == to) return {};
+    HANSA_CHECK(follow_last_change(tag.text()));
+    auto same = std::ranges::find_if(record_.changes, [&](const TagChange& c) { return c.from == from && c.to == to; });
+    if (same == record_.changes.end()) same = record_.changes.insert(same, {.from = from, .to = to});
+    same->tags.push_back(std::move(tag));
+    return {};
+  }
+
+  // Includes the tags that do not fit in the commit and only become invisible.
+  Result<void> add_deleted_manifest(const KeyParts& parts) {
+    HANSA_TRY(name_, oci::RepositoryName::parse(parts.repository));
+    HANSA_TRY(const oci::Digest digest, oci::Digest::parse(parts.rest));
+    HANSA_TRY(auto tags, view_.tags_of(name_, digest, max_history_tag_bytes / json_bytes_per_tag));
+    TagChange change{.from = digest, .deletes_manifest = true};
+    std::size_t bytes = 0;
+    for (oci::Tag& tag : tags) {
+      bytes += tag.text().size() + json_bytes_per_tag;
+      complete_ = bytes <= max_history_tag_bytes;
+      if (!complete_) break;
+      HANSA_CHECK(follow_last_change(tag.text()));
+      change.tags.push_back(std::move(tag));
+    }
+    if (!complete_) record_.detail = "further tags were deleted too";
+    record_.changes = {std::move(change)};
+    return {};
+  }
+
+  // The clocks of nodes differ, and a restore depends on the order of a tag's changes.
+  Result<void> follow_last_change(std::string_view tag) {
+    HANSA_TRY(const auto last, History(view_).changes_of(name_, tag, 1));
+    if (!last.empty()) record_.time_ms = std::max(record_.time_ms, last.front().time_ms + 1);
+    return {};
+  }
+
+  Snapshot& view_;
+  ActivityRecord& record_;
+  oci::RepositoryName name_;
+  bool complete_ = true;
+};
+
+Result<void> check_kept_limit(Snapshot& view, const oci::RepositoryName& name, std::uint64_t limit) {
+  const std::string_view group = history_group_of(name.text());
+  HANSA_TRY(const std::uint64_t own, History(view).kept_weight(group));
+  HANSA_TRY(const std::uint64_t all, History(view).kept_weight(""));
+  if (own < limit && all < limit * groups_at_kept_limit) return {};
+  return make_error(
+      ErrorCode::too_many, Subject::repository,
+      fmt::format("the history of {} keeps the content of too many changes; wait until some expire, ask an owner to "
+                  "purge them, or raise extensions.history.maxKeptChanges",
+                  own < limit ? "the registry" : group));
+}
+
+// Rewrites the entry without the holds that `ends` selects, if it has any.
+Result<void> draft_release(const Planning& planning, const std::string& key,
+                           const std::function<bool(const TagChange&)>& ends, Draft& draft) {
+  HANSA_TRY(const auto stored, planning.view.get(key));
+  if (stored == nullptr) return {};
+  HANSA_TRY(ActivityRecord record, decode_activity(stored->value));
+  bool changed = false;
+  for (TagChange& change : record.changes) {
+    if (change.keeps && ends(change)) changed = std::exchange(change.keeps, false);
+  }
+  record.operation = planning.operation;
+  if (changed) draft.same(key, stored->mod).put(key, encode(record));
+  return {};
+}
+
+bool is_full_of_entries(const Draft& draft) {
+  return draft.writes() >= max_entries_per_commit || draft.bytes() >= max_rewritten_bytes;
+}
+
+Plan history_plan(Draft draft) {
+  if (draft.writes() == 0) return Plan{};
+  Plan plan = std::move(draft).plan();
+  plan.repeatable = true;
+  return plan;
+}
+
+// Returns true if the manifest has, or is kept for, a tag other than that of an attachment of `set`.
+Result<bool> has_own_tag(Snapshot& view, const oci::RepositoryName& name, const oci::Digest& digest,
+                         const PurgeSet& set) {
+  const auto is_own = [&set](std::string_view tag) {
+    const auto subject = oci::subject_in_tag(tag);
+    if (subject) return !set.images.contains(*subject) && !set.parts.contains(*subject);
+    return !tag.starts_with(deleted_manifest_mark);
+  };
+  HANSA_TRY(const auto tags, view.tags_of(name, digest, max_examined_tags));
+  HANSA_TRY(const auto changes, History(view).changes_keeping(name, digest, max_examined_tags));
+  return std::ranges::any_of(tags, is_own, &oci::Tag::text) || std::ranges::any_of(changes, is_own, &ChangeRow::name);
+}
+
+// Returns the children, the referrers and the former values of the attachment tags.
+Result<std::vector<oci::Digest>> former_parts_of(Snapshot& view, const oci::RepositoryName& name,
+                                                 const oci::Digest& digest) {
+  HANSA_TRY(auto parts, History(view).referrers_of(name, digest, max_listed_attachments));
+  HANSA_TRY(const auto references, view.references(name, digest));
+  if (references) parts.insert(parts.end(), references->children.begin(), references->children.end());
+  for (const oci::Tag& tag : oci::attachment_tags(digest)) {
+    HANSA_TRY(const auto changes, History(view).changes_of(name, tag.text(), max_listed_attachments));
+    for (const ChangeRow& change : changes) {
+      if (change.from) parts.push_back(*change.from);
+    }
+  }
+  return parts;
+}
+
+Result<void> draft_purged_tombstone(const Planning& planning, const oci::RepositoryName& name,
+                                    const oci::Digest& digest, Draft& draft) {
+  HANSA_TRY(auto tombstone, planning.view.tombstone(name, digest));
+  if (!tombstone || tombstone->record.state == TombstoneState::purged) return {};
+  tombstone->record.operation = planning.operation;
+  tombstone->record.deleted_mod = tombstone->record.deleted_at(tombstone->mod);
+  tombstone->record.state = TombstoneState::purged;
+  const std::string key = keys::tombstone(name, digest);
+  draft.same(key, tombstone->mod).put(key, encode(tombstone->record));
+  return {};
+}
+
+// Returns the keys of some entries that keep what the purge concerns.
+Result<std::set<std::string>> entries_to_purge(Snapshot& view, const oci::RepositoryName& name, const PurgeSet* what) {
+  std::set<std::string> keys;
+  if (what == nullptr) {
+    HANSA_TRY(auto rows, History(view).oldest_keeping(name.text(), max_entries_per_commit));
+    for (EntryRow& row : rows) keys.insert(std::move(row.key));
+    return keys;
+  }
+  for (const auto* digests : {&what->parts, &what->images}) {
+    for (const oci::Digest& digest : *digests) {
+      if (keys.size() >= max_entries_per_commit) return keys;
+      HANSA_TRY(auto rows, History(view).changes_keeping(name, digest, max_entries_per_commit));
+      for (ChangeRow& row : rows) keys.insert(std::move(row.key));
+    }
+  }
+  return keys;
+}
+
+}  // namespace
+
+Result<std::optional<ActivityRecord>> add_tag_history(const Planning& planning, const HistoryRules& rules, Plan& plan) {
+  const std::optional<ActivityRecord> none;
+  if (!plan.commit || plan.cause.empty()) return none;
+  ActivityRecord record;
+  record.time_ms = wall_ms(planning);
+  ChangeFinder finder(planning.view, record);
+  HANSA_CHECK(finder.examine(*plan.commit));
+  const oci::RepositoryName& name = finder.repository();
+  if (record.changes.empty() || is_internal(name)) return none;
+  const bool loses = std::ranges::any_of(record.changes, [](const TagChange& one) { return one.from.has_value(); });
+  // An eviction exists to free space, and the upstream has the image.
+  HANSA_TRY(const bool keeps, loses&& plan.cause != cause::eviction ? rules.keeps_content(planning.view, name) : false);
+  if (keeps && !finder.complete()) {
+    return make_error(ErrorCode::too_many, Subject::repository,
+                      "the manifest has more tags than the history can record at once; delete some of them first");
+  }
+  if (keeps)
+    HANSA_CHECK(check_kept_limit(planning.view, name, rules.max_kept * (plan.cause == cause::restore ? 2 : 1)));
+  for (TagChange& change : record.changes) change.keeps = keeps && change.from;
+  record.author = plan.author;
+  record.action = plan.cause;
+  record.scope = name.text();
+  add_activity_record(planning, record, plan);
+  return std::optional(std::move(record));
+}
+
+Result<Plan> plan_release_entries(const Planning& planning, std::span<const std::string> keys) {
+  Draft draft(planning.operation);
+  for (const std::string& key : keys) {
+    if (is_full_of_entries(draft)) break;
+    HANSA_CHECK(draft_release(planning, key, [](const TagChange&) { return true; }, draft));
+  }
+  return history_plan(std::move(draft));
+}
+
+Result<Plan> plan_drop_entries(const Planning& planning, std::span<const std::string> keys, Dropping what) {
+  Draft draft(planning.operation);
+  std::int64_t lost_until_ms = 0;
+  for (const std::string& key : keys | std::views::take(max_entries_per_commit)) {
+    HANSA_TRY(const auto stored, planning.view.get(key));
+    if (stored == nullptr) continue;
+    draft.same(key, stored->mod).remove(key);
+    const ActivityRecord record = decode_activity(stored->value).value_or(ActivityRecord{});
+    if (std::ranges::any_of(record.changes, [](const TagChange& one) { return one.from.has_value(); })) {
+      lost_until_ms = std::max(lost_until_ms, record.time_ms);
+    }
+  }
+  if (what == Dropping::whole_history || lost_until_ms == 0) return history_plan(std::move(draft));
+  HANSA_TRY(const auto stored, planning.view.get(activity_dropped_key));
+  HANSA_TRY(DroppedActivity dropped, stored ? decode_dropped_activity(stored->value) : DroppedActivity{});
+  dropped.operation = planning.operation;
+  dropped.until_ms = std::max(dropped.until_ms, lost_until_ms);
+  const std::string key(activity_dropped_key);
+  draft.same(key, stored ? stored->mod : 0).put(key, encode(dropped));
+  return history_plan(std::move(draft));
+}
+
+Result<PurgeSet> purge_set(Snapshot& view, const oci::RepositoryName& name, const oci::Digest& digest) {
+  // A tombstone whose body is lost never loads. It must be possible to purge that one.
+  HANSA_TRY(const bool loaded, view.is_loaded(name, digest));
+  if (loaded) HANSA_CHECK(require_loaded({.view = view, .operation = {}}, name));
+  const Error too_many = make_error(ErrorCode::too_many, Subject::repository,
+                                    "too many images contain " + digest.text() + "; purge the whole repository");
+  PurgeSet set;
+  for (std::vector<oci::Digest> open{digest}; !open.empty();) {
+    HANSA_TRY(const auto users, History(view).users_of(open.back(), &name, max_purged_manifests));
+    open.pop_back();
+    for (const ParentName& user : users) {
+      if (set.images.insert(user.digest).second) open.push_back(user.digest);
+    }
+    if (set.images.size() >= max_purged_manifests) return too_many;
+  }
+  for (std::vector<oci::Digest> open(set.images.begin(), set.images.end()); !open.empty();) {
+    HANSA_TRY(const auto parts, former_parts_of(view, name, open.back()));
+    open.pop_back();
+    for (const oci::Digest& part : parts) {
+      if (set.images.contains(part) || set.parts.contains(part)) continue;
+      HANSA_TRY(const bool own, has_own_tag(view, name, part, set));
+      if (own) continue;
+      set.parts.insert(part);
+      open.push_back(part);
+    }
+    if (set.parts.size() >= max_purged_manifests) return too_many;
+  }
+  return set;
+}
+
+Result<Plan> plan_purge(const Planning& planning, const oci::RepositoryName& name, const PurgeSet* what) {
+  Draft draft(planning.operation);
+  const auto ends = [what](const TagChange& change) {
+    return what == nullptr || what->images.contains(*change.from) || what->parts.contains(*change.from);
+  };
+  HANSA_TRY(const auto keys, entries_to_purge(planning.view, name, what));
+  for (const std::string& key : keys) {
+    if (!is_full_of_entries(draft)) HANSA_CHECK(draft_release(planning, key, ends, draft));
+  }
+  if (what != nullptr) {
+    for (const oci::Digest& digest : what->images) {
+      if (!is_full_of_entries(draft)) HANSA_CHECK(draft_purged_tombstone(planning, name, digest, draft));
+    }
+  }
+  if (draft.writes() > 0) HANSA_CHECK(add_delete_guards(planning, name, draft));
+  return history_plan(std::move(draft));
+}
+
+}  // namespace hansa::catalog

@@ -1,0 +1,59 @@
+// Planners for the history of tags (docs/design/history.md). The rules in plan.h apply.
+//
+// An entry keeps content for as long as its record says so. Garbage collection therefore needs no setting, and a hold
+// ends only by one of the commits below.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <optional>
+#include <set>
+#include <span>
+#include <string>
+
+#include "catalog/plan/plan.h"
+
+namespace hansa::catalog {
+
+inline constexpr std::size_t max_history_tag_bytes = 48 * KiB;  // Of the tags in one entry.
+inline constexpr std::size_t max_history_entry_bytes = max_history_tag_bytes + 8 * KiB;
+inline constexpr std::size_t max_entries_per_commit = 100;
+inline constexpr std::uint64_t groups_at_kept_limit = 5;  // The whole registry may keep as much as so many groups.
+
+// The functions may be called on any thread.
+struct HistoryRules {
+  std::function<Result<bool>(Snapshot&, const oci::RepositoryName&)> keeps_content;
+  // The weight of entries that keep content in one group (view/activity_tables.h). A restore may go up to twice that,
+  // so that a flood of changes can be undone.
+  std::uint64_t max_kept = 0;
+  std::function<void(const ActivityRecord&)> on_commit = nullptr;
+};
+
+// Adds an entry to a plan that has a cause and changes a visible tag or deletes a manifest, and returns it. Fails with
+// ErrorCode::too_many if the entry would keep content and exceed a limit.
+Result<std::optional<ActivityRecord>> add_tag_history(const Planning& planning, const HistoryRules& rules, Plan& plan);
+
+// Ends the holds of as many of these entries as fit in a commit. The plan is empty if none keeps anything.
+Result<Plan> plan_release_entries(const Planning& planning, std::span<const std::string> keys);
+
+enum class Dropping : std::uint8_t { old_entries, whole_history };
+// Removes up to max_entries_per_commit entries. Dropping::old_entries also raises DroppedActivity.
+Result<Plan> plan_drop_entries(const Planning& planning, std::span<const std::string> keys, Dropping what);
+
+// What a purge of one digest concerns in its repository.
+struct PurgeSet {
+  // The manifests and tombstones that are the digest or contain it. All their holds end.
+  std::set<oci::Digest> images;
+  // Their children and attachments. Anybody can declare an image to be a part, so one that has or had a tag of its own
+  // is not among them.
+  std::set<oci::Digest> parts;
+};
+// Fails with ErrorCode::too_many if there are tens of thousands, and with ErrorCode::unavailable as require_loaded().
+Result<PurgeSet> purge_set(Snapshot& view, const oci::RepositoryName& name, const oci::Digest& digest);
+
+// Ends some holds of `what`, or of the whole repository if that is null. Repeat it until the plan is empty. The commit
+// conflicts with a concurrent restore.
+Result<Plan> plan_purge(const Planning& planning, const oci::RepositoryName& name, const PurgeSet* what);
+
+}  // namespace hansa::catalog

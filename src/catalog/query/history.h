@@ -1,0 +1,108 @@
+// Queries of the activity log, and of the content that it keeps (docs/design/history.md). They read the transaction of
+// a Snapshot, and have its errors and its thread rule. Entries are named by their keys.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "catalog/query/snapshot.h"
+#include "catalog/view/activity_tables.h"
+
+namespace hansa::catalog {
+
+// Each member that is not empty narrows the result.
+struct ActivityFilter {
+  std::string repository = {};
+  std::string name_space = {};  // That name, and all that continue with '/'.
+  std::string user = {};
+  std::string action = {};
+  std::string tag = {};
+  std::string digest = {};  // The old or the new one.
+  std::string first_key = {};
+  std::string before_key = {};
+};
+
+struct EntryRow {
+  std::string key;
+  std::string scope;
+  EntryKind kind = EntryKind::administrative;
+  Revision create = 0;
+  std::uint64_t weight = 0;  // See activity_tables.h.
+};
+
+// What one entry did to one tag, or the deletion of a manifest.
+struct ChangeRow {
+  std::string key;
+  std::string name;  // The tag, or deleted_manifest_mark and the digest.
+  std::optional<oci::Digest> from;
+  std::int64_t time_ms = 0;
+};
+
+// A manifest or a tombstone.
+struct ParentName {
+  oci::RepositoryName repository;
+  oci::Digest digest;
+};
+
+struct UntaggedPage {
+  std::vector<oci::Digest> digests;  // The newest first.
+  std::optional<std::int64_t> next;
+};
+
+class History {
+ public:
+  explicit History(Snapshot& view) : view_(view) {}
+
+  // Returns true if the manifest is absent, has a tombstone, and an entry keeps it or an image that it is a part of.
+  // Attachments under tags need no such rule, since losing their tag makes an entry of their own. If the search meets a
+  // limit or unloaded references, the result is true.
+  Result<bool> keeps_tombstone(const oci::RepositoryName& name, const oci::Digest& digest);
+  Result<bool> keeps_tombstone(std::int64_t repo, std::int64_t digest);  // For Snapshot, with the view's ids.
+  // Returns the changes that keep `digest` directly.
+  Result<std::vector<ChangeRow>> changes_keeping(const oci::RepositoryName& name, const oci::Digest& digest,
+                                                 std::size_t limit);
+  // Returns the weight of the entries that keep content in `group` (history_group_of()), or everywhere if it is empty.
+  Result<std::uint64_t> kept_weight(std::string_view group);
+
+  // Lists entries, the newest first.
+  Result<std::vector<EntryRow>> entries(const ActivityFilter& filter, std::size_t limit);
+  // List the oldest entries of a kind that keeps nothing, and those of a repository that keep content.
+  Result<std::vector<EntryRow>> oldest(EntryKind kind, std::size_t limit);
+  Result<std::vector<EntryRow>> oldest_keeping(std::string_view repository, std::size_t limit);
+  Result<std::uint64_t> total_weight(EntryKind kind);  // Not for EntryKind::keeping. It reads a row for each entry.
+  // Return the first repository after `after` with an entry that keeps content or with any change, or empty text.
+  Result<std::string> next_keeping_repository(std::string_view after);
+  Result<std::string> next_changed_repository(std::string_view after);
+
+  // Lists the changes of one ChangeRow::name, the newest first.
+  Result<std::vector<ChangeRow>> changes_of(const oci::RepositoryName& name, std::string_view changed,
+                                            std::size_t limit);
+  // Returns the tag that the digest lost last, or empty text. It finds only the changes that keep the digest.
+  Result<std::string> last_tag_of(const oci::RepositoryName& name, const oci::Digest& digest);
+  // Returns the first change of `changed` after the time. Its `from` is the value at that time.
+  Result<std::optional<ChangeRow>> first_change_of(const oci::RepositoryName& name, std::string_view changed,
+                                                   std::int64_t after_ms);
+  // The same for each name after `after` that has such a change, in the order of the names.
+  Result<std::vector<ChangeRow>> first_changes(const oci::RepositoryName& name, std::int64_t after_ms,
+                                               std::string_view after, std::size_t limit);
+
+  // These include tombstones. The first lists those whose subject is `digest`. The second lists those that are `digest`
+  // or reference it, in the repository `only` or in all.
+  Result<std::vector<oci::Digest>> referrers_of(const oci::RepositoryName& name, const oci::Digest& digest,
+                                                std::size_t limit);
+  Result<std::vector<ParentName>> users_of(const oci::Digest& digest, const oci::RepositoryName* only,
+                                           std::size_t limit);
+  // Lists the images that nothing in the repository leads to: manifests without a tag, an index or a subject, and
+  // tombstones that an entry keeps directly. Examines at most `scan` rows. `before` is a page's `next`, or 0.
+  Result<UntaggedPage> untagged(const oci::RepositoryName& name, std::int64_t before, std::size_t limit,
+                                std::size_t scan);
+
+ private:
+  Snapshot& view_;
+};
+
+}  // namespace hansa::catalog

@@ -1,0 +1,30 @@
+// The view's indexes of the activity log. The entries themselves are read from their records.
+//
+// clang-format off
+//   catalog_activity(key, scope, kind, ...)          one row per entry: its create revision, weight, user and action
+//   catalog_change(key, name, scope, old, new, ...)  one row per tag that an entry changed, and per deleted manifest
+//   catalog_kept(name, weight)                       the weight of the entries that keep content, by history_group_of()
+// clang-format on
+//
+// The weight of an entry is its number of rows in catalog_change, and at least 1. The row of catalog_kept with the
+// empty name has the total.
+#pragma once
+
+#include <cstdint>
+#include <string_view>
+
+#include "catalog/records/activity_records.h"
+#include "store/meta/sqlite/database.h"
+
+namespace hansa::catalog {
+
+enum class EntryKind : std::uint8_t { administrative, tags, keeping };
+
+// In catalog_change, this and a digest name a deleted manifest. It sorts after all tags.
+inline constexpr std::string_view deleted_manifest_mark = "~";
+
+Result<void> create_activity_tables(meta::sqlite::Connection& connection);
+// REQUIRES: the key has activity_prefix.
+Result<void> apply_activity(meta::sqlite::Connection& connection, const meta::Change& change);
+
+}  // namespace hansa::catalog

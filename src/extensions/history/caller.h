@@ -1,0 +1,51 @@
+// Who asks about the history, and what that caller may see.
+//
+// Thread safety: a Caller serves one request.
+#pragma once
+
+#include <functional>
+#include <string>
+#include <type_traits>
+
+#include "base/io/wait.h"
+#include "extensions/history/manager.h"
+
+namespace hansa::history {
+
+struct Caller {
+  auth::Access access;
+  bool admin = false;
+  // Returns the rights that the caller would have in a request with this method for this tag or digest, because an
+  // access rule may have conditions on both. If it is null, they are those of `access`.
+  std::function<io::Task<Result<auth::Access>>(std::string method, std::string reference)> access_for = nullptr;
+};
+
+// Returns the caller of the admin socket, who may do everything.
+Caller local_caller();
+
+// The history names users and old digests, so an anonymous caller needs more than the permission to read.
+bool sees_history(const Caller& caller, const oci::RepositoryName& repository);
+Result<void> require_history(const Caller& caller, const oci::RepositoryName& repository);  // ErrorCode::denied
+// Returns true for administrators and for the owners of `scope`.
+Result<bool> manages(const Manager& manager, catalog::Snapshot& view, const Caller& caller, std::string_view scope);
+
+// Runs `query` on a pool thread.
+template <class Query>
+io::Task<std::invoke_result_t<Query, catalog::Snapshot&>> read_view(catalog::Catalog& catalog, Query query) {
+  auto read = [&]() -> std::invoke_result_t<Query, catalog::Snapshot&> {
+    HANSA_TRY(auto view, catalog.snapshot());
+    return query(view);
+  };
+  co_return co_await io::blocking(io::Pool::metadata, std::move(read));
+}
+
+// The same, with all acknowledged changes and none that a client could see undone.
+template <class Query>
+io::Task<std::invoke_result_t<Query, catalog::Snapshot&>> read_current(catalog::Catalog& catalog, Query query) {
+  HANSA_CO_CHECK(co_await catalog.barrier());
+  auto result = co_await read_view(catalog, std::move(query));
+  HANSA_CO_CHECK(co_await catalog.await_stable());
+  co_return result;
+}
+
+}  // namespace hansa::history

@@ -1,0 +1,131 @@
+#include "extensions/history/lists.h"
+
+#include <map>
+#include <utility>
+
+#include "base/json_fields.h"
+
+namespace hansa::history {
+namespace {
+
+constexpr std::size_t max_rows_per_page = 10'000;  // Examined for one answer, whether or not they are shown.
+constexpr std::size_t max_page_bytes = 2 * MiB;
+
+Json describe_entry(std::string_view key, const catalog::ActivityRecord& entry, bool with_credential) {
+  Json changes = Json::array();
+  for (const catalog::TagChange& change : entry.changes) {
+    changes.push_back({{"tags", json_of(change.tags)},
+                       {"from", json_of(change.from)},
+                       {"to", json_of(change.to)},
+                       {"deletesManifest", change.deletes_manifest},
+                       {"kept", change.keeps}});
+  }
+  return {{"id", key.substr(catalog::activity_prefix.size())},
+          {"time", format_instant(entry.time_ms)},
+          {"action", entry.action},
+          {"user", entry.author.user},
+          {"method", entry.author.method},
+          {"credential", with_credential ? entry.author.credential : ""},
+          {"scope", entry.scope},
+          {"object", entry.object},
+          {"detail", entry.detail},
+          {"changes", std::move(changes)}};
+}
+
+struct ScopeRights {
+  bool sees_tags = false;
+  bool manages = false;
+};
+
+Result<ScopeRights> rights_in(const Manager& manager, catalog::Snapshot& view, const Caller& caller,
+                              const std::string& scope) {
+  const auto name = oci::RepositoryName::parse(scope);
+  HANSA_TRY(const bool managed, manages(manager, view, caller, scope));
+  return ScopeRights{.sees_tags = name && sees_history(caller, *name), .manages = managed};
+}
+
+Result<Json> activity_page(const Manager& manager, catalog::Snapshot& view, const Caller& caller, ActivityQuery query) {
+  Json page = {{"entries", Json::array()}};
+  std::map<std::string, ScopeRights> known;
+  std::size_t examined = 0;
+  std::size_t bytes = 0;
+  while (true) {
+    HANSA_TRY(const auto rows, catalog::History(view).entries(query.filter, query.limit + 1));
+    if (rows.empty()) return page;
+    for (const catalog::EntryRow& row : rows) {
+      if (!known.contains(row.scope)) {
+        HANSA_TRY(known[row.scope], rights_in(manager, view, caller, row.scope));
+      }
+      const ScopeRights rights = known[row.scope];
+      const bool shown = row.kind == catalog::EntryKind::administrative ? rights.manages : rights.sees_tags;
+      const bool full = page["entries"].size() == query.limit || bytes > max_page_bytes;
+      if ((shown && full) || ++examined > max_rows_per_page) {
+        page["next"] = query.filter.before_key.substr(catalog::activity_prefix.size());
+        return page;
+      }
+      query.filter.before_key = row.key;
+      if (!shown) continue;
+      HANSA_TRY(const auto stored, view.get(row.key));
+      const auto entry = catalog::decode_activity(stored->value);
+      if (!entry) continue;  // One entry of a newer version must not hide the others.
+      bytes += stored->value.size();
+      const bool own = entry->author.user == caller.access.identity().user;
+      page["entries"].push_back(describe_entry(row.key, *entry, rights.manages || own));
+    }
+  }
+}
+
+Result<Json> describe_untagged(catalog::Snapshot& view, const oci::RepositoryName& name, const oci::Digest& digest) {
+  HANSA_TRY(const auto present, view.manifest_record(name, digest));
+  HANSA_TRY(const auto deleted, view.tombstone(name, digest));
+  HANSA_TRY(const auto keeping, catalog::History(view).changes_keeping(name, digest, 1));
+  const catalog::ManifestRecord& record = present ? present->record : deleted->record.manifest;
+  HANSA_TRY(const auto last, catalog::History(view).last_tag_of(name, digest));
+  return Json{{"digest", digest.text()},
+              {"mediaType", record.media_type},
+              {"artifactType", record.artifact_type},
+              {"pushedAt", format_instant(record.first_push_ms())},
+              {"pushedBy", record.first_pusher()},
+              {"lastTag", last},
+              {"pullable", present.has_value()},
+              {"kept", !keeping.empty()}};
+}
+
+}  // namespace
+
+io::Task<Result<Json>> list_activity(const Manager& manager, const Caller& caller, ActivityQuery query) {
+  std::optional<oci::RepositoryName> repository;
+  if (!query.filter.repository.empty()) {
+    HANSA_CO_TRY(repository, oci::RepositoryName::parse(query.filter.repository));
+    HANSA_CO_CHECK(require_history(caller, *repository));
+  }
+  auto read = [&](catalog::Snapshot& view) -> Result<Json> {
+    HANSA_TRY(Json page, activity_page(manager, view, caller, query));
+    if (!repository) return page;
+    HANSA_TRY(const io::Duration kept_for, manager.keep_time(view, *repository));
+    HANSA_TRY(const bool may_purge, manages(manager, view, caller, repository->text()));
+    page["repository"] = {{"keepContentSeconds", std::chrono::ceil<std::chrono::seconds>(kept_for).count()},
+                          {"mayRestore", caller.access.may_push(*repository)},
+                          {"mayPurge", may_purge}};
+    return page;
+  };
+  co_return co_await read_current(manager.catalog(), std::move(read));
+}
+
+io::Task<Result<Json>> list_untagged(const Manager& manager, const Caller& caller, UntaggedQuery query) {
+  HANSA_CO_CHECK(require_history(caller, query.repository));
+  auto read = [&query](catalog::Snapshot& view) -> Result<Json> {
+    HANSA_TRY(const auto found,
+              catalog::History(view).untagged(query.repository, query.before, query.limit, max_rows_per_page));
+    Json page = {{"images", Json::array()}};
+    for (const oci::Digest& digest : found.digests) {
+      HANSA_TRY(Json image, describe_untagged(view, query.repository, digest));
+      page["images"].push_back(std::move(image));
+    }
+    if (found.next) page["next"] = std::to_string(*found.next);
+    return page;
+  };
+  co_return co_await read_current(manager.catalog(), std::move(read));
+}
+
+}  // namespace hansa::history

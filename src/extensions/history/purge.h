@@ -1,0 +1,21 @@
+// A purge ends the holds on content, as after a secret has leaked, and says where the content may still be.
+//
+// Thread safety: purge() may be called concurrently. Its arguments must outlive the task.
+#pragma once
+
+#include <cstddef>
+
+#include "extensions/history/caller.h"
+#include "extensions/history/requests.h"
+
+namespace hansa::history {
+
+inline constexpr std::size_t max_named_images = 100;
+
+// Returns the JSON form of docs/reference/openapi.yaml, in which the caller adds the copies outside the registry. It
+// deletes nothing that a client can pull. Fails with ErrorCode::denied unless the caller manages the repository, with
+// ErrorCode::not_found if no manifest or tombstone there has the digest, and like catalog::purge_set(). After an error,
+// a repetition ends the remaining holds.
+io::Task<Result<Json>> purge(const Manager& manager, const Caller& caller, const PurgeRequest& request);
+
+}  // namespace hansa::history
