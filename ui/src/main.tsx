@@ -14,6 +14,7 @@ import './styles/image.css';
 import './styles/vulnerabilities.css';
 import './styles/cluster.css';
 import './styles/signatures.css';
+import './styles/history.css';
 
 applyStoredTheme();
 render(

@@ -8,6 +8,8 @@ import { AdminPage } from './pages/account/AdminPage';
 import { ClusterPage } from './pages/cluster/ClusterPage';
 import { ComparePage } from './pages/compare/ComparePage';
 import { ExplorePage } from './pages/explore/ExplorePage';
+import { ActivityPage } from './pages/history/ActivityPage';
+import { HistoryPage } from './pages/history/HistoryPage';
 import { HomePage } from './pages/HomePage';
 import { ImagePage } from './pages/image/ImagePage';
 import { LoginPage } from './pages/LoginPage';
@@ -35,6 +37,9 @@ function imagePage(reference: Reference | undefined) {
 const comparePage = (reference: Reference | undefined) =>
   reference ? <ComparePage repository={reference.repository} /> : <NotFoundPage />;
 
+const historyPage = (reference: Reference | undefined) =>
+  reference ? <HistoryPage repository={reference.repository} /> : <NotFoundPage />;
+
 /** Shows the first page whose pattern matches `path`. The ending "/*?" matches any further segments, or none. */
 export function Routes({ path }: { path: string }) {
   return (
@@ -49,6 +54,8 @@ export function Routes({ path }: { path: string }) {
       <Route path="/explore/*?" component={ExplorePage} />
       <Route path="/image/*">{(rest) => imagePage(referenceIn(rest['*']))}</Route>
       <Route path="/compare/*">{(rest) => comparePage(referenceIn(rest['*']))}</Route>
+      <Route path="/history/*">{(rest) => historyPage(parseReference(rest['*']))}</Route>
+      <Route path="/activity" component={ActivityPage} />
       <Route path="/login/*?" component={LoginPage} />
       <Route path="/user">
         <Redirect to={paths.apiKeys} replace />

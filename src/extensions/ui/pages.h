@@ -14,8 +14,8 @@
 
 namespace hansa::api::ui {
 
-inline constexpr std::array page_paths = {"/home",  "/explore", "/image", "/compare",
-                                          "/login", "/user",    "/admin", "/about"};
+inline constexpr std::array page_paths = {"/home",     "/explore", "/image", "/compare", "/history",
+                                          "/activity", "/login",   "/user",  "/admin",   "/about"};
 
 enum class Pages : std::uint8_t {
   // Only /cluster, for a registry without extensions.ui. There is no login page then, so the page requires the same

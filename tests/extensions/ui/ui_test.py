@@ -151,6 +151,20 @@ class OtherDeployments(ht.TestCase):
         ht.htpasswd(self.directory / 'users', {'bob': 'bob-secret'})
         run_playwright('users', f'http://127.0.0.1:{server.port}/', HANSA_HTPASSWD=str(self.directory / 'users'))
 
+    def test_history_is_shown_restored_and_purged(self):
+        writers = {'policies': [{'users': ['bob', 'carol'], 'actions': EVERYTHING}]}
+        access = ACCESS | {'repositories': ACCESS['repositories'] | {'team/**': writers}}
+        server = self.server(users=USERS, config=with_ui({'http': {'accessControl': access},
+                                                          'extensions': {'history': {'keepContentFor': '336h'}}}))
+        for seed in range(2):
+            server.push_image('other/tool', 'latest', seed, user='alice')
+        *_, second = (server.push_image('team/web', tag, seed, user='bob') for seed, tag in enumerate(('prod', 'v1', 'v2'), 2))
+        server.push_image('team/web', 'prod', 5, user='carol')
+        for reference in ('v1', second):
+            self.assertEqual(server.request('DELETE', f'/v2/team/web/manifests/{reference}', user='carol').status, 202)
+        server.push_image('team/web', 'extra', 6, user='carol')
+        run_playwright('history', f'http://127.0.0.1:{server.port}/', HANSA_V2=second[7:19])
+
     def test_verdicts_on_signatures_and_trusted_keys(self):
         key = tt.new_key()
         server = self.enterContext(signing_registry(self.directory, key))

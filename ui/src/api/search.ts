@@ -72,6 +72,7 @@ export interface ImageSummary {
   Size: string;
   DownloadCount: number;
   TaggedTimestamp: string | null;
+  TaggedBy: string;
   SignatureInfo: SignatureState[] | null;
   Vulnerabilities: Scan;
   Manifests: { Digest: string; Size: string; Platform: Platform | null }[] | null;
@@ -117,7 +118,7 @@ const signatureFields = 'SignatureInfo { Status KeyName Reason }';
 const scanFields = 'Status Count CriticalCount HighCount MediumCount LowCount UnknownCount';
 const repositoryFields = `Name LastUpdated Size TagCount DownloadCount StarCount Platforms { Os Arch }
   NewestImage { Tag Kind ArtifactType Description ${signatureFields} Vulnerabilities { ${scanFields} } }`;
-export const imageFields = `RepoName Tag Digest Kind ArtifactType Size DownloadCount TaggedTimestamp
+export const imageFields = `RepoName Tag Digest Kind ArtifactType Size DownloadCount TaggedTimestamp TaggedBy
   ${signatureFields} Manifests { Digest Size Platform { Os Arch } } Vulnerabilities { ${scanFields} }`;
 
 /** Is set when the node answers before its index has caught up. */

@@ -1,5 +1,6 @@
 import { useContext } from 'preact/hooks';
 import { Link } from 'wouter-preact';
+import { offersLogin } from '../api/login';
 import { useLocation } from '../lib/router';
 import { toggleTheme } from '../lib/theme';
 import { ViewerContext } from '../lib/viewer';
@@ -32,6 +33,7 @@ export function Header() {
           <>
             <nav aria-label="Main">
               <SectionLink to="/explore" label="Explore" />
+              {(caller.user || !offersLogin(viewer.server.login)) && <SectionLink to="/activity" label="Activity" />}
               {caller.privileges.status && <SectionLink to="/cluster" label="Cluster" />}
               {caller.privileges.admin && <SectionLink to="/admin" label="Access" />}
             </nav>

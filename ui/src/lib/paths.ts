@@ -6,6 +6,8 @@ export const paths = {
   explore: (values: QueryValues = {}) => withQuery('/explore', values),
   repository: (name: string) => `/image/${name}`,
   image: (reference: Reference, values: QueryValues = {}) => withQuery(`/image/${formatReference(reference)}`, values),
+  history: (name: string, values: QueryValues = {}) => withQuery(`/history/${name}`, values),
+  activity: (values: QueryValues = {}) => withQuery('/activity', values),
   vulnerability: (id: string) => `/explore/cve/${encodeURIComponent(id)}`,
   compare: (repository: string, from?: string, to?: string) => withQuery(`/compare/${repository}`, { from, to }),
   login: (next: string) => withQuery('/login', { next: next === '/' ? '' : next }),

@@ -7,7 +7,7 @@ import { useLocation } from '../lib/router';
 import { useViewer } from '../lib/viewer';
 
 /** `name` is the repository or image that was not found. The registry does not say whether it is missing or private. */
-export function NotFoundPage({ name }: { name?: string }) {
+export function NotFoundPage({ name, repository }: { name?: string; repository?: string }) {
   const { caller, server } = useViewer();
   const { target } = useLocation();
   useTitle('Not found');
@@ -26,6 +26,11 @@ export function NotFoundPage({ name }: { name?: string }) {
         {name && !caller?.user && offersLogin(server.login) && (
           <Link class="button primary" to={paths.login(target)}>
             Log in
+          </Link>
+        )}
+        {repository && caller?.user && (
+          <Link class="button" to={paths.history(repository)}>
+            See its history
           </Link>
         )}
         <Link class="button" to={paths.explore()}>

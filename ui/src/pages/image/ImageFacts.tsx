@@ -6,6 +6,12 @@ import { parseImageConfig } from '../../model/imageConfig';
 import { VulnerabilityTile } from '../vulnerabilities/VulnerabilityTile';
 import { SignatureTile } from './Signatures';
 
+/** Names the user who set the tag, and the one who first pushed the image if that is another. */
+function pushersText({ TaggedBy, PushedBy }: { TaggedBy: string; PushedBy: string }) {
+  if (TaggedBy && PushedBy && TaggedBy !== PushedBy) return `by ${TaggedBy}; first by ${PushedBy}`;
+  return (TaggedBy || PushedBy) && `by ${TaggedBy || PushedBy}`;
+}
+
 export function ImageFacts({ target, variant }: { target: Target; variant: Variant }) {
   const { summary } = target;
   const { manifest, kind } = variant;
@@ -22,7 +28,7 @@ export function ImageFacts({ target, variant }: { target: Target; variant: Varia
       </Tile>
       {summary ? (
         <>
-          <Tile name="Pushed" detail={summary.PushedBy && `by ${summary.PushedBy}`}>
+          <Tile name="Pushed" detail={pushersText(summary)}>
             <Time time={summary.TaggedTimestamp ?? summary.PushTimestamp} />
           </Tile>
           <Tile

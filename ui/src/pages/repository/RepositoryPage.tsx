@@ -10,6 +10,7 @@ import { paths } from '../../lib/paths';
 import { useQuery } from '../../lib/query';
 import { platformNames } from '../../model/manifest';
 import { parseZotReference } from '../../model/reference';
+import { RepositoryTabs } from '../history/RepositoryTabs';
 import { NotFoundPage } from '../NotFoundPage';
 import { Marks } from './Marks';
 import { TagList } from './TagList';
@@ -70,6 +71,7 @@ function RepositoryView({ repository, lastPushed }: { repository: Repository; la
       {lastPushed && (
         <PullCommand content={lastPushed} reference={{ repository: repository.Name, tag: lastPushed.Tag }} />
       )}
+      <RepositoryTabs name={repository.Name} current="tags" />
       <div class="with-sidebar narrow">
         <TagList repository={repository.Name} mayDelete={repository.Permissions.Delete} />
         <About repository={repository} />
@@ -80,7 +82,7 @@ function RepositoryView({ repository, lastPushed }: { repository: Repository; la
 
 function Missing({ name }: { name: string }) {
   const reference = parseZotReference(name);
-  return reference ? <Redirect to={paths.image(reference)} replace /> : <NotFoundPage name={name} />;
+  return reference ? <Redirect to={paths.image(reference)} replace /> : <NotFoundPage name={name} repository={name} />;
 }
 
 export function RepositoryPage({ name }: { name: string }) {

@@ -46,6 +46,7 @@ function TagRow({ image, withScans, checked, onToggle }: RowProps) {
       <td class="number wide-only">{numberText(image.DownloadCount)}</td>
       <td class="number quiet">
         <Time time={image.TaggedTimestamp} />
+        {image.TaggedBy && <span class="detail">by {image.TaggedBy}</span>}
       </td>
       <td class="control wide-only">
         <CopyButton text={command} what={`the pull command of ${image.Tag}`} />

@@ -1,0 +1,53 @@
+import { purge, type PurgeResult } from '../../api/history';
+import { ConfirmDialog } from '../../components/Dialog';
+import { Async } from '../../components/states';
+import { toast } from '../../components/Toasts';
+import { shortDigest } from '../../lib/format';
+import { refreshQueries, useQuery } from '../../lib/query';
+
+function Copies({ result }: { result: PurgeResult }) {
+  const stateOf = ({ tags, pullable }: PurgeResult['images'][number]) =>
+    tags.length > 0 ? tags.join(', ') : pullable ? 'pullable by digest' : 'kept by the history';
+  const places = [
+    result.truncated && 'Further images',
+    result.hiddenImages && 'Images that you may not see',
+    ...result.caches.map((site) => `The cache nodes of ${site}`),
+    ...result.targets.map((target) => `The replication target ${target}`),
+    'Backups and exports since its push, and every client that pulled it',
+  ];
+  return (
+    <ul class="outcomes" aria-label="Places that may still have the content" tabIndex={0}>
+      {result.images.map((image) => (
+        <li key={image.repository + image.digest}>
+          <span>
+            {image.repository} <code>{shortDigest(image.digest)}</code>
+          </span>
+          <span class="detail">
+            {stateOf(image)}
+            {image.shares !== image.digest && `; shares ${shortDigest(image.shares)}`}
+          </span>
+        </li>
+      ))}
+      {places.map((place) => place && <li key={place}>{place}</li>)}
+    </ul>
+  );
+}
+
+export function PurgeDialog({ onClose, ...image }: { repository: string; digest: string; onClose: () => void }) {
+  const preview = useQuery(['purge', image], (signal) => purge({ ...image, dryRun: true }, signal));
+  async function run() {
+    await purge({ ...image, dryRun: false });
+    toast(`Purged ${shortDigest(image.digest)}.`);
+    onClose();
+    refreshQueries();
+  }
+  return (
+    <ConfirmDialog title={`Purge ${shortDigest(image.digest)}?`} verb="Purge" action={run} onClose={onClose}>
+      <p>
+        The history stops keeping this image, and garbage collection removes what nothing else needs. This cannot be
+        undone. The content may still be in:
+      </p>
+      <Async query={preview}>{(result) => <Copies result={result} />}</Async>
+    </ConfirmDialog>
+  );
+}

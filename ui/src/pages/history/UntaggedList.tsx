@@ -1,0 +1,75 @@
+import type { ComponentChildren } from 'preact';
+import { Link } from 'wouter-preact';
+import { fetchUntagged, type UntaggedImage } from '../../api/history';
+import { Card, Table, Time } from '../../components/display';
+import { CursorPagination } from '../../components/navigation';
+import { Async, EmptyState } from '../../components/states';
+import { shortDigest } from '../../lib/format';
+import { paths } from '../../lib/paths';
+import { useQuery } from '../../lib/query';
+import { useLocation } from '../../lib/router';
+
+const pageSize = 25;
+
+interface UntaggedProps {
+  repository: string;
+  actions: (image: UntaggedImage) => ComponentChildren;
+}
+
+function UntaggedRow({ repository, actions, image }: UntaggedProps & { image: UntaggedImage }) {
+  const digest = <code title={image.digest}>{shortDigest(image.digest)}</code>;
+  return (
+    <tr>
+      <th scope="row">
+        {image.pullable ? <Link to={paths.image({ repository, digest: image.digest })}>{digest}</Link> : digest}
+        {image.artifactType && <span class="detail">{image.artifactType}</span>}
+      </th>
+      <td>{image.lastTag || '–'}</td>
+      <td>
+        {image.pullable && <span class="badge">pullable by digest</span>}{' '}
+        {image.kept && <span class="badge good">kept</span>}
+      </td>
+      <td class="quiet">
+        <Time time={image.pushedAt} />
+        {image.pushedBy && <span class="detail">by {image.pushedBy}</span>}
+      </td>
+      <td class="control">{actions(image)}</td>
+    </tr>
+  );
+}
+
+export function UntaggedList(props: UntaggedProps) {
+  const filter = { repository: props.repository, last: useLocation().query.get('page') ?? '', n: pageSize };
+  const listing = useQuery(['untagged', filter], (signal) => fetchUntagged(filter, signal), { keepPrevious: true });
+  return (
+    <Card title="Untagged images">
+      <Async query={listing}>
+        {({ images, next }) => (
+          <>
+            {images.length === 0 ? (
+              <EmptyState icon="tag" title="No untagged image was found" />
+            ) : (
+              <Table label="Table of untagged images">
+                <thead>
+                  <tr>
+                    <th scope="col">Digest</th>
+                    <th scope="col">Last tag</th>
+                    <th scope="col">State</th>
+                    <th scope="col">Pushed</th>
+                    <td />
+                  </tr>
+                </thead>
+                <tbody>
+                  {images.map((image) => (
+                    <UntaggedRow key={image.digest} image={image} {...props} />
+                  ))}
+                </tbody>
+              </Table>
+            )}
+            <CursorPagination current={filter.last} next={next} />
+          </>
+        )}
+      </Async>
+    </Card>
+  );
+}
