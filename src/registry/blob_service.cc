@@ -24,14 +24,16 @@ struct FoundBlob {
   bool stale = false;
 };
 
-io::Task<Result<FoundBlob>> find_blob(ConsistentReader& reader, const oci::RepositoryName& repository,
-                                      const oci::Digest& digest, Freshness freshness) {
-  return reader.read(repository.text(), freshness, [&repository, &digest](ReadView& view) -> Result<FoundBlob> {
+io::Task<Result<FoundBlob>> find_blob(ConsistentReader& reader, const auth::Access& who,
+                                      const oci::RepositoryName& repository, const oci::Digest& digest,
+                                      Freshness freshness) {
+  const auto query = [&repository, &digest](ReadView& view) -> Result<FoundBlob> {
     HANSA_TRY(auto state, view.snapshot.blob(repository, digest));
     if (!state) return not_found_error(view, repository, no_blob(repository, digest));
     return FoundBlob{
         .state = *std::move(state), .revision = view.snapshot.revision(), .stale = view.outage.has_value()};
-  });
+  };
+  return reader.read(repository.text(), freshness, query, who.barrier());
 }
 
 bool view_lacks_blob(catalog::Catalog& catalog, const oci::RepositoryName& repository, const oci::Digest& digest) {
@@ -67,11 +69,11 @@ io::Task<Result<BlobHead>> BlobService::head(auth::Access who, oci::RepositoryNa
   const bool may_push = who.may_push(repository);
   // A push to a bucket asks for each new blob, and a lease may prove that it is absent.
   if (may_push && is_on_bucket() && view_lacks_blob(deps_.catalog, repository, digest)) {
-    HANSA_CO_CHECK(co_await find_blob(deps_.reader, repository, digest, Freshness::lease));
+    HANSA_CO_CHECK(co_await find_blob(deps_.reader, who, repository, digest, Freshness::lease));
   }
   // A renewal depends on the GC clock, which a lease does not keep current.
   const Freshness freshness = may_push ? Freshness::barrier_or_stale : Freshness::lease;
-  HANSA_CO_TRY(const FoundBlob found, co_await find_blob(deps_.reader, repository, digest, freshness));
+  HANSA_CO_TRY(const FoundBlob found, co_await find_blob(deps_.reader, who, repository, digest, freshness));
   const bool stale = found.stale;
   if (PullHook* hook = pull_hook(repository, found.state); hook != nullptr && !may_push) {
     HANSA_CO_CHECK(co_await check_pull(*hook, {.who = who, .repository = repository, .digest = digest}, found.state));
@@ -136,7 +138,7 @@ io::Task<Result<BlobContent>> BlobService::get(auth::Access who, oci::Repository
     state = lookups_.find(barrier, repository, digest);
   }
   if (!state) {
-    HANSA_CO_TRY(FoundBlob found, co_await find_blob(deps_.reader, repository, digest, Freshness::lease));
+    HANSA_CO_TRY(FoundBlob found, co_await find_blob(deps_.reader, who, repository, digest, Freshness::lease));
     state = std::make_shared<const catalog::BlobState>(std::move(found.state));
     stale = found.stale;
     if (caches_lookups()) lookups_.put({}, found.revision, repository, digest, state);

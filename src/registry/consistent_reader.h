@@ -45,12 +45,17 @@ class ConsistentReader {
       : catalog_(catalog), max_staleness_(max_staleness) {}
 
   // Calls `query` with a ReadView and returns its Result once the changes of `scope` (catalog/catalog.h) in that
-  // view are stable. `query` may be called twice.
+  // view are stable. `query` may be called twice. `passed` replaces the first barrier (auth::Access::barrier()).
   template <class Query>
-  auto read(std::string_view scope, Freshness freshness, Query query)
+  auto read(std::string_view scope, Freshness freshness, Query query, std::optional<auth::PassedBarrier> passed = {})
       -> io::Task<std::invoke_result_t<Query&, ReadView&>> {
     while (true) {
-      const auto begun = co_await (freshness == Freshness::lease ? catalog_.begin_read(scope) : catalog_.barrier());
+      Result<meta::BarrierResult> begun = meta::BarrierResult{};
+      if (const auto earlier = std::exchange(passed, std::nullopt)) {
+        begun = meta::BarrierResult{.revision = earlier->revision, .round = earlier->round};
+      } else {
+        begun = co_await (freshness == Freshness::lease ? catalog_.begin_read(scope) : catalog_.barrier());
+      }
       std::optional<std::invoke_result_t<Query&, ReadView&>> result;
       catalog::Revision revision = 0;  // Stays 0 for a stale view, which promises no order.
       {

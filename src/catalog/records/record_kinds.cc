@@ -68,6 +68,12 @@ constexpr RecordKind record_kinds[] = {
     {"account/session/", InBackup::omitted},
     {"account/signing-keys", InBackup::omitted},
     {"account/logins-required", InBackup::omitted},
+    // Namespaces.
+    {"namespace/", InBackup::data},
+    {"namespace-open/", InBackup::data},
+    {"account/namespaces", InBackup::data},
+    {"account/robot/", InBackup::credential},
+    {"description/", InBackup::data},
     // Keys for signatures.
     {"trust/key/", InBackup::data},
     {"trust/removed/", InBackup::data},

@@ -24,13 +24,20 @@ io::Task<void> ask_peer_for_record(io::PeerNetwork* peers, io::NodeId peer, std:
 }  // namespace
 
 io::Task<Result<ReadPoint>> RecordReader::begin(const std::string& key, std::string client) {
-  ReadPoint point;
+  ResourceBudget::Handle slot;
   if (cluster_) {
     HANSA_CO_TRY(const bool known, is_known(key));
     if (!known) {
-      HANSA_CO_TRY(point.slot, unknown_.reserve(1, 0, std::move(client)));
+      HANSA_CO_TRY(slot, unknown_.reserve(1, 0, std::move(client)));
     }
   }
+  HANSA_CO_TRY(ReadPoint point, co_await begin_unlimited(key));
+  point.slot = std::move(slot);
+  co_return point;
+}
+
+io::Task<Result<ReadPoint>> RecordReader::begin_unlimited(const std::string& key) {
+  ReadPoint point;
   auto passed = co_await catalog_.begin_read(key);
   if (passed) {
     point.barrier = {.revision = passed->revision, .round = passed->round};
@@ -141,7 +148,7 @@ io::Task<std::optional<std::string>> RecordReader::ask_peers(const std::string& 
 
 io::Task<Result<io::PeerResponse>> RecordReader::on_get(io::PeerRequest request) {
   const auto key = find_json_string(parse_json(request.arguments), "key");
-  if (!key || !key->starts_with("account/")) {
+  if (!key || !(key->starts_with("account/") || key->starts_with("namespace/"))) {
     co_return make_error(ErrorCode::invalid, Subject::request, "malformed account.get request");
   }
   HANSA_CO_CHECK(co_await catalog_.barrier());

@@ -67,6 +67,9 @@ class RecordReader {
   // view lacks the key and too many such requests are waiting. `client` may be empty. `key` must outlive the task.
   io::Task<Result<ReadPoint>> begin(const std::string& key, std::string client);
 
+  // Does the same for a key that no client chooses, so that there is no limit.
+  io::Task<Result<ReadPoint>> begin_unlimited(const std::string& key);
+
   // Returns the record as of `point` or later. A key must always be read as the same type.
   template <class Record>
   io::Task<Found<Record>> read(const ReadPoint& point, std::string key) {

@@ -104,6 +104,19 @@ void for_fields(Is<CacheCredentialRecord> auto& record, auto field) {
   field("created", record.created_ms);
 }
 
+void for_fields(Is<RobotRecord> auto& record, auto field) {
+  field.required("id", record.id);
+  field.required("role", record.role);
+  field("description", record.description);
+  field.required("secretId", record.secret_id);
+  field.required("hash", record.hash);
+  field("disabled", record.disabled);
+  field("suspended", record.suspended);
+  field("created", record.created_ms);
+  field("secretSet", record.secret_set_ms);
+  field("expires", record.expires_ms);
+}
+
 void for_fields(Is<MarksRecord> auto& record, auto field) {
   field("stars", record.stars);
   field("bookmarks", record.bookmarks);
@@ -165,6 +178,8 @@ template std::string encode(const SigningKeysRecord&);
 template Result<SigningKeysRecord> decode(std::string_view);
 template std::string encode(const CacheCredentialRecord&);
 template Result<CacheCredentialRecord> decode(std::string_view);
+template std::string encode(const RobotRecord&);
+template Result<RobotRecord> decode(std::string_view);
 template std::string encode(const LoginRequirementRecord&);
 template Result<LoginRequirementRecord> decode(std::string_view);
 template std::string encode(const MarksRecord&);

@@ -19,6 +19,7 @@ namespace keys {
 inline constexpr std::string_view session_prefix = "account/session/";
 inline constexpr std::string_view api_key_prefix = "account/key/";
 inline constexpr std::string_view cache_credential_prefix = "account/cache/";
+inline constexpr std::string_view robot_prefix = "account/robot/";  // A key continues with RobotRecord::id.
 inline constexpr std::string_view signing_keys = "account/signing-keys";
 inline constexpr std::string_view login_requirement = "account/logins-required";
 std::string session(std::string_view id);
@@ -160,6 +161,22 @@ struct CacheCredentialRecord : catalog::RecordBase {
   bool trusted = false;    // The cache nodes may vouch for the addresses and certificates of their clients.
   bool suspended = false;  // See suspension.h.
   std::int64_t created_ms = 0;
+};
+
+// The extension `namespaces` writes it.
+struct RobotRecord : catalog::RecordBase {
+  std::string id;  // NAMESPACE/NAME.
+  std::string role;
+  std::string description;
+  std::string secret_id;  // Public. Each secret has another.
+  std::string hash;       // The SHA-256 of the secret, in hexadecimal.
+  bool disabled = false;
+  bool suspended = false;  // See suspension.h.
+  std::int64_t created_ms = 0;
+  std::int64_t secret_set_ms = 0;
+  std::int64_t expires_ms = 0;  // 0 means never.
+
+  bool expired_at(std::int64_t now_ms) const { return expires_ms != 0 && now_ms >= expires_ms; }
 };
 
 // See login_requirement.h.

@@ -43,6 +43,7 @@ io::Task<Result<void>> end_all_sessions(Sessions& sessions) {
 Result<std::string> suspended_credential(std::string_view key, std::string_view value) {
   if (key.starts_with(keys::api_key_prefix)) return with_suspension<ApiKeyRecord>(value);
   if (key.starts_with(keys::cache_credential_prefix)) return with_suspension<CacheCredentialRecord>(value);
+  if (key.starts_with(keys::robot_prefix)) return with_suspension<RobotRecord>(value);
   return make_error(ErrorCode::internal, "the record " + std::string(key) + " cannot be suspended");
 }
 
@@ -67,6 +68,7 @@ io::Task<Result<void>> end_restored_logins(Accounts& accounts, bool suspend) {
   catalog::Catalog& catalog = accounts.catalog();
   HANSA_CO_CHECK(co_await set_suspended<ApiKeyRecord>(catalog, keys::api_key_prefix, true, all));
   HANSA_CO_CHECK(co_await set_suspended<CacheCredentialRecord>(catalog, keys::cache_credential_prefix, true, all));
+  HANSA_CO_CHECK(co_await set_suspended<RobotRecord>(catalog, keys::robot_prefix, true, all));
   co_return Result<void>{};
 }
 

@@ -1,4 +1,4 @@
-// Suspends API keys and the credentials of cache nodes, and enables them again. A restore brings back credentials that
+// Suspends API keys, robots and the credentials of cache nodes, and enables them again. A restore brings back some that
 // may have been revoked since, so the operator can have them refused until each has been reviewed.
 //
 // Thread safety: the functions may be called concurrently. The coroutines also fail like catalog::Catalog::submit(),

@@ -22,11 +22,13 @@ auth::Target target_of(const http::Request& request, Need need, const oci::Repos
                                                        : auth::Action::read;
     return {.kind = Kind::repository, .repository = repository.text(), .action = action};
   }
-  if (need == Need::metrics) return {.kind = Kind::metrics};
+  if (need == Need::metrics) return {.kind = Kind::metrics, .operational = true};
+  if (need == Need::status || need == Need::admin) return {.operational = true};
   const auto& path = request.segments;
   if (request.path().ends_with(guessed_token_path) && asks_only_to_pull(request)) return {.kind = Kind::pull_token};
   if (path.size() != 2 || path[0] != "v2") return {};
-  return {.kind = path[1].empty() ? Kind::ping : path[1] == "_catalog" ? Kind::catalog : Kind::other};
+  if (path[1].empty()) return {.kind = Kind::ping, .operational = true};
+  return {.kind = path[1] == "_catalog" ? Kind::catalog : Kind::other};
 }
 
 // A page of another site can make the browser send cookies, but it cannot add the header of the web interface without

@@ -11,11 +11,11 @@ namespace {
 
 constexpr std::string_view parameter_placeholder = "{";  // No literal segment starts with a brace.
 
-// Returns whether `segment` matches `expected`, and stores it in `parameter` if `expected` is a parameter.
-bool fits_segment(const std::string& expected, const std::string& segment, std::string_view& parameter) {
+// Returns whether `segment` matches `expected`, and appends it to `parameter` if `expected` is a parameter.
+bool fits_segment(const std::string& expected, const std::string& segment, std::string& parameter) {
   if (expected != parameter_placeholder) return expected == segment;
   if (segment.empty()) return false;
-  parameter = segment;
+  strings::append_item(parameter, "/", segment);
   return true;
 }
 
@@ -79,15 +79,17 @@ bool RouteTable::fits(const Pattern& pattern, const std::vector<std::string>& se
     return true;
   }
   if (pattern.has_name ? segments.size() <= fixed : segments.size() != fixed) return false;
-  std::string_view parameter;
+  // No repository has this name, and a parameter of Hansa's own routes may be "manifests" or "blobs".
+  if (pattern.has_name && segments[pattern.head.size()] == "_hansa") return false;
+  std::string parameter;
+  for (std::size_t i = 0; i < pattern.head.size(); ++i) {
+    if (!fits_segment(pattern.head[i], segments[i], parameter)) return false;
+  }
   const std::size_t tail_start = segments.size() - pattern.tail.size();
   for (std::size_t i = 0; i < pattern.tail.size(); ++i) {
     if (!fits_segment(pattern.tail[i], segments[tail_start + i], parameter)) return false;
   }
-  for (std::size_t i = 0; i < pattern.head.size(); ++i) {
-    if (!fits_segment(pattern.head[i], segments[i], parameter)) return false;
-  }
-  match.parameter = parameter;
+  match.parameter = std::move(parameter);
   match.name.assign(segments.begin() + static_cast<std::ptrdiff_t>(pattern.head.size()),
                     segments.begin() + static_cast<std::ptrdiff_t>(tail_start));
   return true;

@@ -2,7 +2,8 @@
 //
 // A pattern consists of literal segments and parameters in braces, such as "/v2/{name}/manifests/{reference}". {name}
 // matches one or more segments. The segments after it are matched from the end of the path, so a repository name may
-// contain "blobs", "manifests" or "tags". Any other parameter matches exactly one non-empty segment. A last
+// contain "blobs", "manifests" or "tags". Any other parameter matches exactly one non-empty segment, and
+// the values of several are joined by '/'. A last
 // segment {*} matches the rest of the path, which may be empty. The first route that matches wins.
 #pragma once
 

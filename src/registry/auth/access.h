@@ -5,6 +5,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "base/io/clock.h"
@@ -18,13 +19,39 @@ enum class Action : std::uint8_t { read, create, update, remove, detect_collisio
 std::string_view to_string(Action action);  // Returns zot's name, such as "delete".
 
 // How a caller proved its identity. A token that Hansa issued has the method of the login that it names.
-enum class Method : std::uint8_t { anonymous, htpasswd, ldap, api_key, session, bearer, workload, certificate };
+enum class Method : std::uint8_t {
+  anonymous,
+  htpasswd,
+  ldap,
+  api_key,
+  session,
+  bearer,
+  workload,
+  certificate,
+  robot,
+  local_user
+};
+
+// A role in a namespace. Each includes those before it. See registry/auth/namespaces.h.
+enum class Role : std::uint8_t { none, reader, writer, maintainer, owner };
+
+// Returns the first component of the name. It is the repository's namespace if one of that name exists.
+inline std::string_view namespace_of(const oci::RepositoryName& repository) {
+  return std::string_view(repository.text()).substr(0, repository.text().find('/'));
+}
+
+// The rule that allows or refuses an action.
+struct Explanation {
+  enum class Rule : std::uint8_t { none, role, visibility, administrator, pattern, scope, open };
+  Rule rule = Rule::none;
+  std::string text = {};  // A clause for people. It may name what the caller must not know.
+};
 
 struct Identity {
   std::string user;  // Empty for an anonymous caller.
   std::vector<std::string> groups;
   Method method = Method::anonymous;
-  std::string credential = {};                          // The public id of the session or API key, if one was used.
+  std::string credential = {};                          // The public id of the session, API key or robot's secret.
   std::shared_ptr<const std::string> claims = nullptr;  // The claims of a verified token as a JSON object, or null.
   bool anonymous() const { return user.empty(); }
 };
@@ -47,6 +74,12 @@ class AccessPolicy {
   // Returns a key under which the set of repositories that the caller may read can be cached. Equal keys mean equal
   // sets, also across policies and reloads. An empty key means that the set must not be cached.
   virtual std::string read_set_key(const Identity& /*caller*/) const { return {}; }
+
+  // Returns true if a namespace of this name decides about its repositories.
+  virtual bool has_namespace(std::string_view /*name*/) const { return false; }
+  // Returns the role with which the caller sees and manages a namespace. Scopes other than "admin" leave none.
+  virtual Role role_in(const Identity& /*caller*/, std::string_view /*name*/) const { return Role::none; }
+  virtual Explanation explain(const Identity& /*caller*/, Action, const oci::RepositoryName&) const { return {}; }
 };
 
 // Returns the policy used when accessControl is absent, which allows every action.
@@ -102,8 +135,8 @@ class Access {
   const RequestOrigin* origin() const { return origin_.get(); }
   void set_origin(RequestOrigin origin) { origin_ = std::make_shared<const RequestOrigin>(std::move(origin)); }
 
-  // Returns a barrier that began after the request arrived, if there was one. The lookup of a manifest then needs no
-  // other. Code that must see changes made during the request resets it first.
+  // Returns a barrier that began after the request arrived, if there was one. The lookup of a manifest or a blob then
+  // needs no other. Code that must see changes made during the request resets it first.
   const std::optional<PassedBarrier>& barrier() const { return barrier_; }
   void set_barrier(std::optional<PassedBarrier> barrier) { barrier_ = barrier; }
 

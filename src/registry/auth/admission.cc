@@ -43,17 +43,51 @@ class NarrowedPolicy final : public AccessPolicy {
     const std::string base = limit.empty() ? limit : base_->read_set_key(caller);
     return base.empty() ? base : fmt::format("narrowed {} {}{}", limit.size(), limit, base);
   }
+  bool has_namespace(std::string_view name) const override { return base_->has_namespace(name); }
+  Role role_in(const Identity& caller, std::string_view name) const override {
+    return limit_->is_admin(caller) ? base_->role_in(caller, name) : Role::none;
+  }
+  Explanation explain(const Identity& caller, Action action, const oci::RepositoryName& repository) const override {
+    if (limit_->allows(caller, action, repository)) return base_->explain(caller, action, repository);
+    return {Explanation::Rule::scope, "the scopes of the API key or token do not include it"};
+  }
 
  private:
   const PolicyPtr base_;
   const PolicyPtr limit_;
 };
 
-PolicyPtr policy_for(const AuthSettings& settings, const Credentials& credentials, const Login& login) {
-  if (login.rights == Rights::replaced) return login.policy;
+// `configured` is the policy of the configuration for this request.
+NamespaceCaller namespace_caller(const AuthSettings& settings, const Target& target, const Login& login,
+                                 const Identity& caller, const AccessPolicy& configured) {
+  const bool is_open = admits_anonymous(settings, target);
+  if (caller.anonymous()) return {.principal = {}, .elsewhere = is_open ? Elsewhere::fully : Elsewhere::not_at_all};
+  if (caller.method == Method::robot) {
+    return {.principal = principal_of(login, {}),
+            .elsewhere = is_open ? Elsewhere::public_reads : Elsewhere::not_at_all};
+  }
+  const bool by_policy = settings.policy && configured.is_admin(caller);
+  const auto file_groups = settings.policy ? settings.policy->groups_of(caller.user) : std::vector<std::string>();
+  return {.principal = principal_of(login, file_groups),
+          .administrator = by_policy || (settings.stored_users && settings.stored_users->is_administrator(login)),
+          .administrator_by_policy = by_policy};
+}
+
+PolicyPtr policy_for(const AuthSettings& settings, const Credentials& credentials, const Login& login,
+                     const Identity& caller, const TablePtr& namespaces) {
+  const bool has_namespaces = namespaces && !namespaces->empty();
+  if (login.rights == Rights::replaced) {
+    if (!has_namespaces) return login.policy;
+    // The token server knows no roles, so inside namespaces its tokens reach only what is public.
+    return std::make_shared<NarrowedPolicy>(with_namespaces(login.policy, namespaces, {}), login.policy);
+  }
   PolicyPtr configured = settings.policy ? settings.policy : allow_everything();
   if (settings.policy && settings.policy->has_conditions() && credentials.facts) {
     configured = for_request(settings.policy, credentials.facts());
+  }
+  if (has_namespaces || caller.method == Method::robot) {
+    NamespaceCaller member = namespace_caller(settings, credentials.target, login, caller, *configured);
+    configured = with_namespaces(std::move(configured), namespaces, std::move(member));
   }
   if (login.rights == Rights::configured) return configured;
   return std::make_shared<NarrowedPolicy>(std::move(configured), login.policy);
@@ -62,6 +96,7 @@ PolicyPtr policy_for(const AuthSettings& settings, const Credentials& credential
 Identity with_configured_groups(const AuthSettings& settings, const Login& login) {
   Identity caller = login.identity;
   if (!settings.policy || caller.anonymous() || login.rights == Rights::replaced) return caller;
+  if (caller.method == Method::robot) return caller;
   for (auto& group : settings.policy->groups_of(caller.user)) {
     if (std::ranges::find(caller.groups, group) == caller.groups.end()) caller.groups.push_back(std::move(group));
   }
@@ -77,7 +112,8 @@ Privileges privileges_of(const AuthSettings& settings, const Admission& admissio
   const Identity& caller = admission.access.identity();
   const Rights rights = admission.login.rights;
   Privileges out;
-  const bool is_user = !caller.anonymous() && rights != Rights::replaced && !admission.own_token;
+  const bool is_user =
+      !caller.anonymous() && caller.method != Method::robot && rights != Rights::replaced && !admission.own_token;
   out.account = is_user && rights == Rights::configured;  // No scope of a key covers the account itself.
   out.admin = is_user &&
               ((settings.policy && admission.access.is_admin()) || is_stored_administrator(settings, admission.login));
@@ -93,16 +129,23 @@ Privileges privileges_of(const AuthSettings& settings, const Admission& admissio
 
 }  // namespace
 
-Admission admit(const AuthSettings& settings, const Credentials& credentials, Login login,
+bool admits_anonymous(const AuthSettings& settings, const Target& target) {
+  if (!settings.has_methods()) return true;
+  return settings.policy && (settings.policy->admits_anonymous() ||
+                             (target.kind == Target::Kind::metrics && settings.policy->metrics_anonymous()));
+}
+
+Admission admit(const AuthSettings& settings, const Credentials& credentials, Login login, const TablePtr& namespaces,
                 std::shared_ptr<const TokenScope> scope) {
   const Target& target = credentials.target;
   const bool covered = !scope || scope->covers(target);
-  PolicyPtr policy = policy_for(settings, credentials, login);
+  Identity caller = with_configured_groups(settings, login);
+  PolicyPtr policy = policy_for(settings, credentials, login, caller, namespaces);
   // The scope of the catalog names no repositories. It lists those that the user may read.
   if (scope && !(covered && target.kind == Target::Kind::catalog)) {
     policy = std::make_shared<NarrowedPolicy>(std::move(policy), scope);
   }
-  Admission admission{.access = Access(with_configured_groups(settings, login), std::move(policy))};
+  Admission admission{.access = Access(std::move(caller), std::move(policy))};
   admission.access.set_barrier(login.barrier);
   admission.own_token = scope != nullptr;
   admission.needs_wider_token = !covered || login.rights == Rights::replaced;

@@ -9,8 +9,11 @@
 
 namespace hansa::auth {
 
+// Returns true if the configuration lets a caller that proved no identity go on to the policy.
+bool admits_anonymous(const AuthSettings& settings, const Target& target);
+
 // `scope` is that of the request's own token, or null if it has none.
-Admission admit(const AuthSettings& settings, const Credentials& credentials, Login login,
+Admission admit(const AuthSettings& settings, const Credentials& credentials, Login login, const TablePtr& namespaces,
                 std::shared_ptr<const TokenScope> scope = nullptr);
 
 }  // namespace hansa::auth

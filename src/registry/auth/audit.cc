@@ -14,6 +14,8 @@ std::string_view to_string(Method method) {
     case Method::bearer: return "bearer";
     case Method::workload: return "workload";
     case Method::certificate: return "certificate";
+    case Method::robot: return "robot";
+    case Method::local_user: return "local";
   }
   return "unknown";
 }

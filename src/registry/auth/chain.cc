@@ -25,10 +25,24 @@ bool has_authorization(const Credentials& credentials) {
 // Decides when a caller without credentials is challenged, and with which WWW-Authenticate value (RFC 7617, RFC 6750
 // section 3, and the distribution project's token specification). Pure functions.
 
-// Returns true if the policy grants some rights anonymously and others only after a login.
-bool is_mixed(const AuthSettings& settings) {
-  return settings.policy && settings.policy->admits_anonymous() && !settings.policy->only_anonymous();
-}
+// What these decisions depend on.
+struct AdmissionRules {
+  const AuthSettings& settings;
+  const NamespaceTable* namespaces;  // May be null.
+
+  bool has_namespaces() const { return namespaces != nullptr && !namespaces->empty(); }
+  bool has_public_namespace() const { return namespaces != nullptr && namespaces->has_public(); }
+  bool has_passwords() const { return settings.has_passwords() || has_namespaces(); }  // Robots have some.
+  bool admits_anonymous_to(const Target& target) const {
+    return has_public_namespace() || admits_anonymous(settings, target);
+  }
+  // Returns true if some rights are granted anonymously and others only after a login.
+  bool is_mixed() const {
+    if (has_public_namespace()) return true;
+    const auto& policy = settings.policy;
+    return policy && policy->admits_anonymous() && (!policy->only_anonymous() || has_namespaces());
+  }
+};
 
 // Returns true for clients that send a password only if the ping returned 401. These are docker and the login commands
 // of helm, oras and regctl, which would otherwise accept any password. Other clients include health checks.
@@ -40,13 +54,23 @@ bool logs_in_by_ping(std::string_view user_agent) {
 
 // Returns true if an anonymous request gets 401 although the policy admits it, because the client would otherwise never
 // send the login that it has. This concerns the /v2/ ping under a policy that mixes anonymous and authenticated rights.
-bool must_be_asked_to_log_in(const AuthSettings& settings, const Credentials& credentials) {
+bool must_be_asked_to_log_in(const AdmissionRules& rules, const Credentials& credentials) {
+  const AuthSettings& settings = rules.settings;
   const bool ping = credentials.target.kind == Target::Kind::ping;
   // A client that has a password would ask for the catalog anonymously and get an incomplete list without noticing.
   const bool catalog = credentials.target.kind == Target::Kind::catalog && settings.own_token_service;
-  if ((!ping && !catalog) || !is_mixed(settings)) return false;
+  if ((!ping && !catalog) || !rules.is_mixed()) return false;
   if (settings.token_service) return ping && !credentials.from_ui;
-  return settings.has_passwords() && logs_in_by_ping(credentials.user_agent);
+  return rules.has_passwords() && logs_in_by_ping(credentials.user_agent);
+}
+
+// Returns true if a request without any credentials goes on to the policy.
+bool passes_without_credentials(const AdmissionRules& rules, const Credentials& credentials) {
+  const Target& target = credentials.target;
+  // A public namespace must not change how the clients of all others find out that they have to log in.
+  const bool probes = target.kind == Target::Kind::ping || target.kind == Target::Kind::catalog;
+  const bool admitted = probes ? admits_anonymous(rules.settings, target) : rules.admits_anonymous_to(target);
+  return admitted && !must_be_asked_to_log_in(rules, credentials);
 }
 
 bool has_bearer_token(const Credentials& credentials) {
@@ -54,21 +78,14 @@ bool has_bearer_token(const Credentials& credentials) {
 }
 
 // After a Basic challenge, these clients would demand a password even for public images. With a token they need none.
-bool uses_own_tokens(const AuthSettings& settings, const Credentials& credentials) {
-  if (!settings.own_token_service || !settings.has_passwords() || !is_mixed(settings)) return false;
-  return has_authorization(credentials) ? has_bearer_token(credentials)
-                                        : must_be_asked_to_log_in(settings, credentials);
+bool uses_own_tokens(const AdmissionRules& rules, const Credentials& credentials) {
+  if (!rules.settings.own_token_service || !rules.has_passwords() || !rules.is_mixed()) return false;
+  return has_authorization(credentials) ? has_bearer_token(credentials) : must_be_asked_to_log_in(rules, credentials);
 }
 
-// Returns true if a caller that proved no identity may go on to the policy.
-bool admits_anonymous(const AuthSettings& settings, const Target& target) {
-  if (!settings.has_methods()) return true;
-  return settings.policy && (settings.policy->admits_anonymous() ||
-                             (target.kind == Target::Kind::metrics && settings.policy->metrics_anonymous()));
-}
-
-std::string challenge_for(const AuthSettings& settings, const Credentials& credentials, Refusal refusal) {
-  if (!settings.token_service && !uses_own_tokens(settings, credentials)) {
+std::string challenge_for(const AdmissionRules& rules, const Credentials& credentials, Refusal refusal) {
+  const AuthSettings& settings = rules.settings;
+  if (!settings.token_service && !uses_own_tokens(rules, credentials)) {
     return "Basic realm=" + auth::quoted(settings.realm);
   }
   const TokenService& service = settings.token_service ? *settings.token_service : *settings.own_token_service;
@@ -88,6 +105,11 @@ std::optional<std::string_view> bearer_token_of(const Credentials& credentials) 
 
 bool has_own_token(const Credentials& credentials) {
   return bearer_token_of(credentials).value_or("").starts_with(token_prefix);
+}
+
+// Compares the encoded form of robot_prefix, so that other passwords are not decoded twice.
+bool names_robot(const Credentials& credentials) {
+  return after_scheme(*credentials.authorization, "basic").value_or("").starts_with("cm9ib3Qv");
 }
 
 // Returns the user name for the log. A name that the configuration does not know may be a misplaced password or key.
@@ -119,21 +141,25 @@ class Chain::Methods {
 
   io::Task<Result<Admission>> authenticate(const Credentials& credentials) {
     if (credentials.several) co_return unauthenticated_error("there is more than one Authorization field");
-    if (!settings.has_methods()) co_return without_logins(credentials);
-    if (has_own_token(credentials)) co_return co_await by_own_token(credentials);
-    if (has_authorization(credentials)) {
-      HANSA_CO_TRY(std::optional<Login> login, co_await by_authorization(credentials));
-      if (is_from_other_source(login)) HANSA_CO_CHECK(co_await settings.names->claim(*login));
-      if (login) co_return co_await admit_with_session(credentials, *std::move(login));
+    Proof proof;
+    if (settings.has_methods()) {
+      HANSA_CO_TRY(proof, co_await (has_own_token(credentials) ? by_own_token(credentials) : by_login(credentials)));
+    } else {
+      HANSA_CO_CHECK(check_logins_not_required());
     }
-    HANSA_CO_TRY(std::optional<Login> login, co_await by_cookie_or_certificate(credentials));
-    if (login) co_return admit(settings, credentials, *std::move(login));
-    if (has_authorization(credentials)) co_return unauthenticated_error("no method accepts this authentication scheme");
-    if (!admits_anonymous(settings, credentials.target) || must_be_asked_to_log_in(settings, credentials)) {
-      co_return unauthenticated_error("no credentials were sent").with_cause(ErrorCause::no_credentials);
+    TablePtr namespaces;
+    if (may_have_namespaces(credentials, proof.login)) {
+      HANSA_CO_TRY(namespaces, co_await namespaces_for(credentials, proof.login));
     }
-    co_return admit(settings, credentials, {});
+    if (settings.has_methods()) HANSA_CO_CHECK(check_admissible({settings, namespaces.get()}, credentials, proof));
+    Admission admission = admit(settings, credentials, std::move(proof.login), namespaces, std::move(proof.scope));
+    if (starts_session(credentials, admission)) {
+      HANSA_CO_TRY(admission.set_cookies, co_await settings.sessions->start(admission.login, credentials));
+    }
+    co_return admission;
   }
+
+  TablePtr known_namespaces() const { return settings.namespaces != nullptr ? settings.namespaces->known() : nullptr; }
 
   const AuthSettings settings;
   const std::shared_ptr<HtpasswdVerifier> htpasswd;  // May be null.
@@ -142,8 +168,13 @@ class Chain::Methods {
   const OwnTokens tokens;
 
  private:
-  Result<Admission> without_logins(const Credentials& credentials) const {
-    if (!settings.logins_required || !settings.logins_required()) return admit(settings, credentials, {});
+  struct Proof {
+    Login login = {};                                   // May be anonymous.
+    std::shared_ptr<const TokenScope> scope = nullptr;  // Of one of Hansa's own tokens that names a user.
+  };
+
+  Result<void> check_logins_not_required() const {
+    if (!settings.logins_required || !settings.logins_required()) return {};
     return make_error(ErrorCode::unavailable, Subject::request,
                       "this node has no http.auth, but its cluster requires logins; give it the settings of the other "
                       "members, or run hansa auth allow-anonymous");
@@ -155,21 +186,82 @@ class Chain::Methods {
     return method == Method::ldap || method == Method::certificate || method == Method::workload;
   }
 
-  io::Task<Result<Admission>> by_own_token(const Credentials& credentials) {
+  // Returns true if the request must see every acknowledged change, also that there is a first namespace. The answer to
+  // docker's ping says how it logs in for all that follows.
+  bool needs_current_namespaces(const Credentials& credentials, const Login& login) const {
+    if (!credentials.target.operational) return settings.has_methods();
+    return settings.has_methods() && credentials.target.kind == Target::Kind::ping && login.identity.anonymous() &&
+           logs_in_by_ping(credentials.user_agent);
+  }
+
+  bool may_have_namespaces(const Credentials& credentials, const Login& login) const {
+    if (settings.namespaces == nullptr) return false;
+    return needs_current_namespaces(credentials, login) ? !settings.namespaces->are_unused()
+                                                        : !settings.namespaces->were_unused_recently();
+  }
+
+  // Stores the barrier that it passes in `login`.
+  io::Task<Result<TablePtr>> namespaces_for(const Credentials& credentials, Login& login) const {
+    Namespaces& namespaces = *settings.namespaces;
+    const bool operational = credentials.target.operational;
+    if (!needs_current_namespaces(credentials, login)) {
+      Result<TablePtr> recent = co_await namespaces.recent();
+      if (operational) co_return recent ? *std::move(recent) : namespaces.known();
+      // A node without logins pays for barriers only once its view has a namespace.
+      if (!recent || *recent == nullptr) co_return recent;
+    }
+    Result<Namespaces::Current> current = co_await namespaces.current(login.barrier);
+    if (!current && operational) co_return namespaces.known();
+    if (!current) co_return std::move(current).error();
+    login.barrier = current->barrier;
+    co_return std::move(current->table);
+  }
+
+  static Result<void> check_admissible(const AdmissionRules& rules, const Credentials& credentials,
+                                       const Proof& proof) {
+    const Identity& caller = proof.login.identity;
+    if (!caller.anonymous() || proof.login.rights == Rights::replaced) {
+      const bool may_have_any_name = caller.method == Method::robot || proof.login.rights == Rights::replaced;
+      if (may_have_any_name || !rules.has_namespaces()) return {};
+      if (rules.namespaces->find(namespace_of_robot(caller.user)) == nullptr) return {};
+      return unauthenticated_error("the name is reserved for a robot");
+    }
+    if (has_own_token(credentials)) {
+      if (rules.admits_anonymous_to(credentials.target)) return {};
+      return unauthenticated_error("the token is anonymous");
+    }
+    if (passes_without_credentials(rules, credentials)) return {};
+    return unauthenticated_error("no credentials were sent").with_cause(ErrorCause::no_credentials);
+  }
+
+  io::Task<Result<Proof>> by_login(const Credentials& credentials) {
+    if (has_authorization(credentials)) {
+      HANSA_CO_TRY(std::optional<Login> login, co_await by_authorization(credentials));
+      if (is_from_other_source(login)) HANSA_CO_CHECK(co_await settings.names->claim(*login));
+      if (login) co_return Proof{.login = *std::move(login)};
+    }
+    HANSA_CO_TRY(std::optional<Login> login, co_await by_cookie_or_certificate(credentials));
+    if (login) co_return Proof{.login = *std::move(login)};
+    if (has_authorization(credentials)) co_return unauthenticated_error("no method accepts this authentication scheme");
+    co_return Proof{};
+  }
+
+  io::Task<Result<Proof>> by_own_token(const Credentials& credentials) {
     HANSA_CO_TRY(TokenLogin token, co_await tokens.check(*bearer_token_of(credentials), credentials.client));
     if (token.login.identity.method == Method::ldap && settings.names) {
       HANSA_CO_CHECK(co_await settings.names->claim(token.login));
     }
-    if (!token.login.identity.anonymous()) co_return admit(settings, credentials, std::move(token.login), token.scope);
+    if (!token.login.identity.anonymous()) co_return Proof{std::move(token.login), std::move(token.scope)};
     // An anonymous token shows only that the client has been asked to log in. It neither grants nor limits anything.
     HANSA_CO_TRY(std::optional<Login> login, co_await by_cookie_or_certificate(credentials));
-    if (!login && !admits_anonymous(settings, credentials.target)) {
-      co_return unauthenticated_error("the token is anonymous");
-    }
-    co_return admit(settings, credentials, std::move(login).value_or(Login{}));
+    co_return Proof{.login = std::move(login).value_or(Login{})};
   }
 
   io::Task<Verdict> by_authorization(const Credentials& credentials) {
+    if (settings.namespaces != nullptr && names_robot(credentials)) {
+      Verdict verdict = co_await settings.namespaces->robots().authenticate(credentials);
+      if (!verdict || *verdict) co_return verdict;
+    }
     if (settings.token_methods.empty() || !bearer_token_of(credentials)) {
       co_return co_await passwords_.authenticate(credentials);
     }
@@ -193,14 +285,11 @@ class Chain::Methods {
 
   // The web interface sends a password once, to /v2/, and its cookie from then on. A browser that has cached a password
   // sends it with every request, and those must not start a session each.
-  io::Task<Result<Admission>> admit_with_session(const Credentials& credentials, Login login) {
-    Admission admission = admit(settings, credentials, std::move(login));
+  bool starts_session(const Credentials& credentials, const Admission& admission) const {
     const Method method = admission.login.identity.method;
     const bool is_login = credentials.from_ui && credentials.target.kind == Target::Kind::ping;
-    if (is_login && settings.sessions && (method == Method::htpasswd || method == Method::ldap)) {
-      HANSA_CO_TRY(admission.set_cookies, co_await settings.sessions->start(admission.login, credentials));
-    }
-    co_return admission;
+    return is_login && settings.sessions && !admission.own_token &&
+           (method == Method::htpasswd || method == Method::ldap);
   }
 
   PasswordMethod passwords_;
@@ -244,9 +333,10 @@ io::Task<Result<Admission>> Chain::authenticate(const Credentials& credentials) 
     HANSA_CO_CHECK(co_await io::sleep_for(methods->settings.fail_delay));
   }
   const AuthSettings& settings = methods->settings;
+  const TablePtr namespaces = methods->known_namespaces();
   if (settings.anonymous_fallback && credentials.target.kind == Target::Kind::pull_token &&
-      admits_anonymous(settings, credentials.target)) {
-    co_return admit(settings, credentials, {});
+      AdmissionRules{settings, namespaces.get()}.admits_anonymous_to(credentials.target)) {
+    co_return admit(settings, credentials, {}, namespaces);
   }
   co_return unauthenticated_error("the credentials are wrong or no longer valid");
 }
@@ -261,7 +351,8 @@ bool Chain::refuses_all() const {
 }
 
 std::string Chain::challenge(const Credentials& credentials, Refusal refusal) const {
-  return challenge_for(current()->settings, credentials, refusal);
+  const auto methods = current();
+  return challenge_for({methods->settings, methods->known_namespaces().get()}, credentials, refusal);
 }
 
 io::Task<Result<IssuedToken>> Chain::issue_token(const Admission& caller, std::vector<std::string> scopes) {

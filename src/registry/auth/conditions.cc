@@ -91,6 +91,12 @@ class RequestPolicy final : public AccessPolicy {
   }
   bool reads_everything(const Identity& caller) const override { return read_set(caller).everything; }
   std::string read_set_key(const Identity& caller) const override { return read_set(caller).key; }
+  Explanation explain(const Identity& caller, Action action, const oci::RepositoryName& repository) const override {
+    const Operation operation{to_string(action), repository.text(), facts_.references[0]};
+    std::string_view message;
+    return policy_->explain_if(caller, action, repository,
+                               [&](const Grant& grant) { return holds(grant, caller, operation, message); });
+  }
 
  private:
   struct Decision {

@@ -18,6 +18,8 @@ struct Target {
   Kind kind = Kind::other;
   std::string repository = {};   // A valid name if `kind` is repository, otherwise empty.
   Action action = Action::read;  // For a repository: read, create (for every push) or remove.
+  // The request is about the server itself, and must be answered while the metadata store is away.
+  bool operational = false;
 };
 
 struct Credentials {

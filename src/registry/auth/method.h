@@ -40,9 +40,10 @@ struct Login {
   std::string password_fingerprint = {};  // For htpasswd, the entry that matched (UserDirectory::password_fingerprint).
   bool metrics_in_scope = false;          // For Rights::narrowed, whether the scopes include the metrics.
   std::optional<PassedBarrier> barrier = std::nullopt;  // Only for a login that is not cached. See Access::barrier().
-  // For LDAP, the id of the entry, which no later entry of the same name has.
+  // The id that no later user of the same name has, such as that of an LDAP entry. Empty if the source has no ids.
   std::string subject = {};
   std::string origin = {};  // For a session or an API key, the source of its owner (extensions/accounts/records.h).
+  Role robot_role = Role::none;  // For Method::robot.
 };
 
 // A login; or nullopt if the credentials are not of this kind, so that the next method is asked; or an error.

@@ -3,11 +3,33 @@
 #include <fmt/core.h>
 
 #include <algorithm>
-#include <iterator>
 #include <optional>
 #include <utility>
 
+#include "base/strings.h"
+
 namespace hansa::auth {
+namespace {
+
+constexpr std::size_t max_bytes_of_all_groups = 2048;
+
+// A user may be in hundreds of groups, which would not fit. Few are all kept, since any may get a role at any time.
+std::vector<std::string> groups_for_token(const AuthSettings& settings, const Login& login) {
+  const std::vector<std::string>& all = login.identity.groups;
+  std::vector<std::string> kept;
+  if (const TablePtr table = settings.namespaces != nullptr ? settings.namespaces->known() : nullptr) {
+    if (strings::join(all, ",").size() <= max_bytes_of_all_groups) return all;
+    kept = table->groups_with_roles(source_of(login), all);
+  }
+  for (const std::string& group : all) {
+    if (settings.policy && settings.policy->uses_group(group) && std::ranges::count(kept, group) == 0) {
+      kept.push_back(group);
+    }
+  }
+  return kept;
+}
+
+}  // namespace
 
 Result<TokenClaims> OwnTokens::claims_for(const Admission& caller) const {
   const Identity& identity = caller.login.identity;
@@ -24,12 +46,8 @@ Result<TokenClaims> OwnTokens::claims_for(const Admission& caller) const {
     return unauthenticated_error("the password was changed while it was being checked");
   }
   claims.identity = {.user = identity.user, .groups = {}, .method = identity.method, .credential = identity.credential};
-  if (!caller.login.subject.empty()) claims.identity.credential = caller.login.subject;
-  if (identity.method == Method::ldap && settings_.policy) {
-    // A user may be in hundreds of groups, which would not fit.
-    std::ranges::copy_if(identity.groups, std::back_inserter(claims.identity.groups),
-                         [this](const std::string& group) { return settings_.policy->uses_group(group); });
-  }
+  if (identity.credential.empty()) claims.identity.credential = caller.login.subject;
+  if (identity.method == Method::ldap) claims.identity.groups = groups_for_token(settings_, caller.login);
   return claims;
 }
 
@@ -67,6 +85,10 @@ io::Task<Verdict> OwnTokens::resolve(const TokenClaims& claims) const {
   if (named.method == Method::session || named.method == Method::api_key) {
     if (!settings_.resolver) co_return std::nullopt;
     co_return co_await settings_.resolver->resolve(named);
+  }
+  if (named.method == Method::robot) {
+    if (settings_.namespaces == nullptr) co_return std::nullopt;
+    co_return co_await settings_.namespaces->robot_resolver().resolve(named);
   }
   Login login{.identity = named};
   login.subject = std::exchange(login.identity.credential, {});

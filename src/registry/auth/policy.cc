@@ -44,11 +44,6 @@ bool lists_group(const Grant& grant, std::string_view group) {
   return std::ranges::any_of(grant.groups, [group](const std::string& other) { return same_group(group, other); });
 }
 
-bool applies_to(const Grant& grant, const Identity& caller) {
-  if (lists(grant.users, caller.user)) return true;
-  return std::ranges::any_of(caller.groups, [&grant](const std::string& group) { return lists_group(grant, group); });
-}
-
 bool never_holds(const Grant&) {
   return false;
 }
@@ -95,9 +90,21 @@ class AllowAllPolicy final : public AccessPolicy {
   bool is_admin(const Identity&) const override { return true; }
   bool reads_everything(const Identity&) const override { return true; }
   std::string read_set_key(const Identity&) const override { return std::string(key_of_everything); }
+  Explanation explain(const Identity&, Action, const oci::RepositoryName&) const override {
+    return {Explanation::Rule::open, "without accessControl, everything outside namespaces is allowed"};
+  }
 };
 
 }  // namespace
+
+bool applies_to(const Grant& grant, const Identity& caller) {
+  if (lists(grant.users, caller.user)) return true;
+  return std::ranges::any_of(caller.groups, [&grant](const std::string& group) { return lists_group(grant, group); });
+}
+
+bool grants_action(const RepositoryPolicy& policy, const Identity& caller, Action action) {
+  return decide(policy, caller, action, never_holds);
+}
 
 std::string_view to_string(Action action) {
   switch (action) {
@@ -153,8 +160,8 @@ Result<std::shared_ptr<const ConfiguredPolicy>> ConfiguredPolicy::make(PolicyOpt
   return policy;
 }
 
-bool ConfiguredPolicy::pattern_grants(const Identity& caller, Action action, const oci::RepositoryName& repository,
-                                      const ConditionTest& holds) const {
+const RepositoryPolicy* ConfiguredPolicy::pattern_for(const Identity& caller,
+                                                      const oci::RepositoryName& repository) const {
   const auto fixed = std::ranges::find_if(
       entries_, [&repository](const Entry& e) { return e.glob && e.glob->matches(repository.text()); });
   const RepositoryPolicy* best = fixed == entries_.end() ? nullptr : &fixed->policy;
@@ -166,13 +173,40 @@ bool ConfiguredPolicy::pattern_grants(const Identity& caller, Action action, con
       if (!precedes(pattern, best_pattern)) continue;
       const auto glob = oci::Glob::compile(pattern);
       // A long name can make the pattern too long. Skipping it would let a wider pattern apply.
-      if (!glob) return false;
+      if (!glob) return nullptr;
       if (!glob->matches(repository.text())) continue;
       best = &entry.policy;
       best_pattern = std::move(pattern);
     }
   }
-  return best != nullptr && decide(*best, caller, action, holds);
+  return best;
+}
+
+bool ConfiguredPolicy::pattern_grants(const Identity& caller, Action action, const oci::RepositoryName& repository,
+                                      const ConditionTest& holds) const {
+  const RepositoryPolicy* const pattern = pattern_for(caller, repository);
+  return pattern != nullptr && decide(*pattern, caller, action, holds);
+}
+
+Explanation ConfiguredPolicy::explain(const Identity& caller, Action action,
+                                      const oci::RepositoryName& repository) const {
+  return explain_if(caller, action, repository, never_holds);
+}
+
+Explanation ConfiguredPolicy::explain_if(const Identity& caller, Action action, const oci::RepositoryName& repository,
+                                         const ConditionTest& holds) const {
+  const bool by_pattern = pattern_grants(caller, action, repository, holds);
+  if (!by_pattern && grants(options_.admin, caller, action, holds)) {
+    return {Explanation::Rule::administrator, "accessControl.adminPolicy grants it"};
+  }
+  const RepositoryPolicy* const pattern = pattern_for(caller, repository);
+  if (pattern == nullptr) return {Explanation::Rule::none, "no pattern of accessControl matches the repository"};
+  const bool conditional = decide(*pattern, caller, action, [](const Grant&) { return true; });
+  return {Explanation::Rule::pattern,
+          fmt::format("the longest matching pattern of accessControl, \"{}\", {}", pattern->pattern,
+                      by_pattern    ? "grants it"
+                      : conditional ? "grants it only under a condition that is false"
+                                    : "does not grant it")};
 }
 
 bool ConfiguredPolicy::allows(const Identity& caller, Action action, const oci::RepositoryName& repository) const {

@@ -70,6 +70,11 @@ struct RepositoryPolicy {
   ActionSet anonymous_actions;
 };
 
+// Returns true if the grant names the caller or one of its groups.
+bool applies_to(const Grant& grant, const Identity& caller);
+// Returns true if `policy` grants the action without conditions. Its pattern is not compared.
+bool grants_action(const RepositoryPolicy& policy, const Identity& caller, Action action);
+
 struct PolicyOptions {
   std::vector<RepositoryPolicy> repositories;
   Grant admin;
@@ -91,12 +96,15 @@ class ConfiguredPolicy final : public AccessPolicy {
   bool detects_collisions(const Identity& caller, const oci::RepositoryName& repository) const override;
   bool reads_everything(const Identity& caller) const override;
   std::string read_set_key(const Identity& caller) const override;
+  Explanation explain(const Identity& caller, Action action, const oci::RepositoryName& repository) const override;
 
   bool has_conditions() const { return has_conditions_; }
   // These decide like the methods above, which treat every condition as false.
   bool allows_if(const Identity& caller, Action action, const oci::RepositoryName& repository,
                  const ConditionTest& holds) const;
   bool is_admin_if(const Identity& caller, const ConditionTest& holds) const;
+  Explanation explain_if(const Identity& caller, Action action, const oci::RepositoryName& repository,
+                         const ConditionTest& holds) const;
   ReadSet read_set_if(const Identity& caller, const ConditionTest& holds) const;
   // Returns true if adminPolicy names the caller or one of its groups, whatever its conditions say.
   bool lists_admin(const Identity& caller) const;
@@ -122,6 +130,8 @@ class ConfiguredPolicy final : public AccessPolicy {
     RepositoryPolicy policy;
   };
   explicit ConfiguredPolicy(PolicyOptions options) : options_(std::move(options)) {}
+  // Returns the pattern that applies to the repository, or null.
+  const RepositoryPolicy* pattern_for(const Identity& caller, const oci::RepositoryName& repository) const;
   // Returns whether the pattern that applies to the repository grants the action.
   bool pattern_grants(const Identity& caller, Action action, const oci::RepositoryName& repository,
                       const ConditionTest& holds) const;

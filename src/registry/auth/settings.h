@@ -10,6 +10,7 @@
 #include "base/io/clock.h"
 #include "registry/auth/htpasswd.h"
 #include "registry/auth/method.h"
+#include "registry/auth/namespaces.h"
 #include "registry/auth/policy.h"
 #include "registry/auth/signing_keys.h"
 #include "registry/auth/stored_users.h"
@@ -36,6 +37,7 @@ struct AuthSettings {
   std::shared_ptr<AuthMethod> certificates;                  // May be null.
   std::shared_ptr<NameRegistry> names;                       // May be null.
   std::shared_ptr<StoredUsers> stored_users;                 // May be null.
+  Namespaces* namespaces = nullptr;                          // May be null. It must outlive all requests.
   bool directory_has_local_names = false;  // A password that the htpasswd file refuses goes on to the verifiers.
   bool anonymous_fallback = false;         // See the key http.auth.anonymousFallback.
   // Asked if there is no method. If it returns true, no request is admitted. May be null.

@@ -23,6 +23,7 @@ io::Task<auth::Verdict> SessionLogin::by_id(std::string id, std::string client) 
                                      .method = auth::Method::session,
                                      .credential = std::move(id)},
                         .barrier = session.barrier,
+                        .subject = session.record->subject,
                         .origin = session.record->origin};
 }
 
@@ -57,6 +58,9 @@ io::Task<auth::Verdict> ApiKeyLogin::admit(const accounts::Credential<accounts::
   if (!groups) co_return auth::unauthenticated_error("the API key is refused, because " + groups.error().message);
   keys_.note_use(*key.record);
   const auto& scopes = key.record->policy;
+  const std::string& origin = key.owner->source_of(key.record->origin);
+  // The commit that removes a binding revokes its keys, so the binding is that of the key's owner.
+  const accounts::Binding* const binding = key.owner->binding_of(origin);
   co_return auth::Login{.identity = {.user = user,
                                      .groups = *std::move(groups),
                                      .method = auth::Method::api_key,
@@ -65,7 +69,8 @@ io::Task<auth::Verdict> ApiKeyLogin::admit(const accounts::Credential<accounts::
                         .policy = scopes,
                         .metrics_in_scope = scopes && scopes->allows_metrics(),
                         .barrier = key.barrier,
-                        .origin = key.owner->source_of(key.record->origin)};
+                        .subject = binding != nullptr ? binding->subject : std::string(),
+                        .origin = origin};
 }
 
 io::Task<auth::Verdict> AccountResolver::resolve(const auth::Identity& named) {

@@ -28,7 +28,11 @@ Result<std::optional<catalog::Mount>> find_reusable(const Ports& ports, const Bl
     HANSA_TRY(const auto link, view.link(source, request.digest));
     if (!link || link->record.gone || request.size.value_or(link->record.size) != link->record.size) continue;
     const bool same_upstream = link->record.upstream == target.client().identity();
-    if (!same_upstream && !(ports.is_public && ports.is_public(source))) continue;
+    if (!same_upstream) {
+      // The configuration does not decide inside a namespace.
+      HANSA_TRY(const auto name_space, view.mod_of("namespace/" + std::string(auth::namespace_of(source))));
+      if (name_space != 0 || !ports.is_public || !ports.is_public(source)) continue;
+    }
     return std::optional(catalog::Mount{.repository = target.local,
                                         .from = source,
                                         .digest = request.digest,

@@ -99,6 +99,7 @@ io::Task<Result<registry::BlobHead>> BlobPulls::head(auth::Access who, Route rou
   registry::Registry& registry = context_.ports.registry;
   const auto stored = co_await registry.head_blob(who, route.local, digest);
   if (stored || stored.error().code != ErrorCode::not_found) co_return stored;
+  who.set_barrier(std::nullopt);  // Another node may fetch the blob from now on.
   HANSA_CO_TRY(const BlobSources sources, find_blob_sources(context_, route, digest));
   const bool is_checked = !who.may_push(route.local) &&
                           needs_pull_hook(context_, route, sources.awaited ? sources.awaited->size : std::nullopt);
@@ -132,6 +133,7 @@ io::Task<Result<registry::BlobHead>> BlobPulls::head(auth::Access who, Route rou
 io::Task<Result<registry::BlobContent>> BlobPulls::get(auth::Access who, Route route, oci::Digest digest,
                                                        registry::BlobPull pull) {
   auto stored = co_await context_.ports.registry.get_blob(who, route.local, digest, pull);
+  who.set_barrier(std::nullopt);  // Another node may fetch the blob from now on.
   if (stored && !route.targets.empty()) {
     context_.count(route.targets.front().name(), &Counters::blob_hits);
     context_.count(route.targets.front().name(), &Counters::saved_bytes, requested_bytes(pull, stored->head.size));

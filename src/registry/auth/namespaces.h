@@ -1,0 +1,127 @@
+// Access inside namespaces (docs/design/namespaces.md). A namespace is compiled to the grants of policy.h. They name
+// principals, which are users and groups together with their source. An extension keeps the table up to date.
+#pragma once
+
+#include <array>
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "registry/auth/method.h"
+#include "registry/auth/policy.h"
+
+namespace hansa::auth {
+
+inline constexpr std::string_view file_group_source = "file";  // Of the groups in accessControl.groups.
+inline constexpr std::string_view robot_prefix = "robot/";     // A robot's name continues with NAMESPACE/NAME.
+
+std::string_view to_string(Role role);
+std::optional<Role> parse_role(std::string_view text);
+
+// Returns the source that vouches for a login, such as "ldap" or "openid:corp".
+std::string_view source_of(const Login& login);
+// Returns the namespace in a robot's name, or an empty string for another name.
+std::string_view namespace_of_robot(std::string_view user);
+
+// The rights in one namespace.
+class NamespaceRules {
+ public:
+  NamespaceRules(std::string_view name, bool is_public);
+
+  // `role` must not be Role::none. The name counts only if the source has no subjects.
+  void add_user(Role role, std::string_view source, std::string_view subject, std::string_view name);
+  void add_group(Role role, std::string_view source, std::string_view group);
+
+  bool is_public() const { return policy_.anonymous_actions.has(Action::read); }
+  const RepositoryPolicy& policy() const { return policy_; }
+  Role role_of(const Identity& principal) const;  // Returns the highest one.
+
+ private:
+  RepositoryPolicy policy_;  // It has one grant for each role, from the reader's to the owner's.
+};
+
+// All namespaces at one time. Immutable and thread-safe.
+class NamespaceTable {
+ public:
+  using Entries = std::map<std::string, std::shared_ptr<const NamespaceRules>, std::less<>>;
+
+  // Returns a table with `changes`, in which null removes a namespace. It shares the unchanged parts with this one.
+  // Tables with the same `version` must be equal. `serial` counts the changes that the table has.
+  std::shared_ptr<const NamespaceTable> with(const Entries& changes, std::string version, std::uint64_t serial) const;
+
+  const NamespaceRules* find(std::string_view name) const;  // Returns null if there is no such namespace.
+  void for_each(const std::function<void(const std::string&, const NamespaceRules&)>& visit) const;  // In any order.
+  // Returns those of `groups` that have a role. It reads the whole table.
+  std::vector<std::string> groups_with_roles(std::string_view source, const std::vector<std::string>& groups) const;
+
+  bool empty() const { return size_ == 0; }
+  bool has_public() const { return public_ > 0; }
+  const std::string& version() const { return version_; }
+  std::uint64_t serial() const { return serial_; }
+
+ private:
+  static constexpr std::size_t shard_count = 1024;
+  static std::size_t shard_of(std::string_view name) { return std::hash<std::string_view>{}(name) % shard_count; }
+
+  std::array<std::shared_ptr<const Entries>, shard_count> shards_;  // Each may be null.
+  std::size_t size_ = 0;
+  std::size_t public_ = 0;
+  std::string version_;
+  std::uint64_t serial_ = 0;
+};
+
+using TablePtr = std::shared_ptr<const NamespaceTable>;  // Null if there has never been a namespace.
+
+// Supplies the table and the robots. Thread-safe.
+class Namespaces {
+ public:
+  struct Current {
+    TablePtr table;
+    std::optional<PassedBarrier> barrier = std::nullopt;  // See Access::barrier().
+  };
+
+  virtual ~Namespaces() = default;
+  // Return true if current(), or recent(), would find no table. They cost almost nothing.
+  virtual bool are_unused() const = 0;
+  virtual bool were_unused_recently() const = 0;
+  // Returns the table with all acknowledged changes. `passed` is the request's barrier, if it has one. During an outage
+  // the rules of API keys apply, so it may fail with unavailable.
+  virtual io::Task<Result<Current>> current(std::optional<PassedBarrier> passed) = 0;
+  // Returns the table of this node's view, and never waits for the metadata store.
+  virtual io::Task<Result<TablePtr>> recent() = 0;
+  // Returns the table that one of the two has last loaded.
+  virtual TablePtr known() const = 0;
+
+  virtual AuthMethod& robots() = 0;
+  virtual CredentialResolver& robot_resolver() = 0;
+};
+
+// How the policy of the configuration applies to a caller.
+enum class Elsewhere : std::uint8_t {
+  fully,
+  public_reads,  // The caller may read what an anonymous one may.
+  not_at_all,    // The configuration would not have admitted the caller.
+};
+
+struct NamespaceCaller {
+  Identity principal;  // Anonymous if the caller can have no role.
+  bool administrator = false;
+  bool administrator_by_policy = false;
+  Elsewhere elsewhere = Elsewhere::fully;
+};
+
+// Returns the principal of a login that is not anonymous. `file_groups` are its groups in accessControl.groups.
+Identity principal_of(const Login& login, const std::vector<std::string>& file_groups);
+
+// Returns the policy for one request of `caller`. Inside the namespaces of `table`, which may be null, their rules
+// decide, and administrators are owners. Everywhere else `configured` decides.
+std::shared_ptr<const AccessPolicy> with_namespaces(std::shared_ptr<const AccessPolicy> configured, TablePtr table,
+                                                    NamespaceCaller caller);
+
+}  // namespace hansa::auth
