@@ -15,6 +15,10 @@ tags:
   - {name: status, description: For administrators and readers of the metrics.}
   - {name: administration, description: For administrators.}
   - {name: users, description: 'For administrators, with http.auth.localUsers. A key with scopes can only read.'}
+  - name: namespaces
+    description: |
+      A namespace that the caller may not see gets 404, like one that does not exist. A change needs a login without
+      scopes, and holds on every node once it is acknowledged. A refusal names the field in `detail.field`.
   - {name: content, description: For those who may read the repository.}
   - {name: history, description: The history of tags and the activity log. Each caller sees a part of it.}
   - {name: account, description: The caller's own identity and credentials.}
@@ -496,6 +500,334 @@ paths:
           description: The password has been changed.
           content: {application/json: {schema: {type: object}}}
         default: {$ref: '#/components/responses/Error'}
+  /v2/_hansa/namespaces:
+    get:
+      operationId: listNamespaces
+      tags: [namespaces]
+      summary: The namespaces that are public or in which the caller has a role, by name.
+      parameters:
+        - {name: prefix, in: query, description: The start of the names., schema: {type: string}}
+        - &pageSize {name: n, in: query, description: The page size., schema: {type: integer, minimum: 1, maximum: 1000, default: 100}}
+        - &pageStart {name: last, in: query, description: The field `next` of the previous page., schema: {type: string}}
+      responses:
+        '200':
+          description: A page of namespaces.
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [namespaces, available, mayCreate, userSources, groupSources]
+                properties:
+                  namespaces:
+                    type: array
+                    items:
+                      type: object
+                      required: [name, visibility, description, role]
+                      properties:
+                        name: {type: string}
+                        visibility: &visibility {type: string, enum: [private, public]}
+                        description: {type: string}
+                        role: &ownRole {type: string, enum: [none, reader, writer, maintainer, owner], description: The caller's. Administrators are owners.}
+                  next: {type: string, description: Present if there is another page.}
+                  available: {type: boolean, description: False if the registry has no logins.}
+                  mayCreate: {type: boolean}
+                  userSources: {type: array, items: {type: string}, description: The values of a user's `source`. Empty for an anonymous caller.}
+                  groupSources: {type: array, items: {type: string}, description: The values of a group's `source`. Likewise.}
+        default: {$ref: '#/components/responses/Error'}
+    post:
+      operationId: createNamespace
+      tags: [namespaces]
+      summary: Creates a namespace. For administrators. A name that is taken gets 409 with the field `name`.
+      requestBody:
+        required: true
+        content:
+          application/json:
+            example: {name: team, description: The web team, confirm: true}
+            schema:
+              type: object
+              required: [name]
+              properties:
+                name: &namespaceName {type: string, maxLength: 64, description: One component of a repository name.}
+                visibility: *visibility
+                description: &namespaceDescription {type: string, description: At most 1024 bytes.}
+                members: &memberList {type: array, maxItems: 500, items: {$ref: '#/components/schemas/MemberRequest'}}
+                history: &historySettings
+                  type: object
+                  properties:
+                    keepContentFor: {type: string, default: 336h, description: 'A duration such as 336h, 14d or 0s, at most 366d. Responses use h, m and s.'}
+                quota: &quota {type: object, nullable: true, description: Only administrators change it., properties: {maxBytes: {type: integer}}}
+                retention: &retention {type: array, nullable: true, items: {type: object}, description: Policies as in storage.retention. Patterns are relative to the namespace.}
+                rules: &rules {type: array, nullable: true, items: {type: object}, description: Rules as in extensions.policy. Patterns are relative to the namespace.}
+                confirm: &confirm
+                  type: boolean
+                  description: |
+                    Without it, a new namespace that covers existing repositories, patterns of accessControl or mirror
+                    destinations gets 409 with the field `confirm`, and `detail.description` lists them.
+      responses:
+        '201': {$ref: '#/components/responses/Namespace'}
+        default: {$ref: '#/components/responses/Error'}
+  /v2/_hansa/namespaces/{namespace}/members:
+    put:
+      operationId: setMember
+      tags: [namespaces]
+      summary: Adds one member or changes its role. For owners.
+      parameters:
+        - &namespace {name: namespace, in: path, required: true, example: team, schema: {type: string}}
+      requestBody:
+        required: true
+        content:
+          application/json:
+            example: {user: alice, role: writer}
+            schema: {$ref: '#/components/schemas/MemberRequest'}
+      responses: &oneNamespace
+        '200': {$ref: '#/components/responses/Namespace'}
+        default: {$ref: '#/components/responses/Error'}
+    delete:
+      operationId: removeMember
+      tags: [namespaces]
+      summary: Removes one user or group. For owners.
+      parameters:
+        - *namespace
+        - {name: user, in: query, example: alice, schema: {type: string}}
+        - {name: group, in: query, schema: {type: string}}
+        - {name: source, in: query, description: Needed if several members have the name., schema: {type: string}}
+      responses: *oneNamespace
+  /v2/_hansa/namespaces/{namespace}/robots:
+    get:
+      operationId: listRobots
+      tags: [namespaces]
+      summary: The robots, by name. Like all routes of robots, it is for owners.
+      parameters: [*namespace]
+      responses:
+        '200':
+          description: All robots of the namespace. It has at most 50.
+          content:
+            application/json:
+              schema: {type: object, required: [robots], properties: {robots: {type: array, items: {$ref: '#/components/schemas/Robot'}}}}
+        default: {$ref: '#/components/responses/Error'}
+    post:
+      operationId: createRobot
+      tags: [namespaces]
+      summary: Creates a robot, and returns it with its secret.
+      parameters: [*namespace]
+      requestBody:
+        required: true
+        content:
+          application/json:
+            example: {name: ci, role: writer}
+            schema: &robotRequest
+              type: object
+              required: [name, role]
+              properties:
+                name: {type: string, maxLength: 64, description: Like one component of a repository name.}
+                role: &robotRole {type: string, enum: [reader, writer, maintainer]}
+                description: {type: string}
+                expiresAt: &robotExpiry {type: string, format: date-time, nullable: true, description: Null means never.}
+                disabled: {type: boolean}
+      responses:
+        '201': {$ref: '#/components/responses/Robot'}
+        default: {$ref: '#/components/responses/Error'}
+  /v2/_hansa/namespaces/{namespace}/robots/{robot}/secret:
+    post:
+      operationId: rotateRobot
+      tags: [namespaces]
+      summary: Returns the robot with a new secret. The old one and its tokens end, and so does a suspension.
+      parameters:
+        - *namespace
+        - &robotName {name: robot, in: path, required: true, example: ci, schema: {type: string}}
+      responses: &oneRobot
+        '200': {$ref: '#/components/responses/Robot'}
+        default: {$ref: '#/components/responses/Error'}
+  /v2/_hansa/namespaces/{namespace}/robots/{robot}:
+    patch:
+      operationId: changeRobot
+      tags: [namespaces]
+      summary: Sets the given fields.
+      parameters: [*namespace, *robotName]
+      requestBody:
+        required: true
+        content:
+          application/json:
+            example: {disabled: true}
+            schema:
+              type: object
+              properties:
+                role: *robotRole
+                description: {type: string}
+                expiresAt: *robotExpiry
+                disabled: {type: boolean}
+                version: &version {type: string, description: 'If the object has another version, the answer is 409.'}
+      responses: *oneRobot
+    delete:
+      operationId: deleteRobot
+      tags: [namespaces]
+      summary: Deletes a robot, and returns it.
+      parameters: [*namespace, *robotName]
+      responses: *oneRobot
+  /v2/_hansa/namespaces/{namespace}/repositories:
+    get:
+      operationId: listNamespaceRepositories
+      tags: [namespaces]
+      summary: The repositories that have content or a description and that the caller may read, by name.
+      parameters:
+        - *namespace
+        - {name: repository, in: query, description: Lists only the one with this full name., schema: {type: string}}
+        - *pageSize
+        - *pageStart
+      responses:
+        '200':
+          description: A page of repositories.
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [repositories]
+                properties:
+                  repositories: {type: array, items: {$ref: '#/components/schemas/DescribedRepository'}}
+                  next: {type: string, description: Present if there is another page.}
+        default: {$ref: '#/components/responses/Error'}
+    put:
+      operationId: describeRepository
+      tags: [namespaces]
+      summary: Sets the description of a repository that has content. An empty one removes it. For maintainers.
+      parameters: [*namespace]
+      requestBody:
+        required: true
+        content:
+          application/json:
+            example: {repository: team/app, description: ''}
+            schema:
+              type: object
+              required: [repository, description]
+              properties:
+                repository: {type: string, description: The full name.}
+                description: {type: string, description: Plain text of at most 4096 bytes.}
+                version: *version
+      responses:
+        '200':
+          description: The repository.
+          content: {application/json: {schema: {$ref: '#/components/schemas/DescribedRepository'}}}
+        default: {$ref: '#/components/responses/Error'}
+  /v2/_hansa/namespaces/{namespace}:
+    get:
+      operationId: getNamespace
+      tags: [namespaces]
+      summary: One namespace, with what the caller may do in it.
+      parameters: [*namespace]
+      responses: *oneNamespace
+    patch:
+      operationId: changeNamespace
+      tags: [namespaces]
+      summary: Sets the given fields, and removes those that are null. For owners.
+      parameters: [*namespace]
+      requestBody:
+        required: true
+        content:
+          application/json:
+            example: {description: The team of the web shop}
+            schema:
+              type: object
+              properties:
+                visibility: *visibility
+                description: *namespaceDescription
+                members: *memberList
+                history: *historySettings
+                quota: *quota
+                retention: *retention
+                rules: *rules
+                version: {type: string, description: 'If the namespace has another version, the answer is 409. `members`, `retention` and `rules` need it.'}
+      responses: *oneNamespace
+    delete:
+      operationId: deleteNamespace
+      tags: [namespaces]
+      summary: Deletes a namespace with its robots, descriptions and history. For administrators. It gets 409 while it has a manifest.
+      parameters:
+        - *namespace
+        - {name: version, in: query, description: 'If the namespace has another version, the answer is 409.', schema: {type: string}}
+      responses: *oneNamespace
+  /v2/_hansa/apply:
+    post:
+      operationId: applyNamespaces
+      tags: [namespaces]
+      summary: Makes the listed namespaces equal to their documents, after checking all of them. Others are not changed.
+      description: |
+        An omitted field gets its default, except that an omitted `quota` or `robots` stays as it is. Each namespace is
+        one commit. If a later one fails, the response has `error`, and a repetition does the rest.
+      requestBody:
+        required: true
+        content:
+          application/json:
+            example: {namespaces: [{name: shop, members: [{user: alice, role: owner}], robots: [{name: ci, role: writer}]}], confirm: true}
+            schema:
+              type: object
+              required: [namespaces]
+              properties:
+                namespaces:
+                  type: array
+                  maxItems: 1000
+                  items:
+                    type: object
+                    required: [name]
+                    properties:
+                      name: *namespaceName
+                      visibility: *visibility
+                      description: *namespaceDescription
+                      members: *memberList
+                      robots: {type: array, maxItems: 50, items: *robotRequest}
+                      history: *historySettings
+                      quota: *quota
+                      retention: *retention
+                      rules: *rules
+                dryRun: {type: boolean, description: Changes nothing and needs no confirmation.}
+                confirm: *confirm
+      responses:
+        '200':
+          description: What was changed, or would be.
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [namespaces]
+                properties:
+                  namespaces:
+                    type: array
+                    items:
+                      type: object
+                      required: [name, result, changes]
+                      properties:
+                        name: {type: string}
+                        result: {type: string, enum: [created, changed, unchanged]}
+                        changes: {type: array, items: {type: string}, description: 'One line each, starting with +, - or ~.'}
+                        covers: {type: string, description: What a new namespace covers.}
+                        robots: {type: array, items: {$ref: '#/components/schemas/Robot'}, description: The new robots with their secrets.}
+                  error: {type: string, description: Why the namespaces after the listed ones were not changed.}
+        default: {$ref: '#/components/responses/Error'}
+  /v2/_hansa/can-i:
+    get:
+      operationId: canI
+      tags: [namespaces]
+      summary: Says whether the caller may do something in a repository, and which rule decides.
+      parameters:
+        - {name: action, in: query, required: true, example: pull, schema: {type: string, enum: [pull, push, overwrite, delete]}}
+        - {name: repository, in: query, required: true, example: team/app, schema: {type: string}}
+        - {name: as, in: query, description: Asks about this user or robot. For administrators., schema: {type: string}}
+        - {name: source, in: query, description: The source of that user., schema: {type: string}}
+      responses:
+        '200':
+          description: The decision. Pull rules, immutable tags and quotas may still refuse a request.
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [allowed, rule, explanation]
+                properties:
+                  allowed: {type: boolean}
+                  rule:
+                    type: string
+                    enum: [role, public, administrator, pattern, scope, open, none]
+                    description: A caller without any right in the repository gets `none`, whether or not a namespace exists.
+                  explanation: {type: string}
+        default: {$ref: '#/components/responses/Error'}
   /v2/_zot/ext/cosign:
     post:
       operationId: trustCosignKeys
@@ -731,6 +1063,12 @@ components:
     User:
       description: A local user.
       content: {application/json: {schema: {$ref: '#/components/schemas/User'}}}
+    Namespace:
+      description: A namespace.
+      content: {application/json: {schema: {$ref: '#/components/schemas/Namespace'}}}
+    Robot:
+      description: A robot.
+      content: {application/json: {schema: {$ref: '#/components/schemas/Robot'}}}
     Revoked:
       description: The number of revoked credentials. They are refused on every node from now on.
       content: {application/json: {schema: {type: object, required: [revoked], properties: {revoked: {type: integer}}}}}
@@ -809,6 +1147,80 @@ components:
         createdAt: {type: string, format: date-time}
         passwordSetAt: {type: string, format: date-time}
         version: {type: string, description: Changes with every edit.}
+    Namespace:
+      type: object
+      description: A caller without a role, and a robot, gets only the required fields.
+      required: [name, visibility, description, role, may]
+      properties:
+        name: {type: string}
+        visibility: *visibility
+        description: {type: string}
+        role: *ownRole
+        may:
+          type: object
+          required: [pull, push, delete, describe, manage, setQuota, deleteNamespace]
+          properties:
+            pull: {type: boolean}
+            push: {type: boolean}
+            delete: {type: boolean, description: Tags and manifests.}
+            describe: {type: boolean, description: Repositories.}
+            manage: {type: boolean, description: 'Change the members, the robots and all settings but the quota.'}
+            setQuota: {type: boolean}
+            deleteNamespace: {type: boolean}
+        members:
+          type: array
+          items:
+            type: object
+            required: [source, role]
+            properties:
+              user: {type: string}
+              group: {type: string}
+              source: {type: string}
+              role: &memberRole {type: string, enum: [reader, writer, maintainer, owner]}
+              stale: {type: boolean, description: 'Present if the name is no longer that of the user who was added. Remove the member, and add the new user.'}
+        history: *historySettings
+        quota: *quota
+        retention: *retention
+        rules: *rules
+        warnings: {type: array, items: {type: string}, description: For owners. Absent if there are none.}
+        createdAt: {type: string, format: date-time}
+        version: {type: string, description: Changes with every edit of these fields.}
+    MemberRequest:
+      type: object
+      description: Has either `user` or `group`.
+      required: [role]
+      properties:
+        user: {type: string, description: A user of an identity provider must have logged in once.}
+        group: {type: string}
+        source:
+          type: string
+          description: |
+            local, htpasswd, ldap, openid:PROVIDER, certificate or workload, or `file` for a group of
+            accessControl.groups. A new group needs it, and so does a user whom not exactly one source knows.
+        role: *memberRole
+    Robot:
+      type: object
+      required: [name, username, role, description, disabled, expired, suspended, createdAt, secretSetAt, version]
+      properties:
+        name: {type: string}
+        username: {type: string, description: 'For docker login: robot/NAMESPACE/NAME.'}
+        secret: {type: string, description: The password. Present only when it is made.}
+        role: *robotRole
+        description: {type: string}
+        disabled: {type: boolean}
+        expiresAt: {type: string, format: date-time, description: Absent if it never expires.}
+        expired: {type: boolean}
+        suspended: {type: boolean, description: 'By a restore. A new secret ends that, and so does `hansa robots enable` on a node.'}
+        createdAt: {type: string, format: date-time}
+        secretSetAt: {type: string, format: date-time}
+        version: {type: string}
+    DescribedRepository:
+      type: object
+      required: [name, description, version]
+      properties:
+        name: {type: string, description: The full name.}
+        description: {type: string}
+        version: {type: string, description: Of the description.}
     ScanResult:
       type: object
       required: [digest, state, findings]

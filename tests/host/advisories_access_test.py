@@ -59,6 +59,15 @@ FEATURE_ROUTES = [
     ('GET POST', '/v2/_hansa/admin/signing-keys', 'admin'),
     ('GET POST', '/v2/_hansa/admin/users', 'admin'), ('GET PATCH DELETE', '/v2/_hansa/admin/users/{user}', 'admin'),
     ('POST', '/v2/_hansa/admin/user-imports', 'admin'), ('PUT', '/v2/_hansa/me/password', 'login'),
+    # These check the caller's role in the namespace. See tests/extensions/namespaces.
+    ('GET', '/v2/_hansa/namespaces', 'login'), ('POST', '/v2/_hansa/namespaces', 'admin'),
+    ('GET PATCH', '/v2/_hansa/namespaces/{namespace}', 'login'), ('DELETE', '/v2/_hansa/namespaces/{namespace}', 'admin'),
+    ('PUT DELETE', '/v2/_hansa/namespaces/{namespace}/members', 'login'),
+    ('GET PUT', '/v2/_hansa/namespaces/{namespace}/repositories', 'login'),
+    ('GET POST', '/v2/_hansa/namespaces/{namespace}/robots', 'login'),
+    ('PATCH DELETE', '/v2/_hansa/namespaces/{namespace}/robots/{robot}', 'login'),
+    ('POST', '/v2/_hansa/namespaces/{namespace}/robots/{robot}/secret', 'login'),
+    ('POST', '/v2/_hansa/apply', 'login'), ('GET', '/v2/_hansa/can-i', 'login'),
     ('GET DELETE', '/v2/_hansa/admin/trust-keys', 'admin'), ('POST', '/v2/_zot/ext/cosign', 'admin'),
     ('POST', '/v2/_zot/ext/notation', 'admin'),
     ('GET POST', '/v2/_zot/ext/search', 'login'), ('PUT', '/v2/_zot/ext/userprefs', 'its own'),
@@ -93,7 +102,7 @@ class Matrix(ht.TestCase):
         self.layer = json.loads(self.image)['layers'][0]['digest']
 
     def path(self, text):
-        text = text.replace('{user}', 'ann')
+        text = text.replace('{user}', 'ann').replace('{namespace}', 'shop').replace('{robot}', 'ci')
         return text.replace('{name}', NAME).replace('{digest}', self.digest).replace('{layer}', self.layer)
 
     def is_allowed(self, user, need):

@@ -6,15 +6,16 @@ import bucket_testing as bt
 import cache_testing as cache
 import hansa_testing as ht
 import login_testing as lt
+import namespace_testing as nt
 import openid_provider as op
 import tokens
 
 REPOSITORY = 'team/app'
-EVERYONE = {'anonymous', 'reader', 'writer', 'scoped key', 'revoked key', 'cache node', 'administrator'}
-READERS = {'reader', 'writer', 'scoped key', 'administrator'}
+EVERYONE = {'anonymous', 'reader', 'writer', 'scoped key', 'revoked key', 'cache node', 'administrator', 'robot'}
+READERS = {'reader', 'writer', 'scoped key', 'administrator', 'robot'}
 # The callers that pass each permission. A route that declares another one, or none, fails the test.
-ADMITTED = {'nothing': EVERYONE, 'identity': READERS, 'user': READERS - {'scoped key'}, 'read': READERS,
-            'read_or_ticket': READERS, 'push': {'writer', 'administrator'}, 'delete': {'administrator'},
+ADMITTED = {'nothing': EVERYONE, 'identity': READERS, 'user': READERS - {'scoped key', 'robot'}, 'read': READERS,
+            'read_or_ticket': READERS, 'push': {'writer', 'administrator', 'robot'}, 'delete': {'administrator'},
             'metrics': {'administrator'}, 'status': {'administrator'}, 'admin': {'administrator'}}
 # The only routes that may declare "nothing": pages, probes, logins, and those whose handler checks a secret.
 OPEN = re.compile(r'/(livez|readyz|startupz|zot/auth/(login|logout|token|callback/.*|backchannel-logout/.*)|'
@@ -54,6 +55,14 @@ class Routes(ht.TestCase):
     def test_every_route_admits_exactly_the_callers_with_its_permission(self):
         server = self.start()
         callers = self.callers(server)
+        self.walk(server, callers)
+        # The same rights now come from roles, and the file's pattern no longer counts.
+        team = {'name': 'team', 'members': [{'user': user, 'role': user} for user in ('reader', 'writer')],
+                'robots': [{'name': 'ci', 'role': 'writer'}]}
+        applied = nt.ok(self.url, 'POST', '/v2/_hansa/apply', {'namespaces': [team], 'confirm': True}, callers['administrator'])
+        self.walk(server, callers | {'robot': nt.login_of(applied['namespaces'][0]['robots'][0])})
+
+    def walk(self, server, callers):
         routes = json.loads(bt.hansa(server, 'auth', 'routes', '--json').stdout)['routes']
         self.assertGreater(len(routes), 40)
         mistakes = []

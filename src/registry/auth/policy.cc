@@ -273,6 +273,12 @@ bool ConfiguredPolicy::detects_collisions(const Identity& caller, const oci::Rep
          pattern_grants(caller, Action::detect_collision, repository, [](const Grant&) { return true; });
 }
 
+std::vector<std::string> ConfiguredPolicy::patterns() const {
+  std::vector<std::string> all;
+  for (const Entry& entry : entries_) all.push_back(entry.policy.pattern);
+  return all;
+}
+
 std::vector<std::string> ConfiguredPolicy::groups_of(const std::string& user) const {
   std::vector<std::string> groups;
   for (const auto& [name, users] : options_.groups) {

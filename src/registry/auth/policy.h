@@ -113,6 +113,7 @@ class ConfiguredPolicy final : public AccessPolicy {
   // Returns false if membership in `group` cannot change any decision.
   bool uses_group(std::string_view group) const;
 
+  std::vector<std::string> patterns() const;
   std::vector<std::string> groups_of(const std::string& user) const;  // Sorted by name.
   // Returns true if any pattern has an anonymousPolicy.
   bool admits_anonymous() const;

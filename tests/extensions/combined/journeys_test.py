@@ -1,4 +1,4 @@
-"""Three journeys of real clients through a registry that has all of these features on, in each kind of deployment."""
+"""Four journeys of real clients through a registry that has all of these features on, in each kind of deployment."""
 import contextlib
 import json
 import pathlib
@@ -39,7 +39,7 @@ def all_features(logins, upstream, sink):
     ht.merge(config, {
         'http': {'auth': logins,
                  'accessControl': {'repositories': {'**': rights}, 'adminPolicy': {'users': ['admin'], 'actions': ht.ALL_ACTIONS}}},
-        'storage': {'maxRepos': 10, 'maxRepoBytes': 1_000_000, 'retention': {'policies': [
+        'storage': {'maxRepos': 11, 'maxRepoBytes': 1_000_000, 'retention': {'policies': [
             {'repositories': ['synced/**'], 'deleteReferrers': True, 'keepTags': [{'mostRecentlyPushedCount': 2}]},
             {'repositories': ['dev/**', 'prod/**'], 'deleteReferrers': True, 'keepTags': [{'mostRecentlyPushedCount': 5}]}]}},
         'extensions': {
@@ -126,6 +126,24 @@ class Journeys:
             self.cosign.run('clean', '--force', *self.cosign.options(False), f'{prod}/{name}:1.0.0', check=False)
         self.ci.run(str(ht.BINARY), 'gc', self.registry.config_files[0])
         self.pull(prod)
+
+    def test_a_robot_publishes_into_a_namespace_for_a_reader_from_the_directory(self):
+        team = {'name': 'team', 'members': [{'user': 'reader', 'role': 'reader'}, {'user': 'ci', 'role': 'maintainer'}],
+                'robots': [{'name': 'build', 'role': 'writer'}]}
+        applied = self.admin.expect(200, 'POST', '/v2/_hansa/apply', json.dumps({'namespaces': [team]}))
+        login = '{username}:{secret}'.format(**json.loads(applied.body)['namespaces'][0]['robots'][0])
+        robot = tools.Tools(self.home, dict.fromkeys((self.first, self.last), login))
+        image = robot.push_image(f'{self.first}/team/app:1.0.0', architectures=['amd64'])
+        robot.attach_sbom(image)
+        self.cosign.sign(image)
+        self.assertTrue(self.cosign.verify(f'{self.last}/team/app:1.0.0'))
+        self.assertEqual(self.reader.pull_sbom(f'{self.last}/team/app:1.0.0')['bomFormat'], 'CycloneDX')
+        self.assertEqual(st.wait_scanned(tools.Client(self.registry.urls[-1], login), 'team/app', '1.0.0')['findings'], [])
+        self.assertIn('DENIED', robot.refusal('crane', 'delete', '--insecure', image))
+        self.assertIn('DENIED', robot.refusal('crane', 'manifest', '--insecure', f'{self.last}/cached/app:1.0.0'))
+        self.admin.expect(200, 'DELETE', '/v2/_hansa/namespaces/team/members?user=reader')
+        self.assertIn('DENIED', self.reader.refusal('crane', 'manifest', '--insecure', f'{self.last}/team/app:1.0.0'))
+        tools.Client(self.registry.urls[-1], READER).expect(403, 'GET', '/v2/team/app/_hansa/scan/1.0.0')
 
     def test_a_cache_serves_only_signed_and_clean_images_from_the_first_pull_and_in_an_outage(self):
         origin, cache = f'{self.upstream.name}/cached', f'{self.last}/cached'

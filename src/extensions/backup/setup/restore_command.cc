@@ -69,13 +69,15 @@ std::string logins_note(const RestoreArguments& arguments) {
   if (suspends(arguments)) {
     note +=
         "API keys and the credentials of cache nodes are suspended. Review them with `hansa auth keys` and `hansa "
-        "cache list`, and enable those that are still wanted with `hansa auth enable` and `hansa cache enable`. ";
+        "cache list`, and enable those that are still wanted with `hansa auth enable` and `hansa cache enable`. "
+        "Robots are suspended too; see `hansa robots list`, `hansa robots enable` and `hansa robots resume`. ";
   } else if (!arguments.credentials.empty()) {
-    note += "API keys and credentials of cache nodes that were revoked after the backup are valid again. ";
+    note += "Robots, API keys and credentials of cache nodes that were revoked after the backup are valid again. ";
   }
   note +=
       "Local users are as they were in the backup and are not suspended: those deleted or disabled since can log in, "
       "and old passwords are valid again; see `hansa users list`. ";
+  note += "Members that were removed from namespaces since have their roles again; see `hansa namespaces members`. ";
   return note + "Signature keys that were removed after the backup are trusted again; see `hansa trust list`.";
 }
 

@@ -77,17 +77,21 @@ class SearchExtension final : public Extension {
   api::search::ServerInfo server_info() const;
 
   Host& host_;
+  const auth::Namespaces* const namespaces_ = host_.services.get<auth::Namespaces*>();
   std::optional<api::search::ServerInfo::Logins> next_logins_;
   mutable Mutex mutex_;
   std::optional<api::search::ServerInfo::Logins> logins_ HANSA_GUARDED_BY(mutex_);
 };
 
 api::search::ServerInfo SearchExtension::server_info() const {
+  const auth::TablePtr namespaces = namespaces_ != nullptr ? namespaces_->known() : nullptr;
   const MutexLock lock(mutex_);
+  auto logins = logins_;
+  if (logins && namespaces && namespaces->has_public()) logins->anonymous_access = true;
   return {.version = std::string(program_version),
           .spec_version = std::string(config::spec_version),
           .extensions = {"imagetrust", "metrics", "mgmt", "scrub", "search", "sync", "ui", "userprefs"},
-          .logins = logins_};
+          .logins = std::move(logins)};
 }
 
 Result<void> SearchExtension::start(const config::Config& config, Endpoints& endpoints) {

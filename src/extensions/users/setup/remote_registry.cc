@@ -4,6 +4,7 @@
 
 #include <arpa/inet.h>
 
+#include <algorithm>
 #include <chrono>
 #include <utility>
 
@@ -16,6 +17,7 @@ namespace hansa::cli {
 namespace {
 
 constexpr io::Duration remote_answer_timeout = std::chrono::minutes(5);  // An import makes many commits.
+constexpr std::size_t max_remote_refusal_bytes = 8192;                   // One may list what a change would affect.
 
 bool is_loopback_registry(const cloud::Endpoint& endpoint) {
   const std::string host = endpoint.host();
@@ -33,8 +35,9 @@ Error with_plain_http_hint(Error error, const cloud::Endpoint& endpoint) {
   return error;
 }
 
-Error refusal_of_registry(const cloud::Response& response, const std::string& host) {
+Error refusal_of_registry(const cloud::Response& response, const std::string& host, bool by_certificate) {
   if (response.status == 401) {
+    if (by_certificate) return make_error(ErrorCode::unauthenticated, host + " refuses the client certificate");
     return make_error(ErrorCode::unauthenticated, host + " refuses the stored login; run: docker login " + host);
   }
   const Json body = parse_json(response.body);
@@ -42,7 +45,9 @@ Error refusal_of_registry(const cloud::Response& response, const std::string& ho
   std::string description;
   if (errors.is_array() && !errors.empty()) description = json_string(json_member(errors[0], "detail"), "description");
   if (description.empty()) description = fmt::format("the response has the status {}", response.status);
-  return make_error(ErrorCode::invalid, host + ": " + cloud::quote_provider(description));
+  description.resize(std::min(description.size(), max_remote_refusal_bytes));
+  std::ranges::replace_if(description, [](unsigned char c) { return c < ' ' || c >= 0x7F; }, ' ');
+  return make_error(ErrorCode::invalid, host + ": " + description);
 }
 
 }  // namespace
@@ -53,11 +58,20 @@ CLI::Option* add_remote_options(CLI::App& verb, RemoteOptions& options) {
       verb.add_option("--registry", options.registry, "HOST[:PORT] or URL of a registry to which docker has logged in")
           ->check([](const std::string& value) { return std::string(value.empty() ? "must not be empty" : ""); });
   verb.add_option("--ca-file", options.ca_file, "PEM file of an authority to trust for --registry")->needs(registry);
+  CLI::Option* const certificate =
+      verb.add_option("--cert-file", options.certificate_file, "PEM file of a client certificate to log in with");
+  CLI::Option* const key = verb.add_option("--key-file", options.key_file, "PEM file of its private key");
+  certificate->needs(registry)->needs(key);
+  key->needs(certificate);
   return registry;
 }
 
-RemoteRegistry::RemoteRegistry(cloud::Endpoint endpoint, std::string ca_file)
-    : endpoint_(std::move(endpoint)), ca_file_(std::move(ca_file)), http_(http::curl::make_client(loops_)) {}
+RemoteRegistry::RemoteRegistry(cloud::Endpoint endpoint, const RemoteOptions& options)
+    : endpoint_(std::move(endpoint)), http_(http::curl::make_client(loops_)) {
+  if (!options.ca_file.empty()) tls_.ca_files = {options.ca_file};
+  tls_.certificate_file = options.certificate_file;
+  tls_.key_file = options.key_file;
+}
 
 Result<std::unique_ptr<RemoteRegistry>> RemoteRegistry::open(const RemoteOptions& options) {
   auto endpoint = cloud::parse_endpoint(options.registry);
@@ -67,7 +81,8 @@ Result<std::unique_ptr<RemoteRegistry>> RemoteRegistry::open(const RemoteOptions
                       "--registry: http:// would send your login unencrypted, and is allowed only for loopback hosts; "
                       "use HTTPS, or run the command on a node with its configuration file");
   }
-  std::unique_ptr<RemoteRegistry> remote(new RemoteRegistry(*std::move(endpoint), options.ca_file));
+  std::unique_ptr<RemoteRegistry> remote(new RemoteRegistry(*std::move(endpoint), options));
+  if (!options.certificate_file.empty()) return remote;
   HANSA_TRY(remote->authorization_,
             server::wait_for_result(remote->loops_.executor(0), docker_authorization(remote->host())));
   return remote;
@@ -77,9 +92,10 @@ Result<Json> RemoteRegistry::request(const std::string& method, const std::strin
   io::HttpExchange exchange;
   exchange.method = method;
   exchange.url = endpoint_.url() + target;
-  exchange.headers = {{"Authorization", authorization_}, {"User-Agent", "hansa"}};
+  exchange.headers = {{"User-Agent", "hansa"}};
+  if (!authorization_.empty()) exchange.headers.emplace_back("Authorization", authorization_);
   exchange.idle_timeout = remote_answer_timeout;
-  if (!ca_file_.empty()) exchange.tls.ca_files = {ca_file_};
+  exchange.tls = tls_;
   if (!body.is_null()) {
     exchange.headers.emplace_back("Content-Type", "application/json");
     cloud::set_body(exchange, io::share_bytes(format_json(body)));
@@ -87,7 +103,7 @@ Result<Json> RemoteRegistry::request(const std::string& method, const std::strin
   auto fetched = server::wait_for_result(loops_.executor(0), cloud::fetch(*http_, std::move(exchange)));
   if (!fetched) return with_plain_http_hint(std::move(fetched).error(), endpoint_);
   const cloud::Response& response = *fetched;
-  if (!cloud::is_success(response.status)) return refusal_of_registry(response, host());
+  if (!cloud::is_success(response.status)) return refusal_of_registry(response, host(), authorization_.empty());
   Json answer = parse_json(response.body);
   if (!answer.is_object()) return make_error(ErrorCode::corrupt, host() + ": the response is not a JSON object");
   return answer;

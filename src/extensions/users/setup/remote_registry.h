@@ -18,9 +18,11 @@ namespace hansa::cli {
 struct RemoteOptions {
   std::string registry;  // "[http://]HOST[:PORT][/PREFIX]". Empty if the command is to use the admin socket.
   std::string ca_file;
+  std::string certificate_file;  // If set, it takes the place of the stored login.
+  std::string key_file;
 };
 
-// Adds --registry and --ca-file to `verb`, and returns the former.
+// Adds --registry and the options for TLS to `verb`, and returns the former.
 CLI::Option* add_remote_options(CLI::App& verb, RemoteOptions& options);
 
 class RemoteRegistry {
@@ -34,10 +36,10 @@ class RemoteRegistry {
   const std::string& host() const { return endpoint_.authority; }
 
  private:
-  RemoteRegistry(cloud::Endpoint endpoint, std::string ca_file);
+  RemoteRegistry(cloud::Endpoint endpoint, const RemoteOptions& options);
 
   const cloud::Endpoint endpoint_;
-  const std::string ca_file_;
+  io::HttpTls tls_;
   io::asio::EventLoops loops_{1};
   const std::unique_ptr<io::HttpClient> http_;
   std::string authorization_;

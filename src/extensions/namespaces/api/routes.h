@@ -1,0 +1,29 @@
+// The REST API of namespaces (docs/reference/openapi.yaml). The admin socket serves the same operations.
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "extensions/namespaces/caller.h"
+#include "host/api/route.h"
+
+namespace hansa::namespaces {
+
+inline constexpr const char* namespaces_path = "/v2/_hansa/namespaces";
+inline constexpr const char* namespace_path = "/v2/_hansa/namespaces/{namespace}";
+inline constexpr const char* members_path = "/v2/_hansa/namespaces/{namespace}/members";
+inline constexpr const char* repositories_path = "/v2/_hansa/namespaces/{namespace}/repositories";
+inline constexpr const char* robots_path = "/v2/_hansa/namespaces/{namespace}/robots";
+inline constexpr const char* robot_path = "/v2/_hansa/namespaces/{namespace}/robots/{robot}";
+inline constexpr const char* secret_path = "/v2/_hansa/namespaces/{namespace}/robots/{robot}/secret";
+inline constexpr const char* apply_path = "/v2/_hansa/apply";
+inline constexpr const char* can_i_path = "/v2/_hansa/can-i";
+inline constexpr const char* resume_operation = "resume";  // Takes the place of a path. Only the admin socket has it.
+
+// `ports` must outlive the routes.
+std::vector<api::Route> routes(const Ports& ports);
+
+// `line` is {"method", "path", "namespace", "robot", "query", "body"}, where "path" is one of the above.
+io::Task<Result<std::string>> answer_on_socket(const Ports& ports, std::string line);
+
+}  // namespace hansa::namespaces

@@ -1,0 +1,36 @@
+#include "extensions/namespaces/caller.h"
+
+namespace hansa::namespaces {
+
+Result<void> check_visible(const Request& request) {
+  if (!is_name(request.name)) return no_such_namespace(request.name);
+  if (request.caller.role_in(request.name) != auth::Role::none) return {};
+  const auth::TablePtr table = request.ports.directory.known();
+  const auth::NamespaceRules* const rules = table ? table->find(request.name) : nullptr;
+  if (rules != nullptr && rules->is_public()) return {};
+  return no_such_namespace(request.name);
+}
+
+Result<void> check_owner(const Request& request) {
+  HANSA_CHECK(check_visible(request));
+  if (request.caller.role_in(request.name) == auth::Role::owner) return {};
+  return make_error(ErrorCode::denied, Subject::request, "only an owner of the namespace may do this");
+}
+
+Result<void> check_may_change(const Caller& caller) {
+  if (caller.may_change()) return {};
+  return make_error(ErrorCode::denied, Subject::request,
+                    "only a user's login or an API key without scopes may change namespaces");
+}
+
+void audit(const Request& request, std::string_view name, const Change& change) {
+  const auth::Identity identity = request.caller.identity();
+  request.ports.audit.record({.action = change.action,
+                              .user = identity.user,
+                              .method = identity.method,
+                              .client = request.caller.address(),
+                              .object = std::string(name),
+                              .detail = change.line()});
+}
+
+}  // namespace hansa::namespaces

@@ -1,0 +1,282 @@
+#include "extensions/namespaces/changes.h"
+
+#include <utility>
+
+#include "base/io/wait.h"
+#include "extensions/accounts/stored.h"
+#include "extensions/namespaces/queries.h"
+#include "extensions/namespaces/removal.h"
+
+namespace hansa::namespaces {
+namespace {
+
+Editor editor_of(const Request& request) {
+  return {.author = request.caller.author(), .is_admin = request.caller.is_admin()};
+}
+
+Error only_for_administrators(const char* what) {
+  return make_error(ErrorCode::denied, Subject::request, std::string("only an administrator may ") + what);
+}
+
+Result<std::vector<Member>> members_in_view(catalog::Catalog& catalog, const std::string& name) {
+  HANSA_TRY(auto view, catalog.snapshot());
+  HANSA_TRY(auto record, accounts::find_record<Namespace>(view, keys::name_space(name)));
+  return record ? std::move(record->members) : std::vector<Member>();
+}
+
+// Adds what a planner cannot obtain. The view must be current.
+io::Task<Result<void>> prepare(const Request& request, Edit& edit) {
+  for (RobotEdit& robot : edit.robots) robot.secret = make_robot_secret(request.ports.random);
+  if (edit.members.empty()) co_return Result<void>{};
+  const auto configured = request.ports.configured();
+  HANSA_CO_TRY(const auto present, members_in_view(request.ports.catalog, edit.name));
+  for (MemberEdit& member : edit.members) {
+    if (!find_members(present, member.member).empty()) continue;
+    HANSA_CO_TRY(member.resolved, co_await configured->people.resolve(member));
+  }
+  co_return Result<void>{};
+}
+
+io::Task<Result<Outcome>> commit_edit(const Request& request, const Edit& edit) {
+  Outcome outcome;
+  const Editor editor = editor_of(request);
+  catalog::Planner planner = [&](const catalog::Planning& planning) {
+    return plan_edit(planning, edit, editor, outcome);
+  };
+  HANSA_CO_CHECK(co_await request.ports.catalog.submit(std::move(planner), catalog::Weight::heavy));
+  for (const Change& change : outcome.changes) audit(request, edit.name, change);
+  co_return outcome;
+}
+
+Result<void> check_may_manage(const Request& request) {
+  HANSA_CHECK(check_may_change(request.caller));
+  return check_owner(request);
+}
+
+io::Task<Result<Outcome>> update(const Request& request, Edit edit) {
+  HANSA_CO_CHECK(co_await request.ports.catalog.barrier());  // No commit checks a view that shows nothing to change.
+  HANSA_CO_CHECK(co_await prepare(request, edit));
+  co_return co_await commit_edit(request, edit);
+}
+
+Answer update_namespace(const Request& request, Edit edit) {
+  HANSA_CO_TRY(const Outcome outcome, co_await update(request, std::move(edit)));
+  if (request.caller.is_admin()) co_return namespace_json(request, outcome.record, auth::Role::owner);
+  // An owner may have changed its own role.
+  const auth::Login& login = request.caller.admission().login;
+  const auto file = request.ports.configured()->logins.policy;
+  const auth::Identity principal =
+      auth::principal_of(login, file ? file->groups_of(login.identity.user) : std::vector<std::string>());
+  co_return namespace_json(request, outcome.record, compile(outcome.record)->role_of(principal));
+}
+
+Answer update_robot(const Request& request, RobotEdit robot) {
+  if (!is_name(robot.name)) co_return make_error(ErrorCode::not_found, Subject::request, "there is no such robot");
+  Edit edit{.name = request.name, .robots = {std::move(robot)}};
+  HANSA_CO_TRY(const Outcome outcome, co_await update(request, std::move(edit)));
+  co_return robot_json(request, outcome.robots[0]);
+}
+
+struct Preview {
+  Outcome outcome;
+  std::string covers = {};
+};
+
+Result<Preview> preview_in_view(const Request& request, const Edit& edit) {
+  const auto configured = request.ports.configured();
+  HANSA_TRY(auto view, request.ports.catalog.snapshot());
+  const catalog::Planning planning{.view = view, .operation = "preview", .wall = request.ports.catalog.wall_time()};
+  Preview preview;
+  HANSA_CHECK(plan_edit(planning, edit, editor_of(request), preview.outcome));
+  if (!preview.outcome.created) return preview;
+  if (!configured->logins.has_methods()) {
+    return make_error(ErrorCode::invalid, Subject::request, "namespaces need logins; configure some in http.auth");
+  }
+  HANSA_TRY(preview.covers, covered_by(view, edit.name, configured->claims));
+  return preview;
+}
+
+// Checks one entry of an Application as if it were committed now. The view must be current.
+io::Task<Result<Preview>> check_entry(const Request& request, const Application& all, Edit& edit) {
+  if (!request.caller.is_admin() && request.caller.role_in(edit.name) != auth::Role::owner) {
+    co_return field_error(ErrorCode::denied, "name", "you own no such namespace, and only administrators create one");
+  }
+  HANSA_CO_CHECK(co_await prepare(request, edit));
+  HANSA_CO_TRY(Preview preview, co_await io::blocking(io::Pool::disk, [&] { return preview_in_view(request, edit); }));
+  if (!preview.covers.empty() && !all.confirmed && !all.dry_run) {
+    co_return field_error(ErrorCode::exists, "confirm",
+                          "the namespace would cover " + preview.covers +
+                              ". From then on only its roles would decide there; repeat this with confirm (--confirm) "
+                              "if that is intended");
+  }
+  // A namespace that is deleted meanwhile must not come back unconfirmed.
+  edit.kind = preview.outcome.created ? Edit::Kind::create : Edit::Kind::update;
+  co_return preview;
+}
+
+Json applied_json(const Request& request, const Outcome& outcome, const std::string& covers, bool with_secrets) {
+  Json json = {{"name", outcome.record.name},
+               {"result", outcome.created ? "created" : (outcome.changes.empty() ? "unchanged" : "changed")},
+               {"changes", Json::array()}};
+  for (const Change& change : outcome.changes) json["changes"].push_back(change.line());
+  if (!covers.empty()) json["covers"] = covers;
+  for (const Outcome::Robot& robot : outcome.robots) {
+    if (with_secrets && !robot.password.empty()) json["robots"].push_back(robot_json(request, robot));
+  }
+  return json;
+}
+
+Result<std::vector<accounts::RobotRecord>> suspended_robots(catalog::Catalog& catalog, const std::string& prefix) {
+  HANSA_TRY(auto view, catalog.snapshot());
+  std::vector<accounts::RobotRecord> found;
+  std::string after;
+  while (true) {
+    HANSA_TRY(const auto page, view.range(prefix, after, max_page_size));
+    for (const meta::KeyValue& stored : page) {
+      HANSA_TRY(auto robot, accounts::decode<accounts::RobotRecord>(stored.value));
+      if (robot.suspended) found.push_back(std::move(robot));
+    }
+    if (page.size() < max_page_size) return found;
+    after = page.back().key;
+  }
+}
+
+}  // namespace
+
+Answer create_namespace(const Request& request) {
+  HANSA_CO_CHECK(check_may_change(request.caller));
+  if (!request.caller.is_admin()) co_return only_for_administrators("create a namespace");
+  HANSA_CO_TRY(Application all, parse_creation(request.body));
+  HANSA_CO_CHECK(co_await request.ports.catalog.barrier());
+  HANSA_CO_CHECK(co_await check_entry(request, all, all.edits[0]));
+  HANSA_CO_CHECK(co_await request.ports.directory.announce());
+  HANSA_CO_TRY(const Outcome outcome, co_await commit_edit(request, all.edits[0]));
+  co_return namespace_json(request, outcome.record, auth::Role::owner);
+}
+
+Answer apply_namespaces(const Request& request) {
+  HANSA_CO_CHECK(check_may_change(request.caller));
+  HANSA_CO_TRY(Application all, parse_application(request.body));
+  HANSA_CO_CHECK(co_await request.ports.catalog.barrier());
+  std::vector<Preview> previews;
+  bool creates = false;
+  for (Edit& edit : all.edits) {
+    Result<Preview> preview = co_await check_entry(request, all, edit);
+    if (!preview) co_return in_application(std::move(preview).error(), previews.size(), edit.name);
+    creates = creates || preview->outcome.created;
+    previews.push_back(*std::move(preview));
+  }
+  if (creates && !all.dry_run) HANSA_CO_CHECK(co_await request.ports.directory.announce());
+  Json answer = {{"namespaces", Json::array()}};
+  for (std::size_t i = 0; i < all.edits.size(); ++i) {
+    Result<Outcome> outcome = std::move(previews[i].outcome);
+    if (!all.dry_run) outcome = co_await commit_edit(request, all.edits[i]);
+    if (!outcome) {
+      Error error = in_application(std::move(outcome).error(), i, all.edits[i].name);
+      if (i == 0) co_return error;
+      answer["error"] = error.message;  // The secrets of the robots that exist by now must reach the caller.
+      break;
+    }
+    answer["namespaces"].push_back(applied_json(request, *outcome, previews[i].covers, !all.dry_run));
+  }
+  co_return answer;
+}
+
+Answer change_namespace(const Request& request) {
+  HANSA_CO_CHECK(check_may_manage(request));
+  HANSA_CO_TRY(Edit edit, parse_change(request.name, request.body));
+  co_return co_await update_namespace(request, std::move(edit));
+}
+
+Answer delete_namespace(const Request& request) {
+  HANSA_CO_CHECK(check_may_change(request.caller));
+  if (!request.caller.is_admin()) co_return only_for_administrators("delete a namespace");
+  const auto version = find_json_string(request.query, "version");
+  if (version == "") co_return field_error(ErrorCode::invalid, "version", "must not be empty");
+  HANSA_CO_TRY(Json before, co_await get_namespace(request));
+  Removal removal{.name = request.name, .version = version.value_or(""), .author = request.caller.author()};
+  HANSA_CO_CHECK(co_await remove_namespace(request.ports.catalog, request.ports.history, std::move(removal)));
+  audit(request, request.name, {'-', "namespace_deleted", "namespace " + request.name});
+  co_return before;
+}
+
+Answer set_member(const Request& request) {
+  HANSA_CO_CHECK(check_may_manage(request));
+  HANSA_CO_TRY(MemberEdit member, parse_member(request.body));
+  Edit edit{.name = request.name, .members = {std::move(member)}};
+  co_return co_await update_namespace(request, std::move(edit));
+}
+
+Answer remove_member(const Request& request) {
+  HANSA_CO_CHECK(check_may_manage(request));
+  Edit edit{.name = request.name};
+  HANSA_CO_TRY(edit.removed_member, parse_removed_member(request.query));
+  co_return co_await update_namespace(request, std::move(edit));
+}
+
+Answer create_robot(const Request& request) {
+  HANSA_CO_CHECK(check_may_manage(request));
+  HANSA_CO_TRY(RobotEdit robot, parse_new_robot(request.body));
+  co_return co_await update_robot(request, std::move(robot));
+}
+
+Answer change_robot(const Request& request) {
+  HANSA_CO_CHECK(check_may_manage(request));
+  HANSA_CO_TRY(RobotEdit robot, parse_robot_change(request.robot, request.body));
+  // The restore may also have brought back the owner who asks.
+  robot.resumes = request.caller.is_shell() && robot.disabled == false;
+  co_return co_await update_robot(request, std::move(robot));
+}
+
+Answer rotate_robot(const Request& request) {
+  HANSA_CO_CHECK(check_may_manage(request));
+  RobotEdit robot{.kind = RobotEdit::Kind::rotate, .name = request.robot};
+  co_return co_await update_robot(request, std::move(robot));
+}
+
+Answer delete_robot(const Request& request) {
+  HANSA_CO_CHECK(check_may_manage(request));
+  RobotEdit robot{.kind = RobotEdit::Kind::remove, .name = request.robot};
+  co_return co_await update_robot(request, std::move(robot));
+}
+
+Answer resume_robots(const Request& request) {
+  catalog::Catalog& catalog = request.ports.catalog;
+  const std::string prefix =
+      request.name.empty() ? std::string(accounts::keys::robot_prefix) : keys::robots_of(request.name);
+  HANSA_CO_CHECK(co_await catalog.barrier());
+  HANSA_CO_TRY(const auto robots,
+               co_await io::blocking(io::Pool::disk, [&] { return suspended_robots(catalog, prefix); }));
+  Json resumed = Json::array();
+  for (const accounts::RobotRecord& robot : robots) {
+    const Edit edit{.name = robot.id.substr(0, robot.id.find('/')),
+                    .robots = {{.name = short_name_of(robot), .resumes = true}}};
+    HANSA_CO_CHECK(co_await commit_edit(request, edit));
+    resumed.push_back(user_name_of(robot));
+  }
+  co_return Json{{"resumed", std::move(resumed)}};
+}
+
+Answer describe_repository(const Request& request) {
+  const Caller& caller = request.caller;
+  if (!is_name(request.name)) co_return no_such_namespace(request.name);
+  HANSA_CO_TRY(const DescriptionEdit edit, parse_description(request.name, request.body));
+  // These are the rights of a maintainer, which scopes can also express.
+  const bool in_namespace = caller.is_shell() || caller.admission().access.policy()->has_namespace(request.name);
+  if (!in_namespace || !caller.may(auth::Action::update, edit.repository) ||
+      !caller.may(auth::Action::remove, edit.repository)) {
+    HANSA_CO_CHECK(check_visible(request));
+    co_return make_error(ErrorCode::denied, Subject::request, "only a maintainer may describe a repository");
+  }
+  Description result;
+  catalog::Planner planner = [&](const catalog::Planning& planning) -> Result<catalog::Plan> {
+    HANSA_CHECK(require_namespace(planning.view, request.name));
+    return plan_describe(planning, edit, caller.author(), result);
+  };
+  HANSA_CO_CHECK(co_await request.ports.catalog.barrier());
+  HANSA_CO_TRY(const auto done, co_await request.ports.catalog.submit(std::move(planner), catalog::Weight::heavy));
+  if (done.changed) audit(request, edit.repository.text(), {'~', "repository_described", "description", edit.text});
+  co_return repository_json(edit.repository, result);
+}
+
+}  // namespace hansa::namespaces

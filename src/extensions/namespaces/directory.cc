@@ -1,0 +1,163 @@
+#include "extensions/namespaces/directory.h"
+
+#include <algorithm>
+#include <ranges>
+#include <utility>
+
+#include "base/io/wait.h"
+#include "extensions/accounts/stored.h"
+
+namespace hansa::namespaces {
+namespace {
+
+using TableEntries = auth::NamespaceTable::Entries;
+
+constexpr std::size_t namespaces_per_range = 500;
+
+// A namespace that cannot be read stays closed to all but administrators.
+std::shared_ptr<const auth::NamespaceRules> rules_in(const meta::KeyValue& stored, Logger& log) {
+  const auto record = accounts::decode<Namespace>(stored.value);
+  if (record) return compile(*record);
+  log.error("failed to read a namespace", {{"key", stored.key}, {"error", record.error().message}});
+  return std::make_shared<const auth::NamespaceRules>("", false);
+}
+
+Result<TableEntries> read_all_rules(catalog::Snapshot& view, Logger& log) {
+  TableEntries all;
+  std::string after;
+  while (true) {
+    HANSA_TRY(const auto page, view.range(keys::namespace_prefix, after, namespaces_per_range));
+    for (const auto& stored : page) all[stored.key.substr(keys::namespace_prefix.size())] = rules_in(stored, log);
+    if (page.size() < namespaces_per_range) return all;
+    after = page.back().key;
+  }
+}
+
+Result<auth::TablePtr> table_of_view(catalog::Snapshot& view, const Index& index, const auth::TablePtr& old,
+                                     Logger& log) {
+  const auto first = old ? std::ranges::find(index.recent, old->version(), &Index::Change::after) : index.recent.end();
+  if (first == index.recent.end()) {
+    HANSA_TRY(const TableEntries all, read_all_rules(view, log));
+    return auth::NamespaceTable().with(all, index.operation, index.serial);
+  }
+  TableEntries changes;
+  for (const Index::Change& change : std::ranges::subrange(first, index.recent.end())) {
+    HANSA_TRY(const auto stored, view.get(keys::name_space(change.name)));
+    changes[change.name] = stored != nullptr ? rules_in(*stored, log) : nullptr;
+  }
+  return old->with(changes, index.operation, index.serial);
+}
+
+}  // namespace
+
+auth::TablePtr Directory::known() const {
+  const MutexLock lock(mutex_);
+  return table_;
+}
+
+void Directory::publish(auth::TablePtr table) {
+  const MutexLock lock(mutex_);
+  table_.swap(table);
+}
+
+Result<bool> Directory::view_has_index() {
+  HANSA_TRY(auto view, catalog_.snapshot());
+  HANSA_TRY(const meta::Revision mod, view.mod_of(index_key_));
+  return mod != 0;
+}
+
+Result<auth::TablePtr> Directory::load(bool only_forward) {
+  const MutexLock lock(load_mutex_);
+  auth::TablePtr old = known();
+  HANSA_TRY(auto view, catalog_.snapshot());
+  HANSA_TRY(const auto index, accounts::find_record<Index>(view, index_key_));
+  if (old && only_forward && (!index || index->serial <= old->serial())) return old;
+  if (old && index && index->operation == old->version()) return old;
+  auth::TablePtr table;
+  if (index) {
+    HANSA_TRY(table, table_of_view(view, *index, old, log_));
+  }
+  publish(table);
+  return table;
+}
+
+io::Task<Result<auth::Namespaces::Current>> Directory::current(std::optional<auth::PassedBarrier> passed) {
+  const io::Duration began = catalog_.boot_time().since_boot;
+  accounts::ReadPoint point{.barrier = passed.value_or(auth::PassedBarrier())};
+  if (!passed) {
+    HANSA_CO_TRY(point, co_await reader_.begin_unlimited(index_key_));
+  }
+  if (point.outage) {
+    HANSA_CO_TRY(auth::TablePtr table, co_await during_outage(point));
+    co_return Current{.table = std::move(table)};
+  }
+  HANSA_CO_TRY(const auto index, co_await reader_.read<Index>(point, index_key_));
+  // The request's own barrier began at an unknown time.
+  if (index == nullptr && !passed) unused_until_ = began + unused_for;
+  auth::TablePtr table = known();
+  if (index != nullptr ? table == nullptr || table->version() != index->operation : table != nullptr) {
+    HANSA_CO_TRY(table, co_await io::blocking(io::Pool::disk, [this] { return load(false); }));
+    HANSA_CO_CHECK(co_await catalog_.await_stable(index_key_));  // The table may be newer than `index`.
+  }
+  co_return Current{.table = std::move(table), .barrier = point.passed()};
+}
+
+io::Task<Result<auth::TablePtr>> Directory::recent() {
+  auth::TablePtr table = known();
+  if (table != nullptr) {
+    HANSA_CO_TRY(const auto index, co_await reader_.read_recent<Index>(index_key_));
+    if (index == nullptr || index->serial <= table->serial()) co_return table;
+  } else {
+    const io::Duration began = catalog_.boot_time().since_boot;
+    HANSA_CO_TRY(const bool in_use, view_has_index());
+    if (!in_use) unused_in_view_until_ = began + unused_for;
+    if (!in_use) co_return table;
+  }
+  co_return co_await io::blocking(io::Pool::disk, [this] { return load(true); });
+}
+
+io::Task<Result<auth::TablePtr>> Directory::during_outage(const accounts::ReadPoint& point) {
+  const auto index = co_await reader_.read<Index>(point, index_key_);
+  auth::TablePtr table = known();
+  if (table == nullptr || (index && *index != nullptr && (*index)->serial > table->serial())) {
+    HANSA_CO_TRY(table, co_await io::blocking(io::Pool::disk, [this] { return load(true); }));
+  }
+  if (table == nullptr && (!index || *index == nullptr)) {
+    // The lookups of the request limit how stale its answer may be, and it should not wait for the store twice.
+    unused_until_ = catalog_.boot_time().since_boot + unused_for;
+    co_return table;
+  }
+  if (!index) co_return index.error();
+  if (table == nullptr) table = std::make_shared<const auth::NamespaceTable>();
+  if (*index == nullptr || (*index)->serial <= table->serial()) co_return table;
+  // Only a peer has these changes.
+  const Index& newest = **index;
+  const std::uint64_t missing = newest.serial - table->serial();
+  if (missing > newest.recent.size()) co_return *point.outage;
+  TableEntries changes;
+  for (std::size_t i = newest.recent.size() - missing; i < newest.recent.size(); ++i) {
+    const std::string& name = newest.recent[i].name;
+    HANSA_CO_TRY(const auto record, co_await reader_.read<Namespace>(point, keys::name_space(name)));
+    changes[name] = record != nullptr ? compile(*record) : nullptr;
+  }
+  // The records are not from one revision. No Index has this version, so the next barrier replaces the whole table.
+  table = table->with(changes, "near " + newest.operation, newest.serial);
+  publish(table);
+  co_return table;
+}
+
+io::Task<Result<void>> Directory::announce() {
+  bool is_first = false;
+  catalog::Planner planner = [&](const catalog::Planning& planning) -> Result<catalog::Plan> {
+    meta::Commit commit = accounts::empty_commit(planning);
+    HANSA_TRY(const auto index, accounts::find_for_update<Index>(planning.view, index_key_, commit));
+    is_first = !index || index->serial == 0;
+    if (!index) accounts::put_record(commit, index_key_, Index{});
+    return accounts::plan_of(std::move(commit));
+  };
+  HANSA_CO_CHECK(co_await catalog_.submit(std::move(planner)));
+  if (is_first) HANSA_CO_CHECK(co_await io::sleep_for(wait_for_first_namespace));
+  co_return Result<void>{};
+}
+
+}  // namespace hansa::namespaces

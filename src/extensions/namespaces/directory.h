@@ -1,0 +1,61 @@
+// Directory keeps this node's table of namespaces. A request reads only the Index record, and the table follows when
+// that has changed, so the cost of a request does not depend on the number of namespaces.
+//
+// Thread safety: all methods may be called concurrently. The references must outlive the object.
+#pragma once
+
+#include <atomic>
+#include <chrono>
+#include <optional>
+#include <string>
+
+#include "base/log.h"
+#include "base/mutex.h"
+#include "extensions/accounts/record_reader.h"
+#include "extensions/namespaces/records.h"
+#include "extensions/namespaces/robot_login.h"
+
+namespace hansa::namespaces {
+
+// A node that has found no Index does not look again for this long, so that a registry without namespaces pays for no
+// barrier. The creation of the first namespace outwaits it, with a margin for the rates of clocks.
+inline constexpr io::Duration unused_for = std::chrono::seconds(1);
+inline constexpr io::Duration wait_for_first_namespace = unused_for + unused_for / 4;
+
+class Directory final : public auth::Namespaces {
+ public:
+  Directory(catalog::Catalog& catalog, accounts::RecordReader& reader, RobotLogin& robots, Logger& log)
+      : catalog_(catalog), reader_(reader), robots_(robots), log_(log) {}
+
+  bool are_unused() const override { return catalog_.boot_time().since_boot < unused_until_.load(); }
+  bool were_unused_recently() const override { return catalog_.boot_time().since_boot < unused_in_view_until_.load(); }
+  io::Task<Result<Current>> current(std::optional<auth::PassedBarrier> passed) override;
+  io::Task<Result<auth::TablePtr>> recent() override;
+  auth::TablePtr known() const override;
+  auth::AuthMethod& robots() override { return robots_; }
+  auth::CredentialResolver& robot_resolver() override { return robots_; }
+
+  // Makes every node look at the Index for each request. Call it before a namespace is created. It waits if there has
+  // never been one, and fails like catalog::Catalog::submit().
+  io::Task<Result<void>> announce();
+
+ private:
+  // Makes the table that of the view. With `only_forward`, it keeps one that has more changes. Blocks.
+  Result<auth::TablePtr> load(bool only_forward);
+  Result<bool> view_has_index();
+  io::Task<Result<auth::TablePtr>> during_outage(const accounts::ReadPoint& point);
+  void publish(auth::TablePtr table);
+
+  catalog::Catalog& catalog_;
+  accounts::RecordReader& reader_;
+  RobotLogin& robots_;
+  Logger& log_;
+  const std::string index_key_{keys::index};
+  std::atomic<io::Duration> unused_until_ = io::Duration::zero();  // In boot time, like the next.
+  std::atomic<io::Duration> unused_in_view_until_ = io::Duration::zero();
+  Mutex load_mutex_;  // Taken before mutex_, and only on pool threads.
+  mutable Mutex mutex_;
+  auth::TablePtr table_ HANSA_GUARDED_BY(mutex_);
+};
+
+}  // namespace hansa::namespaces

@@ -1,0 +1,96 @@
+#include "extensions/namespaces/members.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "base/strings.h"
+#include "extensions/accounts/stored.h"
+
+namespace hansa::namespaces {
+namespace {
+
+Result<accounts::UserRecord> account_of(catalog::Catalog& catalog, const std::string& name) {
+  HANSA_TRY(auto view, catalog.snapshot());
+  HANSA_TRY(auto record, accounts::find_record<accounts::UserRecord>(view, accounts::keys::user(name)));
+  return std::move(record).value_or(accounts::UserRecord{});
+}
+
+// Such a source cannot be asked about a name, and the name is the subject.
+bool vouches_for_any_name(std::string_view source) {
+  return source == accounts::certificate_origin || source == accounts::workload_origin;
+}
+
+Error unknown_source(const std::string& field, const std::vector<std::string>& known) {
+  return field_error(ErrorCode::invalid, field, "must be one of " + strings::join(known, ", "));
+}
+
+}  // namespace
+
+std::vector<std::string> People::group_sources() const {
+  std::vector<std::string> all = sources_.origins;
+  std::erase(all, accounts::htpasswd_origin);
+  std::erase(all, accounts::certificate_origin);
+  all.emplace_back(auth::file_group_source);
+  return all;
+}
+
+io::Task<Result<auth::Login>> People::find(const std::string& name, std::string source, const std::string& field,
+                                           const std::string& source_field) const {
+  if (!source.empty() && !sources_.has(source)) co_return unknown_source(source_field, sources_.origins);
+  HANSA_CO_TRY(accounts::UserRecord account, account_of(catalog_, name));
+  if (file_.password_fingerprint(name)) account.bindings.try_emplace(std::string(accounts::htpasswd_origin));
+  if (vouches_for_any_name(source)) account.bindings.try_emplace(source);
+  std::erase_if(account.bindings,
+                [&](const auto& one) { return !sources_.has(one.first) || (!source.empty() && one.first != source); });
+  const std::string ldap(accounts::ldap_origin);
+  // The binding may be that of an entry which has been replaced since its last login.
+  if (sources_.directory &&
+      (account.bindings.contains(ldap) || source == ldap || (source.empty() && account.bindings.empty()))) {
+    HANSA_CO_TRY(auto entry, co_await sources_.directory->find(name));
+    account.bindings.erase(ldap);
+    if (entry) account.bindings[ldap].subject = std::move(entry->subject);
+    if (entry) account.groups[ldap] = std::move(entry->groups);
+  }
+  if (account.bindings.empty()) {
+    co_return field_error(ErrorCode::invalid, field,
+                          "there is no user \"" + name +
+                              "\"; a user of an identity provider must log in once first, and a certificate or a "
+                              "workload needs its source");
+  }
+  if (account.bindings.size() > 1) {
+    co_return field_error(ErrorCode::invalid, source_field, "is needed, because several sources have this name");
+  }
+  const auto& [origin, binding] = *account.bindings.begin();
+  co_return auth::Login{.identity = {.user = name, .groups = account.groups[origin], .method = auth::Method::session},
+                        .subject = binding.subject,
+                        .origin = origin};
+}
+
+io::Task<Result<Member>> People::resolve(const MemberEdit& edit) const {
+  Member member = edit.member;
+  const std::string source_field = edit.path + "source";
+  if (member.is_group) {
+    if (std::ranges::count(group_sources(), member.source) == 0)
+      co_return unknown_source(source_field, group_sources());
+    co_return member;
+  }
+  const std::string field = edit.path + "user";
+  if (!auth::namespace_of_robot(member.name).empty()) {
+    co_return field_error(ErrorCode::invalid, field, "a robot has its own role, and only in its own namespace");
+  }
+  HANSA_CO_TRY(auth::Login login, co_await find(member.name, member.source, field, source_field));
+  member.source = std::move(login.origin);
+  member.subject = std::move(login.subject);
+  co_return member;
+}
+
+Result<bool> People::is_stale(catalog::Snapshot& view, const Member& member) const {
+  if (member.is_group) return false;
+  if (member.source == accounts::htpasswd_origin) return !file_.password_fingerprint(member.name);
+  HANSA_TRY(const auto account, accounts::find_record<accounts::UserRecord>(view, accounts::keys::user(member.name)));
+  const accounts::Binding* const binding = account ? account->binding_of(member.source) : nullptr;
+  // Only a local user always has a binding.
+  return binding != nullptr ? binding->subject != member.subject : member.source == accounts::local_origin;
+}
+
+}  // namespace hansa::namespaces

@@ -1,0 +1,39 @@
+// People finds out which source and subject a name means at present (ADR 57).
+//
+// Thread safety: all methods may be called concurrently. The references must outlive the object, and the arguments of a
+// method its task.
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "extensions/accounts/api/user_sources.h"
+#include "extensions/accounts/bindings.h"
+#include "extensions/namespaces/requests.h"
+
+namespace hansa::namespaces {
+
+class People {
+ public:
+  People(catalog::Catalog& catalog, const auth::UserDirectory& file, api::UserSources sources)
+      : catalog_(catalog), file_(file), sources_(std::move(sources)) {}
+
+  const std::vector<std::string>& user_sources() const { return sources_.origins; }
+  std::vector<std::string> group_sources() const;
+
+  // Returns the user as a login would, with the groups of the latest one. `source` may be empty. It reads the view
+  // without a barrier. Fails with invalid, and names `field` or `source_field`, unless there is exactly one such user.
+  io::Task<Result<auth::Login>> find(const std::string& name, std::string source, const std::string& field,
+                                     const std::string& source_field) const;
+  // Returns the value for MemberEdit::resolved.
+  io::Task<Result<Member>> resolve(const MemberEdit& edit) const;
+  // Returns true if the user who was added no longer has the name.
+  Result<bool> is_stale(catalog::Snapshot& view, const Member& member) const;
+
+ private:
+  catalog::Catalog& catalog_;
+  const auth::UserDirectory& file_;
+  const api::UserSources sources_;
+};
+
+}  // namespace hansa::namespaces

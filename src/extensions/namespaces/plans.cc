@@ -1,0 +1,304 @@
+#include "extensions/namespaces/plans.h"
+
+#include <fmt/core.h>
+
+#include <algorithm>
+#include <set>
+#include <tuple>
+#include <utility>
+
+#include "base/strings.h"
+#include "extensions/accounts/stored.h"
+#include "extensions/accounts/times.h"
+#include "host/config/units.h"
+
+namespace hansa::namespaces {
+namespace {
+
+using accounts::RobotRecord;
+
+std::string label_of(const Member& member) {
+  return fmt::format("{} {} ({})", member.is_group ? "group" : "user", member.name, member.source);
+}
+
+std::string shown(const Json& value) {
+  return value.is_null() ? "none" : format_json(value);
+}
+
+Result<void> edit_settings(const Edit& edit, const Editor& editor, Outcome& out) {
+  Namespace& record = out.record;
+  const auto set = [&out](const char* field, auto& value, const auto& wanted, auto show) {
+    if (!wanted || *wanted == value) return;
+    out.changes.push_back({'~', "namespace_changed", field, show(value) + " -> " + show(*wanted)});
+    value = *wanted;
+  };
+  if (edit.quota && *edit.quota != record.quota && !editor.is_admin) {
+    return field_error(ErrorCode::denied, "quota", "only an administrator may change it");
+  }
+  set("visibility", record.is_public, edit.is_public, [](bool on) { return std::string(on ? "public" : "private"); });
+  set("description", record.description, edit.description, [](const std::string& text) { return format_json(text); });
+  const auto keep_ms = edit.keep_content_for.transform([](io::Duration time) { return io::milliseconds_in(time); });
+  set("history.keepContentFor", record.keep_content_ms, keep_ms,
+      [](std::int64_t ms) { return config::format_duration(std::chrono::milliseconds(ms)); });
+  set("quota", record.quota, edit.quota, shown);
+  set("retention", record.retention, edit.retention, shown);
+  set("rules", record.rules, edit.rules, shown);
+  return {};
+}
+
+Error ambiguous_member(const MemberEdit& edit) {
+  return field_error(ErrorCode::invalid, edit.path + "source", "is needed, because several members have this name");
+}
+
+// A member keeps its subject, so that sending a list again gives nothing to a new user of the same name.
+Result<std::size_t> put_member(const MemberEdit& edit, Outcome& out) {
+  std::vector<Member>& members = out.record.members;
+  const auto found = find_members(members, edit.member);
+  if (found.size() > 1) return ambiguous_member(edit);
+  if (found.empty()) {
+    HANSA_TRY(Member member, edit.resolved);
+    out.changes.push_back({'+', "member_added", label_of(member), member.role});
+    members.push_back(std::move(member));
+    return members.size() - 1;
+  }
+  Member& member = members[found[0]];
+  if (member.role != edit.member.role) {
+    out.changes.push_back({'~', "member_changed", label_of(member), member.role + " -> " + edit.member.role});
+    member.role = edit.member.role;
+  }
+  return found[0];
+}
+
+Result<void> edit_members(const Edit& edit, Outcome& out) {
+  std::vector<Member>& members = out.record.members;
+  std::set<std::size_t> listed;
+  for (const MemberEdit& one : edit.members) {
+    HANSA_TRY(const std::size_t position, put_member(one, out));
+    if (listed.insert(position).second) continue;
+    return field_error(ErrorCode::invalid, one.path + (one.member.is_group ? "group" : "user"), "is listed twice");
+  }
+  std::vector<std::size_t> removed;
+  if (const auto& one = edit.removed_member) {
+    removed = find_members(members, one->member);
+    if (removed.size() > 1) return ambiguous_member(*one);
+    if (removed.empty()) {
+      return field_error(ErrorCode::not_found, one->member.is_group ? "group" : "user", "is not a member");
+    }
+  }
+  std::vector<Member> kept;
+  for (std::size_t i = 0; i < members.size(); ++i) {
+    if (std::ranges::count(removed, i) > 0 || (edit.removes_other_members && !listed.contains(i))) {
+      out.changes.push_back({'-', "member_removed", label_of(members[i]), members[i].role});
+    } else {
+      kept.push_back(std::move(members[i]));
+    }
+  }
+  members = std::move(kept);
+  if (members.size() <= max_members) return {};
+  return field_error(ErrorCode::invalid, "members", fmt::format("there may be at most {}; use groups", max_members));
+}
+
+// Returns what it has changed.
+std::string set_robot_values(const RobotEdit& edit, RobotRecord& robot) {
+  std::string changed;
+  const auto set = [&changed](auto& value, const auto& wanted, const std::string& text) {
+    if (wanted && std::exchange(value, *wanted) != *wanted) strings::append_item(changed, ", ", text);
+  };
+  const std::int64_t expires_ms = edit.expires_ms.value_or(0);
+  set(robot.role, edit.role, edit.role.value_or(""));
+  set(robot.description, edit.description, "description " + format_json(edit.description.value_or("")));
+  set(robot.expires_ms, edit.expires_ms, "expires " + (expires_ms == 0 ? "never" : accounts::format_time(expires_ms)));
+  set(robot.disabled, edit.disabled, edit.disabled == true ? "disabled" : "enabled");
+  set(robot.suspended, edit.resumes ? std::optional(false) : std::nullopt, "no longer suspended");
+  return changed;
+}
+
+Result<void> check_robot_edit(const RobotEdit& edit, const std::optional<RobotRecord>& stored, std::int64_t now_ms) {
+  using Kind = RobotEdit::Kind;
+  if (stored && edit.kind == Kind::create) return field_error(ErrorCode::exists, "name", "this robot already exists");
+  if (!stored && edit.kind != Kind::create && edit.kind != Kind::declare) {
+    return make_error(ErrorCode::not_found, Subject::request, "the namespace has no robot \"" + edit.name + "\"");
+  }
+  if (stored && !edit.version.empty() && edit.version != stored->operation) return outdated_version();
+  const std::int64_t expires_ms = edit.expires_ms.value_or(0);
+  if (expires_ms != 0 && expires_ms <= now_ms && (!stored || stored->expires_ms != expires_ms)) {
+    return field_error(ErrorCode::invalid, edit.path + "expiresAt", "is in the past");
+  }
+  return {};
+}
+
+Result<void> edit_robot(const catalog::Planning& planning, const RobotEdit& edit, meta::Commit& commit, Outcome& out) {
+  const std::string key = keys::robot(out.record.name, edit.name);
+  const std::int64_t now_ms = io::unix_ms(planning.wall);
+  HANSA_TRY(const auto stored, accounts::find_for_update<RobotRecord>(planning.view, key, commit));
+  HANSA_CHECK(check_robot_edit(edit, stored, now_ms));
+  Outcome::Robot& result = out.robots.emplace_back(stored.value_or(RobotRecord{}));
+  RobotRecord& robot = result.record;
+  const std::string label = "robot " + edit.name;
+  if (edit.kind == RobotEdit::Kind::remove) {
+    commit.deletes.push_back(key);
+    out.changes.push_back({'-', "robot_deleted", label, robot.role});
+    return {};
+  }
+  const std::string changed = set_robot_values(edit, robot);
+  if (!stored || edit.kind == RobotEdit::Kind::rotate) {
+    robot.id = out.record.name + "/" + edit.name;
+    robot.secret_id = edit.secret.id;
+    robot.hash = hash_of_robot_secret(edit.secret.password);
+    robot.secret_set_ms = now_ms;
+    robot.suspended = false;  // The secret that the restore brought back has ended.
+    if (!stored) robot.created_ms = now_ms;
+    result.password = edit.secret.password;
+    out.changes.push_back(stored ? Change{'~', "robot_rotated", label, "new secret"}
+                                 : Change{'+', "robot_created", label, changed});
+  } else {
+    if (changed.empty()) return {};
+    out.changes.push_back({'~', "robot_changed", label, changed});
+  }
+  robot.operation = planning.operation;
+  accounts::put_record(commit, key, robot);
+  return {};
+}
+
+Result<void> edit_robots(const catalog::Planning& planning, const Edit& edit, meta::Commit& commit, Outcome& out) {
+  if (edit.robots.empty() && !edit.removes_other_robots) return {};
+  HANSA_TRY(const auto before, robots_in(planning.view, edit.name));
+  for (const RobotEdit& robot : edit.robots) HANSA_CHECK(edit_robot(planning, robot, commit, out));
+  if (!edit.removes_other_robots) {
+    if (before.size() < max_robots || edit.robots[0].kind != RobotEdit::Kind::create) return {};
+    return field_error(ErrorCode::invalid, "name", fmt::format("a namespace may have at most {} robots", max_robots));
+  }
+  for (const RobotRecord& robot : before) {
+    const std::string name = short_name_of(robot);
+    if (std::ranges::count(edit.robots, name, &RobotEdit::name) > 0) continue;
+    HANSA_CHECK(edit_robot(planning, {.kind = RobotEdit::Kind::remove, .name = name}, commit, out));
+    out.robots.pop_back();
+  }
+  return {};
+}
+
+Result<void> begin_edit(const catalog::Planning& planning, const Edit& edit, const Editor& editor, meta::Commit& commit,
+                        Outcome& out) {
+  HANSA_TRY(auto stored, accounts::find_for_update<Namespace>(planning.view, keys::name_space(edit.name), commit));
+  if (stored) {
+    if (edit.kind == Edit::Kind::create) return field_error(ErrorCode::exists, "name", "this namespace already exists");
+    if (!edit.version.empty() && edit.version != stored->operation) return outdated_version();
+    out.record = *std::move(stored);
+    return {};
+  }
+  if (edit.kind == Edit::Kind::update || !editor.is_admin) return no_such_namespace(edit.name);
+  out.created = true;
+  out.record.name = edit.name;
+  out.record.created_ms = io::unix_ms(planning.wall);
+  out.changes.push_back({'+', "namespace_created", "namespace " + edit.name});
+  return {};
+}
+
+void add_activities(const catalog::Planning& planning, const Editor& editor, const Outcome& out, catalog::Plan& plan) {
+  const std::vector<Change>& changes = out.changes;
+  const std::size_t single = changes.size() <= max_activity_entries ? changes.size() : max_activity_entries - 1;
+  std::string rest;
+  for (std::size_t i = 0; i < changes.size(); ++i) {
+    const Change& change = changes[i];
+    if (i >= single) {
+      strings::append_item(rest, "; ", change.line());
+      continue;
+    }
+    const catalog::Activity entry{editor.author, std::string(change.action), out.record.name, change.object,
+                                  change.detail};
+    catalog::add_activity(planning, entry, plan);
+  }
+  if (rest.empty()) return;
+  const std::string object = fmt::format("{} more changes", changes.size() - single);
+  catalog::add_activity(planning, {editor.author, "namespace_changed", out.record.name, object, rest}, plan);
+}
+
+}  // namespace
+
+std::string Change::line() const {
+  return fmt::format("{} {}{}{}", sign, object, detail.empty() ? "" : ": ", detail);
+}
+
+Result<catalog::Plan> plan_edit(const catalog::Planning& planning, const Edit& edit, const Editor& editor,
+                                Outcome& outcome) {
+  outcome = {};
+  meta::Commit commit = accounts::empty_commit(planning);
+  HANSA_CHECK(begin_edit(planning, edit, editor, commit, outcome));
+  HANSA_CHECK(edit_settings(edit, editor, outcome));
+  HANSA_CHECK(edit_members(edit, outcome));
+  if (!outcome.changes.empty()) {
+    outcome.record.operation = planning.operation;
+    accounts::put_record(commit, keys::name_space(edit.name), outcome.record);
+    if (commit.puts.back().value.size() > max_record_bytes) {
+      return field_error(ErrorCode::invalid, "members",
+                         fmt::format("with the other settings they exceed {} bytes", max_record_bytes));
+    }
+  }
+  HANSA_CHECK(edit_robots(planning, edit, commit, outcome));
+  // This also ends the state that an interrupted deletion has left.
+  HANSA_TRY(const meta::Revision open, planning.view.mod_of(keys::open_marker(edit.name)));
+  if (open == 0) {
+    commit.compares.push_back({.key = keys::open_marker(edit.name), .equals = 0});
+    accounts::put_record(commit, keys::open_marker(edit.name), OpenMarker{});
+  }
+  if (commit.puts.empty() && commit.deletes.empty()) return catalog::Plan{};
+  HANSA_CHECK(note_change(planning, edit.name, outcome.created ? 1 : 0, commit));
+  catalog::Plan plan = accounts::plan_of(std::move(commit));
+  add_activities(planning, editor, outcome, plan);
+  return plan;
+}
+
+std::vector<std::size_t> find_members(const std::vector<Member>& members, const Member& wanted) {
+  std::vector<std::size_t> found;
+  for (std::size_t i = 0; i < members.size(); ++i) {
+    const Member& one = members[i];
+    if (one.is_group != wanted.is_group || (!wanted.source.empty() && one.source != wanted.source)) continue;
+    if (one.is_group ? strings::equal_ignoring_case(one.name, wanted.name) : one.name == wanted.name)
+      found.push_back(i);
+  }
+  return found;
+}
+
+Result<std::vector<RobotRecord>> robots_in(catalog::Snapshot& view, std::string_view name) {
+  HANSA_TRY(const auto stored, view.range(keys::robots_of(name), "", max_robots));
+  std::vector<RobotRecord> robots;
+  for (const meta::KeyValue& one : stored) {
+    HANSA_TRY(RobotRecord robot, accounts::decode<RobotRecord>(one.value));
+    robots.push_back(std::move(robot));
+  }
+  return robots;
+}
+
+Result<Namespace> require_namespace(catalog::Snapshot& view, std::string_view name, std::string_view version) {
+  HANSA_TRY(auto record, accounts::find_record<Namespace>(view, keys::name_space(name)));
+  if (!record) return no_such_namespace(name);
+  if (!version.empty() && version != record->operation) return outdated_version();
+  return *std::move(record);
+}
+
+Result<void> note_change(const catalog::Planning& planning, const std::string& name, int added, meta::Commit& commit) {
+  const std::string key(keys::index);
+  HANSA_TRY(auto stored, accounts::find_for_update<Index>(planning.view, key, commit));
+  Index index = std::move(stored).value_or(Index{});
+  if (added > 0 && ++index.count > max_namespaces) {
+    return field_error(ErrorCode::invalid, "name", fmt::format("there may be at most {} namespaces", max_namespaces));
+  }
+  if (added < 0 && index.count > 0) --index.count;
+  ++index.serial;
+  if (index.recent.size() >= remembered_changes) index.recent.erase(index.recent.begin());
+  index.recent.push_back({.after = index.operation, .name = name});
+  accounts::put_record(commit, key, std::move(index));
+  return {};
+}
+
+Error no_such_namespace(std::string_view name) {
+  const std::string which = is_name(name) ? "the namespace \"" + std::string(name) + "\"" : "this namespace";
+  return make_error(ErrorCode::not_found, Subject::request, which + " does not exist, or you have no role in it");
+}
+
+Error outdated_version() {
+  return field_error(ErrorCode::exists, "version",
+                     "another change came first; load the current state and repeat yours");
+}
+
+}  // namespace hansa::namespaces

@@ -1,0 +1,298 @@
+#include "extensions/namespaces/queries.h"
+
+#include <algorithm>
+#include <map>
+#include <utility>
+
+#include "base/io/wait.h"
+#include "base/strings.h"
+#include "extensions/accounts/stored.h"
+#include "extensions/accounts/times.h"
+#include "host/config/units.h"
+#include "registry/auth/admission.h"
+
+namespace hansa::namespaces {
+namespace {
+
+using auth::Role;
+
+Result<std::size_t> page_size_of(const Json& query) {
+  const auto text = find_json_string(query, "n");
+  const std::size_t size = text ? strings::parse_number<std::size_t>(*text).value_or(0) : default_page_size;
+  if (size == 0) return field_error(ErrorCode::invalid, "n", "must be a positive number");
+  return std::min(size, max_page_size);
+}
+
+// Runs `query` on a pool thread with a view that has all acknowledged changes.
+Answer read_current(const Request& request, std::function<Result<Json>(catalog::Snapshot&)> query) {
+  catalog::Catalog& catalog = request.ports.catalog;
+  HANSA_CO_CHECK(co_await catalog.barrier());
+  const auto run = [&]() -> Result<Json> {
+    HANSA_TRY(auto view, catalog.snapshot());
+    return query(view);
+  };
+  Result<Json> answer = co_await io::blocking(io::Pool::disk, run);
+  HANSA_CO_CHECK(co_await catalog.await_stable());
+  co_return answer;
+}
+
+Json summary_json(const Namespace& record, Role role) {
+  return {{"name", record.name},
+          {"visibility", record.is_public ? "public" : "private"},
+          {"description", record.description},
+          {"role", to_string(role)}};
+}
+
+Result<Json> page_of_namespaces(const Request& request, const auth::NamespaceTable& table, catalog::Snapshot& view) {
+  HANSA_TRY(const std::size_t size, page_size_of(request.query));
+  const std::string prefix = json_string(request.query, "prefix");
+  const std::string after = json_string(request.query, "last");
+  std::map<std::string, Role> visible;
+  table.for_each([&](const std::string& name, const auth::NamespaceRules& rules) {
+    if (name <= after || !name.starts_with(prefix) || (visible.size() > size && name > visible.rbegin()->first)) return;
+    const Role role = request.caller.role_in(name);
+    if (role != Role::none || rules.is_public()) visible.emplace(name, role);
+    if (visible.size() > size + 1) visible.erase(std::prev(visible.end()));
+  });
+  Json page = {{"namespaces", Json::array()}};
+  if (visible.size() > size) {
+    visible.erase(std::prev(visible.end()));
+    page["next"] = visible.rbegin()->first;
+  }
+  for (const auto& [name, role] : visible) {
+    HANSA_TRY(const auto record, accounts::find_record<Namespace>(view, keys::name_space(name)));
+    if (record && (role != Role::none || record->is_public)) page["namespaces"].push_back(summary_json(*record, role));
+  }
+  return page;
+}
+
+Result<Json> page_of_repositories(const Request& request, catalog::Snapshot& view) {
+  HANSA_CHECK(require_namespace(view, request.name));
+  HANSA_TRY(const std::size_t size, page_size_of(request.query));
+  const std::string after = json_string(request.query, "last");
+  std::vector<oci::RepositoryName> names;
+  if (const auto wanted = find_json_string(request.query, "repository")) {
+    const auto name = oci::RepositoryName::parse(*wanted);
+    if (!name || auth::namespace_of(*name) != request.name) {
+      return field_error(ErrorCode::invalid, "repository", "must be the full name of a repository in the namespace");
+    }
+    HANSA_TRY(const auto state, view.repository_state(*name));
+    HANSA_TRY(const meta::Revision described, view.mod_of(keys::description(*wanted)));
+    if (described != 0 || (state && state->populated())) names.push_back(*name);
+  } else {
+    HANSA_TRY(names, repositories_in(view, request.name, after, size + 1));
+    HANSA_TRY(const auto described, described_in(view, request.name, after, size + 1));
+    names.insert(names.end(), described.begin(), described.end());
+    std::ranges::sort(names, {}, &oci::RepositoryName::text);
+    names.erase(std::unique(names.begin(), names.end()), names.end());
+  }
+  Json page = {{"repositories", Json::array()}};
+  if (names.size() > size) {
+    names.resize(size);
+    page["next"] = names.back().text();
+  }
+  for (const oci::RepositoryName& name : names) {
+    if (!request.caller.may(auth::Action::read, name)) continue;
+    HANSA_TRY(const Description description, description_of(view, name));
+    page["repositories"].push_back(repository_json(name, description));
+  }
+  return page;
+}
+
+Result<Json> members_json(const Request& request, const Namespace& record) {
+  const auto configured = request.ports.configured();
+  HANSA_TRY(auto view, request.ports.catalog.snapshot());
+  Json members = Json::array();
+  for (const Member& member : record.members) {
+    members.push_back(
+        {{member.is_group ? "group" : "user", member.name}, {"source", member.source}, {"role", member.role}});
+    HANSA_TRY(const bool stale, configured->people.is_stale(view, member));
+    if (stale) members.back()["stale"] = true;
+  }
+  return members;
+}
+
+std::optional<auth::Action> action_named(std::string_view name) {
+  if (name == "pull") return auth::Action::read;
+  if (name == "push") return auth::Action::create;
+  if (name == "overwrite") return auth::Action::update;
+  return name == "delete" ? std::optional(auth::Action::remove) : std::nullopt;
+}
+
+std::string_view rule_name(auth::Explanation::Rule rule) {
+  using Rule = auth::Explanation::Rule;
+  switch (rule) {
+    case Rule::none: break;
+    case Rule::role: return "role";
+    case Rule::visibility: return "public";
+    case Rule::administrator: return "administrator";
+    case Rule::pattern: return "pattern";
+    case Rule::scope: return "scope";
+    case Rule::open: return "open";
+  }
+  return "none";
+}
+
+Json decision_json(const auth::Access& access, auth::Action action, const oci::RepositoryName& repository,
+                   bool sees_everything) {
+  using enum auth::Action;
+  auth::Explanation why = access.policy()->explain(access.identity(), action, repository);
+  const bool has_a_right = std::ranges::any_of(std::array{read, create, update, remove},
+                                               [&](auth::Action one) { return access.may(one, repository); });
+  // The answer for a private namespace must be that for any other name.
+  if (!sees_everything && !has_a_right && why.rule != auth::Explanation::Rule::scope) {
+    why = {.text = "no role and no rule gives you any right in this repository"};
+  }
+  if (why.text.empty()) why.text = "the token server decides";
+  return {{"allowed", access.may(action, repository)}, {"rule", rule_name(why.rule)}, {"explanation", why.text}};
+}
+
+Result<auth::Login> login_of_robot(catalog::Catalog& catalog, const std::string& user) {
+  HANSA_TRY(auto view, catalog.snapshot());
+  const std::string key = std::string(accounts::keys::robot_prefix) + user.substr(auth::robot_prefix.size());
+  HANSA_TRY(const auto robot, accounts::find_record<accounts::RobotRecord>(view, key));
+  if (!robot) return field_error(ErrorCode::invalid, "as", "there is no such robot");
+  if (robot->disabled || robot->suspended || robot->expired_at(io::unix_ms(catalog.wall_time()))) {
+    return field_error(ErrorCode::invalid, "as", "this robot cannot log in; it is disabled, suspended or expired");
+  }
+  return auth::Login{.identity = {.user = user, .groups = {}, .method = auth::Method::robot},
+                     .robot_role = auth::parse_role(robot->role).value_or(Role::none)};
+}
+
+// Returns the rights that `user` would have in this request.
+io::Task<Result<auth::Access>> access_as(const Request& request, std::string user) {
+  const auto configured = request.ports.configured();
+  HANSA_CO_CHECK(co_await request.ports.catalog.barrier());
+  HANSA_CO_TRY(const auto current, co_await request.ports.directory.current(std::nullopt));
+  auth::Login login;
+  if (!auth::namespace_of_robot(user).empty()) {
+    HANSA_CO_TRY(login, login_of_robot(request.ports.catalog, user));
+  } else {
+    const std::string field = "as";
+    const std::string source_field = "source";
+    HANSA_CO_TRY(login,
+                 co_await configured->people.find(user, json_string(request.query, "source"), field, source_field));
+  }
+  const auth::Credentials credentials = request.caller.credentials();
+  co_return auth::admit(configured->logins, credentials, std::move(login), current.table).access;
+}
+
+}  // namespace
+
+Answer list_namespaces(const Request& request) {
+  HANSA_CO_TRY(const auto current, co_await request.ports.directory.current(std::nullopt));
+  const auth::TablePtr table = current.table ? current.table : std::make_shared<const auth::NamespaceTable>();
+  HANSA_CO_TRY(Json page, co_await read_current(request, [&](catalog::Snapshot& view) {
+                 return page_of_namespaces(request, *table, view);
+               }));
+  const auto configured = request.ports.configured();
+  const bool available = configured->logins.has_methods();
+  const bool sees_sources = available && request.caller.may_change();
+  page["available"] = available;
+  page["mayCreate"] = sees_sources && request.caller.is_admin();
+  page["userSources"] = sees_sources ? configured->people.user_sources() : std::vector<std::string>();
+  page["groupSources"] = sees_sources ? configured->people.group_sources() : std::vector<std::string>();
+  co_return page;
+}
+
+Answer get_namespace(const Request& request) {
+  HANSA_CO_CHECK(check_visible(request));
+  Namespace record;
+  HANSA_CO_CHECK(co_await read_current(request, [&](catalog::Snapshot& view) -> Result<Json> {
+    HANSA_TRY(record, require_namespace(view, request.name));
+    return Json();
+  }));
+  const Role role = request.caller.role_in(request.name);
+  if (role == Role::none && !record.is_public) co_return no_such_namespace(request.name);
+  co_return namespace_json(request, record, role);
+}
+
+Answer list_robots(const Request& request) {
+  HANSA_CO_CHECK(check_owner(request));
+  co_return co_await read_current(request, [&](catalog::Snapshot& view) -> Result<Json> {
+    HANSA_CHECK(require_namespace(view, request.name));
+    HANSA_TRY(const auto robots, robots_in(view, request.name));
+    Json list = Json::array();
+    for (const accounts::RobotRecord& robot : robots) list.push_back(robot_json(request, {robot}));
+    return Json{{"robots", std::move(list)}};
+  });
+}
+
+Answer list_repositories(const Request& request) {
+  // A key with scopes has no role, but may see the description of a repository that it can read.
+  const auto one = oci::RepositoryName::parse(json_string(request.query, "repository"));
+  const bool reads_one = one && !request.caller.is_shell() && auth::namespace_of(*one) == request.name &&
+                         request.caller.may(auth::Action::read, *one);
+  if (!reads_one) HANSA_CO_CHECK(check_visible(request));
+  co_return co_await read_current(request,
+                                  [&](catalog::Snapshot& view) { return page_of_repositories(request, view); });
+}
+
+Answer can_i(const Request& request) {
+  const auto action = action_named(json_string(request.query, "action"));
+  if (!action) co_return field_error(ErrorCode::invalid, "action", "must be pull, push, overwrite or delete");
+  const auto repository = oci::RepositoryName::parse(json_string(request.query, "repository"));
+  if (!repository) co_return field_error(ErrorCode::invalid, "repository", repository.error().message);
+  const Caller& caller = request.caller;
+  const auto user = find_json_string(request.query, "as");
+  if (!user && !caller.is_shell()) {
+    co_return decision_json(caller.admission().access, *action, *repository, caller.is_admin());
+  }
+  if (user.value_or("").empty()) co_return field_error(ErrorCode::invalid, "as", "must name a user or a robot");
+  if (!caller.is_admin()) co_return field_error(ErrorCode::denied, "as", "only administrators may ask about others");
+  HANSA_CO_TRY(const auth::Access access, co_await access_as(request, *user));
+  co_return decision_json(access, *action, *repository, true);
+}
+
+Result<Json> namespace_json(const Request& request, const Namespace& record, Role role) {
+  const Caller& caller = request.caller;
+  const bool changes = caller.may_change();
+  const bool is_robot = caller.identity().method == auth::Method::robot;
+  // The scopes of a key may allow less in some repositories.
+  const auto has = [&](Role needed) { return role >= needed && (changes || is_robot); };
+  Json json = summary_json(record, role);
+  json["may"] = {{"pull", has(Role::reader) || record.is_public},
+                 {"push", has(Role::writer)},
+                 {"delete", has(Role::maintainer)},
+                 {"describe", has(Role::maintainer)},
+                 {"manage", has(Role::owner)},
+                 {"setQuota", changes && caller.is_admin()},
+                 {"deleteNamespace", changes && caller.is_admin()}};
+  if (role == Role::none || is_robot) return json;
+  HANSA_TRY(json["members"], members_json(request, record));
+  json["history"] = {{"keepContentFor", config::format_duration(std::chrono::milliseconds(record.keep_content_ms))}};
+  if (!record.quota.is_null()) json["quota"] = record.quota;
+  if (!record.retention.is_null()) json["retention"] = record.retention;
+  if (!record.rules.is_null()) json["rules"] = record.rules;
+  json["createdAt"] = accounts::format_time(record.created_ms);
+  json["version"] = record.operation;
+  const auto configured = request.ports.configured();
+  if (role == Role::owner && record.is_public && !configured->logins.own_token_service &&
+      !configured->logins.token_service) {
+    json["warnings"] = Json::array({"docker pulls without a login only if an administrator sets http.externalUrl"});
+  }
+  return json;
+}
+
+Json robot_json(const Request& request, const Outcome::Robot& robot) {
+  const accounts::RobotRecord& record = robot.record;
+  Json json = {{"name", short_name_of(record)},
+               {"username", user_name_of(record)},
+               {"role", record.role},
+               {"description", record.description},
+               {"disabled", record.disabled},
+               {"expired", record.expired_at(io::unix_ms(request.ports.catalog.wall_time()))},
+               {"suspended", record.suspended},
+               {"createdAt", accounts::format_time(record.created_ms)},
+               {"secretSetAt", accounts::format_time(record.secret_set_ms)},
+               {"version", record.operation}};
+  if (record.expires_ms != 0) json["expiresAt"] = accounts::format_time(record.expires_ms);
+  if (!robot.password.empty()) json["secret"] = robot.password;
+  return json;
+}
+
+Json repository_json(const oci::RepositoryName& repository, const Description& description) {
+  return {{"name", repository.text()}, {"description", description.text}, {"version", description.operation}};
+}
+
+}  // namespace hansa::namespaces

@@ -1,0 +1,118 @@
+#include "extensions/namespaces/records.h"
+
+#include "catalog/records/record_json.h"
+
+namespace hansa::namespaces {
+
+std::string keys::name_space(std::string_view name) {
+  return std::string(namespace_prefix).append(name);
+}
+
+std::string keys::open_marker(std::string_view name) {
+  return std::string("namespace-open/").append(name);
+}
+
+std::string keys::robots_of(std::string_view name) {
+  return std::string(accounts::keys::robot_prefix).append(name).append("/");
+}
+
+std::string keys::robot(std::string_view name, std::string_view robot) {
+  return robots_of(name).append(robot);
+}
+
+std::string keys::description(std::string_view repository) {
+  return std::string(description_prefix).append(repository);
+}
+
+std::shared_ptr<const auth::NamespaceRules> compile(const Namespace& record) {
+  auto rules = std::make_shared<auth::NamespaceRules>(record.name, record.is_public);
+  for (const Member& member : record.members) {
+    const auto role = auth::parse_role(member.role);
+    if (role && member.is_group) rules->add_group(*role, member.source, member.name);
+    if (role && !member.is_group) rules->add_user(*role, member.source, member.subject, member.name);
+  }
+  return rules;
+}
+
+std::string short_name_of(const accounts::RobotRecord& robot) {
+  return robot.id.substr(robot.id.find('/') + 1);
+}
+
+std::string user_name_of(const accounts::RobotRecord& robot) {
+  return std::string(auth::robot_prefix) + robot.id;
+}
+
+void for_fields(Is<Member> auto& member, auto field) {
+  field.sparse("group", member.is_group);
+  field.required("name", member.name);
+  field.required("source", member.source);
+  field.sparse("subject", member.subject);
+  field.required("role", member.role);
+}
+
+void for_fields(Is<Namespace> auto& record, auto field) {
+  field.required("name", record.name);
+  field("public", record.is_public);
+  field("description", record.description);
+  field("members", record.members);
+  field("keepContent", record.keep_content_ms);
+  field.sparse("quota", record.quota, Json());
+  field.sparse("retention", record.retention, Json());
+  field.sparse("rules", record.rules, Json());
+  field("created", record.created_ms);
+}
+
+auto for_items(Is<Index::Change> auto& change) {
+  return std::tie(change.after, change.name);
+}
+
+void for_fields(Is<Index> auto& record, auto field) {
+  field("serial", record.serial);
+  field("n", record.count);
+  field("recent", record.recent);
+}
+
+void for_fields(Is<Description> auto& record, auto field) {
+  field("text", record.text);
+}
+
+}  // namespace hansa::namespaces
+
+namespace hansa::accounts {
+
+template <>
+std::string encode(const namespaces::Namespace& record) {
+  return catalog::json::encode(record);
+}
+
+template <>
+Result<namespaces::Namespace> decode(std::string_view value) {
+  return catalog::json::decode<namespaces::Namespace>("namespace", value);
+}
+
+template <>
+std::string encode(const namespaces::Index& record) {
+  return catalog::json::encode(record);
+}
+
+template <>
+Result<namespaces::Index> decode(std::string_view value) {
+  return catalog::json::decode<namespaces::Index>("namespace index", value);
+}
+
+template <>
+std::string encode(const namespaces::Description& record) {
+  return catalog::json::encode(record);
+}
+
+template <>
+Result<namespaces::Description> decode(std::string_view value) {
+  return catalog::json::decode<namespaces::Description>("description", value);
+}
+
+template <>
+std::string encode(const namespaces::OpenMarker& record) {
+  return format_json(catalog::json::begin(record));
+}
+
+}  // namespace hansa::accounts

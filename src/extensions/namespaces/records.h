@@ -1,0 +1,99 @@
+// Keys and values of the records of namespaces (docs/design/namespaces.md). They have the format of the account
+// records, and accounts::encode() and accounts::decode() accept them. A robot is an accounts::RobotRecord.
+#pragma once
+
+#include <chrono>
+#include <cstddef>
+#include <cstdint>
+#include <memory>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "base/io/clock.h"
+#include "base/json.h"
+#include "extensions/accounts/records.h"
+#include "registry/auth/namespaces.h"
+
+namespace hansa::namespaces {
+
+namespace keys {
+inline constexpr std::string_view namespace_prefix = "namespace/";
+inline constexpr std::string_view description_prefix = "description/";
+inline constexpr std::string_view index = "account/namespaces";
+std::string name_space(std::string_view name);
+// Exists while the namespace accepts pushes. They compare it, and a deletion removes it first. See removal.h.
+std::string open_marker(std::string_view name);
+std::string robots_of(std::string_view name);  // A prefix.
+std::string robot(std::string_view name, std::string_view robot);
+std::string description(std::string_view repository);
+}  // namespace keys
+
+inline constexpr io::Duration default_keep_content_for = std::chrono::days(14);
+inline constexpr std::size_t remembered_changes = 32;
+
+struct Member {
+  bool is_group = false;
+  std::string name;
+  std::string source;   // An origin of accounts/records.h, or auth::file_group_source.
+  std::string subject;  // See accounts::Binding. Empty for a group.
+  std::string role;     // One that this version does not know grants nothing.
+};
+
+// The id of the commit that wrote it is its version.
+struct Namespace : catalog::RecordBase {
+  std::string name;
+  bool is_public = false;
+  std::string description;
+  std::vector<Member> members;
+  std::int64_t keep_content_ms = io::milliseconds_in(default_keep_content_for);
+  // As in the API, or null. Other extensions enforce them.
+  Json quota;
+  Json retention;
+  Json rules;
+  std::int64_t created_ms = 0;
+};
+
+// Every commit that changes a namespace or a robot compares and writes this record. A request reads only this one to
+// learn that its node's table is current. It is absent until shortly before the first namespace is created.
+struct Index : catalog::RecordBase {
+  struct Change {
+    std::string after;  // The operation that had written the previous version of this record.
+    std::string name;
+  };
+  std::uint64_t serial = 0;    // Counts the changes.
+  std::uint64_t count = 0;     // Of namespaces.
+  std::vector<Change> recent;  // The last remembered_changes, oldest first.
+};
+
+struct OpenMarker : catalog::RecordBase {};
+
+struct Description : catalog::RecordBase {
+  std::string text;
+};
+
+std::shared_ptr<const auth::NamespaceRules> compile(const Namespace& record);
+
+std::string short_name_of(const accounts::RobotRecord& robot);  // Without the namespace.
+std::string user_name_of(const accounts::RobotRecord& robot);
+
+}  // namespace hansa::namespaces
+
+namespace hansa::accounts {
+
+template <>
+std::string encode(const namespaces::Namespace& record);
+template <>
+Result<namespaces::Namespace> decode(std::string_view value);
+template <>
+std::string encode(const namespaces::Index& record);
+template <>
+Result<namespaces::Index> decode(std::string_view value);
+template <>
+std::string encode(const namespaces::Description& record);
+template <>
+Result<namespaces::Description> decode(std::string_view value);
+template <>
+std::string encode(const namespaces::OpenMarker& record);
+
+}  // namespace hansa::accounts

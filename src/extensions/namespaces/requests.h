@@ -1,0 +1,99 @@
+// Parses and checks the JSON of requests about namespaces (docs/reference/openapi.yaml). Pure functions.
+//
+// Each fails with ErrorCode::invalid, and names the first bad field in the message and in the detail "field".
+#pragma once
+
+#include <chrono>
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "base/bytes.h"
+#include "base/json.h"
+#include "base/oci/name.h"
+#include "extensions/namespaces/records.h"
+#include "extensions/namespaces/robot_login.h"
+
+namespace hansa::namespaces {
+
+inline constexpr std::size_t max_name_bytes = 64;  // Of a namespace or a robot.
+inline constexpr std::size_t max_member_name_bytes = 512;
+inline constexpr std::size_t max_members = 500;
+inline constexpr std::size_t max_robots = 50;  // One commit can replace all of them.
+inline constexpr std::size_t max_description_bytes = 1 * KiB;
+inline constexpr std::size_t max_repository_description_bytes = 4 * KiB;
+inline constexpr std::size_t max_applied_namespaces = 1000;
+inline constexpr std::size_t max_request_bytes = 1 * MiB;
+inline constexpr io::Duration max_keep_content_for = std::chrono::days(366);
+
+struct MemberEdit {
+  std::string path = {};  // What precedes the names of its fields in errors, such as "members[0].".
+  Member member = {};     // The source may be empty, and so may the role of one that is removed.
+  // The same with its source and subject, or why it has none. It is used only for a new member. See members.h.
+  Result<Member> resolved = make_error(ErrorCode::conflict, "the members have just been changed; try again");
+};
+
+struct RobotEdit {
+  enum class Kind : std::uint8_t { create, update, declare, rotate, remove };  // `declare` creates or updates.
+  Kind kind = Kind::update;
+  std::string path = {};
+  std::string name = {};
+  std::optional<std::string> role = {};
+  std::optional<std::string> description = {};
+  std::optional<std::int64_t> expires_ms = {};  // 0 means never.
+  std::optional<bool> disabled = {};
+  bool resumes = false;      // It ends a suspension.
+  std::string version = {};  // If set, the robot must still have this version.
+  RobotSecret secret = {};   // Used if it needs a new one.
+};
+
+// A change of one namespace, which is one commit. An absent member keeps its value.
+struct Edit {
+  enum class Kind : std::uint8_t { create, update, declare };
+  Kind kind = Kind::update;
+  std::string name = {};
+  std::optional<bool> is_public = {};
+  std::optional<std::string> description = {};
+  std::optional<io::Duration> keep_content_for = {};
+  std::optional<Json> quota = {};  // For these three, a null value removes the setting.
+  std::optional<Json> retention = {};
+  std::optional<Json> rules = {};
+  std::vector<MemberEdit> members = {};  // To add, or to give another role.
+  bool removes_other_members = false;
+  std::optional<MemberEdit> removed_member = {};
+  std::vector<RobotEdit> robots = {};
+  bool removes_other_robots = false;
+  std::string version = {};  // If set, the namespace must still have this version.
+};
+
+struct Application {
+  std::vector<Edit> edits;
+  bool dry_run = false;
+  bool confirmed = false;
+};
+
+struct DescriptionEdit {
+  oci::RepositoryName repository;
+  std::string text;
+  std::string version;
+};
+
+Result<Application> parse_creation(const Json& body);  // Returns one edit.
+Result<Application> parse_application(const Json& body);
+Result<Edit> parse_change(std::string name, const Json& body);
+Result<MemberEdit> parse_member(const Json& body);
+Result<MemberEdit> parse_removed_member(const Json& query);
+Result<RobotEdit> parse_new_robot(const Json& body);
+Result<RobotEdit> parse_robot_change(std::string name, const Json& body);
+Result<DescriptionEdit> parse_description(std::string_view name_space, const Json& body);
+
+// Returns true if a namespace or a robot can have the name.
+bool is_name(std::string_view name);
+Error field_error(ErrorCode code, const std::string& field, const std::string& problem);
+// Returns `error` as one about the entry of that position in an Application.
+Error in_application(Error error, std::size_t position, std::string_view name);
+
+}  // namespace hansa::namespaces

@@ -1,0 +1,66 @@
+#include "extensions/namespaces/robot_login.h"
+
+#include <utility>
+
+#include "base/crypto/digest.h"
+#include "base/crypto/mac.h"
+#include "extensions/namespaces/records.h"
+
+namespace hansa::namespaces {
+namespace {
+
+constexpr std::string_view robot_secret_prefix = "hrs_";  // So that scanners can find a leaked one.
+constexpr std::size_t robot_secret_bytes = 32;
+constexpr std::size_t robot_secret_id_bytes = 8;
+
+}  // namespace
+
+RobotSecret make_robot_secret(io::Random& random) {
+  return {.id = random.hex(robot_secret_id_bytes),
+          .password = std::string(robot_secret_prefix) + random.hex(robot_secret_bytes)};
+}
+
+std::string hash_of_robot_secret(std::string_view password) {
+  return crypto::sha256_hex(password);
+}
+
+io::Task<auth::Verdict> RobotLogin::authenticate(const auth::Credentials& credentials) {
+  const auto sent = auth::parse_basic(credentials.authorization.value_or(""));
+  if (!sent || auth::namespace_of_robot(sent->user).empty() || !sent->password.starts_with(robot_secret_prefix)) {
+    co_return std::nullopt;
+  }
+  const std::string hash = hash_of_robot_secret(sent->password);
+  Proof has_secret = [&hash](const auto& robot) { return crypto::equal_in_constant_time(robot.hash, hash); };
+  auth::Verdict verdict = co_await log_in(sent->user, credentials.client, std::move(has_secret));
+  if (!verdict) {
+    audit_.record({.action = "login_failed",
+                   .user = sent->user,
+                   .client = credentials.address,
+                   .detail = verdict.error().message});
+  }
+  co_return verdict;
+}
+
+io::Task<auth::Verdict> RobotLogin::resolve(const auth::Identity& named) {
+  if (auth::namespace_of_robot(named.user).empty()) co_return std::nullopt;
+  Proof has_secret = [&named](const auto& robot) { return robot.secret_id == named.credential; };
+  co_return co_await log_in(named.user, "user " + named.user, std::move(has_secret));
+}
+
+io::Task<auth::Verdict> RobotLogin::log_in(std::string user, std::string client, Proof has_secret) {
+  const std::string key = std::string(accounts::keys::robot_prefix) + user.substr(auth::robot_prefix.size());
+  HANSA_CO_TRY(const accounts::ReadPoint point, co_await reader_.begin(key, std::move(client)));
+  HANSA_CO_TRY(const auto robot, co_await reader_.read<accounts::RobotRecord>(point, key));
+  if (robot == nullptr || !has_secret(*robot)) co_return auth::unauthenticated_error("no robot has this secret");
+  if (robot->disabled) co_return auth::unauthenticated_error("the robot is disabled");
+  if (robot->suspended) co_return auth::unauthenticated_error("a restore has suspended the robot");
+  if (robot->expired_at(io::unix_ms(clock_.wall()))) co_return auth::unauthenticated_error("the robot has expired");
+  co_return auth::Login{.identity = {.user = std::move(user),
+                                     .groups = {},
+                                     .method = auth::Method::robot,
+                                     .credential = robot->secret_id},
+                        .barrier = point.passed(),
+                        .robot_role = auth::parse_role(robot->role).value_or(auth::Role::none)};
+}
+
+}  // namespace hansa::namespaces

@@ -1,0 +1,44 @@
+// RobotLogin checks the secrets of robots. Each request reads the robot's record, as one with an API key does, so a
+// change holds on every node once it is acknowledged.
+//
+// Thread safety: all methods may be called concurrently. The references must outlive the object.
+#pragma once
+
+#include <functional>
+#include <string>
+#include <string_view>
+
+#include "base/io/random.h"
+#include "extensions/accounts/record_reader.h"
+#include "registry/auth/audit.h"
+#include "registry/auth/method.h"
+
+namespace hansa::namespaces {
+
+struct RobotSecret {
+  std::string id;
+  std::string password;
+};
+RobotSecret make_robot_secret(io::Random& random);
+// A secret has 256 random bits, so a fast hash suffices.
+std::string hash_of_robot_secret(std::string_view password);
+
+class RobotLogin final : public auth::AuthMethod, public auth::CredentialResolver {
+ public:
+  RobotLogin(accounts::RecordReader& reader, io::Clock& clock, auth::Audit audit)
+      : reader_(reader), clock_(clock), audit_(audit) {}
+
+  // Returns nullopt unless the name and the password have the form of a robot's.
+  io::Task<auth::Verdict> authenticate(const auth::Credentials& credentials) override;
+  io::Task<auth::Verdict> resolve(const auth::Identity& named) override;
+
+ private:
+  using Proof = std::function<bool(const accounts::RobotRecord&)>;
+  io::Task<auth::Verdict> log_in(std::string user, std::string client, Proof has_secret);
+
+  accounts::RecordReader& reader_;
+  io::Clock& clock_;
+  const auth::Audit audit_;
+};
+
+}  // namespace hansa::namespaces

@@ -1,0 +1,112 @@
+// Connects namespaces to the chain, the history, the routes and the admin socket. It has no switch, because a node
+// that ignored namespaces would serve their repositories under other rules.
+#include <memory>
+#include <string>
+#include <utility>
+
+#include "base/mutex.h"
+#include "base/strings.h"
+#include "extensions/accounts/node_part.h"
+#include "extensions/accounts/setup/account_service.h"
+#include "extensions/accounts/stored.h"
+#include "extensions/mirror/setup/config.h"
+#include "extensions/namespaces/api/routes.h"
+#include "extensions/namespaces/removal.h"
+#include "extensions/namespaces/setup/commands.h"
+#include "host/server/extension.h"
+
+namespace hansa::server {
+namespace {
+
+// Returns a pattern for the local names of a mirror's entry.
+std::string mirrored_names(const mirror::ContentSettings& content) {
+  const std::string_view destination = strings::trim(content.destination, "/");
+  if (!destination.empty()) return std::string(destination) + "/**";
+  return content.strip_prefix ? "**" : std::string(strings::trim(content.prefix, "/"));
+}
+
+namespaces::Claims claims_of(const config::Config& config) {
+  namespaces::Claims claims;
+  if (config.http.policy) claims.patterns = config.http.policy->patterns();
+  for (const config::SyncRegistry& registry : config.extensions.get<config::Sync>().registries) {
+    if (registry.behavior.content.empty()) claims.destinations.emplace_back("**");
+    for (const auto& content : registry.behavior.content) claims.destinations.push_back(mirrored_names(content));
+  }
+  return claims;
+}
+
+class NamespaceOwners final : public history::Owners {
+ public:
+  Result<std::optional<io::Duration>> keep_content_for(catalog::Snapshot& view,
+                                                       const oci::RepositoryName& repository) const override {
+    const std::string key = namespaces::keys::name_space(auth::namespace_of(repository));
+    HANSA_TRY(const auto record, accounts::find_record<namespaces::Namespace>(view, key));
+    return record ? std::optional<io::Duration>(std::chrono::milliseconds(record->keep_content_ms)) : std::nullopt;
+  }
+  Result<bool> manages(catalog::Snapshot&, const auth::Access& who, std::string_view scope) const override {
+    return who.policy()->role_in(who.identity(), scope.substr(0, scope.find('/'))) == auth::Role::owner;
+  }
+};
+
+class NamespaceService final : public Extension {
+ public:
+  explicit NamespaceService(Host& host)
+      : host_(host),
+        robots_(accounts::of(host.node).reader(), host.clock, host.audit),
+        directory_(host.node.catalog(), accounts::of(host.node).reader(), robots_, host.log),
+        ports_{.catalog = host.node.catalog(),
+               .directory = directory_,
+               .random = host.random,
+               .audit = host.audit,
+               .history = host.services.get<history::Service*>(),
+               .configured = [this] { return configured(); }} {
+    if (ports_.history != nullptr) ports_.history->set_owners(owners_);
+    host.services.set<auth::Namespaces*>(&directory_);
+  }
+
+  // All extensions that add logins precede this one, so `settings` is complete.
+  Result<void> prepare_logins(const config::Config& config, auth::AuthSettings& settings) override {
+    settings.namespaces = &directory_;
+    next_logins_ = settings;
+    next_claims_ = claims_of(config);
+    return {};
+  }
+
+  void commit_logins() override {
+    const namespaces::People people(ports_.catalog, host_.users, host_.services.get<AccountService*>()->sources());
+    auto next = std::make_shared<const namespaces::Configured>(std::move(next_logins_), people, next_claims_);
+    const MutexLock lock(mutex_);
+    configured_ = std::move(next);
+  }
+
+  Result<void> start(const config::Config&, Endpoints& endpoints) override {
+    host_.node.components().hooks.add(fence_);
+    std::ranges::move(namespaces::routes(ports_), std::back_inserter(endpoints.routes));
+    endpoints.verbs["namespaces"] = std::bind_front(namespaces::answer_on_socket, std::cref(ports_));
+    return {};
+  }
+
+ private:
+  std::shared_ptr<const namespaces::Configured> configured() const {
+    const MutexLock lock(mutex_);
+    return configured_;
+  }
+
+  Host& host_;
+  namespaces::RobotLogin robots_;
+  namespaces::Directory directory_;
+  const namespaces::Ports ports_;
+  NamespaceOwners owners_;
+  namespaces::PushFence fence_;
+  auth::AuthSettings next_logins_;  // From prepare_logins() to commit_logins(), like the next.
+  namespaces::Claims next_claims_;
+  mutable Mutex mutex_;
+  std::shared_ptr<const namespaces::Configured> configured_ HANSA_GUARDED_BY(mutex_);
+};
+
+}  // namespace
+
+extern const ExtensionType namespaces_extension{.make = make_extension<NamespaceService>,
+                                                .add_commands = cli::add_namespaces_commands};
+
+}  // namespace hansa::server
