@@ -157,6 +157,8 @@ class Clients(OneNode):
         nt.create_namespace(url, 'team')
         robot = ok(url, 'POST', f'{TEAM}/robots', {'name': 'ci', 'role': 'writer'})
         anonymous, ci = self.enterContext(real_clients.Clients(self.directory)), real_clients.Clients(self.directory)
+        (anonymous.home / '.docker').mkdir()
+        (anonymous.home / '.docker/config.json').write_text('{}')  # podman needs it.
         login = ('login', '-u', robot['username'], '-p')
         self.assertIsNone(ci.run(ht.CLIENTS / 'crane', 'auth', *login, robot['secret'], host))
         for client in ('crane', 'skopeo'):
@@ -175,8 +177,8 @@ class Clients(OneNode):
         self.assertNotIn(None, failures().values())
         ok(url, 'PATCH', TEAM, {'visibility': 'public'})
         self.assertEqual({name: error for name, error in failures().items() if error}, {})
-        self.assertIsNotNone(anonymous.push('crane', image))
-        self.assertIsNone(ci.push('skopeo', image))
+        self.assertIsNotNone(anonymous.push('crane', f'{image}-2'))
+        self.assertIsNone(ci.push('skopeo', f'{image}-2'))
         if 'docker' in commands:  # It now uses tokens.
             ci.env['DOCKER_HOST'] = f'unix://{self.directory}/absent.sock'
             self.assertIsNotNone(ci.run('docker', *login, 'hrs_wrong', host))
