@@ -13,30 +13,10 @@
 #include "catalog/testing/fixture.h"
 #include "catalog/testing/unreliable_store.h"
 #include "extensions/accounts/accounts.h"
+#include "extensions/accounts/testing/one_peer.h"
 
 namespace hansa::accounts {
 namespace {
-
-class OnePeer final : public io::PeerNetwork, public cluster::Membership {
- public:
-  io::Task<Result<io::PeerResponse>> call(io::NodeId, io::PeerRequest request) override {
-    if (!reachable) co_return make_error(ErrorCode::unavailable, "no route");
-    co_return co_await dispatch.handle(self_, std::move(request));
-  }
-  void serve(Handler) override {}
-  const io::NodeId& self() const override { return self_; }
-  cluster::MemberList members() const override {
-    std::vector<cluster::MemberState> all(1);
-    all[0].id = io::NodeId("peer");
-    return cluster::MemberList(all);
-  }
-
-  cluster::PeerDispatch dispatch;
-  bool reachable = true;
-
- private:
-  const io::NodeId self_{"self"};
-};
 
 class Outage : public ::testing::Test {
  protected:
@@ -66,7 +46,7 @@ class Outage : public ::testing::Test {
       catalog::Catalog::open(
           store, [this] { return local.store->read(); }, local.view, local.clock, local.random, local.log)
           .value();
-  OnePeer peer;
+  testing::OnePeer peer;
   const ClusterPorts ports{.max_staleness = max_staleness, .peers = &peer, .members = &peer};
   Accounts current{*remote.catalog, remote.random, "secret", std::nullopt};
   Accounts cut_off{*catalog, local.random, "secret", ports};

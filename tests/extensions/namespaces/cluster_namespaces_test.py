@@ -10,6 +10,7 @@ import urllib.parse
 
 import pytest
 
+import cache_testing
 import hansa_testing as ht
 import login_testing as lt
 import mirror_testing as mt
@@ -121,6 +122,7 @@ class Cluster:
         blob = ht.sha256(b'{"private": 1}')
         self.assertEqual(call(self.urls[2], 'GET', f'/v2/gone/app/blobs/{blob}', None, RICH).status, 404)
         self.team('gone')
+        self.assertNotIn('gone/app', json.dumps(ok(self.url, 'GET', '/v2/_hansa/activity?namespace=gone')))
         self.assertEqual(ok(self.url, 'GET', f'{NAMESPACES}/gone/robots'), {'robots': []})
         self.assertEqual(ok(self.url, 'GET', f'{NAMESPACES}/gone/repositories'), {'repositories': []})
         self.expect('gone/app', [robot], '')
@@ -239,6 +241,41 @@ class Disks(Cluster, ht.TestCase):
             self.assertEqual(refusal(call(self.url, 'POST', NAMESPACES, {'name': name})), (status, 'name'))
         self.assertEqual((ok(self.url, 'GET', here), ok(self.url, 'GET', f'{here}/robots')), (before, {'robots': []}))
 
+    def test_the_history_keeps_content_and_only_owners_purge_it_or_see_changes_of_members(self):
+        self.team('past')
+        robot, maintainer = nt.create_robot(self.url, 'past', 'ci', 'writer'), password_of('maintainer')
+        first = nt.push(self.url, 'past/app', credential=robot)
+        nt.push(self.url, 'past/app', credential=robot, blob=b'{"wrong": 1}')
+        ok(self.url, 'DELETE', f'/v2/past/app/manifests/{first}', None, maintainer)
+
+        def log(credential):
+            entries = ok(self.urls[1], 'GET', '/v2/_hansa/activity?namespace=past', None, credential)['entries']
+            return {(entry['action'], entry['user'], entry['method']) for entry in entries}
+
+        self.assertEqual(log(maintainer), {('push', 'robot/past/ci', 'robot'), ('delete', 'maintainer', 'htpasswd')})
+        self.assertEqual({action for action, *_ in log(OWNER) - log(maintainer)}, {'namespace_created', 'member_added', 'robot_created'})
+        self.assertEqual(call(self.url, 'GET', '/v2/_hansa/activity?namespace=past', None, RICH).json.get('entries', []), [])
+        restored = ok(self.url, 'POST', '/v2/_hansa/restores', {'repository': 'past/app', 'tag': 'v1'}, password_of('writer'))
+        self.assertEqual([(item['to'], item['outcome']) for item in restored['items']], [(first, 'restored')])
+        purges = [call(self.url, 'POST', '/v2/_hansa/purges', {'repository': 'past/app', 'all': True}, one).status
+                  for one in (maintainer, robot, RICH, OWNER)]
+        self.assertEqual(purges, [403, 403, 403, 200])
+
+    def test_roles_and_robots_decide_during_an_outage_of_the_metadata_store(self):
+        self.team('away')
+        robot = nt.create_robot(self.url, 'away', 'ci', 'reader')
+        nt.push(self.url, 'away/app')
+        cluster = self.registry.cluster
+
+        def pulls():
+            return [call(self.url, 'GET', '/v2/away/app/manifests/v1', None, one).status for one in (OWNER, robot, RICH)]
+
+        self.assertEqual(pulls(), [200, 200, 403])
+        self.addCleanup(cluster.wait, lambda: nt.put_manifest(self.url, 'away/app', 'v2', ROOT).status == 201, 60, 'a push')
+        with cluster.paused(*(node.etcd_pid for node in cluster.nodes[1:])):
+            self.assertEqual(call(self.url, 'GET', f'{NAMESPACES}/away', None, OWNER).status, 503)
+            self.assertEqual(pulls(), [200, 200, 403])
+
     def test_a_namespace_that_covers_something_needs_confirmation(self):
         nt.push(self.url, 'claimed/app', credential=RICH)
         refused = call(self.url, 'POST', NAMESPACES, {'name': 'claimed'})
@@ -247,6 +284,27 @@ class Disks(Cluster, ht.TestCase):
         self.expect('claimed/app', [RICH], 'rwd')
         nt.create_namespace(self.url, 'claimed', confirm=True)
         self.expect('claimed/app', [RICH], '')
+
+
+class Barriers(ht.TestCase):
+    def test_a_pull_passes_one_barrier_for_its_login_its_namespace_and_its_lookup(self):
+        ht.htpasswd(self.directory / 'users', {'root': 'root-secret'})
+        config = {'cluster': {'readLease': '0s'}, 'http': {
+            'auth': {'htpasswd': {'path': str(self.directory / 'users')}},
+            'accessControl': {'adminPolicy': {'users': ['root']}, 'metrics': {'users': ['root']}}}}
+        url = mt.Deployment(self.enterContext(contextlib.ExitStack()), self.directory / 'one', 'disks', config, nodes=1).urls[0]
+        nt.create_namespace(url, 'team')
+        digest, pulls = nt.push(url, 'team/app'), 50
+
+        def barriers():
+            return cache_testing.sample(lt.request('GET', f'{url}/metrics', ROOT), 'hansa_metadata_barriers_total')
+
+        for credential in (ROOT, nt.create_robot(url, 'team', 'ci', 'reader')):
+            for path in ('manifests/v1', f'blobs/{ht.sha256(b"{}")}', f'referrers/{digest}'):
+                before = barriers()
+                for _ in range(pulls):
+                    ok(url, 'GET', f'/v2/team/app/{path}', None, credential)
+                self.assertEqual((barriers() - before) // pulls, 1, path)  # Background work adds a few.
 
 
 @pytest.mark.slow
