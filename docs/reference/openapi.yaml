@@ -664,6 +664,39 @@ paths:
       summary: Deletes a robot, and returns it.
       parameters: [*namespace, *robotName]
       responses: *oneRobot
+  /v2/_hansa/namespaces/{namespace}/retention-preview:
+    post:
+      operationId: previewRetention
+      tags: [namespaces]
+      summary: Lists the tags that the given policies, or else the stored ones, would remove now. For owners.
+      parameters: [*namespace]
+      requestBody:
+        required: true
+        content:
+          application/json:
+            example: {retention: [{keepTags: [{mostRecentlyPushedCount: 10}]}]}
+            schema: {type: object, properties: {retention: *retention}}
+      responses:
+        '200':
+          description: The result. Repositories that no policy matches are evaluated under storage.retention.
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [tags, removed, kept, truncated, enforced]
+                properties:
+                  tags:
+                    type: array
+                    maxItems: 1000
+                    items:
+                      type: object
+                      required: [repository, tag, digest, reason]
+                      properties: {repository: {type: string}, tag: {type: string}, digest: {type: string}, reason: {type: string}}
+                  removed: {type: integer}
+                  kept: {type: integer}
+                  truncated: {type: boolean, description: True if `tags` does not have all removed tags.}
+                  enforced: {type: boolean, description: False while storage.gc is false or storage.retention.dryRun is true.}
+        default: {$ref: '#/components/responses/Error'}
   /v2/_hansa/namespaces/{namespace}/repositories:
     get:
       operationId: listNamespaceRepositories
@@ -1182,6 +1215,7 @@ components:
         quota: *quota
         retention: *retention
         rules: *rules
+        usage: {type: object, required: [bytes], properties: {bytes: {type: integer, description: What the quota counts.}}}
         warnings: {type: array, items: {type: string}, description: For owners. Absent if there are none.}
         createdAt: {type: string, format: date-time}
         version: {type: string, description: Changes with every edit of these fields.}

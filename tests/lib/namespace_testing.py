@@ -1,11 +1,23 @@
 """Helpers for tests of namespaces. A credential is given as the headers of a request with it."""
 import json
 
+import cluster_testing as ct
 import hansa_testing as ht
 import login_testing as lt
 
 NAMESPACES = '/v2/_hansa/namespaces'
 ROOT = lt.basic('root', 'root-secret')
+
+
+class Client(ct.Node):
+    """Sends every request with one credential."""
+
+    def __init__(self, url, credential=ROOT):
+        super().__init__(url, 60.0)
+        self.credential = credential
+
+    def request(self, method, path, body=None, headers=None):
+        return super().request(method, path, body, self.credential | (headers or {}))
 
 
 def call(url, method, path, body=None, credential=ROOT):

@@ -7,12 +7,15 @@
 #include <string>
 #include <string_view>
 
+#include "base/io/semaphore.h"
 #include "extensions/history/owners.h"
 #include "extensions/namespaces/directory.h"
 #include "extensions/namespaces/members.h"
 #include "extensions/namespaces/repositories.h"
+#include "extensions/namespaces/restrictions.h"
 #include "registry/auth/authenticator.h"
 #include "registry/auth/settings.h"
+#include "registry/maintenance/options.h"
 
 namespace hansa::namespaces {
 
@@ -21,6 +24,7 @@ struct Configured {
   auth::AuthSettings logins;
   People people;
   Claims claims;
+  CompileRestrictions compile;  // Refuses rules that the configuration cannot support.
 };
 
 // They must outlive all requests.
@@ -31,6 +35,8 @@ struct Ports {
   auth::Audit audit;
   history::Service* history;  // May be null.
   std::function<std::shared_ptr<const Configured>()> configured;
+  const maintenance::Options& maintenance;
+  io::Semaphore& previews;  // Each evaluates all tags of a namespace.
 };
 
 class Caller {

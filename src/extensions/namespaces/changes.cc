@@ -24,11 +24,27 @@ Result<std::vector<Member>> members_in_view(catalog::Catalog& catalog, const std
   return record ? std::move(record->members) : std::vector<Member>();
 }
 
+// The limits concern all restrictions together, so those that the edit leaves alone count too.
+Result<void> check_restrictions(const Ports& ports, const Edit& edit) {
+  HANSA_TRY(auto view, ports.catalog.snapshot());
+  HANSA_TRY(auto stored, accounts::find_record<Namespace>(view, keys::name_space(edit.name)));
+  const Namespace record = std::move(stored).value_or(Namespace{});
+  const bool only_quota = !edit.retention && !edit.rules;
+  const Json document = restrictions_document(edit.quota.value_or(Json()),
+                                              only_quota ? Json() : edit.retention.value_or(record.retention),
+                                              only_quota ? Json() : edit.rules.value_or(record.rules));
+  HANSA_CHECK(ports.configured()->compile(edit.name, document));
+  return {};
+}
+
 // Adds what a planner cannot obtain. The view must be current.
 io::Task<Result<void>> prepare(const Request& request, Edit& edit) {
   for (RobotEdit& robot : edit.robots) robot.secret = make_robot_secret(request.ports.random);
-  if (edit.members.empty()) co_return Result<void>{};
   const auto configured = request.ports.configured();
+  if (edit.quota || edit.retention || edit.rules) {
+    HANSA_CO_CHECK(co_await io::blocking(io::Pool::disk, [&] { return check_restrictions(request.ports, edit); }));
+  }
+  if (edit.members.empty()) co_return Result<void>{};
   HANSA_CO_TRY(const auto present, members_in_view(request.ports.catalog, edit.name));
   for (MemberEdit& member : edit.members) {
     if (!find_members(present, member.member).empty()) continue;

@@ -6,8 +6,10 @@
 
 #include "base/io/wait.h"
 #include "base/strings.h"
+#include "catalog/query/usage.h"
 #include "extensions/accounts/stored.h"
 #include "extensions/accounts/times.h"
+#include "extensions/namespaces/retention_preview.h"
 #include "host/config/units.h"
 #include "registry/auth/admission.h"
 
@@ -244,6 +246,30 @@ Answer can_i(const Request& request) {
   co_return decision_json(access, *action, *repository, true);
 }
 
+Answer show_retention(const Request& request) {
+  constexpr io::Duration max_preview_wait = std::chrono::seconds(10);
+  const Ports& ports = request.ports;
+  HANSA_CO_CHECK(check_may_change(request.caller));
+  HANSA_CO_CHECK(check_owner(request));
+  HANSA_CO_TRY(Edit proposal, parse_proposed_retention(request.body));
+  HANSA_CO_TRY(const auto permit, co_await ports.previews.take(max_preview_wait));
+  HANSA_CO_CHECK(co_await ports.catalog.barrier());
+  const auto policies = [&]() -> Result<Json> {
+    HANSA_TRY(auto view, ports.catalog.snapshot());
+    HANSA_TRY(const Namespace record, require_namespace(view, request.name));
+    return proposal.retention.value_or(record.retention);
+  };
+  const auto evaluate = [&]() -> Result<Json> {
+    HANSA_TRY(const Json wanted, policies());
+    HANSA_TRY(const Restrictions compiled,
+              ports.configured()->compile(request.name, restrictions_document({}, wanted, {})));
+    return preview_retention(ports.catalog, ports.maintenance, request.name, compiled.retention);
+  };
+  Result<Json> answer = co_await io::blocking(io::Pool::disk, evaluate);
+  HANSA_CO_CHECK(co_await ports.catalog.await_stable());
+  co_return answer;
+}
+
 Result<Json> namespace_json(const Request& request, const Namespace& record, Role role) {
   const Caller& caller = request.caller;
   const bool changes = caller.may_change();
@@ -261,6 +287,9 @@ Result<Json> namespace_json(const Request& request, const Namespace& record, Rol
   if (role == Role::none || is_robot) return json;
   HANSA_TRY(json["members"], members_json(request, record));
   json["history"] = {{"keepContentFor", config::format_duration(std::chrono::milliseconds(record.keep_content_ms))}};
+  HANSA_TRY(auto view, request.ports.catalog.snapshot());
+  HANSA_TRY(const catalog::NamespaceUsage usage, catalog::Usage(view).of(record.name));
+  json["usage"] = {{"bytes", usage.bytes}};
   if (!record.quota.is_null()) json["quota"] = record.quota;
   if (!record.retention.is_null()) json["retention"] = record.retention;
   if (!record.rules.is_null()) json["rules"] = record.rules;

@@ -6,6 +6,7 @@
 #include "catalog/plan/plan_parts.h"
 #include "extensions/accounts/stored.h"
 #include "extensions/namespaces/repositories.h"
+#include "extensions/policy/quotas.h"
 
 namespace hansa::namespaces {
 namespace {
@@ -90,6 +91,7 @@ Result<catalog::Plan> plan_removal_step(const catalog::Planning& planning, const
   if (!described.empty()) return std::move(draft).plan();
   HANSA_TRY(const auto robots, view.range(keys::robots_of(removal.name), "", max_robots));
   for (const meta::KeyValue& robot : robots) draft.same(robot.key, robot.mod).remove(robot.key);
+  HANSA_CHECK(draft_removal(view, policy::namespace_quota_guard(removal.name), draft));
   HANSA_CHECK(draft_removal(view, keys::name_space(removal.name), draft));
   catalog::Plan plan = std::move(draft).plan();
   HANSA_CHECK(note_change(planning, removal.name, -1, *plan.commit));

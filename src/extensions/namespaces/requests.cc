@@ -245,6 +245,13 @@ Result<Application> parse_application(const Json& body) {
   return all;
 }
 
+Result<Edit> parse_proposed_retention(const Json& body) {
+  HANSA_TRY(const Fields fields, Fields::of(body, "", {"retention"}));
+  Edit edit;
+  HANSA_TRY(edit.retention, read_restriction(fields, "retention", Json::value_t::array));
+  return edit;
+}
+
 Result<Edit> parse_change(std::string name, const Json& body) {
   HANSA_TRY(const Fields fields,
             Fields::of(body, "",

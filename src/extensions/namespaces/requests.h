@@ -83,6 +83,7 @@ struct DescriptionEdit {
 
 Result<Application> parse_creation(const Json& body);  // Returns one edit.
 Result<Application> parse_application(const Json& body);
+Result<Edit> parse_proposed_retention(const Json& body);
 Result<Edit> parse_change(std::string name, const Json& body);
 Result<MemberEdit> parse_member(const Json& body);
 Result<MemberEdit> parse_removed_member(const Json& query);

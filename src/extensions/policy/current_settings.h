@@ -3,7 +3,6 @@
 // Thread safety: all methods are thread-safe.
 #pragma once
 
-#include <functional>
 #include <memory>
 #include <utility>
 
@@ -12,9 +11,14 @@
 
 namespace hansa::policy {
 
-// Returns the settings of the repository's namespace, or null. It is called for every pull and from any thread. The
-// result must not be older than the record from which the request's permissions were read.
-using FindNamespaceSettings = std::function<Result<std::shared_ptr<const Settings>>(const oci::RepositoryName&)>;
+// Supplies the settings of the namespace of a repository, or null if there are none. Thread-safe.
+class NamespaceSettings {
+ public:
+  virtual ~NamespaceSettings() = default;
+  virtual Result<std::shared_ptr<const Settings>> in_view(const oci::RepositoryName& repository) = 0;
+  // Must be quick. The result may be older than the view, but not than the permissions of a running request.
+  virtual Result<std::shared_ptr<const Settings>> for_pull(const oci::RepositoryName& repository) = 0;
+};
 
 class CurrentSettings {
  public:
@@ -30,16 +34,15 @@ class CurrentSettings {
     return settings_;
   }
   // REQUIRES: no other thread uses this object yet.
-  void set_namespaces(FindNamespaceSettings find) { find_namespace_ = std::move(find); }
-  bool has_namespaces() const { return find_namespace_ != nullptr; }
+  void set_namespaces(std::shared_ptr<NamespaceSettings> source) { namespaces_ = std::move(source); }
+  bool has_namespaces() const { return namespaces_ != nullptr; }
 
-  // Fails if the namespace's settings cannot be read. The caller must then refuse what they might forbid.
+  // Both fail if the namespace's settings cannot be read. The caller must then refuse what they might forbid.
   Result<RepositorySettings> of(const oci::RepositoryName& name) const {
-    RepositorySettings settings{.file = get()};
-    if (find_namespace_) {
-      HANSA_TRY(settings.of_namespace, find_namespace_(name));
-    }
-    return settings;
+    return with_file(namespaces_ ? namespaces_->in_view(name) : nullptr);
+  }
+  Result<RepositorySettings> for_pull(const oci::RepositoryName& name) const {
+    return with_file(namespaces_ ? namespaces_->for_pull(name) : nullptr);
   }
   bool is_immutable(const oci::RepositoryName& name, const oci::Tag& tag) const {
     const auto settings = of(name);
@@ -47,7 +50,12 @@ class CurrentSettings {
   }
 
  private:
-  FindNamespaceSettings find_namespace_;
+  Result<RepositorySettings> with_file(Result<std::shared_ptr<const Settings>> of_namespace) const {
+    if (!of_namespace) return std::move(of_namespace).error();
+    return RepositorySettings{.file = get(), .of_namespace = *std::move(of_namespace)};
+  }
+
+  std::shared_ptr<NamespaceSettings> namespaces_;
   mutable Mutex mutex_;
   std::shared_ptr<const Settings> settings_ HANSA_GUARDED_BY(mutex_);
 };

@@ -39,12 +39,12 @@ std::string approval_key(const registry::ManifestRead& read, const std::vector<s
 }  // namespace
 
 bool PullPolicy::applies_to(const oci::RepositoryName& repository) const {
-  const auto settings = deps_.settings.of(repository);
+  const auto settings = deps_.settings.for_pull(repository);
   return !settings || settings->checks_pulls(repository);  // check() reports the error.
 }
 
 io::Task<Result<void>> PullPolicy::check(registry::ManifestRead read) {
-  HANSA_CO_TRY(RepositorySettings settings, deps_.settings.of(read.repository));
+  HANSA_CO_TRY(RepositorySettings settings, deps_.settings.for_pull(read.repository));
   Approval approval{.settings = std::move(settings), .revision = 0, .at = deps_.catalog.boot_time()};
   const std::vector<std::size_t> rules = rules_for(approval.settings, read);
   if (rules.empty()) co_return Result<void>{};
@@ -74,7 +74,7 @@ io::Task<Result<void>> PullPolicy::check(registry::ManifestRead read) {
 }
 
 io::Task<Result<void>> PullPolicy::check_blob(registry::ManifestRead read, std::uint64_t size) {
-  HANSA_CO_TRY(const RepositorySettings settings, deps_.settings.of(read.repository));
+  HANSA_CO_TRY(const RepositorySettings settings, deps_.settings.for_pull(read.repository));
   for (const std::size_t position : rules_for(settings, read)) {
     const Rule& rule = settings.rule(position);
     if (!rule.require_signature && rule.vulnerabilities.allow_unscanned) continue;

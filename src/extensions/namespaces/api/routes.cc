@@ -33,6 +33,7 @@ constexpr Operation operations[] = {
     {http::Method::patch, robot_path, change_robot},
     {http::Method::del, robot_path, delete_robot},
     {http::Method::post, secret_path, rotate_robot},
+    {http::Method::post, preview_path, show_retention},
     {http::Method::post, apply_path, apply_namespaces},
     {http::Method::get, can_i_path, can_i, api::Need::identity},
 };

@@ -54,23 +54,6 @@ Json json_of_file_value(const config::Value& value, std::string_view key) {
   return json;
 }
 
-Result<Json> read_applied_file(const std::string& file) {
-  std::ifstream stream(file == "-" ? "/dev/stdin" : file, std::ios::binary);
-  std::string text(config::max_config_file + 1, '\0');
-  stream.read(text.data(), static_cast<std::streamsize>(text.size()));
-  if (!stream.is_open() || stream.bad()) return make_error(ErrorCode::io, "cannot read " + file);
-  text.resize(static_cast<std::size_t>(stream.gcount()));
-  if (text.size() > config::max_config_file) {
-    return make_error(ErrorCode::too_large, file + ": is larger than " + format_size(config::max_config_file));
-  }
-  const auto value = config::parse_file(file, text);
-  if (!value) return Error(value.error()).with_context(file);
-  Json body = json_of_file_value(*value, "");
-  // The file must not confirm itself.
-  if (body.size() == 1 && body.contains("namespaces")) return body;
-  return make_error(ErrorCode::invalid, file + ": must have the key \"namespaces\" and no other");
-}
-
 void print_applied(const Json& entry, bool dry_run) {
   const std::string result = json_string(entry, "result");
   std::printf("%s: %s%s\n", json_string(entry, "name").c_str(), dry_run && result != "unchanged" ? "would be " : "",
@@ -83,7 +66,7 @@ void print_applied(const Json& entry, bool dry_run) {
 }
 
 Result<void> run_apply_command(const ApplyArguments& arguments) {
-  HANSA_TRY(Json body, read_applied_file(arguments.file));
+  HANSA_TRY(Json body, read_namespaces_file(arguments.file));
   body["dryRun"] = arguments.dry_run;
   body["confirm"] = arguments.confirm;
   HANSA_TRY(NamespaceClient client, NamespaceClient::open(arguments));
@@ -109,6 +92,23 @@ void define_apply_command(CLI::App& app, ApplyArguments& arguments) {
 }
 
 }  // namespace
+
+Result<Json> read_namespaces_file(const std::string& file) {
+  std::ifstream stream(file == "-" ? "/dev/stdin" : file, std::ios::binary);
+  std::string text(config::max_config_file + 1, '\0');
+  stream.read(text.data(), static_cast<std::streamsize>(text.size()));
+  if (!stream.is_open() || stream.bad()) return make_error(ErrorCode::io, "cannot read " + file);
+  text.resize(static_cast<std::size_t>(stream.gcount()));
+  if (text.size() > config::max_config_file) {
+    return make_error(ErrorCode::too_large, file + ": is larger than " + format_size(config::max_config_file));
+  }
+  const auto value = config::parse_file(file, text);
+  if (!value) return Error(value.error()).with_context(file);
+  Json body = json_of_file_value(*value, "");
+  // The file must not confirm itself.
+  if (body.size() == 1 && body.contains("namespaces")) return body;
+  return make_error(ErrorCode::invalid, file + ": must have the key \"namespaces\" and no other");
+}
 
 void add_apply_command(Commands& commands) {
   commands.add(define_apply_command, [](const ApplyArguments& arguments) {

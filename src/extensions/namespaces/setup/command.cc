@@ -1,4 +1,6 @@
 // `hansa namespaces` manages namespaces and their members, and `hansa can-i` explains a decision.
+#include <fmt/core.h>
+
 #include <cstdio>
 #include <optional>
 #include <string>
@@ -22,6 +24,7 @@ Examples:
 struct NamespacesArguments : NamespaceTarget {
   std::string name;
   std::string description;
+  std::string file;
   std::optional<std::string> keep_content_for;
   std::optional<std::string> quota;
   std::string user;
@@ -48,11 +51,24 @@ Result<Json> namespace_settings(const NamespacesArguments& arguments) {
   return body;
 }
 
+Result<Json> proposed_retention(const NamespacesArguments& arguments) {
+  if (arguments.file.empty()) return Json::object();
+  HANSA_TRY(const Json file, read_namespaces_file(arguments.file));
+  for (const Json& entry : json_member(file, "namespaces")) {
+    if (json_string(entry, "name") == arguments.name) return Json{{"retention", json_member(entry, "retention")}};
+  }
+  return make_error(ErrorCode::invalid, arguments.file + ": has no namespace \"" + arguments.name + "\"");
+}
+
 Result<NamespaceCall> namespace_call(const NamespacesArguments& arguments) {
   const std::string verb = arguments.verb();
   const std::string& name = arguments.name;
   if (verb == "show" || verb == "members") return NamespaceCall{"GET", namespaces::namespace_path, name};
   if (verb == "delete") return NamespaceCall{"DELETE", namespaces::namespace_path, name};
+  if (verb == "preview-retention") {
+    HANSA_TRY(Json body, proposed_retention(arguments));
+    return NamespaceCall{.method = "POST", .path = namespaces::preview_path, .name = name, .body = std::move(body)};
+  }
   if (verb == "describe") {
     return NamespaceCall{.method = "PUT",
                          .path = namespaces::repositories_path,
@@ -90,6 +106,17 @@ void print_namespace(const Json& name_space) {
   print_namespace_members(name_space);
 }
 
+void print_retention_preview(const Json& preview) {
+  const Json& tags = json_member(preview, "tags");
+  if (!tags.empty()) print_table(tags, {{"REPOSITORY", "repository"}, {"TAG", "tag"}, {"REASON", "reason"}});
+  std::puts(fmt::format("tags to remove: {}{}; tags to keep: {}", json_number(preview, "removed"),
+                        json_flag(preview, "truncated") ? " (not all are listed)" : "", json_number(preview, "kept"))
+                .c_str());
+  if (!json_flag(preview, "enforced")) {
+    std::puts("warning: nothing is removed while storage.gc is false or storage.retention.dryRun is true");
+  }
+}
+
 Result<void> print_namespace_list(NamespaceClient& client, const NamespacesArguments& arguments) {
   const bool of_repositories = arguments.verb() == "repositories";
   const char* const list = of_repositories ? "repositories" : "namespaces";
@@ -117,6 +144,8 @@ Result<void> run_namespaces_command(const NamespacesArguments& arguments) {
   }
   if (verb == "show") {
     print_namespace(answer);
+  } else if (verb == "preview-retention") {
+    print_retention_preview(answer);
   } else if (verb.contains("member")) {
     print_namespace_members(answer);
   } else {
@@ -159,6 +188,8 @@ void define_namespaces_command(CLI::App& app, NamespacesArguments& arguments) {
   create->add_flag("--confirm", arguments.confirm, "Take over existing repositories, patterns and mirror destinations");
   add_namespace_settings(*add_verb("update", "Change the settings of a namespace"), arguments);
   add_verb("delete", "Delete an empty namespace with its robots and its history");
+  add_verb("preview-retention", "List the tags that retention would remove now")
+      ->add_option("-f,--file", arguments.file, "Use the policies in this file for hansa apply, not the stored ones");
   add_verb("members", "List the members");
   add_member_verb("add-member", "Add a member, or change its role")
       ->add_option("--role", arguments.role, "reader, writer, maintainer or owner")

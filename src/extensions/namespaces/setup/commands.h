@@ -49,6 +49,9 @@ class NamespaceClient {
   std::unique_ptr<RemoteRegistry> remote_;
 };
 
+// Returns a file for `hansa apply` as the body of its request. "-" names standard input.
+Result<Json> read_namespaces_file(const std::string& file);
+
 // Prints the name and the secret of a robot for `docker login`.
 void print_robot_secret(const Json& robot);
 

@@ -13,6 +13,9 @@
 #include "extensions/namespaces/api/routes.h"
 #include "extensions/namespaces/removal.h"
 #include "extensions/namespaces/setup/commands.h"
+#include "extensions/namespaces/setup/restrictions_reader.h"
+#include "extensions/namespaces/stored_restrictions.h"
+#include "extensions/policy/setup/part.h"
 #include "host/server/extension.h"
 
 namespace hansa::server {
@@ -48,6 +51,25 @@ class NamespaceOwners final : public history::Owners {
   }
 };
 
+// Garbage collection starts with the node, before the extensions do.
+struct RestrictionsPart final : node::Part {
+  RestrictionsPart(node::Node& node, std::shared_ptr<namespaces::StoredRestrictions> stored)
+      : restrictions(std::move(stored)) {
+    node::part_of<PolicyPart>(node).settings->set_namespaces(restrictions);
+    restrictions->attach(node.catalog());
+  }
+  const std::shared_ptr<namespaces::StoredRestrictions> restrictions;
+};
+
+Result<void> configure_namespaces_node(const config::Config&, const SystemPorts*, node::Options& options) {
+  // A stored rule holds even if this node cannot get its evidence. It then refuses pulls.
+  const auto stored = std::make_shared<namespaces::StoredRestrictions>(
+      std::bind_front(config::read_restrictions, config::PolicyEvidence{}));
+  options.stored_retention = std::bind_front(&namespaces::StoredRestrictions::retention_of, stored);
+  options.parts.emplace_back([stored](node::Node& node) { return std::make_unique<RestrictionsPart>(node, stored); });
+  return {};
+}
+
 class NamespaceService final : public Extension {
  public:
   explicit NamespaceService(Host& host)
@@ -59,7 +81,10 @@ class NamespaceService final : public Extension {
                .random = host.random,
                .audit = host.audit,
                .history = host.services.get<history::Service*>(),
-               .configured = [this] { return configured(); }} {
+               .configured = [this] { return configured(); },
+               .maintenance = host.node.components().maintenance,
+               .previews = previews_} {
+    node::part_of<RestrictionsPart>(host.node).restrictions->follow(directory_);
     if (ports_.history != nullptr) ports_.history->set_owners(owners_);
     host.services.set<auth::Namespaces*>(&directory_);
   }
@@ -69,12 +94,14 @@ class NamespaceService final : public Extension {
     settings.namespaces = &directory_;
     next_logins_ = settings;
     next_claims_ = claims_of(config);
+    next_compile_ = std::bind_front(config::read_restrictions, config::policy_evidence_of(config));
     return {};
   }
 
   void commit_logins() override {
     const namespaces::People people(ports_.catalog, host_.users, host_.services.get<AccountService*>()->sources());
-    auto next = std::make_shared<const namespaces::Configured>(std::move(next_logins_), people, next_claims_);
+    auto next =
+        std::make_shared<const namespaces::Configured>(std::move(next_logins_), people, next_claims_, next_compile_);
     const MutexLock lock(mutex_);
     configured_ = std::move(next);
   }
@@ -95,18 +122,21 @@ class NamespaceService final : public Extension {
   Host& host_;
   namespaces::RobotLogin robots_;
   namespaces::Directory directory_;
+  io::Semaphore previews_{"previews of retention", 1};
   const namespaces::Ports ports_;
   NamespaceOwners owners_;
   namespaces::PushFence fence_;
   auth::AuthSettings next_logins_;  // From prepare_logins() to commit_logins(), like the next.
   namespaces::Claims next_claims_;
+  namespaces::CompileRestrictions next_compile_;
   mutable Mutex mutex_;
   std::shared_ptr<const namespaces::Configured> configured_ HANSA_GUARDED_BY(mutex_);
 };
 
 }  // namespace
 
-extern const ExtensionType namespaces_extension{.make = make_extension<NamespaceService>,
+extern const ExtensionType namespaces_extension{.configure_node = configure_namespaces_node,
+                                                .make = make_extension<NamespaceService>,
                                                 .add_commands = cli::add_namespaces_commands};
 
 }  // namespace hansa::server

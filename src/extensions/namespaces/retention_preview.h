@@ -1,0 +1,21 @@
+// Shows what the retention of a namespace would remove now, without removing anything.
+#pragma once
+
+#include <cstddef>
+#include <string>
+
+#include "base/json.h"
+#include "catalog/catalog.h"
+#include "registry/maintenance/options.h"
+
+namespace hansa::namespaces {
+
+inline constexpr std::size_t max_previewed_tags = 1000;  // Further tags are only counted.
+
+// Returns the JSON of docs/reference/openapi.yaml. A repository that no policy of `retention` matches is evaluated
+// under the policy of its store, as in garbage collection. The time is proportional to the number of tags and the
+// function blocks, so call it on a pool thread. It fails like maintenance::expiring_tags().
+Result<Json> preview_retention(catalog::Catalog& catalog, const maintenance::Options& options, const std::string& name,
+                               const maintenance::Retention& retention);
+
+}  // namespace hansa::namespaces

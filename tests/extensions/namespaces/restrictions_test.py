@@ -1,0 +1,216 @@
+"""Tests the quota, the retention, the immutable tags and the pull rules that a namespace sets for itself."""
+import collections
+import concurrent.futures
+import contextlib
+import json
+import pathlib
+import tempfile
+import threading
+
+import pytest
+
+import hansa_testing as ht
+import login_testing as lt
+import mirror_testing as mt
+import namespace_testing as nt
+import trust_testing as tt
+from namespace_testing import NAMESPACES, ROOT, call, ok, refusal
+
+OWNER, WRITER = nt.password_of('owner'), nt.password_of('writer')
+MEMBERS = {'owner': 'owner', 'writer': 'writer'}
+BLOB_BYTES = 10_000
+KEEP_TWO = [{'keepTags': [{'patterns': ['^build-'], 'mostRecentlyPushedCount': 2}, {'patterns': ['^v']}]}]
+
+
+def config(home, **more):
+    ht.htpasswd(home / 'users', {name: f'{name}-secret' for name in ('root', *MEMBERS)})
+    result = {'http': {'auth': {'htpasswd': {'path': str(home / 'users')}},
+                       'accessControl': {'adminPolicy': {'users': ['root'], 'actions': ht.ALL_ACTIONS}}}}
+    ht.merge(result, more)
+    return result
+
+
+def change(url, name, credential=OWNER, **fields):
+    version = ok(url, 'GET', f'{NAMESPACES}/{name}')['version']
+    return call(url, 'PATCH', f'{NAMESPACES}/{name}', fields | {'version': version}, credential)
+
+
+def upload(url, repository, text):
+    blob = text.encode().ljust(BLOB_BYTES)
+    target = f'{url}/v2/{repository}/blobs/uploads/?digest={ht.sha256(blob)}'
+    assert lt.request('POST', target, WRITER | ht.OCTETS, blob).status == 201
+    return blob
+
+
+def try_push(url, repository, tag, text):
+    return nt.put_manifest(url, repository, tag, WRITER, upload(url, repository, text))
+
+
+def tags_of(url, repository):
+    return ok(url, 'GET', f'/v2/{repository}/tags/list')['tags']
+
+
+def usage_of(url, name):
+    return ok(url, 'GET', f'{NAMESPACES}/{name}', credential=WRITER)['usage']['bytes']
+
+
+class Cluster:
+    kind = None
+
+    @classmethod
+    def setUpClass(cls):
+        stack = cls.enterClassContext(contextlib.ExitStack())
+        home = pathlib.Path(stack.enter_context(tempfile.TemporaryDirectory(prefix='hansa-test-')))
+        extensions = {'trust': {'enable': True, 'cosign': True},
+                      'policy': {'rules': [{'repositories': ['**'], 'immutableTags': ['^final$']}]}}
+        storage = {'gcInterval': '1s', 'retention': {'policies': [{'repositories': ['*/scratch'],
+                                                                   'keepTags': [{'patterns': ['^keep']}]}]}}
+        cls.registry = mt.Deployment(stack, home / 'registry', cls.kind, config(home, extensions=extensions, storage=storage))
+        cls.urls = cls.registry.urls
+        cls.url = cls.urls[0]
+
+    def test_exactly_the_images_that_fit_into_the_sum_of_all_repositories_are_accepted(self):
+        nt.create_namespace(self.url, 'full', MEMBERS, quota={'maxBytes': int(3.5 * BLOB_BYTES)})
+        places = [(self.urls[number % 3], f'full/app{number}') for number in range(12)]
+        blobs = [upload(url, repository, repository) for url, repository in places]
+        start = threading.Barrier(len(places))
+
+        def race(place, blob):
+            start.wait()
+            return nt.put_manifest(*place, 'v1', WRITER, blob)
+        with concurrent.futures.ThreadPoolExecutor(len(places)) as pool:
+            responses = list(pool.map(race, places, blobs))
+        self.assertEqual(collections.Counter(response.status for response in responses), {201: 3, 413: 9})
+        self.assertEqual({usage_of(url, 'full') for url in self.urls}, {3 * (BLOB_BYTES + len(nt.manifest_for(blobs[0])))})
+
+        won, lost = ([response.status for response in responses].index(status) for status in (201, 413))
+        self.assertIn('namespace full would exceed its quota', responses[lost].body.decode())
+        by_digest = ht.sha256(nt.manifest_for(blobs[lost]).encode())
+        self.assertEqual(nt.put_manifest(*places[lost], by_digest, WRITER, blobs[lost]).status, 413)
+        self.assertEqual(try_push(self.url, 'full/copy', 'v1', places[won][1]).status, 201, 'a copy needs no space')
+        for quota in (None, {'maxBytes': 10 * BLOB_BYTES}):
+            self.assertEqual(refusal(change(self.url, 'full', quota=quota)), (403, 'quota'))
+        digest = responses[won].headers['Docker-Content-Digest']
+        for repository in ('full/copy', places[won][1]):
+            ok(self.url, 'DELETE', f'/v2/{repository}/manifests/{digest}', credential=OWNER)
+        self.assertEqual(nt.put_manifest(*places[lost], 'v1', WRITER, blobs[lost]).status, 201)
+        self.assertEqual(try_push(self.url, 'full/more', 'v1', 'more').status, 413)
+        self.assertEqual(change(self.urls[1], 'full', ROOT, quota=None).status, 200)
+        self.assertEqual(try_push(self.urls[2], 'full/more', 'v1', 'more').status, 201)
+
+    def test_immutable_tags_hold_on_every_node_at_once_and_add_to_those_of_the_file(self):
+        for name in ('fixed', 'fixed2'):
+            nt.create_namespace(self.url, name, MEMBERS)
+        for repository in ('fixed/app', 'fixed/tool', 'fixed2/app'):
+            for tag in ('v1', 'final'):
+                self.assertEqual(try_push(self.url, repository, tag, 'first').status, 201)
+        rule = {'repositories': ['app'], 'immutableTags': ['.*'], 'mutableTags': ['^final$']}
+        self.assertEqual(change(self.urls[1], 'fixed', rules=[rule]).status, 200)
+        for url in reversed(self.urls):
+            self.assertEqual([try_push(url, 'fixed/app', tag, 'second').status for tag in ('v1', 'final')], [403, 403])
+            self.assertEqual(call(url, 'DELETE', '/v2/fixed/app/manifests/v1', credential=OWNER).status, 403)
+            self.assertEqual([try_push(url, other, 'v1', url).status for other in ('fixed/tool', 'fixed2/app')], [201, 201])
+        self.assertEqual(change(self.url, 'fixed', rules=None).status, 200)
+        self.assertEqual(try_push(self.urls[2], 'fixed/app', 'v1', 'second').status, 201)
+
+    def test_a_pull_rule_holds_on_every_node_at_once(self):
+        nt.create_namespace(self.url, 'signed', MEMBERS, visibility='public')
+        digest = nt.push(self.url, 'signed/app')
+
+        def statuses():
+            return {lt.request(method, f'{url}/v2/signed/app/{path}', {}).status for url in reversed(self.urls)
+                    for method, path in (('GET', 'manifests/v1'), ('HEAD', 'manifests/v1'), ('GET', f'blobs/{digest}'))}
+        self.assertEqual(statuses(), {200})
+        for rules, status in (([{'requireSignature': True}], 403), (None, 200), ([{'requireSignature': True}], 403)):
+            self.assertEqual(change(self.urls[1], 'signed', rules=rules).status, 200)
+            self.assertEqual(statuses(), {status})
+
+    def test_retention_removes_what_its_preview_showed(self):
+        for name in ('tidy', 'tidy2'):
+            nt.create_namespace(self.url, name, MEMBERS, rules=[{'immutableTags': ['^build-1$']}])
+            for tag in ('v1', 'build-1', 'build-2', 'build-3', 'build-4', 'final', 'other'):
+                nt.push(self.url, f'{name}/app', tag, blob=tag.encode())
+        nt.push(self.url, 'tidy/scratch', 'keep')
+        policies = [KEEP_TWO[0] | {'repositories': ['app']}]
+        path = f'{NAMESPACES}/tidy/retention-preview'
+        self.assertEqual(ok(self.url, 'POST', path, {}, OWNER)['removed'], 0)
+        self.assertEqual(call(self.url, 'POST', path, {}, WRITER).status, 403)
+        preview = ok(self.urls[1], 'POST', path, {'retention': policies}, OWNER)
+        self.assertEqual(sorted((tag['repository'], tag['tag']) for tag in preview.pop('tags')),
+                         [('tidy/app', 'build-2'), ('tidy/app', 'other')])
+        self.assertEqual(preview, {'removed': 2, 'kept': 6, 'truncated': False, 'enforced': True})
+        self.assertEqual(len(tags_of(self.url, 'tidy/app')), 7)
+
+        self.assertEqual(change(self.urls[2], 'tidy', retention=policies).status, 200)
+        nt.push(self.url, 'tidy/scratch', 'trial')
+        ht.wait_for(lambda: len(tags_of(self.url, 'tidy/app')) < 7 and tags_of(self.url, 'tidy/scratch') == ['keep'], 120,
+                    'the policies of the namespace and of the file are applied')
+        self.assertEqual(tags_of(self.url, 'tidy/app'), ['build-1', 'build-3', 'build-4', 'final', 'v1'])
+        self.assertEqual(len(tags_of(self.url, 'tidy2/app')), 7)
+
+
+class OnDisks(Cluster, ht.TestCase):
+    kind = 'disks'
+
+
+@pytest.mark.slow
+class OnABucket(Cluster, ht.TestCase):
+    kind = 'bucket'
+
+
+class OneNode(ht.TestCase):
+    def start(self, **more):
+        self.node = self.server(config=config(self.directory, **more))
+        self.url = f'http://127.0.0.1:{self.node.port}'
+        nt.create_namespace(self.url, 'team', MEMBERS)
+
+    def test_an_invalid_restriction_is_refused_whole_and_names_its_field(self):
+        self.start()
+        keep = {'keepTags': [{'patterns': ['^v']}]}
+        for fields, field in [
+                ({'quota': {'maxBytes': -1}}, 'quota.maxBytes'), ({'quota': {'bytes': 1}}, 'quota.bytes'),
+                ({'retention': [keep, {'keepTags': [{'patterns': ['(']}]}]}, 'retention[1].keepTags[0].patterns'),
+                ({'retention': [{'keepTag': []}]}, 'retention[0].keepTag'), ({'retention': [keep] * 17}, 'retention'),
+                ({'retention': [keep | {'repositories': ['{a,b}']}]}, 'retention[0].repositories'),
+                ({'retention': [keep | {'repositories': ['team/app']}]}, 'retention[0].repositories'),
+                ({'retention': [{'keepTags': [{'pushedWithin': 'soon'}]}]}, 'retention[0].keepTags[0].pushedWithin'),
+                ({'rules': [{'immutableTags': ['v*']}]}, 'rules[0].immutableTags'), ({'rules': [{'audit': False}]}, 'rules[0].audit'),
+                ({'rules': [{'immutableTags': ['^v'] * 64}]}, 'rules[0].repositories'),
+                ({'rules': [{'immutableTags': ['v' * 129]}]}, 'rules[0].immutableTags'),
+                ({'rules': [{'requireSignature': True}]}, 'rules[0].requireSignature'),
+                ({'rules': [{'denySeverity': 'HIGH'}]}, 'rules[0].denySeverity')]:
+            with self.subTest(field):
+                self.assertEqual(refusal(change(self.url, 'team', ROOT, description='changed', **fields)), (400, field))
+        self.assertEqual(ok(self.url, 'GET', f'{NAMESPACES}/team')['description'], '')
+
+    def test_a_signature_rule_is_met_by_signing_and_outlasts_the_configuration_of_trust(self):
+        self.start(extensions={'trust': {'enable': True, 'cosign': True}})
+        self.assertEqual(change(self.url, 'team', rules=[{'requireSignature': True}]).status, 200)
+        digest = nt.push(self.url, 'team/app')
+        self.assertEqual(call(self.url, 'GET', '/v2/team/app/manifests/v1', credential=WRITER).status, 403)
+        key = tt.new_key()
+        self.assertEqual(lt.request('POST', self.url + tt.COSIGN, ROOT, tt.public_pem(key)).status, 200)
+        image = ht.descriptor(ht.OCI_MANIFEST, nt.manifest_for(b'{}').encode())
+        self.assertEqual(image['digest'], digest)
+        tt.attach(nt.Client(self.url), 'team/app', image, tt.bundle(key, image))
+        self.assertEqual(call(self.url, 'GET', '/v2/team/app/manifests/v1', credential=WRITER).status, 200)
+        self.node.stop()
+        del self.node.config['extensions']['trust']
+        self.node.start()
+        response = call(f'http://127.0.0.1:{self.node.port}', 'GET', '/v2/team/app/manifests/v1', credential=WRITER)
+        self.assertEqual(response.status, 403)
+        self.assertIn('extensions.trust is off', response.body.decode())
+
+    def test_the_commands_preview_a_file_and_retention_needs_no_earlier_request(self):
+        self.start()
+        for number in range(4):
+            nt.push(self.url, 'team/app', f'build-{number}', blob=b'%d' % number)
+        file = self.directory / 'teams.yaml'
+        file.write_text(json.dumps({'namespaces': [{'name': 'team', 'retention': KEEP_TWO}]}))
+        output = ht.run(ht.BINARY, 'namespaces', 'preview-retention', 'team', '-f', file, self.node.config_file).stdout
+        self.assertRegex(output, r'team/app +build-0 .*\n(.*\n)tags to remove: 2; tags to keep: 2')
+        ht.run(ht.BINARY, 'apply', '-f', file, self.node.config_file)
+        self.node.stop()
+        self.node.start()
+        ht.run(ht.BINARY, 'gc', self.node.config_file)
+        self.assertEqual(tags_of(f'http://127.0.0.1:{self.node.port}', 'team/app'), ['build-2', 'build-3'])
