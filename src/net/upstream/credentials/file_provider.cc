@@ -19,7 +19,7 @@ using Logins = std::map<std::string, Login>;
 
 Result<Logins> parse_logins(const Result<std::string>& text, const std::string& path) {
   const auto malformed = [&path](const std::string& problem) {
-    return make_error(ErrorCode::invalid, "extensions.sync.credentialsFile " + path + ": " + problem);
+    return make_error(ErrorCode::invalid, "credentialsFile " + path + ": " + problem);
   };
   if (!text) return malformed(text.error().message);
   const std::string expected = R"(expected {"HOST": {"username": "...", "password": "..."}})";

@@ -41,6 +41,15 @@ Result<std::string> media_type_in(std::string_view body) {
 
 }  // namespace
 
+std::string accepted_manifest_types() {
+  namespace types = oci::media_type;
+  std::string accepted(types::image_index);
+  for (const std::string_view type : {types::image_manifest, types::docker_list, types::docker_manifest}) {
+    accepted.append(", ").append(type);
+  }
+  return accepted;
+}
+
 std::optional<oci::Digest> stated_digest(const io::HttpHeaders& headers) {
   const auto digest = oci::Digest::parse(io::find_header(headers, "Docker-Content-Digest").value_or(""));
   return digest ? std::optional(*digest) : std::nullopt;
@@ -97,6 +106,35 @@ Result<std::vector<ListedReferrer>> parse_referrers(std::string_view body) {
                          .artifact_type = std::move(artifact_type)});
   }
   return referrers;
+}
+
+Result<oci::Tag> referrers_tag(const oci::Digest& subject) {
+  constexpr std::size_t hex_digits = 64;
+  return oci::Tag::parse(std::string(oci::to_string(subject.algorithm())) + "-" + subject.hex().substr(0, hex_digits));
+}
+
+Result<std::optional<std::string>> edit_referrers(std::string_view index, const oci::Digest& digest,
+                                                  const oci::Manifest* manifest) {
+  Json json = {{"schemaVersion", 2}, {"mediaType", oci::media_type::image_index}};
+  if (!index.empty()) {
+    HANSA_TRY(json, parse_object(index));
+  }
+  Json entries = Json::array();
+  bool listed = false;
+  for (const Json& entry : json_member(json, "manifests")) {
+    const bool matches = json_text(entry, "digest") == digest.text();
+    listed = listed || matches;
+    if (!matches) entries.push_back(entry);
+  }
+  if (listed == (manifest != nullptr)) return std::optional<std::string>();
+  if (manifest != nullptr) {
+    Json entry = {{"mediaType", manifest->media_type}, {"digest", digest.text()}, {"size", manifest->size}};
+    if (!manifest->artifact_type.empty()) entry["artifactType"] = manifest->artifact_type;
+    if (!manifest->annotations.empty()) entry["annotations"] = manifest->annotations;
+    entries.push_back(std::move(entry));
+  }
+  json["manifests"] = std::move(entries);
+  return std::optional(format_json(json));
 }
 
 std::string describe_errors(std::string_view body) {

@@ -39,7 +39,7 @@ io::Task<std::optional<Result<Reply>>> Failover::try_host(const Request& request
   }
   call.fault = std::move(error);
   const io::Duration tolerated = request.background ? max_requested_background_delay : max_requested_delay;
-  if (may_retry && attempt.retry_after <= tolerated) {
+  if (may_retry && !request.open_upload && attempt.retry_after <= tolerated) {
     call.to_retry.push_back(&host);
     call.requested_delay = std::min(call.requested_delay, attempt.retry_after);
   }

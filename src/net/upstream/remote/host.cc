@@ -48,12 +48,28 @@ ErrorCode code_of_status(int status, bool from_registry) {
 Message make_message(const Request& request, const std::string& method, const Authenticator::Audience& audience,
                      const std::string& authorization, bool has_alternative) {
   Message message{.method = method, .url = audience.url, .headers = request.headers, .trusted = audience.trusted};
+  message.body = request.body;
+  if (request.open_upload) message.upload = request.open_upload();
+  message.upload_size = request.upload_size;
   if (!authorization.empty()) message.headers.emplace_back("Authorization", authorization);
   const std::string via = strings::join(request.via, ", ");
   if (!audience.trusted || via.empty()) return message;
   message.headers.emplace_back(via_header, via);
   if (has_alternative) message.headers.emplace_back(unless_header, request.via.back());
   return message;
+}
+
+std::string repository_scope(const Address& address, const std::string& repository) {
+  return "repository:" + address.full_name(repository) + ":";
+}
+
+std::string scope_of(const Request& request, const Address& address) {
+  const char* const actions = request.right == Right::pull   ? "pull"
+                              : request.right == Right::push ? "pull,push"
+                                                             : "delete";
+  std::string scope = repository_scope(address, request.repository) + actions;
+  if (!request.mounts_from.empty()) scope += " " + repository_scope(address, request.mounts_from) + "pull";
+  return scope;
 }
 
 }  // namespace
@@ -101,12 +117,13 @@ io::Task<Attempt> Host::attempt(const Request& request, bool is_retry) {
   }
   Exchange exchange{.method = request.method, .audience = {.url = address_.root, .scope = "registry:catalog:*"}};
   if (!request.repository.empty()) {
-    const std::string name = address_.full_name(request.repository);
-    exchange.audience.scope = "repository:" + name + ":pull";
-    exchange.audience.url.path += name + "/";
+    exchange.audience.scope = scope_of(request, address_);
+    exchange.audience.url.path += address_.full_name(request.repository) + "/";
   }
   exchange.audience.url.path += request.resource;
+  exchange.audience.url.query = request.query;
   if (request.page) exchange.audience.url = request.page->url;
+  exchange.audience.trusted = exchange.audience.url.origin == address_.root.origin;
 
   Result<Reply> reply = co_await perform(request, exchange);
   // A full queue says nothing about the health of the URL, and a client that has waited once must not wait again.
@@ -128,7 +145,9 @@ io::Task<Result<Reply>> Host::perform(const Request& request, Exchange& exchange
   if (!cloud::is_success(answer.status)) {
     exchange.retry_after = requested_delay(answer.headers, ports_.clock.wall());
     const std::string body = co_await transport_.drain(answer);
-    co_return exchange.explain_status(body);
+    Error error = exchange.explain_status(body);
+    if (answer.status == 412 && request.right != Right::pull) error.code = ErrorCode::precondition;
+    co_return error;
   }
   reply.left_origin = !exchange.audience.trusted;
   reply.headers = std::move(answer.headers);
@@ -184,8 +203,12 @@ io::Task<Result<io::HttpAnswer>> Host::send_authorized(const Request& request, E
     challenge = parse_challenge(answer->headers);
     // Amazon ECR and others refuse expired credentials with 403 and no challenge.
     if (!challenge && round == 1 && !grant.header.empty() && !grant.is_new) challenge = grant.challenge;
+    // A registry that admits anonymous readers may refuse them an image without a challenge, but not a pusher.
+    const bool pushes = request.right == Right::push && audience.trusted;
+    if (!challenge && pushes && !grant.challenge) challenge = Challenge{.scheme = Challenge::Scheme::basic};
     if (!challenge || round == max_authorization_rounds) co_return answer;
-    if (challenge->scope.empty()) challenge->scope = audience.scope;
+    const bool widens = pushes && challenge->scope.contains(repository_scope(address_, request.repository));
+    if (challenge->scope.empty() || widens) challenge->scope = audience.scope;
     // The same challenge is answered again only if the credentials may have been stale.
     const bool may_be_stale = !grant.header.empty() && !grant.is_new && (grant.token || round == 1);
     if (challenge == grant.challenge && !may_be_stale) co_return answer;

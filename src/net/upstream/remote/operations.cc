@@ -101,8 +101,6 @@ Result<BlobDownload> make_download(Reply& reply, std::uint64_t offset, std::opti
                                                          deadline, std::move(context))};
 }
 
-constexpr std::size_t referrers_tag_hex_digits = 64;  // spec.md, "Referrers Tag Schema".
-
 Request request_for(const Source& source, std::string resource) {
   return {.repository = source.repository.text(),
           .resource = std::move(resource),
@@ -110,15 +108,9 @@ Request request_for(const Source& source, std::string resource) {
           .background = source.background};
 }
 
-// distribution answers 404 unless Accept names the type of the manifest. It does not understand "*/*".
 Request manifest_request(const Source& source, const oci::Reference& reference) {
-  namespace types = oci::media_type;
-  std::string accepted(types::image_index);
-  for (const std::string_view type : {types::image_manifest, types::docker_list, types::docker_manifest}) {
-    accepted.append(", ").append(type);
-  }
   Request request = request_for(source, "manifests/" + oci::to_string(reference));
-  request.headers = {{"Accept", std::move(accepted)}};
+  request.headers = {{"Accept", accepted_manifest_types()}};
   request.has_fallback = std::holds_alternative<oci::Tag>(reference);
   return request;
 }
@@ -287,8 +279,7 @@ io::Task<Result<std::vector<ListedReferrer>>> Operations::list_referrers(Source 
 
 io::Task<Result<std::vector<ListedReferrer>>> Operations::referrers_at_tag(Source source, oci::Digest subject) {
   std::vector<ListedReferrer> referrers;
-  HANSA_CO_TRY(auto tag, oci::Tag::parse(std::string(oci::to_string(subject.algorithm())) + "-" +
-                                         subject.hex().substr(0, referrers_tag_hex_digits)));
+  HANSA_CO_TRY(auto tag, referrers_tag(subject));
   const auto index = co_await get_manifest(std::move(source), std::move(tag));
   if (!index) {
     const ErrorCode code = index.error().code;

@@ -29,19 +29,30 @@ struct Reply {
   std::shared_ptr<io::ByteSource> stream;  // Only for RequestKind::blob. It counts as a download until it is destroyed.
 };
 
-// The next page of a list, which only the URL that began the list can serve.
+// The next page of a list, or the session of an upload. Only the URL that began it can serve it.
 struct NextPage {
   std::size_t host = 0;
   Url url;
 };
+
+// The right that a request needs. The lookups of a pusher ask for `push` too, so that one token serves a whole image.
+enum class Right : std::uint8_t { pull, push, remove };
 
 struct Request {
   RequestKind kind = RequestKind::lookup;
   std::string method = "GET";
   std::string repository = {};  // Empty for the catalog.
   std::string resource = {};    // The path below the repository, such as "manifests/latest".
+  std::string query = {};       // Empty, or starts with '?'.
   std::optional<NextPage> page = {};
+  Right right = Right::pull;
+  std::string mounts_from = {};  // Another repository, which the request must be allowed to read.
   io::HttpHeaders headers = {};
+  std::string body = {};
+  // Returns a streamed body of `upload_size` bytes from its start. It is called again only after a challenge or a
+  // redirect. The request is not repeated after a fault, because the session may have kept a part of the body.
+  std::function<std::shared_ptr<io::ByteSource>()> open_upload = {};
+  std::uint64_t upload_size = 0;
   Via via = {};
   bool background = false;
   bool is_range = false;  // A part of a blob that is read at the pace of a client.

@@ -59,6 +59,10 @@ io::HttpExchange Transport::make_exchange(const Message& message) const {
   exchange.headers = message.headers;
   exchange.headers.emplace_back("User-Agent", "hansa");  // Some CDNs refuse requests without one.
   if (!message.body.empty()) cloud::set_body(exchange, io::share_bytes(message.body));
+  if (message.upload) {
+    exchange.body = message.upload;
+    exchange.body_size = message.upload_size;
+  }
   exchange.tls = tls_;
   if (!message.trusted) exchange.tls.certificate_file = exchange.tls.key_file = "";
   exchange.idle_timeout = std::max(header_timeout_, io::default_idle_timeout);
@@ -66,9 +70,10 @@ io::HttpExchange Transport::make_exchange(const Message& message) const {
 }
 
 io::Task<Result<io::HttpAnswer>> Transport::send(const Message& message) const {
-  auto answer = co_await io::with_deadline(header_timeout_, http_.send(make_exchange(message)));
+  auto sending = http_.send(make_exchange(message));
+  auto answer = co_await (message.upload ? std::move(sending) : io::with_deadline(header_timeout_, std::move(sending)));
   // A server may close an idle connection just as it is reused. That is no fault, and must not use up a retry.
-  if (!answer && answer.error().code == ErrorCode::disconnected) {
+  if (!answer && answer.error().code == ErrorCode::disconnected && !message.upload) {
     answer = co_await io::with_deadline(header_timeout_, http_.send(make_exchange(message)));
   }
   if (answer) co_return answer;

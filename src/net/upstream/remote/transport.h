@@ -4,6 +4,8 @@
 #pragma once
 
 #include <cstddef>
+#include <cstdint>
+#include <memory>
 #include <string>
 
 #include "base/io/http_client.h"
@@ -20,13 +22,16 @@ inline constexpr int max_redirects = 10;
 // Lists certDir. Blocks. Fails with ErrorCode::invalid.
 Result<io::HttpTls> load_tls(const cloud::DriverPorts& ports, const Settings& settings);
 
-// A request that is safe to repeat.
+// A request that is safe to repeat, unless it has an upload.
 struct Message {
   std::string method = "GET";
   Url url;
   io::HttpHeaders headers = {};
   std::string body = {};
   bool trusted = true;  // Only a trusted server is shown the client certificate.
+  // Replaces `body`. Sending it may take any time, as long as it makes progress.
+  std::shared_ptr<io::ByteSource> upload = nullptr;
+  std::uint64_t upload_size = 0;
 };
 
 class Transport {

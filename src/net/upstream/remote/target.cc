@@ -1,0 +1,192 @@
+#include "net/upstream/remote/target.h"
+
+#include <chrono>
+#include <utility>
+#include <vector>
+
+#include "base/io/http_retry.h"
+#include "base/io/wait.h"
+#include "net/upstream/remote/documents.h"
+#include "net/upstream/remote/remote_client.h"
+
+namespace hansa::upstream::remote {
+namespace {
+
+constexpr std::size_t max_write_response_bytes = 64 * KiB;
+constexpr io::Duration upload_cancellation_timeout = std::chrono::seconds(2);
+
+Request push_request(const char* method, const oci::RepositoryName& repository, std::string resource) {
+  return {.method = method, .repository = repository.text(), .resource = std::move(resource), .right = Right::push};
+}
+
+std::vector<std::unique_ptr<Host>> only_host(std::unique_ptr<Host> host) {
+  std::vector<std::unique_ptr<Host>> hosts;
+  hosts.push_back(std::move(host));
+  return hosts;
+}
+
+// A proxy's login page has the status 200, and must not pass for stored content.
+Result<void> check_created(const Reply& reply, const oci::Digest& digest) {
+  const auto stated = stated_digest(reply.headers);
+  if (stated && stated != digest) {
+    return make_error(ErrorCode::invalid, "the target stored " + digest.text() + " as " + stated->text());
+  }
+  if (reply.status == 201 || stated) return {};
+  return make_error(ErrorCode::invalid, "the target answered HTTP " + std::to_string(reply.status) + " instead of 201");
+}
+
+}  // namespace
+
+Result<std::unique_ptr<Target>> Target::make(const cloud::DriverPorts& ports, const Settings& settings) {
+  HANSA_CHECK(check_settings(settings));
+  HANSA_TRY(Address address, Address::parse(settings.urls.front()));
+  HANSA_TRY(auto provider, credentials::make_provider(ports, settings, {address.configured}));
+  HANSA_TRY(const io::HttpTls tls, load_tls(ports, settings));
+  return std::unique_ptr<Target>(new Target(ports, settings, std::move(address), tls, std::move(provider)));
+}
+
+Target::Target(cloud::DriverPorts ports, Settings settings, Address address, const io::HttpTls& tls,
+               std::unique_ptr<credentials::Provider> provider)
+    : ports_(std::move(ports)),
+      settings_(std::move(settings)),
+      provider_(std::move(provider)),
+      failover_(ports_.clock, settings_,
+                only_host(std::make_unique<Host>(ports_, settings_, tls, *provider_, std::move(address), 0))),
+      operations_(failover_, ports_.clock) {}
+
+std::string Target::location(const oci::RepositoryName& repository) const {
+  const Address& address = failover_.address(0);
+  return address.name + "/" + address.full_name(repository.text());
+}
+
+io::Task<Result<Reply>> Target::send(Request request) {
+  request.background = true;
+  request.max_body_bytes = max_write_response_bytes;
+  request.accept = [](Reply&) { return Result<void>{}; };
+  co_return co_await failover_.send(request);
+}
+
+io::Task<Result<void>> Target::ping() {
+  const auto reply = co_await send({});
+  if (reply || !(io::is_transient(reply.error().code) || reply.error().code == ErrorCode::cancelled)) {
+    co_return Result<void>{};
+  }
+  co_return reply.error();
+}
+
+io::Task<Result<std::optional<oci::Descriptor>>> Target::find_manifest(const oci::RepositoryName& repository,
+                                                                       oci::Reference reference) {
+  Request request = push_request("HEAD", repository, "manifests/" + oci::to_string(reference));
+  request.headers = {{"Accept", accepted_manifest_types()}};
+  const auto reply = co_await send(std::move(request));
+  if (!reply && reply.error().code == ErrorCode::not_found) co_return std::optional<oci::Descriptor>();
+  if (!reply) co_return reply.error();
+  const std::string type(io::find_header(reply->headers, "Content-Type").value_or(""));
+  const auto stated = stated_digest(reply->headers);
+  if (stated && oci::manifest_kind(type)) co_return std::optional(oci::Descriptor{type, *stated});
+  HANSA_CO_TRY(const auto whole, co_await operations_.get_manifest({repository, {}, true}, std::move(reference)));
+  co_return std::optional(oci::Descriptor{whole.media_type, whole.digest});
+}
+
+io::Task<Result<bool>> Target::has_blob(const oci::RepositoryName& repository, const oci::Digest& digest) {
+  const auto reply = co_await send(push_request("HEAD", repository, "blobs/" + digest.text()));
+  if (reply || reply.error().code == ErrorCode::not_found) co_return reply.has_value();
+  co_return reply.error();
+}
+
+io::Task<Result<Reply>> Target::begin_upload(const oci::RepositoryName& repository, const BlobUpload& blob) {
+  Request request = push_request("POST", repository, "blobs/uploads/");
+  if (blob.mount_from) {
+    Request mount = request;
+    mount.mounts_from = blob.mount_from->text();
+    const std::string from = failover_.address(0).full_name(mount.mounts_from);
+    mount.query = "?" + cloud::encode_query({{"mount", blob.digest.text()}, {"from", from}});
+    auto reply = co_await send(std::move(mount));
+    // Some registries refuse a mount instead of opening a session.
+    if (reply || reply.error().code == ErrorCode::cancelled || io::is_transient(reply.error().code)) co_return reply;
+  }
+  if (const oci::Algorithm algorithm = blob.digest.algorithm(); algorithm != oci::Algorithm::sha256) {
+    request.query = "?digest-algorithm=" + std::string(oci::to_string(algorithm));
+  }
+  co_return co_await send(std::move(request));
+}
+
+io::Task<Result<void>> Target::finish_upload(const oci::RepositoryName& repository, const BlobUpload& blob,
+                                             Url session) {
+  Request request = push_request("PUT", repository, "");
+  session.query += (session.query.empty() ? "?" : "&") + cloud::encode_query({{"digest", blob.digest.text()}});
+  request.page = NextPage{.url = std::move(session)};
+  request.headers.emplace_back("Content-Type", oci::media_type::octet_stream);
+  request.upload_size = blob.size;
+  HANSA_CO_TRY(request.open_upload, co_await blob.prepare());
+  HANSA_CO_TRY(const Reply reply, co_await send(std::move(request)));
+  co_return check_created(reply, blob.digest);
+}
+
+io::Task<Result<bool>> Target::put_blob(const oci::RepositoryName& repository, const BlobUpload& blob) {
+  HANSA_CO_TRY(const Reply begun, co_await begin_upload(repository, blob));
+  if (begun.status == 201 && blob.mount_from) co_return true;
+  const auto location = io::find_header(begun.headers, "Location");
+  if (!location) co_return make_error(ErrorCode::invalid, "the target began an upload without a Location");
+  HANSA_CO_TRY(const Url session, cloud::resolve_url(begun.url, *location));
+  const auto finished = co_await finish_upload(repository, blob, session);
+  if (finished) co_return false;
+  // Otherwise each attempt would leave a part of the blob on a disk that may be full already.
+  Request cancel = push_request("DELETE", repository, "");
+  cancel.page = NextPage{.url = session};
+  static_cast<void>(co_await io::with_deadline(upload_cancellation_timeout, send(std::move(cancel))));
+  co_return finished.error();
+}
+
+io::Task<Result<Reply>> Target::send_manifest(const oci::RepositoryName& repository, const ManifestUpload& manifest,
+                                              std::optional<TagWrite> tag) {
+  // A registry computes SHA-256 for a manifest that is pushed by its tag (spec.md, "Pushing Manifests with tags").
+  const bool by_tag = tag && manifest.digest.algorithm() == oci::Algorithm::sha256;
+  Request request = push_request("PUT", repository, "manifests/" + (by_tag ? tag->tag.text() : manifest.digest.text()));
+  request.headers = {{"Content-Type", manifest.parsed.media_type}};
+  request.body = manifest.body;
+  if (tag && !by_tag) request.query = "?tag=" + tag->tag.text();
+  if (tag && tag->previous) request.headers.emplace_back("If-Match", '"' + tag->previous->text() + '"');
+  if (tag && !tag->previous) request.headers.emplace_back("If-None-Match", "*");
+  HANSA_CO_TRY(Reply reply, co_await send(std::move(request)));
+  HANSA_CO_CHECK(check_created(reply, manifest.digest));
+  if (tag && !by_tag && !io::find_header(reply.headers, "OCI-Tag")) {
+    co_return make_error(ErrorCode::unsupported, "the target can tag only manifests with a SHA-256 digest");
+  }
+  co_return reply;
+}
+
+io::Task<Result<void>> Target::put_manifest(const oci::RepositoryName& repository, const ManifestUpload& manifest,
+                                            std::optional<TagWrite> tag) {
+  HANSA_CO_TRY(const Reply reply, co_await send_manifest(repository, manifest, std::move(tag)));
+  if (!manifest.parsed.subject || io::find_header(reply.headers, "OCI-Subject")) co_return Result<void>{};
+  co_return co_await edit_referrers_tag(repository, manifest.parsed.subject->digest, manifest.digest, &manifest.parsed);
+}
+
+io::Task<Result<void>> Target::edit_referrers_tag(const oci::RepositoryName& repository, const oci::Digest& subject,
+                                                  const oci::Digest& referrer, const oci::Manifest* manifest) {
+  HANSA_CO_TRY(const oci::Tag tag, referrers_tag(subject));
+  HANSA_CO_TRY(const auto turn, co_await index_edits_.take(repository.text() + tag.text(), settings_.sync_timeout));
+  const auto present = co_await operations_.get_manifest({repository, {}, true}, tag);
+  if (!present && present.error().code != ErrorCode::not_found) co_return present.error();
+  if (present && (present->digest == subject || present->media_type != oci::media_type::image_index)) {
+    if (manifest == nullptr) co_return Result<void>{};
+    co_return make_error(ErrorCode::invalid, "the target's tag " + tag.text() + " is no index of referrers; delete it");
+  }
+  HANSA_CO_TRY(auto body, edit_referrers(present ? present->body : "", referrer, manifest));
+  if (!body) co_return Result<void>{};
+  ManifestUpload index{oci::Digest::compute(oci::Algorithm::sha256, as_bytes(*body)), *std::move(body), {}};
+  index.parsed.media_type = oci::media_type::image_index;
+  const TagWrite write{tag, present ? std::optional(present->digest) : std::nullopt};
+  HANSA_CO_CHECK(co_await send_manifest(repository, index, write));
+  co_return Result<void>{};
+}
+
+io::Task<Result<void>> Target::delete_manifest(const oci::RepositoryName& repository, oci::Reference reference) {
+  Request request = push_request("DELETE", repository, "manifests/" + oci::to_string(reference));
+  request.right = Right::remove;
+  HANSA_CO_CHECK(co_await send(std::move(request)));
+  co_return Result<void>{};
+}
+
+}  // namespace hansa::upstream::remote

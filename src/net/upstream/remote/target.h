@@ -1,0 +1,89 @@
+// Target writes to another registry, with the logins, limits and outgoing policy of upstream::Client. It stores
+// nothing. See docs/adr/0067-push-mirrors.md.
+//
+// Errors have the codes of upstream::Client, or any transient code. Their messages contain no secret.
+//
+// Thread safety: may be used from any executor. Await each task before its reference parameters end.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <optional>
+#include <string>
+
+#include "base/io/semaphore.h"
+#include "net/upstream/remote/operations.h"
+
+namespace hansa::upstream::remote {
+
+struct BlobUpload {
+  oci::Digest digest;
+  std::uint64_t size = 0;
+  std::optional<oci::RepositoryName> mount_from = {};  // A repository of the target that has the blob.
+  // Called only if the bytes are needed. The function that it returns opens them from their start.
+  std::function<io::Task<Result<std::function<std::shared_ptr<io::ByteSource>()>>>()> prepare = {};
+};
+
+struct ManifestUpload {
+  oci::Digest digest;
+  std::string body;
+  oci::Manifest parsed;
+};
+
+// Sets a tag, provided that it still has the value `previous`. The specification has no conditional write, so most
+// registries set it in any case.
+struct TagWrite {
+  oci::Tag tag;
+  std::optional<oci::Digest> previous;
+};
+
+class Target {
+ public:
+  // Has the rules of make_client(). REQUIRES: `settings` has one URL.
+  static Result<std::unique_ptr<Target>> make(const cloud::DriverPorts& ports, const Settings& settings);
+
+  // Returns "host[:port]/name", as a client would write the repository.
+  std::string location(const oci::RepositoryName& repository) const;
+  Operations& reads() { return operations_; }
+
+  // Succeeds if the registry answers with anything but a transient error.
+  io::Task<Result<void>> ping();
+  // These two send HEAD requests, which count as no pull. The size in a descriptor is 0.
+  io::Task<Result<std::optional<oci::Descriptor>>> find_manifest(const oci::RepositoryName& repository,
+                                                                 oci::Reference reference);
+  io::Task<Result<bool>> has_blob(const oci::RepositoryName& repository, const oci::Digest& digest);
+
+  // Returns true if the blob was mounted, and false if it was uploaded.
+  io::Task<Result<bool>> put_blob(const oci::RepositoryName& repository, const BlobUpload& blob);
+  // Also adds a referrer to the index at the referrers tag, if the registry lacks the referrers API. Fails with
+  // ErrorCode::precondition if the registry says that the tag has another value.
+  io::Task<Result<void>> put_manifest(const oci::RepositoryName& repository, const ManifestUpload& manifest,
+                                      std::optional<TagWrite> tag = std::nullopt);
+  io::Task<Result<void>> delete_manifest(const oci::RepositoryName& repository, oci::Reference reference);
+  // Removes a referrer from the index at the referrers tag, if there is one.
+  io::Task<Result<void>> unlist_referrer(const oci::RepositoryName& repository, const oci::Digest& subject,
+                                         const oci::Digest& referrer) {
+    return edit_referrers_tag(repository, subject, referrer, nullptr);
+  }
+
+ private:
+  Target(cloud::DriverPorts ports, Settings settings, Address address, const io::HttpTls& tls,
+         std::unique_ptr<credentials::Provider> provider);
+  io::Task<Result<Reply>> send(Request request);
+  io::Task<Result<Reply>> begin_upload(const oci::RepositoryName& repository, const BlobUpload& blob);
+  io::Task<Result<void>> finish_upload(const oci::RepositoryName& repository, const BlobUpload& blob, Url session);
+  io::Task<Result<Reply>> send_manifest(const oci::RepositoryName& repository, const ManifestUpload& manifest,
+                                        std::optional<TagWrite> tag);
+  io::Task<Result<void>> edit_referrers_tag(const oci::RepositoryName& repository, const oci::Digest& subject,
+                                            const oci::Digest& referrer, const oci::Manifest* manifest);
+
+  const cloud::DriverPorts ports_;
+  const Settings settings_;
+  const std::unique_ptr<credentials::Provider> provider_;
+  Failover failover_;
+  Operations operations_;
+  io::PerClientSemaphore index_edits_{"edits of an index of referrers", 1};
+};
+
+}  // namespace hansa::upstream::remote
