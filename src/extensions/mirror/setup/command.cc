@@ -1,7 +1,4 @@
 // `hansa sync` shows the state of the mirror, or asks the running server to sync now.
-#include <sys/ioctl.h>
-#include <unistd.h>
-
 #include <cstdint>
 #include <cstdio>
 #include <ctime>
@@ -19,6 +16,7 @@
 #include "host/admin/admin_socket.h"
 #include "host/cli/command_parts.h"
 #include "host/cli/commands.h"
+#include "host/cli/progress_bar.h"
 #include "host/server/data_directory.h"
 
 namespace hansa::cli {
@@ -40,9 +38,6 @@ struct SyncArguments {
   bool json = false;
 };
 
-constexpr std::size_t default_terminal_columns = 80;
-constexpr unsigned progress_lines_per_plain_line = 50;  // About one in ten seconds.
-
 // Prints the server's response to "sync run" (see host/admin/admin_socket.h) and derives the exit code.
 class SyncLines {
  public:
@@ -55,7 +50,7 @@ class SyncLines {
       mirror::periodic::RunProgress progress;
       words >> progress.fraction >> progress.tags >> progress.fetched_bytes >> progress.current;
       progress.fraction /= 1000;
-      show(progress);
+      bar_.show(progress.fraction, format_sync_progress(progress));
     } else if (kind == "told") {
       print(rest);
     } else if (kind == "synced") {
@@ -72,9 +67,7 @@ class SyncLines {
 
   std::optional<int> code() const { return code_; }
 
-  void clear_bar() {
-    if (std::exchange(bar_shown_, false)) std::fputs("\r\033[K", stderr);
-  }
+  void clear_bar() { bar_.clear(); }
 
  private:
   void print(const std::string& line) {
@@ -83,22 +76,8 @@ class SyncLines {
     std::fflush(stdout);
   }
 
-  void show(const mirror::periodic::RunProgress& progress) {
-    if (::isatty(STDERR_FILENO) != 1) {
-      if (++updates_ % progress_lines_per_plain_line == 0)
-        std::fprintf(stderr, "%s\n", format_sync_progress(progress).c_str());
-      return;
-    }
-    winsize window{};
-    const bool known = ::ioctl(STDERR_FILENO, TIOCGWINSZ, &window) == 0 && window.ws_col > 0;
-    std::fprintf(stderr, "\r%s\033[K",
-                 format_sync_bar(progress, known ? window.ws_col : default_terminal_columns).c_str());
-    bar_shown_ = true;
-  }
-
   std::optional<int> code_;
-  bool bar_shown_ = false;
-  unsigned updates_ = 0;
+  ProgressBar bar_;
 };
 
 int fail_to_ask(Error error) {

@@ -159,21 +159,15 @@ double read_request_rate(const Section& in) {
 }
 
 upstream::Settings read_connection(const Section& in) {
-  upstream::Settings out;
-  out.section = in.path();
+  upstream::Settings out = read_registry_access(in);
   out.urls = in.texts("urls");
-  out.tls_verify = in.flag("tlsVerify");
-  out.cert_dir = in.text("certDir");
-  out.allowed_hosts = in.allowed_hosts();
   out.disable_http2 = in.flag("disableHTTP2");
-  read_credential_helper(in, out);
   out.max_retries = static_cast<int>(in.count("maxRetries", 0));
   out.retry_delay = in.interval("retryDelay");
   if (in.has("maxRetryDelay")) out.max_retry_delay = in.interval("maxRetryDelay");
   if (out.max_retry_delay.value_or(out.retry_delay) < out.retry_delay) {
     in.error("maxRetryDelay", "must not be less than retryDelay, which is " + format_duration(out.retry_delay));
   }
-  out.response_header_timeout = in.timeout("responseHeaderTimeout");
   out.sync_timeout = in.timeout("syncTimeout");
   out.concurrent_requests = static_cast<std::size_t>(in.count("reqConcurrent", 1));
   out.requests_per_second = read_request_rate(in);
@@ -181,15 +175,8 @@ upstream::Settings read_connection(const Section& in) {
 }
 
 mirror::ContentSettings read_content(const Section& in) {
-  const Section tags = in.object("tags");
-  mirror::ContentSettings out{.prefix = in.text("prefix"),
-                              .tag_regex = tags.optional_text("regex"),
-                              .tag_exclude_regex = tags.optional_text("excludeRegex"),
-                              .semver = tags.flag("semver"),
-                              .destination = in.text("destination"),
-                              .strip_prefix = in.flag("stripPrefix")};
-  out.newest = static_cast<std::size_t>(tags.count("newest", 0));
-  if (out.semver == false) out.semver.reset();  // Members compare this, so the default has one form.
+  mirror::ContentSettings out = read_content_selection(in);
+  out.newest = static_cast<std::size_t>(in.object("tags").count("newest", 0));
   if (in.find("platforms") != nullptr) out.platforms = in.texts("platforms");
   return out;
 }
@@ -262,14 +249,6 @@ std::string bracketed(const std::vector<std::string>& words) {
   return out + "]";
 }
 
-std::string shared_content_settings(const mirror::ContentSettings& content) {
-  const auto optional = [](const std::optional<std::string>& text) { return text ? "=" + *text : ""; };
-  return bracketed({content.prefix, optional(content.tag_regex), optional(content.tag_exclude_regex),
-                    content.semver ? std::to_string(int{*content.semver}) : "", content.destination,
-                    std::to_string(int{content.strip_prefix}), content.platforms ? bracketed(*content.platforms) : "",
-                    std::to_string(content.newest)});
-}
-
 Sync read_sync(const Section& in) {
   Sync out;
   if (!in.enabled("extensions.sync")) return out;
@@ -321,6 +300,37 @@ void check_mirror_feature(const ValidFile& file) {
 }  // namespace
 
 constinit const Feature mirror_feature{rows::mirror_keys, read_mirror_feature, check_mirror_feature};
+
+upstream::Settings read_registry_access(const Section& in) {
+  upstream::Settings out;
+  out.section = in.path();
+  out.tls_verify = in.flag("tlsVerify");
+  out.cert_dir = in.text("certDir");
+  out.allowed_hosts = in.allowed_hosts();
+  out.response_header_timeout = in.timeout("responseHeaderTimeout");
+  read_credential_helper(in, out);
+  return out;
+}
+
+mirror::ContentSettings read_content_selection(const Section& in) {
+  const Section tags = in.object("tags");
+  mirror::ContentSettings out{.prefix = in.text("prefix"),
+                              .tag_regex = tags.optional_text("regex"),
+                              .tag_exclude_regex = tags.optional_text("excludeRegex"),
+                              .semver = tags.flag("semver"),
+                              .destination = in.text("destination"),
+                              .strip_prefix = in.flag("stripPrefix")};
+  if (out.semver == false) out.semver.reset();  // Members compare this, so the default has one form.
+  return out;
+}
+
+std::string shared_content_settings(const mirror::ContentSettings& content) {
+  const auto optional = [](const std::optional<std::string>& text) { return text ? "=" + *text : ""; };
+  return bracketed({content.prefix, optional(content.tag_regex), optional(content.tag_exclude_regex),
+                    content.semver ? std::to_string(int{*content.semver}) : "", content.destination,
+                    std::to_string(int{content.strip_prefix}), content.platforms ? bracketed(*content.platforms) : "",
+                    std::to_string(content.newest)});
+}
 
 Result<Sync> on_demand_mirrors(const std::vector<std::string>& urls) {
   Sync out;

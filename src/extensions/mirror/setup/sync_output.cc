@@ -14,8 +14,6 @@ namespace {
 using mirror::periodic::UpstreamStatus;
 using SyncRow = std::vector<std::string>;
 
-constexpr std::size_t sync_bar_width = 24;
-
 // Rounds down to seconds or, from an hour on, to minutes.
 std::string sync_span(std::int64_t ms) {
   const std::chrono::seconds span(std::max<std::int64_t>(ms / 1000, 1));
@@ -84,12 +82,6 @@ std::string format_sync_progress(const mirror::periodic::RunProgress& progress) 
   const std::string current = progress.current.empty() ? "" : "  " + progress.current;
   return percent + "  " + format_count(progress.tags, "tag", "tags") + "  " + format_size(progress.fetched_bytes) +
          current;
-}
-
-std::string format_sync_bar(const mirror::periodic::RunProgress& progress, std::size_t columns) {
-  const auto filled = static_cast<std::size_t>(std::clamp(progress.fraction, 0.0, 1.0) * sync_bar_width);
-  const std::string bar = "[" + std::string(filled, '#') + std::string(sync_bar_width - filled, '-') + "] ";
-  return (bar + format_sync_progress(progress)).substr(0, columns - 1);
 }
 
 std::string format_sync_summary(const mirror::periodic::Tally& tally) {

@@ -1,7 +1,6 @@
 // The text that `hansa sync` prints, as pure functions.
 #pragma once
 
-#include <cstddef>
 #include <cstdint>
 #include <string>
 #include <vector>
@@ -15,8 +14,6 @@ std::string format_sync_status(const std::vector<mirror::periodic::UpstreamStatu
 
 // Returns one line without a newline, such as " 42%  17 tags  1.2 GiB  alpine:3.20".
 std::string format_sync_progress(const mirror::periodic::RunProgress& progress);
-// Puts a bar before that line, and keeps the result shorter than `columns`, so that a terminal does not wrap it.
-std::string format_sync_bar(const mirror::periodic::RunProgress& progress, std::size_t columns);
 
 std::string format_sync_summary(const mirror::periodic::Tally& tally);
 

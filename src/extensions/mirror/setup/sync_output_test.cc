@@ -4,6 +4,8 @@
 
 #include <vector>
 
+#include "host/cli/progress_bar.h"
+
 namespace hansa::cli {
 namespace {
 
@@ -27,8 +29,9 @@ TEST(SyncOutput, StatusShowsATableAndTheProblems) {
 
 TEST(SyncOutput, BarFitsTheTerminal) {
   const mirror::periodic::RunProgress progress{.fraction = 0.5, .tags = 1, .fetched_bytes = 7, .current = "app:v1"};
-  EXPECT_EQ(format_sync_bar(progress, 80), "[############------------]  50%  1 tag  7 B  app:v1");
-  EXPECT_EQ(format_sync_bar(progress, 20).size(), 19U);
+  const std::string text = format_sync_progress(progress);
+  EXPECT_EQ(format_bar_line(0.5, text, 80), "[############------------]  50%  1 tag  7 B  app:v1");
+  EXPECT_EQ(format_bar_line(0.5, text, 20).size(), 19U);
 }
 
 }  // namespace

@@ -8,6 +8,7 @@
 #include <chrono>
 #include <utility>
 
+#include "base/io/http_retry.h"
 #include "extensions/users/setup/docker_login.h"
 #include "host/server/main_thread.h"
 #include "net/cloud/exchange.h"
@@ -47,7 +48,8 @@ Error refusal_of_registry(const cloud::Response& response, const std::string& ho
   if (description.empty()) description = fmt::format("the response has the status {}", response.status);
   description.resize(std::min(description.size(), max_remote_refusal_bytes));
   std::ranges::replace_if(description, [](unsigned char c) { return c < ' ' || c >= 0x7F; }, ' ');
-  return make_error(ErrorCode::invalid, host + ": " + description);
+  const ErrorCode code = io::is_transient_status(response.status) ? ErrorCode::unavailable : ErrorCode::invalid;
+  return make_error(code, host + ": " + description);
 }
 
 }  // namespace
@@ -83,8 +85,9 @@ Result<std::unique_ptr<RemoteRegistry>> RemoteRegistry::open(const RemoteOptions
   }
   std::unique_ptr<RemoteRegistry> remote(new RemoteRegistry(*std::move(endpoint), options));
   if (!options.certificate_file.empty()) return remote;
-  HANSA_TRY(remote->authorization_,
-            server::wait_for_result(remote->loops_.executor(0), docker_authorization(remote->host())));
+  const auto login = server::wait_for_result(remote->loops_.executor(0), docker_authorization(remote->host()));
+  if (!login && !(options.may_be_anonymous && login.error().code == ErrorCode::not_found)) return login.error();
+  remote->authorization_ = login.value_or("");
   return remote;
 }
 

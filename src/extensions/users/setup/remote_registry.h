@@ -20,6 +20,7 @@ struct RemoteOptions {
   std::string ca_file;
   std::string certificate_file;  // If set, it takes the place of the stored login.
   std::string key_file;
+  bool may_be_anonymous = false;  // A missing login is then left for the registry to refuse.
 };
 
 // Adds --registry and the options for TLS to `verb`, and returns the former.
@@ -31,7 +32,8 @@ class RemoteRegistry {
   static Result<std::unique_ptr<RemoteRegistry>> open(const RemoteOptions& options);
 
   // Sends one request and returns the object of a successful response. `target` starts with '/'. A null `body` is not
-  // sent. It follows no redirect. A failure has the registry's own description.
+  // sent. It follows no redirect. A failure has the registry's own description, and a transient code if another
+  // attempt may succeed.
   Result<Json> request(const std::string& method, const std::string& target, const Json& body = nullptr);
   const std::string& host() const { return endpoint_.authority; }
 
