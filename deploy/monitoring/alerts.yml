@@ -215,6 +215,13 @@ groups:
         annotations:
           summary: '{{ $labels.job }} has dropped events ({{ $labels.reason }}).'
           runbook_url: docs/how-to/runbook.md#hansaeventsdropped
+      - alert: HansaPushMirrorBehind
+        expr: max by (namespace, job, mirror) (hansa_push_mirror_lag_seconds) > 600
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: 'A change in {{ $labels.job }} has not reached the push mirror {{ $labels.mirror }} for ten minutes.'
+          runbook_url: docs/how-to/runbook.md#hansapushmirrorbehind
   - name: hansa-cache-nodes
     rules:
       - alert: HansaCacheNodeNotReady

@@ -915,6 +915,90 @@ paths:
         - {name: store, in: query, description: The default is every store., schema: {type: string}}
       responses: *trustKeys
 
+  /v2/_hansa/admin/push-mirrors:
+    get:
+      operationId: pushMirrorStatus
+      tags: [administration]
+      summary: The status of the replication to other registries. It includes every acknowledged push.
+      responses:
+        '200':
+          description: One entry for each rule. The counts are of tags and referrers.
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [mirrors]
+                properties:
+                  mirrors: {type: array, items: {$ref: '#/components/schemas/PushMirror'}}
+        default: {$ref: '#/components/responses/Error'}
+  /v2/_hansa/admin/push-mirrors/{operation}:
+    post:
+      operationId: operatePushMirror
+      tags: [administration]
+      summary: Runs the command of this name in `hansa push-mirrors`.
+      parameters:
+        - {name: operation, in: path, required: true, example: compare,
+           schema: {type: string, enum: [compare, check, resolve, confirm-deletes, reset]}}
+      requestBody:
+        required: true
+        content:
+          application/json:
+            example: {mirror: west}
+            schema:
+              type: object
+              required: [mirror]
+              properties:
+                mirror: {type: string, description: The name of the rule.}
+                repository: {type: string, description: 'For compare. Without it, the answer lists the repositories.'}
+                last: {type: string, description: For compare. The field `next` of the previous page.}
+                keep: {type: string, enum: [source, target], description: For resolve.}
+                image: {type: string, description: 'For resolve, as the status names it.'}
+                all: {type: boolean, description: 'For resolve, instead of `image`.'}
+                count: {type: integer, description: For confirm-deletes. It must equal `heldDeletes`.}
+                keepTarget: {type: boolean, description: For confirm-deletes. Drops the deletes.}
+      responses:
+        '200':
+          description: The result.
+          content:
+            application/json:
+              schema:
+                type: object
+                properties:
+                  count: {type: integer, description: The conflicts or deletes that were decided.}
+                  repositories: {type: array, items: {type: string}, description: Those of both sites by their names here.}
+                  catalogError: {type: string, description: 'Why the repositories of the target are unknown, or empty.'}
+                  equal: {type: integer}
+                  differences: {type: array, items: {$ref: '#/components/schemas/PushMirrorItem'}}
+                  next: {type: string, description: Empty on the last page.}
+        default: {$ref: '#/components/responses/Error'}
+  /v2/{name}/_hansa/push-mirrors/{reference}:
+    get:
+      operationId: pushMirrorArrival
+      tags: [content]
+      summary: Whether an image has reached the push mirrors, with all its attachments.
+      parameters:
+        - {name: name, in: path, required: true, description: May contain slashes., example: app, schema: {type: string}}
+        - {name: reference, in: path, required: true, description: A tag or digest., example: v1, schema: {type: string}}
+        - {name: digest, in: query, description: The value that the tag must have., schema: {type: string}}
+      responses:
+        '200':
+          description: The rules that select the image. There are none if it does not exist.
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [mirrors]
+                properties:
+                  mirrors:
+                    type: array
+                    items:
+                      type: object
+                      required: [name, state]
+                      properties:
+                        name: {type: string}
+                        state: {type: string, enum: [replicated, pending, failed, skipped, conflict]}
+        default: {$ref: '#/components/responses/Error'}
+
   /v2/{name}/_hansa/scan/{reference}:
     get:
       operationId: scanResult
@@ -1167,6 +1251,33 @@ components:
                     subject: {type: string, description: Only for a certificate.}
                     expiresAt: {type: string, format: date-time, description: Only for a certificate.}
   schemas:
+    PushMirror:
+      type: object
+      required: [name, url, node, error, replicated, pending, failed, conflicts, heldDeletes, skipped, lagSeconds, problems]
+      properties:
+        name: {type: string}
+        url: {type: string}
+        node: {type: string, description: 'The node that has the lease of the rule, or empty.'}
+        error: {type: string, description: 'Why the target cannot be reached, or empty.'}
+        replicated: {type: integer}
+        pending: {type: integer}
+        failed: {type: integer}
+        conflicts: {type: integer}
+        heldDeletes: {type: integer}
+        skipped: {type: integer}
+        lagSeconds: {type: integer, description: It is 0 only if everything has arrived or was skipped.}
+        checkedAt: {type: integer, description: 'The start of the last complete check in Unix seconds, or 0.'}
+        checking: {type: boolean, description: A requested check has not ended.}
+        problems: {type: array, maxItems: 100, items: {$ref: '#/components/schemas/PushMirrorItem'}}
+    PushMirrorItem:
+      type: object
+      required: [image, source, target]
+      properties:
+        image: {type: string, description: 'REPOSITORY:TAG, or REPOSITORY@DIGEST for a referrer.'}
+        source: {type: string, nullable: true, description: The digest here.}
+        target: {type: string, nullable: true, description: The digest that was last seen at the target.}
+        state: {type: string, enum: [conflict, failed, held, skipped]}
+        error: {type: string}
     User:
       type: object
       required: [name, id, groups, admin, disabled, inHtpasswd, createdAt, passwordSetAt, version]

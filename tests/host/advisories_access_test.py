@@ -74,6 +74,8 @@ FEATURE_ROUTES = [
     ('GET', '/v2/_zot/ext/mgmt', 'nothing'), ('GET', '/v2/_hansa/assets/', 'nothing'), ('GET', '/v2/_hansa/me', 'login'),
     ('GET', '/v2/_hansa/activity', 'its own'), ('GET', '/v2/_hansa/untagged', 'its own'),
     ('POST', '/v2/_hansa/restores', 'its own'), ('POST', '/v2/_hansa/purges', 'its own'),
+    ('GET', '/v2/_hansa/admin/push-mirrors', 'admin'), ('POST', '/v2/_hansa/admin/push-mirrors/{operation}', 'admin'),
+    ('GET', '/v2/{name}/_hansa/push-mirrors/{reference}', 'its own'),
     ('GET', '/v2/_hansa/mirrors', 'metrics'), ('GET', '/v2/_hansa/gc', 'metrics'),
     ('GET', '/v2/{name}/_hansa/scan/{reference}', 'its own'), ('GET', '/v2/_hansa/vulnerabilities', 'its own'),
 ]
@@ -102,7 +104,7 @@ class Matrix(ht.TestCase):
         self.layer = json.loads(self.image)['layers'][0]['digest']
 
     def path(self, text):
-        text = text.replace('{user}', 'ann').replace('{namespace}', 'shop').replace('{robot}', 'ci')
+        text = text.replace('{user}', 'ann').replace('{namespace}', 'shop').replace('{robot}', 'ci').replace('{operation}', 'check')
         return text.replace('{name}', NAME).replace('{digest}', self.digest).replace('{layer}', self.layer)
 
     def is_allowed(self, user, need):

@@ -11,6 +11,7 @@ import yaml
 import cluster_testing as ct
 import hansa_testing as ht
 import mirror_testing as mt
+import push_mirror_testing as pm
 import scan_testing
 
 DOCUMENT = yaml.safe_load((ht.ROOT / 'docs/reference/openapi.yaml').read_text())
@@ -82,6 +83,7 @@ class OpenApi(ht.TestCase):
                                    'accessControl': {'adminPolicy': {'users': ['alice'], 'actions': ht.ALL_ACTIONS},
                                                      'metrics': {'users': ['alice']}}}})
         ht.merge(config, {'http': {'auth': {'localUsers': True}}})
+        ht.merge(config, pm.config(pm.rule(f'http://127.0.0.1:{ht.free_port()}')))
         ht.merge(config, scan_testing.config())
         ht.merge(config, {'extensions': {'trust': {'enable': True, 'cosign': True}}})
         stack = self.enterContext(contextlib.ExitStack())

@@ -525,6 +525,25 @@ tests:
       - {series: 'hansa_events_dropped_total{job="hansa",instance="a",sink="0",reason="overflow"}', values: 9+0x90}
     alert_rule_test:
       - {eval_time: 1h, alertname: HansaEventsDropped}
+  - name: HansaPushMirrorBehind fires
+    interval: 1m
+    input_series:
+      - {series: 'hansa_push_mirror_lag_seconds{job="hansa",instance="a",mirror="west"}', values: 0+60x90}
+      - {series: 'hansa_push_mirror_lag_seconds{job="hansa",instance="b",mirror="west"}', values: 0+0x90}
+    alert_rule_test:
+      - eval_time: 1h
+        alertname: HansaPushMirrorBehind
+        exp_alerts:
+          - exp_labels: {severity: warning, job: hansa, mirror: west}
+            exp_annotations:
+              summary: 'A change in hansa has not reached the push mirror west for ten minutes.'
+              runbook_url: docs/how-to/runbook.md#hansapushmirrorbehind
+  - name: HansaPushMirrorBehind is silent
+    interval: 1m
+    input_series:
+      - {series: 'hansa_push_mirror_lag_seconds{job="hansa",instance="a",mirror="west"}', values: 30+0x90}
+    alert_rule_test:
+      - {eval_time: 1h, alertname: HansaPushMirrorBehind}
   - name: HansaCacheNodeNotReady fires
     interval: 1m
     input_series:

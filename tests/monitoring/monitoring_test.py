@@ -12,6 +12,7 @@ import cluster_testing as ct
 import event_sinks
 import hansa_testing as ht
 import mirror_testing as mt
+import push_mirror_testing as pm
 import scan_testing
 from prometheus_testing import RULES, Prometheus, require_prometheus, with_variables
 
@@ -111,6 +112,7 @@ class RealMetrics(ht.TestCase):
         disks = mt.Deployment(stack, self.directory / 'disks', 'disks', nodes=1)
         features = mt.sync_config({'urls': [disks.urls[0]], 'onDemand': True, 'tlsVerify': False})
         ht.merge(features, scan_testing.config())
+        ht.merge(features, pm.config(pm.rule(disks.urls[0])))
         ht.merge(features, event_sinks.config({'type': 'http', 'address': f'http://127.0.0.1:{ht.free_port()}'}))
         ht.merge(features, {'extensions': {'trust': {'enable': True, 'cosign': True},
                                            'policy': {'rules': [{'repositories': ['prod'], 'requireSignature': True}]}}})

@@ -34,6 +34,8 @@ constexpr RecordKind record_kinds[] = {
     {"pending/", InBackup::omitted},
     {"event/", InBackup::omitted},
     {"event-progress", InBackup::omitted},
+    // What a target shares with this registry. A restored one must not claim to have replaced any of it.
+    {"push-mirror/", InBackup::omitted},
     // Deleted content.
     {"expired/", InBackup::omitted},
     // The metadata store and its members. Of the layout, only the number of replicas applies to other members.

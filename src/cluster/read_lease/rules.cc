@@ -16,7 +16,7 @@ constexpr std::string_view unleased_kinds[] = {
     // Conflict keys.
     "in", "quota",
     // Background work.
-    "task", "sync", "event", "event-progress", "trash", "horizon", "scrubbed", "adoption", "adopted",
+    "task", "sync", "event", "event-progress", "trash", "horizon", "scrubbed", "adoption", "adopted", "push-mirror",
     // The activity log, whose readers pass a barrier.
     "activity", "activity-dropped",
     // Pull counts, which only search shows.

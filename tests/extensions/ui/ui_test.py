@@ -10,6 +10,7 @@ import tempfile
 import pytest
 
 import hansa_testing as ht
+import push_mirror_testing as pm
 import scan_testing
 import search_catalog
 import signers
@@ -66,6 +67,24 @@ def shop_registry(directory, unit=1000):
             ht.wait_for(lambda: json.loads(server.request('GET', '/v2/_hansa/mirrors', user='alice').body)['upstreams'][0]['last'],
                         SECONDS, 'the mirror has finished a round')
             yield server
+
+
+@contextlib.contextmanager
+def replicating_registry(directory):
+    """Yields a registry with a target that is away, and with another one that has two conflicts and two held deletes."""
+    with ht.Server(directory / 'west') as west:
+        config = pm.config(pm.rule(pm.url_of(west), deletes=True, maxDeletes=1),
+                           pm.rule(f'http://127.0.0.1:{ht.free_port()}', name='archive'))
+        with ht.Server(directory / 'east', users=USERS, config=with_ui(config | {'http': {'accessControl': ACCESS}})) as east:
+            alice = pm.LoggedIn(east, 'alice', USERS['alice'])
+            for site, tags in [(west, ['latest', 'stable']), (alice, ['latest', 'stable', *(f'2.{n}' for n in range(5))])]:
+                for tag in tags:
+                    pm.push(site, 'shop/orders', tag)
+            old = pm.put(alice, 'shop/orders', '1.0', pm.push(alice, 'shop/orders', '1'))
+            pm.settle(east.config_file, 'west')
+            pm.delete(alice, 'shop/orders', pm.digest(old))
+            pm.settle(east.config_file, 'west')
+            yield east
 
 
 def push_signed_images(server, key):
@@ -164,6 +183,9 @@ class OtherDeployments(ht.TestCase):
             self.assertEqual(server.request('DELETE', f'/v2/team/web/manifests/{reference}', user='carol').status, 202)
         server.push_image('team/web', 'extra', 6, user='carol')
         run_playwright('history', f'http://127.0.0.1:{server.port}/', HANSA_V2=second[7:19])
+
+    def test_push_mirrors_are_shown_and_their_problems_decided(self):
+        run_playwright('pushMirrors', pm.url_of(self.enterContext(replicating_registry(self.directory))) + '/')
 
     def test_verdicts_on_signatures_and_trusted_keys(self):
         key = tt.new_key()

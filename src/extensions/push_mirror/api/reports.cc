@@ -1,0 +1,164 @@
+#include "extensions/push_mirror/api/reports.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "base/io/wait.h"
+#include "base/json_fields.h"
+#include "base/oci/attachment.h"
+#include "catalog/jobs/parallel.h"
+#include "extensions/push_mirror/transfer/outcomes.h"
+#include "extensions/push_mirror/transfer/worker.h"
+
+namespace hansa::push_mirror {
+namespace {
+
+constexpr std::size_t parallel_comparisons = 16;
+
+Result<Json> describe_problems(catalog::Snapshot& view, const PushMirror& mirror, bool holds_deletes) {
+  Json problems = Json::array();
+  for (const State state : {State::conflict, State::failed, State::held, State::skipped}) {
+    if (state == State::held && !holds_deletes) continue;
+    const auto has_state = [state](const ItemId&, const Backlog::Entry& entry) { return entry.state == state; };
+    for (const ItemId& id : mirror.backlog.find(has_state, max_reported_problems - problems.size())) {
+      HANSA_TRY(const Item item, ItemReader(view, mirror.rule).read(id));
+      if (item.state != state) continue;
+      problems.push_back({{"image", id.text()},
+                          {"state", to_string(state)},
+                          {"source", json_of(item.value())},
+                          {"target", json_of(state == State::conflict ? item.record.theirs : item.record.shared)},
+                          {"error", item.record.error}});
+    }
+  }
+  return problems;
+}
+
+Result<Json> describe_mirror(const PushMirror& mirror) {
+  const RuleSettings& settings = mirror.rule.settings;
+  const Summary summary = *mirror.backlog.summary();
+  HANSA_TRY(auto view, mirror.rule.ports.catalog.snapshot());
+  HANSA_TRY(const auto stored, read_rule_record(view, settings.name));
+  HANSA_TRY(const catalog::Revision task, view.mod_of(catalog::keys::task(task_of(settings.name))));
+  const RuleRecord& record = stored.record;
+  HANSA_TRY(Json problems, describe_problems(view, mirror, record.holds_deletes));
+  const std::uint64_t held = record.holds_deletes ? summary.of(State::held) : 0;
+  return Json{{"name", settings.name},
+              {"url", settings.connection.urls.front()},
+              {"node", task != 0 ? record.node : ""},
+              {"error", record.error},
+              {"replicated", summary.of(State::replicated)},
+              {"pending", summary.of(State::pending) + summary.of(State::deleting) + summary.of(State::held) - held},
+              {"failed", summary.of(State::failed)},
+              {"conflicts", summary.of(State::conflict)},
+              {"heldDeletes", held},
+              {"skipped", summary.of(State::skipped)},
+              {"lagSeconds", summary.lag_seconds},
+              {"checkedAt", record.checked_ms / 1000},
+              {"checking", record.checks_requested > record.checks_done},
+              {"problems", std::move(problems)}};
+}
+
+// Returns the state of the part of an image that is furthest from having arrived.
+Result<State> state_of_image(ItemReader& reader, const ItemId& id, const Value& expected) {
+  HANSA_TRY(const Item image, reader.read(id));
+  if (!image.local || image.state == State::ignored || (expected && image.value() != expected)) return State::ignored;
+  State state = image.state;
+  HANSA_TRY(const auto attachments, reader.attachments_of(id.repository, image.local->digest));
+  for (const ItemId& attachment : attachments) {
+    HANSA_TRY(const Item item, reader.read(attachment));
+    state = std::max(state, item.state);
+  }
+  return state;
+}
+
+// A manifest has arrived if any of the tags above it has.
+Result<State> state_of_arrival(const Rule& rule, const ItemId& id, const Value& expected) {
+  HANSA_TRY(auto view, rule.ports.catalog.snapshot());
+  ItemReader reader(view, rule);
+  if (id.tag() != nullptr) return state_of_image(reader, id, expected);
+  HANSA_TRY(const auto tags, reader.tags_above(id.repository, std::get<oci::Digest>(id.reference)));
+  State best = State::ignored;
+  for (const oci::Tag& tag : tags) {
+    HANSA_TRY(const State state, state_of_image(reader, {id.repository, tag}, std::nullopt));
+    if (state != State::ignored && (best == State::ignored || state < best)) best = state;
+    if (best == State::replicated) break;
+  }
+  return best;
+}
+
+io::Task<Result<std::set<ItemId>>> items_at_either_site(const Rule& rule, const oci::RepositoryName& repository) {
+  const auto destination = rule.destination(repository);
+  if (!destination) co_return std::set<ItemId>();
+  HANSA_CO_TRY(std::set<ItemId> ids, co_await list_items(rule, repository));
+  const auto tags = co_await rule.target->reads().list_tags({*destination, {}, true});
+  if (!tags && tags.error().code != ErrorCode::not_found) co_return tags.error();
+  for (const oci::Tag& tag : tags.value_or(std::vector<oci::Tag>())) ids.insert({repository, tag});
+  co_return ids;
+}
+
+}  // namespace
+
+io::Task<Result<Json>> report_status(const Mirrors& mirrors) {
+  Json all = Json::array();
+  for (const auto& mirror : mirrors.all()) {
+    HANSA_CO_CHECK(co_await mirror->backlog.catch_up());
+    HANSA_CO_TRY(Json one, co_await io::blocking(io::Pool::metadata, [&] { return describe_mirror(*mirror); }));
+    all.push_back(std::move(one));
+  }
+  co_return Json{{"mirrors", std::move(all)}};
+}
+
+io::Task<Result<Json>> report_arrival(const Mirrors& mirrors, ItemId image, Value expected) {
+  Json all = Json::array();
+  const Mirrors::List list = mirrors.all();
+  if (!list.empty()) HANSA_CO_CHECK(co_await list.front()->rule.ports.catalog.barrier());
+  for (const auto& mirror : list) {
+    const auto read = [&] { return state_of_arrival(mirror->rule, image, expected); };
+    HANSA_CO_TRY(const State state, co_await io::blocking(io::Pool::metadata, read));
+    if (state != State::ignored) all.push_back({{"name", mirror->rule.settings.name}, {"state", to_string(state)}});
+  }
+  co_return Json{{"mirrors", std::move(all)}};
+}
+
+io::Task<Result<Json>> report_repositories(const Rule& rule) {
+  HANSA_CO_CHECK(co_await rule.ports.catalog.barrier());
+  HANSA_CO_TRY(std::set<oci::RepositoryName> names, co_await list_repositories(rule));
+  const auto listed = co_await rule.target->reads().list_repositories({});
+  if (!listed && listed.error().code == ErrorCode::cancelled) co_return listed.error();
+  for (const oci::RepositoryName& theirs : listed.value_or(std::vector<oci::RepositoryName>())) {
+    if (const auto name = rule.content.upstream_name(theirs)) names.insert(*name);
+  }
+  co_return Json{{"repositories", json_of(names)}, {"catalogError", listed ? "" : listed.error().message}};
+}
+
+io::Task<Result<Json>> report_differences(const Rule& rule, oci::RepositoryName repository, std::string after) {
+  HANSA_CO_TRY(std::set<ItemId> ids, co_await items_at_either_site(rule, repository));
+  if (!after.empty()) {
+    HANSA_CO_TRY(auto reference, oci::parse_reference(after));
+    ids.erase(ids.begin(), ids.upper_bound({repository, std::move(reference)}));
+  }
+  std::string next;
+  if (ids.size() > items_per_comparison) {
+    ids.erase(std::next(ids.begin(), items_per_comparison), ids.end());
+    next = oci::to_string(ids.rbegin()->reference);
+  }
+  std::uint64_t equal = 0;
+  std::map<ItemId, Json> differences;
+  const auto compare = [&](const Item& item) -> io::Task<Result<void>> {
+    if (!item.selected) co_return Result<void>{};
+    HANSA_CO_TRY(const Value theirs, co_await value_at_target(rule, item));
+    if (theirs && theirs == item.value()) ++equal;
+    if (theirs == item.value()) co_return Result<void>{};
+    differences[item.id] = {{"image", item.id.text()}, {"source", json_of(item.value())}, {"target", json_of(theirs)}};
+    co_return Result<void>{};
+  };
+  HANSA_CO_CHECK(co_await read_items(rule, ids, [&](std::vector<Item> items) -> io::Task<Result<void>> {
+    co_return co_await jobs::run_parallel(items.size(), parallel_comparisons,
+                                          [&](std::size_t i) { return compare(items[i]); });
+  }));
+  Json list = Json::array();
+  for (auto& [id, difference] : differences) list.push_back(std::move(difference));
+  co_return Json{{"equal", equal}, {"differences", std::move(list)}, {"next", next}};
+}
+
+}  // namespace hansa::push_mirror

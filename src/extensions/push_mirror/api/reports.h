@@ -1,0 +1,30 @@
+// What push mirrors report, in the shapes of docs/reference/openapi.yaml. Each answer includes every change that was
+// acknowledged before the call, or is an error.
+//
+// Thread safety: may be called on any executor. The arguments must outlive the tasks.
+#pragma once
+
+#include <string>
+
+#include "base/json.h"
+#include "extensions/push_mirror/mirrors.h"
+
+namespace hansa::push_mirror {
+
+inline constexpr std::size_t max_reported_problems = 100;  // For each rule.
+inline constexpr std::size_t items_per_comparison = 1000;
+
+// Returns the counts, the lag and the problems of every rule.
+io::Task<Result<Json>> report_status(const Mirrors& mirrors);
+
+// Returns for each rule that selects an image whether it has arrived with all its attachments. With `expected`, a tag
+// with another value counts as absent. It names no target, no error and no digest, because any reader may ask.
+io::Task<Result<Json>> report_arrival(const Mirrors& mirrors, ItemId image, Value expected);
+
+// Returns the repositories that the rule selects at either site, by their names here.
+io::Task<Result<Json>> report_repositories(const Rule& rule);
+// Asks the target for the items of a repository that follow `after`, and returns those that differ. It ignores the
+// records, and changes nothing.
+io::Task<Result<Json>> report_differences(const Rule& rule, oci::RepositoryName repository, std::string after);
+
+}  // namespace hansa::push_mirror

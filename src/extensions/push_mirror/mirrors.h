@@ -1,0 +1,43 @@
+// Mirrors runs the configured rules of one node, and hands them to requests.
+//
+// Thread safety: replace() belongs to one executor, on which the rules work. The rest may be used on any. A
+// request may keep a PushMirror after it was stopped.
+#pragma once
+
+#include <memory>
+#include <optional>
+#include <string_view>
+#include <vector>
+
+#include "base/io/scope.h"
+#include "extensions/push_mirror/state/backlog.h"
+#include "extensions/push_mirror/transfer/sender.h"
+
+namespace hansa::push_mirror {
+
+struct PushMirror {
+  PushMirror(Rule configured, Counters& totals) : rule(std::move(configured)), counters(totals) {}
+
+  const Rule rule;
+  Counters& counters;  // They outlast a reload.
+  Backlog backlog{rule};
+  std::optional<io::TaskScope> tasks;
+};
+
+class Mirrors {
+ public:
+  using List = std::vector<std::shared_ptr<PushMirror>>;
+
+  // Stops the mirrors that are not in `wanted`, and starts those that are new.
+  io::Task<void> replace(List wanted);
+
+  List all() const;
+  // Fails with ErrorCode::not_found.
+  Result<std::shared_ptr<PushMirror>> find(std::string_view name) const;
+
+ private:
+  mutable Mutex mutex_;
+  List running_ HANSA_GUARDED_BY(mutex_);
+};
+
+}  // namespace hansa::push_mirror

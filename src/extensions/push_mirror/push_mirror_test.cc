@@ -1,0 +1,114 @@
+#include <gtest/gtest.h>
+
+#include <array>
+#include <string>
+
+#include "extensions/push_mirror/state/decisions.h"
+#include "extensions/push_mirror/transfer/schedule.h"
+
+namespace hansa::push_mirror {
+namespace {
+
+oci::Digest digest_of(const std::string& text) {
+  return oci::Digest::compute(oci::Algorithm::sha256, as_bytes(text));
+}
+
+// One tag at two sites, and a worker that may crash at each step.
+struct TagModel {
+  Item item{.id = {*oci::RepositoryName::parse("app"), *oci::Tag::parse("v1")}, .selected = true};
+  Value target = {};
+  catalog::Revision revision = 0;
+
+  State state() { return item.state = state_of(item, true); }
+  void save(std::optional<ItemRecord> record) {
+    item.record_mod = record ? ++revision : 0;
+    item.record = record.value_or(ItemRecord());
+  }
+  void set_source(const Value& value) {
+    item.local.reset();
+    if (value) item.local = Local{.digest = *value, .pushed = ++revision, .is_new = true};
+  }
+  // Ends after the record of the write if `steps` is 1, and after the write if it is 2.
+  void work(int steps) {
+    if (state() == State::obsolete) return save(std::nullopt);
+    if (item.state == State::held) save(allow_deletion(item));
+    if (state() == State::replicated || item.state == State::ignored) return;
+    const Action action = decide(item, target, false);
+    if (action == Action::report_conflict) return save(after_conflict(item, target, 1));
+    if (action == Action::write) {
+      if (item.local) save(before_write(item, target));
+      if (steps == 1) return;
+      target = item.value();
+      if (steps == 2) return;
+    }
+    save(item.local ? std::optional(after_arrival(item)) : std::nullopt);
+  }
+};
+
+void explore(TagModel model, int depth, const std::string& history) {
+  static const std::array<Value, 4> values{Value(), digest_of("a"), digest_of("b"), digest_of("c")};
+  ASSERT_NE(model.state(), State::conflict) << history;
+  ASSERT_TRUE(model.state() != State::replicated || model.target == model.item.value()) << history;
+  TagModel finished = model;
+  finished.work(3);
+  ASSERT_EQ(finished.target, model.item.value()) << history;
+
+  TagModel disturbed = model;
+  disturbed.target = digest_of("foreign");
+  disturbed.work(3);
+  ASSERT_EQ(disturbed.target, digest_of("foreign")) << history;
+  for (std::size_t step = 0; depth > 0 && step < values.size() + 3 && !testing::Test::HasFailure(); ++step) {
+    TagModel next = model;
+    if (step < values.size()) next.set_source(values.at(step));
+    if (step >= values.size()) next.work(static_cast<int>(step - values.size()) + 1);
+    explore(next, depth - 1, history + std::to_string(step));
+  }
+}
+
+TEST(PushMirrorDecisions, NoOrderOfPushesDeletesAndCrashesGivesAFalseStateOrOverwritesAForeignValue) {
+  TagModel shared;
+  shared.set_source(digest_of("a"));
+  shared.work(3);
+  explore(shared, 5, "shared ");
+  explore(TagModel(), 4, "new ");
+}
+
+TEST(PushMirrorDecisions, DeletesAddUpWithinTheWindowAndStayHeldAfterIt) {
+  const std::int64_t window = delete_window.count();
+  RuleRecord rule;
+  admit_deletes(rule, {.waiting = 2, .remaining = 100, .limit = 3}, window);
+  admit_deletes(rule, {.waiting = 2, .remaining = 100, .limit = 3}, 2 * window);
+  EXPECT_FALSE(rule.holds_deletes);
+  admit_deletes(rule, {.waiting = 2, .remaining = 100, .limit = 3}, 2 * window + 1);
+  admit_deletes(rule, {.waiting = 2, .remaining = 100, .limit = 3}, 9 * window);
+  EXPECT_TRUE(rule.holds_deletes);
+}
+
+Job job_for(int number) {
+  return {*oci::RepositoryName::parse("app"), *oci::Tag::parse(std::to_string(number))};
+}
+
+TEST(PushMirrorSchedule, ANewChangePassesTheBacklogAndASlowJob) {
+  Schedule schedule(1);
+  for (int number = 0; number < 100; ++number) schedule.add(job_for(number), false);
+  EXPECT_EQ(schedule.start({}), job_for(0));
+  schedule.add(job_for(99), true);
+  EXPECT_EQ(schedule.start({}), std::nullopt);
+  EXPECT_EQ(schedule.start({slow_job_time}), job_for(99));
+}
+
+TEST(PushMirrorSchedule, AFailedJobWaitsLongerEachTimeUnlessItsItemChanges) {
+  Schedule schedule(1);
+  schedule.add(job_for(1), true);
+  schedule.finish(*schedule.start({}), false, {});
+  schedule.finish(*schedule.start({first_job_retry}), false, {first_job_retry});
+  EXPECT_EQ(schedule.start({2 * first_job_retry}), std::nullopt);
+  schedule.add(job_for(1), true);
+  EXPECT_EQ(schedule.start({2 * first_job_retry}), job_for(1));
+  schedule.add(job_for(1), true);
+  schedule.finish(job_for(1), true, {2 * first_job_retry});
+  EXPECT_EQ(schedule.start({2 * first_job_retry}), job_for(1));
+}
+
+}  // namespace
+}  // namespace hansa::push_mirror

@@ -1,0 +1,57 @@
+// A rule of `extensions.pushMirrors`: which repositories and tags are pushed to which registry (ADR 67).
+#pragma once
+
+#include <chrono>
+#include <cstddef>
+#include <cstdint>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "base/log.h"
+#include "catalog/catalog.h"
+#include "extensions/mirror/content_rules.h"
+#include "net/upstream/remote/target.h"
+#include "registry/plane/blob_plane.h"
+
+namespace hansa::push_mirror {
+
+struct RuleSettings {
+  std::string name;
+  upstream::Settings connection = {};  // Has one URL.
+  std::vector<mirror::ContentSettings> content = {};
+  bool overwrite = false;
+  bool deletes = false;
+  std::uint64_t max_deletes = 0;       // Within delete_window, without a confirmation.
+  std::string reverse_user = {};       // The user as whom the target pushes to this registry, or empty.
+  std::uint64_t bytes_per_second = 0;  // 0 means no limit.
+  std::size_t concurrency = 1;         // Images in transfer.
+  io::Duration check_interval = {};    // Between two checks of all that was replicated.
+  bool operator==(const RuleSettings&) const = default;
+};
+
+// The parts of the node that a rule uses. They outlive it.
+struct Ports {
+  meta::MetadataStore& store;
+  catalog::Catalog& catalog;
+  registry::BlobPlane& plane;
+  const io::Clock& clock;
+  Logger& log;
+  std::string node;
+};
+
+// Thread safety: immutable, and the target may be used from any executor.
+struct Rule {
+  Ports ports;
+  RuleSettings settings;
+  // The content is copied from this registry, so it is what these rules call the upstream.
+  mirror::ContentRules content;
+  std::unique_ptr<upstream::remote::Target> target;
+
+  std::optional<oci::RepositoryName> destination(const oci::RepositoryName& repository) const {
+    return content.local_name(repository);
+  }
+  std::int64_t now_ms() const { return io::unix_ms(ports.clock.wall()); }
+};
+
+}  // namespace hansa::push_mirror

@@ -1,0 +1,130 @@
+// Connects extensions.pushMirrors to the routes, the admin socket and the metrics. A reload can change every rule.
+#include <algorithm>
+#include <functional>
+#include <map>
+#include <memory>
+#include <string>
+#include <utility>
+
+#include "extensions/push_mirror/api/operations.h"
+#include "extensions/push_mirror/setup/commands.h"
+#include "extensions/push_mirror/setup/config.h"
+#include "host/server/extension.h"
+#include "host/server/main_thread.h"
+#include "host/server/system_ports.h"
+#include "net/http/curl/client.h"
+
+namespace hansa::server {
+namespace {
+
+io::Task<Result<std::string>> answer_push_mirror_request(push_mirror::Service service, std::string line) {
+  const Json request = parse_json(line);
+  HANSA_CO_TRY(const Json answer, co_await push_mirror::run_operation(service, json_string(request, "operation"),
+                                                                      request, "(admin socket)"));
+  co_return format_json(answer);
+}
+
+void export_push_mirror(metrics::Registry& registry, const std::string& name, const push_mirror::Counters& counters,
+                        const push_mirror::Summary& summary) {
+  using push_mirror::State;
+  const auto counter = [&](const char* metric, const char* help, std::uint64_t total) {
+    registry.counter(metric, help, {{"mirror", name}}).advance_to(static_cast<double>(total));
+  };
+  counter("hansa_push_mirror_sent_bytes_total", "Bytes of blobs that this node sent to the target",
+          counters.sent_bytes);
+  counter("hansa_push_mirror_mounted_bytes_total", "Bytes of blobs that the target mounted instead",
+          counters.mounted_bytes);
+  counter("hansa_push_mirror_failures_total", "Attempts to replicate a tag or a referrer that failed",
+          counters.failures);
+  registry
+      .gauge("hansa_push_mirror_lag_seconds", "Age of the oldest change that has not reached the target, or 0",
+             {{"mirror", name}})
+      .set(static_cast<double>(summary.lag_seconds));
+  for (const State state : {State::replicated, State::pending, State::deleting, State::held, State::failed,
+                            State::skipped, State::conflict}) {
+    registry
+        .gauge("hansa_push_mirror_items", "The cluster's tags and referrers that a rule selects, by state",
+               {{"mirror", name}, {"state", std::string(to_string(state))}})
+        .set(static_cast<double>(summary.of(state)));
+  }
+}
+
+class PushMirrorExtension final : public Extension {
+ public:
+  explicit PushMirrorExtension(Host& host) : host_(host) {}
+
+  Result<void> start(const config::Config& config, Endpoints& endpoints) override {
+    const push_mirror::Service service{mirrors_, host_.node.catalog(), host_.log};
+    std::ranges::move(push_mirror::routes(service), std::back_inserter(endpoints.routes));
+    endpoints.verbs["push-mirrors"] = std::bind_front(answer_push_mirror_request, service);
+    endpoints.metrics.before_scrape([this, &registry = endpoints.metrics] { export_metrics(registry); });
+    return apply(config.extensions.get<config::PushMirrors>());
+  }
+
+  Result<void> reload(const config::Config& fresh, config::Config& running) override {
+    const auto& settings = fresh.extensions.get<config::PushMirrors>();
+    if (auto done = apply(settings); !done)
+      return std::move(done).error().with_context("failed to reload the push mirrors");
+    running.extensions.set(settings);
+    return {};
+  }
+
+  void stop() override { io::asio::run_and_wait(host_.loops.executor(0), mirrors_.replace({})); }
+
+ private:
+  // A rule whose settings are unchanged keeps running.
+  Result<void> apply(const config::PushMirrors& settings) {
+    push_mirror::Mirrors::List wanted;
+    for (const push_mirror::RuleSettings& rule : settings.rules) {
+      auto mirror = mirrors_.find(rule.name);
+      if (!mirror || (*mirror)->rule.settings != rule) mirror = make_mirror(rule);
+      if (!mirror) return mirror.error();
+      wanted.push_back(*std::move(mirror));
+    }
+    io::asio::run_and_wait(host_.loops.executor(0), mirrors_.replace(std::move(wanted)));
+    return {};
+  }
+
+  Result<std::shared_ptr<push_mirror::PushMirror>> make_mirror(const push_mirror::RuleSettings& settings) {
+    if (!http_) http_ = http::curl::make_client(host_.loops);
+    const auto drivers = system_driver_ports(*http_, host_.disk, host_.clock, host_.random, host_.log);
+    HANSA_TRY(auto target, upstream::remote::Target::make(drivers, settings.connection));
+    HANSA_TRY(auto content, mirror::ContentRules::compile(settings.content, {}));
+    const node::Components& parts = host_.node.components();
+    push_mirror::Ports ports{
+        host_.node.metadata(), host_.node.catalog(), parts.plane, host_.clock, host_.log, parts.id};
+    const MutexLock lock(mutex_);
+    return std::make_shared<push_mirror::PushMirror>(
+        push_mirror::Rule{std::move(ports), settings, std::move(content), std::move(target)}, counters_[settings.name]);
+  }
+
+  // A series cannot be removed, so those of a removed rule are 0. A new rule has none until its backlog is known.
+  void export_metrics(metrics::Registry& registry) const {
+    const MutexLock lock(mutex_);
+    for (const auto& [name, counters] : counters_) {
+      const auto mirror = mirrors_.find(name);
+      const auto summary = mirror ? (*mirror)->backlog.summary() : push_mirror::Summary();
+      if (summary) export_push_mirror(registry, name, counters, *summary);
+    }
+  }
+
+  Host& host_;
+  std::unique_ptr<io::HttpClient> http_;  // Null until there is a rule.
+  mutable Mutex mutex_;
+  std::map<std::string, push_mirror::Counters> counters_ HANSA_GUARDED_BY(mutex_);  // Of every rule so far.
+  push_mirror::Mirrors mirrors_;
+};
+
+void add_push_mirror_rules(const config::Config& config, Rules& rules) {
+  const auto& mirrors = config.extensions.get<config::PushMirrors>();
+  rules["extensions.pushMirrors"] = mirrors.rules.empty() ? "" : rule_fingerprint(shared_push_mirror_settings(mirrors));
+}
+
+}  // namespace
+
+extern const ExtensionType push_mirror_extension{.feature = &config::push_mirror_feature,
+                                                 .make = make_extension<PushMirrorExtension>,
+                                                 .add_rules = add_push_mirror_rules,
+                                                 .add_commands = cli::add_push_mirrors_command};
+
+}  // namespace hansa::server

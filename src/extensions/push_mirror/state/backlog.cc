@@ -1,0 +1,243 @@
+#include "extensions/push_mirror/state/backlog.h"
+
+#include <algorithm>
+#include <chrono>
+#include <utility>
+
+#include "base/io/every.h"
+#include "catalog/query/image_parts.h"
+#include "catalog/query/reachability.h"
+
+namespace hansa::push_mirror {
+namespace {
+
+constexpr std::size_t keys_per_batch = 500;
+constexpr io::Duration idle_feed_wait = std::chrono::minutes(1);
+constexpr io::Duration pause_after_failed_scan = std::chrono::seconds(1);
+constexpr io::Duration catch_up_timeout = std::chrono::seconds(20);
+constexpr io::Duration catch_up_poll = std::chrono::milliseconds(5);
+
+jobs::FeedConsumer::Wanted keys_of_rule(const std::string& rule) {
+  return [own = rule_key(rule), items = items_prefix(rule)](std::string_view key) {
+    const catalog::KeyKind kind = catalog::split_key(key).kind;
+    return kind == catalog::KeyKind::tag || kind == catalog::KeyKind::manifest || key == own || key.starts_with(items);
+  };
+}
+
+std::size_t hash_of(const ItemId& id) {
+  return std::hash<std::string>{}(oci::to_string(id.reference));
+}
+
+// Adds a tag, and the attachments that may have become selected with it.
+Result<void> add_changed_tag(catalog::Snapshot& view, ItemReader& reader, const ItemId& id, std::set<ItemId>& items) {
+  items.insert(id);
+  HANSA_TRY(const auto tagged, view.tag(id.repository, *id.tag()));
+  if (!tagged) return {};
+  HANSA_TRY(const auto attached, reader.attachments_of(id.repository, tagged->manifest.digest));
+  items.insert(attached.begin(), attached.end());
+  return {};
+}
+
+// Adds a manifest, which may be a referrer, and the images that have waited for it as a child. Fails with
+// ErrorCode::not_found if it was deleted, which hides its tags without a change of their keys (H13).
+Result<void> add_changed_manifest(catalog::Snapshot& view, ItemReader& reader, const ItemId& id,
+                                  std::set<ItemId>& items) {
+  const auto& digest = std::get<oci::Digest>(id.reference);
+  HANSA_TRY(const auto manifest, view.manifest(id.repository, digest));
+  if (!manifest) return make_error(ErrorCode::not_found, "the manifest was deleted");
+  items.insert(id);
+  HANSA_TRY(const auto parents,
+            catalog::Reachability(view).indexes_of(id.repository, digest, catalog::max_examined_owners));
+  if (parents.empty()) return {};
+  for (const oci::Digest& parent : parents) items.insert({id.repository, parent});
+  HANSA_TRY(const auto tags, reader.tags_above(id.repository, digest));
+  for (const oci::Tag& tag : tags) HANSA_CHECK(add_changed_tag(view, reader, {id.repository, tag}, items));
+  return {};
+}
+
+}  // namespace
+
+struct Backlog::Changes {
+  std::set<ItemId> items;
+  std::set<oci::RepositoryName> repositories;  // Those in which any item may have changed.
+};
+
+Backlog::Backlog(const Rule& rule) : rule_(rule), feed_(rule.ports.store, keys_of_rule(rule.settings.name)) {}
+
+io::Task<void> Backlog::follow() {
+  const io::OnFailure on_failure{rule_.ports.log, LogLevel::warn, "failed to read the backlog of a push mirror"};
+  while (on_failure.report(feed_.start(std::nullopt))) {
+    if (!co_await io::sleep_for(pause_after_failed_scan)) co_return;
+  }
+  while (co_await feed_.wait(idle_feed_wait)) {
+    const auto processed = co_await process_changes();
+    if (processed) continue;
+    on_failure.report(processed);
+    if (!co_await io::sleep_for(pause_after_failed_scan)) co_return;
+  }
+}
+
+Result<Backlog::Changes> Backlog::changes_of(const std::vector<std::string>& keys) const {
+  HANSA_TRY(auto view, rule_.ports.catalog.snapshot());
+  ItemReader reader(view, rule_);
+  const std::string prefix = items_prefix(rule_.settings.name);
+  Changes changes;
+  for (const std::string_view key : std::set<std::string_view>(keys.begin(), keys.end())) {
+    if (key.starts_with(prefix)) {
+      HANSA_TRY(ItemId id, parse_item_key(key.substr(prefix.size())));
+      changes.items.insert(std::move(id));
+    }
+    const catalog::KeyParts parts = catalog::split_key(key);
+    const auto name = oci::RepositoryName::parse(parts.repository);
+    const auto reference = oci::parse_reference(parts.rest);
+    if (!name || !reference || !rule_.destination(*name) || changes.repositories.contains(*name)) continue;
+    const ItemId id{*name, *reference};
+    const auto add = id.tag() != nullptr ? add_changed_tag : add_changed_manifest;
+    if (!add(view, reader, id, changes.items)) changes.repositories.insert(*name);
+  }
+  return changes;
+}
+
+io::Task<Result<void>> Backlog::process_changes() {
+  const jobs::FeedBatch batch = feed_.peek(keys_per_batch);
+  HANSA_CO_TRY(const auto epoch, read_rule_record(rule_));
+  Changes changes;
+  const catalog::Stored<RuleRecord> previous = std::exchange(epoch_, {.record = epoch.record, .create = UINT64_MAX});
+  if (batch.rescan || epoch.create != previous.create) {
+    HANSA_CO_TRY(changes.repositories, co_await list_repositories(rule_));
+    const MutexLock lock(mutex_);
+    for (const auto& [name, hashes] : replicated_) changes.repositories.insert(name);
+    for (const auto& [id, entry] : entries_) changes.repositories.insert(id.repository);
+  } else {
+    HANSA_CO_TRY(changes, co_await io::blocking(io::Pool::metadata, [&] { return changes_of(batch.keys); }));
+  }
+  HANSA_CO_CHECK(co_await read_items(rule_, changes.items, [this](std::vector<Item> items) -> io::Task<Result<void>> {
+    for (const Item& item : items) update(item, true);
+    co_return Result<void>{};
+  }));
+  for (const oci::RepositoryName& repository : changes.repositories) HANSA_CO_CHECK(co_await scan(repository));
+  epoch_.create = epoch.create;  // Not before now, so that a failure is followed by a scan of everything.
+  {
+    const MutexLock lock(mutex_);
+    scanned_ = true;
+  }
+  feed_.acknowledge(batch);
+  co_return Result<void>{};
+}
+
+io::Task<Result<void>> Backlog::scan(const oci::RepositoryName& repository) {
+  HANSA_CO_TRY(std::set<ItemId> ids, co_await list_items(rule_, repository));
+  {
+    const MutexLock lock(mutex_);
+    auto entry = entries_.lower_bound({repository, oci::Tag()});
+    for (; entry != entries_.end() && entry->first.repository == repository; ++entry) ids.insert(entry->first);
+  }
+  std::unordered_set<std::size_t> replicated;
+  HANSA_CO_CHECK(co_await read_items(rule_, ids, [&](std::vector<Item> items) -> io::Task<Result<void>> {
+    for (const Item& item : items) {
+      update(item, false);
+      if (item.state == State::replicated) replicated.insert(hash_of(item.id));
+    }
+    co_return Result<void>{};
+  }));
+  const MutexLock lock(mutex_);
+  replicated_.erase(repository);
+  if (!replicated.empty()) replicated_.emplace(repository, std::move(replicated));
+  co_return Result<void>{};
+}
+
+void Backlog::update(const Item& item, bool is_fresh) {
+  Entry entry{.state = item.state, .pushed = item.pushed(), .shared = item.record.shared, .since_ms = rule_.now_ms()};
+  if (item.local) entry.manifests = item.local->manifests;
+  if (item.local && (item.record.shared != item.value() || item.record.seen != item.pushed())) {
+    entry.since_ms = std::max(item.local->pushed_ms, epoch_.record.started_ms);
+  }
+  if (item.record.since_ms != 0) entry.since_ms = std::min(entry.since_ms, item.record.since_ms);
+  bool needs_work = true;
+  {
+    const MutexLock lock(mutex_);
+    if (item.state == State::replicated) {
+      replicated_[item.id.repository].insert(hash_of(item.id));
+    } else if (const auto hashes = replicated_.find(item.id.repository); hashes != replicated_.end()) {
+      hashes->second.erase(hash_of(item.id));
+    }
+    if (item.state == State::replicated || item.state == State::kept || item.state == State::ignored) {
+      entries_.erase(item.id);
+      return;
+    }
+    if (const auto found = entries_.find(item.id); found != entries_.end()) {
+      const Entry& old = found->second;
+      // A tag that is pushed again and again has been waiting since the first of these pushes.
+      if (old.shared == entry.shared) entry.since_ms = std::min(entry.since_ms, old.since_ms);
+      const bool is_outcome = entry.state == State::failed || entry.state == State::conflict;
+      needs_work =
+          old.pushed != entry.pushed || old.manifests != entry.manifests || (old.state != entry.state && !is_outcome);
+    }
+    entries_[item.id] = entry;
+  }
+  if (needs_work && listener_) listener_(item.id, entry, is_fresh);
+}
+
+void Backlog::listen(Listener listener) {
+  listener_ = std::move(listener);
+  if (!listener_) return;
+  const MutexLock lock(mutex_);
+  for (const auto& [id, entry] : entries_) listener_(id, entry, false);
+}
+
+// follow() may replace the result with an older one, but then the feed has the change between the two.
+Result<State> Backlog::reread(const ItemId& id) {
+  HANSA_TRY(const Item item, read_item(rule_, id));
+  update(item, true);
+  return item.state;
+}
+
+io::Task<Result<void>> Backlog::catch_up() {
+  HANSA_CO_CHECK(co_await rule_.ports.catalog.barrier());
+  catalog::Revision newest = 0;
+  {
+    HANSA_CO_TRY(auto view, rule_.ports.catalog.snapshot());
+    HANSA_CO_TRY(newest, view.mod_of(meta::head_key));
+  }
+  const io::MonotonicTime deadline = rule_.ports.clock.monotonic() + catch_up_timeout;
+  const auto is_scanned = [this] {
+    const MutexLock lock(mutex_);
+    return scanned_;
+  };
+  while (!is_scanned() || !feed_.has_processed(newest)) {
+    if (rule_.ports.clock.monotonic() > deadline) {
+      co_return make_error(ErrorCode::unavailable, "this node is still reading the tags of the push mirror " +
+                                                       rule_.settings.name + "; try again later");
+    }
+    HANSA_CO_CHECK(co_await io::sleep_for(catch_up_poll));
+  }
+  co_return Result<void>{};
+}
+
+std::optional<Summary> Backlog::summary() const {
+  const std::int64_t now_ms = rule_.now_ms();
+  const MutexLock lock(mutex_);
+  if (!scanned_) return std::nullopt;
+  Summary summary;
+  for (const auto& [name, hashes] : replicated_) summary.local_items += hashes.size();
+  summary.counts[State::replicated] = summary.local_items;
+  for (const auto& [id, entry] : entries_) {
+    ++summary.counts[entry.state];
+    if (entry.pushed != 0) ++summary.local_items;
+    if (entry.state == State::skipped || entry.state == State::obsolete) continue;
+    summary.lag_seconds = std::max({summary.lag_seconds, (now_ms - entry.since_ms) / 1000, std::int64_t{1}});
+  }
+  return summary;
+}
+
+std::vector<ItemId> Backlog::find(const std::function<bool(const ItemId&, const Entry&)>& wanted,
+                                  std::size_t limit) const {
+  std::vector<ItemId> ids;
+  const MutexLock lock(mutex_);
+  for (auto entry = entries_.begin(); entry != entries_.end() && ids.size() < limit; ++entry) {
+    if (wanted(entry->first, entry->second)) ids.push_back(entry->first);
+  }
+  return ids;
+}
+
+}  // namespace hansa::push_mirror

@@ -1,0 +1,82 @@
+// Backlog knows which items of a rule have not arrived. Every node keeps one, from its view and the feed of changes,
+// so the status does not depend on the node that does the work. It stores nothing, and can always be built again.
+//
+// Thread safety: follow(), listen() and reread() belong to one executor. The other methods may be called on any.
+#pragma once
+
+#include <array>
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <set>
+#include <unordered_set>
+#include <vector>
+
+#include "catalog/jobs/feed_consumer.h"
+#include "extensions/push_mirror/state/item_reader.h"
+
+namespace hansa::push_mirror {
+
+struct Summary {
+  std::map<State, std::uint64_t> counts;
+  std::uint64_t local_items = 0;  // Those that this site has.
+  // Seconds since the oldest change that has not arrived and was not skipped. It is 0 only if there is none.
+  std::int64_t lag_seconds = 0;
+
+  std::uint64_t of(State state) const { return counts.contains(state) ? counts.at(state) : 0; }
+};
+
+class Backlog {
+ public:
+  // An item that is neither replicated, kept nor ignored.
+  struct Entry {
+    State state = State::pending;
+    catalog::Revision pushed = 0;  // 0 if it was deleted.
+    std::uint64_t manifests = 0;
+    Value shared = {};
+    std::int64_t since_ms = 0;
+  };
+  // `is_fresh` tells a single change from one of many that a scan has found.
+  using Listener = std::function<void(const ItemId& id, const Entry& entry, bool is_fresh)>;
+
+  explicit Backlog(const Rule& rule);  // `rule` must outlive it.
+
+  // Keeps the backlog up to date until the task is cancelled.
+  io::Task<void> follow();
+  // Calls `listener`, which may be null, for each entry, and from then on whenever an item needs new work.
+  void listen(Listener listener);
+  // Reads one item again, and returns its state.
+  Result<State> reread(const ItemId& id);
+
+  // Waits until the backlog has every commit that was acknowledged before the call. Fails with ErrorCode::unavailable
+  // if the metadata store is away or the first scan takes long.
+  io::Task<Result<void>> catch_up();
+  // Returns nullopt before the end of the first scan.
+  std::optional<Summary> summary() const;
+  // Returns at most `limit` of the entries that `wanted` accepts, in their order.
+  std::vector<ItemId> find(const std::function<bool(const ItemId&, const Entry&)>& wanted,
+                           std::size_t limit = SIZE_MAX) const;
+
+ private:
+  struct Changes;
+  io::Task<Result<void>> process_changes();
+  Result<Changes> changes_of(const std::vector<std::string>& keys) const;
+  io::Task<Result<void>> scan(const oci::RepositoryName& repository);
+  void update(const Item& item, bool is_fresh);
+
+  const Rule& rule_;
+  jobs::FeedConsumer feed_;
+  Listener listener_;
+  catalog::Stored<RuleRecord> epoch_;  // As of the last scan of everything.
+  mutable Mutex mutex_;
+  bool scanned_ HANSA_GUARDED_BY(mutex_) = false;
+  std::map<ItemId, Entry> entries_ HANSA_GUARDED_BY(mutex_);
+  // Hashes of the references. They are only counted.
+  std::map<oci::RepositoryName, std::unordered_set<std::size_t>> replicated_ HANSA_GUARDED_BY(mutex_);
+};
+
+inline bool is_held(const ItemId& /*id*/, const Backlog::Entry& entry) {
+  return entry.state == State::held;
+}
+
+}  // namespace hansa::push_mirror

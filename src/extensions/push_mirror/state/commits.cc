@@ -1,0 +1,106 @@
+#include "extensions/push_mirror/state/commits.h"
+
+#include <algorithm>
+#include <span>
+#include <utility>
+
+#include "extensions/push_mirror/state/item_reader.h"
+
+namespace hansa::push_mirror {
+namespace {
+
+constexpr std::size_t items_per_commit = 100;
+
+// Adds the write of one key, which had the revision `mod`, to `plan`.
+template <class Record>
+void add_write(catalog::Plan& plan, const catalog::Planning& planning, std::string key, catalog::Revision mod,
+               std::optional<Record> record) {
+  if (!plan.commit) plan.commit.emplace().operation = planning.operation;
+  plan.commit->compares.push_back({.key = key, .equals = mod});
+  if (record) {
+    record->operation = planning.operation;
+    plan.commit->puts.push_back({.key = std::move(key), .value = encode_record(*record)});
+  } else {
+    plan.commit->deletes.push_back(std::move(key));
+  }
+}
+
+}  // namespace
+
+io::Task<Result<void>> ItemWriter::save(Item& item, std::optional<ItemRecord> record) const {
+  if (record ? encode_record(*record) == encode_record(item.record) : item.record_mod == 0) co_return Result<void>{};
+  const std::string key = item_key(rule_.settings.name, item.id);
+  const auto planner = [&](const catalog::Planning& planning) -> Result<catalog::Plan> {
+    HANSA_TRY(const auto leader, planning.view.get(leadership_.key));
+    HANSA_TRY(const catalog::Revision mod, planning.view.mod_of(key));
+    if (!leader || leader->create != leadership_.create || mod != item.record_mod) {
+      return make_error(ErrorCode::precondition, "the record of " + item.id.text() + " has changed");
+    }
+    catalog::Plan plan;
+    add_write(plan, planning, key, mod, record);
+    plan.commit->compares.push_back({leadership_.key, leadership_.create, meta::Compare::Field::create});
+    return plan;
+  };
+  HANSA_CO_TRY(const auto done, co_await rule_.ports.catalog.submit(planner, catalog::Weight::light, key));
+  item.record_mod = record ? done.revision : 0;
+  item.record = std::move(record).value_or(ItemRecord());
+  item.state = state_of(item, rule_.settings.deletes);
+  co_return Result<void>{};
+}
+
+io::Task<Result<std::uint64_t>> edit_items(const Rule& rule, const std::vector<ItemId>& ids,
+                                           std::optional<ItemRecord> (*edit)(const Item&)) {
+  std::uint64_t total = 0;
+  for (std::size_t first = 0; first < ids.size(); first += items_per_commit) {
+    std::uint64_t changed = 0;
+    const auto planner = [&](const catalog::Planning& planning) -> Result<catalog::Plan> {
+      catalog::Plan plan;
+      for (const ItemId& id : std::span(ids).subspan(first, std::min(items_per_commit, ids.size() - first))) {
+        HANSA_TRY(const Item item, ItemReader(planning.view, rule).read(id));
+        auto record = edit(item);
+        if (record) add_write(plan, planning, item_key(rule.settings.name, id), item.record_mod, std::move(record));
+      }
+      changed = plan.commit ? plan.commit->puts.size() : 0;
+      return plan;
+    };
+    HANSA_CO_CHECK(co_await rule.ports.catalog.submit(planner, catalog::Weight::heavy));
+    total += changed;
+  }
+  co_return total;
+}
+
+io::Task<Result<RuleRecord>> edit_rule(const Rule& rule, std::function<void(RuleRecord&)> edit) {
+  RuleRecord record;
+  const std::string key = rule_key(rule.settings.name);
+  const auto planner = [&](const catalog::Planning& planning) -> Result<catalog::Plan> {
+    HANSA_TRY(const auto stored, read_rule_record(planning.view, rule.settings.name));
+    record = stored.record;
+    if (stored.mod == 0) record.started_ms = io::unix_ms(planning.wall);
+    edit(record);
+    catalog::Plan plan;
+    if (stored.mod == 0 || encode_record(record) != encode_record(stored.record)) {
+      add_write(plan, planning, key, stored.mod, std::optional(record));
+    }
+    return plan;
+  };
+  HANSA_CO_CHECK(co_await rule.ports.catalog.submit(planner, catalog::Weight::light, key));
+  co_return record;
+}
+
+io::Task<Result<bool>> end_epoch(catalog::Catalog& catalog, std::string rule, bool with_items) {
+  const auto planner = [&](const catalog::Planning& planning) -> Result<catalog::Plan> {
+    HANSA_TRY(auto rows, planning.view.range(items_prefix(rule), "", with_items ? items_per_commit : 0));
+    HANSA_TRY(const auto own, planning.view.get(rule_key(rule)));
+    if (own) rows.push_back(*own);
+    catalog::Plan plan;
+    for (const meta::KeyValue& row : rows) add_write(plan, planning, row.key, row.mod, std::optional<RuleRecord>());
+    return plan;
+  };
+  for (bool found = false;; found = true) {
+    HANSA_CO_CHECK(co_await catalog.barrier());
+    HANSA_CO_TRY(const auto done, co_await catalog.submit(planner));
+    if (!done.changed || !with_items) co_return found || done.changed;
+  }
+}
+
+}  // namespace hansa::push_mirror

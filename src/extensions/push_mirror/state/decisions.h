@@ -1,0 +1,95 @@
+// Every decision of a push mirror: the state of an item, what to do about a difference, and which deletes need a
+// confirmation. Pure functions.
+#pragma once
+
+#include <chrono>
+#include <cstdint>
+#include <optional>
+#include <string_view>
+
+#include "extensions/push_mirror/state/records.h"
+
+namespace hansa::push_mirror {
+
+inline constexpr std::size_t max_unconfirmed_writes = 4;  // The length of ItemRecord::sending.
+inline constexpr std::chrono::milliseconds delete_window = std::chrono::hours(1);
+
+// An item as this registry has it.
+struct Local {
+  oci::Digest digest;
+  catalog::Revision pushed = 0;
+  std::int64_t pushed_ms = 0;
+  std::uint64_t manifests = 1;  // It and those of its children that exist.
+  bool is_new = false;          // It was pushed in the rule's present epoch, and thus not restored from a backup.
+  bool from_target = false;     // The target pushed it, in that epoch.
+};
+
+// From `replicated` on, a later state is further from having arrived.
+enum class State : std::uint8_t {
+  ignored,   // The rule does not select it, or it exists nowhere.
+  obsolete,  // Only a useless record is left.
+  kept,      // It was deleted here, and the target keeps it.
+  replicated,
+  pending,
+  deleting,
+  held,  // Its deletion has not been allowed yet.
+  failed,
+  skipped,
+  conflict,
+};
+std::string_view to_string(State state);
+
+struct Item {
+  ItemId id;
+  oci::RepositoryName destination = {};
+  std::optional<Local> local = {};
+  Value subject = {};  // Set for an attachment: a referrer, or one of cosign's tags.
+  bool subject_exists = false;
+  bool selected = false;
+  bool has_tag_above = true;  // False for an attachment that no tag keeps, which the target may collect at any time.
+  ItemRecord record = {};     // Blank, except for its epoch and its location, if there is no valid one.
+  catalog::Revision record_mod = 0;  // Also of a void record.
+  State state = State::ignored;
+
+  Value value() const { return local ? Value(local->digest) : std::nullopt; }
+  catalog::Revision pushed() const { return local ? local->pushed : 0; }
+};
+
+// `deletes` is the rule's setting. Only a record that was written after the target answered makes an item `replicated`.
+State state_of(const Item& item, bool deletes);
+
+// Returns the record as it applies to the item's present value. Every other record is derived from it.
+ItemRecord current_record(const Item& item);
+
+enum class Action : std::uint8_t {
+  none,   // Both sites have the same value.
+  write,  // Give the target this site's value, which may mean deleting the item.
+  report_conflict,
+};
+Action decide(const Item& item, const Value& theirs, bool overwrite);
+
+// The records before a write, once both sites are equal, and after a conflict or an error was found.
+ItemRecord before_write(const Item& item, const Value& theirs);
+ItemRecord after_arrival(const Item& item);
+ItemRecord after_conflict(const Item& item, const Value& theirs, std::int64_t now_ms);
+ItemRecord after_error(const Item& item, std::string error, std::int64_t now_ms);
+ItemRecord after_conflict_ended(const Item& item);  // Of a deleted item, whose deletion must be allowed again.
+// The record of an attachment whose image the target lacks. If the two went together, it may get both again.
+ItemRecord after_loss(const Item& item);
+
+// These return nullopt if the item's state has nothing to decide. A conflict is resolved only for the value of the
+// target that was shown, so a later change there is a new conflict.
+std::optional<ItemRecord> allow_deletion(const Item& item);
+std::optional<ItemRecord> keep_source(const Item& item);
+std::optional<ItemRecord> keep_target(const Item& item);
+
+struct Deletes {
+  std::uint64_t waiting = 0;
+  std::uint64_t remaining = 0;  // The items that this site still has.
+  std::uint64_t limit = 0;
+};
+// Counts the waiting deletes as allowed, or sets RuleRecord::holds_deletes. They add up over delete_window, because a
+// script empties a registry one tag at a time.
+void admit_deletes(RuleRecord& rule, const Deletes& deletes, std::int64_t now_ms);
+
+}  // namespace hansa::push_mirror

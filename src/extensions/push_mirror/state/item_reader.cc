@@ -1,0 +1,278 @@
+#include "extensions/push_mirror/state/item_reader.h"
+
+#include <algorithm>
+#include <ranges>
+#include <utility>
+
+#include "base/io/wait.h"
+#include "base/oci/attachment.h"
+#include "catalog/query/image_parts.h"
+
+namespace hansa::push_mirror {
+namespace {
+
+constexpr std::size_t rows_per_page = 200;
+
+// The index at this tag is derived from the referrers, and each site has its own.
+bool is_referrers_tag(const oci::Tag& tag) {
+  return oci::is_attachment_tag(tag) && !tag.text().contains('.');
+}
+
+Error too_many_manifests() {
+  return make_error(ErrorCode::too_many, "the image has more than " + std::to_string(max_image_manifests) +
+                                             " manifests with its attachments; delete some");
+}
+
+// Calls `page` with new snapshots until it returns an empty position. It receives the previous one.
+io::Task<Result<void>> scan_pages(catalog::Catalog& catalog,
+                                  std::function<Result<std::string>(catalog::Snapshot&, const std::string&)> page) {
+  std::string after;
+  co_return co_await io::until_done(io::Pool::metadata, [&]() -> Result<bool> {
+    HANSA_TRY(auto view, catalog.snapshot());
+    HANSA_TRY(after, page(view, after));
+    return after.empty();
+  });
+}
+
+io::Task<Result<void>> scan_records(catalog::Catalog& catalog, std::string prefix,
+                                    std::function<Result<void>(std::string_view rest, std::string_view value)> visit) {
+  co_return co_await scan_pages(catalog, [&](catalog::Snapshot& view, const std::string& after) -> Result<std::string> {
+    HANSA_TRY(const auto rows, view.range(prefix, after, rows_per_page));
+    for (const meta::KeyValue& row : rows)
+      HANSA_CHECK(visit(std::string_view(row.key).substr(prefix.size()), row.value));
+    return rows.size() < rows_per_page ? "" : rows.back().key;
+  });
+}
+
+}  // namespace
+
+Result<catalog::Stored<RuleRecord>> read_rule_record(catalog::Snapshot& view, std::string_view rule) {
+  HANSA_TRY(const auto row, view.get(rule_key(rule)));
+  if (!row) return catalog::Stored<RuleRecord>();
+  HANSA_TRY(RuleRecord record, decode_rule(row->value));
+  return catalog::Stored<RuleRecord>{std::move(record), row->create, row->mod};
+}
+
+Result<catalog::Stored<RuleRecord>> read_rule_record(const Rule& rule) {
+  HANSA_TRY(auto view, rule.ports.catalog.snapshot());
+  return read_rule_record(view, rule.settings.name);
+}
+
+Result<void> ItemReader::read_record(Item& item) {
+  HANSA_TRY(const auto rule, view_.get(rule_key(rule_.settings.name)));
+  item.record.epoch = rule ? rule->create : 0;
+  if (const auto destination = rule_.destination(item.id.repository)) {
+    item.destination = *destination;
+    item.record.location = rule_.target->location(*destination);
+  }
+  HANSA_TRY(const auto row, view_.get(item_key(rule_.settings.name, item.id)));
+  if (!row) return {};
+  item.record_mod = row->mod;
+  HANSA_TRY(ItemRecord stored, decode_item(row->value));
+  if (stored.epoch == item.record.epoch && stored.location == item.record.location) item.record = std::move(stored);
+  return {};
+}
+
+Result<void> ItemReader::read_local(Item& item, bool& is_mirrored) {
+  const oci::RepositoryName& repository = item.id.repository;
+  const auto take = [&](const oci::Digest& digest, const auto& stored) {
+    const catalog::Revision pushed = stored.record.pushed_at(stored.mod);
+    const bool is_new = item.record.epoch != 0 && pushed > item.record.epoch;
+    const std::string& reverse_user = rule_.settings.reverse_user;
+    item.local = Local{.digest = digest,
+                       .pushed = pushed,
+                       .pushed_ms = stored.record.pushed_ms,
+                       .is_new = is_new,
+                       .from_target = is_new && !reverse_user.empty() && stored.record.pushed_by == reverse_user};
+    is_mirrored = !stored.record.upstream.empty();
+  };
+  if (const oci::Tag* tag = item.id.tag()) {
+    item.subject = oci::subject_in_tag(tag->text());
+    HANSA_TRY(const auto visible, view_.tag(repository, *tag));
+    HANSA_TRY(const auto stored, view_.tag_record(repository, *tag));
+    if (visible && stored) take(visible->manifest.digest, *stored);
+  } else {
+    const auto& digest = std::get<oci::Digest>(item.id.reference);
+    HANSA_TRY(const auto stored, view_.manifest_record(repository, digest));
+    item.subject = stored ? stored->record.subject : item.record.subject;
+    if (stored && item.subject) take(digest, *stored);
+  }
+  if (!item.local) return {};
+  // An image beyond the limit is never sent, so it must differ from every record.
+  const auto manifests = manifests_of(repository, item.local->digest);
+  if (!manifests && manifests.error().code != ErrorCode::too_many) return manifests.error();
+  item.local->manifests = manifests ? manifests->size() : max_image_manifests + 1;
+  return {};
+}
+
+// An attachment is selected with its image. If that has no tag, or is in another repository, the name decides.
+Result<void> ItemReader::select_attachment(Item& item, bool is_mirrored) {
+  const oci::RepositoryName& repository = item.id.repository;
+  HANSA_TRY(const auto subject, view_.manifest(repository, *item.subject));
+  item.subject_exists = subject.has_value();
+  item.selected = true;
+  if (!item.local) return {};
+  bool has_other_tag = false;
+  const auto above = catalog::find_tag_above(view_, repository, *item.subject, [&](const oci::Tag& tag) {
+    if (oci::is_attachment_tag(tag)) return false;
+    has_other_tag = true;
+    if (!rule_.content.selects_tag(repository, tag)) return false;
+    const auto stored = view_.tag_record(repository, tag);
+    return !stored || !*stored || (*stored)->record.upstream.empty();
+  });
+  if (!above && above.error().code != ErrorCode::too_many) return above.error();
+  item.has_tag_above = !above || above->has_value();
+  if (item.has_tag_above) return {};
+  const auto name = item.id.tag() != nullptr ? *item.id.tag() : oci::attachment_tag(*item.subject, "");
+  item.selected = !has_other_tag && !is_mirrored && name && rule_.content.selects_tag(repository, *name);
+  return {};
+}
+
+Result<Item> ItemReader::read(const ItemId& id) {
+  Item item{.id = id};
+  HANSA_CHECK(read_record(item));
+  const oci::Tag* const tag = id.tag();
+  if (!item.record.location.empty() && (tag == nullptr || !is_referrers_tag(*tag))) {
+    bool is_mirrored = false;
+    HANSA_CHECK(read_local(item, is_mirrored));
+    if (item.subject) {
+      HANSA_CHECK(select_attachment(item, is_mirrored));
+    } else {
+      item.selected = tag != nullptr && !is_mirrored && rule_.content.selects_tag(id.repository, *tag);
+    }
+  }
+  item.state = state_of(item, rule_.settings.deletes);
+  return item;
+}
+
+Result<std::vector<oci::Digest>> ItemReader::manifests_of(const oci::RepositoryName& repository,
+                                                          const oci::Digest& digest) {
+  std::vector<oci::Digest> ordered;
+  std::set<oci::Digest> opened;
+  std::vector<std::pair<oci::Digest, bool>> stack{{digest, false}};  // True once its children are above it.
+  while (!stack.empty()) {
+    const auto [next, is_complete] = stack.back();
+    stack.pop_back();
+    if (is_complete) ordered.push_back(next);
+    if (is_complete || !opened.insert(next).second) continue;
+    if (opened.size() > max_image_manifests) return too_many_manifests();
+    HANSA_TRY(const auto manifest, view_.manifest(repository, next));
+    if (!manifest) continue;
+    stack.emplace_back(next, true);
+    if (manifest->kind != oci::ManifestKind::index) continue;
+    HANSA_TRY(const auto references, view_.references(repository, next));
+    if (!references) return make_error(ErrorCode::too_many, "this node has not read the index " + next.text() + " yet");
+    for (const oci::Digest& child : references->children) stack.emplace_back(child, false);
+  }
+  return ordered;
+}
+
+Result<std::vector<ItemId>> ItemReader::attachments_of(const oci::RepositoryName& repository,
+                                                       const oci::Digest& digest) {
+  std::vector<ItemId> found;
+  std::set<oci::Digest> examined;
+  for (std::vector<oci::Digest> roots{digest}; !roots.empty();) {
+    HANSA_TRY(const auto manifests, manifests_of(repository, roots.back()));
+    roots.pop_back();
+    for (const oci::Digest& subject : manifests) {
+      if (!examined.insert(subject).second) continue;
+      HANSA_TRY(const auto attached, catalog::attachments_of(view_, repository, subject));
+      for (const auto& [manifest, tag] : attached) {
+        if (tag && is_referrers_tag(*tag)) continue;
+        found.push_back({repository, tag ? oci::Reference(*tag) : oci::Reference(manifest)});
+        roots.push_back(manifest);
+      }
+      if (examined.size() + roots.size() > max_image_manifests) return too_many_manifests();
+    }
+  }
+  return found;
+}
+
+Result<std::vector<oci::Tag>> ItemReader::tags_above(const oci::RepositoryName& repository, const oci::Digest& digest) {
+  std::vector<oci::Tag> tags;
+  HANSA_CHECK(catalog::find_tag_above(view_, repository, digest, [&tags](const oci::Tag& tag) {
+    tags.push_back(tag);
+    return false;
+  }));
+  return tags;
+}
+
+Result<Item> read_item(const Rule& rule, const ItemId& id) {
+  HANSA_TRY(auto view, rule.ports.catalog.snapshot());
+  return ItemReader(view, rule).read(id);
+}
+
+Result<std::vector<Item>> read_attachments(const Item& image, const Rule& rule) {
+  HANSA_TRY(auto view, rule.ports.catalog.snapshot());
+  ItemReader reader(view, rule);
+  HANSA_TRY(const auto ids, reader.attachments_of(image.id.repository, image.local->digest));
+  std::vector<Item> items;
+  for (const ItemId& id : ids) {
+    HANSA_TRY(Item item, reader.read(id));
+    items.push_back(std::move(item));
+  }
+  return items;
+}
+
+io::Task<Result<std::set<oci::RepositoryName>>> list_repositories(const Rule& rule) {
+  std::set<oci::RepositoryName> names;
+  const auto selected = [&](catalog::Snapshot& view, const std::string& after) -> Result<std::string> {
+    HANSA_TRY(const auto page, view.all_repositories(after, rows_per_page));
+    for (const std::string& text : page.names) {
+      HANSA_TRY(auto name, oci::RepositoryName::parse(text));
+      if (rule.destination(name)) names.insert(std::move(name));
+    }
+    return page.more ? page.names.back() : "";
+  };
+  HANSA_CO_CHECK(co_await scan_pages(rule.ports.catalog, selected));
+  const std::string prefix = items_prefix(rule.settings.name);
+  const auto recorded = [&](catalog::Snapshot& view, std::string after) -> Result<std::string> {
+    for (std::size_t count = 0; count < rows_per_page; ++count) {
+      HANSA_TRY(const auto rows, view.range(prefix, after, 1));
+      if (rows.empty()) return std::string();
+      HANSA_TRY(const ItemId id, parse_item_key(rows.front().key.substr(prefix.size())));
+      names.insert(id.repository);
+      after = prefix + id.repository.text() + ";";  // It follows every key that continues with ':'.
+    }
+    return after;
+  };
+  HANSA_CO_CHECK(co_await scan_pages(rule.ports.catalog, recorded));
+  co_return names;
+}
+
+io::Task<Result<std::set<ItemId>>> list_items(const Rule& rule, const oci::RepositoryName& repository) {
+  std::set<ItemId> ids;
+  const auto add = [&](std::string_view text, std::string_view /*value*/) -> Result<void> {
+    HANSA_TRY(auto reference, oci::parse_reference(text));
+    ids.insert({repository, std::move(reference)});
+    return {};
+  };
+  const auto add_referrer = [&](std::string_view digest, std::string_view value) -> Result<void> {
+    HANSA_TRY(const auto manifest, catalog::decode_manifest(value));
+    return manifest.subject ? add(digest, value) : Result<void>{};
+  };
+  catalog::Catalog& catalog = rule.ports.catalog;
+  HANSA_CO_CHECK(co_await scan_records(catalog, items_prefix(rule.settings.name) + repository.text() + ":", add));
+  HANSA_CO_CHECK(co_await scan_records(catalog, catalog::keys::tag(repository, {}), add));
+  HANSA_CO_CHECK(co_await scan_records(catalog, "manifest/" + repository.text() + "@", add_referrer));
+  co_return ids;
+}
+
+io::Task<Result<void>> read_items(const Rule& rule, const std::set<ItemId>& ids,
+                                  std::function<io::Task<Result<void>>(std::vector<Item>)> consume) {
+  for (auto next = ids.begin(); next != ids.end();) {
+    std::vector<Item> page;
+    HANSA_CO_CHECK(co_await io::until_done(io::Pool::metadata, [&]() -> Result<bool> {
+      HANSA_TRY(auto view, rule.ports.catalog.snapshot());
+      for (; next != ids.end() && page.size() < rows_per_page; ++next) {
+        HANSA_TRY(Item item, ItemReader(view, rule).read(*next));
+        page.push_back(std::move(item));
+      }
+      return true;
+    }));
+    HANSA_CO_CHECK(co_await consume(std::move(page)));
+  }
+  co_return Result<void>{};
+}
+
+}  // namespace hansa::push_mirror

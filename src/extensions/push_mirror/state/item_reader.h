@@ -1,0 +1,59 @@
+// Reads the items of a rule from the view. Their state follows from the records alone, so every node finds the same
+// one, whichever node does the work. The errors are those of catalog::Snapshot.
+//
+// Thread safety: ItemReader has the rules of catalog::Snapshot. The tasks may run on any executor, and use a pool
+// thread and one snapshot for each page. Their arguments must outlive them.
+#pragma once
+
+#include <cstddef>
+#include <functional>
+#include <set>
+#include <vector>
+
+#include "extensions/push_mirror/rule.h"
+#include "extensions/push_mirror/state/decisions.h"
+
+namespace hansa::push_mirror {
+
+inline constexpr std::size_t max_image_manifests = 20'000;  // With its children and attachments.
+
+// Returns a record with the revisions 0 if there is none.
+Result<catalog::Stored<RuleRecord>> read_rule_record(catalog::Snapshot& view, std::string_view rule);
+Result<catalog::Stored<RuleRecord>> read_rule_record(const Rule& rule);
+
+class ItemReader {
+ public:
+  // Both arguments must outlive the reader.
+  ItemReader(catalog::Snapshot& view, const Rule& rule) : view_(view), rule_(rule) {}
+
+  Result<Item> read(const ItemId& id);
+  // Returns the manifest and its existing children at any depth, each before those that list it. This method and the
+  // next one fail with ErrorCode::too_many beyond max_image_manifests.
+  Result<std::vector<oci::Digest>> manifests_of(const oci::RepositoryName& repository, const oci::Digest& digest);
+  // Returns the attachments of the manifest and of its children, and their attachments.
+  Result<std::vector<ItemId>> attachments_of(const oci::RepositoryName& repository, const oci::Digest& digest);
+  // Returns the tags of the manifest and of those that it is a part of.
+  Result<std::vector<oci::Tag>> tags_above(const oci::RepositoryName& repository, const oci::Digest& digest);
+
+ private:
+  Result<void> read_record(Item& item);
+  Result<void> read_local(Item& item, bool& is_mirrored);
+  Result<void> select_attachment(Item& item, bool is_mirrored);
+
+  catalog::Snapshot& view_;
+  const Rule& rule_;
+};
+
+// These read a new snapshot on the caller's thread.
+Result<Item> read_item(const Rule& rule, const ItemId& id);
+Result<std::vector<Item>> read_attachments(const Item& image, const Rule& rule);
+
+// Returns the repositories that the rule selects or has records of.
+io::Task<Result<std::set<oci::RepositoryName>>> list_repositories(const Rule& rule);
+// Returns the tags and the referrers of a repository, and the items that have a record.
+io::Task<Result<std::set<ItemId>>> list_items(const Rule& rule, const oci::RepositoryName& repository);
+// Passes the items to `consume`, page by page, on the caller's executor.
+io::Task<Result<void>> read_items(const Rule& rule, const std::set<ItemId>& ids,
+                                  std::function<io::Task<Result<void>>(std::vector<Item>)> consume);
+
+}  // namespace hansa::push_mirror

@@ -1,0 +1,70 @@
+#include "extensions/push_mirror/state/records.h"
+
+#include "catalog/records/record_json.h"
+
+namespace hansa::push_mirror {
+
+void for_fields(Is<RuleRecord> auto& record, auto field) {
+  field("started", record.started_ms);
+  field("node", record.node);
+  field.sparse("error", record.error);
+  field.sparse("checked", record.checked_ms);
+  field.sparse("checksRequested", record.checks_requested);
+  field.sparse("checksDone", record.checks_done);
+  field.sparse("window", record.window_ms);
+  field.sparse("recentDeletes", record.recent_deletes);
+  field.sparse("holdsDeletes", record.holds_deletes);
+}
+
+void for_fields(Is<ItemRecord> auto& record, auto field) {
+  field.required("epoch", record.epoch);
+  field.required("location", record.location);
+  field.sparse("shared", record.shared);
+  field.sparse("sending", record.sending);
+  field.sparse("manifests", record.manifests);
+  field.sparse("seen", record.seen);
+  field.sparse("subject", record.subject);
+  field.sparse("conflict", record.conflict);
+  field.sparse("theirs", record.theirs);
+  field.sparse("skipped", record.skipped);
+  field.sparse("removable", record.removable);
+  field.sparse("error", record.error);
+  field.sparse("since", record.since_ms);
+}
+
+std::string rule_key(std::string_view rule) {
+  return std::string("push-mirror/rule/").append(rule);
+}
+
+std::string items_prefix(std::string_view rule) {
+  return std::string("push-mirror/item/").append(rule).append("/");
+}
+
+std::string item_key(std::string_view rule, const ItemId& id) {
+  return items_prefix(rule) + id.repository.text() + ":" + oci::to_string(id.reference);
+}
+
+Result<ItemId> parse_item_key(std::string_view rest) {
+  const std::size_t colon = rest.find(':');
+  HANSA_TRY(auto repository, oci::RepositoryName::parse(rest.substr(0, colon)));
+  HANSA_TRY(auto reference, oci::parse_reference(rest.substr(colon + 1)));
+  return ItemId{std::move(repository), std::move(reference)};
+}
+
+std::string encode_record(const RuleRecord& record) {
+  return catalog::json::encode(record);
+}
+
+std::string encode_record(const ItemRecord& record) {
+  return catalog::json::encode(record);
+}
+
+Result<RuleRecord> decode_rule(std::string_view value) {
+  return catalog::json::decode<RuleRecord>("push mirror", value);
+}
+
+Result<ItemRecord> decode_item(std::string_view value) {
+  return catalog::json::decode<ItemRecord>("replicated tag", value);
+}
+
+}  // namespace hansa::push_mirror

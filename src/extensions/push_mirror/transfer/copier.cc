@@ -1,0 +1,105 @@
+#include "extensions/push_mirror/transfer/copier.h"
+
+#include <algorithm>
+#include <chrono>
+#include <utility>
+#include <vector>
+
+#include "base/io/wait.h"
+#include "catalog/jobs/parallel.h"
+#include "extensions/push_mirror/state/item_reader.h"
+
+namespace hansa::push_mirror {
+namespace {
+
+// Most registries have no conditional write. This limits the time in which a push there can be overwritten.
+constexpr io::Duration max_age_of_look = std::chrono::seconds(1);
+constexpr std::size_t parallel_attachments = 8;
+constexpr int max_attachment_rounds = 3;  // More may be pushed while the first ones are sent.
+
+bool is_settled_attachment(const Item& item) {
+  return item.state == State::replicated || item.state == State::skipped || item.state == State::ignored;
+}
+
+}  // namespace
+
+io::Task<Result<void>> Copier::copy(ItemId id, bool distrusts_record) {
+  co_return co_await copies_.run(id, [&] { return copy_alone(id, distrusts_record); });
+}
+
+io::Task<Result<void>> Copier::copy_alone(ItemId id, bool distrusts_record) {
+  HANSA_CO_CHECK(co_await rule_.ports.catalog.barrier());
+  HANSA_CO_TRY(Item item, read_item(rule_, id));
+  if (item.record.epoch == 0) co_return make_error(ErrorCode::precondition, "the push mirror was reset");
+  if (item.state == State::obsolete) co_return co_await writer_.save(item, std::nullopt);
+  const bool is_settled = item.state == State::replicated || item.state == State::kept;
+  if (item.state == State::ignored || item.state == State::skipped || (is_settled && !distrusts_record)) {
+    co_return Result<void>{};
+  }
+  if (item.local) co_return co_await outcomes_.finish(item, co_await make_equal(item));
+  // A deletion that came from the target needs no confirmation, and one that it has made too needs no record.
+  const auto theirs = co_await value_at_target(rule_, item);
+  if (!theirs) co_return co_await outcomes_.finish(item, theirs.error());
+  co_return *theirs ? Result<void>{} : co_await writer_.save(item, std::nullopt);
+}
+
+io::Task<Result<void>> Copier::make_equal(Item& item) {
+  HANSA_CO_CHECK(co_await remover_.await_deletion(item.id.repository));
+  const io::MonotonicTime looked = rule_.ports.clock.monotonic();
+  HANSA_CO_TRY(const Value theirs, co_await value_at_target(rule_, item));
+  const Action action = decide(item, theirs, rule_.settings.overwrite);
+  if (action == Action::report_conflict) co_return co_await outcomes_.report_conflict(item, theirs);
+  if (action == Action::write) {
+    HANSA_CO_CHECK(co_await write(item, theirs, looked));
+  } else if (item.local->manifests > 1 && item.state != State::replicated) {
+    HANSA_CO_CHECK(co_await sender_.send_references(item, item.local->digest));  // The index there may lack children.
+  }
+  co_return co_await writer_.save(item, after_arrival(item));
+}
+
+io::Task<Result<void>> Copier::write(Item& item, const Value& theirs, io::MonotonicTime looked) {
+  Sender::Manifest manifest;
+  const auto prepare = [&](std::size_t step) -> io::Task<Result<void>> {
+    if (step == 0) co_return co_await writer_.save(item, before_write(item, theirs));
+    // Some registries refuse an attachment without its image, and others never collect it.
+    if (item.subject_exists && item.has_tag_above) HANSA_CO_CHECK(co_await sender_.send_if_absent(item, *item.subject));
+    HANSA_CO_TRY(manifest, co_await sender_.send_references(item, item.local->digest));
+    co_return Result<void>{};
+  };
+  HANSA_CO_CHECK(co_await jobs::run_parallel(2, 2, prepare));
+  if (item.id.tag() == nullptr) co_return co_await rule_.target->put_manifest(item.destination, manifest);
+  // These include the attachments of attachments, so no copy waits for one that waits for it.
+  if (!item.subject) HANSA_CO_CHECK(co_await send_attachments(item, manifest));
+  if (rule_.ports.clock.monotonic() - looked > max_age_of_look) {
+    HANSA_CO_TRY(const Value now, co_await value_at_target(rule_, item));
+    if (now != theirs) co_return make_error(ErrorCode::precondition, "the tag has changed at the target");
+  }
+  const upstream::remote::TagWrite tag{*item.id.tag(), theirs};
+  co_return co_await rule_.target->put_manifest(item.destination, manifest, tag);
+}
+
+io::Task<Result<void>> Copier::send_attachments(const Item& image, const Sender::Manifest& manifest) {
+  const auto read = [&] { return read_attachments(image, rule_); };
+  HANSA_CO_TRY(std::vector<Item> attachments, co_await io::blocking(io::Pool::metadata, read));
+  if (attachments.empty()) co_return Result<void>{};
+  HANSA_CO_TRY(const auto present, co_await rule_.target->find_manifest(image.destination, manifest.digest));
+  if (!present) {
+    for (Item& attachment : attachments) HANSA_CO_CHECK(co_await writer_.save(attachment, after_loss(attachment)));
+    HANSA_CO_CHECK(co_await rule_.target->put_manifest(image.destination, manifest));
+  }
+  for (int round = 0; round < max_attachment_rounds; ++round) {
+    const auto copied = co_await jobs::run_parallel(attachments.size(), parallel_attachments,
+                                                    [&](std::size_t i) { return copy(attachments[i].id, true); });
+    if (!copied) co_return Error(copied.error()).with_context("a signature or another attachment has not arrived");
+    HANSA_CO_CHECK(co_await rule_.ports.catalog.barrier());
+    HANSA_CO_TRY(attachments, co_await io::blocking(io::Pool::metadata, read));
+    std::erase_if(attachments, is_settled_attachment);
+    if (attachments.empty()) co_return Result<void>{};
+    if (const auto found = std::ranges::find(attachments, State::conflict, &Item::state); found != attachments.end()) {
+      co_return make_error(ErrorCode::conflict, "its attachment " + found->id.text() + " has a conflict; resolve that");
+    }
+  }
+  co_return make_error(ErrorCode::precondition, "its attachments keep changing");
+}
+
+}  // namespace hansa::push_mirror

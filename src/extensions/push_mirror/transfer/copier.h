@@ -1,0 +1,35 @@
+// Copier makes one item at the target equal to the one here, or records why it cannot. Deletes are Remover's.
+//
+// Thread safety: use it on one executor. Its arguments must outlive it, and it must outlive its tasks.
+#pragma once
+
+#include "base/io/single_flight.h"
+#include "extensions/push_mirror/transfer/outcomes.h"
+#include "extensions/push_mirror/transfer/remover.h"
+#include "extensions/push_mirror/transfer/sender.h"
+
+namespace hansa::push_mirror {
+
+class Copier {
+ public:
+  Copier(const Rule& rule, const ItemWriter& writer, Outcomes& outcomes, Remover& remover, Counters& counters)
+      : rule_(rule), writer_(writer), outcomes_(outcomes), remover_(remover), sender_(rule, counters) {}
+
+  // Succeeds after a conflict too. Without `distrusts_record`, it asks nothing about an item that has arrived.
+  io::Task<Result<void>> copy(ItemId id, bool distrusts_record);
+
+ private:
+  io::Task<Result<void>> copy_alone(ItemId id, bool distrusts_record);
+  io::Task<Result<void>> make_equal(Item& item);
+  io::Task<Result<void>> write(Item& item, const Value& theirs, io::MonotonicTime looked);
+  io::Task<Result<void>> send_attachments(const Item& image, const Sender::Manifest& manifest);
+
+  const Rule& rule_;
+  const ItemWriter& writer_;
+  Outcomes& outcomes_;
+  Remover& remover_;
+  Sender sender_;
+  io::SingleFlight<ItemId, void> copies_;
+};
+
+}  // namespace hansa::push_mirror

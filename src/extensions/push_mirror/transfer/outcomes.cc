@@ -1,0 +1,65 @@
+#include "extensions/push_mirror/transfer/outcomes.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "base/io/http_retry.h"
+
+namespace hansa::push_mirror {
+namespace {
+
+constexpr std::size_t max_recorded_error_bytes = 600;
+
+}  // namespace
+
+io::Task<bool> Outcomes::probe() {
+  const auto answered = co_await probes_.run(true, [this] { return rule_.target->ping(); });
+  if (answered) outage_.clear();
+  if (!answered && answered.error().code != ErrorCode::cancelled) {
+    outage_ = answered.error().message.substr(0, max_recorded_error_bytes);
+  }
+  co_return answered.has_value();
+}
+
+io::Task<Result<void>> Outcomes::finish(Item& item, Result<void> result) {
+  if (result) failed_once_.erase(item.id);
+  if (result || result.error().code == ErrorCode::cancelled) co_return result;
+  ++counters_.failures;
+  if (result.error().code == ErrorCode::precondition || !co_await probe()) co_return result;
+  const bool is_first = item.record.error.empty() && failed_once_.erase(item.id) == 0;
+  if (is_first && io::is_transient(result.error().code)) {
+    failed_once_.insert(item.id);
+    co_return result;
+  }
+  const std::string message = result.error().message.substr(0, max_recorded_error_bytes);
+  if (const auto count = failure_log_.count(rule_.ports.clock.boot())) {
+    rule_.ports.log.warn("failed to replicate to a push mirror", {{"mirror", rule_.settings.name},
+                                                                  {"repository", item.id.repository.text()},
+                                                                  {"tag", oci::to_string(item.id.reference)},
+                                                                  {"count", *count},
+                                                                  {"error", message}});
+  }
+  HANSA_CO_CHECK(co_await writer_.save(item, after_error(item, message, rule_.now_ms())));
+  co_return result;
+}
+
+io::Task<Result<void>> Outcomes::report_conflict(Item& item, const Value& theirs) {
+  if (item.state != State::conflict) {
+    rule_.ports.log.warn("found a conflict with a push mirror", {{"mirror", rule_.settings.name},
+                                                                 {"repository", item.id.repository.text()},
+                                                                 {"tag", oci::to_string(item.id.reference)}});
+  }
+  return writer_.save(item, after_conflict(item, theirs, rule_.now_ms()));
+}
+
+io::Task<Result<Value>> value_at_target(const Rule& rule, const Item& item) {
+  HANSA_CO_TRY(const auto found, co_await rule.target->find_manifest(item.destination, item.id.reference));
+  if (!found) co_return Value();
+  if (item.id.tag() != nullptr) co_return Value(found->digest);
+  HANSA_CO_TRY(const auto listed,
+               co_await rule.target->reads().list_referrers({item.destination, {}, true}, *item.subject));
+  const auto digest_of = [](const upstream::ListedReferrer& referrer) { return referrer.descriptor.digest; };
+  co_return std::ranges::count(listed, found->digest, digest_of) > 0 ? Value(found->digest) : Value();
+}
+
+}  // namespace hansa::push_mirror

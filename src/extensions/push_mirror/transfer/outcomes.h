@@ -1,0 +1,45 @@
+// Outcomes records conflicts and errors. It tells an item that the target refuses, which must not hold back others,
+// from a target that is away, which would otherwise cost a request and a commit for every waiting item.
+//
+// Thread safety: use it on one executor. Its arguments must outlive it and its tasks.
+#pragma once
+
+#include <set>
+#include <string>
+
+#include "base/io/rate_limiter.h"
+#include "base/io/single_flight.h"
+#include "extensions/push_mirror/state/commits.h"
+#include "extensions/push_mirror/transfer/sender.h"
+
+namespace hansa::push_mirror {
+
+class Outcomes {
+ public:
+  Outcomes(const Rule& rule, const ItemWriter& writer, Counters& counters)
+      : rule_(rule), writer_(writer), counters_(counters) {}
+
+  // Records a failure in the item's record, unless it is a lost race, the target is away, or it is the item's first
+  // transient one. Returns `result`.
+  io::Task<Result<void>> finish(Item& item, Result<void> result);
+  io::Task<Result<void>> report_conflict(Item& item, const Value& theirs);
+
+  // Asks the target, and returns true if it answers.
+  io::Task<bool> probe();
+  // Returns why the last probe failed, or empty text.
+  const std::string& outage() const { return outage_; }
+
+ private:
+  const Rule& rule_;
+  const ItemWriter& writer_;
+  Counters& counters_;
+  io::SingleFlight<bool, void> probes_;
+  io::LogRateLimiter failure_log_;
+  std::string outage_;
+  std::set<ItemId> failed_once_;
+};
+
+// Returns the value of an item at the target. A referrer counts only if the target lists it for its subject.
+io::Task<Result<Value>> value_at_target(const Rule& rule, const Item& item);
+
+}  // namespace hansa::push_mirror

@@ -1,0 +1,150 @@
+#include "extensions/push_mirror/transfer/remover.h"
+
+#include <algorithm>
+#include <chrono>
+#include <utility>
+
+#include "base/oci/attachment.h"
+#include "catalog/jobs/parallel.h"
+#include "extensions/push_mirror/state/item_reader.h"
+
+namespace hansa::push_mirror {
+namespace {
+
+constexpr std::size_t parallel_tag_lookups = 16;
+constexpr io::Duration max_deletion_wait = std::chrono::minutes(10);
+// A list of the target's tags is used for this long, or for as long as it took to make.
+constexpr io::Duration min_lifetime_of_uses = std::chrono::seconds(1);
+
+// Returns a manifest of the target and its children at any depth.
+io::Task<Result<std::set<oci::Digest>>> manifests_at_target(upstream::remote::Target& target,
+                                                            const oci::RepositoryName& repository,
+                                                            oci::Descriptor root) {
+  std::set<oci::Digest> found;
+  for (std::vector<oci::Descriptor> open{std::move(root)}; !open.empty();) {
+    const oci::Descriptor next = open.back();
+    open.pop_back();
+    const bool is_image =
+        oci::manifest_kind(next.media_type).value_or(oci::ManifestKind::image) == oci::ManifestKind::image;
+    if (!found.insert(next.digest).second || is_image) continue;
+    const auto index = co_await target.reads().get_manifest({repository, {}, true}, next.digest);
+    if (!index && index.error().code == ErrorCode::not_found) continue;
+    if (!index) co_return index.error();
+    HANSA_CO_TRY(const auto parsed,
+                 co_await registry::parse_manifest_body(index->media_type, io::share_bytes(index->body)));
+    open.insert(open.end(), parsed.children.begin(), parsed.children.end());
+    if (found.size() + open.size() > max_image_manifests) {
+      co_return make_error(ErrorCode::too_large, "an index at the target has too many children to examine");
+    }
+  }
+  co_return found;
+}
+
+Error still_needed(const oci::Digest& digest, const oci::Tag& tag) {
+  return make_error(ErrorCode::referenced, "the target can delete this only by the digest " + digest.text() +
+                                               ", which the tag " + tag.text() + " needs; resolve with --keep target");
+}
+
+}  // namespace
+
+io::Task<Result<void>> Remover::await_deletion(const oci::RepositoryName& repository) {
+  HANSA_CO_CHECK(co_await deletions_.take(repository.text(), max_deletion_wait));
+  co_return Result<void>{};
+}
+
+io::Task<Result<void>> Remover::remove(std::vector<ItemId> ids) {
+  // An image goes before its signatures, so that it is never visible without them.
+  std::ranges::partition(ids,
+                         [](const ItemId& id) { return id.tag() != nullptr && !oci::is_attachment_tag(*id.tag()); });
+  Result<void> first;
+  std::optional<Uses> uses;
+  for (const ItemId& id : ids) {
+    HANSA_CO_CHECK(co_await rule_.ports.catalog.barrier());
+    HANSA_CO_TRY(Item item, read_item(rule_, id));
+    const bool is_due = item.state == State::deleting || item.state == State::failed || item.state == State::conflict;
+    if (item.local || !is_due) continue;
+    auto removed = co_await outcomes_.finish(item, co_await remove_one(item, uses));
+    if (!removed && (removed.error().code == ErrorCode::cancelled || !outcomes_.outage().empty())) co_return removed;
+    if (first) first = std::move(removed);
+  }
+  co_return first;
+}
+
+io::Task<Result<void>> Remover::remove_one(Item& item, std::optional<Uses>& uses) {
+  upstream::remote::Target& target = *rule_.target;
+  HANSA_CO_TRY(const Value theirs, co_await value_at_target(rule_, item));
+  const Action action = decide(item, theirs, false);
+  if (action == Action::report_conflict) co_return co_await outcomes_.report_conflict(item, theirs);
+  if (action == Action::none) co_return co_await writer_.save(item, std::nullopt);
+  if (!item.record.removable) co_return co_await writer_.save(item, after_conflict_ended(item));
+  if (item.subject && !item.subject_exists) {
+    // It went with its image here. An image that the target still has keeps its signatures.
+    HANSA_CO_TRY(const auto image, co_await target.find_manifest(item.destination, *item.subject));
+    if (image) co_return co_await writer_.save(item, std::nullopt);
+  }
+  if (item.id.tag() != nullptr) {
+    const auto deleted = co_await target.delete_manifest(item.destination, item.id.reference);
+    const ErrorCode code = deleted ? ErrorCode::not_found : deleted.error().code;
+    if (code != ErrorCode::not_found && code != ErrorCode::unsupported && code != ErrorCode::invalid) co_return deleted;
+    // A registry that knows only digests may answer 404, too.
+    HANSA_CO_TRY(const Value left, co_await value_at_target(rule_, item));
+    if (!left) co_return co_await writer_.save(item, std::nullopt);
+    if (deleted || left != theirs) co_return make_error(ErrorCode::precondition, "the tag has changed at the target");
+  }
+  HANSA_CO_CHECK(co_await remove_by_digest(item, *theirs, uses));
+  co_return co_await writer_.save(item, std::nullopt);
+}
+
+io::Task<Result<void>> Remover::remove_by_digest(const Item& item, const oci::Digest& digest,
+                                                 std::optional<Uses>& uses) {
+  if (!uses || rule_.ports.clock.monotonic() - uses->listed > std::max(uses->took, min_lifetime_of_uses)) {
+    HANSA_CO_TRY(uses, co_await list_uses(item.destination));
+  }
+  HANSA_CO_TRY(const auto turn, co_await deletions_.take(item.id.repository.text(), max_deletion_wait));
+  HANSA_CO_CHECK(check_unused(item, digest, *uses));
+  auto deleted = co_await rule_.target->delete_manifest(item.destination, digest);
+  if (!deleted) co_return std::move(deleted).error().with_context("failed to delete " + digest.text());
+  if (item.id.tag() != nullptr) co_return Result<void>{};
+  co_return co_await rule_.target->unlist_referrer(item.destination, *item.subject, digest);
+}
+
+io::Task<Result<Remover::Uses>> Remover::list_uses(const oci::RepositoryName& destination) {
+  const io::MonotonicTime began = rule_.ports.clock.monotonic();
+  upstream::remote::Target& target = *rule_.target;
+  HANSA_CO_TRY(const auto tags, co_await target.reads().list_tags({destination, {}, true}));
+  Uses uses{};
+  const auto examine = [&](std::size_t i) -> io::Task<Result<void>> {
+    HANSA_CO_TRY(const auto tagged, co_await target.find_manifest(destination, tags[i]));
+    if (!tagged) co_return Result<void>{};
+    HANSA_CO_TRY(const auto manifests, co_await manifests_at_target(target, destination, *tagged));
+    for (const oci::Digest& manifest : manifests) uses.of_manifest.emplace(manifest, Use{tags[i], tagged->digest});
+    co_return Result<void>{};
+  };
+  HANSA_CO_CHECK(co_await jobs::run_parallel(tags.size(), parallel_tag_lookups, examine));
+  uses.listed = rule_.ports.clock.monotonic();
+  uses.took = uses.listed - began;
+  co_return uses;
+}
+
+Result<void> Remover::check_unused(const Item& item, const oci::Digest& digest, const Uses& uses) const {
+  HANSA_TRY(auto view, rule_.ports.catalog.snapshot());
+  ItemReader reader(view, rule_);
+  const auto [first, last] = uses.of_manifest.equal_range(digest);
+  for (auto entry = first; entry != last; ++entry) {
+    const auto& [tag, value] = entry->second;
+    if (item.id.tag() == nullptr && tag == oci::attachment_tag(*item.subject, "")) continue;  // Its index of referrers.
+    HANSA_TRY(const Item other, reader.read({item.id.repository, tag}));
+    const bool goes_too = !other.local && other.record.seen == 0 && other.record.removable && !other.record.skipped &&
+                          value == digest && decide(other, value, false) == Action::write;
+    if (!goes_too) return still_needed(digest, tag);
+  }
+  // Such a tag may be on its way to the target.
+  HANSA_TRY(const auto tags, reader.tags_above(item.id.repository, digest));
+  for (const oci::Tag& tag : tags) {
+    HANSA_TRY(const Item other, reader.read({item.id.repository, tag}));
+    if (other.selected) return still_needed(digest, tag);
+  }
+  return {};
+}
+
+}  // namespace hansa::push_mirror

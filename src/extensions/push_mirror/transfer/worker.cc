@@ -1,0 +1,223 @@
+#include "extensions/push_mirror/transfer/worker.h"
+
+#include <algorithm>
+#include <chrono>
+#include <functional>
+#include <utility>
+
+#include "base/io/backoff.h"
+#include "base/io/every.h"
+#include "base/io/scope.h"
+#include "base/io/wakeup.h"
+#include "catalog/jobs/parallel.h"
+#include "catalog/jobs/task_leader.h"
+#include "extensions/push_mirror/transfer/copier.h"
+#include "extensions/push_mirror/transfer/schedule.h"
+
+namespace hansa::push_mirror {
+namespace {
+
+// No new change waits for this. It paces the elections, the retries, the deletes and the requested checks.
+constexpr io::Duration worker_tick = std::chrono::milliseconds(250);
+constexpr io::Duration max_probe_delay = std::chrono::seconds(5);
+constexpr io::Duration pause_after_failed_step = std::chrono::seconds(5);
+constexpr std::size_t parallel_checks = 8;
+
+bool is_removal(const Backlog::Entry& entry) {
+  return entry.pushed == 0 && entry.state != State::held && entry.state != State::obsolete;
+}
+
+bool needs_another_attempt(State state) {
+  return state == State::pending || state == State::deleting || state == State::failed || state == State::conflict ||
+         state == State::obsolete;
+}
+
+// The work of one node during one leadership and one epoch.
+class WorkerTerm {
+ public:
+  WorkerTerm(const Rule& rule, Backlog& backlog, Counters& counters, catalog::TaskLeadership leadership,
+             io::Executor& executor)
+      : rule_(rule),
+        backlog_(backlog),
+        writer_(rule, std::move(leadership)),
+        outcomes_(rule, writer_, counters),
+        remover_(rule, writer_, outcomes_),
+        copier_(rule, writer_, outcomes_, remover_, counters),
+        schedule_(rule.settings.concurrency),
+        scope_(executor) {}
+
+  void start() {
+    backlog_.listen(std::bind_front(&WorkerTerm::notice, this));
+    scope_.spawn("start jobs", dispatch());
+    const auto repeat = [this](io::Task<Result<void>> (WorkerTerm::*step)(), std::string_view message) {
+      const io::OnFailure on_failure{rule_.ports.log, LogLevel::warn, message, pause_after_failed_step};
+      scope_.spawn("maintain a push mirror", io::every(worker_tick, std::bind_front(step, this), on_failure));
+    };
+    repeat(&WorkerTerm::update_rule_record, "failed to update the record of a push mirror");
+    repeat(&WorkerTerm::check_if_due, "failed to check a push mirror");
+  }
+
+  io::Task<void> stop() {
+    backlog_.listen(nullptr);
+    return scope_.close();
+  }
+
+ private:
+  void notice(const ItemId& id, const Backlog::Entry& entry, bool is_fresh) {
+    has_new_deletes_ = has_new_deletes_ || entry.state == State::held;
+    if (entry.state == State::skipped) return;
+    schedule_.add({id.repository, is_removal(entry) ? std::nullopt : std::optional(id.reference)}, is_fresh);
+    wakeup_.notify();
+  }
+
+  io::Task<void> dispatch() {
+    static_cast<void>(co_await outcomes_.probe());  // It also opens a connection and learns how to log in.
+    has_probed_ = true;
+    do {
+      for (io::Backoff delays(worker_tick, max_probe_delay); !outcomes_.outage().empty();) {
+        if (!co_await io::sleep_for(delays.next())) co_return;
+        if (co_await outcomes_.probe()) schedule_.retry_all();
+      }
+      while (auto job = schedule_.start(rule_.ports.clock.monotonic())) scope_.spawn("replicate", run(*std::move(job)));
+    } while (co_await wakeup_.wait(worker_tick));
+  }
+
+  io::Task<void> run(Job job) {
+    std::vector<ItemId> ids;
+    if (job.reference) {
+      ids.push_back({job.repository, *job.reference});
+    } else {
+      ids = backlog_.find(
+          [&job](const ItemId& id, const auto& entry) { return id.repository == job.repository && is_removal(entry); });
+    }
+    auto work = job.reference ? copier_.copy(ids.front(), false) : remover_.remove(ids);
+    bool complete = (co_await std::move(work)).has_value();
+    for (const ItemId& id : ids) {
+      const auto state = backlog_.reread(id);
+      complete = complete && state && !needs_another_attempt(*state);
+    }
+    schedule_.finish(job, complete, rule_.ports.clock.monotonic());
+    wakeup_.notify();
+  }
+
+  io::Task<Result<void>> update_rule_record() {
+    HANSA_CO_TRY(const auto stored, read_rule_record(rule_));
+    if (std::exchange(checks_requested_, stored.record.checks_requested) != stored.record.checks_requested) {
+      schedule_.retry_all();
+    }
+    if (has_probed_ && stored.record.error != outcomes_.outage()) {
+      HANSA_CO_CHECK(
+          co_await edit_rule(rule_, [error = outcomes_.outage()](RuleRecord& record) { record.error = error; }));
+    }
+    const bool was_holding = std::exchange(holds_deletes_, stored.record.holds_deletes);
+    if (stored.record.holds_deletes ? !backlog_.find(is_held, 1).empty() : !has_new_deletes_ && !was_holding) {
+      co_return Result<void>{};
+    }
+    has_new_deletes_ = false;
+    const auto decided = co_await decide_on_deletes();
+    has_new_deletes_ = has_new_deletes_ || !decided;
+    co_return decided;
+  }
+
+  io::Task<Result<void>> decide_on_deletes() {
+    HANSA_CO_CHECK(co_await backlog_.catch_up());
+    const std::vector<ItemId> ids = backlog_.find(is_held);
+    const Deletes deletes{ids.size(), backlog_.summary()->local_items, rule_.settings.max_deletes};
+    const auto admit = [&](RuleRecord& record) { admit_deletes(record, deletes, rule_.now_ms()); };
+    HANSA_CO_TRY(const RuleRecord record, co_await edit_rule(rule_, admit));
+    if (record.holds_deletes) {
+      rule_.ports.log.warn("held back the deletes of a push mirror until they are confirmed",
+                           {{"mirror", rule_.settings.name}, {"count", ids.size()}});
+    } else {
+      HANSA_CO_CHECK(co_await edit_items(rule_, ids, allow_deletion));
+    }
+    co_return Result<void>{};
+  }
+
+  io::Task<Result<void>> check_if_due() {
+    HANSA_CO_TRY(const auto stored, read_rule_record(rule_));
+    const std::int64_t began_ms = rule_.now_ms();
+    const std::int64_t age_ms = began_ms - std::max(stored.record.checked_ms, stored.record.started_ms);
+    const std::uint64_t requested = stored.record.checks_requested;
+    const bool is_due =
+        requested > stored.record.checks_done || age_ms >= io::milliseconds_in(rule_.settings.check_interval);
+    if (!is_due || !outcomes_.outage().empty() || !co_await outcomes_.probe()) co_return Result<void>{};
+    HANSA_CO_TRY(const auto repositories, co_await list_repositories(rule_));
+    for (const oci::RepositoryName& repository : repositories) {
+      HANSA_CO_TRY(const auto ids, co_await list_items(rule_, repository));
+      HANSA_CO_CHECK(co_await read_items(rule_, ids, std::bind_front(&WorkerTerm::check_page, this)));
+    }
+    HANSA_CO_CHECK(co_await edit_rule(rule_, [&](RuleRecord& record) {
+      record.checked_ms = began_ms;
+      record.checks_done = requested;
+    }));
+    HANSA_CO_CHECK(co_await rule_.ports.catalog.barrier());  // The next look must show that it is done.
+    co_return Result<void>{};
+  }
+
+  io::Task<Result<void>> check_page(std::vector<Item> items) {
+    co_return co_await jobs::run_parallel(items.size(), parallel_checks,
+                                          [&](std::size_t i) { return check(items[i]); });
+  }
+
+  // Most items are as recorded, and cost one request and no barrier.
+  io::Task<Result<void>> check(const Item& item) {
+    if (item.state != State::kept && (item.state != State::replicated || !item.has_tag_above)) co_return Result<void>{};
+    const auto theirs = co_await value_at_target(rule_, item);
+    if (theirs && (item.local ? *theirs == item.value() : theirs->has_value())) co_return Result<void>{};
+    auto copied = co_await copier_.copy(item.id, true);
+    if (!copied) copied = co_await copier_.copy(item.id, true);  // A first failure is not recorded.
+    HANSA_CO_TRY(const State state, backlog_.reread(item.id));
+    co_return state == State::replicated ? copied : Result<void>{};  // Otherwise the backlog has the problem.
+  }
+
+  const Rule& rule_;
+  Backlog& backlog_;
+  const ItemWriter writer_;
+  Outcomes outcomes_;
+  Remover remover_;
+  Copier copier_;
+  Schedule schedule_;
+  io::Wakeup wakeup_;
+  bool has_probed_ = false;
+  bool has_new_deletes_ = false;
+  bool holds_deletes_ = false;  // These two are the values that the rule's record had at the last look.
+  std::uint64_t checks_requested_ = 0;
+  io::TaskScope scope_;
+};
+
+// Returns when another node leads, or when the leadership or the epoch has ended.
+io::Task<Result<void>> lead_rule(const Rule& rule, Backlog& backlog, Counters& counters) {
+  const std::string task = task_of(rule.settings.name);
+  {
+    HANSA_CO_TRY(auto view, rule.ports.catalog.snapshot());
+    HANSA_CO_TRY(const catalog::Revision taken, view.mod_of(catalog::keys::task(task)));
+    if (taken != 0) co_return Result<void>{};
+  }
+  jobs::TaskLeader leader(rule.ports.store, rule.ports.catalog, task);
+  HANSA_CO_TRY(const auto leadership, co_await leader.hold());
+  if (!leadership) co_return Result<void>{};
+  HANSA_CO_CHECK(co_await edit_rule(rule, [&rule](RuleRecord& record) { record.node = rule.ports.node; }));
+  HANSA_CO_CHECK(co_await rule.ports.catalog.barrier());
+  HANSA_CO_TRY(const auto epoch, read_rule_record(rule));
+  rule.ports.log.info("began to work on a push mirror", {{"mirror", rule.settings.name}});
+  WorkerTerm term(rule, backlog, counters, *leadership, (co_await io::current_context()).executor());
+  term.start();
+  while (epoch.create != 0 && co_await io::sleep_for(worker_tick)) {
+    const auto held = co_await leader.hold();
+    const auto record = read_rule_record(rule);
+    if (!held || !*held || (*held)->create != leadership->create || !record || record->create != epoch.create) break;
+  }
+  co_await term.stop();
+  co_return Result<void>{};
+}
+
+}  // namespace
+
+io::Task<void> work_on_rule(const Rule& rule, Backlog& backlog, Counters& counters) {
+  return io::every(
+      io::now_and_after(worker_tick), [&] { return lead_rule(rule, backlog, counters); },
+      {rule.ports.log, LogLevel::warn, "failed to begin the work on a push mirror", pause_after_failed_step});
+}
+
+}  // namespace hansa::push_mirror

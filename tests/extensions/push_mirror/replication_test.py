@@ -1,0 +1,553 @@
+"""Push mirrors between single nodes, and to zot and docker-registry."""
+import contextlib
+import json
+import os
+import re
+import signal
+import threading
+
+import pytest
+
+import backup_testing
+import containers
+import hansa_testing as ht
+import mirror_testing as mt
+import policy_testing as pt
+import push_mirror_testing as pm
+import signers
+import store_proxy
+import upstreams
+from push_mirror_testing import digest, push, value
+
+REFUSE = store_proxy.error(403, 'denied')
+
+
+def is_put(suffix):
+    return lambda request: request.method == 'PUT' and request.path.endswith(suffix)
+
+
+class Case(ht.TestCase):
+    """East replicates to west through a proxy."""
+
+    def start(self, target=None, config=None, **rule):
+        self.west = target or self.server('west')
+        self.proxy = store_proxy.Proxy(pm.url_of(self.west))
+        self.addCleanup(self.proxy.stop)
+        settings = pm.config(pm.rule(self.proxy.url, **rule))
+        ht.merge(settings, config or {})
+        self.east = self.server('east', config=settings)
+        pm.wait_status(self.east.config_file, lambda status: status['node'])
+
+    def command(self, *words, **options):
+        return pm.command(self.east.config_file, *words, **options)
+
+    def status(self):
+        return pm.status(self.east.config_file)
+
+    def settle(self):
+        return pm.settle(self.east.config_file)
+
+    def arrive(self):
+        self.command('status', '--watch')
+
+    def check(self):
+        self.command('check', 'west', code=None)
+        return self.settle()
+
+    def away(self):
+        return self.proxy.failing(store_proxy.disconnect)
+
+    def uploads_of(self, data):
+        return sum(size == len(data) for request, size in self.proxy.received.items() if '/uploads/' in request.path)
+
+
+class Targets(Case):
+    def start_kind(self, kind, **rule):
+        stack = self.enterContext(contextlib.ExitStack())
+        if kind == 'distribution':
+            self.start(stack.enter_context(upstreams.DockerRegistry(
+                self.directory / kind, config={'distribution': {'delete': {'enabled': True}}})), **rule)
+        else:
+            self.start(upstreams.start(stack, self.directory / kind, kind), **rule)
+
+    def check_content(self, kind):
+        self.start_kind(kind, deletes=True)
+        with self.away():
+            children = [push(self.east, 'app', None) for _ in range(2)]
+            index = pm.put(self.east, 'app', 'v1', pt.index_of(*children))
+            sboms = [pm.attach(self.east, 'app', subject) for subject in (index, index, children[0])]
+            nested = pm.attach(self.east, 'app', sboms[0])
+            signature = push(self.east, 'app', pm.signature_tag(index))
+        self.command('wait', f'app:v1@{digest(index)}')
+        self.assertEqual(mt.pull(pm.url_of(self.west), 'app', 'v1'), digest(index))
+        writes = [request.path.rpartition('/')[2] for request in self.proxy.requests if request.method == 'PUT']
+        self.assertEqual(writes.index('v1'), len(writes) - 1 - [*reversed(writes)].index('v1'))
+        before_tag = set(writes[:writes.index('v1')])
+        self.assertLessEqual({pm.signature_tag(index), *map(digest, [*children, *sboms, nested])}, before_tag)
+        self.assertEqual(value(self.west, 'app', pm.signature_tag(index)), digest(signature))
+        self.assertEqual(pm.referrers(self.west, 'app', children[0]), {digest(sboms[2])})
+        self.assertEqual(pm.referrers(self.west, 'app', sboms[0]), {digest(nested)})
+
+        # A referrer of the target's own stays listed, beside one that is added later.
+        own = pm.attach(self.west, 'app', index)
+        if kind == 'distribution':
+            pm.put(self.west, 'app', pm.signature_tag(index, ''), pt.index_of(*sboms[:2], own))
+        later = pm.attach(self.east, 'app', index)
+        self.command('wait', 'app:v1')
+        self.assertEqual(pm.referrers(self.west, 'app', index), set(map(digest, [*sboms[:2], own, later])))
+        pm.delete(self.east, 'app', digest(later))
+        self.arrive()
+        self.assertEqual(pm.referrers(self.west, 'app', index), set(map(digest, [*sboms[:2], own])))
+
+        layer = os.urandom(50_000)
+        with self.away():
+            for number in range(10):
+                push(self.east, f'shared/{number}', 'v1', layer)
+        self.arrive()
+        self.east.stop()
+        self.east.start()
+        push(self.east, 'shared/after-restart', 'v1', layer)
+        pm.delete(self.east, 'shared/0', 'v1')
+        self.arrive()
+        self.assertEqual(self.uploads_of(layer), 1)
+        mt.pull(pm.url_of(self.west), 'shared/after-restart', 'v1')
+        self.assertIsNone(value(self.west, 'shared/0', 'v1'))
+        self.assertIn(' 0 different', self.command('compare', 'west'))
+
+    def test_hansa_gets_images_with_attachments_mounts_and_deletes(self):
+        self.check_content('hansa')
+
+    def test_zot_gets_images_with_attachments_mounts_and_deletes(self):
+        self.check_content('zot')
+
+    def test_docker_registry_gets_images_with_attachments_mounts_and_deletes(self):
+        self.check_content('distribution')
+
+    def test_a_digest_is_not_deleted_while_a_tag_or_an_index_needs_it(self):
+        self.start_kind('distribution', deletes=True)
+        twice, child, theirs, both = (push(self.east, 'app', tag) for tag in ('twice', 'child', 'theirs', 'both'))
+        for tag, manifest in [('alias', twice), ('index', pt.index_of(child)), ('both-too', both)]:
+            pm.put(self.east, 'app', tag, manifest)
+        for number in range(6):
+            push(self.east, 'other', f'v{number}')
+        self.arrive()
+        pm.put(self.west, 'app', 'only-there', theirs)
+        with self.away():
+            for tag in ('twice', 'child', 'theirs', 'both', 'both-too'):
+                pm.delete(self.east, 'app', tag)
+        self.assertEqual(self.check(), {f'app:{tag}': 'failed' for tag in ('twice', 'child', 'theirs')})
+        self.assertIn('which the tag only-there needs', self.command('status'))
+        self.assertEqual([tag for tag in ('alias', 'child', 'only-there', 'both', 'both-too') if value(self.west, 'app', tag)],
+                         ['alias', 'child', 'only-there'])
+        self.command('resolve', 'west', '--image', 'app:theirs', '--keep', 'target')
+        self.assertNotIn('app:theirs', self.settle())
+
+    def test_one_token_serves_a_repository_and_another_one_its_mounts(self):
+        stack = self.enterContext(contextlib.ExitStack())
+        target = upstreams.start(stack, self.directory / 'target', 'distribution-login')
+        file = upstreams.write_credentials(self.directory / 'credentials.json')
+        self.start(target, {'extensions': {'pushMirrors': {'credentialsFile': file}}}, allowedHosts=upstreams.TOKEN_SERVICES)
+        upstreams.write_credentials(self.directory / 'credentials.json', mt.host_of(self.proxy.url))
+        layer = os.urandom(50_000)
+        for repository in ('first', 'second'):
+            push(self.east, repository, 'v1', layer)
+            self.command('wait', f'{repository}:v1')
+        self.assertEqual(self.uploads_of(layer), 1)
+        requests = self.proxy.record(lambda: (push(self.east, 'second', 'v2', layer), self.command('wait', 'second:v2')))
+        self.assertEqual([request.method for request in requests if request.method != 'HEAD'], ['POST', 'PUT', 'PUT'])
+
+    def test_cosign_verifies_at_a_target_without_the_referrers_api(self):
+        self.start_kind('distribution')
+        cosign, image = signers.Cosign(self.directory / 'cosign'), digest(push(self.east, 'app', 'v1'))
+        for legacy in (False, True):
+            cosign.sign(f'{self.east.name}/app@{image}', legacy=legacy)
+            self.command('wait', 'app:v1')
+            self.assertTrue(cosign.verify(f'{self.west.name}/app:v1', legacy=legacy))
+
+
+class Selection(Case):
+    def test_rules_choose_and_rename_and_a_reload_changes_them(self):
+        content = [{'prefix': 'prod/**', 'destination': '/copy', 'stripPrefix': True, 'tags': {'excludeRegex': '-dev$'}}]
+        self.start(content=content)
+        images = {tag: push(self.east, 'prod/app', tag) for tag in ('v1', 'v2-dev')}
+        for image in images.values():
+            push(self.east, 'prod/app', pm.signature_tag(image))
+        push(self.east, 'test/app', 'v1')
+        self.arrive()
+        self.assertEqual(json.loads(self.west.request('GET', '/v2/_catalog').body)['repositories'], ['copy/app'])
+        self.assertEqual(json.loads(self.west.request('GET', '/v2/copy/app/tags/list').body)['tags'],
+                         [pm.signature_tag(images['v1']), 'v1'])
+        for image in ('prod/app:v2-dev', 'test/app:v1', 'prod/app:absent', f'prod/app:v1@{digest(images["v2-dev"])}'):
+            self.assertIn('no push mirror selects it', self.command('wait', image, code=1))
+        pt.reload(self.east, pm.config(pm.rule(self.proxy.url)))
+        self.command('wait', f'prod/app@{digest(images["v1"])}')
+        self.assertEqual(value(self.west, 'prod/app', 'v1'), digest(images['v1']))
+
+    def test_a_child_that_is_pushed_after_its_index_follows(self):
+        self.start()
+        child = push(self.east, 'elsewhere', None)
+        pm.put(self.east, 'app', 'v1', pt.index_of(child))
+        self.arrive()
+        for blob in (child['config'], *child['layers']):
+            self.east.request('POST', f'/v2/app/blobs/uploads/?mount={blob["digest"]}&from=elsewhere')
+        pm.put(self.east, 'app', None, child)
+        self.command('wait', 'app:v1')
+        mt.pull(pm.url_of(self.west), 'app', 'v1')
+
+    def test_pull_rules_do_not_apply_and_cached_images_are_not_replicated(self):
+        upstream = self.server('upstream')
+        push(upstream, 'cached', 'v1')
+        config = pt.rules({'repositories': ['app'], 'requireSignature': True})
+        ht.merge(config, {'extensions': {'trust': {'cosign': True}}})
+        ht.merge(config, mt.sync_config({'urls': [pm.url_of(upstream)], 'onDemand': True, 'content': [{'prefix': 'cached'}]}))
+        self.start(config=config)
+        mt.pull(pm.url_of(self.east), 'cached', 'v1')
+        ht.wait_for(lambda: b'cached' in self.east.request('GET', '/v2/_catalog').body, pm.SECONDS, 'the image is cached')
+        image = push(self.east, 'app', 'v1')
+        self.assertEqual(self.east.request('GET', '/v2/app/manifests/v1').status, 403)
+        self.arrive()
+        self.assertEqual([value(self.west, name, 'v1') for name in ('app', 'cached')], [digest(image), None])
+
+    def test_a_reader_may_wait_and_only_an_administrator_sees_the_status(self):
+        access = {'adminPolicy': {'users': ['root'], 'actions': ['read', 'create']},
+                  'repositories': {'app': {'policies': [{'users': ['ci'], 'actions': ['read']}]}}}
+        ht.htpasswd(self.directory / 'users', {'root': 'r', 'ci': 'c'})
+        self.start(config={'http': {'auth': {'htpasswd': {'path': str(self.directory / 'users')}}, 'accessControl': access}})
+
+        def remote(user, *words):
+            login = pm.LoggedIn(self.east, user, user[0]).authorization.split()[1]
+            (self.directory / 'config.json').write_text(json.dumps({'auths': {self.east.name: {'auth': login}}}))
+            done = ht.run(ht.BINARY, 'push-mirrors', *words, '--registry', f'http://{self.east.name}', check=False,
+                          env=os.environ | {'DOCKER_CONFIG': str(self.directory), 'REGISTRY_AUTH_FILE': ''})
+            return done.returncode, done.stdout + done.stderr
+        with self.away():
+            for repository in ('app', 'secret'):
+                push(pm.LoggedIn(self.east, 'root', 'r'), repository, 'v1')
+            self.assertEqual(remote('ci', 'wait', 'app:v1', '--timeout', '0s'),
+                             (1, 'hansa: app:v1 has not arrived within 0s: west (pending)\n'))
+        self.assertEqual(remote('ci', 'wait', 'app:v1'), (0, 'app:v1 has arrived\n'))
+        for words in (['wait', 'secret:v1'], ['status'], ['compare', 'west'], ['reset', 'west']):
+            self.assertEqual(remote('ci', *words)[0], 1, words)
+        self.assertIn('[########################] 2 of 2 replicated', remote('root', 'status', '--watch')[1])
+        self.assertEqual(remote('root', 'compare', 'west'), (0, '2 equal, 0 different\n'))
+
+
+class Faults(Case):
+    def test_a_refused_or_slow_image_or_an_absent_target_blocks_nothing_else(self):
+        self.start(concurrency=1)
+        pt.reload(self.east, pm.config(pm.rule(f'http://127.0.0.1:{ht.free_port()}', name='away'),
+                                       pm.rule(self.proxy.url, concurrency=1)))
+
+        def fault(handler, request):
+            faults = {'refused': REFUSE, 'full': store_proxy.error(507, 'full'), 'slow': store_proxy.hang}
+            chosen = faults.get(request.path.split('/')[2]) if request.method == 'PUT' else None
+            return (chosen or store_proxy.Handler.relay)(handler, request)
+        layer = os.urandom(1000)
+        with self.proxy.failing(fault):
+            for repository in ('slow', 'refused', 'full', 'good'):
+                push(self.east, repository, 'v1', *[layer] * (repository != 'slow'))
+            self.command('wait', 'good:v1', '--mirror', 'west')
+            status = pm.wait_status(self.east.config_file, lambda now: now['failed'] == 2, 'west')
+            self.assertEqual((status['replicated'], status['pending'], status['error']), (1, 1, ''))
+            self.assertGreater(status['lagSeconds'], 0)
+            self.assertRegex(self.command('status'), 'failed: full:v1: .* HTTP 507')
+        pm.wait_status(self.east.config_file, lambda now: now['replicated'] == 4, 'west')
+        away = pm.wait_status(self.east.config_file, lambda now: now['error'], 'away')
+        self.assertEqual((away['replicated'], away['pending'], away['failed']), (0, 4, 0))
+
+    def test_a_tag_waits_for_a_signature_that_the_target_refuses(self):
+        self.start()
+        image = push(self.east, 'app', None)
+        with self.proxy.failing(store_proxy.only(is_put('.sig'), REFUSE)):
+            push(self.east, 'app', pm.signature_tag(image))
+            pm.put(self.east, 'app', 'v1', image)
+            self.assertEqual(self.settle()['app:v1'], 'failed')
+            self.assertIsNone(value(self.west, 'app', 'v1'))
+        self.command('wait', 'app:v1')
+
+    def test_a_crash_between_the_write_and_its_record_is_no_conflict_and_loses_nothing(self):
+        self.start()
+        first = push(self.east, 'app', 'v1')
+        for last in (push(self.east, 'app', None), first):
+            pm.put(self.east, 'app', 'v1', first)
+            self.arrive()
+            written = threading.Event()
+
+            def crash(handler, _):
+                handler.server.fault = store_proxy.disconnect
+                self.east.stop(signal.SIGKILL)
+                store_proxy.lose_answer(handler, _)
+                written.set()
+            with self.proxy.failing(store_proxy.only(is_put('/v1'), crash)):
+                with contextlib.suppress(OSError):
+                    push(self.east, 'app', 'v1')
+                self.assertTrue(written.wait(pm.SECONDS))
+                self.assertNotEqual(value(self.west, 'app', 'v1'), digest(first))
+                self.east.start()
+                pm.put(self.east, 'app', 'v1', last)
+                self.assertEqual(self.status()['replicated'], 0)
+            self.arrive()
+            self.assertEqual(value(self.west, 'app', 'v1'), digest(last))
+
+    def test_a_push_at_the_target_just_before_the_write_is_not_overwritten(self):
+        self.start()
+        theirs = push(self.west, 'app', None)
+
+        def race(handler, request):
+            pm.put(self.west, 'app', 'v1', theirs)
+            handler.relay(request)
+        with self.proxy.failing(store_proxy.only(is_put('/v1'), race)):
+            push(self.east, 'app', 'v1')
+            self.assertEqual(self.settle(), {'app:v1': 'conflict'})
+        self.assertEqual(value(self.west, 'app', 'v1'), digest(theirs))
+
+    def test_the_bandwidth_limit_holds_a_layer_back_and_can_be_lifted(self):
+        self.start(config=mt.METRICS, maxBytesPerSecond='4KiB')
+        push(self.east, 'app', 'v1', os.urandom(4_000_000))
+
+        def metric(name):
+            found = re.search(rf'^hansa_push_mirror_{name} (.*)', self.east.request('GET', '/metrics').body.decode(), re.M)
+            return float(found[1])
+        ht.wait_for(lambda: metric('sent_bytes_total{mirror="west"}') > 3000, pm.SECONDS, 'some bytes are sent')
+        self.assertEqual((self.status()['pending'], metric('items{mirror="west",state="pending"}')), (1, 1))
+        self.assertGreater(metric('lag_seconds{mirror="west"}'), 0)
+        pt.reload(self.east, pm.config(pm.rule(self.proxy.url)))
+        self.arrive()
+        self.assertEqual(metric('lag_seconds{mirror="west"}'), 0)
+
+
+class Conflicts(Case):
+    def test_what_the_target_changed_is_shown_and_resolved_either_way(self):
+        self.start(deletes=True)
+        ours = {tag: push(self.east, 'app', tag) for tag in ('moved', 'lost', 'both', 'deleted', 'fine')}
+        self.arrive()
+        theirs = {tag: push(self.west, 'app', tag) for tag in ('moved', 'both', 'deleted', 'taken')}
+        push(self.west, 'only-there', 'v1')
+        pm.delete(self.west, 'app', 'lost')
+        ours |= {tag: push(self.east, 'app', tag) for tag in ('both', 'taken')}
+        pm.delete(self.east, 'app', 'deleted')
+        self.assertEqual(self.check(), {f'app:{tag}': 'conflict' for tag in (*theirs, 'lost')})
+        self.assertEqual({tag: value(self.west, 'app', tag) for tag in (*theirs, 'lost')},
+                         {tag: digest(image) for tag, image in theirs.items()} | {'lost': None})
+        self.assertGreater(self.status()['lagSeconds'], 0)
+        self.assertIn('will not reach west', self.command('wait', 'app:both', code=1))
+        comparison = self.command('compare', 'west', code=1)
+        self.assertIn('1 equal, 6 different', comparison)
+        self.assertIn('only-there:v1: nothing here', comparison)
+
+        self.command('resolve', 'west', '--image', 'app:both', '--keep', 'target')
+        self.assertIn('resolved 4 conflicts', self.command('resolve', 'west', '--all', '--keep', 'source'))
+        self.assertEqual(self.settle(), {'app:both': 'skipped'})
+        expected = ours | {'both': theirs['both']}
+        self.assertEqual({tag: value(self.west, 'app', tag) for tag in ours},
+                         {tag: digest(image) for tag, image in expected.items()} | {'deleted': None})
+        push(self.east, 'app', 'both')
+        self.command('wait', 'app:both')
+
+    def test_overwrite_follows_a_push_but_a_restored_source_changes_nothing(self):
+        self.start(overwrite=True, deletes=True)
+        push(self.west, 'app', 'moved')
+        for tag in ('moved', 'lost'):
+            push(self.east, 'app', tag)
+        self.arrive()
+        pm.delete(self.west, 'app', 'lost')
+        self.assertEqual(self.check(), {})
+        self.command('compare', 'west')
+        backup_testing.hansa('backup', self.directory / 'backup', self.east.config_file)
+        newer = {tag: digest(push(self.east, 'app', tag)) for tag in ('moved', 'added')}
+        self.arrive()
+        self.east.stop()
+        self.east = backup_testing.prepared_server(self, config={'extensions': self.east.config['extensions']})
+        backup_testing.hansa('restore', self.directory / 'backup', self.east.config_file)
+        self.east.start()
+        self.assertEqual(self.check(), {'app:moved': 'conflict'})
+        self.assertEqual({tag: value(self.west, 'app', tag) for tag in newer}, newer)
+
+    def test_deletes_are_off_by_default_and_many_wait_for_a_confirmation(self):
+        self.start()
+        image = push(self.east, 'app', 'v0')
+        for number in range(1, 10):
+            pm.put(self.east, 'app', f'v{number}', image)
+        self.arrive()
+
+        def left():
+            return len(json.loads(self.west.request('GET', '/v2/app/tags/list').body)['tags'])
+        pm.delete(self.east, 'app', 'v0')
+        self.assertEqual((self.check(), left()), ({}, 10))
+        pt.reload(self.east, pm.config(pm.rule(self.proxy.url, deletes=True, maxDeletes=2)))
+        for number in (1, 2, 3):  # They add up, although each is handled before the next.
+            self.settle()
+            pm.delete(self.east, 'app', f'v{number}')
+        self.assertEqual((self.settle(), left()), ({'app:v2': 'held', 'app:v3': 'held'}, 8))
+        self.assertIn('--count 2', self.command('confirm-deletes', 'west', '--count', '1', code=1))
+        self.command('confirm-deletes', 'west', '--count', '2')
+        self.assertEqual((self.settle(), left()), ({}, 6))
+
+        pt.reload(self.east, pm.config(pm.rule(self.proxy.url, deletes=True)))
+        pm.delete(self.east, 'app', digest(image))  # This empties the source, far below maxDeletes.
+        self.assertEqual((len(self.settle()), left()), (6, 6))
+        self.command('confirm-deletes', 'west', '--keep-target')
+        self.assertEqual((self.check(), left()), ({}, 6))
+
+
+class TwoSites(ht.TestCase):
+    """Both sites have the configuration of the guide, and reach each other through proxies."""
+    GUIDE = 'recover-from-the-loss-of-a-site.md'
+
+    def setUp(self):
+        super().setUp()
+        self.ports = {name: ht.free_port() for name in ('east', 'west')}
+        self.links = {name: store_proxy.Proxy(f'http://127.0.0.1:{port}') for name, port in self.ports.items()}
+        self.servers = {}
+        for name, link in self.links.items():
+            self.addCleanup(link.stop)
+            self.start(name)
+        self.east, self.west = (pm.LoggedIn(self.servers[name], 'ci', 'c') for name in self.ports)
+
+    def start(self, name, directory=None):
+        other = 'west' if name == 'east' else 'east'
+        text = containers.code_blocks(self.GUIDE, 'json')[0].replace('west', other)
+        file = pm.write_credentials(self.directory / f'{name}.json', self.links[other].url, name, 'secret')
+        text = text.replace(f'https://{other}.example.org', self.links[other].url).replace('/etc/hansa/push-credentials.json', file)
+        self.servers[name] = self.server(directory or name, port=self.ports[name], config=json.loads(text),
+                                         users={'ci': 'c', other: 'secret'})
+        pm.wait_status(self.servers[name].config_file, lambda status: status['node'])
+
+    def settle(self):
+        return [pm.settle(self.servers[name].config_file) for name in ('east', 'west', 'east')][1:]
+
+    def cut(self, *names):
+        stack = contextlib.ExitStack()
+        for name in names:
+            stack.enter_context(self.links[name].failing(store_proxy.disconnect))
+        return stack
+
+    def follow_guide(self, number, code=0):
+        place, *lines = containers.code_blocks(self.GUIDE, 'sh')[number].splitlines()
+        for line in lines:
+            words = line.removeprefix('hansa push-mirrors').removesuffix('config.json').split()
+            pm.command(self.servers[place.removeprefix('# At ')].config_file, *words, code=code)
+
+    def test_nothing_loops_and_a_delete_is_not_undone(self):
+        for site, tag in [(self.east, 'from-east'), (self.west, 'from-west'), (self.east, 'gone')]:
+            pm.attach(site, 'app', push(site, 'app', tag))
+        self.assertEqual(self.settle(), [{}, {}])
+        moved = push(self.west, 'app', 'from-east')
+        pm.delete(self.west, 'app', 'gone')
+        self.assertEqual(self.settle(), [{}, {}])
+        self.assertEqual([value(self.east, 'app', tag) for tag in ('from-east', 'gone')], [digest(moved), None])
+        writes = {name: [request.path.rpartition('/')[2] for request in link.requests
+                         if request.method in ('PUT', 'DELETE') and re.search('/manifests/[a-z-]+$', request.path)]
+                  for name, link in self.links.items()}
+        self.assertEqual({name: sorted(tags) for name, tags in writes.items()},
+                         {'west': ['from-east', 'gone'], 'east': ['from-east', 'from-west', 'gone']})
+
+        # West cannot look at east while the tag exists there, and east's delete has not reached west when it can.
+        with self.cut('east'):
+            push(self.east, 'app', 'brief')
+            pm.settle(self.servers['east'].config_file)
+            cut = self.cut('west')
+            pm.delete(self.east, 'app', 'brief')
+        with cut:
+            self.assertEqual(pm.settle(self.servers['west'].config_file), {'app:brief': 'conflict'})
+        self.assertEqual(self.settle(), [{}, {}])
+        self.assertEqual([value(site, 'app', 'brief') for site in (self.east, self.west)], [None, None])
+
+    def check_guide(self, loses_data):
+        expected = {tag: push(self.east, 'app', tag) for tag in ('v1', 'v2', 'latest', 'old')}
+        sbom = pm.attach(self.east, 'app', expected['v1'])
+        self.follow_guide(0)
+        with self.cut('west'):
+            unsent = push(self.east, 'app', 'unsent')
+            push(self.east, 'app', 'latest')
+            self.assertEqual(pm.status(self.servers['east'].config_file)['replicated'], 4)
+            self.servers['east'].stop(signal.SIGKILL)
+        self.follow_guide(1)
+        self.assertEqual({tag: value(self.west, 'app', tag) for tag in expected}, {tag: digest(image) for tag, image in expected.items()})
+        expected |= {tag: push(self.west, 'app', tag) for tag in ('v3', 'latest')}
+        pm.delete(self.west, 'app', 'old')
+        del expected['old']
+
+        self.start('east', 'rebuilt' if loses_data else None)
+        if loses_data:
+            self.follow_guide(2)
+        else:
+            expected['unsent'] = unsent
+        self.follow_guide(3, None)
+        self.follow_guide(4, None)
+        self.follow_guide(5)
+        self.assertEqual(self.settle(), [{}, {}])
+        for site in (self.east, self.west):
+            tags = json.loads(site.request('GET', '/v2/app/tags/list').body)['tags']
+            self.assertEqual({tag: value(site, 'app', tag) for tag in tags}, {tag: digest(image) for tag, image in expected.items()})
+            self.assertEqual(pm.referrers(site, 'app', expected['v1']), {digest(sbom)})
+            for layer in (image['layers'][0]['digest'] for image in expected.values()):
+                self.assertEqual(ht.sha256(site.request('GET', f'/v2/app/blobs/{layer}').body), layer)
+
+    def test_the_guide_fails_over_and_back_to_a_site_that_kept_its_data(self):
+        self.check_guide(loses_data=False)
+
+    def test_the_guide_fails_over_and_back_to_a_rebuilt_site(self):
+        self.check_guide(loses_data=True)
+
+
+@pytest.mark.slow
+class Clusters(ht.TestCase):
+    PUSHES, REPOSITORIES = 10_000 if ht.FULL else 1000, 10
+
+    def check_outage_and_kill(self, kind):
+        stack = self.enterContext(contextlib.ExitStack())
+        west = self.server('west', config={'log': {'level': 'warn'}})
+        proxy = store_proxy.Proxy(pm.url_of(west))
+        stack.callback(proxy.stop)
+        proxy.fault = store_proxy.disconnect
+        east = mt.Deployment(stack, self.directory / 'east', kind, pm.config(pm.rule(proxy.url)))
+        expected = {}
+
+        def push_many(number):
+            """Most pushes move or add a tag with a new manifest and no new blob, which keeps this quick."""
+            repository, client = f'app{number}', east.clients()[number % 3]
+            base = push(client, repository, None)
+            for count in range(self.PUSHES // self.REPOSITORIES):
+                image, tag = base | {'annotations': {'push': str(count)}}, 'latest' if count % 4 else f'v{count}'
+                if count % 20 == 0:
+                    image = push(client, repository, None)
+                    expected[repository, pm.signature_tag(image)] = digest(push(client, repository, pm.signature_tag(image)))
+                expected[repository, tag] = digest(pm.put(client, repository, tag, image))
+        mt.together(push_many, range(self.REPOSITORIES))
+        for file in east.config_files:
+            status = pm.wait_status(file, lambda now: now['error'])
+            self.assertEqual((status['replicated'], status['pending']), (0, len(expected)))
+
+        # The working node dies after the target has stored a tag, and before the node can learn that.
+        began = {node: node.log.read_text().count('began to work on a push mirror') for node in east.cluster.nodes}
+        worker, killed, early, lock = max(began, key=began.get), threading.Event(), [], threading.Lock()
+
+        def watch(handler, request):
+            repository, _, tag = request.path.removeprefix('/v2/').partition('/manifests/')
+            if request.method == 'PUT' and (repository, tag) in expected:
+                signature = ht.sha256(handler.body).replace(':', '-') + '.sig'
+                if (repository, signature) in expected and not value(west, repository, signature):
+                    early.append((repository, tag))
+                if tag == 'v40' and lock.acquire(blocking=False):
+                    store_proxy.lose_answer(handler, request)
+                    east.cluster.kill(worker.number)
+                    return killed.set()
+            return handler.relay(request)
+        proxy.fault = watch
+        self.assertTrue(killed.wait(pm.SECONDS))
+        survivors = [node.config for node in east.cluster.nodes if node is not worker]
+        status = pm.status(survivors[0])
+        self.assertLessEqual(status['replicated'], sum(value(west, *key) == wanted for key, wanted in expected.items()))
+        self.assertTrue(status['pending'] > 0 and status['lagSeconds'] > 0, status)
+        for file in survivors:
+            self.assertIn(f'{len(expected)} of {len(expected)} replicated', pm.command(file, 'status', '--watch'))
+        self.assertEqual(early, [])
+        self.assertEqual({key: mt.pull(pm.url_of(west), *key) for key in expected}, expected)
+        self.assertIn(f'{len(expected)} equal, 0 different', pm.command(survivors[1], 'compare', 'west'))
+
+    def test_sites_end_equal_after_an_outage_and_a_kill_on_disks(self):
+        self.check_outage_and_kill('disks')
+
+    def test_sites_end_equal_after_an_outage_and_a_kill_on_a_bucket(self):
+        self.check_outage_and_kill('bucket')
