@@ -68,6 +68,13 @@ class DistantLink(socketserver.ThreadingTCPServer):
         self.server_close()
 
 
+def client_of(server):
+    """Returns a client that keeps one TLS connection."""
+    client = bt.client(server)
+    client.connection = server.connect()
+    return client
+
+
 def seconds_until(condition, pause=POLL):
     begin = time.monotonic()
     while not condition():
@@ -84,14 +91,14 @@ def seconds_of(*command):
 
 def one_image(east, west, link):
     """Returns the medians for the mirror and for crane. Each image is new, and so is its repository."""
-    client, mirrored, copied = bt.client(west), [], []
+    client, mirrored, copied = client_of(west), [], []
     for number in range(ROUNDS):
         for repository in (f'mirrored/one{number}', f'copied/one{number}'):
             pm.push(east, repository, 'v1', *(os.urandom(LAYER_BYTES) for _ in range(LAYERS)))
             if repository.startswith('mirrored'):
                 mirrored.append(seconds_until(lambda: pm.value(client, repository, 'v1')))
             else:
-                copied.append(seconds_of(ht.CLIENTS / 'crane', 'copy', f'{east.name}/{repository}:v1', f'{link.name}/{repository}:v1'))
+                copied.append(seconds_of(ht.CLIENTS / 'crane', 'copy', '--insecure', f'{east.name}/{repository}:v1', f'{link.name}/{repository}:v1'))
     print('seconds of the mirror:', *(f'{seconds:.2f}' for seconds in mirrored), file=sys.stderr)
     return statistics.median(mirrored), statistics.median(copied)
 
@@ -101,7 +108,7 @@ def many_images(east, west, link):
     for repository in ('later/many', 'copied/many'):
         for number in range(SMALL_IMAGES):
             pm.push(east, repository, f'v{number}', os.urandom(SMALL_BYTES))
-    client = bt.client(west)
+    client = client_of(west)
 
     def have_arrived(repository):
         return client.request('GET', f'/v2/{repository}/tags/list').body.count(b'"v') == SMALL_IMAGES
@@ -109,6 +116,7 @@ def many_images(east, west, link):
     mirrored = seconds_until(lambda: have_arrived('later/many'), 10 * POLL)
     copied = seconds_of('skopeo', '--insecure-policy', 'sync', '--src', 'docker', '--dest', 'docker', '--preserve-digests',
                         '--src-tls-verify=false', '--dest-tls-verify=false', f'{east.name}/copied/many', f'{link.name}/copied')
+    client = client_of(west)
     assert have_arrived('copied/many')
     return mirrored, copied
 
@@ -124,15 +132,15 @@ def shared_layer(east, link):
 
 def measure(directory):
     with contextlib.ExitStack() as stack:
-        west = stack.enter_context(ht.Server(directory / 'west'))
+        west = stack.enter_context(ht.Server(directory / 'west', tls=ht.Certificates(directory / 'tls')))
         link = stack.enter_context(DistantLink(west.port))
-        rule = pm.rule(f'http://{link.name}', content=[{'prefix': 'mirrored/**'}])
+        rule = pm.rule(f'https://{link.name}', tlsVerify=False, content=[{'prefix': 'mirrored/**'}])
         east = stack.enter_context(ht.Server(directory / 'east', config=pm.config(rule)))
         (one, crane), crossings = one_image(east, west, link), shared_layer(east, link)
         many, skopeo = many_images(east, west, link)
     return f'''{HEADING}
 
-In `./dev bench push-mirror`, one node replicates to another over plain HTTP. A relay gives the link round trips of
+In `./dev bench push-mirror`, one node replicates to another over HTTPS. A relay gives the link round trips of
 {ROUND_TRIP * 1000:.0f} ms, and one more for each new connection. It limits no bandwidth. crane and skopeo run beside the source, and use
 the same link. The first row is the median of {ROUNDS} images with {LAYERS} layers of {LAYER_BYTES // bt.MIB} MiB.
 

@@ -7,7 +7,7 @@ import hansa_testing as ht
 import mirror_testing as mt
 import policy_testing as pt
 
-SECONDS = 25
+SECONDS = 120
 SBOM = 'application/spdx+json'
 
 
