@@ -183,6 +183,16 @@ class Selection(Case):
         self.command('wait', f'prod/app@{digest(images["v1"])}')
         self.assertEqual(value(self.west, 'prod/app', 'v1'), digest(images['v1']))
 
+    def test_a_restored_tag_follows_and_a_purge_names_the_target(self):
+        self.start(config={'extensions': {'history': {'keepContentFor': '1h'}}})
+        good, leaked = (digest(push(self.east, 'app', 'v1')) for _ in range(2))
+        self.arrive()
+        ht.run(ht.BINARY, 'history', 'restore', f'app:v1@{good}', self.east.config_file)
+        self.command('wait', f'app:v1@{good}')
+        self.assertEqual(value(self.west, 'app', 'v1'), good)
+        purged = ht.run(ht.BINARY, 'history', 'purge', f'app@{leaked}', self.east.config_file).stdout
+        self.assertIn(f'target {mt.host_of(self.proxy.url)}/app', purged)
+
     def test_a_child_that_is_pushed_after_its_index_follows(self):
         self.start()
         child = push(self.east, 'elsewhere', None)

@@ -5,7 +5,9 @@
 #include <memory>
 #include <string>
 #include <utility>
+#include <vector>
 
+#include "extensions/history/owners.h"
 #include "extensions/push_mirror/api/operations.h"
 #include "extensions/push_mirror/setup/commands.h"
 #include "extensions/push_mirror/setup/config.h"
@@ -58,6 +60,7 @@ class PushMirrorExtension final : public Extension {
     std::ranges::move(push_mirror::routes(service), std::back_inserter(endpoints.routes));
     endpoints.verbs["push-mirrors"] = std::bind_front(answer_push_mirror_request, service);
     endpoints.metrics.before_scrape([this, &registry = endpoints.metrics] { export_metrics(registry); });
+    host_.services.get<history::Service*>()->set_targets(std::bind_front(&PushMirrorExtension::locations_of, this));
     return apply(config.extensions.get<config::PushMirrors>());
   }
 
@@ -96,6 +99,15 @@ class PushMirrorExtension final : public Extension {
     const MutexLock lock(mutex_);
     return std::make_shared<push_mirror::PushMirror>(
         push_mirror::Rule{std::move(ports), settings, std::move(content), std::move(target)}, counters_[settings.name]);
+  }
+
+  std::vector<std::string> locations_of(const oci::RepositoryName& repository) const {
+    std::vector<std::string> locations;
+    for (const auto& mirror : mirrors_.all()) {
+      const auto destination = mirror->rule.destination(repository);
+      if (destination) locations.push_back(mirror->rule.target->location(*destination));
+    }
+    return locations;
   }
 
   // A series cannot be removed, so those of a removed rule are 0. A new rule has none until its backlog is known.
