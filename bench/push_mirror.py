@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
 """Compares a push mirror with crane and skopeo, over a link with long round trips.
 
+It takes about ten minutes, nearly all of which are skopeo's.
 HANSA_BENCH_QUICK=1 shrinks the sizes, to check the benchmark itself.
 """
 import contextlib
@@ -9,6 +10,7 @@ import queue
 import socket
 import socketserver
 import statistics
+import subprocess
 import sys
 import threading
 import time
@@ -24,6 +26,7 @@ ROUNDS, SMALL_IMAGES = (2, 10) if os.environ.get('HANSA_BENCH_QUICK') else (7, 2
 ROUND_TRIP = 0.080  # seconds
 LAYERS, LAYER_BYTES, SMALL_BYTES, SHARED_BYTES, SHARING = 3, bt.MIB, 10 * 1024, 8 * bt.MIB, 10
 POLL = 0.002
+TOOL_SECONDS = 3600
 
 
 class DelayingHandler(socketserver.BaseRequestHandler):
@@ -85,7 +88,7 @@ def seconds_until(condition, pause=POLL):
 
 def seconds_of(*command):
     begin = time.monotonic()
-    ht.run(*command)
+    subprocess.run(command, check=True, capture_output=True, timeout=TOOL_SECONDS)
     return time.monotonic() - begin
 
 
