@@ -102,8 +102,8 @@ function MirrorCard({ mirror, ask }: { mirror: PushMirror; ask: Ask }) {
         {heldDeletes > 0 && <HeldDeletes mirror={mirror} ask={ask} />}
         <ErrorNotice error={check.error} />
         <div>
-          <button class="button" aria-label={`Check ${mirror.name} now`} onClick={() => check.run()}>
-            Check now
+          <button class="button" onClick={() => check.run()}>
+            Check {mirror.name} now
           </button>
         </div>
       </div>
