@@ -53,6 +53,12 @@ build_command() {
   build $preset hansa && say "built build/$preset/hansa"
 }
 
+demo() {
+  need "the demo" python3 etcd-server busybox skopeo
+  if [ -z "${HANSA_BINARY:-}" ]; then build release hansa; fi
+  exec python3 tools/demo.py "$@"
+}
+
 cluster() {
   need "a cluster" python3 etcd-server
   if [[ " $* " == *" --store"[\ =]* ]]; then install_seaweedfs >&2; fi
