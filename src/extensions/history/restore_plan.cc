@@ -98,12 +98,12 @@ Result<void> add_manifest_step(Snapshot& view, const oci::RepositoryName& name, 
   HANSA_TRY(const auto present, view.manifest(name, digest));
   HANSA_TRY(const auto tombstone, view.tombstone(name, digest));
   if (present || (tombstone && tombstone->record.manifest.first_push_ms() > to_ms)) return {};
-  if (!tombstone) {  // Its age is unknown. If it had tags, their steps say whether it is missed.
-    HANSA_TRY(const auto stored, view.get(deletion.key));
-    HANSA_TRY(const auto entry, catalog::decode_activity(stored->value));
-    if (!entry.changes.front().tags.empty()) return {};
-  }
-  HANSA_TRY(const auto changes, History(view).changes_keeping(name, digest, max_examined_changes));
+  HANSA_TRY(const auto stored, view.get(deletion.key));
+  HANSA_TRY(const auto entry, catalog::decode_activity(stored->value));
+  const std::vector<oci::Tag>& last_tags = entry.changes.front().tags;
+  if (!tombstone && !last_tags.empty()) return {};  // Its age is unknown, and their steps say whether it is missed.
+  HANSA_TRY(auto changes, History(view).changes_keeping(name, digest, max_examined_changes));
+  for (const oci::Tag& tag : last_tags) changes.emplace_back().name = tag.text();
   for (const ChangeRow& change : changes) {
     if (change.name.starts_with(catalog::deleted_manifest_mark)) continue;
     HANSA_TRY(const auto first, History(view).first_change_of(name, change.name, to_ms));
@@ -145,8 +145,9 @@ Result<RestoreSteps> point_in_time_steps(Snapshot& view, const RestoreRequest& r
   std::string after = colon == std::string::npos ? "" : request.after.substr(colon + 1);
   while (repository == first || (!request.repository && repository.starts_with(prefix))) {
     HANSA_TRY(const auto name, oci::RepositoryName::parse(repository));
-    if (is_visible(name)) HANSA_CHECK(add_repository_steps(view, name, *request.to_ms, std::exchange(after, {}), page));
+    if (is_visible(name)) HANSA_CHECK(add_repository_steps(view, name, *request.to_ms, after, page));
     if (!page.next.empty()) break;
+    after.clear();
     // Names such as "team-b" sort between "team" and "team/a".
     HANSA_TRY(repository, History(view).next_changed_repository(std::max(repository, prefix)));
   }
