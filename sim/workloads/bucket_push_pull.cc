@@ -174,6 +174,7 @@ void BucketPushPull::run_all() {
     violation("the cluster did not form before any fault was injected: " + cluster_.start_error(0));
     return;
   }
+  run(world_, executor_, history_.prepare());
   run(world_, executor_, begin_with_leases(clients_.back()));
   io::TaskScope scope(executor_);
   io::TaskScope auditing(executor_);

@@ -45,6 +45,7 @@ void ClusterPushPull::run_all() {
     violation("the cluster did not form before any fault was injected");
     return;
   }
+  run(world_, executor_, history_.prepare());
   run(world_, executor_, begin_with_leases(clients_.back()));
   {
     io::TaskScope scope(executor_);

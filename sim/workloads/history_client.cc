@@ -14,6 +14,7 @@ namespace {
 
 constexpr io::Duration longest_history_grace = std::chrono::seconds(4);
 constexpr int graces_until_collected = 4;  // A manifest, its tombstone and its files, and a reserve.
+constexpr int deletion_attempts = 3;
 constexpr std::size_t history_rounds = 2;
 constexpr std::uint64_t few_changes = 20;  // So that old entries are dropped during a run.
 
@@ -153,8 +154,11 @@ io::Task<void> HistoryClient::remove(SignedIndex& one, oci::Reference reference)
   Action action = [reference](node::Node& node) {
     return node.registry().delete_manifest(client(), kept_repository(), reference);
   };
-  const Answer<void> answer = co_await send(std::move(action));
-  if (!succeeded(answer) && !refused(answer)) one.settled = false;
+  for (int attempt = 0; attempt < deletion_attempts; ++attempt) {
+    const Answer<void> answer = co_await send(action);
+    if (succeeded(answer) || refused(answer)) co_return;
+    one.settled = false;
+  }
 }
 
 io::Task<void> HistoryClient::destroy(SignedIndex& one) {
@@ -186,18 +190,24 @@ io::Task<void> HistoryClient::restore(SignedIndex& one, bool must_succeed) {
              " was not restored completely: " + (answer ? describe(answer->error()) : "no response"));
 }
 
-io::Task<void> HistoryClient::run() {
-  const auto pause = [this] { return io::Duration(random_.below(static_cast<std::uint64_t>((2 * grace_).count()))); };
+io::Task<void> HistoryClient::prepare() {
   while (indexes_.size() < rounds_) {
     SignedIndex& one = draw_index();
-    // A slow push may lose a child before its index arrives.
     if (co_await push_all(one)) one.promised = succeeded(co_await read_all(one));
-    if (one.promised) co_await destroy(one);
-    if (!co_await io::sleep_for(one.promised ? pause() : io::Duration(1))) co_return;
+  }
+}
+
+io::Task<void> HistoryClient::run() {
+  const auto pause = [this] { return io::Duration(random_.below(static_cast<std::uint64_t>((2 * grace_).count()))); };
+  while (destroyed_ < indexes_.size()) {
+    SignedIndex& one = indexes_[destroyed_++];
+    if (!one.promised) continue;
+    co_await destroy(one);
+    if (!co_await io::sleep_for(pause())) co_return;
     Action trim = [](node::Node& node) { return manager_of(node).trim(); };
     co_await send(std::move(trim));
-    if (one.promised && one.settled && random_.one_in(3)) co_await restore(one, false);
-    if (!one.promised || !random_.one_in(4)) continue;
+    if (one.settled && random_.one_in(3)) co_await restore(one, false);
+    if (!random_.one_in(4)) continue;
     one.promised = false;
     Action purge = [digest = one.index.digest](node::Node& node) { return purge_on(node, digest); };
     co_await send(std::move(purge));

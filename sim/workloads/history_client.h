@@ -31,6 +31,8 @@ class HistoryClient {
   // It acts in a part of the seeds, and never if the grace period is too long for a run to reach its end.
   HistoryClient(World& world, io::Duration grace, Send send, std::function<void(const std::string&)> violation);
 
+  // Pushes the indexes. Run it before the faults, among which so many requests would rarely all succeed.
+  io::Task<void> prepare();
   // Runs among the faults. It may be cancelled and started again.
   io::Task<void> run();
   // These two REQUIRE that all faults are healed. The first waits for GC, then restores every image that
@@ -64,6 +66,7 @@ class HistoryClient {
   SimRandom random_;
   const std::size_t rounds_;
   std::deque<SignedIndex> indexes_;
+  std::size_t destroyed_ = 0;
 };
 
 }  // namespace hansa::sim

@@ -108,6 +108,7 @@ bool PushPull::restart_and_check() {
 }
 
 void PushPull::run_all() {
+  run(world_, node_.executor(), history_.prepare());
   while (std::ranges::any_of(clients_, [this](const Client& c) { return c.done < options_.operations; })) {
     if (!node_.running() && !restart_and_check()) return;
     io::TaskScope scope(node_.executor());

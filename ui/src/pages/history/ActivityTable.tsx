@@ -31,7 +31,11 @@ function Subject({ entry, change, withScope }: { entry: ActivityEntry; change?: 
   if (!change) {
     return (
       <>
-        {entry.object || entry.scope}
+        {entry.action === 'purge' && entry.object.includes(':') ? (
+          <DigestOrNone digest={entry.object} />
+        ) : (
+          entry.object || entry.scope
+        )}
         {withScope && entry.object && entry.scope && <span class="detail">{entry.scope}</span>}
       </>
     );
@@ -94,7 +98,7 @@ export function ActivityTable({ entries, withScope, actions }: ActivityTableProp
             <td class="quiet">
               <Time time={entry.time} />
             </td>
-            {actions && <td class="control">{actions(entry, change)}</td>}
+            {actions && <td class="control row-actions">{actions(entry, change)}</td>}
           </tr>
         ))}
       </tbody>

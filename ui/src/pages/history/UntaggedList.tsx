@@ -10,6 +10,7 @@ import { useQuery } from '../../lib/query';
 import { useLocation } from '../../lib/router';
 
 const pageSize = 25;
+const imageConfigType = /\.(image\.config|container\.image)\.v1\+json$/;
 
 interface UntaggedProps {
   repository: string;
@@ -22,7 +23,9 @@ function UntaggedRow({ repository, actions, image }: UntaggedProps & { image: Un
     <tr>
       <th scope="row">
         {image.pullable ? <Link to={paths.image({ repository, digest: image.digest })}>{digest}</Link> : digest}
-        {image.artifactType && <span class="detail">{image.artifactType}</span>}
+        {image.artifactType && !imageConfigType.test(image.artifactType) && (
+          <span class="detail">{image.artifactType}</span>
+        )}
       </th>
       <td>{image.lastTag || '–'}</td>
       <td>
@@ -33,7 +36,7 @@ function UntaggedRow({ repository, actions, image }: UntaggedProps & { image: Un
         <Time time={image.pushedAt} />
         {image.pushedBy && <span class="detail">by {image.pushedBy}</span>}
       </td>
-      <td class="control">{actions(image)}</td>
+      <td class="control row-actions">{actions(image)}</td>
     </tr>
   );
 }
