@@ -51,7 +51,8 @@ function Outcomes({ result, tense }: { result: RestoreResult; tense: 'planned' |
               <span class={`badge ${words.tone}`}>{words[tense]}</span>
               <span class="detail">
                 <code>
-                  {item.from ? shortDigest(item.from) : 'none'} → {item.to ? shortDigest(item.to) : 'none'}
+                  {item.from ? shortDigest(item.from) : 'none'}
+                  {item.outcome !== 'newer' && ` → ${item.to ? shortDigest(item.to) : 'none'}`}
                 </code>{' '}
                 {item.reason && sentence(item.reason)}
               </span>
