@@ -784,8 +784,8 @@ paths:
       tags: [namespaces]
       summary: Makes the listed namespaces equal to their documents, after checking all of them. Others are not changed.
       description: |
-        An omitted field gets its default, except that an omitted `quota` or `robots` stays as it is. Each namespace is
-        one commit. If a later one fails, the response has `error`, and a repetition does the rest.
+        An omitted field gets its default, except that an omitted `quota`, `robots` or `disabled` stays as it is. Each
+        namespace is one commit. If a later one fails, the response has `error`, and a repetition does the rest.
       requestBody:
         required: true
         content:

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "net/http/protocol/text.h"
+#include "registry/auth/namespaces.h"
 
 #include "base/strings.h"
 
@@ -58,7 +59,9 @@ std::optional<std::vector<auth::UserPassword>> credentials_in(const ExchangeRequ
 std::optional<ExchangePlan> plan_for_own(const auth::UserPassword& sent, const ExchangeRules& rules) {
   // A token that was read from a file often ends with a line break.
   const std::string secret(strings::trim(sent.password));
-  if (secret.starts_with(api_key_start)) return ExchangePlan{Step::check_password, {sent.user, secret}};
+  if (secret.starts_with(api_key_start) || secret.starts_with(auth::robot_secret_prefix)) {
+    return ExchangePlan{Step::check_password, {sent.user, secret}};
+  }
   const std::optional<jose::Claims> claims = jose::peek_claims(secret);
   if (claims && is_one_of(rules.workload_tokens, *claims))
     return ExchangePlan{Step::check_workload_token, {"", secret}};

@@ -22,22 +22,28 @@ std::shared_ptr<const auth::NamespaceRules> rules_in(const meta::KeyValue& store
   return std::make_shared<const auth::NamespaceRules>("", false);
 }
 
-Result<TableEntries> read_all_rules(catalog::Snapshot& view, Logger& log) {
+Result<TableEntries> read_all_rules(catalog::Snapshot& view, CompiledNamespaces& compiled, Logger& log) {
+  CompiledNamespaces earlier = std::exchange(compiled, {});
   TableEntries all;
   std::string after;
   while (true) {
     HANSA_TRY(const auto page, view.range(keys::namespace_prefix, after, namespaces_per_range));
-    for (const auto& stored : page) all[stored.key.substr(keys::namespace_prefix.size())] = rules_in(stored, log);
+    for (const meta::KeyValue& stored : page) {
+      const std::size_t hash = std::hash<std::string>{}(stored.value);
+      CompiledNamespace& one = compiled[stored.key] = std::move(earlier[stored.key]);
+      if (one.rules == nullptr || one.hash != hash) one = {hash, rules_in(stored, log)};
+      all[stored.key.substr(keys::namespace_prefix.size())] = one.rules;
+    }
     if (page.size() < namespaces_per_range) return all;
     after = page.back().key;
   }
 }
 
 Result<auth::TablePtr> table_of_view(catalog::Snapshot& view, const Index& index, const auth::TablePtr& old,
-                                     Logger& log) {
+                                     CompiledNamespaces& compiled, Logger& log) {
   const auto first = old ? std::ranges::find(index.recent, old->version(), &Index::Change::after) : index.recent.end();
   if (first == index.recent.end()) {
-    HANSA_TRY(const TableEntries all, read_all_rules(view, log));
+    HANSA_TRY(const TableEntries all, read_all_rules(view, compiled, log));
     return auth::NamespaceTable().with(all, index.operation, index.serial);
   }
   TableEntries changes;
@@ -66,8 +72,13 @@ Result<bool> Directory::view_has_index() {
   return mod != 0;
 }
 
-Result<auth::TablePtr> Directory::load(bool only_forward) {
-  const MutexLock lock(load_mutex_);
+io::Task<Result<auth::TablePtr>> Directory::load(bool only_forward, std::string wanted) {
+  HANSA_CO_TRY(const io::Semaphore::Permit permit, co_await loading_.take(max_wait_for_load));
+  if (auth::TablePtr table = known(); table != nullptr && table->version() == wanted) co_return table;
+  co_return co_await io::blocking(io::Pool::disk, [this, only_forward] { return load_now(only_forward); });
+}
+
+Result<auth::TablePtr> Directory::load_now(bool only_forward) {
   auth::TablePtr old = known();
   HANSA_TRY(auto view, catalog_.snapshot());
   HANSA_TRY(const auto index, accounts::find_record<Index>(view, index_key_));
@@ -75,7 +86,7 @@ Result<auth::TablePtr> Directory::load(bool only_forward) {
   if (old && index && index->operation == old->version()) return old;
   auth::TablePtr table;
   if (index) {
-    HANSA_TRY(table, table_of_view(view, *index, old, log_));
+    HANSA_TRY(table, table_of_view(view, *index, old, compiled_, log_));
   }
   publish(table);
   return table;
@@ -96,7 +107,7 @@ io::Task<Result<auth::Namespaces::Current>> Directory::current(std::optional<aut
   if (index == nullptr && !passed) unused_until_ = began + unused_for;
   auth::TablePtr table = known();
   if (index != nullptr ? table == nullptr || table->version() != index->operation : table != nullptr) {
-    HANSA_CO_TRY(table, co_await io::blocking(io::Pool::disk, [this] { return load(false); }));
+    HANSA_CO_TRY(table, co_await load(false, index != nullptr ? index->operation : ""));
     HANSA_CO_CHECK(co_await catalog_.await_stable(index_key_));  // The table may be newer than `index`.
   }
   co_return Current{.table = std::move(table), .barrier = point.passed()};
@@ -113,14 +124,14 @@ io::Task<Result<auth::TablePtr>> Directory::recent() {
     if (!in_use) unused_in_view_until_ = began + unused_for;
     if (!in_use) co_return table;
   }
-  co_return co_await io::blocking(io::Pool::disk, [this] { return load(true); });
+  co_return co_await load(true);
 }
 
 io::Task<Result<auth::TablePtr>> Directory::during_outage(const accounts::ReadPoint& point) {
   const auto index = co_await reader_.read<Index>(point, index_key_);
   auth::TablePtr table = known();
   if (table == nullptr || (index && *index != nullptr && (*index)->serial > table->serial())) {
-    HANSA_CO_TRY(table, co_await io::blocking(io::Pool::disk, [this] { return load(true); }));
+    HANSA_CO_TRY(table, co_await load(true));
   }
   if (table == nullptr && (!index || *index == nullptr)) {
     // The lookups of the request limit how stale its answer may be, and it should not wait for the store twice.

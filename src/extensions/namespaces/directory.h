@@ -6,9 +6,13 @@
 
 #include <atomic>
 #include <chrono>
+#include <cstddef>
+#include <map>
+#include <memory>
 #include <optional>
 #include <string>
 
+#include "base/io/semaphore.h"
 #include "base/log.h"
 #include "base/mutex.h"
 #include "extensions/accounts/record_reader.h"
@@ -21,6 +25,15 @@ namespace hansa::namespaces {
 // barrier. The creation of the first namespace outwaits it, with a margin for the rates of clocks.
 inline constexpr io::Duration unused_for = std::chrono::seconds(1);
 inline constexpr io::Duration wait_for_first_namespace = unused_for + unused_for / 4;
+
+inline constexpr io::Duration max_wait_for_load = std::chrono::seconds(30);
+
+// Remembers the result for each stored value, so that reading all records decodes only those that have changed.
+struct CompiledNamespace {
+  std::size_t hash = 0;  // Of the value, which has the random id of its commit.
+  std::shared_ptr<const auth::NamespaceRules> rules;
+};
+using CompiledNamespaces = std::map<std::string, CompiledNamespace>;  // By key.
 
 class Directory final : public auth::Namespaces {
  public:
@@ -40,8 +53,10 @@ class Directory final : public auth::Namespaces {
   io::Task<Result<void>> announce();
 
  private:
-  // Makes the table that of the view. With `only_forward`, it keeps one that has more changes. Blocks.
-  Result<auth::TablePtr> load(bool only_forward);
+  // Makes the table that of the view. With `only_forward`, it keeps one that has more changes. It returns at once if
+  // another load has meanwhile yielded the version `wanted`.
+  io::Task<Result<auth::TablePtr>> load(bool only_forward, std::string wanted = {});
+  Result<auth::TablePtr> load_now(bool only_forward);  // Blocks.
   Result<bool> view_has_index();
   io::Task<Result<auth::TablePtr>> during_outage(const accounts::ReadPoint& point);
   void publish(auth::TablePtr table);
@@ -53,7 +68,8 @@ class Directory final : public auth::Namespaces {
   const std::string index_key_{keys::index};
   std::atomic<io::Duration> unused_until_ = io::Duration::zero();  // In boot time, like the next.
   std::atomic<io::Duration> unused_in_view_until_ = io::Duration::zero();
-  Mutex load_mutex_;  // Taken before mutex_, and only on pool threads.
+  io::Semaphore loading_{"loads of the namespaces", 1};
+  CompiledNamespaces compiled_;  // Only for the task with the permit of `loading_`.
   mutable Mutex mutex_;
   auth::TablePtr table_ HANSA_GUARDED_BY(mutex_);
 };

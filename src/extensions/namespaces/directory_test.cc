@@ -71,7 +71,8 @@ TEST_F(DirectoryTest, TheFirstNamespaceOutwaitsANodeThatFoundNone) {
   EXPECT_FALSE(directory.are_unused());
 }
 
-TEST_F(DirectoryTest, FollowsFewChangesWithoutALoadAndManyWithOne) {
+TEST_F(DirectoryTest, FollowsFewAndManyChangesAndCompilesOnlyWhatChanged) {
+  declare(local, "quiet", false);
   declare(local, "team", true);
   EXPECT_EQ(state_of("team"), "public");
   const auth::TablePtr before = directory.known();
@@ -84,6 +85,7 @@ TEST_F(DirectoryTest, FollowsFewChangesWithoutALoadAndManyWithOne) {
   for (std::size_t i = 0; i <= remembered_changes; ++i) declare(local, "other", i % 2 == 1);
   EXPECT_EQ(state_of("team"), "private");
   EXPECT_FALSE(directory.known()->has_public());
+  EXPECT_EQ(directory.known()->find("quiet"), before->find("quiet"));
 }
 
 TEST_F(DirectoryTest, AChangeThatAPeerReportedStillHoldsWhenThePeerIsGone) {

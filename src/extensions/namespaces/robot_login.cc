@@ -9,7 +9,6 @@
 namespace hansa::namespaces {
 namespace {
 
-constexpr std::string_view robot_secret_prefix = "hrs_";  // So that scanners can find a leaked one.
 constexpr std::size_t robot_secret_bytes = 32;
 constexpr std::size_t robot_secret_id_bytes = 8;
 
@@ -17,7 +16,7 @@ constexpr std::size_t robot_secret_id_bytes = 8;
 
 RobotSecret make_robot_secret(io::Random& random) {
   return {.id = random.hex(robot_secret_id_bytes),
-          .password = std::string(robot_secret_prefix) + random.hex(robot_secret_bytes)};
+          .password = std::string(auth::robot_secret_prefix) + random.hex(robot_secret_bytes)};
 }
 
 std::string hash_of_robot_secret(std::string_view password) {
@@ -26,7 +25,7 @@ std::string hash_of_robot_secret(std::string_view password) {
 
 io::Task<auth::Verdict> RobotLogin::authenticate(const auth::Credentials& credentials) {
   const auto sent = auth::parse_basic(credentials.authorization.value_or(""));
-  if (!sent || auth::namespace_of_robot(sent->user).empty() || !sent->password.starts_with(robot_secret_prefix)) {
+  if (!sent || auth::namespace_of_robot(sent->user).empty() || !sent->password.starts_with(auth::robot_secret_prefix)) {
     co_return std::nullopt;
   }
   const std::string hash = hash_of_robot_secret(sent->password);

@@ -20,6 +20,7 @@ namespace hansa::auth {
 
 inline constexpr std::string_view file_group_source = "file";  // Of the groups in accessControl.groups.
 inline constexpr std::string_view robot_prefix = "robot/";     // A robot's name continues with NAMESPACE/NAME.
+inline constexpr std::string_view robot_secret_prefix = "hrs_";
 
 std::string_view to_string(Role role);
 std::optional<Role> parse_role(std::string_view text);

@@ -76,15 +76,20 @@ class Logins(OneNode):
 
     def test_a_token_server_grants_nothing_inside_a_namespace_but_public_pulls(self):
         server = self.enterContext(tokens.TokenServer(self.directory / 'tokens', {}))
-        self.node = self.server(config={'http': {'auth': {'bearer': server.config()}}})
-        url = f'http://127.0.0.1:{self.node.port}'
+        port = ht.free_port()
+        url = f'http://127.0.0.1:{port}'
+        bearer = server.config() | {'realm': f'{url}/zot/auth/token', 'upstreamTokenEndpoint': {
+            'realm': server.realm, 'service': tokens.SERVICE, 'allowInsecureHttp': True}}
+        self.node = self.server(port=port, config={'http': {'auth': {'bearer': bearer}}})
         token = tokens.bearer(server.token(*(f'repository:{name}/app:*' for name in ('team', 'open', 'free'))))
         self.hansa('namespaces', 'create', 'team')
         self.hansa('namespaces', 'create', 'open', '--public')
         self.assertEqual([rights(url, f'{name}/app', token) for name in ('team', 'open', 'free')], ['', 'r', 'rwd'])
         nt.push(url, 'free/app', credential=token)
         robot = json.loads(self.hansa('robots', 'create', 'team/ci', '--role', 'writer', '--json').stdout)
-        nt.push(url, 'team/app', credential=nt.login_of(robot))
+        # Its secret must not be forwarded to the token server.
+        exchanged = ok(url, 'GET', '/zot/auth/token?scope=repository:team/app:push', None, nt.login_of(robot))
+        nt.push(url, 'team/app', credential=tokens.bearer(exchanged['token']))
         catalog = tokens.bearer(server.token('registry:catalog:*'))
         self.assertEqual(ok(url, 'GET', '/v2/_catalog', None, catalog)['repositories'], ['free/app'])
 
