@@ -103,6 +103,10 @@ void add_history(node::Options& options) {
   options.parts.emplace_back([](node::Node& node) { return std::make_unique<SimHistory>(node); });
 }
 
+io::Task<Result<void>> trim_history(node::Node& node) {
+  return manager_of(node).trim();
+}
+
 HistoryClient::HistoryClient(World& world, io::Duration grace, Send send,
                              std::function<void(const std::string&)> violation)
     : grace_(grace),
@@ -204,8 +208,7 @@ io::Task<void> HistoryClient::run() {
     if (!one.promised) continue;
     co_await destroy(one);
     if (!co_await io::sleep_for(pause())) co_return;
-    Action trim = [](node::Node& node) { return manager_of(node).trim(); };
-    co_await send(std::move(trim));
+    co_await send(trim_history);
     if (one.settled && random_.one_in(3)) co_await restore(one, false);
     if (!random_.one_in(4)) continue;
     one.promised = false;

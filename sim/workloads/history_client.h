@@ -21,6 +21,8 @@ namespace hansa::sim {
 
 // Makes a node record the history of all repositories, and keep the content of that of HistoryClient.
 void add_history(node::Options& options);
+// Drops all but the last few entries that keep nothing, as a server does periodically.
+io::Task<Result<void>> trim_history(node::Node& node);
 
 class HistoryClient {
  public:

@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "sim/workloads/fault_loop.h"
+#include "sim/workloads/history_client.h"
 
 #if defined(__has_feature)
 #if __has_feature(address_sanitizer) || __has_feature(thread_sanitizer) || __has_feature(memory_sanitizer)
@@ -233,6 +234,7 @@ void MemoryRun::run_all() {
     }
     run(world_, executor_, delete_all_tags());
     world_.run_for(idle_time);
+    run(world_, executor_, cluster_.call_node<Result<void>>(0, trim_history));
     cluster_.etcd().compact(cluster_.etcd().state().revision);
     world_.run_for(grace_);
     in_use_.push_back(heap_in_use());
