@@ -4,6 +4,7 @@
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <string>
 #include <vector>
@@ -38,6 +39,7 @@ struct Ports {
   const io::Clock& clock;
   Logger& log;
   std::string node;
+  std::function<std::vector<std::string>()> peers;  // The other members that respond. Null on a single node.
 };
 
 // Thread safety: immutable, and the target may be used from any executor.

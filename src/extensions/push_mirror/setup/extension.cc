@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "extensions/history/owners.h"
+#include "extensions/mirror/periodic/periodic.h"
 #include "extensions/push_mirror/api/operations.h"
 #include "extensions/push_mirror/setup/commands.h"
 #include "extensions/push_mirror/setup/config.h"
@@ -94,8 +95,13 @@ class PushMirrorExtension final : public Extension {
     HANSA_TRY(auto target, upstream::remote::Target::make(drivers, settings.connection));
     HANSA_TRY(auto content, mirror::ContentRules::compile(settings.content, {}));
     const node::Components& parts = host_.node.components();
-    push_mirror::Ports ports{
-        host_.node.metadata(), host_.node.catalog(), parts.plane, host_.clock, host_.log, parts.id};
+    push_mirror::Ports ports{host_.node.metadata(),
+                             host_.node.catalog(),
+                             parts.plane,
+                             host_.clock,
+                             host_.log,
+                             parts.id,
+                             parts.cluster ? mirror::periodic::responsive_peers(*parts.cluster) : nullptr};
     const MutexLock lock(mutex_);
     return std::make_shared<push_mirror::PushMirror>(
         push_mirror::Rule{std::move(ports), settings, std::move(content), std::move(target)}, counters_[settings.name]);

@@ -87,6 +87,21 @@ io::Task<Result<RuleRecord>> edit_rule(const Rule& rule, std::function<void(Rule
   co_return record;
 }
 
+io::Task<Result<void>> end_silent_leadership(const Rule& rule, catalog::TaskLeadership leadership,
+                                             std::uint64_t challenge) {
+  const auto planner = [&](const catalog::Planning& planning) -> Result<catalog::Plan> {
+    HANSA_TRY(const auto stored, read_rule_record(planning.view, rule.settings.name));
+    HANSA_TRY(const auto task, planning.view.get(leadership.key));
+    catalog::Plan plan;
+    if (!task || task->create != leadership.create || stored.record.answered >= challenge) return plan;
+    add_write(plan, planning, task->key, task->mod, std::optional<RuleRecord>());
+    plan.commit->compares.push_back({.key = rule_key(rule.settings.name), .equals = stored.mod});
+    return plan;
+  };
+  HANSA_CO_CHECK(co_await rule.ports.catalog.submit(planner, catalog::Weight::light, leadership.key));
+  co_return Result<void>{};
+}
+
 io::Task<Result<bool>> end_epoch(catalog::Catalog& catalog, std::string rule, bool with_items) {
   const auto planner = [&](const catalog::Planning& planning) -> Result<catalog::Plan> {
     HANSA_TRY(auto rows, planning.view.range(items_prefix(rule), "", with_items ? items_per_commit : 0));

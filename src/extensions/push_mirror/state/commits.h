@@ -33,6 +33,10 @@ io::Task<Result<std::uint64_t>> edit_items(const Rule& rule, const std::vector<I
 // Applies `edit`, maybe several times, to the rule's record or to a new one. Returns the result.
 io::Task<Result<RuleRecord>> edit_rule(const Rule& rule, std::function<void(RuleRecord&)> edit);
 
+// Ends `leadership` unless its node has answered the challenge with this number.
+io::Task<Result<void>> end_silent_leadership(const Rule& rule, catalog::TaskLeadership leadership,
+                                             std::uint64_t challenge);
+
 // Ends the epoch of a rule, which need not be configured. Returns false if it has no record. `with_items` deletes the
 // void records too, which the worker of a configured rule does itself.
 io::Task<Result<bool>> end_epoch(catalog::Catalog& catalog, std::string rule, bool with_items);

@@ -8,6 +8,8 @@ void for_fields(Is<RuleRecord> auto& record, auto field) {
   field("started", record.started_ms);
   field("node", record.node);
   field.sparse("error", record.error);
+  field.sparse("challenges", record.challenges);
+  field.sparse("answered", record.answered);
   field.sparse("checked", record.checked_ms);
   field.sparse("checksRequested", record.checks_requested);
   field.sparse("checksDone", record.checks_done);

@@ -30,8 +30,11 @@ using Value = std::optional<oci::Digest>;
 // The create revision of this record is the rule's *epoch*. Deleting the record voids all ItemRecords at once.
 struct RuleRecord : catalog::RecordBase {
   std::int64_t started_ms = 0;
-  std::string node;                    // The last one that worked on the rule.
-  std::string error;                   // Why the target cannot be reached, or empty.
+  std::string node;   // The last one that worked on the rule.
+  std::string error;  // Why the target cannot be reached, or empty.
+  // Other nodes count their doubts that it is alive, and it answers by copying the count.
+  std::uint64_t challenges = 0;
+  std::uint64_t answered = 0;
   std::int64_t checked_ms = 0;         // The start of the last complete check of the target.
   std::uint64_t checks_requested = 0;  // A check is due while this is greater than `checks_done`.
   std::uint64_t checks_done = 0;

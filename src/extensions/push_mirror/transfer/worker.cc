@@ -21,6 +21,7 @@ namespace {
 constexpr io::Duration worker_tick = std::chrono::milliseconds(250);
 constexpr io::Duration max_probe_delay = std::chrono::seconds(5);
 constexpr io::Duration pause_after_failed_step = std::chrono::seconds(5);
+constexpr io::Duration time_to_answer = std::chrono::seconds(5);
 constexpr std::size_t parallel_checks = 8;
 
 bool is_removal(const Backlog::Entry& entry) {
@@ -186,18 +187,36 @@ class WorkerTerm {
   io::TaskScope scope_;
 };
 
+// On a bucket, the lease of a dead node lasts 90 s. A node that does not respond may only be cut off from this one, so
+// it is first asked through the metadata.
+io::Task<Result<void>> watch_leader(const Rule& rule, catalog::TaskLeadership leadership) {
+  HANSA_CO_TRY(const auto stored, read_rule_record(rule));
+  const std::string& node = stored.record.node;
+  if (!rule.ports.peers || node == rule.ports.node || std::ranges::count(rule.ports.peers(), node) > 0) {
+    co_return Result<void>{};
+  }
+  HANSA_CO_TRY(const RuleRecord asked, co_await edit_rule(rule, [](RuleRecord& record) { ++record.challenges; }));
+  HANSA_CO_CHECK(co_await io::sleep_for(time_to_answer));
+  co_return co_await end_silent_leadership(rule, std::move(leadership), asked.challenges);
+}
+
 // Returns when another node leads, or when the leadership or the epoch has ended.
 io::Task<Result<void>> lead_rule(const Rule& rule, Backlog& backlog, Counters& counters) {
   const std::string task = task_of(rule.settings.name);
+  std::unique_ptr<meta::KeyValue> taken;
   {
     HANSA_CO_TRY(auto view, rule.ports.catalog.snapshot());
-    HANSA_CO_TRY(const catalog::Revision taken, view.mod_of(catalog::keys::task(task)));
-    if (taken != 0) co_return Result<void>{};
+    HANSA_CO_TRY(taken, view.get(catalog::keys::task(task)));
   }
+  if (taken) co_return co_await watch_leader(rule, {taken->key, taken->create});
   jobs::TaskLeader leader(rule.ports.store, rule.ports.catalog, task);
   HANSA_CO_TRY(const auto leadership, co_await leader.hold());
   if (!leadership) co_return Result<void>{};
-  HANSA_CO_CHECK(co_await edit_rule(rule, [&rule](RuleRecord& record) { record.node = rule.ports.node; }));
+  const auto sign = [&rule](RuleRecord& record) {
+    record.node = rule.ports.node;
+    record.answered = record.challenges;
+  };
+  HANSA_CO_CHECK(co_await edit_rule(rule, sign));
   HANSA_CO_CHECK(co_await rule.ports.catalog.barrier());
   HANSA_CO_TRY(const auto epoch, read_rule_record(rule));
   rule.ports.log.info("began to work on a push mirror", {{"mirror", rule.settings.name}});
@@ -207,6 +226,7 @@ io::Task<Result<void>> lead_rule(const Rule& rule, Backlog& backlog, Counters& c
     const auto held = co_await leader.hold();
     const auto record = read_rule_record(rule);
     if (!held || !*held || (*held)->create != leadership->create || !record || record->create != epoch.create) break;
+    if (record->record.answered != record->record.challenges && !co_await edit_rule(rule, sign)) break;
   }
   co_await term.stop();
   co_return Result<void>{};
