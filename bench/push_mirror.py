@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Compares a push mirror with crane and skopeo, over a link with long round trips.
 
-It takes about ten minutes, nearly all of which are skopeo's.
+It takes more than ten minutes, nearly all of which are skopeo's.
 HANSA_BENCH_QUICK=1 shrinks the sizes, to check the benchmark itself.
 """
 import contextlib
