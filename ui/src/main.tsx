@@ -15,6 +15,7 @@ import './styles/vulnerabilities.css';
 import './styles/cluster.css';
 import './styles/signatures.css';
 import './styles/history.css';
+import './styles/namespaces.css';
 
 applyStoredTheme();
 render(

@@ -1,7 +1,7 @@
 // Maps paths to pages. The server answers the same first segments with index.html (src/extensions/ui/pages.cc).
 import { Redirect, Route, Switch } from 'wouter-preact';
 import { paths } from './lib/paths';
-import { parseReference, parseZotReference, type Reference } from './model/reference';
+import { isRepository, parseReference, parseZotReference, type Reference } from './model/reference';
 import { AboutPage } from './pages/AboutPage';
 import { AccountPage } from './pages/account/AccountPage';
 import { AdminPage } from './pages/account/AdminPage';
@@ -13,6 +13,8 @@ import { HistoryPage } from './pages/history/HistoryPage';
 import { HomePage } from './pages/HomePage';
 import { ImagePage } from './pages/image/ImagePage';
 import { LoginPage } from './pages/LoginPage';
+import { NamespacePage } from './pages/namespaces/NamespacePage';
+import { NamespacesPage } from './pages/namespaces/NamespacesPage';
 import { NotFoundPage } from './pages/NotFoundPage';
 import { RepositoryPage } from './pages/repository/RepositoryPage';
 import { TrustPage } from './pages/trust/TrustPage';
@@ -56,6 +58,12 @@ export function Routes({ path }: { path: string }) {
       <Route path="/compare/*">{(rest) => comparePage(referenceIn(rest['*']))}</Route>
       <Route path="/history/*">{(rest) => historyPage(parseReference(rest['*']))}</Route>
       <Route path="/activity" component={ActivityPage} />
+      <Route path={paths.namespaces} component={NamespacesPage} />
+      <Route path="/namespaces/:name/:section?">
+        {({ name, section = '' }) =>
+          isRepository(name) ? <NamespacePage name={name} section={section} /> : <NotFoundPage />
+        }
+      </Route>
       <Route path="/login/*?" component={LoginPage} />
       <Route path="/user">
         <Redirect to={paths.apiKeys} replace />

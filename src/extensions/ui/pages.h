@@ -14,7 +14,7 @@
 
 namespace hansa::api::ui {
 
-inline constexpr std::array page_paths = {"/home",     "/explore", "/image", "/compare", "/history",
+inline constexpr std::array page_paths = {"/home",     "/explore", "/image", "/compare", "/history", "/namespaces",
                                           "/activity", "/login",   "/user",  "/admin",   "/about"};
 
 enum class Pages : std::uint8_t {

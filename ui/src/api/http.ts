@@ -10,12 +10,14 @@ export class ApiError extends Error {
   /**
    * `status` is 0 if there was no response. `code` is that of a registry or GraphQL error, if any.
    * `refusedBy` tells errors with the same code apart (docs/reference/api.md). Never decide by `message`.
+   * `field` is the path of the refused value in the request, such as "rules[0].immutableTags".
    */
   constructor(
     message: string,
     readonly status: number,
     readonly code = '',
     readonly refusedBy = '',
+    readonly field = '',
   ) {
     super(message);
   }
@@ -23,6 +25,12 @@ export class ApiError extends Error {
 
 export const hasStatus = (error: unknown, ...statuses: number[]) =>
   error instanceof ApiError && statuses.includes(error.status);
+
+export const refusedField = (error: unknown) => (error instanceof ApiError ? error.field : '');
+
+/** Returns the message of an error without the name of its field, for a place that shows which field is meant. */
+export const problemOf = (error: Error) =>
+  refusedField(error) ? error.message.replace(`${refusedField(error)}: `, '') : error.message;
 
 /** A bearer token that the user has entered. It lasts as long as the browser tab. */
 export const accessToken = storedText('sessionStorage', 'token');
@@ -52,6 +60,7 @@ export function errorIn(body: unknown, status: number): ApiError {
     status,
     code,
     asText(detail.refusedBy),
+    asText(detail.field),
   );
 }
 

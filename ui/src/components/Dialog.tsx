@@ -1,4 +1,4 @@
-import type { ComponentChildren } from 'preact';
+import type { ComponentChildren, FunctionComponent, VNode } from 'preact';
 import { useId, useLayoutEffect, useRef, useState } from 'preact/hooks';
 import { useAction } from '../lib/query';
 import { ErrorNotice } from './states';
@@ -56,4 +56,19 @@ export function ConfirmDialog({
       </div>
     </Dialog>
   );
+}
+
+/**
+ * Returns the open dialog, for the caller to render, and a function that opens one. A dialog keeps the properties that
+ * it was opened with, so that it can tell whether its data has been changed since.
+ */
+export function useDialog() {
+  const [dialog, setDialog] = useState<VNode>();
+  function open<Props extends { onClose: () => void }>(
+    Component: FunctionComponent<Props>,
+    props: Omit<Props, 'onClose'>,
+  ) {
+    setDialog(<Component {...({ ...props, onClose: () => setDialog(undefined) } as Props)} />);
+  }
+  return [dialog, open] as const;
 }

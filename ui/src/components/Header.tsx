@@ -1,9 +1,9 @@
 import { useContext } from 'preact/hooks';
 import { Link } from 'wouter-preact';
-import { offersLogin } from '../api/login';
+import { paths } from '../lib/paths';
 import { useLocation } from '../lib/router';
 import { toggleTheme } from '../lib/theme';
-import { ViewerContext } from '../lib/viewer';
+import { hasLogins, ViewerContext } from '../lib/viewer';
 import logo from '../logo.svg';
 import { clusterOnly } from '../settings';
 import { Icon } from './Icon';
@@ -33,7 +33,8 @@ export function Header() {
           <>
             <nav aria-label="Main">
               <SectionLink to="/explore" label="Explore" />
-              {(caller.user || !offersLogin(viewer.server.login)) && <SectionLink to="/activity" label="Activity" />}
+              {hasLogins(viewer) && <SectionLink to={paths.namespaces} label="Namespaces" />}
+              {(caller.user || !hasLogins(viewer)) && <SectionLink to="/activity" label="Activity" />}
               {caller.privileges.status && <SectionLink to="/cluster" label="Cluster" />}
               {caller.privileges.admin && <SectionLink to="/admin" label="Access" />}
             </nav>

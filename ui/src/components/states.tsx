@@ -1,6 +1,6 @@
 // What is shown in place of data that is loading, missing or unavailable.
 import type { ComponentChildren } from 'preact';
-import { hasStatus } from '../api/http';
+import { hasStatus, refusedField } from '../api/http';
 import { sentence } from '../lib/format';
 import type { Query } from '../lib/query';
 import { Icon, type IconName } from './Icon';
@@ -44,8 +44,14 @@ export function Notice({ tone, children }: { tone: 'warn' | 'bad'; children: Com
   );
 }
 
-export const ErrorNotice = ({ error }: { error: Error | undefined }) =>
-  error ? <Notice tone="bad">{sentence(error.message)}</Notice> : null;
+const conflictText =
+  'This has been changed since you opened the dialog, so nothing was done. Cancel, and start again from the current state.';
+
+export function ErrorNotice({ error }: { error: Error | undefined }) {
+  if (!error) return null;
+  const isConflict = hasStatus(error, 409) && refusedField(error) === 'version';
+  return <Notice tone="bad">{isConflict ? conflictText : sentence(error.message)}</Notice>;
+}
 
 /** Shows the data of a query through `children`, or that it is loading or has failed. */
 export function Async<T>({ query, children }: { query: Query<T>; children: (data: T) => ComponentChildren }) {

@@ -11,6 +11,8 @@ export const paths = {
   vulnerability: (id: string) => `/explore/cve/${encodeURIComponent(id)}`,
   compare: (repository: string, from?: string, to?: string) => withQuery(`/compare/${repository}`, { from, to }),
   login: (next: string) => withQuery('/login', { next: next === '/' ? '' : next }),
+  namespace: (name: string, section = '') => `/namespaces/${name}${section && `/${section}`}`,
+  namespaces: '/namespaces',
   vulnerabilities: '/explore/cve',
   apiKeys: '/user/apikey',
   trustedKeys: '/admin/trust',

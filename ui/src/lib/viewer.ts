@@ -1,7 +1,7 @@
 // Who uses the page, and how the registry lets people log in.
 import { createContext } from 'preact';
 import { useContext, useEffect, useRef } from 'preact/hooks';
-import { fetchCaller, fetchServerInfo, type Caller, type ServerInfo } from '../api/login';
+import { fetchCaller, fetchServerInfo, offersLogin, type Caller, type ServerInfo } from '../api/login';
 import { refusals } from '../api/http';
 import { clusterOnly } from '../settings';
 import { refreshQueries, useQuery } from './query';
@@ -16,6 +16,9 @@ export const ViewerContext = createContext<Viewer | undefined>(undefined);
 
 /** Returns the viewer. Only the header and the footer render before it is known. */
 export const useViewer = () => useContext(ViewerContext)!;
+
+/** Returns whether the registry tells its callers apart. Otherwise it has no namespaces. */
+export const hasLogins = ({ caller, server }: Viewer) => Boolean(caller?.user) || offersLogin(server.login);
 
 async function fetchViewer(signal: AbortSignal): Promise<Viewer> {
   if (clusterOnly) return { caller: null, server: { version: '', login: { providers: [] } } };

@@ -7,7 +7,7 @@ export interface Reference {
   digest?: string;
 }
 
-const isRepository = (text: string) => text.split('/').every((part) => /^[a-z0-9][a-z0-9._-]*$/.test(part));
+export const isRepository = (text: string) => text.split('/').every((part) => /^[a-z0-9][a-z0-9._-]*$/.test(part));
 export const isTag = (text: string) => /^\w[\w.-]{0,127}$/.test(text);
 export const isDigest = (text: string) => /^sha(256:[0-9a-f]{64}|512:[0-9a-f]{128})$/.test(text);
 

@@ -1,11 +1,10 @@
 import { useState } from 'preact/hooks';
 import { createApiKey, type NewApiKey } from '../../api/accounts';
-import { CopyField } from '../../components/Copy';
 import { Dialog } from '../../components/Dialog';
-import { ErrorNotice, Notice } from '../../components/states';
+import { NewSecret } from '../../components/NewSecret';
+import { ErrorNotice } from '../../components/states';
 import { refreshQueries, useAction } from '../../lib/query';
 import { useViewer } from '../../lib/viewer';
-import { shellWord } from '../../model/commands';
 
 const dayMs = 86_400_000;
 const lifetimes = [
@@ -108,17 +107,7 @@ export function NewKeyDialog({ onClose }: { onClose: () => void }) {
   return (
     <Dialog title={secret ? 'Your new API key' : 'New API key'} onClose={onClose}>
       {secret ? (
-        <>
-          <Notice tone="warn">Copy the key now. The registry stores only its hash and cannot show it again.</Notice>
-          <CopyField text={secret} what="the key" />
-          <p>Enter it as the password of this command:</p>
-          <CopyField text={`docker login ${location.host} --username ${shellWord(user)}`} what="the login command" />
-          <div class="dialog-actions">
-            <button class="button primary" onClick={onClose}>
-              Done
-            </button>
-          </div>
-        </>
+        <NewSecret what="the key" secret={secret} user={user} onClose={onClose} />
       ) : (
         <KeyForm onCreated={setSecret} onCancel={onClose} />
       )}

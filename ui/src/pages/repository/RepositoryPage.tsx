@@ -1,4 +1,5 @@
-import { Redirect } from 'wouter-preact';
+import { Link, Redirect } from 'wouter-preact';
+import { fetchDescription, namespaceOf } from '../../api/namespaces';
 import { fetchRepository, fetchTags, type ImageSummary, type Repository } from '../../api/search';
 import { Card, Fact, KindEmblem, Platforms, RepositoryName, Time } from '../../components/display';
 import { PullCommand } from '../../components/PullCommand';
@@ -8,6 +9,7 @@ import { numberText, sizeText } from '../../lib/format';
 import { useTitle } from '../../lib/hooks';
 import { paths } from '../../lib/paths';
 import { useQuery } from '../../lib/query';
+import { hasLogins, useViewer } from '../../lib/viewer';
 import { platformNames } from '../../model/manifest';
 import { parseZotReference } from '../../model/reference';
 import { RepositoryTabs } from '../history/RepositoryTabs';
@@ -17,7 +19,7 @@ import { TagList } from './TagList';
 
 const maxPlatforms = 12;
 
-function About({ repository }: { repository: Repository }) {
+function About({ repository, namespace }: { repository: Repository; namespace?: string }) {
   const newest = repository.NewestImage;
   const platforms = platformNames(repository.Platforms);
   const labels = {
@@ -30,6 +32,11 @@ function About({ repository }: { repository: Repository }) {
   return (
     <Card title="About">
       <dl class="facts card-body">
+        {namespace && (
+          <Fact name="Namespace">
+            <Link to={paths.namespace(namespace)}>{namespace}</Link>
+          </Fact>
+        )}
         <Fact name="Updated">
           <Time time={repository.LastUpdated} />
         </Fact>
@@ -55,6 +62,12 @@ function About({ repository }: { repository: Repository }) {
 
 function RepositoryView({ repository, lastPushed }: { repository: Repository; lastPushed?: ImageSummary }) {
   const newest = repository.NewestImage;
+  const viewer = useViewer();
+  // The request fails for a repository outside the namespaces, and the page is complete without it.
+  const described = useQuery(['description', repository.Name], async (signal) =>
+    hasLogins(viewer) ? fetchDescription(repository.Name, signal) : null,
+  ).data;
+  const description = described?.description || newest?.Description;
   useTitle(repository.Name);
   return (
     <>
@@ -64,7 +77,7 @@ function RepositoryView({ repository, lastPushed }: { repository: Repository; la
           <h1>
             <RepositoryName name={repository.Name} />
           </h1>
-          {newest?.Description && <p class="subtitle">{newest.Description}</p>}
+          {description && <p class="subtitle">{description}</p>}
         </div>
         <Marks repository={repository} />
       </div>
@@ -74,7 +87,7 @@ function RepositoryView({ repository, lastPushed }: { repository: Repository; la
       <RepositoryTabs name={repository.Name} current="tags" />
       <div class="with-sidebar narrow">
         <TagList repository={repository.Name} mayDelete={repository.Permissions.Delete} />
-        <About repository={repository} />
+        <About repository={repository} namespace={described ? namespaceOf(described.name) : undefined} />
       </div>
     </>
   );

@@ -1,0 +1,179 @@
+// Namespaces with their members, robots and repositories.
+import { withQuery } from '../lib/router';
+import type { Entry } from '../model/restrictions';
+import { ApiError, request, requestJson } from './http';
+
+export type Role = 'reader' | 'writer' | 'maintainer' | 'owner';
+
+export interface NamespaceSummary {
+  name: string;
+  visibility: 'private' | 'public';
+  description: string;
+  /** The caller's. Administrators are owners. */
+  role: Role | 'none';
+}
+
+/** Has either `user` or `group`. */
+export interface Member {
+  user?: string;
+  group?: string;
+  source?: string;
+  role: Role;
+  /** Whether the name is no longer that of the user who was added. */
+  stale?: boolean;
+}
+
+/** A caller without a role gets none of the optional fields. */
+export interface Namespace extends NamespaceSummary {
+  may: Record<'pull' | 'push' | 'delete' | 'describe' | 'manage' | 'setQuota' | 'deleteNamespace', boolean>;
+  members?: Member[];
+  history?: { keepContentFor: string };
+  quota?: { maxBytes: number } | null;
+  usage?: { bytes: number };
+  retention?: Entry[];
+  rules?: Entry[];
+  warnings?: string[];
+  createdAt?: string;
+  version?: string;
+}
+
+export type NamespaceChange = Partial<
+  Pick<Namespace, 'visibility' | 'description' | 'members' | 'history' | 'quota' | 'retention' | 'rules'>
+>;
+
+export interface NamespaceListing {
+  namespaces: NamespaceSummary[];
+  next?: string;
+  /** False if the registry has no logins. */
+  available: boolean;
+  mayCreate: boolean;
+  userSources: string[];
+  groupSources: string[];
+}
+
+export interface Robot {
+  name: string;
+  username: string;
+  /** Present only in the response that makes it. */
+  secret?: string;
+  role: Role;
+  description: string;
+  disabled: boolean;
+  expiresAt?: string;
+  expired: boolean;
+  suspended: boolean;
+  secretSetAt: string;
+  version: string;
+}
+
+export interface RobotChange {
+  role?: Role;
+  description?: string;
+  expiresAt?: string | null;
+  disabled?: boolean;
+}
+
+export interface DescribedRepository {
+  name: string;
+  description: string;
+  version: string;
+}
+
+export interface RetentionPreview {
+  tags: { repository: string; tag: string; digest: string; reason: string }[];
+  removed: number;
+  kept: number;
+  truncated: boolean;
+  /** False if garbage collection is off or only reports. */
+  enforced: boolean;
+}
+
+export interface Decision {
+  allowed: boolean;
+  explanation: string;
+}
+
+const namespacesPath = '/v2/_hansa/namespaces';
+const pathOf = (name: string, ...rest: string[]) => [namespacesPath, name, ...rest].join('/');
+const previewTimeoutMs = 300_000;
+
+export const namespaceOf = (repository: string) => repository.split('/')[0]!;
+
+export const fetchNamespaces = (filter: { prefix?: string; last?: string; n?: number }, signal: AbortSignal) =>
+  requestJson<NamespaceListing>(withQuery(namespacesPath, filter), { signal });
+
+export const fetchNamespace = (name: string, signal?: AbortSignal) => requestJson<Namespace>(pathOf(name), { signal });
+
+/** Without `confirm`, it fails at that field if the namespace would cover existing repositories or rules. */
+export const createNamespace = (name: string, values: NamespaceChange, confirm: boolean) =>
+  request(namespacesPath, { method: 'POST', body: { name, ...values, confirm } });
+
+/**
+ * Fails with status 409 at the field "version" if one of the values to be set is no longer as in `seen`. The version
+ * of `seen` would not do for that, because it also ends with a change of any other value.
+ */
+export async function changeNamespace(seen: Namespace, change: NamespaceChange) {
+  const current = await fetchNamespace(seen.name);
+  for (const key of Object.keys(change) as (keyof NamespaceChange)[]) {
+    if (JSON.stringify(current[key]) !== JSON.stringify(seen[key])) {
+      throw new ApiError(`${key} has been changed meanwhile`, 409, '', '', 'version');
+    }
+  }
+  await request(pathOf(seen.name), { method: 'PATCH', body: { ...change, version: current.version } });
+}
+
+export const deleteNamespace = ({ name, version }: Namespace) =>
+  request(withQuery(pathOf(name), { version }), { method: 'DELETE' });
+
+export const addMember = (namespace: string, member: Member) =>
+  request(pathOf(namespace, 'members'), { method: 'PUT', body: member });
+
+export const removeMember = (namespace: string, { user, group, source }: Member) =>
+  request(withQuery(pathOf(namespace, 'members'), { user, group, source }), { method: 'DELETE' });
+
+export const fetchRobots = async (namespace: string, signal: AbortSignal) =>
+  (await requestJson<{ robots: Robot[] }>(pathOf(namespace, 'robots'), { signal })).robots;
+
+export const createRobot = (namespace: string, name: string, values: RobotChange) =>
+  requestJson<Robot>(pathOf(namespace, 'robots'), { method: 'POST', body: { name, ...values } });
+
+export const changeRobot = (namespace: string, { name, version }: Robot, change: RobotChange) =>
+  request(pathOf(namespace, 'robots', name), { method: 'PATCH', body: { ...change, version } });
+
+export const rotateRobot = (namespace: string, { name }: Robot) =>
+  requestJson<Robot>(pathOf(namespace, 'robots', name, 'secret'), { method: 'POST' });
+
+export const deleteRobot = (namespace: string, { name }: Robot) =>
+  request(pathOf(namespace, 'robots', name), { method: 'DELETE' });
+
+export const fetchRepositories = (
+  namespace: string,
+  filter: { last?: string; repository?: string; n?: number },
+  signal: AbortSignal,
+) =>
+  requestJson<{ repositories: DescribedRepository[]; next?: string }>(
+    withQuery(pathOf(namespace, 'repositories'), filter),
+    { signal },
+  );
+
+/** Fails with status 404 if the repository is in no namespace. */
+export const fetchDescription = async (repository: string, signal: AbortSignal) =>
+  (await fetchRepositories(namespaceOf(repository), { repository }, signal)).repositories[0] ?? null;
+
+export const describeRepository = ({ name, version }: DescribedRepository, description: string) =>
+  request(pathOf(namespaceOf(name), 'repositories'), {
+    method: 'PUT',
+    body: { repository: name, description, version },
+  });
+
+export const previewRetention = (namespace: string, retention: Entry[], signal?: AbortSignal) =>
+  requestJson<RetentionPreview>(pathOf(namespace, 'retention-preview'), {
+    method: 'POST',
+    body: { retention },
+    signal,
+    timeoutMs: previewTimeoutMs,
+  });
+
+/** `as` names another user or a robot, which only administrators may ask about. */
+export const fetchDecision = (question: { action: string; repository: string; as: string }) =>
+  requestJson<Decision>(withQuery('/v2/_hansa/can-i', question));

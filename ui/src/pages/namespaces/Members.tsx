@@ -1,0 +1,161 @@
+import { useState } from 'preact/hooks';
+import { ApiError } from '../../api/http';
+import { addMember, changeNamespace, fetchNamespaces, removeMember, type Member } from '../../api/namespaces';
+import { ConfirmDialog, useDialog } from '../../components/Dialog';
+import { Card, Table } from '../../components/display';
+import { Field, FormDialog, Select, textIn, verbatim } from '../../components/Form';
+import { Async, EmptyState } from '../../components/states';
+import { toast } from '../../components/Toasts';
+import { refreshQueries, useQuery } from '../../lib/query';
+import { AccessCheck } from './AccessCheck';
+import { RoleField, roleIn, roleRights } from './fields';
+import { AddButton, RowButton, type NamespaceDialogProps, type SectionProps } from './parts';
+
+type MemberDialogProps = NamespaceDialogProps & { member: Member };
+type MemberKind = 'user' | 'group';
+
+const nameOf = (member: Member) => member.user ?? `the group ${member.group}`;
+
+function SourceField({ kind }: { kind: MemberKind }) {
+  const listing = useQuery(['member sources'], (signal) => fetchNamespaces({ n: 1 }, signal));
+  return (
+    <Async query={listing}>
+      {({ userSources, groupSources }) => {
+        const options = (kind === 'user' ? userSources : groupSources).map((name) => [name, name] as const);
+        return (
+          <Field name="source" label="Source" hint="The login method that has it.">
+            <Select key={kind} options={kind === 'user' ? [['', 'Find by the name'], ...options] : options} />
+          </Field>
+        );
+      }}
+    </Async>
+  );
+}
+
+function AddDialog({ namespace, onClose }: NamespaceDialogProps) {
+  const [kind, setKind] = useState<MemberKind>('user');
+  async function action(fields: FormData) {
+    const member = {
+      [kind]: textIn(fields, kind),
+      source: textIn(fields, 'source') || undefined,
+      role: roleIn(fields),
+    } as Member;
+    // The registry would change the role of that member, which this form does not announce.
+    if (namespace.members!.some((one) => one[kind] === member[kind] && one.source === (member.source ?? one.source))) {
+      throw new ApiError('is already a member', 409, '', '', kind);
+    }
+    await addMember(namespace.name, member);
+    return `Added ${nameOf(member)}.`;
+  }
+  return (
+    <FormDialog title="Add a member" verb="Add the member" action={action} onClose={onClose}>
+      <Field name={kind} label="Name">
+        <input {...verbatim} required />
+      </Field>
+      <div class="field-row">
+        <Field name="kind" label="Kind">
+          <Select
+            options={[
+              ['user', 'User'],
+              ['group', 'Group'],
+            ]}
+            onChoose={(chosen) => setKind(chosen as MemberKind)}
+          />
+        </Field>
+        <SourceField kind={kind} />
+      </div>
+      <RoleField />
+    </FormDialog>
+  );
+}
+
+function RoleDialog({ namespace, member, onClose }: MemberDialogProps) {
+  async function action(fields: FormData) {
+    // Setting only this member would bring it back if another owner has just removed it.
+    const members = namespace.members!.map((one) => (one === member ? { ...one, role: roleIn(fields) } : one));
+    await changeNamespace(namespace, { members });
+    return `Saved the role of ${nameOf(member)}.`;
+  }
+  return (
+    <FormDialog title={`Change the role of ${nameOf(member)}`} verb="Save" action={action} onClose={onClose}>
+      <RoleField role={member.role} />
+    </FormDialog>
+  );
+}
+
+function RemoveDialog({ namespace, member, onClose }: MemberDialogProps) {
+  const isLastOwner = member.role === 'owner' && namespace.members!.filter(({ role }) => role === 'owner').length === 1;
+  async function action() {
+    await removeMember(namespace.name, member).finally(refreshQueries);
+    toast(`Removed ${nameOf(member)}.`);
+  }
+  return (
+    <ConfirmDialog title={`Remove ${nameOf(member)}?`} verb="Remove" action={action} onClose={onClose}>
+      <p>The role ends at once on every node, also for sessions and API keys. Roles through other groups remain.</p>
+      {isLastOwner && <p>This is the last owner. Afterwards only administrators can manage the namespace.</p>}
+    </ConfirmDialog>
+  );
+}
+
+function MemberList({ namespace }: SectionProps) {
+  const { members = [], may } = namespace;
+  const [dialog, open] = useDialog();
+  const row = (member: Member) => (
+    <tr key={`${member.source} ${nameOf(member)}`}>
+      <th scope="row">
+        {member.user ?? member.group} {member.stale && <span class="badge warn">no longer this user</span>}
+        <span class="detail">
+          {member.user ? 'user' : 'group'}, {member.source}
+        </span>
+      </th>
+      <td>
+        {member.role}
+        <span class="detail wide-only">{roleRights[member.role]}</span>
+      </td>
+      {may.manage && (
+        <td class="control">
+          <RowButton verb="Edit" object={nameOf(member)} onClick={() => open(RoleDialog, { namespace, member })} />{' '}
+          <RowButton
+            verb="Remove"
+            object={nameOf(member)}
+            destructive
+            onClick={() => open(RemoveDialog, { namespace, member })}
+          />
+        </td>
+      )}
+    </tr>
+  );
+  return (
+    <Card
+      title="Members"
+      aside={may.manage && <AddButton onClick={() => open(AddDialog, { namespace })}>Add a member</AddButton>}
+    >
+      {members.length > 0 ? (
+        <Table label="Table of members">
+          <thead>
+            <tr>
+              <th scope="col">Member</th>
+              <th scope="col">Role</th>
+              {may.manage && <td />}
+            </tr>
+          </thead>
+          <tbody>{members.map(row)}</tbody>
+        </Table>
+      ) : (
+        <EmptyState icon="user" title="There are no members">
+          <p>Only administrators can push here. Add an owner, who can then add the others.</p>
+        </EmptyState>
+      )}
+      {dialog}
+    </Card>
+  );
+}
+
+export function Members({ namespace }: SectionProps) {
+  return (
+    <div class="with-sidebar">
+      <MemberList namespace={namespace} />
+      <AccessCheck namespace={namespace} />
+    </div>
+  );
+}

@@ -1,0 +1,83 @@
+import type { FunctionComponent } from 'preact';
+import { hasStatus } from '../../api/http';
+import { fetchNamespace, type Namespace } from '../../api/namespaces';
+import { Icon } from '../../components/Icon';
+import { Tabs } from '../../components/navigation';
+import { Async, EmptyState } from '../../components/states';
+import { useTitle } from '../../lib/hooks';
+import { paths } from '../../lib/paths';
+import { useQuery } from '../../lib/query';
+import { NamespaceActivity } from '../history/ActivityLog';
+import { NotFoundPage } from '../NotFoundPage';
+import { Members } from './Members';
+import { Overview } from './Overview';
+import { VisibilityBadge, type SectionProps } from './parts';
+import { Retention } from './Retention';
+import { Robots } from './Robots';
+import { Rules } from './Rules';
+import { Settings } from './Settings';
+
+interface Section {
+  path: string;
+  label: string;
+  View: FunctionComponent<SectionProps>;
+  isShown: (namespace: Namespace) => boolean;
+}
+
+const toMembers = ({ members }: Namespace) => members !== undefined;
+const toOwners = ({ may }: Namespace) => may.manage;
+
+const Activity = ({ namespace }: SectionProps) => (
+  <NamespaceActivity namespace={namespace.name} mayRestore={namespace.may.push} />
+);
+
+const sections: Section[] = [
+  { path: '', label: 'Overview', View: Overview, isShown: () => true },
+  { path: 'members', label: 'Members', View: Members, isShown: toMembers },
+  { path: 'robots', label: 'Robots', View: Robots, isShown: toOwners },
+  { path: 'retention', label: 'Retention', View: Retention, isShown: toMembers },
+  { path: 'rules', label: 'Rules', View: Rules, isShown: toMembers },
+  { path: 'activity', label: 'Activity', View: Activity, isShown: toMembers },
+  { path: 'settings', label: 'Settings', View: Settings, isShown: toOwners },
+];
+
+function NamespaceView({ namespace, section }: SectionProps & { section: Section }) {
+  const { name, description, visibility, role } = namespace;
+  const tabs = sections
+    .filter(({ isShown }) => isShown(namespace))
+    .map(({ path, label }) => ({ label, to: paths.namespace(name, path), current: path === section.path }));
+  useTitle(section.path ? `${section.label} of ${name}` : name);
+  return (
+    <>
+      <div class="page-head">
+        <span class="emblem image">
+          <Icon name="team" />
+        </span>
+        <div>
+          <h1>{name}</h1>
+          {description && <p class="subtitle">{description}</p>}
+        </div>
+        <div class="actions">
+          <VisibilityBadge visibility={visibility} />
+          {role !== 'none' && <span class="badge">your role: {role}</span>}
+        </div>
+      </div>
+      {tabs.length > 1 && <Tabs label="Namespace" tabs={tabs} />}
+      {section.isShown(namespace) ? (
+        <section.View namespace={namespace} />
+      ) : (
+        <EmptyState icon="lock" title="You may not see this">
+          <p>An owner of the namespace can give you the role that it needs.</p>
+        </EmptyState>
+      )}
+    </>
+  );
+}
+
+export function NamespacePage({ name, section }: { name: string; section: string }) {
+  const query = useQuery(['namespace', name], (signal) => fetchNamespace(name, signal));
+  const found = sections.find(({ path }) => path === section);
+  if (!found) return <NotFoundPage />;
+  if (hasStatus(query.error, 404)) return <NotFoundPage name={name} />;
+  return <Async query={query}>{(namespace) => <NamespaceView namespace={namespace} section={found} />}</Async>;
+}

@@ -1,0 +1,107 @@
+import { useRef, useState } from 'preact/hooks';
+import { changeNamespace, previewRetention, type RetentionPreview } from '../../api/namespaces';
+import { FormDialog } from '../../components/Form';
+import { Icon } from '../../components/Icon';
+import { edited, keepRulesOf, keepShape, policyShape, replaced, type Entry } from '../../model/restrictions';
+import { fieldsOf, repositoriesHelp } from './entries';
+import type { NamespaceDialogProps } from './parts';
+import { Preview } from './Preview';
+
+const suggestedPolicy = { keepTags: [{ patterns: ['^v[0-9]'] }, { mostRecentlyPushedCount: 10 }] };
+
+function KeepRuleFields({
+  rule,
+  path,
+  number,
+  onRemove,
+}: {
+  rule: Entry;
+  path: string;
+  number: number;
+  onRemove: () => void;
+}) {
+  const field = fieldsOf(rule, keepShape, path);
+  return (
+    <fieldset class="form group">
+      <legend>Rule {number}</legend>
+      <button
+        type="button"
+        class="icon-button"
+        aria-label={`Remove rule ${number}`}
+        title="Remove the rule"
+        onClick={onRemove}
+      >
+        <Icon name="trash" />
+      </button>
+      {field('patterns', 'Tags that match', { placeholder: number > 1 ? 'All other tags' : 'All tags' })}
+      <div class="field-row">
+        {field('mostRecentlyPushedCount', 'Keep last pushed')}
+        {field('mostRecentlyPulledCount', 'Keep last pulled')}
+        {field('pushedWithin', 'Keep if pushed within')}
+        {field('pulledWithin', 'Keep if pulled within')}
+      </div>
+    </fieldset>
+  );
+}
+
+/** Edits the policy at `index`, or adds one after the last. It saves only policies whose preview it has shown. */
+export function PolicyDialog({ namespace, index, onClose }: NamespaceDialogProps & { index: number }) {
+  const policies = namespace.retention ?? [];
+  const policy = policies[index] ?? suggestedPolicy;
+  const path = `retention[${index}]`;
+  const keepPath = (position: number) => `${path}.keepTags[${position}]`;
+  const nextKey = useRef(0);
+  const keyed = (rule: Entry) => ({ rule, key: nextKey.current++ });
+  const [rules, setRules] = useState(() => keepRulesOf(policy).map(keyed));
+  const [shown, setShown] = useState<{ json: string; preview: RetentionPreview }>();
+  function changeRules(next: typeof rules) {
+    setRules(next);
+    setShown(undefined);
+  }
+  async function action(fields: FormData) {
+    const keepTags = rules.map(({ rule }, position) => edited(rule, keepShape, fields, keepPath(position)));
+    const entry = {
+      ...edited(policy, policyShape, fields, path),
+      keepTags: keepTags.length > 0 ? keepTags : undefined,
+    };
+    const retention = replaced(policies, index, entry);
+    // The form may have been edited while the preview was loading.
+    const json = JSON.stringify(retention);
+    if (shown?.json !== json) return setShown({ json, preview: await previewRetention(namespace.name, retention) });
+    await changeNamespace(namespace, { retention });
+    return 'Saved the retention policies.';
+  }
+  const field = fieldsOf(policy, policyShape, path);
+  return (
+    <FormDialog
+      title={index < policies.length ? `Edit policy ${index + 1}` : 'New retention policy'}
+      verb={shown ? 'Save' : 'Show the preview'}
+      action={action}
+      onInput={() => setShown(undefined)}
+      onClose={onClose}
+    >
+      {field('repositories', 'Repositories', repositoriesHelp(namespace.name))}
+      {rules.map((one, position) => (
+        <KeepRuleFields
+          key={one.key}
+          rule={one.rule}
+          path={keepPath(position)}
+          number={position + 1}
+          onRemove={() => changeRules(rules.filter((other) => other !== one))}
+        />
+      ))}
+      <p class="detail">
+        {rules.length > 0
+          ? 'A tag belongs to the first rule whose regular expressions match it, and is removed if there is none. It is kept if any number or time (30d, 12h) of that rule keeps it, or if the rule has none.'
+          : 'Without a rule, all tags are kept.'}
+      </p>
+      <div class="actions spread">
+        <button type="button" class="button" onClick={() => changeRules([...rules, keyed({})])}>
+          <Icon name="plus" /> Add a rule
+        </button>
+        {field('deleteUntagged', 'Remove untagged images')}
+      </div>
+      {shown && <Preview preview={shown.preview} />}
+    </FormDialog>
+  );
+}

@@ -1,0 +1,164 @@
+import { useState } from 'preact/hooks';
+import { changeRobot, createRobot, deleteRobot, fetchRobots, rotateRobot, type Robot } from '../../api/namespaces';
+import { ConfirmDialog, Dialog, useDialog } from '../../components/Dialog';
+import { Card, Table, Time } from '../../components/display';
+import { Field, Form, FormDialog, textIn, verbatim } from '../../components/Form';
+import { NewSecret } from '../../components/NewSecret';
+import { Async, EmptyState } from '../../components/states';
+import { toast } from '../../components/Toasts';
+import { refreshQueries, useQuery } from '../../lib/query';
+import { RoleField, roleIn } from './fields';
+import { AddButton, RowButton, type NamespaceDialogProps, type SectionProps } from './parts';
+
+type RobotDialogProps = NamespaceDialogProps & { robot: Robot };
+
+const expiryDayOf = (robot?: Robot) => (robot?.expiresAt ? new Date(robot.expiresAt).toISOString().split('T')[0] : '');
+
+function RobotFields({ robot }: { robot?: Robot }) {
+  return (
+    <>
+      <RoleField role={robot?.role} forRobot />
+      <Field name="description" label="Description">
+        <input autocomplete="off" placeholder="What the robot is for" defaultValue={robot?.description} />
+      </Field>
+      <Field name="expiresAt" label="Expires" hint="At the start of this day in UTC. Without a date, it never does.">
+        <input type="date" defaultValue={expiryDayOf(robot)} />
+      </Field>
+    </>
+  );
+}
+
+function valuesIn(fields: FormData, robot?: Robot) {
+  const day = textIn(fields, 'expiresAt');
+  // An unchanged day keeps the time of day, which the form does not show.
+  const expiresAt = day === expiryDayOf(robot) ? undefined : day ? `${day}T00:00:00Z` : null;
+  return { role: roleIn(fields), description: textIn(fields, 'description'), expiresAt };
+}
+
+const RobotSecret = ({ robot, onClose }: { robot: Robot; onClose: () => void }) => (
+  <NewSecret what="the secret" secret={robot.secret!} user={robot.username} onClose={onClose} />
+);
+
+function NewRobotDialog({ namespace, onClose }: NamespaceDialogProps) {
+  const [made, setMade] = useState<Robot>();
+  const action = async (fields: FormData) =>
+    setMade(await createRobot(namespace.name, textIn(fields, 'name'), valuesIn(fields)));
+  return (
+    <Dialog title={made ? `The secret of ${made.name}` : 'New robot'} onClose={onClose}>
+      {made ? (
+        <RobotSecret robot={made} onClose={onClose} />
+      ) : (
+        <Form verb="Create the robot" action={action} onClose={onClose}>
+          <Field name="name" label="Name" hint={`It logs in as robot/${namespace.name}/NAME.`}>
+            <input {...verbatim} required />
+          </Field>
+          <RobotFields />
+        </Form>
+      )}
+    </Dialog>
+  );
+}
+
+function RotateDialog({ namespace, robot, onClose }: RobotDialogProps) {
+  const [made, setMade] = useState<Robot>();
+  const action = async () => setMade(await rotateRobot(namespace.name, robot));
+  return (
+    <Dialog title={made ? `The secret of ${robot.name}` : `Rotate the secret of ${robot.name}?`} onClose={onClose}>
+      {made ? (
+        <RobotSecret robot={made} onClose={onClose} />
+      ) : (
+        <Form verb="Make a new secret" action={action} onClose={onClose}>
+          <p>The current secret and its tokens stop working at once.</p>
+        </Form>
+      )}
+    </Dialog>
+  );
+}
+
+function EditRobotDialog({ namespace, robot, onClose }: RobotDialogProps) {
+  async function action(fields: FormData) {
+    await changeRobot(namespace.name, robot, { ...valuesIn(fields, robot), disabled: fields.has('disabled') });
+    return `Saved ${robot.name}.`;
+  }
+  return (
+    <FormDialog title={`Edit ${robot.name}`} verb="Save" action={action} onClose={onClose}>
+      <RobotFields robot={robot} />
+      <Field name="disabled" label="Disabled: refuse the secret">
+        <input type="checkbox" defaultChecked={robot.disabled} />
+      </Field>
+    </FormDialog>
+  );
+}
+
+function DeleteRobotDialog({ namespace, robot, onClose }: RobotDialogProps) {
+  async function action() {
+    await deleteRobot(namespace.name, robot).finally(refreshQueries);
+    toast(`Deleted ${robot.name}.`);
+  }
+  return (
+    <ConfirmDialog title={`Delete ${robot.name}?`} verb="Delete" action={action} onClose={onClose}>
+      <p>Its secret stops working at once. The images that it has pushed stay.</p>
+    </ConfirmDialog>
+  );
+}
+
+export function Robots({ namespace }: SectionProps) {
+  const listing = useQuery(['robots', namespace.name], (signal) => fetchRobots(namespace.name, signal));
+  const [dialog, open] = useDialog();
+  const row = (robot: Robot) => (
+    <tr key={robot.name}>
+      <th scope="row">
+        {robot.username} {robot.disabled && <span class="badge warn">disabled</span>}{' '}
+        {robot.expired && <span class="badge warn">expired</span>}{' '}
+        {robot.suspended && <span class="badge warn">suspended: rotate the secret</span>}
+        <span class="detail">{robot.description}</span>
+      </th>
+      <td>{robot.role}</td>
+      <td class="wide-only">
+        <Time time={robot.secretSetAt} />
+      </td>
+      <td>
+        <Time time={robot.expiresAt} otherwise="never" />
+      </td>
+      <td class="control many">
+        <RowButton verb="Edit" object={robot.name} onClick={() => open(EditRobotDialog, { namespace, robot })} />{' '}
+        <RowButton verb="Rotate" object={robot.name} onClick={() => open(RotateDialog, { namespace, robot })} />{' '}
+        <RowButton
+          verb="Delete"
+          object={robot.name}
+          destructive
+          onClick={() => open(DeleteRobotDialog, { namespace, robot })}
+        />
+      </td>
+    </tr>
+  );
+  return (
+    <Card title="Robots" aside={<AddButton onClick={() => open(NewRobotDialog, { namespace })}>New robot</AddButton>}>
+      <Async query={listing}>
+        {(robots) =>
+          robots.length > 0 ? (
+            <Table label="Table of robots">
+              <thead>
+                <tr>
+                  <th scope="col">Robot</th>
+                  <th scope="col">Role</th>
+                  <th scope="col" class="wide-only">
+                    Secret set
+                  </th>
+                  <th scope="col">Expires</th>
+                  <td />
+                </tr>
+              </thead>
+              <tbody>{robots.map(row)}</tbody>
+            </Table>
+          ) : (
+            <EmptyState icon="robot" title="There are no robots">
+              <p>A robot is a login for a pipeline or a runtime. It belongs to the namespace and not to a person.</p>
+            </EmptyState>
+          )
+        }
+      </Async>
+      {dialog}
+    </Card>
+  );
+}

@@ -1,0 +1,101 @@
+import { changeNamespace, deleteNamespace } from '../../api/namespaces';
+import { ConfirmDialog, useDialog } from '../../components/Dialog';
+import { Card, Fact, Time } from '../../components/display';
+import { Field, FormDialog, textIn } from '../../components/Form';
+import { Notice } from '../../components/states';
+import { toast } from '../../components/Toasts';
+import { sizeText } from '../../lib/format';
+import { paths } from '../../lib/paths';
+import { refreshQueries } from '../../lib/query';
+import { navigate } from '../../lib/router';
+import { periodText, withDays } from '../../model/restrictions';
+import { durationInput } from './entries';
+import { GeneralFields, generalIn, QuotaFields, quotaIn } from './fields';
+import type { NamespaceDialogProps, SectionProps } from './parts';
+
+function SettingsDialog({ namespace, onClose }: NamespaceDialogProps) {
+  async function action(fields: FormData) {
+    await changeNamespace(namespace, {
+      ...generalIn(fields),
+      history: { keepContentFor: textIn(fields, 'history.keepContentFor') },
+      ...(namespace.may.setQuota && { quota: quotaIn(fields) }),
+    });
+    return `Saved ${namespace.name}.`;
+  }
+  return (
+    <FormDialog title={`Edit ${namespace.name}`} verb="Save" action={action} onClose={onClose}>
+      <GeneralFields namespace={namespace} />
+      <Field
+        name="history.keepContentFor"
+        label="Keep overwritten and deleted images for"
+        hint="Such as 14d or 36h. They can be restored for this long. 0s keeps none."
+      >
+        <input {...durationInput} defaultValue={withDays(namespace.history?.keepContentFor)} required />
+      </Field>
+      {namespace.may.setQuota && <QuotaFields maxBytes={namespace.quota?.maxBytes} />}
+    </FormDialog>
+  );
+}
+
+function DeleteNamespaceDialog({ namespace, onClose }: NamespaceDialogProps) {
+  async function action() {
+    try {
+      await deleteNamespace(namespace);
+      navigate(paths.namespaces);
+      toast(`Deleted ${namespace.name}.`);
+    } finally {
+      refreshQueries();
+    }
+  }
+  return (
+    <ConfirmDialog title={`Delete ${namespace.name}?`} verb="Delete" action={action} onClose={onClose}>
+      <p>Its roles, robots, descriptions and history end with it. This cannot be undone.</p>
+    </ConfirmDialog>
+  );
+}
+
+export function Settings({ namespace }: SectionProps) {
+  const { description, visibility, history, quota, createdAt, may, warnings = [] } = namespace;
+  const [dialog, open] = useDialog();
+  const edit = (
+    <button class="button" onClick={() => open(SettingsDialog, { namespace })}>
+      Edit the settings
+    </button>
+  );
+  return (
+    <>
+      {warnings.map((warning) => (
+        <Notice key={warning} tone="warn">
+          Note that {warning}.
+        </Notice>
+      ))}
+      <Card title="Settings" aside={edit}>
+        <dl class="properties">
+          <Fact name="Description">{description || '–'}</Fact>
+          <Fact name="Visibility">
+            {visibility === 'public' ? 'Public: anyone may pull' : 'Private: only members and robots may pull'}
+          </Fact>
+          <Fact name="Overwritten and deleted images">
+            {history?.keepContentFor === '0s' ? 'Not kept' : `Kept for ${periodText(history?.keepContentFor)}`}
+          </Fact>
+          <Fact name="Quota">
+            {quota?.maxBytes ? sizeText(quota.maxBytes) : 'No limit'}
+            {!may.setQuota && <span class="detail">Only administrators change it.</span>}
+          </Fact>
+          <Fact name="Created">
+            <Time time={createdAt} />
+          </Fact>
+        </dl>
+      </Card>
+      {may.deleteNamespace && (
+        <div class="card card-body actions spread">
+          <p>A namespace can be deleted once it has no images.</p>
+          <button class="button destructive" onClick={() => open(DeleteNamespaceDialog, { namespace })}>
+            Delete the namespace
+          </button>
+        </div>
+      )}
+      {dialog}
+    </>
+  );
+}

@@ -1,0 +1,70 @@
+// The fields that several forms about namespaces share, each with the function that reads them.
+import type { Namespace, Role } from '../../api/namespaces';
+import { Field, Select, textIn } from '../../components/Form';
+
+export const roleRights: Record<Role, string> = {
+  reader: 'pull',
+  writer: 'pull and push',
+  maintainer: 'pull, push, delete and describe',
+  owner: 'also manage members and settings',
+};
+
+export function RoleField({ role = 'writer', forRobot = false }: { role?: Role; forRobot?: boolean }) {
+  const offered = Object.entries(roleRights).filter(([name]) => !forRobot || name !== 'owner');
+  return (
+    <Field name="role" label="Role">
+      <Select options={offered.map(([name, rights]) => [name, `${name}: ${rights}`])} initial={role} />
+    </Field>
+  );
+}
+
+export const roleIn = (fields: FormData) => fields.get('role') as Role;
+
+export function GeneralFields({ namespace }: { namespace?: Namespace }) {
+  return (
+    <>
+      <Field name="description" label="Description">
+        <textarea rows={2} defaultValue={namespace?.description} />
+      </Field>
+      <Field name="visibility" label="Public: anyone may pull, even without a login">
+        <input type="checkbox" defaultChecked={namespace?.visibility === 'public'} />
+      </Field>
+    </>
+  );
+}
+
+export const generalIn = (fields: FormData) => ({
+  description: textIn(fields, 'description'),
+  visibility: fields.has('visibility') ? ('public' as const) : ('private' as const),
+});
+
+const bytesPer = { TB: 1e12, GB: 1e9, MB: 1e6, kB: 1e3 };
+
+export function QuotaFields({ maxBytes }: { maxBytes?: number }) {
+  const units = Object.values(bytesPer);
+  const unit = maxBytes ? (units.find((bytes) => maxBytes >= bytes) ?? bytesPer.kB) : bytesPer.GB;
+  return (
+    <div class="field-row">
+      <Field name="quota.maxBytes" label="Quota">
+        <input
+          type="number"
+          min={0.001}
+          step="any"
+          placeholder="No limit"
+          defaultValue={maxBytes ? String(maxBytes / unit) : ''}
+        />
+      </Field>
+      <Field name="unit" label="Unit">
+        <Select
+          options={Object.entries(bytesPer).map(([name, bytes]) => [String(bytes), name])}
+          initial={String(unit)}
+        />
+      </Field>
+    </div>
+  );
+}
+
+export function quotaIn(fields: FormData) {
+  const maxBytes = Math.round(Number(fields.get('quota.maxBytes')) * Number(fields.get('unit')));
+  return maxBytes > 0 ? { maxBytes } : null;
+}
