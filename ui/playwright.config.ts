@@ -1,4 +1,4 @@
-// tests/extensions/ui/ui_test.py starts the servers and runs these tests.
+// The tests in tests/extensions/ui start the servers and run these tests.
 import { defineConfig } from '@playwright/test';
 
 export default defineConfig({

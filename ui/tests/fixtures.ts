@@ -38,6 +38,18 @@ export async function submitLogin(page: Page, user: User, password = passwords[u
   await page.getByLabel('Password').press('Enter');
 }
 
+export async function logIn(page: Page, user: string, password: string, next: string) {
+  await page.goto(`login?next=${next}`);
+  await page.getByLabel('User name').fill(user);
+  await page.getByLabel('Password').fill(password);
+  await page.getByLabel('Password').press('Enter');
+}
+
+export async function fillNewPassword(page: Page, password: string, repeated = password) {
+  await page.getByLabel('New password').fill(password);
+  await page.getByLabel('Repeat the password').fill(repeated);
+}
+
 /** Checks the rules of axe in the light theme, and the contrast in the dark one, which differs only in its colours. */
 export async function expectAccessible(page: Page) {
   await expect(page.locator('.loading')).toHaveCount(0);
@@ -81,4 +93,13 @@ export async function expectToast(page: Page, text: string, action: () => unknow
 export const heading = (page: Page) => page.getByRole('heading', { level: 1 });
 export const link = (page: Page, name: string) => page.getByRole('link', { name, exact: true });
 export const button = (page: Page, name: string) => page.getByRole('button', { name, exact: true });
+export const field = (page: Page, label: string) => page.getByLabel(label, { exact: true }).and(page.locator('[name]'));
+export const tab = (page: Page, name: string) => page.locator('.tabs').getByRole('link', { name, exact: true });
+
+/** Presses a button of a dialog, and expects the dialog to close. */
+export async function submit(page: Page, name: string) {
+  await button(page, name).click();
+  await expect(page.getByRole('dialog')).toHaveCount(0);
+}
+
 export { expect };

@@ -1,17 +1,16 @@
 import type { Page } from '@playwright/test';
-import { basic, button, expect, expectAccessible, expectToast, expectToFitPhone, link, test } from './fixtures';
-
-async function logIn(page: Page, user: string, password: string, next: string) {
-  await page.goto(`login?next=${next}`);
-  await page.getByLabel('User name').fill(user);
-  await page.getByLabel('Password').fill(password);
-  await page.getByLabel('Password').press('Enter');
-}
-
-async function fillNewPassword(page: Page, password: string, repeated = password) {
-  await page.getByLabel('New password').fill(password);
-  await page.getByLabel('Repeat the password').fill(repeated);
-}
+import {
+  basic,
+  button,
+  expect,
+  expectAccessible,
+  expectToast,
+  expectToFitPhone,
+  fillNewPassword,
+  link,
+  logIn,
+  test,
+} from './fixtures';
 
 const accepts = async (page: Page, user: string, password: string) =>
   (await page.request.get('v2/', { headers: { Authorization: basic(user, password) } })).ok();

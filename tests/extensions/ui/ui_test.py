@@ -1,10 +1,7 @@
 """Runs the Playwright tests of ui/tests in Chromium, each file against the real servers that it needs."""
 import contextlib
 import json
-import os
 import pathlib
-import shutil
-import subprocess
 import tempfile
 
 import pytest
@@ -19,30 +16,14 @@ import trust_testing as tt
 import ui_catalog
 import vulnerability_catalog
 from openid_provider import Provider
+from ui_testing import run_playwright, with_ui
 
-UI = ht.ROOT / 'ui'
 USERS = {'alice': 'alice-secret', 'bob': 'bob-sécret', 'carol': 'carol-secret'}
 SECONDS = 120
 EVERYTHING = ['read', 'create', 'update', 'delete']
 ACCESS = {'adminPolicy': {'users': ['alice'], 'actions': EVERYTHING},
           'repositories': {'**': {'anonymousPolicy': ['read'], 'defaultPolicy': ['read']},
                            'private/**': {'policies': [{'users': ['bob'], 'actions': ['read']}]}}}
-
-
-def with_ui(config):
-    return config | {'extensions': search_catalog.ENABLED['extensions'] | config.get('extensions', {})}
-
-
-def run_playwright(spec, url, **variables):
-    """Runs one file of ui/tests. Its relative addresses refer to `url`."""
-    program = UI / 'node_modules/@playwright/test/cli.js'
-    if not (shutil.which('node') and shutil.which('chromium') and program.exists()):
-        ht.missing_tool('Node.js, Chromium or the packages of ui/ are not installed; ./dev test installs them')
-    with tempfile.TemporaryDirectory(prefix='hansa-ui-') as output:
-        environment = os.environ | {'HANSA_URL': url, 'HANSA_CHROMIUM': shutil.which('chromium')} | variables
-        done = subprocess.run(['node', program, 'test', '--output', output, f'{spec}.spec.ts'], cwd=UI, env=environment,
-                              stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, check=False)
-    assert done.returncode == 0, done.stdout
 
 
 def pulls_of(server, repository):

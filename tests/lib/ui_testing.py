@@ -1,0 +1,27 @@
+"""Runs the Playwright tests of ui/tests in Chromium."""
+import os
+import shutil
+import subprocess
+import tempfile
+
+import hansa_testing as ht
+import search_catalog
+
+UI = ht.ROOT / 'ui'
+
+
+def with_ui(config):
+    return config | {'extensions': search_catalog.ENABLED['extensions'] | config.get('extensions', {})}
+
+
+def run_playwright(spec, url, only='', **variables):
+    """Runs one file of ui/tests, or its tests that match `only`. Its relative addresses refer to `url`."""
+    program = UI / 'node_modules/@playwright/test/cli.js'
+    if not (shutil.which('node') and shutil.which('chromium') and program.exists()):
+        ht.missing_tool('Node.js, Chromium or the packages of ui/ are not installed; ./dev test installs them')
+    with tempfile.TemporaryDirectory(prefix='hansa-ui-') as output:
+        environment = os.environ | {'HANSA_URL': url, 'HANSA_CHROMIUM': shutil.which('chromium')} | variables
+        command = ['node', program, 'test', '--output', output, '--grep', only or '.', f'{spec}.spec.ts']
+        done = subprocess.run(command, cwd=UI, env=environment, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True,
+                              check=False)
+    assert done.returncode == 0, done.stdout
