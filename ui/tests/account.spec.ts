@@ -23,7 +23,11 @@ test('a login leads back to the private page, and a logout hides it again', asyn
   await expectToFitPhone(page);
   await submitLogin(page, 'bob');
   await expect(heading(page)).toHaveText('private/payroll');
-  await expect(page.getByRole('navigation', { name: 'Main' }).getByRole('link')).toHaveText(['Explore', 'Activity']);
+  await expect(page.getByRole('navigation', { name: 'Main' }).getByRole('link')).toHaveText([
+    'Explore',
+    'Namespaces',
+    'Activity',
+  ]);
   await button(page, 'bob').click();
   await button(page, 'Log out').click();
   await expect(link(page, 'Log in')).toBeVisible();

@@ -132,6 +132,7 @@ test('retention is saved after its preview, with the settings that the form does
   await field(page, 'Tags that match').nth(1).fill('^build-');
   await button(page, 'Show the preview').click();
   await expect(page.getByRole('rowheader')).toHaveText(['shop/orders:build-1']);
+  await expect(page.getByRole('dialog')).toContainText('Garbage collection is off');
   await expectUsable(page);
   await field(page, 'Keep if pushed within').nth(1).fill('30d');
   await button(page, 'Show the preview').click();

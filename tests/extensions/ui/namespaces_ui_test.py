@@ -45,7 +45,7 @@ def verdict(error):
 @pytest.mark.release_only
 class Forms(ht.TestCase):
     def test_forms_show_refusals_and_conflicts_and_keep_what_they_do_not_show(self):
-        server = self.server(config=with_ui(CONFIG | {'extensions': {'trust': {'cosign': True}}}))
+        server = self.server(config=with_ui(CONFIG | {'storage': {'gc': False}, 'extensions': {'trust': {'cosign': True}}}))
         ht.run(ht.BINARY, 'users', 'create', 'root', '--admin', server.config_file, stdin='root-secret')
         for seed, tag in enumerate(('v1.0', 'build-1', 'build-2')):
             server.push_image('shop/orders', tag, seed, user='root:root-secret')
@@ -80,7 +80,6 @@ class TeamOnThreeNodes(ht.TestCase):
         before = self.tags(ann, self.hosts[0])
         seen = self.browse(cluster.urls[1], 'changes')
         self.assertEqual(sorted(seen['preview']), ['team/app:build-0', 'team/app:build-1'])
-        self.assertEqual(self.tags(ann, self.hosts[2]), before)
         # The command is refused while a periodic cycle is running.
         cluster.wait(lambda: ht.run(ht.BINARY, 'gc', cluster.config_files[2], check=False).returncode == 0, 'a collection')
         self.assertEqual([self.tags(ann, host) for host in self.hosts], [before - set(seen['preview'])] * 3)

@@ -24,7 +24,7 @@ function SourceField({ kind }: { kind: MemberKind }) {
         const options = (kind === 'user' ? userSources : groupSources).map((name) => [name, name] as const);
         return (
           <Field name="source" label="Source" hint="The login method that has it.">
-            <Select key={kind} options={kind === 'user' ? [['', 'Find by the name'], ...options] : options} />
+            <Select key={kind} options={kind === 'user' ? [['', 'Automatic'], ...options] : options} />
           </Field>
         );
       }}
