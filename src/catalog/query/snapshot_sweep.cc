@@ -46,11 +46,13 @@ Result<bool> Snapshot::sweepable_by_id(Id repo, SweepKind kind, Id digest, const
     HANSA_TRY(const Id mod, lookup("SELECT mod FROM catalog_link WHERE digest=?1 AND repo=?2", digest, repo));
     if (mod == 0) return false;
     // A tombstone protects its config and layers itself, but needs the links of other references for an undo. A `gone`
-    // link outlives the tombstones that it overrides.
+    // link outlives the tombstones that it overrides. A pushed manifest does not keep a blob that was uploaded later
+    // and is larger than it declares, because quotas have counted the declared size.
     HANSA_TRY(const Id referenced,
               lookup("SELECT r.holder FROM catalog_link l CROSS JOIN catalog_ref r ON r.digest=l.digest AND "
                      "r.repo=l.repo CROSS JOIN catalog_holder h ON h.id=r.holder WHERE l.digest=?1 AND l.repo=?2 "
-                     "AND (h.manifest_create>0 OR r.kind>=2 OR l.gone=1) ORDER BY r.holder DESC LIMIT 1",
+                     "AND (h.manifest_create>0 OR r.kind>=2 OR l.gone=1) "
+                     "AND (r.kind<2 OR r.size>=l.size OR h.origin<>0 OR l.gone=1) ORDER BY r.holder DESC LIMIT 1",
                      digest, repo));
     if (referenced != 0) return false;
     HANSA_TRY(const Id released, lookup(released_by_parents_query, digest, repo));

@@ -1,7 +1,8 @@
 #include "catalog/query/usage.h"
 
 #include <algorithm>
-#include <map>
+#include <set>
+#include <utility>
 
 #include "catalog/view/interning.h"
 
@@ -14,23 +15,23 @@ Result<NamespaceUsage> Usage::of(std::string_view name) {
   return NamespaceUsage{.bytes = unsigned_of(find.column_int(0)), .complete = find.column_int(1) == 0};
 }
 
-Result<bool> Usage::counts(std::string_view name, const oci::Digest& digest) {
+Result<bool> Usage::counts(std::string_view name, const oci::Digest& digest, std::uint64_t size) {
   HANSA_TRY(const Snapshot::Id id, view_.digest_id(digest));
   if (id == 0) return false;
   HANSA_TRY(auto find,
             view_.read_->connection().prepare("SELECT 1 FROM catalog_usage u CROSS JOIN catalog_usage_blob b "
-                                              "ON b.digest=?2 AND b.usage=u.id WHERE u.name=?1"));
-  return find.bind(1, name).bind(2, id).step();
+                                              "ON b.digest=?2 AND b.usage=u.id AND b.size=?3 WHERE u.name=?1"));
+  return find.bind(1, name).bind(2, id).bind(3, signed_of(size)).step();
 }
 
 Result<std::uint64_t> Usage::added_by(std::string_view name, const oci::Digest& digest, const oci::Manifest& manifest) {
-  std::map<oci::Digest, std::uint64_t> sizes = {{digest, manifest.size}};
+  std::set<std::pair<oci::Digest, std::uint64_t>> sizes = {{digest, manifest.size}};
   for (const ReferenceItem& item : references_of(manifest)) {
-    if (is_required(item.kind)) sizes.emplace(item.descriptor.digest, std::min(item.descriptor.size, max_counted_size));
+    sizes.emplace(item.descriptor.digest, std::min(item.descriptor.size, max_counted_size));
   }
   std::uint64_t added = 0;
   for (const auto& [blob, size] : sizes) {
-    HANSA_TRY(const bool counted, counts(name, blob));
+    HANSA_TRY(const bool counted, counts(name, blob, size));
     if (!counted) added += size;
   }
   return added;

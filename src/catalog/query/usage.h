@@ -1,5 +1,6 @@
 // The bytes that a namespace stores: the distinct manifests, configs and layers of all its repositories, with or
-// without tags. Mirrored manifests do not count, because any reader can add them, nor does deleted content.
+// without tags. Foreign layers and the children of indexes count with their declared sizes, because they keep uploaded
+// blobs too. Mirrored manifests do not count, because any reader can add them, nor does deleted content.
 //
 // The view keeps the sum, so the time of these queries does not depend on the size of the namespace. They have the
 // errors and the thread rule of Snapshot.
@@ -12,7 +13,7 @@
 
 namespace hansa::catalog {
 
-// An imported descriptor can declare any size. It counts as at most this many bytes, so that sums cannot overflow.
+// A descriptor of absent content can declare any size. It counts as at most this many bytes, against overflow.
 inline constexpr std::uint64_t max_counted_size = std::uint64_t{1} << 44U;
 
 // Returns the first component of a repository's name.
@@ -34,7 +35,7 @@ class Usage {
   Result<std::uint64_t> added_by(std::string_view name, const oci::Digest& digest, const oci::Manifest& manifest);
 
  private:
-  Result<bool> counts(std::string_view name, const oci::Digest& digest);
+  Result<bool> counts(std::string_view name, const oci::Digest& digest, std::uint64_t size);
 
   Snapshot& view_;
 };

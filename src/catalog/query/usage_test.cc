@@ -45,6 +45,26 @@ TEST(Usage, CountsAManifestWithoutTagsUntilItIsDeleted) {
   EXPECT_EQ(usage_of(fixture, "team"), 0U);
 }
 
+TEST(Usage, NoKindOfReferenceKeepsMoreThanItCounts) {
+  testing::Fixture fixture;
+  const std::string later(500, 'x');
+  fixture.link("team/a", "foreign");
+  auto manifest = testing::image({});
+  manifest->foreign = {testing::blob("foreign"), {"application/vnd.test.layer", testing::digest(later), 1}};
+  fixture.put("team/a", "m", manifest, {"v1"});
+  fixture.put("team/a", "i", testing::index({"m", later}), {"v2"});
+  fixture.link("team/a", later);
+  EXPECT_EQ(usage_of(fixture, "team"), 100U + 7 + 1 + 200 + 100);
+  {
+    auto view = fixture.now();
+    EXPECT_EQ(Usage(view).added_by("team", testing::digest("n"), *testing::image({later})).value(), 600U);
+  }
+  fixture.tick(12);
+  fixture.sweep("team/a");
+  EXPECT_TRUE(fixture.now().blob(testing::name("team/a"), testing::digest("foreign")).value());
+  EXPECT_FALSE(fixture.now().blob(testing::name("team/a"), testing::digest(later)).value());
+}
+
 TEST(Usage, CountsAMirroredManifestOnlyOnceAClientHasPushedIt) {
   testing::Fixture fixture;
   fixture.link("team/a", "one");

@@ -26,9 +26,8 @@ Result<std::int64_t> intern_usage(meta::sqlite::Connection& connection, std::str
   return connection.last_insert_id();
 }
 
-// The children of an index have records of their own, and foreign layers are not stored.
 Result<std::vector<UsedBlob>> stored_references(meta::sqlite::Connection& connection, std::int64_t parent) {
-  HANSA_TRY(auto list, connection.prepare("SELECT digest, size FROM catalog_ref WHERE holder=?1 AND kind<2"));
+  HANSA_TRY(auto list, connection.prepare("SELECT digest, size FROM catalog_ref WHERE holder=?1"));
   list.bind(1, parent);
   std::vector<UsedBlob> blobs;
   while (true) {
@@ -41,26 +40,23 @@ Result<std::vector<UsedBlob>> stored_references(meta::sqlite::Connection& connec
 // Adds `step`, which is 1 or -1, to the uses of a blob. Returns the change of the namespace's bytes.
 Result<std::int64_t> count_use(meta::sqlite::Connection& connection, std::int64_t usage, const UsedBlob& blob,
                                std::int64_t step) {
-  std::int64_t uses = 0;
-  std::int64_t before = 0;
-  {
-    HANSA_TRY(auto find, connection.prepare("SELECT uses, size FROM catalog_usage_blob WHERE digest=?1 AND usage=?2"));
-    HANSA_TRY(const bool found, find.bind(1, blob.digest).bind(2, usage).step());
-    if (found) {
-      uses = find.column_int(0);
-      before = find.column_int(1);
-    }
+  const std::int64_t size = signed_of(std::min(unsigned_of(blob.size), max_counted_size));
+  const auto changes_row = [&](std::string_view sql) -> Result<bool> {
+    HANSA_TRY(auto statement, connection.prepare(sql));
+    HANSA_CHECK(statement.bind(1, blob.digest).bind(2, usage).bind(3, size).run());
+    return connection.changes() > 0;
+  };
+  if (step > 0) {
+    HANSA_TRY(const bool first, changes_row("INSERT OR IGNORE INTO catalog_usage_blob VALUES(?1, ?2, ?3, 1)"));
+    if (first) return size;
+    HANSA_CHECK(changes_row("UPDATE catalog_usage_blob SET uses=uses+1 WHERE digest=?1 AND usage=?2 AND size=?3"));
+    return 0;
   }
-  if (uses + step <= 0) {
-    HANSA_TRY(auto remove, connection.prepare("DELETE FROM catalog_usage_blob WHERE digest=?1 AND usage=?2"));
-    HANSA_CHECK(remove.bind(1, blob.digest).bind(2, usage).run());
-    return -before;
-  }
-  // Only imported manifests can disagree about a size.
-  const std::int64_t after = std::max(before, signed_of(std::min(unsigned_of(blob.size), max_counted_size)));
-  HANSA_TRY(auto put, connection.prepare("INSERT OR REPLACE INTO catalog_usage_blob VALUES(?1, ?2, ?3, ?4)"));
-  HANSA_CHECK(put.bind(1, blob.digest).bind(2, usage).bind(3, uses + step).bind(4, after).run());
-  return after - before;
+  HANSA_TRY(const bool last,
+            changes_row("DELETE FROM catalog_usage_blob WHERE digest=?1 AND usage=?2 AND size=?3 AND uses=1"));
+  if (last) return -size;
+  HANSA_CHECK(changes_row("UPDATE catalog_usage_blob SET uses=uses-1 WHERE digest=?1 AND usage=?2 AND size=?3"));
+  return 0;
 }
 
 }  // namespace

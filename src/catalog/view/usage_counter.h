@@ -11,13 +11,14 @@
 namespace hansa::catalog {
 
 // `counted` in catalog_holder says what a parent has added to these tables, so that exactly that is taken away again.
+// The size is part of the key, because a descriptor of absent content can declare any size for any digest.
 inline constexpr std::string_view usage_schema = R"sql(
 DROP TABLE IF EXISTS catalog_usage;
 DROP TABLE IF EXISTS catalog_usage_blob;
 CREATE TABLE catalog_usage(id INTEGER PRIMARY KEY, name TEXT NOT NULL UNIQUE, bytes INTEGER NOT NULL,
   unloaded INTEGER NOT NULL);
-CREATE TABLE catalog_usage_blob(digest INTEGER NOT NULL, usage INTEGER NOT NULL, uses INTEGER NOT NULL,
-  size INTEGER NOT NULL, PRIMARY KEY(digest, usage)) WITHOUT ROWID;
+CREATE TABLE catalog_usage_blob(digest INTEGER NOT NULL, usage INTEGER NOT NULL, size INTEGER NOT NULL,
+  uses INTEGER NOT NULL, PRIMARY KEY(digest, usage, size)) WITHOUT ROWID;
 )sql";
 
 // What a row of catalog_holder contributes to the usage of its namespace.

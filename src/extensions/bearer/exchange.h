@@ -40,7 +40,7 @@ struct ExchangeRules {
   std::vector<TokenKind> workload_tokens;
   std::vector<TokenKind> browser_tokens;  // The ID tokens of the browser login, which are of no use here.
   std::function<bool(const std::string& user)> is_local_user;  // The password file has this user.
-  bool has_directory = false;  // LDAP is configured, so any name may belong to a local user.
+  bool has_directory = false;  // With LDAP or stored users, any name may belong to a user of this registry.
   bool has_upstream = false;
 };
 

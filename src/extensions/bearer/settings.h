@@ -1,6 +1,7 @@
 // The settings of logins with tokens that other servers have signed, from http.auth.bearer.
 #pragma once
 
+#include <algorithm>
 #include <chrono>
 #include <optional>
 #include <string>
@@ -75,6 +76,11 @@ struct Settings {
   std::vector<WorkloadSettings> workloads = {};
   std::optional<UpstreamSettings> upstream = {};
 
+  // Returns the issuer of `workload` if there are others, and otherwise empty text.
+  std::string name_of(const WorkloadSettings& workload) const {
+    const auto is_other = [&workload](const WorkloadSettings& one) { return one.issuer != workload.issuer; };
+    return std::ranges::any_of(workloads, is_other) ? workload.issuer : "";
+  }
   bool has_token_server() const { return !key_file.empty() || secret; }
   bool accepts_tokens() const { return has_token_server() || !workloads.empty(); }
   bool operator==(const Settings&) const = default;

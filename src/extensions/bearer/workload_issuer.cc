@@ -16,8 +16,9 @@ jose::IssuerOptions issuer_options(const WorkloadSettings& settings) {
 io::Task<Result<VerifiedToken>> WorkloadIssuer::verify(const jose::Token& token) {
   HANSA_CO_TRY(KeyVersion keys, co_await issuer_->verify(token, audiences_));
   HANSA_CO_TRY(auth::Identity identity, mapper_.map(token.claims.json));
-  co_return VerifiedToken{
-      .login = {.identity = std::move(identity)}, .valid_until = *token.claims.expires, .keys = std::move(keys)};
+  co_return VerifiedToken{.login = {.identity = std::move(identity), .issuer = name_},
+                          .valid_until = *token.claims.expires,
+                          .keys = std::move(keys)};
 }
 
 }  // namespace hansa::bearer

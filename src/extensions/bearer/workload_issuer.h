@@ -18,8 +18,13 @@ jose::IssuerOptions issuer_options(const WorkloadSettings& settings);
 
 class WorkloadIssuer final : public TokenIssuer {
  public:
-  WorkloadIssuer(std::shared_ptr<jose::Issuer> issuer, std::vector<std::string> audiences, ClaimMapper mapper)
-      : issuer_(std::move(issuer)), audiences_(std::move(audiences)), mapper_(std::move(mapper)) {}
+  // `name` becomes auth::Login::issuer.
+  WorkloadIssuer(std::shared_ptr<jose::Issuer> issuer, std::vector<std::string> audiences, ClaimMapper mapper,
+                 std::string name = {})
+      : issuer_(std::move(issuer)),
+        audiences_(std::move(audiences)),
+        mapper_(std::move(mapper)),
+        name_(std::move(name)) {}
 
   bool may_have_issued(const jose::Claims& claims) const override { return issuer_->options().is_named_by(claims); }
   io::Task<Result<VerifiedToken>> verify(const jose::Token& token) override;
@@ -29,6 +34,7 @@ class WorkloadIssuer final : public TokenIssuer {
   const std::shared_ptr<jose::Issuer> issuer_;
   const std::vector<std::string> audiences_;
   const ClaimMapper mapper_;
+  const std::string name_;
 };
 
 }  // namespace hansa::bearer

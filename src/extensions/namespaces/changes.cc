@@ -10,8 +10,12 @@
 namespace hansa::namespaces {
 namespace {
 
-Editor editor_of(const Request& request) {
-  return {.author = request.caller.author(), .is_admin = request.caller.is_admin()};
+Editor editor_of(const Request& request, const Edit& edit) {
+  const bool is_admin = request.caller.is_admin();
+  // A mirror pulls with the administrator's credentials.
+  return {.author = request.caller.author(),
+          .is_admin = is_admin,
+          .may_publish = is_admin || !is_mirrored(edit.name, request.ports.configured()->claims)};
 }
 
 Error only_for_administrators(const char* what) {
@@ -55,7 +59,7 @@ io::Task<Result<void>> prepare(const Request& request, Edit& edit) {
 
 io::Task<Result<Outcome>> commit_edit(const Request& request, const Edit& edit) {
   Outcome outcome;
-  const Editor editor = editor_of(request);
+  const Editor editor = editor_of(request, edit);
   catalog::Planner planner = [&](const catalog::Planning& planning) {
     return plan_edit(planning, edit, editor, outcome);
   };
@@ -67,6 +71,19 @@ io::Task<Result<Outcome>> commit_edit(const Request& request, const Edit& edit) 
 Result<void> check_may_manage(const Request& request) {
   HANSA_CHECK(check_may_change(request.caller));
   return check_owner(request);
+}
+
+// A success would suggest that the present user of the name has the role.
+Result<void> check_not_stale(const Request& request, const MemberEdit& edit) {
+  HANSA_TRY(const auto present, members_in_view(request.ports.catalog, request.name));
+  HANSA_TRY(auto view, request.ports.catalog.snapshot());
+  for (const std::size_t position : find_members(present, edit.member)) {
+    HANSA_TRY(const bool stale, request.ports.configured()->people.is_stale(view, present[position]));
+    if (!stale) continue;
+    return field_error(ErrorCode::exists, edit.member.is_group ? "group" : "user",
+                       "is a stale member from " + present[position].source + "; remove it, and then add it again");
+  }
+  return {};
 }
 
 io::Task<Result<Outcome>> update(const Request& request, Edit edit) {
@@ -103,7 +120,7 @@ Result<Preview> preview_in_view(const Request& request, const Edit& edit) {
   HANSA_TRY(auto view, request.ports.catalog.snapshot());
   const catalog::Planning planning{.view = view, .operation = "preview", .wall = request.ports.catalog.wall_time()};
   Preview preview;
-  HANSA_CHECK(plan_edit(planning, edit, editor_of(request), preview.outcome));
+  HANSA_CHECK(plan_edit(planning, edit, editor_of(request, edit), preview.outcome));
   if (!preview.outcome.created) return preview;
   if (!configured->logins.has_methods()) {
     return make_error(ErrorCode::invalid, Subject::request, "namespaces need logins; configure some in http.auth");
@@ -219,6 +236,8 @@ Answer delete_namespace(const Request& request) {
 Answer set_member(const Request& request) {
   HANSA_CO_CHECK(check_may_manage(request));
   HANSA_CO_TRY(MemberEdit member, parse_member(request.body));
+  HANSA_CO_CHECK(co_await request.ports.catalog.barrier());
+  HANSA_CO_CHECK(check_not_stale(request, member));
   Edit edit{.name = request.name, .members = {std::move(member)}};
   co_return co_await update_namespace(request, std::move(edit));
 }

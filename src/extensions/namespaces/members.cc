@@ -17,7 +17,7 @@ Result<accounts::UserRecord> account_of(catalog::Catalog& catalog, const std::st
 
 // Such a source cannot be asked about a name, and the name is the subject.
 bool vouches_for_any_name(std::string_view source) {
-  return source == accounts::certificate_origin || source == accounts::workload_origin;
+  return source == accounts::certificate_origin || source.starts_with(accounts::workload_origin);
 }
 
 Error unknown_source(const std::string& field, const std::vector<std::string>& known) {
@@ -85,6 +85,7 @@ io::Task<Result<Member>> People::resolve(const MemberEdit& edit) const {
 }
 
 Result<bool> People::is_stale(catalog::Snapshot& view, const Member& member) const {
+  if (member.source != auth::file_group_source && !sources_.has(member.source)) return true;
   if (member.is_group) return false;
   if (member.source == accounts::htpasswd_origin) return !file_.password_fingerprint(member.name);
   HANSA_TRY(const auto account, accounts::find_record<accounts::UserRecord>(view, accounts::keys::user(member.name)));

@@ -35,6 +35,10 @@ Result<void> edit_settings(const Edit& edit, const Editor& editor, Outcome& out)
   if (edit.quota && *edit.quota != record.quota && !editor.is_admin) {
     return field_error(ErrorCode::denied, "quota", "only an administrator may change it");
   }
+  if (edit.is_public == true && !record.is_public && !editor.may_publish) {
+    return field_error(ErrorCode::denied, "visibility",
+                       "only an administrator may publish a namespace that a mirror fills");
+  }
   set("visibility", record.is_public, edit.is_public, [](bool on) { return std::string(on ? "public" : "private"); });
   set("description", record.description, edit.description, [](const std::string& text) { return format_json(text); });
   const auto keep_ms = edit.keep_content_for.transform([](io::Duration time) { return io::milliseconds_in(time); });

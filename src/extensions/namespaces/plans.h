@@ -21,6 +21,7 @@ inline constexpr std::size_t max_activity_entries = 8;  // Of one commit. The la
 struct Editor {
   catalog::Author author;
   bool is_admin = false;
+  bool may_publish = true;  // Whether it may make the namespace public.
 };
 
 struct Change {

@@ -5,6 +5,7 @@
 
 #include "base/oci/glob.h"
 #include "base/strings.h"
+#include "catalog/query/history.h"
 #include "extensions/accounts/stored.h"
 
 namespace hansa::namespaces {
@@ -18,6 +19,20 @@ bool reaches_into(std::string_view pattern, std::string_view name) {
   const auto glob = oci::Glob::compile(first);
   // Braces that contain a slash leave an invalid first component, and any user may have the name.
   return !glob || first == "${username}" || glob->matches(name);
+}
+
+Result<std::vector<std::string>> with_history(catalog::Snapshot& view, const std::string& name) {
+  std::vector<std::string> found;
+  catalog::History history(view);
+  std::string before_name = name + '~';  // No character of a name is greater.
+  --before_name[name.size() - 1];
+  HANSA_TRY(std::string next, history.next_changed_repository(before_name));
+  if (next == name) found.push_back(next);
+  for (next = name + "/"; found.size() <= max_covered_names; found.push_back(next)) {
+    HANSA_TRY(next, history.next_changed_repository(next));
+    if (!next.starts_with(name + "/")) break;
+  }
+  return found;
 }
 
 void add_covered(std::string& text, const char* kind, std::vector<std::string> names) {
@@ -109,12 +124,20 @@ Result<void> require_open(catalog::Snapshot& view, std::string_view name, meta::
   return {};
 }
 
+bool is_mirrored(const std::string& name, const Claims& claims) {
+  return std::ranges::any_of(claims.destinations, [&name](const std::string& one) { return reaches_into(one, name); });
+}
+
 Result<std::string> covered_by(catalog::Snapshot& view, const std::string& name, const Claims& claims) {
   std::string text;
   std::vector<std::string> names;
   HANSA_TRY(const auto repositories, repositories_in(view, name, "", max_covered_names + 1));
   for (const oci::RepositoryName& repository : repositories) names.push_back(repository.text());
   add_covered(text, "the repositories", std::exchange(names, {}));
+  if (repositories.empty()) {
+    HANSA_TRY(names, with_history(view, name));
+    add_covered(text, "the history, with any kept images, of", std::exchange(names, {}));
+  }
   for (const std::string& pattern : claims.patterns) {
     // A pattern for all names is a default, which every namespace replaces.
     const std::string_view first = std::string_view(pattern).substr(0, pattern.find('/'));

@@ -34,6 +34,8 @@ struct Claims {
   std::vector<std::string> patterns;      // Of accessControl.
   std::vector<std::string> destinations;  // Patterns of the names that mirrors fill.
 };
+// Returns true if a mirror may fill a repository of the namespace.
+bool is_mirrored(const std::string& name, const Claims& claims);
 // Returns what a new namespace of this name would cover, as a phrase, or an empty string.
 Result<std::string> covered_by(catalog::Snapshot& view, const std::string& name, const Claims& claims);
 

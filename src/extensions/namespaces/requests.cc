@@ -103,13 +103,6 @@ Result<std::optional<Json>> read_restriction(const Fields& fields, const char* n
   return std::optional<Json>(std::in_place, value.empty() ? Json() : value);
 }
 
-std::optional<io::Duration> parse_days_or_duration(std::string_view text) {
-  if (text != "0" && strings::parse_number<std::int64_t>(text)) return std::nullopt;  // It would mean nanoseconds.
-  if (!text.ends_with('d')) return config::parse_duration(text);
-  const auto days = strings::parse_number<std::uint16_t>(text.substr(0, text.size() - 1));
-  return days ? std::optional<io::Duration>(std::chrono::days(*days)) : std::nullopt;
-}
-
 Result<io::Duration> read_history(const Json& object) {
   if (object.is_null()) return default_keep_content_for;
   HANSA_TRY(const Fields fields, Fields::of(object, "history.", {"keepContentFor"}));
@@ -216,6 +209,13 @@ Result<Edit> read_declared(const Json& object) {
 }
 
 }  // namespace
+
+std::optional<io::Duration> parse_days_or_duration(std::string_view text) {
+  if (text != "0" && strings::parse_number<std::int64_t>(text)) return std::nullopt;  // It would mean nanoseconds.
+  if (!text.ends_with('d')) return config::parse_duration(text);
+  const auto days = strings::parse_number<std::uint16_t>(text.substr(0, text.size() - 1));
+  return days ? std::optional<io::Duration>(std::chrono::days(*days)) : std::nullopt;
+}
 
 Result<Application> parse_creation(const Json& body) {
   HANSA_TRY(const Fields fields, Fields::of(body, "",

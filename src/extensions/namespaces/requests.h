@@ -83,6 +83,9 @@ struct DescriptionEdit {
 
 Result<Application> parse_creation(const Json& body);  // Returns one edit.
 Result<Application> parse_application(const Json& body);
+// Accepts "14d" and the durations of the configuration, but no bare number other than 0.
+std::optional<io::Duration> parse_days_or_duration(std::string_view text);
+
 Result<Edit> parse_proposed_retention(const Json& body);
 Result<Edit> parse_change(std::string name, const Json& body);
 Result<MemberEdit> parse_member(const Json& body);

@@ -73,6 +73,14 @@ io::Task<auth::Verdict> LocalLogin::refresh(const auth::Login& proven) {
   co_return login;
 }
 
+io::Task<Result<bool>> LocalLogin::has_user(std::string name, std::string client) {
+  if (!is_user_name(name)) co_return false;
+  const std::string key = key_of(name);
+  HANSA_CO_TRY(const accounts::ReadPoint point, co_await reader_.begin(key, client));
+  HANSA_CO_TRY(const auto user, co_await reader_.read<User>(point, key));
+  co_return user != nullptr;
+}
+
 bool LocalLogin::is_administrator(const auth::Login& login) const {
   return login.origin == accounts::local_origin && std::ranges::count(login.identity.groups, administrators_group) > 0;
 }

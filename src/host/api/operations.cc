@@ -38,10 +38,30 @@ io::Task<Result<http::Response>> started(Call& call) {
   co_return health(!call.services.started || call.services.started(), "started yet");
 }
 
+// Without accessControl every user may read the metrics, but not the names in a private namespace.
+std::string without_private_series(std::string_view text, const auth::Access& who) {
+  constexpr std::string_view label = "repo=\"";
+  std::string kept;
+  while (!text.empty()) {
+    const std::string_view line = text.substr(0, std::min(text.find('\n'), text.size() - 1) + 1);
+    text.remove_prefix(line.size());
+    if (const std::size_t at = line.find(label); at != std::string_view::npos) {
+      const std::string_view value = line.substr(at + label.size());
+      const auto name = oci::RepositoryName::parse(value.substr(0, value.find('"')));
+      if (name && who.policy()->has_namespace(auth::namespace_of(*name)) && !who.may(auth::Action::read, *name))
+        continue;
+    }
+    kept += line;
+  }
+  return kept;
+}
+
 io::Task<Result<http::Response>> scrape(Call& call) {
   http::Response response;
   response.headers.add("Content-Type", std::string(metrics::text_format));
-  response.body = call.services.metrics.render();
+  std::string text = call.services.metrics.render();
+  response.body =
+      call.caller.privileges.trusted_with_names ? std::move(text) : without_private_series(text, call.access);
   co_return response;
 }
 

@@ -123,6 +123,7 @@ Privileges privileges_of(const AuthSettings& settings, const Admission& admissio
   } else {
     out.metrics = !settings.has_methods() || as_user || rights == Rights::replaced;
   }
+  out.trusted_with_names = out.admin || (out.metrics && settings.policy != nullptr);
   out.status = !settings.has_methods() || out.admin || (out.account && out.metrics);
   return out;
 }

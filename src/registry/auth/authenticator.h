@@ -18,8 +18,9 @@ namespace hansa::auth {
 struct Privileges {
   bool account = false;  // Has sessions, keys and preferences. False for a scoped key, or a token with scopes.
   bool metrics = false;  // May read the metrics (accessControl.metrics).
-  bool status = false;   // May see the status of the cluster.
-  bool admin = false;    // Is named by adminPolicy, or is a local administrator. Never true for an anonymous caller.
+  bool trusted_with_names = false;  // Is an administrator, or reads the metrics under accessControl.
+  bool status = false;              // May see the status of the cluster.
+  bool admin = false;  // Is named by adminPolicy, or is a local administrator. Never true for an anonymous caller.
 };
 
 // An admitted request.

@@ -43,6 +43,7 @@ struct Login {
   // The id that no later user of the same name has, such as that of an LDAP entry. Empty if the source has no ids.
   std::string subject = {};
   std::string origin = {};  // For a session or an API key, the source of its owner (extensions/accounts/records.h).
+  std::string issuer = {};  // For Method::workload, if the configuration has several issuers.
   Role robot_role = Role::none;  // For Method::robot.
 };
 

@@ -129,8 +129,13 @@ std::optional<Role> parse_role(std::string_view text) {
   return std::nullopt;
 }
 
-std::string_view source_of(const Login& login) {
-  return login.origin.empty() ? to_string(login.identity.method) : login.origin;
+std::string source_of(const Login& login) {
+  if (login.identity.method == Method::workload) return workload_source(login.issuer);
+  return std::string(login.origin.empty() ? to_string(login.identity.method) : login.origin);
+}
+
+std::string workload_source(std::string_view issuer) {
+  return std::string(to_string(Method::workload)).append(issuer.empty() ? "" : ":").append(issuer);
 }
 
 std::string_view namespace_of_robot(std::string_view user) {
@@ -223,7 +228,7 @@ Identity principal_of(const Login& login, const std::vector<std::string>& file_g
   if (identity.method == Method::robot) {
     return {.user = robot_principal(namespace_of_robot(identity.user), login.robot_role), .groups = {}};
   }
-  const std::string_view source = source_of(login);
+  const std::string source = source_of(login);
   Identity principal{.user = user_principal(source, login.subject, identity.user), .groups = {}};
   for (const std::string& group : identity.groups) principal.groups.push_back(group_principal(source, group));
   for (const std::string& group : file_groups) principal.groups.push_back(group_principal(file_group_source, group));

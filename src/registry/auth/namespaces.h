@@ -26,7 +26,9 @@ std::string_view to_string(Role role);
 std::optional<Role> parse_role(std::string_view text);
 
 // Returns the source that vouches for a login, such as "ldap" or "openid:corp".
-std::string_view source_of(const Login& login);
+std::string source_of(const Login& login);
+// Returns the source of the workloads of one issuer among several, or of the only one if `issuer` is empty.
+std::string workload_source(std::string_view issuer);
 // Returns the namespace in a robot's name, or an empty string for another name.
 std::string_view namespace_of_robot(std::string_view user);
 

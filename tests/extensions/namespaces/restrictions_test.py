@@ -174,6 +174,8 @@ class OneNode(ht.TestCase):
                 ({'retention': [keep | {'repositories': ['{a,b}']}]}, 'retention[0].repositories'),
                 ({'retention': [keep | {'repositories': ['team/app']}]}, 'retention[0].repositories'),
                 ({'retention': [{'keepTags': [{'pushedWithin': 'soon'}]}]}, 'retention[0].keepTags[0].pushedWithin'),
+                ({'retention': [{'keepTags': [{'pulledWithin': 30}]}]}, 'retention[0].keepTags[0].pulledWithin'),
+                ({'rules': [{'repositories': ['team'], 'immutableTags': ['^v']}]}, 'rules[0].repositories'),
                 ({'rules': [{'immutableTags': ['v*']}]}, 'rules[0].immutableTags'), ({'rules': [{'audit': False}]}, 'rules[0].audit'),
                 ({'rules': [{'immutableTags': ['^v'] * 64}]}, 'rules[0].repositories'),
                 ({'rules': [{'immutableTags': ['v' * 129]}]}, 'rules[0].immutableTags'),
@@ -182,6 +184,11 @@ class OneNode(ht.TestCase):
             with self.subTest(field):
                 self.assertEqual(refusal(change(self.url, 'team', ROOT, description='changed', **fields)), (400, field))
         self.assertEqual(ok(self.url, 'GET', f'{NAMESPACES}/team')['description'], '')
+        valid = {'retention': [{'keepTags': [{'pushedWithin': '30d'}]}], 'rules': [{'repositories': ['.'], 'immutableTags': ['^v']}]}
+        self.assertEqual(change(self.url, 'team', **valid).status, 200)
+        self.assertEqual([try_push(self.url, repository, 'v1', text).status for repository in ('team', 'team/app') for text in 'ab'],
+                         [201, 403, 201, 201])
+        self.assertEqual(ok(self.url, 'POST', f'{NAMESPACES}/team/retention-preview', {})['kept'], 2)
 
     def test_a_signature_rule_is_met_by_signing_and_outlasts_the_configuration_of_trust(self):
         self.start(extensions={'trust': {'enable': True, 'cosign': True}})

@@ -96,6 +96,15 @@ io::Task<Result<http::Response>> forward_to(bearer::UpstreamEndpoint& upstream, 
   co_return response;
 }
 
+io::Task<Result<bool>> has_own_user(const TokenEndpoint& endpoint, const std::string& name, const std::string& client) {
+  if (endpoint.stored_users) {
+    HANSA_CO_TRY(const bool stored, co_await endpoint.stored_users->has_user(name, client));
+    if (stored) co_return true;
+  }
+  if (!endpoint.directory) co_return false;
+  co_return co_await endpoint.directory->has_entry(name);
+}
+
 io::Task<Result<http::Response>> exchange_credentials(const TokenEndpoint& endpoint, Call& call) {
   HANSA_CO_TRY(const bearer::ExchangeRequest request, co_await read_exchange_request(call));
   const bearer::ExchangePlan plan = bearer::plan_exchange(request, endpoint.rules);
@@ -105,7 +114,7 @@ io::Task<Result<http::Response>> exchange_credentials(const TokenEndpoint& endpo
     Result<http::Response> own = co_await return_own_token(call, request, plan);
     if (own || own.error().code != ErrorCode::unauthenticated || !plan.forward_if_refused) co_return own;
     // A mistyped password is close to the real one.
-    HANSA_CO_TRY(const bool is_ours, co_await endpoint.directory->has_entry(plan.credential.user));
+    HANSA_CO_TRY(const bool is_ours, co_await has_own_user(endpoint, plan.credential.user, call.credentials.client));
     if (is_ours) co_return own;
   }
   co_return co_await forward_to(*endpoint.upstream, call, request);

@@ -11,6 +11,7 @@
 #include "extensions/bearer/upstream_endpoint.h"
 #include "host/api/route.h"
 #include "registry/auth/method.h"
+#include "registry/auth/stored_users.h"
 
 namespace hansa::api {
 
@@ -18,7 +19,9 @@ struct TokenEndpoint {
   std::string realm;  // Of the Basic challenge in a refusal.
   bearer::ExchangeRules rules;
   std::shared_ptr<bearer::UpstreamEndpoint> upstream;  // Null unless rules.has_upstream.
-  std::shared_ptr<auth::GroupLookup> directory;        // Null unless rules.has_directory.
+  // One of these is set if rules.has_directory.
+  std::shared_ptr<auth::GroupLookup> directory;
+  std::shared_ptr<auth::StoredUsers> stored_users;
 };
 
 // Returns the routes for GET and POST. `current` is called for each request, on any event loop. It returns null while

@@ -112,7 +112,8 @@ Result<std::vector<std::shared_ptr<bearer::TokenIssuer>>> BearerLogin::make_issu
     HANSA_CHECK(check_workload_files(*disk_, workload));
     HANSA_TRY(bearer::ClaimMapper mapper, bearer::ClaimMapper::compile(workload.mapping));
     issuers.push_back(std::make_shared<bearer::WorkloadIssuer>(provider_for(bearer::issuer_options(workload)),
-                                                               workload.audiences, std::move(mapper)));
+                                                               workload.audiences, std::move(mapper),
+                                                               wanted.name_of(workload)));
   }
   if (wanted.has_token_server()) {
     HANSA_TRY(auto keys, wanted.secret ? keys_in_secret(*wanted.secret) : keys_in_file(*disk_, wanted.key_file));
@@ -163,7 +164,8 @@ std::shared_ptr<const api::TokenEndpoint> BearerLogin::make_endpoint(const confi
     return users.password_fingerprint(user).has_value();
   };
   endpoint->directory = settings.directory;
-  rules.has_directory = settings.directory != nullptr;
+  endpoint->stored_users = settings.stored_users;
+  rules.has_directory = settings.directory != nullptr || settings.stored_users != nullptr;
   rules.has_upstream = wanted.upstream.has_value();
   if (wanted.upstream) endpoint->upstream = std::make_shared<bearer::UpstreamEndpoint>(http_client(), *wanted.upstream);
   return endpoint;

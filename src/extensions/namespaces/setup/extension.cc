@@ -1,6 +1,7 @@
 // Connects namespaces to the chain, the history, the routes and the admin socket. It has no switch, because a node
 // that ignored namespaces would serve their repositories under other rules.
 #include <memory>
+#include <set>
 #include <string>
 #include <utility>
 
@@ -9,6 +10,7 @@
 #include "extensions/accounts/node_part.h"
 #include "extensions/accounts/setup/account_service.h"
 #include "extensions/accounts/stored.h"
+#include "extensions/bearer/settings.h"
 #include "extensions/mirror/setup/config.h"
 #include "extensions/namespaces/api/routes.h"
 #include "extensions/namespaces/removal.h"
@@ -36,6 +38,14 @@ namespaces::Claims claims_of(const config::Config& config) {
     for (const auto& content : registry.behavior.content) claims.destinations.push_back(mirrored_names(content));
   }
   return claims;
+}
+
+// Two issuers may assert the same name or group, so each is a source of its own.
+std::set<std::string> workload_sources_of(const config::Config& config) {
+  const auto& settings = config.http.auth.settings.get<bearer::Settings>();
+  std::set<std::string> sources;
+  for (const auto& workload : settings.workloads) sources.insert(auth::workload_source(settings.name_of(workload)));
+  return sources;
 }
 
 class NamespaceOwners final : public history::Owners {
@@ -94,12 +104,16 @@ class NamespaceService final : public Extension {
     settings.namespaces = &directory_;
     next_logins_ = settings;
     next_claims_ = claims_of(config);
+    next_workloads_ = workload_sources_of(config);
     next_compile_ = std::bind_front(config::read_restrictions, config::policy_evidence_of(config));
     return {};
   }
 
   void commit_logins() override {
-    const namespaces::People people(ports_.catalog, host_.users, host_.services.get<AccountService*>()->sources());
+    api::UserSources sources = host_.services.get<AccountService*>()->sources();
+    std::erase(sources.origins, accounts::workload_origin);
+    sources.origins.insert(sources.origins.end(), next_workloads_.begin(), next_workloads_.end());
+    const namespaces::People people(ports_.catalog, host_.users, std::move(sources));
     auto next =
         std::make_shared<const namespaces::Configured>(std::move(next_logins_), people, next_claims_, next_compile_);
     const MutexLock lock(mutex_);
@@ -128,6 +142,7 @@ class NamespaceService final : public Extension {
   namespaces::PushFence fence_;
   auth::AuthSettings next_logins_;  // From prepare_logins() to commit_logins(), like the next.
   namespaces::Claims next_claims_;
+  std::set<std::string> next_workloads_;
   namespaces::CompileRestrictions next_compile_;
   mutable Mutex mutex_;
   std::shared_ptr<const namespaces::Configured> configured_ HANSA_GUARDED_BY(mutex_);

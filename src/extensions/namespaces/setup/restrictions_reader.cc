@@ -6,6 +6,7 @@
 #include <string>
 #include <utility>
 
+#include "extensions/namespaces/requests.h"
 #include "host/config/retention.h"
 
 namespace hansa::config {
@@ -91,7 +92,10 @@ class PatternRewriter {
     if (pattern.starts_with(prefix)) {
       problems_.error(at, fmt::format("is relative to the namespace; write \"{}\"", pattern.substr(prefix.size())));
     }
-    pattern.insert(0, prefix);
+    if (pattern.empty() || pattern == name_) {
+      problems_.error(at, fmt::format("is relative to the namespace; write \".\" for the repository {}", name_));
+    }
+    pattern = pattern == "." ? std::string(name_) : prefix + pattern;
   }
 
   const std::string_view name_;
@@ -109,6 +113,24 @@ Value* find_for_rewrite(Value& tree, std::initializer_list<std::string_view> pat
   return value;
 }
 
+// Owners write durations as for history.keepContentFor. In a configuration file, a bare number means nanoseconds and
+// days are unknown. `value` is no deeper than a request may be.
+void rewrite_durations(Value& value, const std::string& path, Problems& problems) {
+  for (std::size_t i = 0; i < value.items.size(); ++i) {
+    rewrite_durations(value.items[i], fmt::format("{}[{}]", path, i), problems);
+  }
+  for (auto& [key, member] : value.fields) {
+    const std::string at = path.empty() ? key : path + "." + key;
+    rewrite_durations(member, at, problems);
+    const std::string name = lower(key);
+    if (!member.scalar() || (!name.ends_with("within") && name != "scanwait" && name != "readback")) continue;
+    const auto duration = namespaces::parse_days_or_duration(member.text);
+    if (!duration) problems.error(at, "must be a duration with a unit, such as 30d or 12h");
+    member.kind = Value::Kind::text;
+    member.text = format_duration(duration.value_or(io::Duration()));
+  }
+}
+
 // Returns the part of a configuration file that has the same meaning as the document.
 Result<Value> as_configuration(const Json& document, Problems& problems) {
   const Json& retention = json_member(document, "retention");
@@ -123,8 +145,9 @@ Result<Value> as_configuration(const Json& document, Problems& problems) {
   if (text.size() > max_restrictions_bytes) {
     return bad_restriction(field, fmt::format("retention and rules may have at most {} bytes", max_restrictions_bytes));
   }
-  const auto parsed = parse_json(text);
+  auto parsed = parse_json(text);
   if (!parsed) return bad_restriction(field, parsed.error().message);
+  rewrite_durations(*parsed, "", problems);
   return check(*parsed, key_schema(), problems);
 }
 

@@ -119,11 +119,19 @@ ResponseTask head_manifest(Call& call) {
 }
 
 ResponseTask put_manifest(Call& call) {
-  call.access.set_origin(origin_of(call.request));
+  constexpr io::Duration max_age_of_permission = std::chrono::milliseconds(500);
+  const io::BootTime began = call.services.clock.boot();
   HANSA_CO_TRY(auto push, push_of(call));
   BodyMemory::Reservation memory(*call.services.bodies, call.access.client());
   HANSA_CO_TRY(push.body, co_await read_body(call.request, oci::max_manifest_size, Subject::manifest, memory));
   call.services.metrics.received(push.body.size());
+  // The client decides when the body ends, and may have lost its rights by then.
+  if (call.services.clock.boot() - began > max_age_of_permission) {
+    HANSA_CO_TRY(call.caller, co_await call.services.authenticator.authenticate(call.credentials));
+    call.access = call.caller.access;
+    call.access.set_client(call.credentials.client);
+  }
+  call.access.set_origin(origin_of(call.request));
   HANSA_CO_TRY(const auto pushed,
                co_await call.services.registry.put_manifest(call.access, call.repository, std::move(push)));
   call.services.metrics.upload(call.repository.text());
