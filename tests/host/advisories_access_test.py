@@ -67,6 +67,7 @@ FEATURE_ROUTES = [
     ('GET POST', '/v2/_hansa/namespaces/{namespace}/robots', 'login'),
     ('PATCH DELETE', '/v2/_hansa/namespaces/{namespace}/robots/{robot}', 'login'),
     ('POST', '/v2/_hansa/namespaces/{namespace}/robots/{robot}/secret', 'login'),
+    ('POST', '/v2/_hansa/namespaces/{namespace}/retention-preview', 'login'),
     ('POST', '/v2/_hansa/apply', 'login'), ('GET', '/v2/_hansa/can-i', 'login'),
     ('GET DELETE', '/v2/_hansa/admin/trust-keys', 'admin'), ('POST', '/v2/_zot/ext/cosign', 'admin'),
     ('POST', '/v2/_zot/ext/notation', 'admin'),
