@@ -84,6 +84,46 @@ TEST(PushMirrorDecisions, DeletesAddUpWithinTheWindowAndStayHeldAfterIt) {
   EXPECT_TRUE(rule.holds_deletes);
 }
 
+TEST(PushMirrorDecisions, RetentionDeletesAtTheTargetOnlyWhatThisSiteSent) {
+  for (const bool target_had_it : {false, true}) {
+    TagModel model;
+    if (target_had_it) model.target = digest_of("a");
+    model.set_source(digest_of("a"));
+    model.work(3);
+    model.item.expired = model.item.local;
+    model.set_source({});
+    ASSERT_EQ(model.state(), target_had_it ? State::expired : State::held);
+    if (!target_had_it) continue;
+    model.save(keep_expired(model.item));
+    model.item.expired.reset();
+    EXPECT_EQ(model.state(), State::kept);
+  }
+}
+
+TEST(PushMirrorDecisions, AValueThatTheTargetKeepsOutlivesTheTagHere) {
+  TagModel model{.target = digest_of("foreign")};
+  model.set_source(digest_of("a"));
+  model.work(3);
+  ASSERT_EQ(model.state(), State::conflict);
+  model.save(keep_target(model.item));
+  model.set_source({});
+  EXPECT_EQ(model.state(), State::kept);
+}
+
+TEST(PushMirrorDecisions, OverwriteCopiesALostTagOnlyOnRequestOrAfterAPush) {
+  TagModel model;
+  model.set_source(digest_of("a"));
+  model.work(3);
+  EXPECT_EQ(decide(model.item, {}, true), Action::report_conflict);
+  model.save(after_conflict(model.item, {}, 1));
+  ASSERT_EQ(model.state(), State::conflict);
+  TagModel pushed = model;
+  pushed.set_source(digest_of("a"));
+  EXPECT_EQ(decide(pushed.item, {}, true), Action::write);
+  model.save(copy_again(model.item));
+  EXPECT_EQ(decide(model.item, {}, true), Action::write);
+}
+
 Job job_for(int number) {
   return {*oci::RepositoryName::parse("app"), *oci::Tag::parse(std::to_string(number))};
 }
@@ -95,6 +135,12 @@ TEST(PushMirrorSchedule, ANewChangePassesTheBacklogAndASlowJob) {
   schedule.add(job_for(99), true);
   EXPECT_EQ(schedule.start({}), std::nullopt);
   EXPECT_EQ(schedule.start({slow_job_time}), job_for(99));
+}
+
+TEST(PushMirrorSchedule, ABacklogStartsInTheOrderOfItsPushes) {
+  Schedule schedule(3);
+  for (const int number : {10, 8, 9}) schedule.add(job_for(number), false, static_cast<catalog::Revision>(number));
+  for (const int number : {8, 9, 10}) EXPECT_EQ(schedule.start({}), job_for(number));
 }
 
 TEST(PushMirrorSchedule, AFailedJobWaitsLongerEachTimeUnlessItsItemChanges) {

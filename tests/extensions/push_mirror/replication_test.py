@@ -16,6 +16,7 @@ import policy_testing as pt
 import push_mirror_testing as pm
 import signers
 import store_proxy
+import trust_testing as tt
 import upstreams
 from push_mirror_testing import digest, push, value
 
@@ -142,6 +143,61 @@ class Targets(Case):
         self.command('resolve', 'west', '--image', 'app:theirs', '--keep', 'target')
         self.assertNotIn('app:theirs', self.settle())
 
+    def test_a_signature_stays_while_a_tag_at_the_target_reaches_its_image(self):
+        self.start_kind('distribution', deletes=True)
+        images = {tag: push(self.east, 'app', tag) for tag in ('stays', 'goes')}
+        signatures = [pm.signature_tag(image) for image in images.values()]
+        for tag in (*signatures, 'a', 'b', 'c', 'd'):
+            push(self.east, 'app', tag)
+        self.arrive()
+        pm.put(self.west, 'app', 'prod', pt.index_of(images['stays']))
+        for tag in (*images, *signatures):
+            pm.delete(self.east, 'app', tag)
+        self.assertEqual(self.settle(), {'app:stays': 'failed'})
+        self.assertEqual([tag for tag in signatures if value(self.west, 'app', tag)], signatures[:1])
+
+    def test_lost_children_and_blobs_are_compared_and_repaired_by_a_check_or_a_reset(self):
+        self.start_kind('distribution')
+        children = [push(self.east, 'app', None) for _ in range(2)]
+        pm.put(self.east, 'app', 'multi', pt.index_of(*children))
+        single = push(self.east, 'app', 'single')
+        self.arrive()
+        blobs = [f'blobs/{image["layers"][0]["digest"]}' for image in (children[1], single)]
+        for repair, lost in [('check', f'manifests/{digest(children[0])}'), ('check', blobs[0]), ('reset', blobs[0])]:
+            for path in (lost, blobs[1]):
+                self.assertEqual(self.west.request('DELETE', f'/v2/app/{path}').status, 202)
+            self.assertIn(f'app:multi: the target lacks its part {lost.partition("/")[2]}', self.command('compare', 'west', code=1))
+            self.command(repair, 'west')
+            self.arrive()
+            self.assertIn('2 equal, 0 different', self.command('compare', 'west'))
+        mt.pull(pm.url_of(self.west), 'app', 'multi')
+
+    def test_a_pull_rule_at_the_target_blocks_no_delete_of_a_referrer(self):
+        config = pt.rules({'repositories': ['app'], 'requireSignature': True})
+        ht.merge(config, {'extensions': {'trust': {'cosign': True}}})
+        self.start(self.server('west', config=config), deletes=True)
+        pm.put(self.east, 'app', 'multi', pt.index_of(push(self.east, 'app', None)))
+        sbom = pm.attach(self.east, 'app', push(self.east, 'app', 'v1'))
+        self.arrive()
+        pm.delete(self.east, 'app', digest(sbom))
+        self.arrive()
+        self.assertIsNone(value(self.west, 'app', digest(sbom)))
+
+    def test_a_check_is_no_pull_at_the_target(self):
+        self.start(self.server('west', config={'extensions': {'search': {'enable': True}}}))
+        for tag in ('checked', 'pulled'):
+            push(self.east, 'app', tag)
+        self.arrive()
+        self.check()
+        value(self.west, 'app', 'pulled')
+
+        def last_pull(tag):
+            return tt.query(self.west, f'Image(image: "app:{tag}") {{LastPullTimestamp}}')['LastPullTimestamp']
+        self.west.stop()  # This writes the pulls.
+        self.west.start()
+        ht.wait_for(lambda: last_pull('pulled'), pm.SECONDS, 'the pull is recorded')
+        self.assertIsNone(last_pull('checked'))
+
     def test_one_token_serves_a_repository_and_another_one_its_mounts(self):
         stack = self.enterContext(contextlib.ExitStack())
         target = upstreams.start(stack, self.directory / 'target', 'distribution-login')
@@ -182,6 +238,37 @@ class Selection(Case):
         pt.reload(self.east, pm.config(pm.rule(self.proxy.url)))
         self.command('wait', f'prod/app@{digest(images["v1"])}')
         self.assertEqual(value(self.west, 'prod/app', 'v1'), digest(images['v1']))
+
+    def test_a_tag_that_is_named_after_a_digest_follows_unless_it_lists_referrers(self):
+        self.start(deletes=True)
+        image = push(self.east, 'app', 'v1')
+        copied = push(self.east, 'app', None)
+        tags = [pm.signature_tag(subject, '') for subject in (copied, image)]
+        pm.put(self.east, 'app', tags[0], copied)
+        pm.put(self.east, 'app', tags[1], pt.index_of(pm.attach(self.east, 'app', image)))
+        self.arrive()
+        self.assertEqual([value(self.west, 'app', tag) for tag in tags], [digest(copied), None])
+        pm.delete(self.east, 'app', tags[0])
+        self.arrive()
+        self.assertIsNone(value(self.west, 'app', tags[0]))
+
+    def test_retention_deletes_only_what_this_site_sent(self):
+        self.start(deletes=True)
+        theirs = push(self.west, 'app', 'theirs')
+        for blob in (theirs['config'], *theirs['layers']):
+            pm.push_blob(self.east, 'app', self.west.request('GET', f'/v2/app/blobs/{blob["digest"]}').body)
+        pm.put(self.east, 'app', 'theirs', theirs)
+        for repository, tag in [('app', 'ours'), ('other', 'a'), ('other', 'b')]:
+            push(self.east, repository, tag)
+        self.arrive()
+        self.east.stop()
+        policy = {'repositories': ['app'], 'keepTags': [{'patterns': ['none']}]}
+        storage = {'gc': True, 'gcDelay': '1s', 'gcInterval': '1s', 'retention': {'delay': '1s', 'policies': [policy]}}
+        with self.away():
+            self.east = self.server('east', config={'storage': storage, 'extensions': self.east.config['extensions']})
+            pm.wait_status(self.east.config_file, lambda status: status['replicated'] == 2)
+        self.arrive()
+        self.assertEqual([tag for tag in ('ours', 'theirs') if value(self.west, 'app', tag)], ['theirs'])
 
     def test_a_restored_tag_follows_and_a_purge_names_the_target(self):
         self.start(config={'extensions': {'history': {'keepContentFor': '1h'}}})
@@ -264,6 +351,18 @@ class Faults(Case):
         pm.wait_status(self.east.config_file, lambda now: now['replicated'] == 4, 'west')
         away = pm.wait_status(self.east.config_file, lambda now: now['error'], 'away')
         self.assertEqual((away['replicated'], away['pending'], away['failed']), (0, 4, 0))
+
+    def test_a_proxy_that_answers_404_to_everything_loses_no_delete(self):
+        self.start(deletes=True)
+        for tag in ('v1', 'v2'):
+            push(self.east, 'app', tag)
+        self.arrive()
+        with self.proxy.failing(store_proxy.error(404, 'no backend')):
+            pm.delete(self.east, 'app', 'v1')
+            status = pm.wait_status(self.east.config_file, lambda now: now['error'] or not now['pending'])
+            self.assertIn('404', status['error'])
+        self.arrive()
+        self.assertIsNone(value(self.west, 'app', 'v1'))
 
     def test_a_tag_waits_for_a_signature_that_the_target_refuses(self):
         self.start()
@@ -348,6 +447,7 @@ class Conflicts(Case):
         self.command('resolve', 'west', '--image', 'app:both', '--keep', 'target')
         self.assertIn('resolved 4 conflicts', self.command('resolve', 'west', '--all', '--keep', 'source'))
         self.assertEqual(self.settle(), {'app:both': 'skipped'})
+        self.command('status', '--watch', code=1)
         expected = ours | {'both': theirs['both']}
         self.assertEqual({tag: value(self.west, 'app', tag) for tag in ours},
                          {tag: digest(image) for tag, image in expected.items()} | {'deleted': None})
@@ -372,6 +472,22 @@ class Conflicts(Case):
         self.east.start()
         self.assertEqual(self.check(), {'app:moved': 'conflict'})
         self.assertEqual({tag: value(self.west, 'app', tag) for tag in newer}, newer)
+
+    def test_overwrite_is_not_repeated_by_a_periodic_check_or_at_a_new_address(self):
+        self.start(overwrite=True, checkInterval='1s')
+        for tag in ('moved', 'lost'):
+            push(self.east, 'app', tag)
+        self.arrive()
+        theirs = push(self.west, 'app', 'moved')
+        pm.delete(self.west, 'app', 'lost')
+        pm.wait_status(self.east.config_file, lambda status: status['conflicts'] == 2)
+        self.command('resolve', 'west', '--image', 'app:moved', '--keep', 'target')
+        self.assertEqual(self.settle(), {'app:moved': 'skipped', 'app:lost': 'conflict'})
+        pt.reload(self.east, pm.config(pm.rule(pm.url_of(self.west), overwrite=True)))
+        self.assertEqual(self.settle(), {'app:moved': 'conflict'})
+        self.assertEqual(value(self.west, 'app', 'moved'), digest(theirs))
+        pt.reload(self.east, pm.config())
+        self.assertIn('no push mirror is configured', self.command('status', '--watch', code=1))
 
     def test_deletes_are_off_by_default_and_many_wait_for_a_confirmation(self):
         self.start()
@@ -414,13 +530,16 @@ class TwoSites(ht.TestCase):
             self.start(name)
         self.east, self.west = (pm.LoggedIn(self.servers[name], 'ci', 'c') for name in self.ports)
 
-    def start(self, name, directory=None):
+    def start(self, name, directory=None, backup=None):
         other = 'west' if name == 'east' else 'east'
         text = containers.code_blocks(self.GUIDE, 'json')[0].replace('west', other)
         file = pm.write_credentials(self.directory / f'{name}.json', self.links[other].url, name, 'secret')
         text = text.replace(f'https://{other}.example.org', self.links[other].url).replace('/etc/hansa/push-credentials.json', file)
-        self.servers[name] = self.server(directory or name, port=self.ports[name], config=json.loads(text),
-                                         users={'ci': 'c', other: 'secret'})
+        self.servers[name] = backup_testing.prepared_server(self, directory or name, port=self.ports[name],
+                                                            config=json.loads(text), users={'ci': 'c', other: 'secret'})
+        if backup:
+            backup_testing.hansa('restore', backup, self.servers[name].config_file)
+        self.servers[name].start()
         pm.wait_status(self.servers[name].config_file, lambda status: status['node'])
 
     def settle(self):
@@ -463,9 +582,12 @@ class TwoSites(ht.TestCase):
         self.assertEqual(self.settle(), [{}, {}])
         self.assertEqual([value(site, 'app', 'brief') for site in (self.east, self.west)], [None, None])
 
-    def check_guide(self, loses_data):
+    def check_guide(self, loses_data, backup=None):
         expected = {tag: push(self.east, 'app', tag) for tag in ('v1', 'v2', 'latest', 'old')}
         sbom = pm.attach(self.east, 'app', expected['v1'])
+        if backup:
+            backup_testing.hansa('backup', backup, self.servers['east'].config_file)
+            expected['v2'] = push(self.east, 'app', 'v2')
         self.follow_guide(0)
         with self.cut('west'):
             unsent = push(self.east, 'app', 'unsent')
@@ -476,12 +598,14 @@ class TwoSites(ht.TestCase):
         self.assertEqual({tag: value(self.west, 'app', tag) for tag in expected}, {tag: digest(image) for tag, image in expected.items()})
         expected |= {tag: push(self.west, 'app', tag) for tag in ('v3', 'latest')}
         pm.delete(self.west, 'app', 'old')
-        del expected['old']
+        if not backup:  # A backup brings it back, as the guide says.
+            del expected['old']
 
-        self.start('east', 'rebuilt' if loses_data else None)
-        if loses_data:
-            self.follow_guide(2)
-        else:
+        with self.cut(*['east'] * bool(backup)):  # West's delete would race with the tag that the backup brings back.
+            self.start('east', 'rebuilt' if loses_data else None, backup)
+            if loses_data:
+                self.follow_guide(2)
+        if not loses_data:
             expected['unsent'] = unsent
         self.follow_guide(3, None)
         self.follow_guide(4, None)
@@ -499,6 +623,9 @@ class TwoSites(ht.TestCase):
 
     def test_the_guide_fails_over_and_back_to_a_rebuilt_site(self):
         self.check_guide(loses_data=True)
+
+    def test_the_guide_fails_over_and_back_to_a_site_that_was_restored(self):
+        self.check_guide(loses_data=True, backup=self.directory / 'backup')
 
 
 @pytest.mark.slow

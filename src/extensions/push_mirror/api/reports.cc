@@ -147,9 +147,14 @@ io::Task<Result<Json>> report_differences(const Rule& rule, oci::RepositoryName 
   const auto compare = [&](const Item& item) -> io::Task<Result<void>> {
     if (!item.selected) co_return Result<void>{};
     HANSA_CO_TRY(const Value theirs, co_await value_at_target(rule, item));
-    if (theirs && theirs == item.value()) ++equal;
-    if (theirs == item.value()) co_return Result<void>{};
+    Value lost;
+    if (theirs && theirs == item.value()) {
+      HANSA_CO_TRY(lost, co_await find_lost_part(rule, item));
+      if (!lost) ++equal;
+    }
+    if (theirs == item.value() && !lost) co_return Result<void>{};
     differences[item.id] = {{"image", item.id.text()}, {"source", json_of(item.value())}, {"target", json_of(theirs)}};
+    if (lost) differences[item.id]["error"] = "the target lacks its part " + lost->text();
     co_return Result<void>{};
   };
   HANSA_CO_CHECK(co_await read_items(rule, ids, [&](std::vector<Item> items) -> io::Task<Result<void>> {

@@ -12,7 +12,7 @@
 namespace hansa::push_mirror {
 
 inline constexpr std::size_t max_reported_problems = 100;  // For each rule.
-inline constexpr std::size_t items_per_comparison = 1000;
+inline constexpr std::size_t items_per_comparison = 200;   // Each costs a request for every blob.
 
 // Returns the counts, the lag and the problems of every rule.
 io::Task<Result<Json>> report_status(const Mirrors& mirrors);

@@ -93,7 +93,8 @@ std::string digest_or_absence(const Json& item, const char* site) {
   return find_json_string(item, site).value_or("nothing").substr(0, shown_characters);
 }
 
-std::string describe_both_sites(const Json& item) {
+std::string describe_difference(const Json& item) {
+  if (std::string error = json_string(item, "error"); !error.empty()) return error;
   return digest_or_absence(item, "source") + " here, " + digest_or_absence(item, "target") + " at the target";
 }
 
@@ -123,9 +124,8 @@ void print_push_mirror(const Json& mirror) {
   if (const std::string error = json_string(mirror, "error"); !error.empty())
     text += "  the target is away: " + error + "\n";
   for (const Json& problem : json_member(mirror, "problems")) {
-    const std::string error = json_string(problem, "error");
     text += fmt::format("  {}: {}: {}\n", json_string(problem, "state"), json_string(problem, "image"),
-                        error.empty() ? describe_both_sites(problem) : error);
+                        describe_difference(problem));
   }
   if (json_number(mirror, "conflicts") > 0) {
     text += "  To end a conflict: hansa push-mirrors resolve " + name + " --image IMAGE --keep source|target\n";
@@ -162,10 +162,10 @@ Result<bool> show_push_mirrors(PushMirrorClient& client, bool watch, bool as_jso
   const Json& mirrors = json_member(status, "mirrors");
   if (as_json) std::puts(format_json(status).c_str());
   if (!as_json && mirrors.empty()) std::puts("no push mirror is configured; see extensions.pushMirrors");
-  bool complete = true;
+  bool complete = !mirrors.empty();
   for (const Json& mirror : mirrors) {
     if (!as_json) print_push_mirror(mirror);
-    complete = complete && items_not_arrived(mirror) == 0;
+    complete = complete && items_not_arrived(mirror) == 0 && json_number(mirror, "skipped") == 0;
   }
   return complete || !watch;
 }
@@ -238,7 +238,7 @@ Result<bool> compare_with_push_mirror(PushMirrorClient& client, const PushMirror
     return differences.empty();
   }
   for (const Json& difference : differences) {
-    std::printf("%s: %s\n", json_string(difference, "image").c_str(), describe_both_sites(difference).c_str());
+    std::printf("%s: %s\n", json_string(difference, "image").c_str(), describe_difference(difference).c_str());
   }
   std::puts(fmt::format("{} equal, {} different", equal, differences.size()).c_str());
   return differences.empty();
@@ -289,7 +289,7 @@ void define_push_mirrors_command(CLI::App& app, PushMirrorArguments& arguments) 
   wait->add_option("--timeout", arguments.timeout, "Exit with 1 after this time")->capture_default_str();
   add_verb("compare", "List what differs between the two sites, and exit with 1 if anything does")
       ->add_flag("--json", arguments.json, "Print JSON");
-  add_verb("check", "Retry what has failed, check that the target still has the rest, and show the status");
+  add_verb("check", "Retry what has failed, repair what the target has lost, and show the status");
   CLI::App* const resolve = add_verb("resolve", "Decide a conflict");
   resolve->add_option("--keep", arguments.keep, "source overwrites the target; target skips this site's value")
       ->required()

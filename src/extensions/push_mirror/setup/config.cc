@@ -40,7 +40,7 @@ constexpr Key push_mirror_keys[] = {
     {"extensions.pushMirrors.registries.maxDeletes", integer, built, "100",
      "Deletes within an hour beyond which they wait for a confirmation"},
     {"extensions.pushMirrors.registries.overwrite", boolean, built, "false",
-     "Let a push here replace any value at the target, and copy again what the target has lost"},
+     "Let a push here replace any value at the target, and a requested check copy lost tags again"},
     {"extensions.pushMirrors.registries.reverseUser", text, built, "",
      "User as whom the target replicates to this registry, if it does"},
     {"extensions.pushMirrors.registries.maxBytesPerSecond", text, built, "0",

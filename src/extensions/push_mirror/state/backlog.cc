@@ -224,7 +224,7 @@ std::optional<Summary> Backlog::summary() const {
   for (const auto& [id, entry] : entries_) {
     ++summary.counts[entry.state];
     if (entry.pushed != 0) ++summary.local_items;
-    if (entry.state == State::skipped || entry.state == State::obsolete) continue;
+    if (entry.state == State::skipped || entry.state < State::kept) continue;
     summary.lag_seconds = std::max({summary.lag_seconds, (now_ms - entry.since_ms) / 1000, std::int64_t{1}});
   }
   return summary;

@@ -7,15 +7,23 @@
 namespace hansa::push_mirror {
 namespace {
 
+// Each site sees its own order of pushes and its own pulls, so its retention must not judge the other site's tags.
+bool has_expired_copy(const Item& item) {
+  const ItemRecord& record = item.record;
+  if (!item.expired || record.seen == 0 || item.expired->pushed < record.seen) return false;
+  return !record.sent || item.expired->from_target;
+}
+
 State state_after_deletion(const Item& item, bool deletes) {
   const ItemRecord& record = item.record;
   if (item.record_mod == 0) return State::ignored;
   if (!record.shared && record.sending.empty()) return State::obsolete;
   // Such a referrer was collected with its image, and the target decides for itself when that is garbage.
   if (item.id.tag() == nullptr && !item.subject_exists) return State::obsolete;
+  if (record.skipped) return State::kept;
+  if (has_expired_copy(item)) return State::expired;
   if (!deletes || !item.selected) return State::kept;
   if (record.seen != 0) return State::held;
-  if (record.skipped) return State::kept;
   if (record.conflict) return State::conflict;
   if (!record.removable) return State::held;
   return record.error.empty() ? State::deleting : State::failed;
@@ -33,6 +41,7 @@ ItemRecord without_problem(ItemRecord record) {
 ItemRecord accept_theirs(const Item& item) {
   ItemRecord record = without_problem(current_record(item));
   record.shared = item.record.theirs;
+  record.sent = false;
   record.sending.clear();
   record.manifests = 0;
   return record;
@@ -41,8 +50,8 @@ ItemRecord accept_theirs(const Item& item) {
 }  // namespace
 
 std::string_view to_string(State state) {
-  constexpr std::array names = {"ignored",  "obsolete", "kept",   "replicated", "pending",
-                                "deleting", "held",     "failed", "skipped",    "conflict"};
+  constexpr std::array names = {"ignored",  "obsolete", "expired", "kept",    "replicated", "pending",
+                                "deleting", "held",     "failed",  "skipped", "conflict"};
   return names.at(std::to_underlying(state));
 }
 
@@ -68,7 +77,7 @@ ItemRecord current_record(const Item& item) {
     record.shared = item.local->digest;
     record.sending.clear();
     record.manifests = 0;
-    record.removable = false;
+    record.removable = record.sent = false;
   }
   return record;
 }
@@ -81,12 +90,15 @@ Action decide(const Item& item, const Value& theirs, bool overwrite) {
   if (!overwrite || !item.local) return Action::report_conflict;
   // Without a push since the last shared value, this site may be the one that was set back by a restore.
   const bool was_pushed = item.local->is_new && record.shared != item.local->digest;
-  return !theirs || was_pushed ? Action::write : Action::report_conflict;
+  // The target's retention may have removed it, and would take it for the newest image if it came back unasked.
+  const bool has_changed = item.record.seen != item.pushed() || record.shared != item.local->digest;
+  return was_pushed || (!theirs && has_changed) ? Action::write : Action::report_conflict;
 }
 
 ItemRecord before_write(const Item& item, const Value& theirs) {
   ItemRecord record = current_record(item);
   record.shared = theirs;
+  record.sent = true;
   record.conflict = record.removable = false;
   record.theirs.reset();
   std::erase(record.sending, item.local->digest);
@@ -97,6 +109,7 @@ ItemRecord before_write(const Item& item, const Value& theirs) {
 
 ItemRecord after_arrival(const Item& item) {
   ItemRecord record = without_problem(current_record(item));
+  if (record.shared != item.value() && std::ranges::count(record.sending, item.local->digest) == 0) record.sent = false;
   record.shared = item.local->digest;
   record.sending.clear();
   record.manifests = item.local->manifests;
@@ -134,6 +147,13 @@ ItemRecord after_loss(const Item& item) {
   return record;
 }
 
+ItemRecord after_keeping(const Item& item) {
+  ItemRecord record = without_problem(current_record(item));
+  record.skipped = true;
+  record.removable = false;
+  return record;
+}
+
 std::optional<ItemRecord> allow_deletion(const Item& item) {
   if (item.state != State::held) return std::nullopt;
   ItemRecord record = current_record(item);
@@ -152,6 +172,24 @@ std::optional<ItemRecord> keep_target(const Item& item) {
   if (item.state != State::conflict && item.state != State::held && item.state != State::failed) return std::nullopt;
   ItemRecord record = item.state == State::conflict ? accept_theirs(item) : without_problem(current_record(item));
   record.skipped = true;
+  return record;
+}
+
+std::optional<ItemRecord> keep_expired(const Item& item) {
+  if (item.state != State::expired) return std::nullopt;
+  return after_keeping(item);
+}
+
+std::optional<ItemRecord> copy_again(const Item& item) {
+  const bool is_known_loss = item.state == State::conflict && item.local && !item.record.theirs;
+  if (item.state != State::replicated && !is_known_loss) return std::nullopt;
+  return after_loss(item);
+}
+
+std::optional<ItemRecord> complete_again(const Item& item) {
+  if (item.state != State::replicated) return std::nullopt;
+  ItemRecord record = item.record;
+  record.manifests = 0;
   return record;
 }
 

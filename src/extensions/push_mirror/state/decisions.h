@@ -20,14 +20,15 @@ struct Local {
   catalog::Revision pushed = 0;
   std::int64_t pushed_ms = 0;
   std::uint64_t manifests = 1;  // It and those of its children that exist.
-  bool is_new = false;          // It was pushed in the rule's present epoch, and thus not restored from a backup.
-  bool from_target = false;     // The target pushed it, in that epoch.
+  bool is_new = false;          // It was pushed in the rule's present epoch and under its present mapping.
+  bool from_target = false;     // It is new, and the target pushed it.
 };
 
 // From `replicated` on, a later state is further from having arrived.
 enum class State : std::uint8_t {
   ignored,   // The rule does not select it, or it exists nowhere.
   obsolete,  // Only a useless record is left.
+  expired,   // Retention removed what the target had first. The record does not say yet that the target keeps it.
   kept,      // It was deleted here, and the target keeps it.
   replicated,
   pending,
@@ -43,7 +44,8 @@ struct Item {
   ItemId id;
   oci::RepositoryName destination = {};
   std::optional<Local> local = {};
-  Value subject = {};  // Set for an attachment: a referrer, or one of cosign's tags.
+  std::optional<Local> expired = {};  // The tag that retention has removed, for as long as the catalog knows it.
+  Value subject = {};                 // Set for an attachment: a referrer, or one of cosign's tags.
   bool subject_exists = false;
   bool selected = false;
   bool has_tag_above = true;  // False for an attachment that no tag keeps, which the target may collect at any time.
@@ -76,12 +78,18 @@ ItemRecord after_error(const Item& item, std::string error, std::int64_t now_ms)
 ItemRecord after_conflict_ended(const Item& item);  // Of a deleted item, whose deletion must be allowed again.
 // The record of an attachment whose image the target lacks. If the two went together, it may get both again.
 ItemRecord after_loss(const Item& item);
+// The record of a deleted item that stays at the target.
+ItemRecord after_keeping(const Item& item);
 
 // These return nullopt if the item's state has nothing to decide. A conflict is resolved only for the value of the
 // target that was shown, so a later change there is a new conflict.
 std::optional<ItemRecord> allow_deletion(const Item& item);
 std::optional<ItemRecord> keep_source(const Item& item);
 std::optional<ItemRecord> keep_target(const Item& item);
+std::optional<ItemRecord> keep_expired(const Item& item);
+// These make an item pending that the target has lost, or of which it has lost a child or a blob.
+std::optional<ItemRecord> copy_again(const Item& item);
+std::optional<ItemRecord> complete_again(const Item& item);
 
 struct Deletes {
   std::uint64_t waiting = 0;

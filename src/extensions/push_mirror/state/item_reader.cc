@@ -13,9 +13,8 @@ namespace {
 
 constexpr std::size_t rows_per_page = 200;
 
-// The index at this tag is derived from the referrers, and each site has its own.
-bool is_referrers_tag(const oci::Tag& tag) {
-  return oci::is_attachment_tag(tag) && !tag.text().contains('.');
+bool is_named_after_digest(const oci::Tag& tag) {
+  return oci::is_attachment_tag(tag) && !is_cosign_tag(tag);
 }
 
 Error too_many_manifests() {
@@ -46,6 +45,10 @@ io::Task<Result<void>> scan_records(catalog::Catalog& catalog, std::string prefi
 
 }  // namespace
 
+bool is_cosign_tag(const oci::Tag& tag) {
+  return oci::is_attachment_tag(tag) && tag.text().contains('.');
+}
+
 Result<catalog::Stored<RuleRecord>> read_rule_record(catalog::Snapshot& view, std::string_view rule) {
   HANSA_TRY(const auto row, view.get(rule_key(rule)));
   if (!row) return catalog::Stored<RuleRecord>();
@@ -58,9 +61,18 @@ Result<catalog::Stored<RuleRecord>> read_rule_record(const Rule& rule) {
   return read_rule_record(view, rule.settings.name);
 }
 
+// Such an index is derived from the referrers, and each site has its own. `cosign copy` puts the subject at its tag.
+Result<bool> ItemReader::is_referrers_index(const oci::RepositoryName& repository, const oci::Tag& tag) {
+  if (!is_named_after_digest(tag)) return false;
+  HANSA_TRY(const auto tagged, view_.tag(repository, tag));
+  return tagged && tagged->manifest.media_type == oci::media_type::image_index &&
+         tagged->manifest.digest != oci::subject_in_tag(tag.text());
+}
+
 Result<void> ItemReader::read_record(Item& item) {
-  HANSA_TRY(const auto rule, view_.get(rule_key(rule_.settings.name)));
-  item.record.epoch = rule ? rule->create : 0;
+  HANSA_TRY(const auto rule, read_rule_record(view_, rule_.settings.name));
+  item.record.epoch = rule.create;
+  new_after_ = std::max(rule.create, rule.record.remapped);
   if (const auto destination = rule_.destination(item.id.repository)) {
     item.destination = *destination;
     item.record.location = rule_.target->location(*destination);
@@ -75,22 +87,29 @@ Result<void> ItemReader::read_record(Item& item) {
 
 Result<void> ItemReader::read_local(Item& item, bool& is_mirrored) {
   const oci::RepositoryName& repository = item.id.repository;
-  const auto take = [&](const oci::Digest& digest, const auto& stored) {
+  const auto describe = [&](const oci::Digest& digest, const auto& stored) {
     const catalog::Revision pushed = stored.record.pushed_at(stored.mod);
-    const bool is_new = item.record.epoch != 0 && pushed > item.record.epoch;
+    const bool is_new = item.record.epoch != 0 && pushed > new_after_;
     const std::string& reverse_user = rule_.settings.reverse_user;
-    item.local = Local{.digest = digest,
-                       .pushed = pushed,
-                       .pushed_ms = stored.record.pushed_ms,
-                       .is_new = is_new,
-                       .from_target = is_new && !reverse_user.empty() && stored.record.pushed_by == reverse_user};
+    return Local{.digest = digest,
+                 .pushed = pushed,
+                 .pushed_ms = stored.record.pushed_ms,
+                 .is_new = is_new,
+                 .from_target = is_new && !reverse_user.empty() && stored.record.pushed_by == reverse_user};
+  };
+  const auto take = [&](const oci::Digest& digest, const auto& stored) {
+    item.local = describe(digest, stored);
     is_mirrored = !stored.record.upstream.empty();
   };
   if (const oci::Tag* tag = item.id.tag()) {
-    item.subject = oci::subject_in_tag(tag->text());
+    if (is_cosign_tag(*tag)) item.subject = oci::subject_in_tag(tag->text());
     HANSA_TRY(const auto visible, view_.tag(repository, *tag));
     HANSA_TRY(const auto stored, view_.tag_record(repository, *tag));
     if (visible && stored) take(visible->manifest.digest, *stored);
+    if (!item.local && item.record.seen != 0) {
+      HANSA_TRY(const auto expired, view_.expired_tag(repository, *tag));
+      if (expired) item.expired = describe(expired->record.digest, *expired);
+    }
   } else {
     const auto& digest = std::get<oci::Digest>(item.id.reference);
     HANSA_TRY(const auto stored, view_.manifest_record(repository, digest));
@@ -111,10 +130,10 @@ Result<void> ItemReader::select_attachment(Item& item, bool is_mirrored) {
   HANSA_TRY(const auto subject, view_.manifest(repository, *item.subject));
   item.subject_exists = subject.has_value();
   item.selected = true;
-  if (!item.local) return {};
+  if (!item.local && !item.subject_exists) return {};
   bool has_other_tag = false;
   const auto above = catalog::find_tag_above(view_, repository, *item.subject, [&](const oci::Tag& tag) {
-    if (oci::is_attachment_tag(tag)) return false;
+    if (is_cosign_tag(tag) || is_referrers_index(repository, tag).value_or(false)) return false;
     has_other_tag = true;
     if (!rule_.content.selects_tag(repository, tag)) return false;
     const auto stored = view_.tag_record(repository, tag);
@@ -122,7 +141,7 @@ Result<void> ItemReader::select_attachment(Item& item, bool is_mirrored) {
   });
   if (!above && above.error().code != ErrorCode::too_many) return above.error();
   item.has_tag_above = !above || above->has_value();
-  if (item.has_tag_above) return {};
+  if (item.has_tag_above || !item.local) return {};
   const auto name = item.id.tag() != nullptr ? *item.id.tag() : oci::attachment_tag(*item.subject, "");
   item.selected = !has_other_tag && !is_mirrored && name && rule_.content.selects_tag(repository, *name);
   return {};
@@ -132,13 +151,16 @@ Result<Item> ItemReader::read(const ItemId& id) {
   Item item{.id = id};
   HANSA_CHECK(read_record(item));
   const oci::Tag* const tag = id.tag();
-  if (!item.record.location.empty() && (tag == nullptr || !is_referrers_tag(*tag))) {
+  HANSA_TRY(const bool is_derived, tag != nullptr ? is_referrers_index(id.repository, *tag) : Result<bool>(false));
+  if (!item.record.location.empty() && !is_derived) {
     bool is_mirrored = false;
     HANSA_CHECK(read_local(item, is_mirrored));
     if (item.subject) {
       HANSA_CHECK(select_attachment(item, is_mirrored));
     } else {
       item.selected = tag != nullptr && !is_mirrored && rule_.content.selects_tag(id.repository, *tag);
+      // If only the target has such a tag, it is taken for its index of referrers.
+      if (item.selected && !item.local && item.record_mod == 0) item.selected = !is_named_after_digest(*tag);
     }
   }
   item.state = state_of(item, rule_.settings.deletes);
@@ -178,7 +200,7 @@ Result<std::vector<ItemId>> ItemReader::attachments_of(const oci::RepositoryName
       if (!examined.insert(subject).second) continue;
       HANSA_TRY(const auto attached, catalog::attachments_of(view_, repository, subject));
       for (const auto& [manifest, tag] : attached) {
-        if (tag && is_referrers_tag(*tag)) continue;
+        if (tag && is_named_after_digest(*tag)) continue;
         found.push_back({repository, tag ? oci::Reference(*tag) : oci::Reference(manifest)});
         roots.push_back(manifest);
       }

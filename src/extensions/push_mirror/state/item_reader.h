@@ -17,6 +17,9 @@ namespace hansa::push_mirror {
 
 inline constexpr std::size_t max_image_manifests = 20'000;  // With its children and attachments.
 
+// Returns true for a tag like "sha256-<hex>.sig". Without the suffix, it names an image or an index of referrers.
+bool is_cosign_tag(const oci::Tag& tag);
+
 // Returns a record with the revisions 0 if there is none.
 Result<catalog::Stored<RuleRecord>> read_rule_record(catalog::Snapshot& view, std::string_view rule);
 Result<catalog::Stored<RuleRecord>> read_rule_record(const Rule& rule);
@@ -36,12 +39,14 @@ class ItemReader {
   Result<std::vector<oci::Tag>> tags_above(const oci::RepositoryName& repository, const oci::Digest& digest);
 
  private:
+  Result<bool> is_referrers_index(const oci::RepositoryName& repository, const oci::Tag& tag);
   Result<void> read_record(Item& item);
   Result<void> read_local(Item& item, bool& is_mirrored);
   Result<void> select_attachment(Item& item, bool is_mirrored);
 
   catalog::Snapshot& view_;
   const Rule& rule_;
+  catalog::Revision new_after_ = 0;  // See Local::is_new. It is set by read_record().
 };
 
 // These read a new snapshot on the caller's thread.

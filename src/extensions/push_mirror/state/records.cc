@@ -6,6 +6,8 @@ namespace hansa::push_mirror {
 
 void for_fields(Is<RuleRecord> auto& record, auto field) {
   field("started", record.started_ms);
+  field.sparse("mapping", record.mapping);
+  field.sparse("remapped", record.remapped);
   field("node", record.node);
   field.sparse("error", record.error);
   field.sparse("challenges", record.challenges);
@@ -13,6 +15,7 @@ void for_fields(Is<RuleRecord> auto& record, auto field) {
   field.sparse("checked", record.checked_ms);
   field.sparse("checksRequested", record.checks_requested);
   field.sparse("checksDone", record.checks_done);
+  field.sparse("repairingCheck", record.repairing_check);
   field.sparse("window", record.window_ms);
   field.sparse("recentDeletes", record.recent_deletes);
   field.sparse("holdsDeletes", record.holds_deletes);
@@ -23,6 +26,7 @@ void for_fields(Is<ItemRecord> auto& record, auto field) {
   field.required("location", record.location);
   field.sparse("shared", record.shared);
   field.sparse("sending", record.sending);
+  field.sparse("sent", record.sent);
   field.sparse("manifests", record.manifests);
   field.sparse("seen", record.seen);
   field.sparse("subject", record.subject);

@@ -30,15 +30,18 @@ using Value = std::optional<oci::Digest>;
 // The create revision of this record is the rule's *epoch*. Deleting the record voids all ItemRecords at once.
 struct RuleRecord : catalog::RecordBase {
   std::int64_t started_ms = 0;
-  std::string node;   // The last one that worked on the rule.
-  std::string error;  // Why the target cannot be reached, or empty.
+  std::string mapping;             // What the rule sends where, as the last node that worked on it had it.
+  catalog::Revision remapped = 0;  // When that last changed, or 0.
+  std::string node;                // The last one that worked on the rule.
+  std::string error;               // Why the target cannot be reached, or empty.
   // Other nodes count their doubts that it is alive, and it answers by copying the count.
   std::uint64_t challenges = 0;
   std::uint64_t answered = 0;
   std::int64_t checked_ms = 0;         // The start of the last complete check of the target.
   std::uint64_t checks_requested = 0;  // A check is due while this is greater than `checks_done`.
   std::uint64_t checks_done = 0;
-  std::int64_t window_ms = 0;  // The start of the time in which `recent_deletes` were allowed.
+  std::uint64_t repairing_check = 0;  // The number of the last requested check that also repairs losses.
+  std::int64_t window_ms = 0;         // The start of the time in which `recent_deletes` were allowed.
   std::uint64_t recent_deletes = 0;
   bool holds_deletes = false;  // They wait for a confirmation.
 };
@@ -49,12 +52,13 @@ struct ItemRecord : catalog::RecordBase {
   Value shared;          // The last value that both sites had.
   // Values that this site may have written since. Each is recorded before the write, whose outcome can be lost.
   std::vector<oci::Digest> sending;
+  bool sent = false;            // This site wrote the value there. Otherwise the target had it first.
   std::uint64_t manifests = 0;  // How many manifests of `shared` were sent. An index can get its children later.
   catalog::Revision seen = 0;   // The push at this site to which the members below apply, or 0 for its deletion.
   Value subject;                // Of a referrer.
   bool conflict = false;
   Value theirs;            // The target's value in a conflict.
-  bool skipped = false;    // An administrator has decided that the target keeps what it has.
+  bool skipped = false;    // It was decided that the target keeps what it has.
   bool removable = false;  // The deletion at the target is allowed, and may have happened.
   std::string error;
   std::int64_t since_ms = 0;  // When the conflict or the first of the errors was found.

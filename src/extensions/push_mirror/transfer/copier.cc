@@ -33,6 +33,7 @@ io::Task<Result<void>> Copier::copy_alone(ItemId id, bool distrusts_record) {
   if (item.record.epoch == 0) co_return make_error(ErrorCode::precondition, "the push mirror was reset");
   if (item.state == State::obsolete) co_return co_await writer_.save(item, std::nullopt);
   const bool is_settled = item.state == State::replicated || item.state == State::kept;
+  if (item.state == State::expired) co_return co_await writer_.save(item, keep_expired(item));
   if (item.state == State::ignored || item.state == State::skipped || (is_settled && !distrusts_record)) {
     co_return Result<void>{};
   }
@@ -51,8 +52,8 @@ io::Task<Result<void>> Copier::make_equal(Item& item) {
   if (action == Action::report_conflict) co_return co_await outcomes_.report_conflict(item, theirs);
   if (action == Action::write) {
     HANSA_CO_CHECK(co_await write(item, theirs, looked));
-  } else if (item.local->manifests > 1 && item.state != State::replicated) {
-    HANSA_CO_CHECK(co_await sender_.send_references(item, item.local->digest));  // The index there may lack children.
+  } else if (item.state != State::replicated) {
+    HANSA_CO_CHECK(co_await sender_.send_references(item, item.local->digest));  // It may lack children or blobs.
   }
   co_return co_await writer_.save(item, after_arrival(item));
 }
@@ -83,10 +84,10 @@ io::Task<Result<void>> Copier::send_attachments(const Item& image, const Sender:
   HANSA_CO_TRY(std::vector<Item> attachments, co_await io::blocking(io::Pool::metadata, read));
   if (attachments.empty()) co_return Result<void>{};
   HANSA_CO_TRY(const auto present, co_await rule_.target->find_manifest(image.destination, manifest.digest));
-  if (!present) {
+  if (!present || rule_.settings.overwrite) {
     for (Item& attachment : attachments) HANSA_CO_CHECK(co_await writer_.save(attachment, after_loss(attachment)));
-    HANSA_CO_CHECK(co_await rule_.target->put_manifest(image.destination, manifest));
   }
+  if (!present) HANSA_CO_CHECK(co_await rule_.target->put_manifest(image.destination, manifest));
   for (int round = 0; round < max_attachment_rounds; ++round) {
     const auto copied = co_await jobs::run_parallel(attachments.size(), parallel_attachments,
                                                     [&](std::size_t i) { return copy(attachments[i].id, true); });

@@ -10,6 +10,16 @@ namespace {
 
 constexpr std::size_t max_recorded_error_bytes = 600;
 
+io::Task<Result<Value>> look_up_item(const Rule& rule, const Item& item) {
+  HANSA_CO_TRY(const auto found, co_await rule.target->find_manifest(item.destination, item.id.reference));
+  if (!found) co_return Value();
+  if (item.id.tag() != nullptr) co_return Value(found->digest);
+  HANSA_CO_TRY(const auto listed,
+               co_await rule.target->reads().list_referrers({item.destination, {}, true}, *item.subject));
+  const auto digest_of = [](const upstream::ListedReferrer& referrer) { return referrer.descriptor.digest; };
+  co_return std::ranges::count(listed, found->digest, digest_of) > 0 ? Value(found->digest) : Value();
+}
+
 }  // namespace
 
 io::Task<bool> Outcomes::probe() {
@@ -53,13 +63,11 @@ io::Task<Result<void>> Outcomes::report_conflict(Item& item, const Value& theirs
 }
 
 io::Task<Result<Value>> value_at_target(const Rule& rule, const Item& item) {
-  HANSA_CO_TRY(const auto found, co_await rule.target->find_manifest(item.destination, item.id.reference));
-  if (!found) co_return Value();
-  if (item.id.tag() != nullptr) co_return Value(found->digest);
-  HANSA_CO_TRY(const auto listed,
-               co_await rule.target->reads().list_referrers({item.destination, {}, true}, *item.subject));
-  const auto digest_of = [](const upstream::ListedReferrer& referrer) { return referrer.descriptor.digest; };
-  co_return std::ranges::count(listed, found->digest, digest_of) > 0 ? Value(found->digest) : Value();
+  HANSA_CO_TRY(const Value theirs, co_await look_up_item(rule, item));
+  if (theirs || (item.local && !item.record.shared)) co_return theirs;
+  // A proxy without its registry may answer 404 to everything, and may have got it back before the ping.
+  HANSA_CO_CHECK(co_await rule.target->ping());
+  co_return co_await look_up_item(rule, item);
 }
 
 }  // namespace hansa::push_mirror

@@ -39,7 +39,8 @@ class Outcomes {
   std::set<ItemId> failed_once_;
 };
 
-// Returns the value of an item at the target. A referrer counts only if the target lists it for its subject.
+// Returns the value of an item at the target. A referrer counts only if the target lists it for its subject. Fails
+// if an item seems to be gone from a target that is away.
 io::Task<Result<Value>> value_at_target(const Rule& rule, const Item& item);
 
 }  // namespace hansa::push_mirror

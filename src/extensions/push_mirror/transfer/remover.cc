@@ -6,6 +6,7 @@
 
 #include "base/oci/attachment.h"
 #include "catalog/jobs/parallel.h"
+#include "catalog/query/image_parts.h"
 #include "extensions/push_mirror/state/item_reader.h"
 
 namespace hansa::push_mirror {
@@ -40,6 +41,19 @@ io::Task<Result<std::set<oci::Digest>>> manifests_at_target(upstream::remote::Ta
   co_return found;
 }
 
+// Returns the subject of an attachment, and the manifests to which that is attached here, at any depth.
+Result<std::vector<oci::Digest>> subjects_above(const Rule& rule, const Item& item) {
+  HANSA_TRY(auto view, rule.ports.catalog.snapshot());
+  std::vector<oci::Digest> found{*item.subject};
+  for (std::size_t i = 0; i < found.size() && i < catalog::max_examined_owners; ++i) {
+    HANSA_TRY(const auto subjects, catalog::subjects_of(view, item.id.repository, found[i]));
+    for (const oci::Digest& subject : subjects) {
+      if (std::ranges::count(found, subject) == 0) found.push_back(subject);
+    }
+  }
+  return found;
+}
+
 Error still_needed(const oci::Digest& digest, const oci::Tag& tag) {
   return make_error(ErrorCode::referenced, "the target can delete this only by the digest " + digest.text() +
                                                ", which the tag " + tag.text() + " needs; resolve with --keep target");
@@ -54,8 +68,7 @@ io::Task<Result<void>> Remover::await_deletion(const oci::RepositoryName& reposi
 
 io::Task<Result<void>> Remover::remove(std::vector<ItemId> ids) {
   // An image goes before its signatures, so that it is never visible without them.
-  std::ranges::partition(ids,
-                         [](const ItemId& id) { return id.tag() != nullptr && !oci::is_attachment_tag(*id.tag()); });
+  std::ranges::partition(ids, [](const ItemId& id) { return id.tag() != nullptr && !is_cosign_tag(*id.tag()); });
   Result<void> first;
   std::optional<Uses> uses;
   for (const ItemId& id : ids) {
@@ -81,6 +94,9 @@ io::Task<Result<void>> Remover::remove_one(Item& item, std::optional<Uses>& uses
     // It went with its image here. An image that the target still has keeps its signatures.
     HANSA_CO_TRY(const auto image, co_await target.find_manifest(item.destination, *item.subject));
     if (image) co_return co_await writer_.save(item, std::nullopt);
+  } else if (item.subject && !item.has_tag_above) {
+    HANSA_CO_TRY(const bool is_tagged, co_await is_subject_tagged(item, uses));
+    if (is_tagged) co_return co_await writer_.save(item, after_keeping(item));
   }
   if (item.id.tag() != nullptr) {
     const auto deleted = co_await target.delete_manifest(item.destination, item.id.reference);
@@ -95,11 +111,34 @@ io::Task<Result<void>> Remover::remove_one(Item& item, std::optional<Uses>& uses
   co_return co_await writer_.save(item, std::nullopt);
 }
 
+// Returns true if a tag at the target leads to the subject of an attachment, or may do so.
+io::Task<Result<bool>> Remover::is_subject_tagged(const Item& item, std::optional<Uses>& uses) {
+  HANSA_CO_CHECK(co_await refresh_uses(item.destination, uses));
+  HANSA_CO_TRY(const auto subjects, subjects_above(rule_, item));
+  for (const oci::Digest& subject : subjects) {
+    const auto [first, last] = uses->of_manifest.equal_range(subject);
+    for (auto entry = first; entry != last; ++entry) {
+      const auto& [tag, value] = entry->second;
+      if (oci::subject_in_tag(tag.text()).value_or(value) != value) continue;  // It names an attachment.
+      HANSA_CO_TRY(const auto left, co_await rule_.target->find_manifest(item.destination, tag));
+      if (left) co_return true;  // The list is older than the latest deletes.
+    }
+  }
+  co_return uses->denial.has_value();
+}
+
+io::Task<Result<void>> Remover::refresh_uses(const oci::RepositoryName& destination, std::optional<Uses>& uses) {
+  if (!uses || rule_.ports.clock.monotonic() - uses->listed > std::max(uses->took, min_lifetime_of_uses)) {
+    HANSA_CO_TRY(uses, co_await list_uses(destination));
+  }
+  co_return Result<void>{};
+}
+
 io::Task<Result<void>> Remover::remove_by_digest(const Item& item, const oci::Digest& digest,
                                                  std::optional<Uses>& uses) {
-  if (!uses || rule_.ports.clock.monotonic() - uses->listed > std::max(uses->took, min_lifetime_of_uses)) {
-    HANSA_CO_TRY(uses, co_await list_uses(item.destination));
-  }
+  HANSA_CO_CHECK(co_await refresh_uses(item.destination, uses));
+  // An index that cannot be read may well list an image, but hardly a referrer that no index here needs.
+  if (uses->denial && item.id.tag() != nullptr) co_return *uses->denial;
   HANSA_CO_TRY(const auto turn, co_await deletions_.take(item.id.repository.text(), max_deletion_wait));
   HANSA_CO_CHECK(check_unused(item, digest, *uses));
   auto deleted = co_await rule_.target->delete_manifest(item.destination, digest);
@@ -116,8 +155,13 @@ io::Task<Result<Remover::Uses>> Remover::list_uses(const oci::RepositoryName& de
   const auto examine = [&](std::size_t i) -> io::Task<Result<void>> {
     HANSA_CO_TRY(const auto tagged, co_await target.find_manifest(destination, tags[i]));
     if (!tagged) co_return Result<void>{};
-    HANSA_CO_TRY(const auto manifests, co_await manifests_at_target(target, destination, *tagged));
-    for (const oci::Digest& manifest : manifests) uses.of_manifest.emplace(manifest, Use{tags[i], tagged->digest});
+    auto manifests = co_await manifests_at_target(target, destination, *tagged);
+    if (!manifests && manifests.error().code == ErrorCode::denied) {
+      uses.denial = Error(manifests.error()).with_context("failed to see what the tag " + tags[i].text() + " needs");
+      manifests = std::set{tagged->digest};
+    }
+    if (!manifests) co_return manifests.error();
+    for (const oci::Digest& manifest : *manifests) uses.of_manifest.emplace(manifest, Use{tags[i], tagged->digest});
     co_return Result<void>{};
   };
   HANSA_CO_CHECK(co_await jobs::run_parallel(tags.size(), parallel_tag_lookups, examine));

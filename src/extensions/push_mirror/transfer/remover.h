@@ -35,9 +35,12 @@ class Remover {
     io::MonotonicTime listed;
     io::Duration took;
     std::multimap<oci::Digest, Use> of_manifest = {};
+    std::optional<Error> denial = {};  // Set if the target, maybe by a pull rule, does not show one of its indexes.
   };
   io::Task<Result<void>> remove_one(Item& item, std::optional<Uses>& uses);
   io::Task<Result<void>> remove_by_digest(const Item& item, const oci::Digest& digest, std::optional<Uses>& uses);
+  io::Task<Result<bool>> is_subject_tagged(const Item& item, std::optional<Uses>& uses);
+  io::Task<Result<void>> refresh_uses(const oci::RepositoryName& destination, std::optional<Uses>& uses);
   io::Task<Result<Uses>> list_uses(const oci::RepositoryName& destination);
   Result<void> check_unused(const Item& item, const oci::Digest& digest, const Uses& uses) const;
 

@@ -1,12 +1,13 @@
 #include "extensions/push_mirror/transfer/schedule.h"
 
 #include <algorithm>
+#include <limits>
 
 #include "base/io/backoff.h"
 
 namespace hansa::push_mirror {
 
-void Schedule::add(const Job& job, bool is_fresh) {
+void Schedule::add(const Job& job, bool is_fresh, catalog::Revision pushed) {
   const auto [found, is_new] = entries_.try_emplace(job);
   Entry& entry = found->second;
   if (entry.phase == Phase::running) {
@@ -16,7 +17,7 @@ void Schedule::add(const Job& job, bool is_fresh) {
   if (entry.phase == Phase::delayed) delayed_.erase({entry.time, job});
   // A queued job that changes is moved to the fresh ones, but only once.
   if (is_new || entry.phase == Phase::delayed || (is_fresh && !entry.again))
-    queues_.at(is_fresh ? 0 : 1).push_back(job);
+    queues_.at(is_fresh ? 0 : 1).emplace(is_fresh ? 0 : pushed, job);
   entry = {.phase = Phase::queued, .again = entry.again || is_fresh};
 }
 
@@ -24,7 +25,7 @@ void Schedule::end_delays(io::MonotonicTime until) {
   while (!delayed_.empty() && delayed_.begin()->first <= until) {
     Job job = delayed_.extract(delayed_.begin()).value().second;
     entries_.at(job).phase = Phase::queued;
-    queues_.back().push_back(std::move(job));
+    queues_.back().emplace(std::numeric_limits<catalog::Revision>::max(), std::move(job));
   }
 }
 
@@ -40,10 +41,9 @@ std::optional<Job> Schedule::start(io::MonotonicTime now) {
     return std::nullopt;
   }
   while (!queues_.front().empty() || !queues_.back().empty()) {
-    std::deque<Job>& queue = queues_.at(turn_++ % queues_.size());
+    auto& queue = queues_.at(turn_++ % queues_.size());
     if (queue.empty()) continue;
-    Job job = std::move(queue.front());
-    queue.pop_front();
+    Job job = std::move(queue.extract(queue.begin()).mapped());
     const auto found = entries_.find(job);
     if (found == entries_.end() || found->second.phase != Phase::queued) continue;
     found->second = {.phase = Phase::running, .failures = found->second.failures, .time = now};

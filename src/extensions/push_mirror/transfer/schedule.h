@@ -4,7 +4,7 @@
 
 #include <array>
 #include <chrono>
-#include <deque>
+#include <cstdint>
 #include <map>
 #include <optional>
 #include <set>
@@ -31,8 +31,9 @@ class Schedule {
  public:
   explicit Schedule(std::size_t concurrency) : concurrency_(concurrency) {}
 
-  // Makes the job due, or makes it run once more if it is running.
-  void add(const Job& job, bool is_fresh);
+  // Makes the job due, or makes it run once more if it is running. Jobs that are not fresh start in the order of
+  // `pushed`, because the target's retention takes the order of arrival for that of the pushes.
+  void add(const Job& job, bool is_fresh, catalog::Revision pushed = 0);
   // Returns a job that counts as running from now on, or nullopt if none may start.
   std::optional<Job> start(io::MonotonicTime now);
   // A job that is not `complete` runs again after a delay.
@@ -52,7 +53,8 @@ class Schedule {
 
   const std::size_t concurrency_;
   std::map<Job, Entry> entries_;
-  std::array<std::deque<Job>, 2> queues_;  // The fresh jobs, and the others. Those that are not `queued` are skipped.
+  // The fresh jobs, and the others. Those that are not `queued` are skipped. Equal keys keep their order.
+  std::array<std::multimap<catalog::Revision, Job>, 2> queues_;
   std::size_t turn_ = 0;
   std::set<std::pair<io::MonotonicTime, Job>> delayed_;
   std::multiset<io::MonotonicTime> starts_;  // Of the running jobs.

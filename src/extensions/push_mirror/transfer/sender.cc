@@ -24,6 +24,20 @@ constexpr io::Duration max_upload_wait = std::chrono::hours(24);
 constexpr std::uint64_t pieces_per_second = 200;
 constexpr std::uint64_t min_piece_bytes = KiB;
 
+io::Task<Result<Sender::Manifest>> load_own_manifest(const Rule& rule, const oci::RepositoryName& repository,
+                                                     const oci::Digest& digest) {
+  std::optional<catalog::ManifestState> state;
+  {
+    HANSA_CO_TRY(auto view, rule.ports.catalog.snapshot());
+    HANSA_CO_TRY(state, view.manifest(repository, digest));
+  }
+  if (!state) co_return make_error(ErrorCode::precondition, "the manifest " + digest.text() + " was deleted meanwhile");
+  registry::ManifestLoader loader(rule.ports.plane, 0);
+  HANSA_CO_TRY(const auto body, co_await loader.load(repository, digest, state->size));
+  HANSA_CO_TRY(oci::Manifest parsed, co_await registry::parse_manifest_body(state->media_type, body));
+  co_return Sender::Manifest{digest, *body, std::move(parsed)};
+}
+
 }  // namespace
 
 // Waits before it hands out bytes, because many blobs fit into one read.
@@ -53,25 +67,12 @@ class Sender::PacedBlob final : public io::ByteSource {
 Sender::Sender(const Rule& rule, Counters& counters)
     : rule_(rule),
       counters_(counters),
-      loader_(rule.ports.plane, 0),
       bandwidth_(rule.settings.bytes_per_second),
       large_uploads_("uploads of large blobs", parallel_large_blobs),
       placed_({.weight = remembered_blobs}) {}
 
-io::Task<Result<Sender::Manifest>> Sender::load(const oci::RepositoryName& repository, const oci::Digest& digest) {
-  std::optional<catalog::ManifestState> state;
-  {
-    HANSA_CO_TRY(auto view, rule_.ports.catalog.snapshot());
-    HANSA_CO_TRY(state, view.manifest(repository, digest));
-  }
-  if (!state) co_return make_error(ErrorCode::precondition, "the manifest " + digest.text() + " was deleted meanwhile");
-  HANSA_CO_TRY(const auto body, co_await loader_.load(repository, digest, state->size));
-  HANSA_CO_TRY(oci::Manifest parsed, co_await registry::parse_manifest_body(state->media_type, body));
-  co_return Manifest{digest, *body, std::move(parsed)};
-}
-
 io::Task<Result<Sender::Manifest>> Sender::send_references(const Item& item, oci::Digest digest) {
-  HANSA_CO_TRY(Manifest manifest, co_await load(item.id.repository, digest));
+  HANSA_CO_TRY(Manifest manifest, co_await load_own_manifest(rule_, item.id.repository, digest));
   HANSA_CO_CHECK(co_await send_blobs(item, manifest));
   if (manifest.parsed.children.empty()) co_return manifest;
   std::vector<oci::Digest> images;
@@ -86,9 +87,9 @@ io::Task<Result<Sender::Manifest>> Sender::send_references(const Item& item, oci
   }
   const auto send_child = [&](const oci::Digest& child) -> io::Task<Result<void>> {
     HANSA_CO_TRY(const auto present, co_await rule_.target->find_manifest(item.destination, child));
-    if (present) co_return Result<void>{};
-    HANSA_CO_TRY(const Manifest loaded, co_await load(item.id.repository, child));
+    HANSA_CO_TRY(const Manifest loaded, co_await load_own_manifest(rule_, item.id.repository, child));
     HANSA_CO_CHECK(co_await send_blobs(item, loaded));
+    if (present) co_return Result<void>{};
     co_return co_await rule_.target->put_manifest(item.destination, loaded);
   };
   HANSA_CO_CHECK(co_await jobs::run_parallel(images.size(), parallel_children,
@@ -181,6 +182,26 @@ io::Task<Result<void>> Sender::upload(const Item& item, const oci::Digest& diges
   HANSA_CO_TRY(const bool mounted, co_await rule_.target->put_blob(item.destination, blob));
   if (mounted) counters_.mounted_bytes += size;
   co_return Result<void>{};
+}
+
+io::Task<Result<Value>> find_lost_part(const Rule& rule, const Item& item) {
+  std::vector<oci::Digest> manifests;
+  {
+    HANSA_CO_TRY(auto view, rule.ports.catalog.snapshot());
+    HANSA_CO_TRY(manifests, ItemReader(view, rule).manifests_of(item.id.repository, item.local->digest));
+  }
+  for (const oci::Digest& digest : manifests) {
+    if (digest != item.local->digest) {
+      HANSA_CO_TRY(const auto present, co_await rule.target->find_manifest(item.destination, digest));
+      if (!present) co_return Value(digest);
+    }
+    HANSA_CO_TRY(const auto manifest, co_await load_own_manifest(rule, item.id.repository, digest));
+    for (const oci::Descriptor& blob : manifest.parsed.blobs) {
+      HANSA_CO_TRY(const bool present, co_await rule.target->has_blob(item.destination, blob.digest));
+      if (!present) co_return Value(blob.digest);
+    }
+  }
+  co_return Value();
 }
 
 }  // namespace hansa::push_mirror

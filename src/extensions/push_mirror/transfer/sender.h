@@ -39,7 +39,6 @@ class Sender {
 
  private:
   class PacedBlob;
-  io::Task<Result<Manifest>> load(const oci::RepositoryName& repository, const oci::Digest& digest);
   io::Task<Result<void>> send_blobs(const Item& item, const Manifest& manifest);
   io::Task<Result<void>> send_blob(const Item& item, const oci::Digest& digest);
   io::Task<Result<oci::RepositoryName>> place_blob(const Item& item, const oci::Digest& digest);
@@ -48,12 +47,14 @@ class Sender {
 
   const Rule& rule_;
   Counters& counters_;
-  registry::ManifestLoader loader_;
   io::RateLimiter bandwidth_;
   io::Semaphore large_uploads_;
   // Both say which repository of the target has a blob.
   io::SingleFlight<oci::Digest, oci::RepositoryName> placing_;
   LruCache<oci::Digest, const oci::RepositoryName> placed_;
 };
+
+// Returns a child or a blob of the item that the target lacks, if there is one. REQUIRES: this site has the item.
+io::Task<Result<Value>> find_lost_part(const Rule& rule, const Item& item);
 
 }  // namespace hansa::push_mirror

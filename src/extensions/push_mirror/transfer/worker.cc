@@ -1,5 +1,7 @@
 #include "extensions/push_mirror/transfer/worker.h"
 
+#include <fmt/core.h>
+
 #include <algorithm>
 #include <chrono>
 #include <functional>
@@ -25,12 +27,23 @@ constexpr io::Duration time_to_answer = std::chrono::seconds(5);
 constexpr std::size_t parallel_checks = 8;
 
 bool is_removal(const Backlog::Entry& entry) {
-  return entry.pushed == 0 && entry.state != State::held && entry.state != State::obsolete;
+  return entry.pushed == 0 && entry.state != State::held && entry.state > State::kept;
 }
 
 bool needs_another_attempt(State state) {
   return state == State::pending || state == State::deleting || state == State::failed || state == State::conflict ||
          state == State::obsolete;
+}
+
+// Returns text that changes whenever the rule sends other tags, or sends them to another place.
+std::string mapping_of(const RuleSettings& settings) {
+  std::string text = settings.connection.urls.front();
+  for (const mirror::ContentSettings& entry : settings.content) {
+    text += fmt::format("\n{} {} {} {} {} {}", entry.prefix, entry.destination, entry.strip_prefix,
+                        entry.tag_regex.value_or(""), entry.tag_exclude_regex.value_or(""),
+                        entry.semver ? int{*entry.semver} : -1);
+  }
+  return oci::Digest::compute(oci::Algorithm::sha256, as_bytes(text)).text();
 }
 
 // The work of one node during one leadership and one epoch.
@@ -55,6 +68,7 @@ class WorkerTerm {
       scope_.spawn("maintain a push mirror", io::every(worker_tick, std::bind_front(step, this), on_failure));
     };
     repeat(&WorkerTerm::update_rule_record, "failed to update the record of a push mirror");
+    repeat(&WorkerTerm::record_expiries, "failed to record what retention leaves at a push mirror");
     repeat(&WorkerTerm::check_if_due, "failed to check a push mirror");
   }
 
@@ -66,14 +80,17 @@ class WorkerTerm {
  private:
   void notice(const ItemId& id, const Backlog::Entry& entry, bool is_fresh) {
     has_new_deletes_ = has_new_deletes_ || entry.state == State::held;
-    if (entry.state == State::skipped) return;
-    schedule_.add({id.repository, is_removal(entry) ? std::nullopt : std::optional(id.reference)}, is_fresh);
+    has_expiries_ = has_expiries_ || entry.state == State::expired;
+    if (entry.state == State::skipped || entry.state == State::expired) return;
+    schedule_.add({id.repository, is_removal(entry) ? std::nullopt : std::optional(id.reference)}, is_fresh,
+                  entry.pushed);
     wakeup_.notify();
   }
 
   io::Task<void> dispatch() {
     static_cast<void>(co_await outcomes_.probe());  // It also opens a connection and learns how to log in.
     has_probed_ = true;
+    static_cast<void>(co_await backlog_.catch_up());  // A scan finds the oldest push anywhere among the names.
     do {
       for (io::Backoff delays(worker_tick, max_probe_delay); !outcomes_.outage().empty();) {
         if (!co_await io::sleep_for(delays.next())) co_return;
@@ -120,6 +137,16 @@ class WorkerTerm {
     co_return decided;
   }
 
+  // The catalog forgets why a tag went, so this must not wait for a target that is away.
+  io::Task<Result<void>> record_expiries() {
+    if (!std::exchange(has_expiries_, false)) co_return Result<void>{};
+    const auto ids = backlog_.find([](const ItemId&, const auto& entry) { return entry.state == State::expired; });
+    const auto edited = co_await edit_items(rule_, ids, keep_expired);
+    if (edited) co_return Result<void>{};
+    has_expiries_ = true;
+    co_return edited.error();
+  }
+
   io::Task<Result<void>> decide_on_deletes() {
     HANSA_CO_CHECK(co_await backlog_.catch_up());
     const std::vector<ItemId> ids = backlog_.find(is_held);
@@ -143,10 +170,11 @@ class WorkerTerm {
     const bool is_due =
         requested > stored.record.checks_done || age_ms >= io::milliseconds_in(rule_.settings.check_interval);
     if (!is_due || !outcomes_.outage().empty() || !co_await outcomes_.probe()) co_return Result<void>{};
+    const bool repairs = stored.record.repairing_check > stored.record.checks_done;
     HANSA_CO_TRY(const auto repositories, co_await list_repositories(rule_));
     for (const oci::RepositoryName& repository : repositories) {
       HANSA_CO_TRY(const auto ids, co_await list_items(rule_, repository));
-      HANSA_CO_CHECK(co_await read_items(rule_, ids, std::bind_front(&WorkerTerm::check_page, this)));
+      HANSA_CO_CHECK(co_await read_items(rule_, ids, std::bind_front(&WorkerTerm::check_page, this, repairs)));
     }
     HANSA_CO_CHECK(co_await edit_rule(rule_, [&](RuleRecord& record) {
       record.checked_ms = began_ms;
@@ -156,9 +184,27 @@ class WorkerTerm {
     co_return Result<void>{};
   }
 
-  io::Task<Result<void>> check_page(std::vector<Item> items) {
+  io::Task<Result<void>> check_page(bool repairs, std::vector<Item> items) {
     co_return co_await jobs::run_parallel(items.size(), parallel_checks,
-                                          [&](std::size_t i) { return check(items[i]); });
+                                          [&](std::size_t i) { return repairs ? repair(items[i]) : check(items[i]); });
+  }
+
+  // Makes an item pending if the target lacks a part of it, or all of it and the rule overwrites.
+  io::Task<Result<void>> repair(const Item& item) {
+    const bool was_sent = item.state == State::replicated || item.state == State::conflict;
+    if (!item.local || !was_sent || !item.has_tag_above) co_return co_await check(item);
+    const std::vector<ItemId> ids{item.id};
+    const auto theirs = co_await value_at_target(rule_, item);
+    if (theirs && !*theirs && rule_.settings.overwrite) {
+      HANSA_CO_CHECK(co_await edit_items(rule_, ids, copy_again));
+      co_return Result<void>{};
+    }
+    if (!theirs || *theirs != item.value()) co_return co_await check(item);
+    const auto lost = co_await find_lost_part(rule_, item);
+    if (!lost && !co_await outcomes_.probe()) co_return lost.error();
+    // After an error, the copy meets it too and records it.
+    if (!lost || *lost) HANSA_CO_CHECK(co_await edit_items(rule_, ids, complete_again));
+    co_return Result<void>{};
   }
 
   // Most items are as recorded, and cost one request and no barrier.
@@ -182,6 +228,7 @@ class WorkerTerm {
   io::Wakeup wakeup_;
   bool has_probed_ = false;
   bool has_new_deletes_ = false;
+  bool has_expiries_ = false;
   bool holds_deletes_ = false;  // These two are the values that the rule's record had at the last look.
   std::uint64_t checks_requested_ = 0;
   io::TaskScope scope_;
@@ -200,6 +247,12 @@ io::Task<Result<void>> watch_leader(const Rule& rule, catalog::TaskLeadership le
   co_return co_await end_silent_leadership(rule, std::move(leadership), asked.challenges);
 }
 
+io::Task<Result<catalog::Revision>> newest_revision(const Rule& rule) {
+  HANSA_CO_CHECK(co_await rule.ports.catalog.barrier());
+  HANSA_CO_TRY(auto view, rule.ports.catalog.snapshot());
+  co_return view.mod_of(meta::head_key);
+}
+
 // Returns when another node leads, or when the leadership or the epoch has ended.
 io::Task<Result<void>> lead_rule(const Rule& rule, Backlog& backlog, Counters& counters) {
   const std::string task = task_of(rule.settings.name);
@@ -212,7 +265,11 @@ io::Task<Result<void>> lead_rule(const Rule& rule, Backlog& backlog, Counters& c
   jobs::TaskLeader leader(rule.ports.store, rule.ports.catalog, task);
   HANSA_CO_TRY(const auto leadership, co_await leader.hold());
   if (!leadership) co_return Result<void>{};
-  const auto sign = [&rule](RuleRecord& record) {
+  HANSA_CO_TRY(const catalog::Revision newest, co_await newest_revision(rule));
+  const auto sign = [&rule, newest, mapping = mapping_of(rule.settings)](RuleRecord& record) {
+    // Earlier pushes were not meant for the new place, and must overwrite nothing there.
+    if (!record.mapping.empty() && record.mapping != mapping) record.remapped = newest;
+    record.mapping = mapping;
     record.node = rule.ports.node;
     record.answered = record.challenges;
   };

@@ -68,6 +68,9 @@ io::Task<Result<Reply>> Target::send(Request request) {
 
 io::Task<Result<void>> Target::ping() {
   const auto reply = co_await send({});
+  if (!reply && reply.error().code == ErrorCode::not_found) {
+    co_return make_error(ErrorCode::unavailable, "the target answered HTTP 404 for /v2/, so no registry is at its URL");
+  }
   if (reply || !(io::is_transient(reply.error().code) || reply.error().code == ErrorCode::cancelled)) {
     co_return Result<void>{};
   }
@@ -78,6 +81,7 @@ io::Task<Result<std::optional<oci::Descriptor>>> Target::find_manifest(const oci
                                                                        oci::Reference reference) {
   Request request = push_request("HEAD", repository, "manifests/" + oci::to_string(reference));
   request.headers = {{"Accept", accepted_manifest_types()}};
+  if (std::holds_alternative<oci::Tag>(reference)) request.via = {"push-mirror"};  // Hansa then counts no pull.
   const auto reply = co_await send(std::move(request));
   if (!reply && reply.error().code == ErrorCode::not_found) co_return std::optional<oci::Descriptor>();
   if (!reply) co_return reply.error();

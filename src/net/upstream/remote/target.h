@@ -47,9 +47,9 @@ class Target {
   std::string location(const oci::RepositoryName& repository) const;
   Operations& reads() { return operations_; }
 
-  // Succeeds if the registry answers with anything but a transient error.
+  // Succeeds if the registry answers with anything but 404 or a transient error.
   io::Task<Result<void>> ping();
-  // These two send HEAD requests, which count as no pull. The size in a descriptor is 0.
+  // These two send HEAD requests, which Hansa counts as no pull. The size in a descriptor is 0.
   io::Task<Result<std::optional<oci::Descriptor>>> find_manifest(const oci::RepositoryName& repository,
                                                                  oci::Reference reference);
   io::Task<Result<bool>> has_blob(const oci::RepositoryName& repository, const oci::Digest& digest);
