@@ -290,7 +290,7 @@ paths:
     get:
       operationId: listActivity
       tags: [history]
-      summary: Lists the changes of tags and settings, the newest first. A page may be short although there is another.
+      summary: Lists the changes of tags and settings, the newest first. A page may be empty although there is another.
       parameters:
         - {name: repository, in: query, example: app, schema: {type: string}}
         - {name: namespace, in: query, description: This name and all below it., schema: {type: string}}
@@ -332,7 +332,7 @@ paths:
                         detail: {type: string}
                         changes:
                           type: array
-                          description: Empty in an administrative entry.
+                          description: Empty in an administrative entry. A change without tags deletes or brings back a manifest.
                           items:
                             type: object
                             required: [tags, from, to, deletesManifest, kept]
@@ -400,7 +400,7 @@ paths:
               properties:
                 repository: {type: string}
                 namespace: {type: string, description: 'Instead of a repository, this name and all below it.'}
-                tag: {type: string, description: Without `digest` or `to` it gets the digest that it lost last.}
+                tag: {type: string, description: 'Alone, it gets the digest that it lost last, unless a restore did that (409).'}
                 digest: {type: string}
                 to: {type: string, format: date-time, description: Required without `tag` and `digest`.}
                 removeNewer: {type: boolean, description: Deletes the tags that did not exist at that time.}
@@ -459,10 +459,12 @@ paths:
             application/json:
               schema:
                 type: object
-                required: [dryRun, manifests, images, truncated, hiddenImages, caches, targets]
+                required: [dryRun, manifests, parts, blobs, images, truncated, hiddenImages, caches, targets]
                 properties:
                   dryRun: {type: boolean}
                   manifests: *historyTexts
+                  parts: {type: array, items: {type: string}, description: Their children and attachments that go too.}
+                  blobs: {type: array, items: {type: string}, description: Pullable until they are deleted or collected.}
                   images:
                     type: array
                     description: Those that have the digest or a part of it. The rarest parts come first.

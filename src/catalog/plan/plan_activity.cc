@@ -2,6 +2,7 @@
 
 #include <fmt/core.h>
 
+#include <algorithm>
 #include <utility>
 
 #include "catalog/plan/plan_parts.h"
@@ -19,15 +20,15 @@ void add_activity(const Planning& planning, const Activity& activity, Plan& plan
   add_activity_record(planning, std::move(record), plan);
 }
 
-void add_activity_record(const Planning& planning, ActivityRecord record, Plan& plan) {
+void add_activity_record(const Planning& planning, ActivityRecord record, Plan& plan, std::int64_t order_ms) {
   if (!plan.commit) return;
   for (std::string* text : {&record.author.user, &record.author.credential, &record.object, &record.detail}) {
     if (text->size() > max_activity_text) text->resize(max_activity_text);
   }
   record.operation = planning.operation;
   // The position among the writes keeps the entries of one commit apart and in order.
-  std::string key =
-      fmt::format("{}-{}-{:02x}", activity_key_at(record.time_ms), planning.operation, plan.commit->puts.size());
+  std::string key = fmt::format("{}-{}-{:02x}", activity_key_at(std::max(record.time_ms, order_ms)), planning.operation,
+                                plan.commit->puts.size());
   plan.commit->compares.push_back({.key = key, .equals = 0});
   plan.commit->puts.push_back({.key = std::move(key), .value = encode(record)});
 }

@@ -25,7 +25,7 @@ struct Activity {
 // entry's key is new, so it causes no conflict.
 void add_activity(const Planning& planning, const Activity& activity, Plan& plan);
 
-// The same for a complete record, whose `operation` it sets.
-void add_activity_record(const Planning& planning, ActivityRecord record, Plan& plan);
+// The same for a complete record, whose `operation` it sets. Its key has the time `order_ms` if that is the later one.
+void add_activity_record(const Planning& planning, ActivityRecord record, Plan& plan, std::int64_t order_ms = 0);
 
 }  // namespace hansa::catalog

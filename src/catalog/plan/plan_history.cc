@@ -3,6 +3,7 @@
 #include <fmt/core.h>
 
 #include <algorithm>
+#include <map>
 #include <ranges>
 #include <utility>
 #include <vector>
@@ -19,12 +20,18 @@ namespace {
 
 constexpr std::size_t max_rewritten_bytes = meta::max_commit_bytes / 2;  // The last record may go beyond it.
 constexpr std::size_t max_purged_manifests = 50'000;
+constexpr std::size_t max_purge_rows = 1'000'000;  // Read to find the parts of one purge.
 constexpr std::size_t json_bytes_per_tag = 3;
+
+Result<bool> is_present_or_kept(Snapshot& view, const oci::RepositoryName& name, const oci::Digest& digest) {
+  HANSA_TRY(const auto present, view.manifest(name, digest));
+  return present ? Result<bool>(true) : History(view).keeps_tombstone(name, digest);
+}
 
 // Collects the changes of one commit, which all concern one repository.
 class ChangeFinder {
  public:
-  ChangeFinder(Snapshot& view, ActivityRecord& record) : view_(view), record_(record) {}
+  ChangeFinder(Snapshot& view, ActivityRecord& record) : view_(view), record_(record), wall_ms_(record.time_ms) {}
 
   Result<void> examine(const meta::Commit& commit) {
     for (const std::string& key : commit.deletes) {
@@ -38,10 +45,15 @@ class ChangeFinder {
       HANSA_TRY(const TagRecord tag, decode_tag(put.value));
       HANSA_CHECK(add_tag(parts, tag.digest));
     }
+    for (const meta::Put& put : commit.puts) {
+      const KeyParts parts = split_key(put.key);
+      if (parts.kind == KeyKind::manifest) HANSA_CHECK(add_returned_manifest(parts));
+    }
     return {};
   }
   const oci::RepositoryName& repository() const { return name_; }
   bool complete() const { return complete_; }
+  std::int64_t order_ms() const { return order_ms_; }
 
  private:
   Result<void> add_tag(const KeyParts& parts, const std::optional<oci::Digest>& to) {
@@ -73,32 +85,55 @@ class ChangeFinder {
     }
     if (!complete_) record_.detail = "further tags were deleted too";
     record_.changes = {std::move(change)};
-    return {};
+    return follow_last_change(std::string(deleted_manifest_mark) + digest.text());
   }
 
-  // The clocks of nodes differ, and a restore depends on the order of a tag's changes.
+  // Without it, a restore could not tell whether a manifest that was deleted twice existed at a time in between.
+  Result<void> add_returned_manifest(const KeyParts& parts) {
+    HANSA_TRY(name_, oci::RepositoryName::parse(parts.repository));
+    HANSA_TRY(const oci::Digest digest, oci::Digest::parse(parts.rest));
+    const auto deleted = view_.tombstone(name_, digest).value_or(std::nullopt);
+    if (!deleted || deleted->record.swept) return {};
+    HANSA_TRY(const Revision present, view_.mod_of(keys::manifest(name_, digest)));
+    if (present != 0) return {};
+    record_.changes.push_back({.to = digest});
+    return follow_last_change(std::string(deleted_manifest_mark) + digest.text());
+  }
+
+  // The clocks of nodes differ, and a restore depends on the order of a tag's changes. The time follows only a small
+  // difference, or a single wrong time would pass from each change to the next.
   Result<void> follow_last_change(std::string_view tag) {
     HANSA_TRY(const auto last, History(view_).changes_of(name_, tag, 1));
-    if (!last.empty()) record_.time_ms = std::max(record_.time_ms, last.front().time_ms + 1);
+    if (last.empty()) return {};
+    order_ms_ = std::max(order_ms_, last.front().order_ms() + 1);
+    const std::int64_t next_ms = last.front().time_ms + 1;
+    if (next_ms <= wall_ms_ + max_clock_skew_ms) record_.time_ms = std::max(record_.time_ms, next_ms);
     return {};
   }
 
   Snapshot& view_;
   ActivityRecord& record_;
+  const std::int64_t wall_ms_;
+  std::int64_t order_ms_ = 0;
   oci::RepositoryName name_;
   bool complete_ = true;
 };
 
-Result<void> check_kept_limit(Snapshot& view, const oci::RepositoryName& name, std::uint64_t limit) {
-  const std::string_view group = history_group_of(name.text());
-  HANSA_TRY(const std::uint64_t own, History(view).kept_weight(group));
-  HANSA_TRY(const std::uint64_t all, History(view).kept_weight(""));
-  if (own < limit && all < limit * groups_at_kept_limit) return {};
-  return make_error(
-      ErrorCode::too_many, Subject::repository,
-      fmt::format("the history of {} keeps the content of too many changes; wait until some expire, ask an owner to "
-                  "purge them, or raise extensions.history.maxKeptChanges",
-                  own < limit ? "the registry" : group));
+// A tombstone protects only the link of a non-distributable layer, and the deletion of the blob would end that too.
+Result<void> check_blob_deletion(Snapshot& view, const HistoryRules& rules, const KeyParts& link) {
+  HANSA_TRY(const auto name, oci::RepositoryName::parse(link.repository));
+  HANSA_TRY(const auto digest, oci::Digest::parse(link.rest));
+  HANSA_TRY(const auto users, History(view).foreign_users_of(name, digest, max_examined_owners));
+  HANSA_TRY(const bool keeps, users.empty() ? false : rules.keeps_content(view, name));
+  if (!keeps) return {};
+  for (const oci::Digest& user : users) {
+    HANSA_TRY(const bool needed, is_present_or_kept(view, name, user));
+    if (!needed && users.size() < max_examined_owners) continue;
+    return make_error(ErrorCode::referenced, Subject::blob,
+                      fmt::format("the history needs blob {} for manifest {}; delete and purge the manifest first",
+                                  digest.text(), user.text()));
+  }
+  return {};
 }
 
 // Rewrites the entry without the holds that `ends` selects, if it has any.
@@ -127,33 +162,109 @@ Plan history_plan(Draft draft) {
   return plan;
 }
 
-// Returns true if the manifest has, or is kept for, a tag other than that of an attachment of `set`.
-Result<bool> has_own_tag(Snapshot& view, const oci::RepositoryName& name, const oci::Digest& digest,
-                         const PurgeSet& set) {
-  const auto is_own = [&set](std::string_view tag) {
-    const auto subject = oci::subject_in_tag(tag);
-    if (subject) return !set.images.contains(*subject) && !set.parts.contains(*subject);
-    return !tag.starts_with(deleted_manifest_mark);
-  };
-  HANSA_TRY(const auto tags, view.tags_of(name, digest, max_examined_tags));
-  HANSA_TRY(const auto changes, History(view).changes_keeping(name, digest, max_examined_tags));
-  return std::ranges::any_of(tags, is_own, &oci::Tag::text) || std::ranges::any_of(changes, is_own, &ChangeRow::name);
+Error too_large_to_purge(const oci::RepositoryName& name) {
+  return make_error(ErrorCode::too_many, Subject::repository,
+                    "the purge concerns too many manifests; name a single layer, or purge all of " + name.text());
 }
 
-// Returns the children, the referrers and the former values of the attachment tags.
-Result<std::vector<oci::Digest>> former_parts_of(Snapshot& view, const oci::RepositoryName& name,
-                                                 const oci::Digest& digest) {
-  HANSA_TRY(auto parts, History(view).referrers_of(name, digest, max_listed_attachments));
-  HANSA_TRY(const auto references, view.references(name, digest));
-  if (references) parts.insert(parts.end(), references->children.begin(), references->children.end());
-  for (const oci::Tag& tag : oci::attachment_tags(digest)) {
-    HANSA_TRY(const auto changes, History(view).changes_of(name, tag.text(), max_listed_attachments));
-    for (const ChangeRow& change : changes) {
-      if (change.from) parts.push_back(*change.from);
+// Finds PurgeSet::parts. It takes everything below the images, and then spares what belongs elsewhere too.
+class PurgedParts {
+ public:
+  PurgedParts(Snapshot& view, const oci::RepositoryName& name, PurgeSet& set) : view_(view), name_(name), set_(set) {}
+
+  Result<void> find() {
+    for (std::vector<oci::Digest> open(set_.images.begin(), set_.images.end()); !open.empty();) {
+      HANSA_TRY(const auto parts, former_parts_of(open.back()));
+      open.pop_back();
+      for (const oci::Digest& part : parts) {
+        if (!set_.images.contains(part) && set_.parts.insert(part).second) open.push_back(part);
+      }
+      if (set_.parts.size() >= max_purged_manifests) return too_large_to_purge(name_);
     }
+    std::vector<oci::Digest> spared;
+    for (const oci::Digest& part : set_.parts) {
+      HANSA_TRY(const bool tagged, has_own_tag(part));
+      HANSA_TRY(const bool elsewhere, tagged ? Result<bool>(true) : has_other_owner(part));
+      if (elsewhere) spared.push_back(part);
+    }
+    while (!spared.empty()) {
+      const oci::Digest owner = spared.back();
+      spared.pop_back();
+      if (set_.parts.erase(owner) != 0) spared.insert(spared.end(), owned_[owner].begin(), owned_[owner].end());
+    }
+    return {};
   }
-  return parts;
-}
+
+ private:
+  Result<void> count_rows(std::size_t rows) {
+    rows_ += rows;
+    return rows_ <= max_purge_rows ? Result<void>() : too_large_to_purge(name_);
+  }
+
+  // Returns the children, the referrers and the former values of the attachment tags.
+  Result<std::vector<oci::Digest>> former_parts_of(const oci::Digest& digest) {
+    HANSA_TRY(auto parts, History(view_).referrers_of(name_, digest, max_listed_attachments));
+    HANSA_TRY(const auto references, view_.references(name_, digest));
+    if (references) parts.insert(parts.end(), references->children.begin(), references->children.end());
+    for (const oci::Tag& tag : oci::attachment_tags(digest)) {
+      HANSA_TRY(const auto changes, History(view_).changes_of(name_, tag.text(), max_listed_attachments));
+      for (const ChangeRow& change : changes) {
+        if (change.from) parts.push_back(*change.from);
+      }
+    }
+    HANSA_CHECK(count_rows(parts.size()));
+    return parts;
+  }
+
+  // Returns true if the purge may concern `owner`. If it is spared later, so is `part`.
+  bool note_owner(const oci::Digest& owner, const oci::Digest& part) {
+    if (set_.images.contains(owner)) return true;
+    if (!set_.parts.contains(owner)) return false;
+    owned_[owner].insert(part);
+    return true;
+  }
+
+  // Also true if there are too many tags to tell, since a pusher can hide one among thousands.
+  Result<bool> has_own_tag(const oci::Digest& part) {
+    const auto is_own = [&](std::string_view tag) {
+      const auto subject = oci::subject_in_tag(tag);
+      return subject ? !note_owner(*subject, part) : !tag.starts_with(deleted_manifest_mark);
+    };
+    HANSA_TRY(const auto tags, view_.tags_of(name_, part, max_examined_tags));
+    HANSA_TRY(const auto changes, History(view_).changes_keeping(name_, part, max_examined_tags));
+    HANSA_CHECK(count_rows(tags.size() + changes.size()));
+    if (std::max(tags.size(), changes.size()) == max_examined_tags) return true;
+    return std::ranges::any_of(tags, is_own, &oci::Tag::text) || std::ranges::any_of(changes, is_own, &ChangeRow::name);
+  }
+
+  // Returns true if its subject, or a present or kept index that lists it, is outside the set.
+  Result<bool> has_other_owner(const oci::Digest& part) {
+    HANSA_TRY(const auto present, view_.manifest_record(name_, part));
+    HANSA_TRY(const auto deleted, view_.tombstone(name_, part));
+    if (!present && !deleted) return true;  // There is nothing to purge.
+    const auto& subject = present ? present->record.subject : deleted->record.manifest.subject;
+    if (subject && !note_owner(*subject, part)) return true;
+    HANSA_TRY(const auto users, History(view_).users_of(part, &name_, max_examined_owners));
+    HANSA_CHECK(count_rows(users.size()));
+    if (users.size() == max_examined_owners) return true;
+    for (const ParentName& user : users) {
+      if (note_owner(user.digest, part)) continue;
+      if (!is_needed_.contains(user.digest)) {
+        HANSA_CHECK(count_rows(max_examined_owners));
+        HANSA_TRY(is_needed_[user.digest], is_present_or_kept(view_, name_, user.digest));
+      }
+      if (is_needed_[user.digest]) return true;
+    }
+    return false;
+  }
+
+  Snapshot& view_;
+  const oci::RepositoryName& name_;
+  PurgeSet& set_;
+  std::map<oci::Digest, std::set<oci::Digest>> owned_;
+  std::map<oci::Digest, bool> is_needed_;
+  std::size_t rows_ = 0;
+};
 
 Result<void> draft_purged_tombstone(const Planning& planning, const oci::RepositoryName& name,
                                     const oci::Digest& digest, Draft& draft) {
@@ -185,11 +296,48 @@ Result<std::set<std::string>> entries_to_purge(Snapshot& view, const oci::Reposi
   return keys;
 }
 
+// Otherwise any pusher could list them in a new index, and have them kept again with it.
+Result<void> draft_purged_tombstones(const Planning& planning, const oci::RepositoryName& name, const PurgeSet* what,
+                                     Draft& draft) {
+  const auto mark = [&](const auto& digests) -> Result<void> {
+    for (const oci::Digest& digest : digests) {
+      if (is_full_of_entries(draft)) break;
+      HANSA_CHECK(draft_purged_tombstone(planning, name, digest, draft));
+    }
+    return {};
+  };
+  if (what == nullptr) {
+    HANSA_TRY(const auto all, History(planning.view).unpurged_tombstones(name, max_entries_per_commit));
+    return mark(all);
+  }
+  HANSA_CHECK(mark(what->parts));
+  return mark(what->images);
+}
+
 }  // namespace
+
+Result<void> check_kept_limit(Snapshot& view, const oci::RepositoryName& name, std::uint64_t limit, bool shared) {
+  const std::string_view group = history_group_of(name.text());
+  HANSA_TRY(const std::uint64_t own, History(view).kept_weight(group));
+  HANSA_TRY(const std::uint64_t all, History(view).kept_weight(""));
+  // Others can fill the registry, but must not stop a group that keeps little.
+  const bool is_full = shared && all >= limit * groups_at_kept_limit && own * reserved_kept_fraction >= limit;
+  if (own < limit && !is_full) return {};
+  return make_error(
+      ErrorCode::too_many, Subject::repository,
+      fmt::format("the history of {} keeps the content of too many changes; wait until some expire, ask an owner to "
+                  "purge them, or raise extensions.history.maxKeptChanges",
+                  own < limit ? "the registry" : group));
+}
 
 Result<std::optional<ActivityRecord>> add_tag_history(const Planning& planning, const HistoryRules& rules, Plan& plan) {
   const std::optional<ActivityRecord> none;
   if (!plan.commit || plan.cause.empty()) return none;
+  for (const meta::Put& put : plan.commit->puts) {
+    const KeyParts parts = split_key(put.key);
+    if (plan.cause != cause::deletion || parts.kind != KeyKind::link) continue;
+    HANSA_CHECK(check_blob_deletion(planning.view, rules, parts));
+  }
   ActivityRecord record;
   record.time_ms = wall_ms(planning);
   ChangeFinder finder(planning.view, record);
@@ -203,13 +351,12 @@ Result<std::optional<ActivityRecord>> add_tag_history(const Planning& planning, 
     return make_error(ErrorCode::too_many, Subject::repository,
                       "the manifest has more tags than the history can record at once; delete some of them first");
   }
-  if (keeps)
-    HANSA_CHECK(check_kept_limit(planning.view, name, rules.max_kept * (plan.cause == cause::restore ? 2 : 1)));
+  if (keeps && plan.cause != cause::restore) HANSA_CHECK(check_kept_limit(planning.view, name, rules.max_kept));
   for (TagChange& change : record.changes) change.keeps = keeps && change.from;
   record.author = plan.author;
   record.action = plan.cause;
   record.scope = name.text();
-  add_activity_record(planning, record, plan);
+  add_activity_record(planning, record, plan, finder.order_ms());
   return std::optional(std::move(record));
 }
 
@@ -230,9 +377,7 @@ Result<Plan> plan_drop_entries(const Planning& planning, std::span<const std::st
     if (stored == nullptr) continue;
     draft.same(key, stored->mod).remove(key);
     const ActivityRecord record = decode_activity(stored->value).value_or(ActivityRecord{});
-    if (std::ranges::any_of(record.changes, [](const TagChange& one) { return one.from.has_value(); })) {
-      lost_until_ms = std::max(lost_until_ms, record.time_ms);
-    }
+    if (!record.changes.empty()) lost_until_ms = std::max(lost_until_ms, record.time_ms);
   }
   if (what == Dropping::whole_history || lost_until_ms == 0) return history_plan(std::move(draft));
   HANSA_TRY(const auto stored, planning.view.get(activity_dropped_key));
@@ -248,8 +393,6 @@ Result<PurgeSet> purge_set(Snapshot& view, const oci::RepositoryName& name, cons
   // A tombstone whose body is lost never loads. It must be possible to purge that one.
   HANSA_TRY(const bool loaded, view.is_loaded(name, digest));
   if (loaded) HANSA_CHECK(require_loaded({.view = view, .operation = {}}, name));
-  const Error too_many = make_error(ErrorCode::too_many, Subject::repository,
-                                    "too many images contain " + digest.text() + "; purge the whole repository");
   PurgeSet set;
   for (std::vector<oci::Digest> open{digest}; !open.empty();) {
     HANSA_TRY(const auto users, History(view).users_of(open.back(), &name, max_purged_manifests));
@@ -257,20 +400,9 @@ Result<PurgeSet> purge_set(Snapshot& view, const oci::RepositoryName& name, cons
     for (const ParentName& user : users) {
       if (set.images.insert(user.digest).second) open.push_back(user.digest);
     }
-    if (set.images.size() >= max_purged_manifests) return too_many;
+    if (set.images.size() >= max_purged_manifests) return too_large_to_purge(name);
   }
-  for (std::vector<oci::Digest> open(set.images.begin(), set.images.end()); !open.empty();) {
-    HANSA_TRY(const auto parts, former_parts_of(view, name, open.back()));
-    open.pop_back();
-    for (const oci::Digest& part : parts) {
-      if (set.images.contains(part) || set.parts.contains(part)) continue;
-      HANSA_TRY(const bool own, has_own_tag(view, name, part, set));
-      if (own) continue;
-      set.parts.insert(part);
-      open.push_back(part);
-    }
-    if (set.parts.size() >= max_purged_manifests) return too_many;
-  }
+  HANSA_CHECK(PurgedParts(view, name, set).find());
   return set;
 }
 
@@ -283,11 +415,7 @@ Result<Plan> plan_purge(const Planning& planning, const oci::RepositoryName& nam
   for (const std::string& key : keys) {
     if (!is_full_of_entries(draft)) HANSA_CHECK(draft_release(planning, key, ends, draft));
   }
-  if (what != nullptr) {
-    for (const oci::Digest& digest : what->images) {
-      if (!is_full_of_entries(draft)) HANSA_CHECK(draft_purged_tombstone(planning, name, digest, draft));
-    }
-  }
+  HANSA_CHECK(draft_purged_tombstones(planning, name, what, draft));
   if (draft.writes() > 0) HANSA_CHECK(add_delete_guards(planning, name, draft));
   return history_plan(std::move(draft));
 }

@@ -2,6 +2,7 @@
 
 #include <gtest/gtest.h>
 
+#include "base/oci/attachment.h"
 #include "catalog/plan/plan_retention.h"
 #include "catalog/query/history.h"
 #include "catalog/testing/fixture.h"
@@ -25,9 +26,16 @@ class TagHistoryTest : public ::testing::Test, public testing::Fixture {
     }
   }
   bool is_stored(std::string_view id) { return now().is_referenced(digest(id)).value(); }
-  void purge(std::string_view id) {
+  bool is_kept(std::string_view id) {
     Snapshot view = now();
-    const PurgeSet set = purge_set(view, name("app"), digest(id)).value();
+    return History(view).keeps_tombstone(name("app"), digest(id)).value();
+  }
+  PurgeSet concerned(std::string_view id) {
+    Snapshot view = now();
+    return purge_set(view, name("app"), digest(id)).value();
+  }
+  void purge(std::string_view id) {
+    const PurgeSet set = concerned(id);
     must([&](const Planning& p) { return plan_purge(p, name("app"), &set); });
   }
   Planner restoring(std::string_view id, std::shared_ptr<const oci::Manifest> manifest) {
@@ -80,6 +88,107 @@ TEST_F(TagHistoryTest, PurgeOfAnIndexSparesAnImageThatItOnlyClaimsAsItsChild) {
   collect();
   EXPECT_FALSE(is_stored("bait"));
   EXPECT_TRUE(is_stored("victim"));
+}
+
+TEST_F(TagHistoryTest, PurgeOfAnIndexSparesThePartsOfOtherImages) {
+  put("app", "child", image({}));
+  put("app", "good", testing::index({"child"}), {"v1"});
+  put("app", "signature", testing::referrer("good", "signature"));
+  put("app", "sbom", testing::referrer("child", "sbom"));
+  put("app", "own", image({}));
+  put("app", "own-sbom", testing::referrer("own", "sbom"));
+  put("app", "bait", testing::index({"own-sbom", "sbom", "signature", "child", "own"}));
+  for (const char* id : {"bait", "good", "signature", "sbom", "child", "own"}) must(deleting_manifest("app", id));
+  EXPECT_EQ(concerned("bait").parts, (std::set{digest("own"), digest("own-sbom")}));
+  purge("bait");
+  for (const char* id : {"good", "signature", "sbom", "child"}) EXPECT_TRUE(is_kept(id)) << id;
+}
+
+TEST_F(TagHistoryTest, FloodOfAttachmentTagsNeitherHidesATagFromAPurgeNorStopsIt) {
+  std::vector<std::string> children{"good"};
+  std::vector<std::string> tags;
+  for (std::size_t i = 0; i < max_tags_per_commit; ++i) {
+    children.push_back("child" + std::to_string(i));
+    put("app", children.back(), image({}));
+    tags.push_back(oci::attachment_tag(digest(children.back()), oci::signature_suffix)->text());
+  }
+  for (int round = 0; round < 101; ++round) {
+    for (const char* id : {"good", "child0"}) put("app", id, image({}), tags);
+  }
+  put("app", "good", image({}), {"v1"});
+  put("app", "bait", testing::index(children), {"v1"});
+  EXPECT_FALSE(concerned("bait").parts.contains(digest("good")));
+}
+
+TEST_F(TagHistoryTest, NewIndexDoesNotMakePurgedContentKeptAgain) {
+  for (const std::string kind : {"one", "all"}) {
+    put("app", kind + "-child", image({}));
+    put("app", kind, testing::index({kind + "-child"}), {"v1"});
+    for (const std::string& id : {kind, kind + "-child"}) must(deleting_manifest("app", id));
+    kind == "one" ? purge(kind) : must([](const Planning& p) { return plan_purge(p, name("app"), nullptr); });
+    put("app", kind + "-bait", testing::index({kind + "-child"}), {"v1"});
+    must(deleting_tag("app", "v1"));
+    EXPECT_FALSE(is_kept(kind + "-child")) << kind;
+  }
+}
+
+TEST_F(TagHistoryTest, NonDistributableLayerStaysUntilItsImageIsPurged) {
+  link("app", "layer");
+  const auto manifest = image({});
+  manifest->foreign.push_back(testing::blob("layer"));
+  put("app", "old", manifest, {"v1"});
+  EXPECT_EQ(refusal(deleting_blob("app", "layer")), ErrorCode::referenced);
+  must(deleting_manifest("app", "old"));
+  collect();
+  EXPECT_EQ(refusal(deleting_blob("app", "layer")), ErrorCode::referenced);
+  purge("old");
+  must(deleting_blob("app", "layer"));
+}
+
+TEST_F(TagHistoryTest, KeptManifestCannotReturnWithAnotherMediaType) {
+  put("app", "old", image({}), {"v1"});
+  must(deleting_manifest("app", "old"));
+  EXPECT_EQ(refusal(putting("app", "old", testing::index({}))), ErrorCode::invalid);
+  purge("old");
+  put("app", "old", testing::index({}));
+}
+
+TEST_F(TagHistoryTest, FullRegistryDoesNotStopAGroupThatKeepsLittle) {
+  rules_.max_kept = 2;
+  for (const char* repository : {"a", "b", "c", "d", "e", "app"}) put(repository, "old", image({}), {"v1", "v2"});
+  for (const char* repository : {"a", "b", "c", "d", "e"}) must(deleting_manifest(repository, "old"));
+  must(deleting_tag("app", "v1"));
+  EXPECT_EQ(refusal(deleting_tag("app", "v2")), ErrorCode::too_many);
+}
+
+TEST_F(TagHistoryTest, DroppedCreationOfATagIsNoted) {
+  put("app", "new", image({}), {"v1"});
+  must([](const Planning& p) {
+    const std::vector keys{History(p.view).entries({}, 1).value().at(0).key};
+    return plan_drop_entries(p, keys, Dropping::old_entries);
+  });
+  EXPECT_NE(now().mod_of(std::string(activity_dropped_key)).value(), 0U);
+}
+
+TEST_F(TagHistoryTest, ScanOfTheLogCanBeBounded) {
+  for (const char* tag : {"a", "b", "c"}) put("app", "new", image({}), {tag});
+  Snapshot view = now();
+  EXPECT_EQ(History(view).key_before({.user = "other"}, 2).value(), History(view).entries({}, 3).value().at(1).key);
+  EXPECT_EQ(History(view).key_before({}, 4).value(), "");
+}
+
+TEST_F(TagHistoryTest, TimeOfAClockThatWasAheadDoesNotSpread) {
+  clock.jump_wall(std::chrono::hours(24));
+  put("app", "first", image({}), {"v1"});
+  clock.jump_wall(-std::chrono::hours(24));
+  put("app", "second", image({}), {"v1", "v2"});
+  Snapshot view = now();
+  History history(view);
+  const std::int64_t present = io::unix_ms(clock.wall());
+  EXPECT_FALSE(history.first_change_of(name("app"), "v2", present).value());
+  const auto ahead = history.first_changes(name("app"), present, "", 10).value();
+  ASSERT_EQ(ahead.size(), 1U);
+  EXPECT_TRUE(history.is_followed_by_earlier(name("app"), ahead[0], present).value());
 }
 
 TEST_F(TagHistoryTest, PurgedReferrerIsNotKeptWithItsSubject) {

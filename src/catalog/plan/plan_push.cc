@@ -229,6 +229,17 @@ ManifestRecord record_for_push(const Planning& planning, const ManifestPut& put)
   return record;
 }
 
+// The same holds while the history keeps it, since the next deletion would replace the tombstone.
+Result<void> check_kept_media_type(const Planning& planning, const ManifestPut& put) {
+  const auto deleted = planning.view.tombstone(put.repository, put.digest).value_or(std::nullopt);
+  if (!deleted || deleted->record.manifest.media_type == put.manifest->media_type) return {};
+  HANSA_TRY(const bool kept, History(planning.view).keeps_tombstone(put.repository, put.digest));
+  if (!kept) return {};
+  return make_error(ErrorCode::invalid, Subject::manifest,
+                    fmt::format("the history keeps {} as {}; push it with that media type, or ask an owner to purge it",
+                                put.digest.text(), deleted->record.manifest.media_type));
+}
+
 // Checks the permissions and preconditions for one tag, then compares and writes its record.
 Result<void> draft_tag(const Planning& planning, const ManifestPut& put, const std::string& media_type,
                        const oci::Tag& tag, Draft& draft) {
@@ -272,6 +283,7 @@ Result<Plan> plan_put_manifest(const Planning& planning, const ManifestPut& put)
     return not_as_expected("the manifest is not " + put.if_match->text());
   }
   HANSA_CHECK(put.from_history && mod == 0 ? require_kept(planning, put) : check_references(planning, put));
+  if (mod == 0) HANSA_CHECK(check_kept_media_type(planning, put));
   // A manifest that was imported with wrong sizes can still get more tags.
   if (put.check_sizes && mod == 0) HANSA_CHECK(check_sizes(planning, put));
 

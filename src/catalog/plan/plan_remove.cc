@@ -117,7 +117,7 @@ Result<Plan> plan_delete_blob(const Planning& planning, const oci::RepositoryNam
   record.on.clear();
   const std::string key = keys::link(name, digest);
   draft.same(key, link ? link->mod : 0).put(key, encode(record));
-  return std::move(draft).plan();
+  return std::move(draft).plan(cause::deletion);
 }
 
 namespace {

@@ -4,6 +4,7 @@
 #include <limits>
 #include <utility>
 
+#include "base/strings.h"
 #include "catalog/view/interning.h"
 
 namespace hansa::catalog {
@@ -24,12 +25,22 @@ Result<std::vector<Row>> collect_rows(Statement& statement, Read read) {
   }
 }
 
-constexpr std::string_view entry_columns = "SELECT key, scope, kind, created, weight FROM catalog_activity a ";
+constexpr std::string_view entry_columns = "SELECT key, scope, kind, created, weight, action FROM catalog_activity a ";
 Result<EntryRow> entry_row(const Statement& row) {
-  return EntryRow{std::string(row.column_text(0)), std::string(row.column_text(1)),
-                  static_cast<EntryKind>(row.column_int(2)), unsigned_of(row.column_int(3)),
-                  unsigned_of(row.column_int(4))};
+  return EntryRow{
+      std::string(row.column_text(0)), std::string(row.column_text(1)), static_cast<EntryKind>(row.column_int(2)),
+      unsigned_of(row.column_int(3)),  unsigned_of(row.column_int(4)),  std::string(row.column_text(5))};
 }
+
+Result<oci::Digest> first_column_digest(const Statement& row) {
+  return digest_from_blob(row.column_blob(0));
+}
+
+std::string upper_key_of(const ActivityFilter& filter) {
+  return filter.before_key.empty() ? std::string(activity_prefix) + "~" : filter.before_key;
+}
+
+constexpr std::string_view is_unpurged_tombstone = "h.manifest_create=0 AND h.grave_mod>0 AND h.state<>2";
 
 // Reads the columns key, name, old and time.
 Result<ChangeRow> change_row(const Statement& row) {
@@ -46,6 +57,11 @@ Result<std::string> first_text(Result<Statement> statement, std::string_view par
 }
 
 }  // namespace
+
+std::int64_t ChangeRow::order_ms() const {
+  const std::string_view id = std::string_view(key).substr(activity_prefix.size());
+  return strings::parse_number<std::int64_t>(id.substr(0, id.find('-'))).value_or(time_ms);
+}
 
 Result<bool> History::keeps_tombstone(const oci::RepositoryName& name, const oci::Digest& digest) {
   HANSA_TRY(const Snapshot::Id repo, view_.repo_id(name));
@@ -111,17 +127,31 @@ Result<std::vector<EntryRow>> History::entries(const ActivityFilter& filter, std
       "AND (?5='' OR user=?5) AND (?6='' OR action=?6) AND ((?7='' AND ?8='') OR EXISTS(SELECT 1 FROM catalog_change c "
       "WHERE c.key=a.key AND (?7='' OR c.name=?7) AND (?8='' OR c.old=?8 OR c.new=?8))) ORDER BY key DESC LIMIT ?9";
   HANSA_TRY(auto list, view_.read_->connection().prepare(sql));
-  const std::string before = filter.before_key.empty() ? std::string(activity_prefix) + "~" : filter.before_key;
+  const std::string before = upper_key_of(filter);
   list.bind(1, filter.first_key).bind(2, before).bind(3, filter.repository).bind(4, filter.name_space);
   list.bind(5, filter.user).bind(6, filter.action).bind(7, filter.tag).bind(8, filter.digest);
   return collect_rows<EntryRow>(list.bind(9, signed_of(limit)), entry_row);
 }
 
-Result<std::vector<EntryRow>> History::oldest(EntryKind kind, std::size_t limit) {
-  const std::string sql = std::string(entry_columns) + "WHERE kind<2 AND kind=?1 ORDER BY created LIMIT ?2";
+Result<std::string> History::key_before(const ActivityFilter& filter, std::size_t count) {
+  HANSA_TRY(auto find,
+            view_.read_->connection().prepare(
+                "SELECT key FROM catalog_activity WHERE key<?1 AND key>=?2 ORDER BY key DESC LIMIT 1 OFFSET ?3-1"));
+  find.bind(2, filter.first_key).bind(3, signed_of(count));
+  return first_text(std::move(find), upper_key_of(filter));
+}
+
+Result<void> History::visit_oldest(EntryKind kind, const std::function<Result<bool>(const EntryRow&)>& visit) {
+  const std::string sql = std::string(entry_columns) + "WHERE kind<2 AND kind=?1 ORDER BY created";
   HANSA_TRY(auto list, view_.read_->connection().prepare(sql));
-  list.bind(1, std::int64_t{std::to_underlying(kind)}).bind(2, signed_of(limit));
-  return collect_rows<EntryRow>(list, entry_row);
+  list.bind(1, std::int64_t{std::to_underlying(kind)});
+  while (true) {
+    HANSA_TRY(const bool more, list.step());
+    if (!more) return {};
+    HANSA_TRY(const EntryRow row, entry_row(list));
+    HANSA_TRY(const bool wants_more, visit(row));
+    if (!wants_more) return {};
+  }
 }
 
 Result<std::vector<EntryRow>> History::oldest_keeping(std::string_view repository, std::size_t limit) {
@@ -165,11 +195,20 @@ Result<std::string> History::last_tag_of(const oci::RepositoryName& name, const 
 
 Result<std::optional<ChangeRow>> History::first_change_of(const oci::RepositoryName& name, std::string_view changed,
                                                           std::int64_t after_ms) {
-  HANSA_TRY(auto list, view_.read_->connection().prepare("SELECT key, name, old, time FROM catalog_change WHERE "
-                                                         "scope=?1 AND name=?2 AND key>?3 ORDER BY key LIMIT 1"));
+  HANSA_TRY(auto list,
+            view_.read_->connection().prepare("SELECT key, name, old, time FROM catalog_change WHERE "
+                                              "scope=?1 AND name=?2 AND key>?3 AND time>?4 ORDER BY key LIMIT 1"));
+  list.bind(4, after_ms);
   const std::string first = activity_key_at(after_ms + 1);
   HANSA_TRY(auto rows, collect_rows<ChangeRow>(list.bind(1, name.text()).bind(2, changed).bind(3, first), change_row));
   return rows.empty() ? std::nullopt : std::optional(std::move(rows.front()));
+}
+
+Result<bool> History::is_followed_by_earlier(const oci::RepositoryName& name, const ChangeRow& change,
+                                             std::int64_t time_ms) {
+  HANSA_TRY(auto find, view_.read_->connection().prepare(
+                           "SELECT 1 FROM catalog_change WHERE scope=?1 AND name=?2 AND key>?3 AND time<=?4 LIMIT 1"));
+  return find.bind(1, name.text()).bind(2, change.name).bind(3, change.key).bind(4, time_ms).step();
 }
 
 Result<std::vector<ChangeRow>> History::first_changes(const oci::RepositoryName& name, std::int64_t after_ms,
@@ -177,10 +216,10 @@ Result<std::vector<ChangeRow>> History::first_changes(const oci::RepositoryName&
   // With min(), SQLite takes the other columns from the row that has the minimum.
   HANSA_TRY(auto list, view_.read_->connection().prepare(
                            "SELECT min(key), name, old, time FROM catalog_change INDEXED BY catalog_change_name "
-                           "WHERE scope=?1 AND name>?2 AND key>?3 GROUP BY name ORDER BY name LIMIT ?4"));
+                           "WHERE scope=?1 AND name>?2 AND key>?3 AND time>?5 GROUP BY name ORDER BY name LIMIT ?4"));
   const std::string from(after);
   const std::string first = activity_key_at(after_ms + 1);
-  list.bind(1, name.text()).bind(2, from).bind(3, first).bind(4, signed_of(limit));
+  list.bind(1, name.text()).bind(2, from).bind(3, first).bind(4, signed_of(limit)).bind(5, after_ms);
   return collect_rows<ChangeRow>(list, change_row);
 }
 
@@ -193,7 +232,34 @@ Result<std::vector<oci::Digest>> History::referrers_of(const oci::RepositoryName
                 "SELECT d.name FROM catalog_holder h INDEXED BY catalog_holder_subject CROSS JOIN "
                 "catalog_digest d ON d.id=h.digest WHERE h.subject>0 AND h.subject=?1 AND h.repo=?2 LIMIT ?3"));
   list.bind(1, subject).bind(2, repo).bind(3, signed_of(limit));
-  return collect_rows<oci::Digest>(list, [](const Statement& row) { return digest_from_blob(row.column_blob(0)); });
+  return collect_rows<oci::Digest>(list, first_column_digest);
+}
+
+Result<std::vector<oci::Digest>> History::foreign_users_of(const oci::RepositoryName& name, const oci::Digest& digest,
+                                                           std::size_t limit) {
+  HANSA_TRY(const Snapshot::Id repo, view_.repo_id(name));
+  HANSA_TRY(const Snapshot::Id id, view_.digest_id(digest));
+  HANSA_TRY(auto list, view_.read_->connection().prepare(
+                           "SELECT d.name FROM catalog_ref r CROSS JOIN catalog_holder h ON h.id=r.holder CROSS JOIN "
+                           "catalog_digest d ON d.id=h.digest WHERE r.digest=?1 AND r.repo=?2 AND r.kind=3 LIMIT ?3"));
+  return collect_rows<oci::Digest>(list.bind(1, id).bind(2, repo).bind(3, signed_of(limit)), first_column_digest);
+}
+
+Result<std::vector<oci::Digest>> History::unpurged_tombstones(const oci::RepositoryName& name, std::size_t limit) {
+  HANSA_TRY(const Snapshot::Id repo, view_.repo_id(name));
+  const std::string sql =
+      "SELECT d.name FROM catalog_holder h CROSS JOIN catalog_digest d ON d.id=h.digest WHERE h.repo=?1 AND " +
+      std::string(is_unpurged_tombstone) + " LIMIT ?2";
+  HANSA_TRY(auto list, view_.read_->connection().prepare(sql));
+  return collect_rows<oci::Digest>(list.bind(1, repo).bind(2, signed_of(limit)), first_column_digest);
+}
+
+Result<std::string> History::unpurged_repository(std::string_view name_space) {
+  const std::string sql =
+      "SELECT name FROM catalog_repo r WHERE name>=?1 AND name<?1||'0' AND (name=?1 OR name>?1||'/') AND "
+      "EXISTS(SELECT 1 FROM catalog_holder h WHERE h.repo=r.id AND " +
+      std::string(is_unpurged_tombstone) + ") LIMIT 1";
+  return first_text(view_.read_->connection().prepare(sql), name_space);
 }
 
 Result<std::vector<ParentName>> History::users_of(const oci::Digest& digest, const oci::RepositoryName* only,

@@ -4,6 +4,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -32,14 +33,16 @@ struct EntryRow {
   EntryKind kind = EntryKind::administrative;
   Revision create = 0;
   std::uint64_t weight = 0;  // See activity_tables.h.
+  std::string action;
 };
 
-// What one entry did to one tag, or the deletion of a manifest.
+// What one entry did to one tag, or the deletion or return of a manifest.
 struct ChangeRow {
   std::string key;
   std::string name;  // The tag, or deleted_manifest_mark and the digest.
   std::optional<oci::Digest> from;
   std::int64_t time_ms = 0;
+  std::int64_t order_ms() const;  // The time in `key`.
 };
 
 // A manifest or a tombstone.
@@ -70,8 +73,11 @@ class History {
 
   // Lists entries, the newest first.
   Result<std::vector<EntryRow>> entries(const ActivityFilter& filter, std::size_t limit);
-  // List the oldest entries of a kind that keeps nothing, and those of a repository that keep content.
-  Result<std::vector<EntryRow>> oldest(EntryKind kind, std::size_t limit);
+  // Returns the key that is `count` entries before ActivityFilter::before_key, whatever else they match, or empty text.
+  Result<std::string> key_before(const ActivityFilter& filter, std::size_t count);
+  // Passes the entries of a kind that keeps nothing to `visit`, the oldest first, until it returns false.
+  Result<void> visit_oldest(EntryKind kind, const std::function<Result<bool>(const EntryRow&)>& visit);
+  // Lists the oldest entries of a repository that keep content.
   Result<std::vector<EntryRow>> oldest_keeping(std::string_view repository, std::size_t limit);
   Result<std::uint64_t> total_weight(EntryKind kind);  // Not for EntryKind::keeping. It reads a row for each entry.
   // Return the first repository after `after` with an entry that keeps content or with any change, or empty text.
@@ -86,7 +92,9 @@ class History {
   // Returns the first change of `changed` after the time. Its `from` is the value at that time.
   Result<std::optional<ChangeRow>> first_change_of(const oci::RepositoryName& name, std::string_view changed,
                                                    std::int64_t after_ms);
-  // The same for each name after `after` that has such a change, in the order of the names.
+  // Returns true if a later change of the same name has a time up to `time_ms`, which only a wrong clock causes.
+  Result<bool> is_followed_by_earlier(const oci::RepositoryName& name, const ChangeRow& change, std::int64_t time_ms);
+  // Like first_change_of(), for each name after `after` that has such a change, in the order of the names.
   Result<std::vector<ChangeRow>> first_changes(const oci::RepositoryName& name, std::int64_t after_ms,
                                                std::string_view after, std::size_t limit);
 
@@ -96,6 +104,13 @@ class History {
                                                 std::size_t limit);
   Result<std::vector<ParentName>> users_of(const oci::Digest& digest, const oci::RepositoryName* only,
                                            std::size_t limit);
+  // Lists the manifests and tombstones that have `digest` as a non-distributable layer.
+  Result<std::vector<oci::Digest>> foreign_users_of(const oci::RepositoryName& name, const oci::Digest& digest,
+                                                    std::size_t limit);
+  // The first lists the tombstones of absent manifests that no purge has marked. The second returns a repository of the
+  // namespace that has one, or empty text.
+  Result<std::vector<oci::Digest>> unpurged_tombstones(const oci::RepositoryName& name, std::size_t limit);
+  Result<std::string> unpurged_repository(std::string_view name_space);
   // Lists the images that nothing in the repository leads to: manifests without a tag, an index or a subject, and
   // tombstones that an entry keeps directly. Examines at most `scan` rows. `before` is a page's `next`, or 0.
   Result<UntaggedPage> untagged(const oci::RepositoryName& name, std::int64_t before, std::size_t limit,

@@ -12,7 +12,7 @@
 
 namespace hansa::catalog {
 
-// A key continues with the id of its entry. Ids sort by ActivityRecord::time_ms.
+// A key continues with the id of its entry. Ids sort by time, and keep the changes of one tag in order.
 inline constexpr std::string_view activity_prefix = "activity/";
 
 // The actions that change tags or delete manifests. They are stored, and the API shows them.
@@ -39,12 +39,12 @@ struct TagChange {
   std::optional<oci::Digest> from = {};  // Unset if the tags are new.
   std::optional<oci::Digest> to = {};    // Unset if they were removed.
   std::vector<oci::Tag> tags = {};
-  bool deletes_manifest = false;  // `from` was deleted too. Only then can `tags` be empty.
+  bool deletes_manifest = false;  // `from` was deleted too. If not, empty `tags` mean that a deleted `to` is back.
   bool keeps = false;             // The entry keeps `from` and its parts from garbage collection.
 };
 
 struct ActivityRecord : RecordBase {
-  std::int64_t time_ms = 0;  // Wall-clock time, raised if necessary so that it increases with each change of a tag.
+  std::int64_t time_ms = 0;  // Wall-clock time, raised by a few seconds if the last change of a tag had a later one.
   Author author;
   std::string action;
   std::string scope;  // A repository, a namespace, or empty for the whole registry.

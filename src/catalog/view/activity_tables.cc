@@ -62,8 +62,9 @@ Result<std::int64_t> insert_change_rows(meta::sqlite::Connection& connection, st
     return row.bind(6, std::int64_t{change.keeps}).bind(7, record.time_ms).run();
   };
   for (const oci::Tag& tag : change.tags) HANSA_CHECK(insert(tag.text()));
-  if (change.deletes_manifest) HANSA_CHECK(insert(std::string(deleted_manifest_mark) + from));
-  return std::ssize(change.tags) + std::int64_t{change.deletes_manifest};
+  if (!change.deletes_manifest && !change.tags.empty()) return std::ssize(change.tags);
+  HANSA_CHECK(insert(std::string(deleted_manifest_mark) + (change.deletes_manifest ? from : to)));
+  return std::ssize(change.tags) + 1;
 }
 
 }  // namespace

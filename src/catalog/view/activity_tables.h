@@ -20,7 +20,7 @@ namespace hansa::catalog {
 
 enum class EntryKind : std::uint8_t { administrative, tags, keeping };
 
-// In catalog_change, this and a digest name a deleted manifest. It sorts after all tags.
+// In catalog_change, this and a digest name the deletion or the return of a manifest. It sorts after all tags.
 inline constexpr std::string_view deleted_manifest_mark = "~";
 
 Result<void> create_activity_tables(meta::sqlite::Connection& connection);

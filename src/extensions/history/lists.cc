@@ -8,12 +8,13 @@
 namespace hansa::history {
 namespace {
 
-constexpr std::size_t max_rows_per_page = 10'000;  // Examined for one answer, whether or not they are shown.
+constexpr std::size_t max_rows_per_page = 10'000;  // Examined for one answer, whether or not they match or are shown.
 constexpr std::size_t max_page_bytes = 2 * MiB;
 
 Json describe_entry(std::string_view key, const catalog::ActivityRecord& entry, bool with_credential) {
   Json changes = Json::array();
   for (const catalog::TagChange& change : entry.changes) {
+    if (!change.from && change.tags.empty() && !changes.empty()) continue;  // The tags show that the image is back.
     changes.push_back({{"tags", json_of(change.tags)},
                        {"from", json_of(change.from)},
                        {"to", json_of(change.to)},
@@ -47,10 +48,12 @@ Result<ScopeRights> rights_in(const Manager& manager, catalog::Snapshot& view, c
 Result<Json> activity_page(const Manager& manager, catalog::Snapshot& view, const Caller& caller, ActivityQuery query) {
   Json page = {{"entries", Json::array()}};
   std::map<std::string, ScopeRights> known;
-  std::size_t examined = 0;
+  HANSA_TRY(const std::string floor, catalog::History(view).key_before(query.filter, max_rows_per_page));
+  if (!floor.empty()) query.filter.first_key = floor;
   std::size_t bytes = 0;
   while (true) {
     HANSA_TRY(const auto rows, catalog::History(view).entries(query.filter, query.limit + 1));
+    if (rows.empty() && !floor.empty()) page["next"] = floor.substr(catalog::activity_prefix.size());
     if (rows.empty()) return page;
     for (const catalog::EntryRow& row : rows) {
       if (!known.contains(row.scope)) {
@@ -59,7 +62,7 @@ Result<Json> activity_page(const Manager& manager, catalog::Snapshot& view, cons
       const ScopeRights rights = known[row.scope];
       const bool shown = row.kind == catalog::EntryKind::administrative ? rights.manages : rights.sees_tags;
       const bool full = page["entries"].size() == query.limit || bytes > max_page_bytes;
-      if ((shown && full) || ++examined > max_rows_per_page) {
+      if (shown && full) {
         page["next"] = query.filter.before_key.substr(catalog::activity_prefix.size());
         return page;
       }

@@ -1,8 +1,10 @@
 #include "extensions/history/manager.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "base/io/wait.h"
+#include "extensions/history/surplus.h"
 
 namespace hansa::history {
 
@@ -35,6 +37,12 @@ Result<bool> Manager::is_owner(Snapshot& view, const auth::Access& who, std::str
   return owners->manages(view, who, scope);
 }
 
+Result<void> Manager::check_restore_limit(Snapshot& view, const oci::RepositoryName& repository, bool is_owner) const {
+  HANSA_TRY(const bool keeps, rules_.keeps_content(view, repository));
+  if (!keeps) return {};
+  return check_kept_limit(view, repository, rules_.max_kept * (is_owner ? owner_restore_factor : 1), !is_owner);
+}
+
 void Manager::audit(const catalog::ActivityRecord& entry) const {
   Logger* const log = audit_;
   if (log == nullptr) return;
@@ -64,8 +72,9 @@ io::Task<Result<void>> Manager::until_none(Select select, PlanFor plan_for) {
     HANSA_CO_TRY(const auto keys, co_await io::blocking(io::Pool::metadata, std::move(query)));
     if (keys.empty()) co_return Result<void>{};
     if ((co_await io::current_context()).cancelled()) co_return make_error(ErrorCode::cancelled, "cancelled");
-    if (current) {
-      catalog::Planner planner = [&](const catalog::Planning& planning) { return plan_for(planning, keys); };
+    for (std::size_t at = 0; current && at < keys.size(); at += catalog::max_entries_per_commit) {
+      const auto some = std::span(keys).subspan(at, std::min(catalog::max_entries_per_commit, keys.size() - at));
+      catalog::Planner planner = [&](const catalog::Planning& planning) { return plan_for(planning, some); };
       HANSA_CO_CHECK(co_await catalog_.submit(std::move(planner), catalog::Weight::heavy));
     }
     HANSA_CO_CHECK(co_await catalog_.barrier());
@@ -91,27 +100,16 @@ Result<std::vector<std::string>> Manager::expired_holds(Snapshot& view, std::str
   }
 }
 
-Result<std::vector<std::string>> Manager::surplus_entries(Snapshot& view, EntryKind kind) const {
-  std::vector<std::string> keys;
-  HANSA_TRY(std::uint64_t total, catalog::History(view).total_weight(kind));
-  HANSA_TRY(auto rows, catalog::History(view).oldest(kind, catalog::max_entries_per_commit));
-  for (EntryRow& row : rows) {
-    HANSA_TRY(const std::int64_t age_ms, view.measured_age(row.create));
-    if (total <= settings_.max_changes && age_ms < io::milliseconds_in(settings_.keep_entries_for)) break;
-    total -= row.weight;
-    keys.push_back(std::move(row.key));
-  }
-  return keys;
-}
-
 io::Task<Result<void>> Manager::trim() {
   std::string after;
   Select holds = [this, &after](Snapshot& view) { return expired_holds(view, after); };
   HANSA_CO_CHECK(co_await until_none(std::move(holds), catalog::plan_release_entries));
   // Each kind has its own limit, so that pushes cannot flush the record of who changed a member or a rule.
   for (const EntryKind kind : {EntryKind::tags, EntryKind::administrative}) {
-    Select surplus = [this, kind](Snapshot& view) { return surplus_entries(view, kind); };
-    PlanFor drop = [](const catalog::Planning& planning, const std::vector<std::string>& keys) {
+    Select surplus = [this, kind](Snapshot& view) {
+      return surplus_entries(view, kind, settings_, [&](const auto& name) { return keep_time(view, name); });
+    };
+    PlanFor drop = [](const catalog::Planning& planning, std::span<const std::string> keys) {
       return plan_drop_entries(planning, keys, catalog::Dropping::old_entries);
     };
     HANSA_CO_CHECK(co_await until_none(std::move(surplus), std::move(drop)));
@@ -128,10 +126,20 @@ io::Task<Result<void>> Manager::forget(std::string name_space) {
     for (EntryRow& row : rows) keys.push_back(std::move(row.key));
     return keys;
   };
-  PlanFor drop = [](const catalog::Planning& planning, const std::vector<std::string>& keys) {
+  PlanFor drop = [](const catalog::Planning& planning, std::span<const std::string> keys) {
     return plan_drop_entries(planning, keys, catalog::Dropping::whole_history);
   };
-  co_return co_await until_none(std::move(all), std::move(drop));
+  HANSA_CO_CHECK(co_await until_none(std::move(all), std::move(drop)));
+  // The members of a later namespace of this name must not be able to bring the content back.
+  Select unpurged = [&name_space](Snapshot& view) -> Result<std::vector<std::string>> {
+    HANSA_TRY(const std::string repository, catalog::History(view).unpurged_repository(name_space));
+    return std::vector<std::string>(repository.empty() ? 0 : 1, repository);
+  };
+  PlanFor purge = [](const catalog::Planning& planning, std::span<const std::string> names) -> Result<catalog::Plan> {
+    HANSA_TRY(const auto name, oci::RepositoryName::parse(names.front()));
+    return plan_purge(planning, name, nullptr);
+  };
+  co_return co_await until_none(std::move(unpurged), std::move(purge));
 }
 
 }  // namespace hansa::history

@@ -6,6 +6,7 @@
 
 #include <atomic>
 #include <functional>
+#include <span>
 #include <string>
 #include <vector>
 
@@ -17,6 +18,9 @@
 #include "extensions/history/settings.h"
 
 namespace hansa::history {
+
+// The restores of an owner may go up to this multiple of Settings::max_kept_changes.
+inline constexpr std::uint64_t owner_restore_factor = 3;
 
 class Manager final : public Service {
  public:
@@ -32,6 +36,9 @@ class Manager final : public Service {
   catalog::Catalog& catalog() const { return catalog_; }
   Result<io::Duration> keep_time(catalog::Snapshot& view, const oci::RepositoryName& repository) const;
   Result<bool> is_owner(catalog::Snapshot& view, const auth::Access& who, std::string_view scope) const;
+  // Fails with ErrorCode::too_many if a restore may not replace another tag. A writer has the limit of a push, so that
+  // no flood of changes can use up what an owner needs to undo it.
+  Result<void> check_restore_limit(catalog::Snapshot& view, const oci::RepositoryName& repository, bool is_owner) const;
   std::vector<std::string> targets_of(const oci::RepositoryName& repository) const {
     return targets_ ? targets_(repository) : std::vector<std::string>();
   }
@@ -42,10 +49,9 @@ class Manager final : public Service {
 
  private:
   using Select = std::function<Result<std::vector<std::string>>(catalog::Snapshot&)>;
-  using PlanFor = std::function<Result<catalog::Plan>(const catalog::Planning&, const std::vector<std::string>&)>;
+  using PlanFor = std::function<Result<catalog::Plan>(const catalog::Planning&, std::span<const std::string>)>;
   io::Task<Result<void>> until_none(Select select, PlanFor plan_for);
   Result<std::vector<std::string>> expired_holds(catalog::Snapshot& view, std::string& after) const;
-  Result<std::vector<std::string>> surplus_entries(catalog::Snapshot& view, catalog::EntryKind kind) const;
   void audit(const catalog::ActivityRecord& entry) const;
 
   catalog::Catalog& catalog_;

@@ -41,6 +41,8 @@ class Remains {
     // A base layer is in many images and says little, so the content with the fewest users comes first.
     std::multimap<std::size_t, std::pair<oci::Digest, std::vector<catalog::ParentName>>> by_rarity;
     for (const oci::Digest& digest : digests) {
+      HANSA_TRY(const auto blob, view_.blob(request_.repository, digest));
+      if (blob && !blob->referenced && !blob->manifest) answer["blobs"].push_back(digest.text());
       HANSA_TRY(auto users, catalog::History(view_).users_of(digest, nullptr, 2 * max_named_images));
       if (users.size() == 2 * max_named_images) answer["truncated"] = true;
       const std::size_t rank = digest == *request_.digest ? 0 : users.size();
@@ -102,10 +104,8 @@ io::Task<Result<Json>> purge(const Manager& manager, const Caller& caller, const
   catalog::Catalog& catalog = manager.catalog();
   auto find = [&](catalog::Snapshot& view) { return checked_purge_set(manager, view, caller, request); };
   HANSA_CO_TRY(const catalog::PurgeSet set, co_await read_current(catalog, std::move(find)));
-  Json answer = {{"dryRun", request.dry_run},
-                 {"manifests", json_of(set.images)},
-                 {"images", Json::array()},
-                 {"hiddenImages", false},
+  Json answer = {{"dryRun", request.dry_run}, {"manifests", json_of(set.images)}, {"parts", json_of(set.parts)},
+                 {"blobs", Json::array()},    {"images", Json::array()},          {"hiddenImages", false},
                  {"truncated", false}};
   // Garbage collection may remove the tombstones, and with them the list of layers, as soon as the holds have ended.
   auto trace = [&](catalog::Snapshot& view) { return Remains(view, caller, request, set).add_to(answer); };

@@ -21,6 +21,7 @@ struct RestoreStep {
   std::optional<oci::Tag> tag;
   std::optional<oci::Digest> current;  // Of the tag.
   std::optional<oci::Digest> target;   // Unset if the tag did not exist then.
+  bool has_wrong_time = false;         // A change is in the future or out of order, so `target` may be wrong.
 };
 
 struct RestoreSteps {
@@ -30,8 +31,9 @@ struct RestoreSteps {
 
 // Returns the next steps, without those that would change nothing. A restore's own changes do not alter the value that
 // a tag had at an earlier time, so it can be repeated. For one image, the tags of its attachments precede its own.
-// Fails with ErrorCode::not_found if the history has no earlier value of the requested tag.
-Result<RestoreSteps> restore_steps(catalog::Snapshot& view, const RestoreRequest& request,
+// Fails with ErrorCode::not_found if the history knows nothing of the namespace or repository, or no earlier value of
+// the tag, and with ErrorCode::exists if only a tag is named and its last change was a restore.
+Result<RestoreSteps> restore_steps(catalog::Snapshot& view, const RestoreRequest& request, std::int64_t now_ms,
                                    const std::function<bool(const oci::RepositoryName&)>& is_visible);
 
 struct ImageContent {

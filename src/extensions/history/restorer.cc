@@ -36,7 +36,8 @@ io::Task<Result<Json>> Restorer::run() {
   std::int64_t incomplete_until = 0;
   auto read = [&](catalog::Snapshot& view) -> Result<RestoreSteps> {
     HANSA_TRY(incomplete_until, dropped_until(view));
-    return restore_steps(view, request_, std::bind_front(sees_history, std::cref(caller_)));
+    return restore_steps(view, request_, io::unix_ms(ports_.catalog.wall_time()),
+                         std::bind_front(sees_history, std::cref(caller_)));
   };
   HANSA_CO_TRY(const RestoreSteps page, co_await read_current(ports_.catalog, std::move(read)));
   Json answer = {{"dryRun", request_.dry_run}, {"items", Json::array()}};
@@ -52,8 +53,15 @@ io::Task<Result<Json>> Restorer::run() {
                              : request_.remove_newer ? "removed"
                                                      : "newer"}};
     Result<void> done;
-    if (step.target) done = co_await restore(step, item);
-    if (!step.target && request_.remove_newer) done = co_await remove(step);
+    if (step.has_wrong_time) {
+      done =
+          make_error(ErrorCode::invalid,
+                     "a clock was wrong, so its value at that time is unknown; find the digest in the log and name it");
+    } else if (step.target) {
+      done = co_await restore(step, item);
+    } else if (request_.remove_newer) {
+      done = co_await remove(step);
+    }
     if (!done) {
       // In an outage, the remaining steps would each wait and fail as well.
       const ErrorCode code = done.error().code;
@@ -78,9 +86,19 @@ io::Task<Result<ImageContent>> Restorer::content(const RestoreStep& step) {
   co_return co_await read_view(ports_.catalog, std::move(read));
 }
 
+io::Task<Result<void>> Restorer::check_limit(const RestoreStep& step) {
+  if (caller_.admin || !step.current) co_return Result<void>{};
+  auto check = [&](catalog::Snapshot& view) -> Result<void> {
+    HANSA_TRY(const bool is_owner, manages(manager_, view, caller_, step.repository.text()));
+    return manager_.check_restore_limit(view, step.repository, is_owner);
+  };
+  co_return co_await read_view(ports_.catalog, std::move(check));
+}
+
 io::Task<Result<void>> Restorer::restore(const RestoreStep& step, Json& outcome) {
   HANSA_CO_TRY(const auth::Access who, co_await access_for("PUT", step.tag ? step.tag->text() : step.target->text()));
   HANSA_CO_CHECK(registry::require(who, step.current ? auth::Action::update : auth::Action::create, step.repository));
+  HANSA_CO_CHECK(co_await check_limit(step));
   HANSA_CO_TRY(ImageContent parts, co_await content(step));
   if (!parts.available) {
     co_return make_error(ErrorCode::not_found,

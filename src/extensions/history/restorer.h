@@ -20,8 +20,8 @@ class Restorer {
     registry::BlobPlane& plane;
     registry::Registry& registry;
   };
-  Restorer(Ports ports, const Caller& caller, const RestoreRequest& request)
-      : ports_(ports), caller_(caller), request_(request) {}
+  Restorer(Ports ports, const Manager& manager, const Caller& caller, const RestoreRequest& request)
+      : ports_(ports), manager_(manager), caller_(caller), request_(request) {}
 
   // Takes the next steps, and returns their outcomes in the JSON form of docs/reference/openapi.yaml. A step that fails
   // does not fail the request. A tag that a client changes meanwhile is not overwritten. A dry run checks content and
@@ -30,6 +30,7 @@ class Restorer {
 
  private:
   io::Task<Result<void>> restore(const RestoreStep& step, Json& outcome);
+  io::Task<Result<void>> check_limit(const RestoreStep& step);
   io::Task<Result<void>> remove(const RestoreStep& step);
   io::Task<Result<ImageContent>> content(const RestoreStep& step);
   io::Task<Result<void>> push(auth::Access who, const RestoreStep& step, const oci::Digest& digest, bool with_tag);
@@ -37,6 +38,7 @@ class Restorer {
   io::Task<Result<auth::Access>> access_for(const char* method, std::string reference);
 
   const Ports ports_;
+  const Manager& manager_;
   const Caller& caller_;
   const RestoreRequest& request_;
 };

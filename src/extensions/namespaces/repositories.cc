@@ -7,6 +7,7 @@
 #include "base/strings.h"
 #include "catalog/query/history.h"
 #include "extensions/accounts/stored.h"
+#include "extensions/history/surplus.h"
 
 namespace hansa::namespaces {
 namespace {
@@ -107,8 +108,9 @@ Result<catalog::Plan> plan_describe(const catalog::Planning& planning, const Des
     accounts::put_record(commit, key, result);
   }
   catalog::Plan plan = accounts::plan_of(std::move(commit));
-  catalog::add_activity(planning, {author, "repository_described", edit.repository.text(), "description", edit.text},
-                        plan);
+  catalog::add_activity(
+      planning, {author, std::string(history::description_action), edit.repository.text(), "description", edit.text},
+      plan);
   return plan;
 }
 

@@ -3,6 +3,7 @@ import base64
 import concurrent.futures
 import contextlib
 import datetime
+import email.utils
 import json
 import os
 import time
@@ -12,9 +13,11 @@ import pytest
 
 import backup_testing as kt
 import cluster_testing as ct
+import fake_clock
 import hansa_testing as ht
 import login_testing as lt
 import mirror_testing as mt
+import namespace_testing as nt
 import signers
 import tool_testing
 
@@ -82,7 +85,7 @@ def has_file(server, digest):
     return any((server.root / 'blobs').rglob(digest[7:]))
 
 
-class OneNode(ht.TestCase):
+class OnOneNode(ht.TestCase):
     def start(self, settings):
         self.node = self.server(users=USERS, config=settings)
         self.url = f'http://127.0.0.1:{self.node.port}'
@@ -96,6 +99,8 @@ class OneNode(ht.TestCase):
         digest, blob = client.push_untagged('team/marker', os.urandom(8).hex().encode())
         ht.wait_for(lambda: not has_file(self.node, blob) and not has_file(self.node, digest), SECONDS, 'a collection')
 
+
+class OneNode(OnOneNode):
     def test_each_change_names_its_user_credential_and_digests(self):
         audit = self.directory / 'audit.log'
         settings = config() | {'log': {'audit': str(audit)}}
@@ -159,7 +164,8 @@ class OneNode(ht.TestCase):
         Client(self.url).call('untagged', 401, repository='team/guarded')
         dev.call('activity', 403, repository='secret/app')
         dev.call('purges', 403, repository='team/guarded', all=True)
-        self.assertEqual(dev.restore(namespace='secret', to=before), {})
+        for namespace in ('secret', 'absent'):
+            dev.call('restores', 404, namespace=namespace, to=before)
         self.assertEqual(reader.restore(namespace='team', to=before), {})  # The reader may not read team/guarded.
         self.assertEqual(reader.restore(repository='team/fixed', tag='x', digest=old), {'x': 'failed'})
         self.assertEqual(dev.restore(namespace='team', to=before), {'prod': 'failed', 'test': 'restored'})
@@ -207,7 +213,7 @@ class OneNode(ht.TestCase):
             for digest in (index, amd, arm, sbom, amd_blob, arm_blob, sbom_blob):
                 client.blob('team/web', digest)
             client.expect(404, 'GET', f'/v2/team/web/manifests/{withdrawn}')
-            self.assertEqual(client.changes(action='restore'), [('restore', 'dev', ['prod'], None, index)])
+            self.assertEqual(client.changes(action='restore', tag='prod'), [('restore', 'dev', ['prod'], None, index)])
         self.assertEqual(admin.call('activity', action='purge')['entries'][0]['object'], leaked)
 
     def test_limits_refuse_changes_rather_than_drop_kept_content(self):
@@ -221,7 +227,6 @@ class OneNode(ht.TestCase):
         before = dev.now()
         dev.delete('team/web', digest)
         dev.delete('team/web', 'last', status=429)
-        ht.wait_for(lambda: len(dev.changes()) == 2, SECONDS, 'the surplus entries are dropped')
         self.assertIn('151 restored', self.history('restore', 'team/web', '--to', before).stdout)
         dev.delete('team/web', 'last', status=429)
         self.node.stop()
@@ -241,6 +246,127 @@ class OneNode(ht.TestCase):
         self.assertEqual(dev.changes()[1:], [('retention', '', ['build'], digest, None), ('gc_undo', '', ['build'], None, digest)])
         self.node.stop()
         self.assertRegex(audit.read_text(), f'"action":"retention".*"from":"{digest}"')
+
+
+class HostileRobot(OnOneNode):
+    def start_team(self, storage=None, **history):
+        """Returns the owner of the namespace `web`, and a robot that is a maintainer there."""
+        self.admin, owner, _, _ = self.start(config(storage, **history))
+        self.create_namespace('web')
+        robot = self.manage('POST', '/web/robots', {'name': 'ci', 'role': 'maintainer'})
+        return owner, Client(self.url, f'{robot["username"]}:{robot["secret"]}')
+
+    def manage(self, method, path, body=None):
+        return nt.ok(self.url, method, nt.NAMESPACES + path, body, lt.basic('admin', 'secret'))
+
+    def create_namespace(self, name):
+        self.manage('POST', '', {'name': name, 'members': [{'user': 'dev', 'role': 'owner'}]})
+
+    def test_index_that_was_pushed_back_gets_its_collected_parts(self):
+        owner, robot = self.start_team(kt.FAST_GC)
+        child, _ = robot.push_untagged('web/a', b'amd')
+        index = robot.push_index('web/a', 'prod', [child])
+        signature, _ = robot.push_untagged('web/a', b'signature', subject=child)
+        robot.push_image('web/marker', 'v1')
+        before, body = owner.now(), robot.body('web/a', index)
+        robot.push_image('web/a', 'prod')
+        ht.wait_for(lambda: signature.encode() not in owner.request('GET', f'/v2/web/a/referrers/{child}').body, SECONDS,
+                    'a collection')
+        robot.expect(201, 'PUT', '/v2/web/a/manifests/prod', body, {'Content-Type': INDEX})
+        self.assertEqual(owner.restore(namespace='web', to=before), {index: 'restored'})
+        for part in (child, signature):
+            owner.body('web/a', part)
+
+    def test_signature_returns_only_if_it_existed_at_the_time(self):
+        owner, robot = self.start_team()
+        image, _ = robot.push_image('web/a', 'prod')
+        signature, _ = robot.push_untagged('web/a', b'signature', subject=image)
+        robot.delete('web/a', signature)
+        withdrawn = owner.now()
+        robot.restore(repository='web/a', digest=signature)
+        back = owner.now()
+        robot.delete('web/a', signature)
+        self.assertEqual(owner.restore(repository='web/a', to=withdrawn), {})
+        self.assertEqual(owner.restore(repository='web/a', tag='prod', to=withdrawn), {})
+        self.assertEqual(owner.restore(repository='web/a', to=back), {signature: 'restored'})
+
+    def test_flood_of_restores_does_not_stop_the_owner(self):
+        owner, robot = self.start_team(maxKeptChanges=4)
+        digests = [robot.push_image('web/a', tag)[0] for tag in ('prod', 'old')]
+        before = owner.now()
+        robot.set_tags('web/a', digests[1], ['prod', 'x'])
+        outcomes = [robot.restore(repository='web/a', tag='x', digest=digests[i % 2]) for i in range(13)]
+        self.assertEqual(owner.restore(namespace='web', to=before), {'prod': 'restored', 'x': 'newer'})
+        self.assertEqual(outcomes.count({'x': 'restored'}), 2)
+
+    def test_floods_drop_neither_needed_entries_nor_those_of_others(self):
+        owner, robot = self.start_team({'gcInterval': '1s'}, maxChanges=10)
+        self.create_namespace('victim')
+        self.admin.push_image('quiet/a', 'v1')
+        before = self.admin.now()
+        robot.set_tags('web/a', robot.push_image('web/a', 'junk')[0], [f'j{i}' for i in range(11)])
+        digest, _ = owner.push_image('team/x', 'a')
+        for i in range(12):
+            owner.set_tags('team/x', digest, [f't{i}'])
+
+        def settings():
+            return [entry for entry in self.admin.call('activity')['entries']
+                    if not entry['changes'] and entry['action'] != 'repository_described']
+        kept = settings()
+        for i in range(12):
+            robot.expect(200, 'PUT', f'{nt.NAMESPACES}/web/repositories', json.dumps({'repository': 'web/a', 'description': str(i)}),
+                         {'Content-Type': 'application/json'})
+        ht.wait_for(lambda: len(owner.changes(repository='team/x')) <= 10 and len(kept) + len(
+            owner.call('activity', action='repository_described')['entries']) <= 10, SECONDS, 'the surplus is dropped')
+        self.assertEqual(settings(), kept)
+        self.assertEqual(len(self.admin.changes(repository='quiet/a')), 1)
+        self.assertEqual(list(owner.restore(namespace='web', to=before, removeNewer=True).values()), ['removed'] * 12)
+
+    def test_later_namespace_of_the_same_name_cannot_revive_content(self):
+        owner, robot = self.start_team()
+        digest, blobs = robot.push_image('web/a', 'prod')
+        bait = json.dumps({'schemaVersion': 2, 'mediaType': INDEX,
+                           'manifests': [ht.descriptor(ht.OCI_MANIFEST, robot.body('web/a', digest))]})
+        robot.delete('web/a', digest)
+        self.manage('DELETE', '/web')
+        self.create_namespace('web')
+        owner.expect(201, 'PUT', '/v2/web/a/manifests/x', bait, {'Content-Type': INDEX})
+        owner.delete('web/a', 'x')
+        self.assertEqual(owner.restore(repository='web/a', digest=digest), {digest: 'failed'})
+        owner.expect(404, 'GET', f'/v2/web/a/blobs/{blobs[1]}')
+
+    def test_command_refuses_mistakes_and_says_what_a_purge_leaves(self):
+        _, robot = self.start_team()
+        good, _ = robot.push_image('web/a', 'prod')
+        child, blob = robot.push_untagged('web/a', b'secret')
+        bad = robot.push_index('web/a', 'prod', [child])
+        self.history('restore', 'web/a:prod')
+        self.assertIn('web/a:prod@DIGEST', self.history('restore', 'web/a:prod', check=False).stderr)
+        self.assertEqual(robot.tag('web/a', 'prod')[0], good)
+        self.assertIn('--namespace', self.history('restore', 'web', '--to', '2h', check=False).stderr)
+        self.assertIn('1 newer', self.history('restore', 'web', '--namespace', '--to', '2d').stdout)
+        for digest in (bad, child):
+            robot.delete('web/a', digest)
+        self.assertRegex(self.history('purge', f'web/a@{bad}', '--dry-run').stdout, f'its part {child}\nblob {blob} can be pulled')
+
+    @pytest.mark.skipif(not fake_clock.LIBRARY, reason='needs libfaketime')
+    def test_restore_refuses_the_tags_that_changed_under_a_wrong_clock(self):
+        clock = fake_clock.FakeClock(self.directory / 'clock')
+        node = self.server(users=USERS, config=config(keepContentFor='100h'), run_as={'env': os.environ | clock.environment()})
+        dev = Client(f'http://127.0.0.1:{node.port}', 'dev:secret')
+
+        def set_clock(offset, ahead):
+            clock.set(offset)
+            ht.wait_for(lambda: ahead == (email.utils.parsedate_to_datetime(dev.request('GET', '/v2/').headers['Date']).timestamp()
+                                          > time.time() + 3600), SECONDS, 'the clock is set')
+        dev.push_image('team/a', 'prod')
+        set_clock('+1d', True)
+        for tag in ('prod', 'last'):
+            dev.push_image('team/a', tag, seed=2)
+        set_clock('+0', False)
+        dev.set_tags('team/a', dev.push_image('team/a', 'a', seed=3)[0], ['prod', 'release'])
+        soon = (datetime.datetime.now(datetime.UTC) + datetime.timedelta(minutes=1)).isoformat()
+        self.assertEqual(dev.restore(repository='team/a', to=soon, removeNewer=True), {'prod': 'failed', 'last': 'failed'})
 
 
 @pytest.mark.slow

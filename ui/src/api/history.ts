@@ -71,6 +71,8 @@ export interface RestoreResult {
 
 export interface PurgeResult {
   manifests: string[];
+  parts: string[];
+  blobs: string[];
   images: { repository: string; digest: string; tags: string[]; pullable: boolean; shares: string }[];
   truncated: boolean;
   hiddenImages: boolean;
@@ -80,11 +82,13 @@ export interface PurgeResult {
 
 const changeTimeoutMs = 300_000;
 
-export const fetchActivity = (filter: ActivityFilter, signal: AbortSignal) =>
-  requestJson<{ entries: ActivityEntry[]; next?: string; repository?: RepositoryHistory }>(
-    withQuery('/v2/_hansa/activity', filter),
-    { signal },
-  );
+type ActivityPage = { entries: ActivityEntry[]; next?: string; repository?: RepositoryHistory };
+
+/** One request examines only a part of the log, so this skips the pages that have no matching entry. */
+export async function fetchActivity(filter: ActivityFilter, signal: AbortSignal): Promise<ActivityPage> {
+  const page = await requestJson<ActivityPage>(withQuery('/v2/_hansa/activity', filter), { signal });
+  return page.entries.length === 0 && page.next ? fetchActivity({ ...filter, last: page.next }, signal) : page;
+}
 
 export const fetchUntagged = (filter: { repository: string; last: string; n: number }, signal: AbortSignal) =>
   requestJson<{ images: UntaggedImage[]; next?: string }>(withQuery('/v2/_hansa/untagged', filter), { signal });

@@ -84,7 +84,7 @@ io::Task<Result<Json>> Operations::run(std::string operation, const Caller& call
   if (operation == purge_operation) co_return co_await purge_and_name_copies(caller, fields);
   if (operation != restore_operation) co_return make_error(ErrorCode::invalid, "this server does not know the request");
   HANSA_CO_TRY(const RestoreRequest request, parse_restore_request(fields));
-  Restorer restorer(ports_, caller, request);
+  Restorer restorer(ports_, manager_, caller, request);
   co_return co_await restorer.run();
 }
 

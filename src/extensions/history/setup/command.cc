@@ -14,9 +14,9 @@
 #include "base/strings.h"
 #include "extensions/history/api/routes.h"
 #include "extensions/history/setup/commands.h"
+#include "extensions/namespaces/requests.h"
 #include "extensions/users/setup/remote_registry.h"
 #include "host/cli/commands.h"
-#include "host/config/units.h"
 #include "host/server/data_directory.h"
 
 namespace hansa::cli {
@@ -24,7 +24,7 @@ namespace {
 
 constexpr const char* history_help = R"(With --registry, a command works from any machine, with the login that docker
 stored. Otherwise it asks the server on this machine and needs no login. A TIME is like 2026-01-31T14:30:00Z, or like
-90m for that long ago.
+90m or 2d for that long ago.
 
 Examples:
   hansa history log --repository team/web --tag prod --registry registry.example.org
@@ -88,8 +88,9 @@ Json history_fields(const CLI::App& verb, const HistoryArguments& arguments) {
     if (value.empty() && (option == nullptr || option->count() == 0 || name == "namespace")) continue;
     fields[name] = value;
     const bool is_time = name == "to" || name == "since" || name == "until";
-    const auto ago =
-        is_time && value.find_last_of("hms") == value.size() - 1 ? config::parse_duration(value) : std::nullopt;
+    const auto ago = is_time && value.find_last_of("dhms") == value.size() - 1
+                         ? namespaces::parse_days_or_duration(value)
+                         : std::nullopt;
     if (ago) fields[name] = history::format_instant(io::unix_ms(io::asio::real_clock()->wall() - *ago));
   }
   std::string name = arguments.target;
@@ -207,6 +208,10 @@ Result<void> run_history_purge(const AskHistory& ask, Json fields, const History
   const char* const verb = arguments.dry_run ? "would purge" : "purged";
   if (arguments.all) std::printf("%s all that the history of %s keeps\n", verb, arguments.target.c_str());
   for (const std::string& digest : json_strings(answer, "manifests")) std::printf("%s %s\n", verb, digest.c_str());
+  for (const std::string& digest : json_strings(answer, "parts")) std::printf("%s its part %s\n", verb, digest.c_str());
+  for (const std::string& digest : json_strings(answer, "blobs")) {
+    std::printf("blob %s can be pulled until it is collected; to stop that now, delete the blob\n", digest.c_str());
+  }
   std::puts("Garbage collection removes what nothing else needs. The content may still be in:");
   for (const Json& image : json_member(answer, "images")) {
     std::string state;

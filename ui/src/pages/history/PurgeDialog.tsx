@@ -9,6 +9,7 @@ function Copies({ result }: { result: PurgeResult }) {
   const stateOf = ({ tags, pullable }: PurgeResult['images'][number]) =>
     tags.length > 0 ? tags.join(', ') : pullable ? 'pullable by digest' : 'kept by the history';
   const places = [
+    ...result.blobs.map((blob) => `The blob ${shortDigest(blob)}, until it is deleted or collected`),
     result.truncated && 'Further images',
     result.hiddenImages && 'Images that you may not see',
     ...result.caches.map((site) => `The cache nodes of ${site}`),
@@ -48,6 +49,9 @@ export function PurgeDialog({ onClose, ...image }: { repository: string; digest:
         undone. The content may still be in:
       </p>
       <Async query={preview}>{(result) => <Copies result={result} />}</Async>
+      {preview.data && preview.data.parts.length > 0 && (
+        <p>These parts of it are purged too: {preview.data.parts.map((part) => shortDigest(part)).join(', ')}.</p>
+      )}
     </ConfirmDialog>
   );
 }
