@@ -15,7 +15,6 @@ std::string_view to_string(Method method) {
     case Method::workload: return "workload";
     case Method::certificate: return "certificate";
     case Method::robot: return "robot";
-    case Method::local_user: return "local";
   }
   return "unknown";
 }
