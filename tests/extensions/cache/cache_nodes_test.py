@@ -78,6 +78,7 @@ class HungStore(Case):
         self.assert_serves(node, path, content)
         self.store.process.send_signal(signal.SIGSTOP)
         self.addCleanup(self.store.process.send_signal, signal.SIGCONT)
+        os.waitid(os.P_PID, self.store.process.pid, os.WSTOPPED)  # Until then, its other threads may answer.
         for _ in range(50):
             with socket.create_connection(('127.0.0.1', node.port)) as departed:
                 departed.sendall(b'GET /v2/ HTTP/1.1\r\nHost: x\r\n\r\n')

@@ -96,8 +96,9 @@ class OnOneNode(ht.TestCase):
 
     def await_collection(self, client):
         """Waits until an image that is deleted now, and that nothing keeps, has left the disk."""
-        digest, blob = client.push_untagged('team/marker', os.urandom(8).hex().encode())
-        ht.wait_for(lambda: not has_file(self.node, blob) and not has_file(self.node, digest), SECONDS, 'a collection')
+        for _ in range(2):  # A tick can begin between two repositories, so the first image may be one cycle ahead.
+            digest, blob = client.push_untagged('team/marker', os.urandom(8).hex().encode())
+            ht.wait_for(lambda: not has_file(self.node, blob) and not has_file(self.node, digest), SECONDS, 'a collection')
 
 
 class OneNode(OnOneNode):
