@@ -51,6 +51,8 @@ std::vector<Json> sample_files() {
             "events":{"enable":true,"sinks":[{"type":"http","address":"http://s"}]},
             "sync":{"registries":[{"urls":["https://u"],"content":[{"prefix":"a"}],"credentialHelper":"oauth2",
                     "oauth2CredentialHelper":{"tokenURL":"https://t","assertionFile":"f"}}]}}})",
+      R"({"extensions":{"pushMirrors":{"registries":[{"name":"west","url":"https://w","content":[{"prefix":"a"}],
+            "credentialHelper":"oauth2","oauth2CredentialHelper":{"tokenURL":"https://t","assertionFile":"f"}}]}}})",
       R"({"extensions":{"search":{"cve":{"trivy":{"sbom":{"enable":true}}}}}})"};
   std::vector<Json> files;
   for (const std::string& part : parts) {
