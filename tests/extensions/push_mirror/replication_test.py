@@ -582,6 +582,22 @@ class TwoSites(ht.TestCase):
         self.assertEqual(self.settle(), [{}, {}])
         self.assertEqual([value(site, 'app', 'brief') for site in (self.east, self.west)], [None, None])
 
+    def test_a_delete_does_not_come_back_to_a_tag_that_was_pushed_again(self):
+        for tag in ('a', 'b'):
+            push(self.east, 'app', tag)
+        image = push(self.east, 'app', 'again')
+        self.assertEqual(self.settle(), [{}, {}])
+        with self.cut('east'):
+            pm.delete(self.east, 'app', 'again')
+            pm.settle(self.servers['east'].config_file)
+            cut = self.cut('west')
+            pm.put(self.east, 'app', 'again', image)
+        with cut:
+            self.assertEqual(pm.settle(self.servers['west'].config_file), {})
+            self.assertEqual(value(self.east, 'app', 'again'), digest(image))
+        self.assertEqual(self.settle(), [{}, {}])
+        self.assertEqual(value(self.west, 'app', 'again'), digest(image))
+
     def check_guide(self, loses_data, backup=None):
         expected = {tag: push(self.east, 'app', tag) for tag in ('v1', 'v2', 'latest', 'old')}
         sbom = pm.attach(self.east, 'app', expected['v1'])

@@ -18,6 +18,8 @@ State state_after_deletion(const Item& item, bool deletes) {
   const ItemRecord& record = item.record;
   if (item.record_mod == 0) return State::ignored;
   if (!record.shared && record.sending.empty()) return State::obsolete;
+  // What the other site has now was pushed after that delete, even if it is the same digest.
+  if (item.deleted_by_target && record.sending.empty()) return State::obsolete;
   // Such a referrer was collected with its image, and the target decides for itself when that is garbage.
   if (item.id.tag() == nullptr && !item.subject_exists) return State::obsolete;
   if (record.skipped) return State::kept;

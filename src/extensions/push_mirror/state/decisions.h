@@ -45,6 +45,7 @@ struct Item {
   oci::RepositoryName destination = {};
   std::optional<Local> local = {};
   std::optional<Local> expired = {};  // The tag that retention has removed, for as long as the catalog knows it.
+  bool deleted_by_target = false;     // The history says that the other site has deleted it here.
   Value subject = {};                 // Set for an attachment: a referrer, or one of cosign's tags.
   bool subject_exists = false;
   bool selected = false;

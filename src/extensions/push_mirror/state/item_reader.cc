@@ -6,10 +6,24 @@
 
 #include "base/io/wait.h"
 #include "base/oci/attachment.h"
+#include "catalog/query/history.h"
 #include "catalog/query/image_parts.h"
+#include "catalog/records/activity_records.h"
 
 namespace hansa::push_mirror {
 namespace {
+
+// Returns empty text if the history has no change of the item.
+Result<std::string> last_changed_by(catalog::Snapshot& view, const ItemId& id) {
+  const std::string name =
+      id.tag() != nullptr ? id.tag()->text()
+                          : std::string(catalog::deleted_manifest_mark) + std::get<oci::Digest>(id.reference).text();
+  HANSA_TRY(const auto changes, catalog::History(view).changes_of(id.repository, name, 1));
+  if (changes.empty()) return std::string();
+  HANSA_TRY(const auto stored, view.get(changes.front().key));
+  return stored != nullptr ? catalog::decode_activity(stored->value).value_or(catalog::ActivityRecord{}).author.user
+                           : "";
+}
 
 constexpr std::size_t rows_per_page = 200;
 
@@ -115,6 +129,10 @@ Result<void> ItemReader::read_local(Item& item, bool& is_mirrored) {
     HANSA_TRY(const auto stored, view_.manifest_record(repository, digest));
     item.subject = stored ? stored->record.subject : item.record.subject;
     if (stored && item.subject) take(digest, *stored);
+  }
+  if (!item.local && item.record_mod != 0 && !rule_.settings.reverse_user.empty()) {
+    HANSA_TRY(const std::string user, last_changed_by(view_, item.id));
+    item.deleted_by_target = user == rule_.settings.reverse_user;
   }
   if (!item.local) return {};
   // An image beyond the limit is never sent, so it must differ from every record.
