@@ -350,6 +350,7 @@ class HostileRobot(OnOneNode):
             robot.delete('web/a', digest)
         self.assertRegex(self.history('purge', f'web/a@{bad}', '--dry-run').stdout, f'its part {child}\nblob {blob} can be pulled')
 
+    @pytest.mark.release_only  # The preloaded library fails during the start of a sanitizer.
     @pytest.mark.skipif(not fake_clock.LIBRARY, reason='needs libfaketime')
     def test_restore_refuses_the_tags_that_changed_under_a_wrong_clock(self):
         clock = fake_clock.FakeClock(self.directory / 'clock')
