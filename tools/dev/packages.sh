@@ -2,7 +2,7 @@
 # The packages of the distribution, and their installation. In "a|b", the first one that apt offers is installed.
 
 BUILD_PACKAGES=(clang-19 lld-19 cmake ninja-build ccache pkg-config git ca-certificates
-  'libboost1.81-dev|libboost1.83-dev|libboost-dev' 'libboost-url1.81-dev|libboost-url1.83-dev|libboost-url-dev'
+  'libboost1.81-dev|libboost1.83-dev' 'libboost-url1.81-dev|libboost-url1.83-dev'
   libssl-dev libsqlite3-dev nlohmann-json3-dev libsimdjson-dev libyaml-cpp-dev
   libfmt-dev prometheus-cpp-dev libre2-dev libabsl-dev tzdata libcrypt-dev libcurl4-openssl-dev zlib1g-dev
   libgrpc++-dev protobuf-compiler-grpc libprotobuf-dev golang-etcd-server-dev python3
@@ -32,8 +32,6 @@ is_installed() { # package, or alternatives
   local package
   for package in ${1//|/ }; do
     if [ "$(dpkg-query -W -f='${db:Status-Status}' "$package" 2>/dev/null)" = installed ]; then return 0; fi
-    # A later alternative may be too old, so it counts only where apt lacks this one.
-    if [[ $1 == *'|'* ]] && is_offered "$package"; then return 1; fi
   done
   return 1
 }

@@ -118,6 +118,7 @@ class Targets(Case):
     def test_hansa_gets_images_with_attachments_mounts_and_deletes(self):
         self.check_content('hansa')
 
+    @pytest.mark.nightly  # Only that tier builds zot.
     def test_zot_gets_images_with_attachments_mounts_and_deletes(self):
         self.check_content('zot')
 
