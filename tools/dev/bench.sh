@@ -7,7 +7,8 @@ bench() {
   export PYTHONPATH=$ROOT/tests/lib:$ROOT/tools
   if [ -z "${ZOT_BIN:-}" ] && [ -x "$CLIENTS/zot" ]; then export ZOT_BIN=$CLIENTS/zot; fi
   if [ "${1:-}" = busy ]; then oha; fi
-  if [ "${1:-}" = policy ]; then conda_program trivy trivy "$TRIVY_PACKAGE"; fi
+  if [ "${1:-}" = soak ]; then need "the soak" "${PYTEST_PACKAGES[@]}"; fi
+  if [[ ${1:-} =~ ^(policy|soak)$ ]]; then conda_program trivy trivy "$TRIVY_PACKAGE"; fi
   if [ "${1:-}" = search ] && [ -z "${ZOT_SEARCH_BIN:-}" ]; then zot && export ZOT_SEARCH_BIN=$CLIENTS/zot-search; fi
   if [ "${1:-}" = large-push ] && [ ! -x "$CLIENTS/zb" ]; then zot && export ZOT_BIN=${ZOT_BIN:-$CLIENTS/zot}; fi
   if [[ ${1:-} =~ ^(mirror|auth|namespaces|cluster.*)$ ]]; then need "a cluster" etcd-server iproute2 curl; fi
