@@ -31,7 +31,7 @@ SYNC_SECONDS = 30
 SCAN_CONCURRENCY = 4  # Other scans continue while trivy examines a release.
 WAIT_SECONDS = 240  # for a response, and for background work at the end
 IDLE_SECONDS = 20  # A client reconnects after such a pause, before the server may close the connection.
-PUSHERS = 4  # A push waits for several fsyncs, so one client would miss the rate on a slow disk.
+PUSHERS = 4  # One client would miss the rate on a slow disk or a busy machine.
 PASSWORD = 'a-long-password'
 KEPT, COLLECTED = 'team/app', 'plain/app'
 RELEASES, BUILDS, SCRATCH = 'team/release', 'team/builds', 'plain/scratch'
@@ -89,6 +89,10 @@ class Client(ct.Node):
     def push_blob(self, repository, data):
         """Uses an upload session, as real clients do."""
         pm.push_blob(self, repository, data)
+
+    def referrers(self, repository, subject):
+        listed = self.json(200, 'GET', f'/v2/{repository}/referrers/{subject["digest"]}')['manifests']
+        return {referrer['digest'] for referrer in listed}
 
     def pull(self, repository, tag, digest):
         """Pulls and verifies a whole image, which must be `digest`."""
@@ -194,8 +198,7 @@ class Load:
 
     def attach_signature(self, repository, subject):
         signature = tt.attach(self.ci, repository, subject, tt.bundle(self.key, subject))
-        referrers = self.ci.json(200, 'GET', f'/v2/{repository}/referrers/{subject["digest"]}')['manifests']
-        assert signature in [referrer['digest'] for referrer in referrers], referrers
+        assert signature in self.ci.referrers(repository, subject), f'{signature} is not listed as a referrer'
 
     def sign(self):
         repository, tag = self.random.choice(TAGS)
@@ -265,11 +268,13 @@ class Load:
                         WAIT_SECONDS, f'an event for each push to {repository}')
         problems = pm.settle(self.node.config_file)
         assert not problems, problems
+        target = Client(Connection(self.target))
         for (repository, tag), image in self.images.items():
             if repository == SYNCED:
                 ht.wait_for(lambda: pm.value(self.ci, repository, tag) == image['digest'], WAIT_SECONDS, 'the periodic sync')
             elif repository != CACHED:
-                Client(Connection(self.target)).pull(repository, tag, image['digest'])
+                target.pull(repository, tag, image['digest'])
+                assert target.referrers(repository, image) == self.ci.referrers(repository, image), (repository, tag)
         counters = ('hansa_swept_blobs_total', 'hansa_expired_tags_total', 'hansa_scans_total{result="scanned"}',
                     'hansa_scrubbed_bytes_total', 'hansa_trust_signature_reads_total', 'hansa_policy_refused_pulls_total',
                     'hansa_mirror_misses_total', 'hansa_search_queries_total')
