@@ -106,7 +106,9 @@ io::Task<Result<void>> MirroredBlobs::store(BlobRequest request) {
 Result<bool> MirroredBlobs::prefetch(BlobRequest request) {
   request.target.source.background = true;
   HANSA_TRY(const auto arrival, join(request));
-  return arrival->state().verified;
+  // A client can have read all of the blob before the arrival advances.
+  const Arrival::State state = arrival->state();
+  return state.verified || (state.partial && state.partial->is_verified());
 }
 
 bool MirroredBlobs::has_failed_recently(const BlobRequest& request) const {

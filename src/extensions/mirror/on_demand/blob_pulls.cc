@@ -80,6 +80,12 @@ io::Task<std::optional<std::uint64_t>> forward_head(MirroredBlobs& blobs, BlobRe
   co_return *size;
 }
 
+Result<bool> is_in_repository(Context& context, const BlobRequest& request) {
+  HANSA_TRY(auto view, context.ports.catalog.snapshot());
+  HANSA_TRY(const auto present, view.blob(request.target.local, request.digest));
+  return present.has_value();
+}
+
 // Returns null if the ranges are not forwarded. The caller then waits for the blob, which also reports any failure.
 io::Task<std::shared_ptr<blob::BlobReader>> forward_ranges(Context& context, MirroredBlobs& blobs, BlobRequest request,
                                                            const registry::BlobPull& pull) {
@@ -88,6 +94,8 @@ io::Task<std::shared_ptr<blob::BlobReader>> forward_ranges(Context& context, Mir
   if (!request.size || !is_partial_pull(pull, *request.size)) co_return nullptr;
   if (requests_to_forward(pull, *request.size) > max_forwarded_requests) co_return nullptr;
   if (blobs.prefetch(request).value_or(true)) co_return nullptr;
+  // If the download has ended since the caller looked, prefetch() has only found the next one.
+  if (is_in_repository(context, request).value_or(true)) co_return nullptr;
   auto reader = co_await open_forwarded(context, request, pull);
   if (!reader) context.note_failure(request.target, reader.error());
   co_return std::move(reader).value_or(nullptr);
