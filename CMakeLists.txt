@@ -61,14 +61,6 @@ include(cmake/search_schema.cmake)
 include(cmake/ui.cmake)
 include(cmake/install.cmake)
 
-# These modules are not on the path of a client request. Optimising them for size saves compile time and memory.
-if(CMAKE_BUILD_TYPE STREQUAL "Release")
-  foreach(module net_pki cluster_managed_etcd host_admin host_config host_server host_cli
-                 extensions_migrate_importer extensions app)
-    target_compile_options(hansa_${module} PRIVATE -Oz)
-  endforeach()
-endif()
-
 enable_testing()
 include(cmake/fuzz.cmake)
 if(HANSA_TESTS)

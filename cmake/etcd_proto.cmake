@@ -23,7 +23,7 @@ add_custom_command(
   COMMENT "Generating the etcd client" VERBATIM)
 add_library(hansa_etcd_proto STATIC ${etcd_sources})
 target_include_directories(hansa_etcd_proto SYSTEM PUBLIC ${etcd_out})
-target_compile_options(hansa_etcd_proto PRIVATE -w)
+target_compile_options(hansa_etcd_proto PRIVATE -w $<$<CONFIG:Release>:-Oz>)
 # The service stubs only forward to the gRPC library, and most of them are never called.
 set_source_files_properties(${etcd_out}/etcd_proto/rpc.grpc.pb.cc PROPERTIES COMPILE_OPTIONS -O0)
 target_link_libraries(hansa_etcd_proto PUBLIC PkgConfig::GRPC)

@@ -70,9 +70,8 @@ function(hansa_add_module module imports third_party)
     # Most compile time goes into templates that every file of a module instantiates and optimises again. One
     # translation unit per module does that once. File-local names must therefore be unique within a module.
     set_target_properties(${target} PROPERTIES UNITY_BUILD ON UNITY_BUILD_BATCH_SIZE 0)
-  else()
-    target_precompile_headers(${target} REUSE_FROM hansa_library_headers)
   endif()
+  hansa_use_precompiled_header(${target} ${module} "${imports}")
   foreach(import IN LISTS imports)
     hansa_module_target(${import} library)
     target_link_libraries(${target} PUBLIC ${library})

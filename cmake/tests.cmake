@@ -8,7 +8,7 @@ include(GoogleTest)
 add_library(hansa_testing INTERFACE)
 target_compile_options(hansa_testing INTERFACE -O0)
 target_link_libraries(hansa_testing INTERFACE GTest::gtest_main GTest::gmock)
-hansa_add_precompiled_header(hansa_test_headers <gmock/gmock.h> <gtest/gtest.h> <fstream> <future>)
+hansa_add_precompiled_header(hansa_test_headers ${HANSA_CATALOG_HEADERS} <gmock/gmock.h> <gtest/gtest.h> <fstream> <future>)
 target_link_libraries(hansa_test_headers PRIVATE hansa_testing)
 
 # Every test program may use both the simulated ports and the real ones.

@@ -9,6 +9,13 @@
 
 namespace hansa {
 
+Error::Error() = default;
+Error::Error(const Error&) = default;
+Error::Error(Error&&) noexcept = default;
+Error& Error::operator=(const Error&) = default;
+Error& Error::operator=(Error&&) noexcept = default;
+Error::~Error() = default;
+
 Error Error::with_cause(ErrorCause value) && {
   cause = value;
   return std::move(*this);
@@ -26,7 +33,12 @@ Error Error::with_context(std::string_view context) && {
 }
 
 Error make_error(ErrorCode code, Subject subject, std::string message, std::source_location where) {
-  return Error{.code = code, .subject = subject, .message = std::move(message), .where = where};
+  Error error;
+  error.code = code;
+  error.subject = subject;
+  error.message = std::move(message);
+  error.where = where;
+  return error;
 }
 
 Error make_error(ErrorCode code, std::string message, std::source_location where) {

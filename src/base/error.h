@@ -79,6 +79,14 @@ struct [[nodiscard]] Error {
   std::source_location where;
   std::shared_ptr<const ErrorDetail> details = {};  // Null for most errors. A pointer keeps every Result small.
 
+  // Every HANSA_TRY moves and destroys an error. Inline, that would be a large part of the program and of its build.
+  Error();
+  Error(const Error&);
+  Error(Error&&) noexcept;
+  Error& operator=(const Error&);
+  Error& operator=(Error&&) noexcept;
+  ~Error();
+
   Error with_cause(ErrorCause value) &&;
   Error with_details(ErrorDetail values) &&;
   // Returns this error with "context: " prepended to its message. Call it at most once per module boundary.

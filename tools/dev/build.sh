@@ -113,7 +113,7 @@ check() {
 # Runs clang-tidy on the sources that differ from a commit. A header is checked through the source file of the same name.
 tidy() { # commit
   need "clang-tidy" clang-tidy-19
-  build dev hansa_library_headers hansa_etcd_proto
+  build dev hansa_base_headers_for_speed hansa_catalog_headers_for_speed hansa_etcd_proto
   local file files=()
   for file in $({ git diff --name-only "${1:-HEAD}" -- src sim; git ls-files --others --exclude-standard src sim; } \
     | sed -n 's/\.\(h\|cc\)$/.cc/p' | grep -vE '_(test|fuzz)\.cc$' | sort -u); do
