@@ -20,6 +20,8 @@
 #include "app/healthcheck_command.h"
 #include "app/help.h"
 #include "base/io/asio/event_loops.h"
+#include "base/io/asio/scheduling.h"
+#include "base/memory_limit.h"
 #include "base/version.h"
 #include "host/cli/command_parts.h"
 #include "host/cli/commands.h"
@@ -314,6 +316,7 @@ std::optional<int> parse_arguments(CLI::App& app, int argc, char** argv) {
 }  // namespace
 
 int run_command_line(int argc, char** argv, std::vector<const server::ExtensionType*> extensions) {
+  set_memory_limit(io::asio::memory_limit());
   server::install_extensions(std::move(extensions));
   CLI::App app("Hansa, an OCI registry", "hansa");
   app.footer(main_help);

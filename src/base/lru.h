@@ -13,6 +13,7 @@
 #include <unordered_map>
 #include <utility>
 
+#include "base/memory_limit.h"
 #include "base/mutex.h"
 
 namespace hansa {
@@ -85,7 +86,10 @@ struct LruLimits {
 template <class Key, class T>
 class LruCache {
  public:
-  explicit LruCache(LruLimits limits) : limits_(limits) {}
+  // The limits shrink with the memory limit of the process.
+  explicit LruCache(LruLimits limits)
+      : limits_{cache_size_within_limit(limits.weight), cache_size_within_limit(limits.entries),
+                limits.keep_oversized} {}
 
   // Returns null if there is no entry.
   std::shared_ptr<T> find(const Key& key) {

@@ -1,9 +1,15 @@
 #include "registry/body_cache.h"
 
 namespace hansa::registry {
+namespace {
+
+// About as many ordinary manifests as fit. Tiny ones would otherwise keep a node's memory growing for hours.
+constexpr std::size_t max_cached_bodies = 8192;
+
+}  // namespace
 
 BodyCache::BodyCache(std::size_t max_bytes)
-    : bodies_({.weight = max_bytes}),
+    : bodies_({.weight = max_bytes, .entries = max_cached_bodies}),
       in_use_(make_error(ErrorCode::too_many, Subject::request,
                          "too much memory is in use for manifests that are being sent; try again in a moment"),
               max_bytes + 2 * max_bytes_in_use,

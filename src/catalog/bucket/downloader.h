@@ -10,6 +10,7 @@
 
 #include "base/io/semaphore.h"
 #include "base/lru.h"
+#include "base/memory_limit.h"
 #include "catalog/bucket/checksums.h"
 #include "catalog/bucket/environment.h"
 #include "catalog/bucket/fill.h"
@@ -82,7 +83,7 @@ class Downloader {
   LruCache<oci::Digest, History> histories_{{.weight = max_read_histories}};
   io::Semaphore hashing_{"hashing objects in the bucket", max_hashed_objects};
   ResourceBudget direct_memory_{"blobs read from the bucket without the cache", max_direct_memory};
-  ResourceBudget prefetch_memory_{"bytes read ahead of clients", max_prefetch_memory};
+  ResourceBudget prefetch_memory_{"bytes read ahead of clients", cache_size_within_limit(max_prefetch_memory)};
 };
 
 }  // namespace hansa::bucket

@@ -16,6 +16,7 @@
 
 #include "base/bytes.h"
 #include "base/io/clock.h"
+#include "base/memory_limit.h"
 #include "base/mutex.h"
 #include "extensions/bearer/token_issuer.h"
 #include "registry/auth/method.h"
@@ -36,7 +37,7 @@ struct CachedToken {
 
 class TokenCache {
  public:
-  explicit TokenCache(std::size_t max_bytes = max_token_cache_bytes) : max_bytes_(max_bytes) {}
+  explicit TokenCache(std::size_t max_bytes = max_token_cache_bytes) : max_bytes_(cache_size_within_limit(max_bytes)) {}
 
   // `hash` is the SHA-256 of the whole token. Returns null if it is unknown. The caller checks the entry's validity.
   std::shared_ptr<const CachedToken> find(const std::string& hash) const;

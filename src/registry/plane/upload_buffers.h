@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "base/bytes.h"
+#include "base/memory_limit.h"
 #include "base/mutex.h"
 
 namespace hansa::registry {
@@ -40,7 +41,7 @@ class UploadBuffers {
 
   Buffer take() {
     const MutexLock guard(mutex_);
-    if (in_use_ == max_large_buffers) {
+    if (in_use_ >= cache_size_within_limit(max_large_buffers)) {
       return {*this, make_memory(small_upload_buffer), small_upload_buffer};
     }
     Memory memory;
@@ -58,7 +59,7 @@ class UploadBuffers {
   void give_back(Memory memory) {
     const MutexLock guard(mutex_);
     --in_use_;
-    if (free_.size() < max_free_buffers) free_.push_back(std::move(memory));
+    if (free_.size() < cache_size_within_limit(max_free_buffers)) free_.push_back(std::move(memory));
   }
 
   Mutex mutex_;

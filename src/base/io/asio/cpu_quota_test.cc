@@ -22,6 +22,21 @@ TEST(CpuQuota, IsRoundedUpToWholeCores) {
   EXPECT_EQ(quota_with("0::/\n", unified_mount, {{"/cg/cpu.max", "1000 100000\n"}}), 1U);
 }
 
+TEST(MemoryLimit, IsTheLowestOfAllAncestorsInEitherVersion) {
+  std::map<std::string, std::string> files = {{"/proc/self/cgroup", "0::/pod/node\n"},
+                                              {"/proc/self/mountinfo", unified_mount},
+                                              {"/cg/pod/memory.max", "536870912\n"},
+                                              {"/cg/pod/node/memory.max", "max\n"}};
+  const auto read = [&files](const std::string& path) { return files[path]; };
+  EXPECT_EQ(memory_limit(read), 536870912U);
+  files = {{"/proc/self/cgroup", "4:cpu:/other\n3:memory:/node\n"},
+           {"/proc/self/mountinfo", "30 25 0:26 / /m rw - cgroup cgroup rw,memory\n"},
+           {"/m/memory.limit_in_bytes", "9223372036854771712\n"}};
+  EXPECT_FALSE(memory_limit(read));
+  files["/m/node/memory.limit_in_bytes"] = "268435456\n";
+  EXPECT_EQ(memory_limit(read), 268435456U);
+}
+
 TEST(CpuQuota, IsAbsentWithoutALimit) {
   EXPECT_FALSE(quota_with("0::/\n", unified_mount, {{"/cg/cpu.max", "max 100000\n"}}));
   EXPECT_FALSE(quota_with("0::/\n", unified_mount, {{"/cg/cpu.max", "100000 0\n"}}));

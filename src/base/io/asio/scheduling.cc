@@ -29,18 +29,18 @@ std::size_t allowed_cores() {
 
 enum class CgroupVersion : std::uint8_t { v1, v2 };
 
-bool lists_cpu_controller(const std::string& names) {
-  return ("," + names + ",").contains(",cpu,");
+bool lists_controller(const std::string& names, const std::string& controller) {
+  return ("," + names + ",").contains("," + controller + ",");
 }
 
 // Each line of /proc/self/cgroup is "ID:CONTROLLERS:PATH". The line of v2 has no controllers.
-std::optional<std::string> own_cgroup(const std::string& text, CgroupVersion version) {
+std::optional<std::string> own_cgroup(const std::string& text, CgroupVersion version, const std::string& controller) {
   std::istringstream lines(text);
   std::string id;
   std::string controllers;
   std::string path;
   while (std::getline(lines, id, ':') && std::getline(lines, controllers, ':') && std::getline(lines, path)) {
-    if (version == CgroupVersion::v2 ? controllers.empty() : lists_cpu_controller(controllers)) return path;
+    if (version == CgroupVersion::v2 ? controllers.empty() : lists_controller(controllers, controller)) return path;
   }
   return std::nullopt;
 }
@@ -52,7 +52,7 @@ struct CgroupMount {
 };
 
 // Each line of /proc/self/mountinfo is "ID PARENT DEVICE ROOT DIRECTORY ... - TYPE SOURCE OPTIONS".
-std::vector<CgroupMount> cpu_cgroup_mounts(const std::string& text) {
+std::vector<CgroupMount> cgroup_mounts(const std::string& text, const std::string& controller) {
   std::vector<CgroupMount> out;
   std::istringstream lines(text);
   for (std::string line; std::getline(lines, line);) {
@@ -65,7 +65,7 @@ std::vector<CgroupMount> cpu_cgroup_mounts(const std::string& text) {
     while (words >> skipped && skipped != "-") {
     }
     words >> type >> skipped >> options;
-    if (type != "cgroup2" && (type != "cgroup" || !lists_cpu_controller(options))) continue;
+    if (type != "cgroup2" && (type != "cgroup" || !lists_controller(options, controller))) continue;
     if (type == "cgroup") mount.version = CgroupVersion::v1;
     if (mount.root == "/") mount.root.clear();
     out.push_back(std::move(mount));
@@ -85,6 +85,35 @@ std::optional<std::size_t> quota_of_group(const KernelFileReader& read, const st
   return static_cast<std::size_t>((quota - 1) / period + 1);
 }
 
+// A group without a limit has "max" in v2, and a number near 2^63 in v1.
+std::optional<std::size_t> memory_of_group(const KernelFileReader& read, const std::string& directory,
+                                           CgroupVersion version) {
+  constexpr std::size_t unlimited = std::size_t{1} << 62U;
+  std::istringstream number(
+      read(directory + (version == CgroupVersion::v2 ? "/memory.max" : "/memory.limit_in_bytes")));
+  std::size_t bytes = 0;
+  return number >> bytes && bytes < unlimited ? std::optional(bytes) : std::nullopt;
+}
+
+std::optional<std::size_t> lowest_of_groups(const KernelFileReader& read, const std::string& controller,
+                                            decltype(quota_of_group)* limit_of) {
+  const std::string groups = read("/proc/self/cgroup");
+  std::optional<std::size_t> lowest;
+  for (const CgroupMount& mount : cgroup_mounts(read("/proc/self/mountinfo"), controller)) {
+    const auto group = own_cgroup(groups, mount.version, controller);
+    if (!group || !(*group + "/").starts_with(mount.root + "/")) continue;
+    std::string below = group->substr(mount.root.size());
+    if (below == "/") below.clear();
+    for (;; below.erase(below.rfind('/'))) {
+      if (const auto limit = limit_of(read, mount.directory + below, mount.version)) {
+        lowest = std::min(lowest.value_or(*limit), *limit);
+      }
+      if (below.empty()) break;
+    }
+  }
+  return lowest;
+}
+
 }  // namespace
 
 // More busy threads than the quota allows would use it up early in each period, and then all would pause.
@@ -98,21 +127,15 @@ void lower_priority() {
 }
 
 std::optional<std::size_t> cpu_quota(const KernelFileReader& read) {
-  const std::string groups = read("/proc/self/cgroup");
-  std::optional<std::size_t> lowest;
-  for (const CgroupMount& mount : cpu_cgroup_mounts(read("/proc/self/mountinfo"))) {
-    const auto group = own_cgroup(groups, mount.version);
-    if (!group || !(*group + "/").starts_with(mount.root + "/")) continue;
-    std::string below = group->substr(mount.root.size());
-    if (below == "/") below.clear();
-    for (;; below.erase(below.rfind('/'))) {
-      if (const auto quota = quota_of_group(read, mount.directory + below, mount.version)) {
-        lowest = std::min(lowest.value_or(*quota), *quota);
-      }
-      if (below.empty()) break;
-    }
-  }
-  return lowest;
+  return lowest_of_groups(read, "cpu", quota_of_group);
+}
+
+std::optional<std::size_t> memory_limit(const KernelFileReader& read) {
+  return lowest_of_groups(read, "memory", memory_of_group);
+}
+
+std::optional<std::size_t> memory_limit() {
+  return memory_limit(read_kernel_file);
 }
 
 void block_sigpipe() {

@@ -1,4 +1,4 @@
-// CPU affinity and quota, and a thread's priority and signals. All functions are thread-safe.
+// CPU affinity, the limits of the control group, and a thread's priority and signals. All functions are thread-safe.
 #pragma once
 
 #include <cstddef>
@@ -28,6 +28,9 @@ using KernelFileReader = std::function<std::string(const std::string& path)>;
 // Returns the lowest quota of the group and its visible ancestors in cores, rounded up, or nullopt if there is none.
 // Handles cgroup v1, v2 and both together.
 std::optional<std::size_t> cpu_quota(const KernelFileReader& read);
+// These return the lowest memory limit in bytes in the same way ("memory.max" and "memory.limit_in_bytes").
+std::optional<std::size_t> memory_limit(const KernelFileReader& read);
+std::optional<std::size_t> memory_limit();
 
 // Blocks SIGPIPE on the calling thread. sendfile and OpenSSL raise it when they write to a reset connection, no flag
 // prevents that, and CURLOPT_NOSIGNAL stops libcurl from ignoring it.

@@ -5,6 +5,7 @@
 #include <set>
 #include <utility>
 
+#include "base/memory_limit.h"
 #include "catalog/plan/plan_adoption.h"
 #include "extensions/mirror/images/image_copy.h"
 #include "registry/permissions.h"
@@ -98,7 +99,7 @@ io::Task<Result<void>> Lists::fetch_tags(Route route) {
   const MutexLock guard(mutex_);
   std::size_t kept = 0;
   std::erase_if(listings_, [&](const Listing& old) {
-    return old.key == listing.key || (kept += old.names->size()) > max_remembered_tags;
+    return old.key == listing.key || (kept += old.names->size()) > cache_size_within_limit(max_remembered_tags);
   });
   listings_.push_front(std::move(listing));
   if (listings_.size() > max_listings) listings_.pop_back();

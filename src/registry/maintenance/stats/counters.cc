@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/io/every.h"
+#include "base/memory_limit.h"
 #include "cluster/membership/scaling.h"
 
 namespace hansa::maintenance {
@@ -39,7 +40,7 @@ void Counters::add(const oci::RepositoryName& repository, const oci::Digest& dig
   const MutexLock guard(shard.mutex);
   auto found = shard.counts.find(key);
   if (found == shard.counts.end()) {
-    if (shard.counts.size() >= max_counted) {
+    if (shard.counts.size() >= cache_size_within_limit(max_counted)) {
       not_counted_ += pulls;
       return;
     }
@@ -59,12 +60,13 @@ void Counters::gather(bool all) {
   const std::int64_t hour = ports_.clock.wall().time_since_epoch() / report_interval;
   for (Shard& shard : shards_) {
     const MutexLock guard(shard.mutex);
-    const bool full = shard.counts.size() >= max_counted;  // Report everything, so that the next call can evict.
+    const bool full = shard.counts.size() >=
+                      cache_size_within_limit(max_counted);  // Report everything, so that the next call can evict.
     for (auto entry = shard.counts.begin(); entry != shard.counts.end();) {
       PullEntry& one = entry->second;
       const bool due = all || full || !one.last_report || one.last_report->hour != hour ||
                        now - one.last_report->at >= report_interval;
-      if (one.uses == 0 && (due || shard.counts.size() > max_counted / 2)) {
+      if (one.uses == 0 && (due || shard.counts.size() > cache_size_within_limit(max_counted) / 2)) {
         entry = shard.counts.erase(entry);
         continue;
       }

@@ -1,6 +1,7 @@
 #include "store/blob/disk/disk_store.h"
 
 #include "base/io/wait.h"
+#include "base/memory_limit.h"
 #include "store/blob/disk/store_impl.h"
 
 namespace hansa::blob::disk {
@@ -340,7 +341,7 @@ bool Store::is_trusted(const oci::Digest& digest) {
 void Store::mark_trusted(const oci::Digest& digest) {
   if (!unchecked_) return;
   const MutexLock guard(mutex_);
-  if (trusted_.size() < max_trusted) trusted_.insert(digest);
+  if (trusted_.size() < cache_size_within_limit(max_trusted)) trusted_.insert(digest);
 }
 
 void Store::mark_all_verified() {

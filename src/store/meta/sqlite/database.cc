@@ -7,6 +7,7 @@
 #include <limits>
 
 #include "base/assert.h"
+#include "base/memory_limit.h"
 #include "base/mutant.h"
 #include "store/meta/sqlite/database_impl.h"
 
@@ -112,7 +113,9 @@ namespace {
 std::string pragmas(const DatabaseOptions& options, RealConnection::Role role) {
   // The writer gets half of the cache, because it reads every page that it changes. The readers share the other half.
   const std::int64_t parts = role == RealConnection::Role::writer ? 2 : 2 * static_cast<std::int64_t>(options.readers);
-  const std::int64_t cache_kib = std::max<std::int64_t>(options.cache_bytes / parts / 1024, 256);
+  const auto bytes =
+      static_cast<std::int64_t>(cache_size_within_limit(static_cast<std::uint64_t>(options.cache_bytes)));
+  const std::int64_t cache_kib = std::max<std::int64_t>(bytes / parts / 1024, 256);
   std::string text = fmt::format("PRAGMA cache_size=-{};PRAGMA temp_store=MEMORY;", cache_kib);
   if (role == RealConnection::Role::reader) return text + "PRAGMA query_only=1;";
   text += fmt::format("PRAGMA page_size={};PRAGMA journal_mode=WAL;", page_size);
