@@ -90,21 +90,14 @@ Result<TreeNode> parse_node(std::string_view page) {
   return node;
 }
 
-class BoltBucket final : public RecordSource {
+class BoltCursor {
  public:
-  BoltBucket(io::Disk& disk, std::string path, std::string bucket)
-      : disk_(disk), path_(std::move(path)), bucket_(std::move(bucket)) {}
+  BoltCursor(BoltBytes file, std::string bucket) : file_(std::move(file)), bucket_(std::move(bucket)) {}
 
-  std::string location() const override { return path_; }
-
-  io::Task<Result<std::vector<Record>>> next() override {
-    return io::blocking(io::Pool::maintenance, [this] { return file_ ? next_records() : first_records(); });
-  }
+  Result<std::vector<Record>> operator()() { return page_size_ != 0 ? next_records() : first_records(); }
 
  private:
   Result<std::vector<Record>> first_records() {
-    HANSA_TRY(file_, disk_.open(path_, io::OpenMode::read));
-    HANSA_TRY(file_size_, file_->size());
     HANSA_TRY(const MetaPage meta, newest_meta_page());
     page_size_ = meta.page_size;
     pending_ = {meta.root};
@@ -140,13 +133,13 @@ class BoltBucket final : public RecordSource {
   Result<TreeNode> next_node() {
     const std::uint64_t id = pending_.back();
     pending_.pop_back();
-    if (id >= file_size_ / page_size_) return malformed("a page lies beyond the end of the file");
+    if (id >= file_.size / page_size_) return malformed("a page lies beyond the end of the file");
     HANSA_TRY(const std::string header, read(id * page_size_, page_header_size));
     const std::uint64_t size = (little_endian(header, 12, 4) + 1) * page_size_;
     if (size > max_record_bytes) return malformed("a page is too large");
     // A tree contains each page once, so this bound ends a cycle.
     visited_bytes_ += size;
-    if (visited_bytes_ > file_size_) return malformed("its pages form a cycle");
+    if (visited_bytes_ > file_.size) return malformed("its pages form a cycle");
     HANSA_TRY(const std::string page, read(id * page_size_, size));
     HANSA_TRY(TreeNode node, parse_node(page));
     pending_.insert(pending_.end(), node.children.rbegin(), node.children.rend());
@@ -168,22 +161,51 @@ class BoltBucket final : public RecordSource {
 
   Result<std::string> read(std::uint64_t offset, std::size_t size) {
     std::string bytes(size, '\0');
-    HANSA_TRY(const std::size_t count, file_->read(offset, std::as_writable_bytes(std::span(bytes))));
+    HANSA_TRY(const std::size_t count, file_.read(offset, std::as_writable_bytes(std::span(bytes))));
     if (count != size) return malformed("it is truncated");
     return bytes;
   }
 
-  io::Disk& disk_;
-  const std::string path_;
+  const BoltBytes file_;
   const std::string bucket_;
-  std::unique_ptr<io::File> file_;
-  std::uint64_t file_size_ = 0;
   std::uint64_t page_size_ = 0;
   std::uint64_t visited_bytes_ = 0;
   std::vector<std::uint64_t> pending_;  // A stack of the pages that are still to be read.
 };
 
+class BoltBucket final : public RecordSource {
+ public:
+  BoltBucket(io::Disk& disk, std::string path, std::string bucket)
+      : disk_(disk), path_(std::move(path)), bucket_(std::move(bucket)) {}
+
+  std::string location() const override { return path_; }
+
+  io::Task<Result<std::vector<Record>>> next() override {
+    return io::blocking(io::Pool::maintenance, [this]() -> Result<std::vector<Record>> {
+      if (!next_) HANSA_CHECK(open());
+      return next_();
+    });
+  }
+
+ private:
+  Result<void> open() {
+    HANSA_TRY(const std::shared_ptr<io::File> file, disk_.open(path_, io::OpenMode::read));
+    HANSA_TRY(const std::uint64_t size, file->size());
+    next_ = bolt_records({size, std::bind_front(&io::File::read, file)}, bucket_);
+    return {};
+  }
+
+  io::Disk& disk_;
+  const std::string path_;
+  const std::string bucket_;
+  NextRecords next_;
+};
+
 }  // namespace
+
+NextRecords bolt_records(BoltBytes file, std::string bucket) {
+  return BoltCursor(std::move(file), std::move(bucket));
+}
 
 std::unique_ptr<RecordSource> bolt_bucket(io::Disk& disk, std::string path, std::string bucket) {
   return std::make_unique<BoltBucket>(disk, std::move(path), std::move(bucket));

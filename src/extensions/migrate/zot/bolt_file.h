@@ -2,8 +2,11 @@
 // (version 2) is a B+ tree of fixed-size pages in the byte order of the machine, which must be little-endian here.
 #pragma once
 
+#include <cstdint>
+#include <functional>
 #include <memory>
 #include <string>
+#include <vector>
 
 #include "base/io/disk.h"
 #include "extensions/migrate/zot/record_source.h"
@@ -14,6 +17,14 @@ namespace hansa::importer::zot {
 // ErrorCode::corrupt if the file is not a valid database. No other process may write the file meanwhile, and `disk`
 // must outlive the source.
 std::unique_ptr<RecordSource> bolt_bucket(io::Disk& disk, std::string path, std::string bucket);
+
+struct BoltBytes {
+  std::uint64_t size = 0;
+  std::function<Result<std::size_t>(std::uint64_t offset, Bytes out)> read;  // Like io::File::read().
+};
+using NextRecords = std::function<Result<std::vector<Record>>()>;  // Like RecordSource::next(), but it blocks.
+// Does the same as bolt_bucket() for any source of bytes.
+NextRecords bolt_records(BoltBytes file, std::string bucket);
 
 // Returns a short text that differs between databases, and does not change while the file is unchanged. Blocks.
 Result<std::string> bolt_fingerprint(io::Disk& disk, const std::string& path);
