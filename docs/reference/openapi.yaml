@@ -998,7 +998,7 @@ paths:
                       required: [name, state]
                       properties:
                         name: {type: string}
-                        state: {type: string, enum: [replicated, pending, failed, skipped, conflict]}
+                        state: {type: string, enum: [replicated, unconfirmed, pending, failed, skipped, conflict]}
         default: {$ref: '#/components/responses/Error'}
 
   /v2/{name}/_hansa/scan/{reference}:
@@ -1328,7 +1328,12 @@ components:
         quota: *quota
         retention: *retention
         rules: *rules
-        usage: {type: object, required: [bytes], properties: {bytes: {type: integer, description: What the quota counts.}}}
+        usage:
+          type: object
+          required: [bytes, keptBytes]
+          properties:
+            bytes: {type: integer, description: What the quota counts.}
+            keptBytes: {type: integer, description: What only the history keeps. It may be four times the quota.}
         warnings: {type: array, items: {type: string}, description: For owners. Absent if there are none.}
         createdAt: {type: string, format: date-time}
         version: {type: string, description: Changes with every edit of these fields.}

@@ -10,10 +10,14 @@
 #include <vector>
 
 #include "base/io/scope.h"
+#include "base/io/semaphore.h"
 #include "extensions/push_mirror/state/backlog.h"
 #include "extensions/push_mirror/transfer/sender.h"
 
 namespace hansa::push_mirror {
+
+// Every reader may ask whether an image has arrived, which costs requests to the target.
+inline constexpr std::size_t parallel_confirmations = 4;
 
 struct PushMirror {
   PushMirror(Rule configured, Counters& totals) : rule(std::move(configured)), counters(totals) {}
@@ -21,6 +25,7 @@ struct PushMirror {
   const Rule rule;
   Counters& counters;  // They outlast a reload.
   Backlog backlog{rule};
+  io::Semaphore confirmations{"confirmations of an arrival", parallel_confirmations};
   std::optional<io::TaskScope> tasks;
 };
 

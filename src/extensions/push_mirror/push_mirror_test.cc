@@ -120,7 +120,7 @@ TEST(PushMirrorDecisions, OverwriteCopiesALostTagOnlyOnRequestOrAfterAPush) {
   TagModel pushed = model;
   pushed.set_source(digest_of("a"));
   EXPECT_EQ(decide(pushed.item, {}, true), Action::write);
-  model.save(copy_again(model.item));
+  model.save(keep_source(model.item));
   EXPECT_EQ(decide(model.item, {}, true), Action::write);
 }
 

@@ -173,6 +173,28 @@ class Targets(Case):
             self.assertIn('2 equal, 0 different', self.command('compare', 'west'))
         mt.pull(pm.url_of(self.west), 'app', 'multi')
 
+    def test_wait_reports_no_image_that_the_target_cannot_serve(self):
+        self.start_kind('distribution')
+        child = push(self.east, 'app', None)
+        pm.put(self.east, 'app', 'multi', pt.index_of(child))
+        single = push(self.east, 'app', 'single')
+        self.arrive()
+        for lost in (f'manifests/{digest(child)}', f'blobs/{child["layers"][0]["digest"]}'):
+            self.assertEqual(self.west.request('DELETE', f'/v2/app/{lost}').status, 202)
+            self.command('wait', 'app:multi')
+            mt.pull(pm.url_of(self.west), 'app', 'multi')
+        pm.delete(self.west, 'app', digest(single))
+        self.assertIn('(conflict)', self.command('wait', 'app:single', code=1))
+        with self.away():
+            self.assertIn('unconfirmed', self.command('wait', 'app:multi', '--timeout', '1ms', code=1))
+
+    def test_the_periodic_check_sends_a_lost_blob_again(self):
+        self.start_kind('distribution', checkInterval='1s')
+        blob = f'/v2/app/blobs/{push(self.east, "app", "v1")["layers"][0]["digest"]}'
+        self.arrive()
+        self.assertEqual(self.west.request('DELETE', blob).status, 202)
+        ht.wait_for(lambda: self.west.request('HEAD', blob).status == 200, pm.SECONDS, 'the blob is back')
+
     def test_a_pull_rule_at_the_target_blocks_no_delete_of_a_referrer(self):
         config = pt.rules({'repositories': ['app'], 'requireSignature': True})
         ht.merge(config, {'extensions': {'trust': {'cosign': True}}})
@@ -462,7 +484,10 @@ class Conflicts(Case):
             push(self.east, 'app', tag)
         self.arrive()
         pm.delete(self.west, 'app', 'lost')
-        self.assertEqual(self.check(), {})
+        # The target's retention may have removed it, and would then take it for the newest image.
+        self.assertEqual(self.check(), {'app:lost': 'conflict'})
+        self.command('resolve', 'west', '--all', '--keep', 'source')
+        self.arrive()
         self.command('compare', 'west')
         backup_testing.hansa('backup', self.directory / 'backup', self.east.config_file)
         newer = {tag: digest(push(self.east, 'app', tag)) for tag in ('moved', 'added')}

@@ -21,11 +21,8 @@ Error bad_request(std::string message) {
 }
 
 // It also ends the delays of the items that have failed, such as a tag that waits for a signature.
-io::Task<Result<RuleRecord>> request_check(const Rule& rule, bool repairs) {
-  return edit_rule(rule, [repairs](RuleRecord& record) {
-    ++record.checks_requested;
-    if (repairs) record.repairing_check = record.checks_requested;
-  });
+io::Task<Result<RuleRecord>> request_check(const Rule& rule) {
+  return edit_rule(rule, [](RuleRecord& record) { ++record.checks_requested; });
 }
 
 Outcome compare_sites(const Rule& rule, const Json& request) {
@@ -53,7 +50,7 @@ Outcome resolve_conflicts(PushMirror& mirror, const Json& request) {
   }
   HANSA_CO_TRY(const auto count, co_await edit_items(mirror.rule, ids, keep == "source" ? keep_source : keep_target));
   if (count == 0 && !image.empty()) co_return bad_request(image + " has no conflict; see the status");
-  if (count > 0) HANSA_CO_CHECK(co_await request_check(mirror.rule, false));
+  if (count > 0) HANSA_CO_CHECK(co_await request_check(mirror.rule));
   co_return Json{{"count", count}};
 }
 
@@ -86,7 +83,7 @@ Outcome change_mirror(Service service, const std::string& operation, const Json&
   if (operation == "resolve") co_return co_await resolve_conflicts(**mirror, request);
   if (operation == "confirm-deletes") co_return co_await confirm_deletes(**mirror, request);
   if (operation != "check") co_return bad_request("there is no operation \"" + operation + "\"");
-  HANSA_CO_CHECK(co_await request_check((*mirror)->rule, true));
+  HANSA_CO_CHECK(co_await request_check((*mirror)->rule));
   co_return Json::object();
 }
 

@@ -1,12 +1,15 @@
 #include "extensions/push_mirror/api/reports.h"
 
 #include <algorithm>
+#include <chrono>
 #include <utility>
 
 #include "base/io/wait.h"
 #include "base/json_fields.h"
 #include "base/oci/attachment.h"
 #include "catalog/jobs/parallel.h"
+#include "extensions/push_mirror/state/commits.h"
+#include "extensions/push_mirror/transfer/loss_finder.h"
 #include "extensions/push_mirror/transfer/outcomes.h"
 #include "extensions/push_mirror/transfer/worker.h"
 
@@ -14,6 +17,8 @@ namespace hansa::push_mirror {
 namespace {
 
 constexpr std::size_t parallel_comparisons = 16;
+constexpr io::Duration max_confirmation_wait = std::chrono::seconds(10);
+constexpr io::Duration confirmation_timeout = std::chrono::seconds(45);
 
 Result<Json> describe_problems(catalog::Snapshot& view, const PushMirror& mirror, bool holds_deletes) {
   Json problems = Json::array();
@@ -58,32 +63,57 @@ Result<Json> describe_mirror(const PushMirror& mirror) {
               {"problems", std::move(problems)}};
 }
 
-// Returns the state of the part of an image that is furthest from having arrived.
-Result<State> state_of_image(ItemReader& reader, const ItemId& id, const Value& expected) {
+struct ImageArrival {
+  State state = State::ignored;  // Of the item that is furthest from having arrived.
+  std::vector<Item> items = {};  // The image and its attachments.
+};
+
+Result<ImageArrival> read_image_arrival(ItemReader& reader, const ItemId& id, const Value& expected) {
   HANSA_TRY(const Item image, reader.read(id));
-  if (!image.local || image.state == State::ignored || (expected && image.value() != expected)) return State::ignored;
-  State state = image.state;
+  if (!image.local || image.state == State::ignored || (expected && image.value() != expected)) return ImageArrival{};
+  ImageArrival arrival{image.state, {image}};
   HANSA_TRY(const auto attachments, reader.attachments_of(id.repository, image.local->digest));
   for (const ItemId& attachment : attachments) {
-    HANSA_TRY(const Item item, reader.read(attachment));
-    state = std::max(state, item.state);
+    HANSA_TRY(Item item, reader.read(attachment));
+    arrival.state = std::max(arrival.state, item.state);
+    if (item.state == State::replicated) arrival.items.push_back(std::move(item));
   }
-  return state;
+  return arrival;
 }
 
 // A manifest has arrived if any of the tags above it has.
-Result<State> state_of_arrival(const Rule& rule, const ItemId& id, const Value& expected) {
+Result<ImageArrival> read_arrival(const Rule& rule, const ItemId& id, const Value& expected) {
   HANSA_TRY(auto view, rule.ports.catalog.snapshot());
   ItemReader reader(view, rule);
-  if (id.tag() != nullptr) return state_of_image(reader, id, expected);
+  if (id.tag() != nullptr) return read_image_arrival(reader, id, expected);
   HANSA_TRY(const auto tags, reader.tags_above(id.repository, std::get<oci::Digest>(id.reference)));
-  State best = State::ignored;
+  ImageArrival best;
   for (const oci::Tag& tag : tags) {
-    HANSA_TRY(const State state, state_of_image(reader, {id.repository, tag}, std::nullopt));
-    if (state != State::ignored && (best == State::ignored || state < best)) best = state;
-    if (best == State::replicated) break;
+    HANSA_TRY(ImageArrival one, read_image_arrival(reader, {id.repository, tag}, std::nullopt));
+    if (one.state != State::ignored && (best.state == State::ignored || one.state < best.state)) best = std::move(one);
+    if (best.state == State::replicated) break;
   }
   return best;
+}
+
+// Returns true if the target still has the items in full. It makes the others pending, for the node that does the work.
+io::Task<Result<bool>> confirm_arrival(PushMirror& mirror, const std::vector<Item>& items) {
+  HANSA_CO_TRY(const auto permit, co_await mirror.confirmations.take(max_confirmation_wait));
+  LossFinder losses(mirror.rule);
+  std::vector<ItemId> incomplete;
+  const auto confirm = [&](std::size_t i) -> io::Task<Result<void>> {
+    HANSA_CO_TRY(const Value theirs, co_await value_at_target(mirror.rule, items[i]));
+    Value lost = items[i].value();
+    if (theirs == lost) {
+      HANSA_CO_TRY(lost, co_await losses.find_lost_part(items[i]));
+    }
+    if (lost) incomplete.push_back(items[i].id);
+    co_return Result<void>{};
+  };
+  HANSA_CO_CHECK(co_await jobs::run_parallel(items.size(), parallel_comparisons, confirm));
+  if (incomplete.empty()) co_return true;
+  HANSA_CO_CHECK(co_await edit_items(mirror.rule, incomplete, complete_again));
+  co_return false;
 }
 
 io::Task<Result<std::set<ItemId>>> items_at_either_site(const Rule& rule, const oci::RepositoryName& repository) {
@@ -113,9 +143,15 @@ io::Task<Result<Json>> report_arrival(const Mirrors& mirrors, ItemId image, Valu
   const Mirrors::List list = mirrors.all();
   if (!list.empty()) HANSA_CO_CHECK(co_await list.front()->rule.ports.catalog.barrier());
   for (const auto& mirror : list) {
-    const auto read = [&] { return state_of_arrival(mirror->rule, image, expected); };
-    HANSA_CO_TRY(const State state, co_await io::blocking(io::Pool::metadata, read));
-    if (state != State::ignored) all.push_back({{"name", mirror->rule.settings.name}, {"state", to_string(state)}});
+    const auto read = [&] { return read_arrival(mirror->rule, image, expected); };
+    HANSA_CO_TRY(const ImageArrival arrival, co_await io::blocking(io::Pool::metadata, read));
+    if (arrival.state == State::ignored) continue;
+    std::string_view state = to_string(arrival.state);
+    if (arrival.state == State::replicated) {
+      const auto confirmed = co_await io::with_deadline(confirmation_timeout, confirm_arrival(*mirror, arrival.items));
+      if (!confirmed || !*confirmed) state = confirmed ? to_string(State::pending) : "unconfirmed";
+    }
+    all.push_back({{"name", mirror->rule.settings.name}, {"state", state}});
   }
   co_return Json{{"mirrors", std::move(all)}};
 }
@@ -143,13 +179,14 @@ io::Task<Result<Json>> report_differences(const Rule& rule, oci::RepositoryName 
     next = oci::to_string(ids.rbegin()->reference);
   }
   std::uint64_t equal = 0;
+  LossFinder losses(rule);
   std::map<ItemId, Json> differences;
   const auto compare = [&](const Item& item) -> io::Task<Result<void>> {
     if (!item.selected) co_return Result<void>{};
     HANSA_CO_TRY(const Value theirs, co_await value_at_target(rule, item));
     Value lost;
     if (theirs && theirs == item.value()) {
-      HANSA_CO_TRY(lost, co_await find_lost_part(rule, item));
+      HANSA_CO_TRY(lost, co_await losses.find_lost_part(item));
       if (!lost) ++equal;
     }
     if (theirs == item.value() && !lost) co_return Result<void>{};

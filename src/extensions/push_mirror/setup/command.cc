@@ -18,6 +18,7 @@
 #include "host/config/units.h"
 #include "host/server/data_directory.h"
 #include "host/server/main_thread.h"
+#include "net/cloud/timestamp.h"
 
 namespace hansa::cli {
 namespace {
@@ -121,6 +122,10 @@ void print_push_mirror(const Json& mirror) {
       "\n  {} pending, {} failed, {}, {} skipped; {}\n", json_number(mirror, "pending"), json_number(mirror, "failed"),
       format_count(json_number(mirror, "conflicts"), "conflict", "conflicts"), json_number(mirror, "skipped"),
       node.empty() ? "no node works on it" : "node " + node + " works on it");
+  if (const auto checked = static_cast<std::int64_t>(json_number(mirror, "checkedAt")); checked > 0) {
+    text += "  the last check of the target began at " +
+            cloud::format_rfc3339(io::WallTime{std::chrono::seconds(checked)}) + "\n";
+  }
   if (const std::string error = json_string(mirror, "error"); !error.empty())
     text += "  the target is away: " + error + "\n";
   for (const Json& problem : json_member(mirror, "problems")) {

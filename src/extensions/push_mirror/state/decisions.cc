@@ -182,12 +182,6 @@ std::optional<ItemRecord> keep_expired(const Item& item) {
   return after_keeping(item);
 }
 
-std::optional<ItemRecord> copy_again(const Item& item) {
-  const bool is_known_loss = item.state == State::conflict && item.local && !item.record.theirs;
-  if (item.state != State::replicated && !is_known_loss) return std::nullopt;
-  return after_loss(item);
-}
-
 std::optional<ItemRecord> complete_again(const Item& item) {
   if (item.state != State::replicated) return std::nullopt;
   ItemRecord record = item.record;

@@ -88,8 +88,7 @@ std::optional<ItemRecord> allow_deletion(const Item& item);
 std::optional<ItemRecord> keep_source(const Item& item);
 std::optional<ItemRecord> keep_target(const Item& item);
 std::optional<ItemRecord> keep_expired(const Item& item);
-// These make an item pending that the target has lost, or of which it has lost a child or a blob.
-std::optional<ItemRecord> copy_again(const Item& item);
+// Makes an item pending that the target no longer has in full. Its copy sends the lost parts, or finds a conflict.
 std::optional<ItemRecord> complete_again(const Item& item);
 
 struct Deletes {

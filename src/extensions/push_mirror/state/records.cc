@@ -15,7 +15,6 @@ void for_fields(Is<RuleRecord> auto& record, auto field) {
   field.sparse("checked", record.checked_ms);
   field.sparse("checksRequested", record.checks_requested);
   field.sparse("checksDone", record.checks_done);
-  field.sparse("repairingCheck", record.repairing_check);
   field.sparse("window", record.window_ms);
   field.sparse("recentDeletes", record.recent_deletes);
   field.sparse("holdsDeletes", record.holds_deletes);

@@ -40,8 +40,7 @@ struct RuleRecord : catalog::RecordBase {
   std::int64_t checked_ms = 0;         // The start of the last complete check of the target.
   std::uint64_t checks_requested = 0;  // A check is due while this is greater than `checks_done`.
   std::uint64_t checks_done = 0;
-  std::uint64_t repairing_check = 0;  // The number of the last requested check that also repairs losses.
-  std::int64_t window_ms = 0;         // The start of the time in which `recent_deletes` were allowed.
+  std::int64_t window_ms = 0;  // The start of the time in which `recent_deletes` were allowed.
   std::uint64_t recent_deletes = 0;
   bool holds_deletes = false;  // They wait for a confirmation.
 };

@@ -184,24 +184,4 @@ io::Task<Result<void>> Sender::upload(const Item& item, const oci::Digest& diges
   co_return Result<void>{};
 }
 
-io::Task<Result<Value>> find_lost_part(const Rule& rule, const Item& item) {
-  std::vector<oci::Digest> manifests;
-  {
-    HANSA_CO_TRY(auto view, rule.ports.catalog.snapshot());
-    HANSA_CO_TRY(manifests, ItemReader(view, rule).manifests_of(item.id.repository, item.local->digest));
-  }
-  for (const oci::Digest& digest : manifests) {
-    if (digest != item.local->digest) {
-      HANSA_CO_TRY(const auto present, co_await rule.target->find_manifest(item.destination, digest));
-      if (!present) co_return Value(digest);
-    }
-    HANSA_CO_TRY(const auto manifest, co_await load_own_manifest(rule, item.id.repository, digest));
-    for (const oci::Descriptor& blob : manifest.parsed.blobs) {
-      HANSA_CO_TRY(const bool present, co_await rule.target->has_blob(item.destination, blob.digest));
-      if (!present) co_return Value(blob.digest);
-    }
-  }
-  co_return Value();
-}
-
 }  // namespace hansa::push_mirror

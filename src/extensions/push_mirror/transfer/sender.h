@@ -54,7 +54,4 @@ class Sender {
   LruCache<oci::Digest, const oci::RepositoryName> placed_;
 };
 
-// Returns a child or a blob of the item that the target lacks, if there is one. REQUIRES: this site has the item.
-io::Task<Result<Value>> find_lost_part(const Rule& rule, const Item& item);
-
 }  // namespace hansa::push_mirror

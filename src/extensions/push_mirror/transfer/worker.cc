@@ -14,6 +14,7 @@
 #include "catalog/jobs/parallel.h"
 #include "catalog/jobs/task_leader.h"
 #include "extensions/push_mirror/transfer/copier.h"
+#include "extensions/push_mirror/transfer/loss_finder.h"
 #include "extensions/push_mirror/transfer/schedule.h"
 
 namespace hansa::push_mirror {
@@ -170,11 +171,11 @@ class WorkerTerm {
     const bool is_due =
         requested > stored.record.checks_done || age_ms >= io::milliseconds_in(rule_.settings.check_interval);
     if (!is_due || !outcomes_.outage().empty() || !co_await outcomes_.probe()) co_return Result<void>{};
-    const bool repairs = stored.record.repairing_check > stored.record.checks_done;
     HANSA_CO_TRY(const auto repositories, co_await list_repositories(rule_));
     for (const oci::RepositoryName& repository : repositories) {
       HANSA_CO_TRY(const auto ids, co_await list_items(rule_, repository));
-      HANSA_CO_CHECK(co_await read_items(rule_, ids, std::bind_front(&WorkerTerm::check_page, this, repairs)));
+      LossFinder losses(rule_);
+      HANSA_CO_CHECK(co_await read_items(rule_, ids, std::bind_front(&WorkerTerm::check_page, this, std::ref(losses))));
     }
     HANSA_CO_CHECK(co_await edit_rule(rule_, [&](RuleRecord& record) {
       record.checked_ms = began_ms;
@@ -184,34 +185,27 @@ class WorkerTerm {
     co_return Result<void>{};
   }
 
-  io::Task<Result<void>> check_page(bool repairs, std::vector<Item> items) {
+  io::Task<Result<void>> check_page(LossFinder& losses, std::vector<Item> items) {
     co_return co_await jobs::run_parallel(items.size(), parallel_checks,
-                                          [&](std::size_t i) { return repairs ? repair(items[i]) : check(items[i]); });
+                                          [&](std::size_t i) { return check(items[i], losses); });
   }
 
-  // Makes an item pending if the target lacks a part of it, or all of it and the rule overwrites.
-  io::Task<Result<void>> repair(const Item& item) {
-    const bool was_sent = item.state == State::replicated || item.state == State::conflict;
-    if (!item.local || !was_sent || !item.has_tag_above) co_return co_await check(item);
-    const std::vector<ItemId> ids{item.id};
-    const auto theirs = co_await value_at_target(rule_, item);
-    if (theirs && !*theirs && rule_.settings.overwrite) {
-      HANSA_CO_CHECK(co_await edit_items(rule_, ids, copy_again));
-      co_return Result<void>{};
-    }
-    if (!theirs || *theirs != item.value()) co_return co_await check(item);
-    const auto lost = co_await find_lost_part(rule_, item);
+  // Makes the item pending if the target lacks a part of it.
+  io::Task<Result<void>> check_parts(const Item& item, LossFinder& losses) {
+    const auto lost = co_await losses.find_lost_part(item);
     if (!lost && !co_await outcomes_.probe()) co_return lost.error();
+    const std::vector<ItemId> ids{item.id};
     // After an error, the copy meets it too and records it.
     if (!lost || *lost) HANSA_CO_CHECK(co_await edit_items(rule_, ids, complete_again));
     co_return Result<void>{};
   }
 
-  // Most items are as recorded, and cost one request and no barrier.
-  io::Task<Result<void>> check(const Item& item) {
+  // Most items are as recorded, and cost no barrier.
+  io::Task<Result<void>> check(const Item& item, LossFinder& losses) {
     if (item.state != State::kept && (item.state != State::replicated || !item.has_tag_above)) co_return Result<void>{};
     const auto theirs = co_await value_at_target(rule_, item);
-    if (theirs && (item.local ? *theirs == item.value() : theirs->has_value())) co_return Result<void>{};
+    if (theirs && item.local && *theirs == item.value()) co_return co_await check_parts(item, losses);
+    if (theirs && !item.local && *theirs) co_return Result<void>{};
     auto copied = co_await copier_.copy(item.id, true);
     if (!copied) copied = co_await copier_.copy(item.id, true);  // A first failure is not recorded.
     HANSA_CO_TRY(const State state, backlog_.reread(item.id));

@@ -1,0 +1,26 @@
+// LossFinder asks the target of a rule for the children and blobs of images in one repository. It asks only once for
+// what they share, so it serves one pass. The errors are those of the target and of catalog::Snapshot.
+//
+// Thread safety: use it on one executor. The rule and the items must outlive the tasks.
+#pragma once
+
+#include <set>
+
+#include "extensions/push_mirror/rule.h"
+#include "extensions/push_mirror/state/decisions.h"
+
+namespace hansa::push_mirror {
+
+class LossFinder {
+ public:
+  explicit LossFinder(const Rule& rule) : rule_(rule) {}
+
+  // Returns a child or a blob of the item that the target lacks, if there is one. REQUIRES: this site has the item.
+  io::Task<Result<Value>> find_lost_part(const Item& item);
+
+ private:
+  const Rule& rule_;
+  std::set<oci::Digest> present_;
+};
+
+}  // namespace hansa::push_mirror
