@@ -15,7 +15,7 @@ import mirror_testing as mt
 import report
 
 HEADING = '## Cost of the history'
-ROUNDS, PUSHES = (2, 20) if os.environ.get('HANSA_BENCH_QUICK') else (10, 200)
+ROUNDS, PUSHES = (2, 20) if os.environ.get('HANSA_BENCH_QUICK') else (41, 50)
 TIME_BAR = 1.15
 CONFIG = {'log': {'level': 'warn'}, 'extensions': {'history': {'keepContentFor': '336h'}}}
 
@@ -36,8 +36,10 @@ class Pusher:
 
 
 def row(name, plain, recorded, commits='-'):
-    without, under = map(statistics.median, zip(*((plain.milliseconds(), recorded.milliseconds()) for _ in range(ROUNDS))))
-    return f'| {name} | {without:.2f} | {under:.2f} | {under / without:.2f}x | {commits} |'
+    pairs = [(plain.milliseconds(), recorded.milliseconds()) for _ in range(ROUNDS)]
+    without, under = map(statistics.median, zip(*pairs))
+    ratio = statistics.median(second / first for first, second in pairs)  # The speed of a disk drifts between rounds.
+    return f'| {name} | {without:.2f} | {under:.2f} | {ratio:.2f}x | {commits} |'
 
 
 def measure(directory):

@@ -18,7 +18,7 @@ import namespace_testing as nt
 import report
 
 HEADING = '## Cost of namespaces'
-ROUNDS, SECONDS, COUNT = (1, 1, 100) if os.environ.get('HANSA_BENCH_QUICK') else (5, 2, 10_000)
+ROUNDS, SECONDS, COUNT = (1, 1, 100) if os.environ.get('HANSA_BENCH_QUICK') else (21, 1, 10_000)
 BATCH, MEMBERS = 100, 10
 CPU_BAR = 1.2
 ALICE = nt.password_of('alice')
@@ -47,7 +47,7 @@ def create_namespaces(url):
 
 
 def compare(directory, nodes, config):
-    """Returns the median CPU µs per request of each case."""
+    """Returns the median CPU µs per request of each case, and the median of its ratios to the baseline of each round."""
     with contextlib.ExitStack() as stack:
         plain, teams = (start(stack, directory / f'{name}{nodes}', nodes, config) for name in ('plain', 'teams'))
         create_namespaces(teams[0])
@@ -61,7 +61,8 @@ def compare(directory, nodes, config):
         for _ in range(ROUNDS):
             for case, ((url, pids), repository, credential) in cases.items():
                 runs[case].append(cluster_cost.load(url, f'/v2/{repository}/manifests/v1', pids, credential, SECONDS)[0])
-        return {case: statistics.median(values) for case, values in runs.items()}
+        return {case: (statistics.median(values), statistics.median(cpu / base for cpu, base in zip(values, runs[BASELINE])))
+                for case, values in runs.items()}
 
 
 def measure(directory):
@@ -70,8 +71,8 @@ def measure(directory):
              'adminPolicy': {'users': ['root'], 'actions': ht.ALL_ACTIONS}}
     config = {'http': {'auth': {'htpasswd': {'path': str(directory / 'htpasswd')}}, 'accessControl': rules}}
     results = {'one node': compare(directory, 1, config), 'three nodes': compare(directory, 3, config)}
-    rows = [f'| {deployment} | {case} | {cpu:.1f} | {cpu / cases[BASELINE]:.2f}x |'
-            for deployment, cases in results.items() for case, cpu in cases.items()]
+    rows = [f'| {deployment} | {case} | {cpu:.1f} | {ratio:.2f}x |'
+            for deployment, cases in results.items() for case, (cpu, ratio) in cases.items()]
     return f'''{HEADING}
 
 `./dev bench namespaces` sends manifest GETs to a registry with {COUNT:,} namespaces of {MEMBERS} members each, and to one without

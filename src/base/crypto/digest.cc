@@ -34,7 +34,9 @@ struct Sha256::State {
 };
 
 Sha256::Sha256() : state_(std::make_unique<State>()) {
-  HANSA_ASSERT(EVP_DigestInit_ex(state_->context, EVP_sha256(), nullptr) == 1, "OpenSSL provides SHA-256");
+  // With EVP_sha256(), OpenSSL 3 looks the algorithm up for every hash, under a lock.
+  static const EVP_MD* const algorithm = EVP_MD_fetch(nullptr, "SHA256", nullptr);
+  HANSA_ASSERT(EVP_DigestInit_ex(state_->context, algorithm, nullptr) == 1, "OpenSSL provides SHA-256");
 }
 Sha256::~Sha256() = default;
 

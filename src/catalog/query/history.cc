@@ -124,8 +124,8 @@ Result<std::vector<EntryRow>> History::entries(const ActivityFilter& filter, std
   const std::string sql =
       std::string(entry_columns) +
       "WHERE key>=?1 AND key<?2 AND (?3='' OR scope=?3) AND (?4='' OR scope=?4 OR (scope>?4||'/' AND scope<?4||'0')) "
-      "AND (?5='' OR user=?5) AND (?6='' OR action=?6) AND ((?7='' AND ?8='') OR EXISTS(SELECT 1 FROM catalog_change c "
-      "WHERE c.key=a.key AND (?7='' OR c.name=?7) AND (?8='' OR c.old=?8 OR c.new=?8))) ORDER BY key DESC LIMIT ?9";
+      "AND (?5='' OR user=?5) AND (?6='' OR action=?6) AND (?8='' OR instr(digests, ?8)) AND (?7='' OR EXISTS("
+      "SELECT 1 FROM catalog_change c WHERE c.scope=a.scope AND c.name=?7 AND c.key=a.key)) ORDER BY key DESC LIMIT ?9";
   HANSA_TRY(auto list, view_.read_->connection().prepare(sql));
   const std::string before = upper_key_of(filter);
   list.bind(1, filter.first_key).bind(2, before).bind(3, filter.repository).bind(4, filter.name_space);
@@ -215,7 +215,7 @@ Result<std::vector<ChangeRow>> History::first_changes(const oci::RepositoryName&
                                                       std::string_view after, std::size_t limit) {
   // With min(), SQLite takes the other columns from the row that has the minimum.
   HANSA_TRY(auto list, view_.read_->connection().prepare(
-                           "SELECT min(key), name, old, time FROM catalog_change INDEXED BY catalog_change_name "
+                           "SELECT min(key), name, old, time FROM catalog_change "
                            "WHERE scope=?1 AND name>?2 AND key>?3 AND time>?5 GROUP BY name ORDER BY name LIMIT ?4"));
   const std::string from(after);
   const std::string first = activity_key_at(after_ms + 1);

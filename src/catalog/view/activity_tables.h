@@ -2,10 +2,11 @@
 //
 // clang-format off
 //   catalog_activity(key, scope, kind, ...)          one row per entry: its create revision, weight, user and action
-//   catalog_change(key, name, scope, old, new, ...)  one row per tag that an entry changed, and per deleted manifest
+//   catalog_change(scope, name, key, old, ...)       one row per tag that an entry changed, and per deleted manifest
 //   catalog_kept(name, weight)                       the weight of the entries that keep content, by history_group_of()
 // clang-format on
 //
+// An entry lists the names and digests of its changes, because a further index would cost every push another page.
 // The weight of an entry is its number of rows in catalog_change, and at least 1. The row of catalog_kept with the
 // empty name has the total.
 #pragma once
