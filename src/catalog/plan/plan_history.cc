@@ -185,7 +185,9 @@ class PurgedParts {
     for (const oci::Digest& part : set_.parts) {
       HANSA_TRY(const bool tagged, has_own_tag(part));
       HANSA_TRY(const bool elsewhere, tagged ? Result<bool>(true) : has_other_owner(part));
-      if (elsewhere) spared.push_back(part);
+      HANSA_TRY(const bool deleted, elsewhere ? false : was_deleted_as_image(part));
+      if (deleted) set_.spared.insert(part);
+      if (elsewhere || deleted) spared.push_back(part);
     }
     while (!spared.empty()) {
       const oci::Digest owner = spared.back();
@@ -235,6 +237,15 @@ class PurgedParts {
     HANSA_CHECK(count_rows(tags.size() + changes.size()));
     if (std::max(tags.size(), changes.size()) == max_examined_tags) return true;
     return std::ranges::any_of(tags, is_own, &oci::Tag::text) || std::ranges::any_of(changes, is_own, &ChangeRow::name);
+  }
+
+  // Only a subject proves that a manifest is a part, because it is covered by the digest.
+  Result<bool> was_deleted_as_image(const oci::Digest& part) {
+    HANSA_TRY(const auto deleted, view_.tombstone(name_, part));
+    if (!deleted || deleted->record.manifest.subject) return false;
+    HANSA_TRY(const auto changes, History(view_).changes_keeping(name_, part, max_examined_tags));
+    return std::ranges::any_of(changes,
+                               [](const ChangeRow& row) { return row.name.starts_with(deleted_manifest_mark); });
   }
 
   // Returns true if its subject, or a present or kept index that lists it, is outside the set.

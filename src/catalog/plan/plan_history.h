@@ -55,6 +55,8 @@ struct PurgeSet {
   // Their children and attachments. Anybody can declare an image to be a part, so one that has or had a tag of its own,
   // or that belongs to an image outside the set, is not among them.
   std::set<oci::Digest> parts;
+  // Nor is one without a subject that a client has deleted by its digest, since it may have been used by that digest.
+  std::set<oci::Digest> spared;
 };
 // Fails with ErrorCode::too_many if there are tens of thousands, and with ErrorCode::unavailable as require_loaded().
 Result<PurgeSet> purge_set(Snapshot& view, const oci::RepositoryName& name, const oci::Digest& digest);

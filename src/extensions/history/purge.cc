@@ -48,6 +48,7 @@ class Remains {
       const std::size_t rank = digest == *request_.digest ? 0 : users.size();
       by_rarity.emplace(rank, std::pair(digest, std::move(users)));
     }
+    for (const oci::Digest& part : purged_.spared) HANSA_CHECK(add_image({request_.repository, part}, part, answer));
     for (const auto& [rank, shared] : by_rarity) {
       for (const catalog::ParentName& user : shared.second) HANSA_CHECK(add_image(user, shared.first, answer));
     }
