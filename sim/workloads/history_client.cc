@@ -78,8 +78,8 @@ io::Task<Result<void>> delete_and_read_blob(node::Node& node, oci::Digest digest
 // Fails with ErrorCode::unavailable if a step has failed.
 io::Task<Result<void>> restore_on(node::Node& node, history::RestoreRequest request) {
   const history::Caller caller = history::local_caller();
-  history::Restorer restorer({node.catalog(), node.components().plane, node.registry()}, manager_of(node), caller,
-                             request);
+  history::Restorer restorer({node.catalog(), node.components().plane, node.registry(), node.components().hooks},
+                             manager_of(node), caller, request);
   HANSA_CO_TRY(const Json answer, co_await restorer.run());
   for (const Json& item : json_member(answer, "items")) {
     if (item.contains("reason")) co_return make_error(ErrorCode::unavailable, json_string(item, "reason"));

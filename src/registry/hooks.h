@@ -10,6 +10,7 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -24,6 +25,12 @@
 
 namespace hansa::registry {
 
+// Belongs to a write that only asks whether it would be refused. Its amendment gets an empty commit, which is dropped.
+struct WritePreview {
+  std::uint64_t earlier_bytes = 0;  // What the earlier writes of the preview would have added to the namespace.
+  std::uint64_t added_bytes = 0;    // What this one would add then.
+};
+
 struct ManifestWrite {
   auth::Access who;
   oci::RepositoryName repository;
@@ -31,6 +38,8 @@ struct ManifestWrite {
   std::vector<oci::Tag> tags;  // Empty for a push by digest.
   std::shared_ptr<const oci::Manifest> manifest;
   std::shared_ptr<const std::string> body;
+  bool is_restore = false;  // The content comes from the history of tags.
+  std::optional<WritePreview> preview = std::nullopt;
 };
 
 struct ManifestDeletion {

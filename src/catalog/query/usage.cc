@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "catalog/view/interning.h"
+#include "catalog/view/usage_counter.h"
 
 namespace hansa::catalog {
 
@@ -13,6 +14,11 @@ Result<NamespaceUsage> Usage::of(std::string_view name) {
   HANSA_TRY(const bool found, find.bind(1, name).step());
   if (!found) return NamespaceUsage{};
   return NamespaceUsage{.bytes = unsigned_of(find.column_int(0)), .complete = find.column_int(1) == 0};
+}
+
+Result<std::uint64_t> Usage::kept_by(std::string_view name) {
+  HANSA_TRY(const NamespaceUsage kept, of(kept_usage_name(name)));
+  return kept.bytes;
 }
 
 Result<bool> Usage::counts(std::string_view name, const oci::Digest& digest, std::uint64_t size) {
@@ -24,15 +30,16 @@ Result<bool> Usage::counts(std::string_view name, const oci::Digest& digest, std
   return find.bind(1, name).bind(2, id).bind(3, signed_of(size)).step();
 }
 
-Result<std::uint64_t> Usage::added_by(std::string_view name, const oci::Digest& digest, const oci::Manifest& manifest) {
-  std::set<std::pair<oci::Digest, std::uint64_t>> sizes = {{digest, manifest.size}};
+Result<std::uint64_t> Usage::added_by(std::string_view name, const oci::Digest& digest, const oci::Manifest& manifest,
+                                      Content* assumed) {
+  Content sizes = {{digest, manifest.size}};
   for (const ReferenceItem& item : references_of(manifest)) {
     sizes.emplace(item.descriptor.digest, std::min(item.descriptor.size, max_counted_size));
   }
   std::uint64_t added = 0;
   for (const auto& [blob, size] : sizes) {
     HANSA_TRY(const bool counted, counts(name, blob, size));
-    if (!counted) added += size;
+    if (!counted && (assumed == nullptr || assumed->emplace(blob, size).second)) added += size;
   }
   return added;
 }

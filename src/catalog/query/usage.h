@@ -7,7 +7,9 @@
 #pragma once
 
 #include <cstdint>
+#include <set>
 #include <string_view>
+#include <utility>
 
 #include "catalog/query/snapshot.h"
 
@@ -31,8 +33,13 @@ class Usage {
   explicit Usage(Snapshot& view) : view_(view) {}
 
   Result<NamespaceUsage> of(std::string_view name);
+  // Returns the distinct bytes of the images that garbage collection would have removed without the history of tags.
+  Result<std::uint64_t> kept_by(std::string_view name);
   // Returns by how many bytes the usage grows if `manifest` is pushed to a repository of the namespace.
-  Result<std::uint64_t> added_by(std::string_view name, const oci::Digest& digest, const oci::Manifest& manifest);
+  // With `assumed`, the content in it is taken as counted already, and that of the manifest is added to it.
+  using Content = std::set<std::pair<oci::Digest, std::uint64_t>>;  // With the sizes.
+  Result<std::uint64_t> added_by(std::string_view name, const oci::Digest& digest, const oci::Manifest& manifest,
+                                 Content* assumed = nullptr);
 
  private:
   Result<bool> counts(std::string_view name, const oci::Digest& digest, std::uint64_t size);

@@ -125,7 +125,10 @@ Result<void> Applier::tombstone(const meta::Change& change, std::int64_t reposit
     HANSA_TRY(parent, find_parent(repository, id));
     if (parent.id == 0 || parent.tombstone_mod == 0) return {};
     deltas_[repository].tombstones -= 1;
-    if (parent.manifest_create == 0) return drop_parent(repository, id, parent);
+    if (parent.manifest_create == 0) {
+      HANSA_CHECK(count_usage(connection_, parent.id, Counted::nothing));
+      return drop_parent(repository, id, parent);
+    }
   } else {
     ManifestTombstone unreadable;
     unreadable.manifest = unreadable_manifest();
@@ -135,6 +138,10 @@ Result<void> Applier::tombstone(const meta::Change& change, std::int64_t reposit
     HANSA_TRY(parent, ensure_parent(repository, digest, manifest_key, record.manifest));
     if (parent.tombstone_mod == 0) deltas_[repository].tombstones += 1;
     state = record.state;
+    if (parent.manifest_create == 0) {
+      const bool counts = state == TombstoneState::kept && parent.loaded && record.manifest.upstream.empty();
+      HANSA_CHECK(count_usage(connection_, parent.id, counts ? Counted::kept : Counted::nothing));
+    }
     released = deleted_revision = record.deleted_at(change.now.mod);
     if (record.swept && parent.manifest_create != 0) {
       HANSA_TRY(const std::int64_t id, find_digest(digest));

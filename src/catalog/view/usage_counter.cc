@@ -75,12 +75,18 @@ Result<void> count_usage(meta::sqlite::Connection& connection, std::int64_t pare
     body = {.digest = find.column_int(1), .size = find.column_int(2)};
     repository = find.column_text(3);
   }
+  const bool is_kept = std::max(present, wanted) == Counted::kept;
+  if (is_kept && std::min(present, wanted) != Counted::nothing) {
+    HANSA_CHECK(count_usage(connection, parent, Counted::nothing));
+    return count_usage(connection, parent, wanted);
+  }
   std::vector<UsedBlob> blobs;
-  if (present == Counted::everything || wanted == Counted::everything) {
+  if (std::max(present, wanted) >= Counted::everything) {
     HANSA_TRY(blobs, stored_references(connection, parent));
   }
   if (present == Counted::nothing || wanted == Counted::nothing) blobs.push_back(body);
-  HANSA_TRY(const std::int64_t usage, intern_usage(connection, namespace_of(repository)));
+  const std::string name(namespace_of(repository));
+  HANSA_TRY(const std::int64_t usage, intern_usage(connection, is_kept ? kept_usage_name(name) : name));
   std::int64_t bytes = 0;
   for (const UsedBlob& blob : blobs) {
     HANSA_TRY(const std::int64_t change, count_use(connection, usage, blob, wanted > present ? 1 : -1));

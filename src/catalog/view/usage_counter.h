@@ -4,6 +4,7 @@
 #pragma once
 
 #include <cstdint>
+#include <string>
 #include <string_view>
 
 #include "store/meta/sqlite/database.h"
@@ -26,7 +27,12 @@ enum class Counted : std::uint8_t {
   nothing,
   body,  // Its references are not loaded.
   everything,
+  kept,  // Everything of a tombstone that only the history keeps. It adds to the row of kept_usage_name().
 };
+
+inline std::string kept_usage_name(std::string_view name_space) {
+  return std::string(name_space) + "/";
+}
 
 // Makes the contribution of the parent with this id equal to `wanted`. The parent's references must still be in the
 // view. The time is proportional to their number. Fails only with the errors of SQLite.

@@ -140,7 +140,7 @@ void Outbox::add_scan(meta::Commit& commit, const Image& image, const ScanSummar
 }
 
 io::Task<Result<registry::Amendment>> Outbox::before_push(registry::ManifestWrite write) {
-  if (!enabled_) co_return registry::Amendment();
+  if (!enabled_ || write.preview) co_return registry::Amendment();
   co_return amend_update({write.repository, write.digest, write.manifest->media_type, write.body, cause_of(write.who)});
 }
 

@@ -110,6 +110,10 @@ Result<RestoreRequest> parse_restore_request(const Json& fields) {
   RestoreRequest request{.remove_newer = json_flag(fields, "removeNewer"),
                          .dry_run = json_flag(fields, "dryRun"),
                          .after = json_text(fields, "last")};
+  if (const std::size_t space = request.after.find(' '); space != std::string::npos) {
+    request.previewed_bytes = strings::parse_number<std::uint64_t>(request.after.substr(0, space)).value_or(0);
+    request.after.erase(0, space + 1);
+  }
   HANSA_TRY(request.repository, name_field<oci::RepositoryName>(fields, "repository"));
   HANSA_TRY(request.name_space, name_text<oci::RepositoryName>(fields, "namespace"));
   HANSA_TRY(request.tag, name_field<oci::Tag>(fields, "tag"));

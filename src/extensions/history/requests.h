@@ -37,7 +37,9 @@ struct RestoreRequest {
   std::optional<std::int64_t> to_ms = {};
   bool remove_newer = false;  // Delete the tags that did not exist at that time.
   bool dry_run = false;
-  std::string after = {};  // The `next` of the previous answer.
+  // The `next` of the previous answer is this, or "BYTES AFTER" in a dry run.
+  std::string after = {};
+  std::uint64_t previewed_bytes = 0;
 };
 Result<RestoreRequest> parse_restore_request(const Json& fields);
 

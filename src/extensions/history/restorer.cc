@@ -2,9 +2,11 @@
 
 #include <fmt/core.h>
 
+#include <memory>
 #include <utility>
 
 #include "base/json_fields.h"
+#include "registry/manifest_loader.h"
 #include "registry/permissions.h"
 #include "registry/plane/whole_blob.h"
 
@@ -41,7 +43,6 @@ io::Task<Result<Json>> Restorer::run() {
   };
   HANSA_CO_TRY(const RestoreSteps page, co_await read_current(ports_.catalog, std::move(read)));
   Json answer = {{"dryRun", request_.dry_run}, {"items", Json::array()}};
-  if (!page.next.empty()) answer["next"] = page.next;
   if (request_.to_ms && *request_.to_ms < incomplete_until)
     answer["incompleteUntil"] = format_instant(incomplete_until);
   for (const RestoreStep& step : page.steps) {
@@ -73,6 +74,8 @@ io::Task<Result<Json>> Restorer::run() {
     }
     answer["items"].push_back(std::move(item));
   }
+  if (!page.next.empty())
+    answer["next"] = request_.dry_run ? fmt::format("{} {}", previewed_bytes_, page.next) : page.next;
   co_return answer;
 }
 
@@ -109,11 +112,12 @@ io::Task<Result<void>> Restorer::restore(const RestoreStep& step, Json& outcome)
         fmt::format("the repository lacks {} of the manifests that the index lists", parts.lost_children);
   }
   if (parts.truncated) outcome["reason"] = "the image has too many parts; restore the missing ones by their digests";
-  if (request_.dry_run) co_return Result<void>{};
   // The tag comes last, so that it never shows an incomplete image and a repetition finds what remains to be done.
   if (step.tag && !parts.absent.empty() && parts.absent.back() == *step.target) parts.absent.pop_back();
   HANSA_CO_CHECK(co_await push_parts(step, parts));
   if (step.tag) HANSA_CO_CHECK(co_await push(who, step, *step.target, true));
+  if (std::exchange(may_exceed_quota_, false)) outcome["reason"] = "it may exceed the quota of the namespace";
+  if (request_.dry_run) co_return Result<void>{};
   // Until now, garbage collection could take an untagged part.
   HANSA_CO_TRY(parts, co_await content(step));
   co_return co_await push_parts(step, parts);
@@ -141,15 +145,69 @@ io::Task<Result<void>> Restorer::push(auth::Access who, const RestoreStep& step,
     manifest.if_match = step.current;
     manifest.if_none_match = !step.current;
   }
+  if (request_.dry_run) co_return co_await preview(std::move(who), step.repository, std::move(manifest));
   HANSA_CO_CHECK(co_await ports_.registry.put_manifest(std::move(who), step.repository, std::move(manifest)));
   co_return Result<void>{};
 }
 
+io::Task<Result<void>> Restorer::preview(auth::Access who, const oci::RepositoryName& name,
+                                         registry::ManifestPush push) {
+  const oci::Digest digest = std::get<oci::Digest>(push.reference);
+  const auto body = std::make_shared<const std::string>(std::move(push.body));
+  HANSA_CO_TRY(oci::Manifest parsed, co_await registry::parse_manifest_body(push.media_type, body));
+  const auto manifest = std::make_shared<const oci::Manifest>(std::move(parsed));
+  catalog::Usage::Content assumed = previewed_;
+  auto measure = [&](catalog::Snapshot& view) {
+    return catalog::Usage(view).added_by(catalog::namespace_of(name.text()), digest, *manifest, &assumed);
+  };
+  HANSA_CO_TRY(const std::uint64_t added, co_await read_view(ports_.catalog, std::move(measure)));
+  registry::ManifestWrite write{.who = std::move(who),
+                                .repository = name,
+                                .digest = digest,
+                                .tags = std::move(push.tags),
+                                .manifest = manifest,
+                                .body = body,
+                                .is_restore = true,
+                                .preview = {{previewed_bytes_, added}}};
+  Result<void> allowed = co_await ask_rules(write);
+  if (!allowed && registry::is_quota_refusal(allowed.error()) && request_.previewed_bytes > 0) {
+    // The earlier requests may have counted the same content.
+    write.preview->earlier_bytes -= request_.previewed_bytes;
+    allowed = co_await ask_rules(std::move(write));
+    if (allowed) may_exceed_quota_ = true;
+  }
+  HANSA_CO_CHECK(std::move(allowed));
+  previewed_ = std::move(assumed);
+  previewed_bytes_ += added;
+  co_return Result<void>{};
+}
+
+io::Task<Result<void>> Restorer::ask_rules(registry::ManifestWrite write) {
+  HANSA_CO_TRY(const registry::Amendment rules, co_await ports_.hooks.before_push(std::move(write)));
+  auto ask = [&](catalog::Snapshot& view) {
+    catalog::Plan plan;
+    plan.commit.emplace();
+    return rules ? rules({.view = view, .operation = {}}, plan) : Result<void>();
+  };
+  co_return co_await read_view(ports_.catalog, std::move(ask));
+}
+
+// Registry::delete_manifest() would apply the limit of kept changes of an ordinary client.
 io::Task<Result<void>> Restorer::remove(const RestoreStep& step) {
-  HANSA_CO_TRY(auth::Access who, co_await access_for("DELETE", step.tag->text()));
+  HANSA_CO_TRY(const auth::Access who, co_await access_for("DELETE", step.tag->text()));
   HANSA_CO_CHECK(registry::require(who, auth::Action::remove, step.repository));
-  if (request_.dry_run) co_return Result<void>{};
-  co_return co_await ports_.registry.delete_manifest(std::move(who), step.repository, *step.tag);
+  HANSA_CO_CHECK(co_await check_limit(step));
+  registry::ManifestDeletion deletion{.who = who, .repository = step.repository, .reference = *step.tag};
+  HANSA_CO_TRY(const registry::Amendment rules, co_await ports_.hooks.before_deletion(std::move(deletion)));
+  catalog::Planner planner = [&](const catalog::Planning& planning) -> Result<catalog::Plan> {
+    HANSA_TRY(catalog::Plan plan, plan_delete_tag(planning, step.repository, *step.tag, step.current));
+    plan.author = author_of(who.identity(), who.client());
+    plan.cause = catalog::cause::restore;
+    if (rules) HANSA_CHECK(rules(planning, plan));
+    return request_.dry_run ? catalog::Plan{} : std::move(plan);
+  };
+  HANSA_CO_CHECK(co_await ports_.catalog.submit(std::move(planner), catalog::Weight::heavy));
+  co_return Result<void>{};
 }
 
 }  // namespace hansa::history

@@ -6,8 +6,10 @@
 
 #include <string>
 
+#include "catalog/query/usage.h"
 #include "extensions/history/caller.h"
 #include "extensions/history/restore_plan.h"
+#include "registry/hooks.h"
 #include "registry/plane/blob_plane.h"
 #include "registry/registry.h"
 
@@ -19,13 +21,14 @@ class Restorer {
     catalog::Catalog& catalog;
     registry::BlobPlane& plane;
     registry::Registry& registry;
+    const registry::Hooks& hooks;
   };
   Restorer(Ports ports, const Manager& manager, const Caller& caller, const RestoreRequest& request)
       : ports_(ports), manager_(manager), caller_(caller), request_(request) {}
 
   // Takes the next steps, and returns their outcomes in the JSON form of docs/reference/openapi.yaml. A step that fails
-  // does not fail the request. A tag that a client changes meanwhile is not overwritten. A dry run checks content and
-  // permissions, but not the rules that a push meets. Fails like require_history() and restore_steps().
+  // does not fail the request. A tag that a client changes meanwhile is not overwritten. A dry run asks the same rules,
+  // each time about today's tags. Fails like require_history() and restore_steps().
   io::Task<Result<Json>> run();
 
  private:
@@ -35,12 +38,18 @@ class Restorer {
   io::Task<Result<ImageContent>> content(const RestoreStep& step);
   io::Task<Result<void>> push(auth::Access who, const RestoreStep& step, const oci::Digest& digest, bool with_tag);
   io::Task<Result<void>> push_parts(const RestoreStep& step, const ImageContent& parts);
+  io::Task<Result<void>> preview(auth::Access who, const oci::RepositoryName& name, registry::ManifestPush push);
+  io::Task<Result<void>> ask_rules(registry::ManifestWrite write);
   io::Task<Result<auth::Access>> access_for(const char* method, std::string reference);
 
   const Ports ports_;
   const Manager& manager_;
   const Caller& caller_;
   const RestoreRequest& request_;
+  // What a dry run would have added to the namespace. Content that two requests share counts twice.
+  std::uint64_t previewed_bytes_ = request_.previewed_bytes;
+  catalog::Usage::Content previewed_;
+  bool may_exceed_quota_ = false;  // For that reason, in the present step.
 };
 
 }  // namespace hansa::history

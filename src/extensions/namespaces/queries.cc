@@ -289,7 +289,8 @@ Result<Json> namespace_json(const Request& request, const Namespace& record, Rol
   json["history"] = {{"keepContentFor", config::format_duration(std::chrono::milliseconds(record.keep_content_ms))}};
   HANSA_TRY(auto view, request.ports.catalog.snapshot());
   HANSA_TRY(const catalog::NamespaceUsage usage, catalog::Usage(view).of(record.name));
-  json["usage"] = {{"bytes", usage.bytes}};
+  HANSA_TRY(const std::uint64_t kept, catalog::Usage(view).kept_by(record.name));
+  json["usage"] = {{"bytes", usage.bytes}, {"keptBytes", kept}};
   if (!record.quota.is_null()) json["quota"] = record.quota;
   if (!record.retention.is_null()) json["retention"] = record.retention;
   if (!record.rules.is_null()) json["rules"] = record.rules;

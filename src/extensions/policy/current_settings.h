@@ -8,6 +8,7 @@
 
 #include "base/mutex.h"
 #include "extensions/policy/settings.h"
+#include "registry/auth/access.h"
 
 namespace hansa::policy {
 
@@ -37,9 +38,13 @@ class CurrentSettings {
   void set_namespaces(std::shared_ptr<NamespaceSettings> source) { namespaces_ = std::move(source); }
   bool has_namespaces() const { return namespaces_ != nullptr; }
 
-  // Both fail if the namespace's settings cannot be read. The caller must then refuse what they might forbid.
+  // These fail if the namespace's settings cannot be read. The caller must then refuse what they might forbid.
   Result<RepositorySettings> of(const oci::RepositoryName& name) const {
     return with_file(namespaces_ ? namespaces_->in_view(name) : nullptr);
+  }
+  // The permissions of a request that was authenticated are current, and so it reads nothing.
+  Result<RepositorySettings> of(const oci::RepositoryName& name, const auth::Access& who) const {
+    return who.policy()->has_namespace(auth::namespace_of(name)) ? for_pull(name) : of(name);
   }
   Result<RepositorySettings> for_pull(const oci::RepositoryName& name) const {
     return with_file(namespaces_ ? namespaces_->for_pull(name) : nullptr);

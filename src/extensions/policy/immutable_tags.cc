@@ -93,7 +93,7 @@ io::Task<Result<std::vector<oci::Digest>>> ImmutableTags::find_extended(const re
 }
 
 io::Task<Result<registry::Amendment>> ImmutableTags::before_push(registry::ManifestWrite write) {
-  HANSA_CO_TRY(const RepositorySettings settings, settings_.of(write.repository));
+  HANSA_CO_TRY(const RepositorySettings settings, settings_.of(write.repository, write.who));
   std::erase_if(write.tags, [&](const oci::Tag& tag) {
     return !oci::is_attachment_tag(tag) && !settings.is_immutable(write.repository, tag);
   });

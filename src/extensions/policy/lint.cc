@@ -79,7 +79,7 @@ io::Task<Result<registry::Amendment>> Lint::before_push(registry::ManifestWrite 
   }
   HANSA_CO_TRY(missing, co_await without_labels(write, std::move(missing)));
   if (missing.empty()) co_return registry::Amendment();
-  co_await record_failure(write);
+  if (!write.preview) co_await record_failure(write);
   co_return registry::lint_refusal(write.digest, config, missing);
 }
 

@@ -74,6 +74,15 @@ Result<void> limit_bytes(catalog::Snapshot& view, const registry::ManifestWrite&
                                  {.current = current, .projected = projected, .limit = limit});
 }
 
+Result<void> limit_kept_bytes(catalog::Usage& usage, const std::string& name, std::uint64_t quota) {
+  HANSA_TRY(const std::uint64_t kept, usage.kept_by(name));
+  if (kept / kept_bytes_per_quota < quota) return {};
+  return registry::quota_refusal(
+      "the history of namespace " + name +
+          " keeps too many bytes for its quota; ask an owner to purge it or to shorten history.keepContentFor",
+      {.current = kept, .projected = kept, .limit = quota * kept_bytes_per_quota});
+}
+
 // Every push that makes the namespace larger writes and compares one key, so the snapshot has all the earlier ones.
 Result<void> limit_namespace(const catalog::Planning& planning, const registry::ManifestWrite& write,
                              std::uint64_t limit, meta::Commit& commit) {
@@ -81,13 +90,16 @@ Result<void> limit_namespace(const catalog::Planning& planning, const registry::
   catalog::Usage usage(planning.view);
   HANSA_TRY(const auto stored, planning.view.manifest_record(write.repository, write.digest));
   if (stored && stored->record.upstream.empty()) return {};  // The commit compares this record.
-  HANSA_TRY(const std::uint64_t added, usage.added_by(name, write.digest, *write.manifest));
-  HANSA_TRY(const catalog::NamespaceUsage current, usage.of(name));
+  HANSA_TRY(const std::uint64_t added,
+            write.preview ? write.preview->added_bytes : usage.added_by(name, write.digest, *write.manifest));
+  HANSA_TRY(catalog::NamespaceUsage current, usage.of(name));
   if (!current.complete) {
     return make_error(ErrorCode::unavailable, Subject::repository,
                       "the size of namespace " + name +
                           " is unknown while the references of its manifests are loading; try again soon");
   }
+  if (write.preview) current.bytes += write.preview->earlier_bytes;
+  if (added > 0 && !write.is_restore) HANSA_CHECK(limit_kept_bytes(usage, name, limit));
   if (added > 0 && current.bytes + added > limit) {
     return registry::quota_refusal("namespace " + name +
                                        " would exceed its quota of bytes; delete images, or ask an administrator to "
@@ -102,7 +114,7 @@ Result<void> limit_namespace(const catalog::Planning& planning, const registry::
 }  // namespace
 
 io::Task<Result<registry::Amendment>> Quotas::before_push(registry::ManifestWrite write) {
-  HANSA_CO_TRY(const RepositorySettings settings, settings_.of(write.repository));
+  HANSA_CO_TRY(const RepositorySettings settings, settings_.of(write.repository, write.who));
   const std::uint64_t repositories = settings.file->max_repositories;
   const std::uint64_t bytes = settings.file->max_bytes_of(write.repository);
   const std::uint64_t namespace_bytes = settings.of_namespace ? settings.of_namespace->max_namespace_bytes : 0;

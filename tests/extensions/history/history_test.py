@@ -299,6 +299,8 @@ class HostileRobot(OnOneNode):
         outcomes = [robot.restore(repository='web/a', tag='x', digest=digests[i % 2]) for i in range(13)]
         self.assertEqual(owner.restore(namespace='web', to=before), {'prod': 'restored', 'x': 'newer'})
         self.assertEqual(outcomes.count({'x': 'restored'}), 2)
+        self.assertEqual(robot.restore(namespace='web', to=before, removeNewer=True), {'x': 'failed'})
+        self.assertEqual(owner.restore(namespace='web', to=before, removeNewer=True), {'x': 'removed'})
 
     def test_floods_drop_neither_needed_entries_nor_those_of_others(self):
         owner, robot = self.start_team({'gcInterval': '1s'}, maxChanges=10)
@@ -348,7 +350,65 @@ class HostileRobot(OnOneNode):
         self.assertIn('1 newer', self.history('restore', 'web', '--namespace', '--to', '2d').stdout)
         for digest in (bad, child):
             robot.delete('web/a', digest)
-        self.assertRegex(self.history('purge', f'web/a@{bad}', '--dry-run').stdout, f'its part {child}\nblob {blob} can be pulled')
+        self.assertRegex(self.history('purge', f'web/a@{bad}', '--dry-run').stdout, 
+                         f'blob {blob} can be pulled(.*\n)+  image web/a@{child} .kept by the history')
+
+    def test_purge_of_an_index_spares_the_images_that_it_only_lists(self):
+        owner, robot = self.start_team()
+        pinned, _ = owner.push_untagged('web/a', b'deployed by digest')
+        junk = robot.push_index('web/a', 'junk', [pinned])
+        note, _ = robot.push_untagged('web/a', b'note', subject=junk)
+        for digest in (note, junk, pinned):
+            robot.delete('web/a', digest)
+        purged = owner.call('purges', repository='web/a', digest=junk)
+        self.assertEqual((purged['parts'], [image['digest'] for image in purged['images']]), ([note], [pinned]))
+        self.assertEqual(owner.restore(repository='web/a', digest=pinned), {pinned: 'restored'})
+
+    def test_preview_has_the_outcomes_of_the_restore(self):
+        owner, robot = self.start_team()
+        images = [robot.push_image('web/a', tag, layers=1, layer_size=10_000, seed=tag)[0] for tag in 'abc']
+        robot.push_image('web/a', 'v1', layers=0, seed=2)
+        before = owner.now()
+        for digest in images:
+            robot.delete('web/a', digest)
+        for tag in ('v1', 'v2', 'x'):
+            robot.push_image('web/a', tag, layers=0, seed=3)
+        self.manage('PATCH', '/web', {'version': self.manage('GET', '/web')['version'], 'quota': {'maxBytes': 27_000},
+                                      'rules': [{'repositories': ['**'], 'immutableTags': ['^v']}]})
+
+        def outcomes(**fields):
+            page = owner.call('restores', namespace='web', to=before, removeNewer=True, **fields)
+            return page['items'] + (outcomes(**fields | {'last': page['next']}) if 'next' in page else [])
+        changes, preview = owner.changes(), outcomes(dryRun=True)
+        self.assertEqual(owner.changes(), changes)
+        self.assertEqual([item['tag'] for item in preview if item['outcome'] == 'failed'], ['c', 'v1', 'v2'])
+        self.assertEqual([item['outcome'] for item in outcomes()], [item['outcome'] for item in preview])
+
+    def test_preview_warns_if_only_the_sum_of_its_pages_exceeds_the_quota(self):
+        owner, robot = self.start_team()
+        images = [robot.push_image('web/a', tag, layers=1, layer_size=10_000, seed=tag)[0] for tag in ('a', 'z')]
+        robot.set_tags('web/a', images[0], [f'b{number}' for number in range(99)])
+        before = owner.now()
+        for digest in images:
+            robot.delete('web/a', digest)
+        self.manage('PATCH', '/web', {'version': self.manage('GET', '/web')['version'], 'quota': {'maxBytes': 15_000}})
+        first = owner.call('restores', namespace='web', to=before, dryRun=True)
+        last, = owner.call('restores', namespace='web', to=before, dryRun=True, last=first['next'])['items']
+        self.assertEqual((last['tag'], last['reason']), ('z', 'it may exceed the quota of the namespace'))
+
+    def test_deleting_after_each_push_does_not_evade_the_quota(self):
+        owner, robot = self.start_team(kt.FAST_GC)
+        self.manage('PATCH', '/web', {'version': self.manage('GET', '/web')['version'], 'quota': {'maxBytes': 12_000}})
+        for number in range(5):
+            digest, _ = robot.push_image('web/a', 'v1', layers=1, layer_size=10_000, seed=number)
+            robot.delete('web/a', digest)
+        ht.wait_for(lambda: self.manage('GET', '/web')['usage']['keptBytes'] > 50_000, SECONDS, 'the images are kept')
+        with self.assertRaisesRegex(AssertionError, '413.*history of namespace web keeps too many'):
+            robot.push_image('web/a', 'v1', layers=0)
+        self.assertEqual(owner.restore(repository='web/a', tag='v1'), {'v1': 'restored'})
+        self.assertLess(self.manage('GET', '/web')['usage']['keptBytes'], 45_000)
+        owner.call('purges', repository='web/a', all=True)
+        self.assertEqual(self.manage('GET', '/web')['usage']['keptBytes'], 0)
 
     @pytest.mark.release_only  # The preloaded library fails during the start of a sanitizer.
     @pytest.mark.skipif(not fake_clock.LIBRARY, reason='needs libfaketime')

@@ -29,7 +29,7 @@ export interface Namespace extends NamespaceSummary {
   members?: Member[];
   history?: { keepContentFor: string };
   quota?: { maxBytes: number } | null;
-  usage?: { bytes: number };
+  usage?: { bytes: number; keptBytes: number };
   retention?: Entry[];
   rules?: Entry[];
   warnings?: string[];

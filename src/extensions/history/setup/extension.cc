@@ -39,7 +39,8 @@ class HistoryExtension final : public Extension {
   explicit HistoryExtension(Host& host)
       : host_(host),
         manager_(*node::part_of<HistoryPart>(host.node).manager),
-        operations_(manager_, {host.node.catalog(), host.node.components().plane, host.node.registry()}) {
+        operations_(manager_, {host.node.catalog(), host.node.components().plane, host.node.registry(),
+                               host.node.components().hooks}) {
     manager_.set_audit(host.audit.log());
     host.services.set<history::Service*>(&manager_);
   }

@@ -73,7 +73,7 @@ function Repositories({ namespace: { name, may } }: SectionProps) {
   );
 }
 
-function Usage({ bytes, maxBytes }: { bytes: number; maxBytes?: number }) {
+function Usage({ bytes, keptBytes, maxBytes }: { bytes: number; keptBytes: number; maxBytes?: number }) {
   const part = maxBytes ? bytes / maxBytes : 0;
   const tone = part >= 1 ? 'bad' : part >= nearlyFull ? 'warn' : '';
   return (
@@ -87,6 +87,7 @@ function Usage({ bytes, maxBytes }: { bytes: number; maxBytes?: number }) {
         </p>
         {maxBytes ? <Bar part={Math.min(part, 1)} tone={tone} /> : null}
         {part >= 1 && <p>The quota is used up, so pushes of new content are refused.</p>}
+        {keptBytes > 0 && <p>The history keeps another {sizeText(keptBytes)} of replaced and deleted images.</p>}
         <p class="detail">Shared layers count once. Untagged images count until garbage collection removes them.</p>
       </div>
     </Card>
@@ -117,7 +118,7 @@ export function Overview({ namespace }: SectionProps) {
     <div class="with-sidebar">
       <Repositories namespace={namespace} />
       <div class="stack">
-        {namespace.usage && <Usage bytes={namespace.usage.bytes} maxBytes={namespace.quota?.maxBytes} />}
+        {namespace.usage && <Usage {...namespace.usage} maxBytes={namespace.quota?.maxBytes} />}
         <Commands namespace={namespace} />
       </div>
     </div>
