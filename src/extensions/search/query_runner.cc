@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "base/strings.h"
+#include "extensions/accounts/descriptions.h"
 
 namespace hansa::search {
 namespace {
@@ -58,7 +59,18 @@ Result<Repository> QueryRunner::read_repository(const RepositoryEntry& entry, co
   if (repository.newest) HANSA_CHECK(add_scans(*repository.newest, detail));
   repository.starred = std::ranges::binary_search(caller_.marks.stars, entry.name);
   repository.bookmarked = std::ranges::binary_search(caller_.marks.bookmarks, entry.name);
+  HANSA_TRY(auto view, catalog_.snapshot());
+  HANSA_TRY(repository.description, accounts::description_text(view, entry.name));
   return repository;
+}
+
+Result<std::vector<std::string>> QueryRunner::described_with(const std::string& text) {
+  if (text.size() < min_text_in_descriptions) return std::vector<std::string>();
+  HANSA_TRY(auto view, catalog_.snapshot());
+  return accounts::find_described(view, [&](std::string_view description) -> Result<bool> {
+    HANSA_CHECK(budget_.spend());
+    return contains_ignoring_case(description, text);
+  });
 }
 
 Result<Page<Repository>> QueryRunner::repositories(const RepositoryQuery& query) {
@@ -68,12 +80,13 @@ Result<Page<Repository>> QueryRunner::repositories(const RepositoryQuery& query)
   RepositoryQuery cleaned = query;
   cleaned.text = strings::trim(query.text, "/");
   ReadSet read_set = readable();
-  HANSA_TRY(const auto matches, select_repositories(table_, read_set, cleaned, caller_.marks));
+  HANSA_TRY(const auto described, described_with(cleaned.text));
+  HANSA_TRY(const auto matches, select_repositories(table_, read_set, cleaned, caller_.marks, described));
   Page<Repository> page{.items = {}, .total = matches.total};
   page.items.reserve(matches.items.size());
   for (const Match& match : matches.items) {
     HANSA_TRY(Repository repository, read_repository(*match.repository, query.detail));
-    repository.rank = rank_of(cleaned.text, repository.name).value();
+    repository.rank = rank_of(cleaned.text, repository.name).value_or(rank_of_description);
     page.items.push_back(std::move(repository));
   }
   return page;

@@ -29,13 +29,13 @@ Result<void> check_filter(const Filter& filter);
 
 class QueryRunner {
  public:
-  // `scans` is the catalog from which the state of scans is read, or null if scanning is off.
-  QueryRunner(const IndexView& index, catalog::Catalog* scans, const Caller& caller, ReadSetCache& read_sets,
-              Budget& budget)
+  QueryRunner(const IndexView& index, catalog::Catalog& catalog, bool has_scans, const Caller& caller,
+              ReadSetCache& read_sets, Budget& budget)
       : table_(*index.table),
         rows_(index.read->connection()),
         reports_(index.read->connection()),
-        scans_(scans),
+        catalog_(catalog),
+        scans_(has_scans ? &catalog : nullptr),
         caller_(caller),
         read_sets_(read_sets),
         budget_(budget) {}
@@ -56,6 +56,7 @@ class QueryRunner {
   Result<const RepositoryEntry*> find_readable(const std::string& name) const;
   Result<Repository> read_repository(const RepositoryEntry& entry, const Detail& detail);
   Result<Page<Image>> read_images(const ImageQuery& query, const ManifestSet* manifests);
+  Result<std::vector<std::string>> described_with(const std::string& text);
   RowReader::Found collect_into(ManifestSet& manifests);
   Result<void> check_sort(Sort sort) const;
   Result<void> add_scans(Image& image, const Detail& detail);
@@ -63,7 +64,8 @@ class QueryRunner {
   const Table& table_;
   RowReader rows_;
   ReportRows reports_;
-  catalog::Catalog* const scans_;
+  catalog::Catalog& catalog_;
+  catalog::Catalog* const scans_;  // Null if scanning is off.
   const Caller& caller_;
   ReadSetCache& read_sets_;
   Budget& budget_;

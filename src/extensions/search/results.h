@@ -173,8 +173,9 @@ struct Image {
 
 struct Repository {
   std::string name;
-  Timestamp updated;       // The latest time at which one of its images was built or tagged.
-  std::uint64_t size = 0;  // Of the distinct blobs and manifests that its tags reach.
+  std::string description;  // What its owners have written, or empty.
+  Timestamp updated;        // The latest time at which one of its images was built or tagged.
+  std::uint64_t size = 0;   // Of the distinct blobs and manifests that its tags reach.
   std::uint64_t tags = 0;
   std::vector<Platform> platforms;
   std::vector<std::string> vendors;

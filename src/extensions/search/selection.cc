@@ -180,12 +180,13 @@ std::optional<int> rank_of(std::string_view text, std::string_view name) {
 }
 
 Result<Page<Match>> select_repositories(const Table& table, ReadSet& readable, const RepositoryQuery& query,
-                                        const accounts::Marks& marks) {
+                                        const accounts::Marks& marks, const std::vector<std::string>& described) {
   PageCollector page(query.page);
   const Sort sort = query.page.sort;
   table.for_each([&](const RepositoryEntry& repository) {
     if (repository.tags.empty()) return;
-    const auto rank = rank_of(query.text, repository.name);
+    auto rank = rank_of(query.text, repository.name);
+    if (!rank && std::ranges::binary_search(described, repository.name)) rank = rank_of_description;
     if (!rank || !accepts_repository(query.filter, repository, marks) || !readable.contains(repository)) return;
     std::int64_t key = sort_key(sort, repository);
     if (sort == Sort::relevance) key = *rank;

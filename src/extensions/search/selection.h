@@ -18,6 +18,9 @@ namespace hansa::search {
 // Returns zot's rank of a repository's name for a search text, or nullopt if it does not match. Lower is better.
 std::optional<int> rank_of(std::string_view text, std::string_view name);
 
+inline constexpr int rank_of_description = 100'000;         // After every match of a name.
+inline constexpr std::size_t min_text_in_descriptions = 3;  // Shorter texts are in most descriptions.
+
 bool contains_ignoring_case(std::string_view text, std::string_view part);  // Returns true if `part` is empty.
 
 // The manifests that match a query by digest, by layers or by a vulnerability.
@@ -42,8 +45,9 @@ struct Match {
   const TagEntry* tag = nullptr;  // Set only for images.
 };
 
+// `described` has the sorted names of the repositories whose descriptions match.
 Result<Page<Match>> select_repositories(const Table& table, ReadSet& readable, const RepositoryQuery& query,
-                                        const accounts::Marks& marks);
+                                        const accounts::Marks& marks, const std::vector<std::string>& described = {});
 // Ignores ImageQuery::digest. If `manifests` is not null, a tag must lead to one of them.
 Result<Page<Match>> select_images(const Table& table, ReadSet& readable, const ImageQuery& query,
                                   const ManifestSet* manifests);

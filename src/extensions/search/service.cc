@@ -179,7 +179,7 @@ class IndexSession final : public Session {
     std::function<Result<void>()> query = [&]() -> Result<void> {
       HANSA_TRY(const IndexView index, shared_.index.view());
       budget_.begin_query();
-      QueryRunner runner(index, shared_.scans, caller_, shared_.read_sets, budget_);
+      QueryRunner runner(index, shared_.catalog, shared_.scans != nullptr, caller_, shared_.read_sets, budget_);
       auto result = (runner.*method)(arguments...);
       if (!result && result.error().code == ErrorCode::corrupt) index.file->note_damage();
       HANSA_TRY(answer, std::move(result));

@@ -37,6 +37,7 @@ export interface Page<T> {
 
 export interface RepositorySummary {
   Name: string;
+  Description: string;
   LastUpdated: string | null;
   Size: string;
   TagCount: number;
@@ -116,7 +117,7 @@ interface Paginated<T> {
 
 const signatureFields = 'SignatureInfo { Status KeyName Reason }';
 const scanFields = 'Status Count CriticalCount HighCount MediumCount LowCount UnknownCount';
-const repositoryFields = `Name LastUpdated Size TagCount DownloadCount StarCount Platforms { Os Arch }
+const repositoryFields = `Name Description LastUpdated Size TagCount DownloadCount StarCount Platforms { Os Arch }
   NewestImage { Tag Kind ArtifactType Description ${signatureFields} Vulnerabilities { ${scanFields} } }`;
 export const imageFields = `RepoName Tag Digest Kind ArtifactType Size DownloadCount TaggedTimestamp TaggedBy
   ${signatureFields} Manifests { Digest Size Platform { Os Arch } } Vulnerabilities { ${scanFields} }`;

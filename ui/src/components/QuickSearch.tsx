@@ -23,11 +23,11 @@ interface Suggestion {
 function suggestionsOf(results: SearchResults | null | undefined, typed: string): Suggestion[] {
   if (!results?.total) return [];
   return [
-    ...results.repositories.map(({ Name, NewestImage }) => ({
+    ...results.repositories.map(({ Name, Description, NewestImage }) => ({
       label: Name,
       to: paths.repository(Name),
       icon: NewestImage?.Kind ?? 'image',
-      detail: NewestImage?.Description,
+      detail: Description || NewestImage?.Description,
     })),
     ...results.images.map((image) => ({
       label: `${image.RepoName}:${image.Tag}`,

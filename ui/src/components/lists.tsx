@@ -37,6 +37,7 @@ export function Count({ icon, count, unit }: { icon: IconName; count: number; un
 
 function RepositoryRow({ repository }: { repository: RepositorySummary }) {
   const newest = repository.NewestImage;
+  const description = repository.Description || newest?.Description;
   return (
     <li class="row">
       <KindEmblem kind={newest?.Kind} />
@@ -47,7 +48,7 @@ function RepositoryRow({ repository }: { repository: RepositorySummary }) {
           </Link>
           {newest && <SignatureBadge signatures={newest.SignatureInfo} />}
         </div>
-        {newest?.Description && <p class="row-description">{newest.Description}</p>}
+        {description && <p class="row-description">{description}</p>}
         <div class="row-meta">
           <Count icon="tag" count={repository.TagCount} unit="tag" />
           <Count icon="download" count={repository.DownloadCount} unit="pull" />

@@ -138,6 +138,7 @@ Output repository_output(const results::Repository& repository, const auth::Acce
     if (field == "IsStarred") return repository.starred;
     if (field == "Rank") return repository.rank;
     if (field == "TagCount") return repository.tags;
+    if (field == "Description") return repository.description;
     if (field == "Permissions") return permissions_output(repository.name, caller);
     return unresolved(field);
   });

@@ -1,0 +1,31 @@
+// The descriptions that owners give to repositories. The extension `namespaces` writes them, and searches read them.
+// The functions have the errors and the thread rule of catalog::Snapshot.
+#pragma once
+
+#include <functional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "base/json_fields.h"
+#include "catalog/query/snapshot.h"
+
+namespace hansa::accounts {
+
+inline constexpr std::string_view description_prefix = "description/";  // The name of the repository follows.
+
+struct Description : catalog::RecordBase {
+  std::string text;
+};
+void for_fields(Is<Description> auto& record, auto field) {
+  field("text", record.text);
+}
+
+// Returns empty text if the repository has none.
+Result<std::string> description_text(catalog::Snapshot& view, std::string_view repository);
+
+// Returns the sorted names of the repositories whose descriptions `matches` accepts. Its error ends the search.
+Result<std::vector<std::string>> find_described(catalog::Snapshot& view,
+                                                const std::function<Result<bool>(std::string_view)>& matches);
+
+}  // namespace hansa::accounts
