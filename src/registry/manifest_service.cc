@@ -197,6 +197,7 @@ io::Task<Result<ManifestPushed>> ManifestService::put(auth::Access who, oci::Rep
   if (deps_.hooks != nullptr) {
     ManifestWrite write{
         .who = who, .repository = repository, .digest = digest, .tags = tags, .manifest = manifest, .body = body};
+    write.is_restore = push.from_history;
     HANSA_CO_TRY(amendment, co_await stable_refusal(deps_.hooks->before_push(std::move(write))));
   }
   HANSA_CO_TRY(auto stored, co_await deps_.plane.put(repository, digest, *body));
@@ -215,14 +216,15 @@ io::Task<Result<ManifestPushed>> ManifestService::put(auth::Access who, oci::Rep
   change.credential = credential_of(who.identity());
   change.from_history = push.from_history;
   set_permission_checks(change, who);
-  PlannerFactory make_planner = [change = std::move(change), amendment,
+  PlannerFactory make_planner = [change = std::move(change), amendment, allowed = allowed_by(who, repository),
                                  author = author_of(who.identity(), who.client())](const Durability& durability) {
     auto put = change;
     put.receipts = durability.receipts;
     put.object = durability.object;
-    return amended([put = std::move(put), author](
-                       const catalog::Planning& planning) { return made_by(author, plan_put_manifest(planning, put)); },
-                   amendment);
+    catalog::Planner planner = [put = std::move(put), author](const catalog::Planning& planning) {
+      return made_by(author, plan_put_manifest(planning, put));
+    };
+    return amended(fenced(std::move(planner), change.repository, allowed), amendment);
   };
   // An amendment may read the whole repository, as a quota does.
   const catalog::Weight weight = amendment ? catalog::Weight::heavy : planning_weight(*manifest);

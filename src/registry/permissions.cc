@@ -6,6 +6,7 @@
 
 #include "base/oci/digest.h"
 #include "catalog/internal_repository.h"
+#include "catalog/plan/plan_namespace.h"
 #include "registry/auth/audit.h"
 
 namespace hansa::registry {
@@ -37,6 +38,20 @@ Result<void> require_push(const auth::Access& who, const oci::RepositoryName& re
   if (catalog::is_internal(repository)) return reserved_name_error(repository);
   if (who.may_push(repository)) return {};
   return permission_error(who, auth::to_string(auth::Action::create), repository);
+}
+
+AllowedBy allowed_by(const auth::Access& who, const oci::RepositoryName& repository) {
+  return who.policy()->has_namespace(auth::namespace_of(repository)) ? AllowedBy::name_space : AllowedBy::configuration;
+}
+
+catalog::Planner fenced(catalog::Planner planner, const oci::RepositoryName& repository, AllowedBy allowed) {
+  if (allowed != AllowedBy::name_space) return planner;
+  return [planner = std::move(planner), name = std::string(auth::namespace_of(repository))](
+             const catalog::Planning& planning) -> Result<catalog::Plan> {
+    HANSA_TRY(catalog::Plan plan, planner(planning));
+    if (plan.commit) HANSA_CHECK(catalog::require_open(planning.view, name, *plan.commit));
+    return plan;
+  };
 }
 
 std::string quota_key(std::string_view user, std::string_view address) {

@@ -1,9 +1,11 @@
 // Permission checks and client identification, shared by the registry's services.
 #pragma once
 
+#include <cstdint>
 #include <string>
 #include <string_view>
 
+#include "catalog/catalog.h"
 #include "catalog/records/activity_records.h"
 #include "registry/registry.h"
 
@@ -15,6 +17,14 @@ Result<void> require(const auth::Access& who, auth::Action action, const oci::Re
 
 // Succeeds if the caller may push to the repository. Fails like require().
 Result<void> require_push(const auth::Access& who, const oci::RepositoryName& repository);
+
+// What has allowed a write. The content of an upload is fixed by its digest when it is allowed, so only the deletion of
+// the namespace makes a later end differ from an earlier one.
+enum class AllowedBy : std::uint8_t { configuration, name_space };
+AllowedBy allowed_by(const auth::Access& who, const oci::RepositoryName& repository);
+
+// Returns a planner whose commits apply only while the namespace that has allowed them is open.
+catalog::Planner fenced(catalog::Planner planner, const oci::RepositoryName& repository, AllowedBy allowed);
 
 // Returns the key under which per-client quotas count a request: "user NAME", or "client ADDRESS" for an anonymous
 // request. Returns an empty string if both are unknown.

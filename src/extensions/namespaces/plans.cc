@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "base/strings.h"
+#include "catalog/plan/plan_namespace.h"
 #include "extensions/accounts/stored.h"
 #include "extensions/accounts/times.h"
 #include "host/config/units.h"
@@ -240,10 +241,10 @@ Result<catalog::Plan> plan_edit(const catalog::Planning& planning, const Edit& e
   }
   HANSA_CHECK(edit_robots(planning, edit, commit, outcome));
   // This also ends the state that an interrupted deletion has left.
-  HANSA_TRY(const meta::Revision open, planning.view.mod_of(keys::open_marker(edit.name)));
+  HANSA_TRY(const meta::Revision open, planning.view.mod_of(catalog::open_marker_key(edit.name)));
   if (open == 0) {
-    commit.compares.push_back({.key = keys::open_marker(edit.name), .equals = 0});
-    accounts::put_record(commit, keys::open_marker(edit.name), OpenMarker{});
+    commit.compares.push_back({.key = catalog::open_marker_key(edit.name), .equals = 0});
+    accounts::put_record(commit, catalog::open_marker_key(edit.name), OpenMarker{});
   }
   if (commit.puts.empty() && commit.deletes.empty()) return catalog::Plan{};
   HANSA_CHECK(note_change(planning, edit.name, outcome.created ? 1 : 0, commit));

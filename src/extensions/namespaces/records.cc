@@ -8,10 +8,6 @@ std::string keys::name_space(std::string_view name) {
   return std::string(namespace_prefix).append(name);
 }
 
-std::string keys::open_marker(std::string_view name) {
-  return std::string("namespace-open/").append(name);
-}
-
 std::string keys::robots_of(std::string_view name) {
   return std::string(accounts::keys::robot_prefix).append(name).append("/");
 }
@@ -26,6 +22,7 @@ std::string keys::description(std::string_view repository) {
 
 std::shared_ptr<const auth::NamespaceRules> compile(const Namespace& record) {
   auto rules = std::make_shared<auth::NamespaceRules>(record.name, record.is_public);
+  if (record.quota.is_null() && record.rules.is_null()) rules->set_unrestricted();
   for (const Member& member : record.members) {
     const auto role = auth::parse_role(member.role);
     if (role && member.is_group) rules->add_group(*role, member.source, member.name);
@@ -70,10 +67,6 @@ void for_fields(Is<Index> auto& record, auto field) {
   field("serial", record.serial);
   field("n", record.count);
   field("recent", record.recent);
-}
-
-void for_fields(Is<Description> auto& record, auto field) {
-  field("text", record.text);
 }
 
 }  // namespace hansa::namespaces

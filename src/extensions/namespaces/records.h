@@ -12,6 +12,7 @@
 
 #include "base/io/clock.h"
 #include "base/json.h"
+#include "extensions/accounts/descriptions.h"
 #include "extensions/accounts/records.h"
 #include "registry/auth/namespaces.h"
 
@@ -19,11 +20,9 @@ namespace hansa::namespaces {
 
 namespace keys {
 inline constexpr std::string_view namespace_prefix = "namespace/";
-inline constexpr std::string_view description_prefix = "description/";
+using accounts::description_prefix;
 inline constexpr std::string_view index = "account/namespaces";
 std::string name_space(std::string_view name);
-// Exists while the namespace accepts pushes. They compare it, and a deletion removes it first. See removal.h.
-std::string open_marker(std::string_view name);
 std::string robots_of(std::string_view name);  // A prefix.
 std::string robot(std::string_view name, std::string_view robot);
 std::string description(std::string_view repository);
@@ -68,9 +67,7 @@ struct Index : catalog::RecordBase {
 
 struct OpenMarker : catalog::RecordBase {};
 
-struct Description : catalog::RecordBase {
-  std::string text;
-};
+using accounts::Description;
 
 std::shared_ptr<const auth::NamespaceRules> compile(const Namespace& record);
 

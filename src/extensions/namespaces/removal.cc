@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "base/io/wait.h"
+#include "catalog/plan/plan_namespace.h"
 #include "catalog/plan/plan_parts.h"
 #include "extensions/accounts/stored.h"
 #include "extensions/namespaces/repositories.h"
@@ -36,7 +37,8 @@ Result<catalog::Plan> plan_close(const catalog::Planning& planning, const Remova
   HANSA_CHECK(require_no_manifests(planning.view, removal.name));
   meta::Commit commit = accounts::empty_commit(planning);
   // If an earlier attempt has closed it, the commit still brings the view up to date.
-  if (require_open(planning.view, removal.name, commit)) commit.deletes.push_back(keys::open_marker(removal.name));
+  if (catalog::require_open(planning.view, removal.name, commit))
+    commit.deletes.push_back(catalog::open_marker_key(removal.name));
   HANSA_CHECK(note_change(planning, removal.name, 0, commit));
   return accounts::plan_of(std::move(commit));
 }
@@ -75,11 +77,11 @@ Result<catalog::Plan> plan_removal_step(const catalog::Planning& planning, const
   is_last = false;
   catalog::Snapshot& view = planning.view;
   HANSA_CHECK(require_namespace(view, removal.name, removal.version));
-  HANSA_TRY(const meta::Revision open, view.mod_of(keys::open_marker(removal.name)));
+  HANSA_TRY(const meta::Revision open, view.mod_of(catalog::open_marker_key(removal.name)));
   if (open != 0)
     return make_error(ErrorCode::exists, Subject::request, "the namespace was changed during its deletion");
   catalog::Draft draft(planning.operation);
-  draft.same(keys::open_marker(removal.name), 0);
+  draft.same(catalog::open_marker_key(removal.name), 0);
   HANSA_TRY(const auto populated, repositories_in(view, removal.name, "", 1));
   if (!populated.empty()) {
     HANSA_CHECK(draft_blob_deletions(planning, populated[0], draft));
@@ -132,18 +134,6 @@ io::Task<Result<void>> remove_namespace(catalog::Catalog& catalog, history::Serv
   // If this fails too, the refusal of a push says what to do.
   static_cast<void>(co_await io::uncancelled(catalog.submit(std::move(reopen))));
   co_return removed;
-}
-
-io::Task<Result<registry::Amendment>> PushFence::before_push(registry::ManifestWrite write) {
-  std::string name(auth::namespace_of(write.repository));
-  if (!write.who.policy()->has_namespace(name)) co_return registry::Amendment();
-  co_return [name = std::move(name)](const catalog::Planning& planning, catalog::Plan& plan) {
-    return plan.commit ? require_open(planning.view, name, *plan.commit) : Result<void>();
-  };
-}
-
-io::Task<Result<registry::Amendment>> PushFence::before_deletion(registry::ManifestDeletion) {
-  co_return registry::Amendment();
 }
 
 }  // namespace hansa::namespaces

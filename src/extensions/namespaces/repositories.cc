@@ -5,6 +5,7 @@
 
 #include "base/oci/glob.h"
 #include "base/strings.h"
+#include "catalog/plan/plan_namespace.h"
 #include "catalog/query/history.h"
 #include "extensions/accounts/stored.h"
 #include "extensions/history/surplus.h"
@@ -94,7 +95,7 @@ Result<catalog::Plan> plan_describe(const catalog::Planning& planning, const Des
   if (!edit.version.empty() && edit.version != result.operation) return outdated_version();
   if (edit.text == result.text) return catalog::Plan{};
   meta::Commit commit = accounts::empty_commit(planning);
-  HANSA_CHECK(require_open(planning.view, auth::namespace_of(edit.repository), commit));
+  HANSA_CHECK(catalog::require_open(planning.view, auth::namespace_of(edit.repository), commit));
   const std::string key = keys::description(edit.repository.text());
   HANSA_TRY(const meta::Revision mod, planning.view.mod_of(key));
   commit.compares.push_back({.key = key, .equals = mod});
@@ -112,18 +113,6 @@ Result<catalog::Plan> plan_describe(const catalog::Planning& planning, const Des
       planning, {author, std::string(history::description_action), edit.repository.text(), "description", edit.text},
       plan);
   return plan;
-}
-
-Result<void> require_open(catalog::Snapshot& view, std::string_view name, meta::Commit& commit) {
-  std::string key = keys::open_marker(name);
-  HANSA_TRY(const meta::Revision mod, view.mod_of(key));
-  if (mod == 0) {
-    return make_error(ErrorCode::denied, Subject::repository,
-                      "the namespace " + std::string(name) +
-                          " is being deleted; if that was interrupted, any change of the namespace opens it again");
-  }
-  commit.compares.push_back({.key = std::move(key), .equals = mod});
-  return {};
 }
 
 bool is_mirrored(const std::string& name, const Claims& claims) {

@@ -26,9 +26,6 @@ Result<Description> description_of(catalog::Snapshot& view, const oci::Repositor
 Result<catalog::Plan> plan_describe(const catalog::Planning& planning, const DescriptionEdit& edit,
                                     const catalog::Author& author, Description& result);
 
-// Makes `commit` apply only while the namespace accepts pushes. Fails with denied if it does not.
-Result<void> require_open(catalog::Snapshot& view, std::string_view name, meta::Commit& commit);
-
 // What a new namespace would take over from the configuration.
 struct Claims {
   std::vector<std::string> patterns;      // Of accessControl.

@@ -35,6 +35,8 @@ Result<std::shared_ptr<const StoredRestrictions::Compiled>> StoredRestrictions::
 }
 
 Result<std::shared_ptr<const policy::Settings>> StoredRestrictions::in_view(const oci::RepositoryName& repository) {
+  if (const auth::Namespaces* const directory = directory_; directory != nullptr && directory->are_unused())
+    return nullptr;
   HANSA_TRY(const auto found, read(std::string(auth::namespace_of(repository)), ""));
   return found->restrictions ? found->restrictions->policy : nullptr;
 }
@@ -43,7 +45,8 @@ Result<std::shared_ptr<const policy::Settings>> StoredRestrictions::for_pull(con
   const auth::Namespaces* const directory = directory_;
   if (directory == nullptr) return in_view(repository);
   const auth::TablePtr table = directory->known();
-  if (table == nullptr || table->find(auth::namespace_of(repository)) == nullptr) return nullptr;
+  const auth::NamespaceRules* const rules = table ? table->find(auth::namespace_of(repository)) : nullptr;
+  if (rules == nullptr || !rules->may_restrict()) return nullptr;
   const std::string name(auth::namespace_of(repository));
   auto found = compiled_.find(name);
   if (found == nullptr || found->table_version != table->version()) {

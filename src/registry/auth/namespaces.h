@@ -45,7 +45,12 @@ class NamespaceRules {
   const RepositoryPolicy& policy() const { return policy_; }
   Role role_of(const Identity& principal) const;  // Returns the highest one.
 
+  // False if the namespace is known to have no quota and no rules, so that requests need not look for them.
+  bool may_restrict() const { return may_restrict_; }
+  void set_unrestricted() { may_restrict_ = false; }
+
  private:
+  bool may_restrict_ = true;
   RepositoryPolicy policy_;  // It has one grant for each role, from the reader's to the owner's.
 };
 

@@ -8,8 +8,9 @@ io::Task<Result<std::optional<PlaneRedirect>>> BlobPlane::redirect(catalog::Snap
   co_return std::optional<PlaneRedirect>();
 }
 
-io::Task<Result<void>> BlobPlane::link(oci::RepositoryName repository, StoredBlob stored, std::string upstream) {
-  PlannerFactory make_planner = [repository = std::move(repository), upstream = std::move(upstream),
+io::Task<Result<void>> BlobPlane::link(oci::RepositoryName repository, StoredBlob stored, std::string upstream,
+                                       AllowedBy allowed) {
+  PlannerFactory make_planner = [repository = std::move(repository), upstream = std::move(upstream), allowed,
                                  digest = stored.digest,
                                  size = stored.size](const Durability& durability) -> catalog::Planner {
     catalog::LinkUpload upload{.repository = repository,
@@ -18,9 +19,13 @@ io::Task<Result<void>> BlobPlane::link(oci::RepositoryName repository, StoredBlo
                                .receipts = durability.receipts,
                                .object = durability.object,
                                .upstream = upstream};
-    return [upload = std::move(upload)](const catalog::Planning& planning) { return plan_link(planning, upload); };
+    return fenced(
+        [upload = std::move(upload)](const catalog::Planning& planning) { return plan_link(planning, upload); },
+        repository, allowed);
   };
-  return commit(std::move(stored), std::move(make_planner), catalog::Weight::predictable);
+  // A speculation would guess that the namespace has no open marker.
+  const auto weight = allowed == AllowedBy::name_space ? catalog::Weight::light : catalog::Weight::predictable;
+  return commit(std::move(stored), std::move(make_planner), weight);
 }
 
 }  // namespace hansa::registry

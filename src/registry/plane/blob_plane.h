@@ -22,6 +22,7 @@
 #include <vector>
 
 #include "catalog/catalog.h"
+#include "registry/permissions.h"
 #include "registry/registry.h"
 #include "store/blob/store.h"
 
@@ -171,7 +172,8 @@ class BlobPlane {
   virtual blob::FetchStore& fetch_store() = 0;
 
   // Commits a link from the repository to the blob. `upstream` is for catalog::LinkUpload. Fails like commit().
-  io::Task<Result<void>> link(oci::RepositoryName repository, StoredBlob stored, std::string upstream = {});
+  io::Task<Result<void>> link(oci::RepositoryName repository, StoredBlob stored, std::string upstream = {},
+                              AllowedBy allowed = AllowedBy::configuration);
 };
 
 }  // namespace hansa::registry

@@ -91,6 +91,7 @@ struct BodyProgress {
 // Translates the error of a forwarded request for the client. Failures between nodes, including authentication
 // failures, are not the client's fault and become ErrorCode::unavailable.
 Error to_client_error(Error error, const io::NodeId& owner) {
+  if (error.code == ErrorCode::denied && error.subject == Subject::repository) return error;  // See fenced().
   switch (error.code) {
     case ErrorCode::unavailable:
     case ErrorCode::timeout:
@@ -122,6 +123,7 @@ io::PeerRequest encode_upload_request(const UploadRequest& request) {
     arguments["last"] = request.range->last;
   }
   if (request.digest) arguments["digest"] = request.digest->text();
+  if (request.allowed == AllowedBy::name_space) arguments["inNamespace"] = true;
   return {.verb = std::string(wire_name(request.verb)), .arguments = arguments.dump(), .body = nullptr};
 }
 
@@ -133,6 +135,7 @@ Result<UploadRequest> decode_upload_request(UploadVerb verb, const std::string& 
                         .repository = std::move(repository),
                         .user = json_string(json, "user"),
                         .session = json_string(json, "session")};
+  if (json_flag(json, "inNamespace")) request.allowed = AllowedBy::name_space;
   if (const auto first = find_json_number(json, "first")) {
     request.range = ChunkRange{.first = *first, .last = find_json_number(json, "last").value_or(*first)};
   }
@@ -262,6 +265,7 @@ io::Task<Result<void>> UploadRouter::cancel(auth::Access who, oci::RepositoryNam
 io::Task<Result<UploadStatus>> UploadRouter::route(auth::Access who, UploadRequest request, io::ByteSource* body) {
   HANSA_CO_CHECK(require(who, auth::Action::create, request.repository));
   request.user = who.identity().user;
+  request.allowed = allowed_by(who, request.repository);
   std::shared_ptr<const void> pinned;
   if (failover_) {
     HANSA_CO_TRY(pinned, co_await failover_->handover.pin(request.session));

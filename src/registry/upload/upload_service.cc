@@ -34,10 +34,11 @@ io::Task<Result<UploadStatus>> UploadService::begin(auth::Access who, oci::Repos
 
 io::Task<Result<void>> UploadService::push(auth::Access who, oci::RepositoryName repository, oci::Digest digest,
                                            io::ByteSource& body) {
+  const AllowedBy allowed = allowed_by(who, repository);
   HANSA_CO_TRY(const auto session, co_await open_session(std::move(who), repository, digest.algorithm()));
   auto outcome = co_await session->append(
       {.repository = repository, .range = {}, .final_digest = digest, .resumable = false}, body);
-  if (outcome) outcome = co_await session->commit(std::move(repository), digest);
+  if (outcome) outcome = co_await session->commit(std::move(repository), digest, allowed);
   if (!outcome) {
     // The client does not know the session id, so it cannot resume.
     auto discarded = co_await session->discard();
@@ -108,7 +109,7 @@ io::Task<Result<void>> UploadService::finish(const UploadRequest& request, io::B
     co_return make_error(ErrorCode::not_found, Subject::upload,
                          "this upload is already finished, and its blob has since been deleted");
   }
-  auto outcome = co_await session->commit(request.repository, digest);
+  auto outcome = co_await session->commit(request.repository, digest, request.allowed);
   if (outcome || !session->is_staged()) co_return outcome;
   co_return co_await handle_store_failure(*session, request, std::move(outcome).error());
 }

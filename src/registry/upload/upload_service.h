@@ -42,6 +42,7 @@ struct UploadRequest {
   std::string session;
   std::optional<ChunkRange> range = std::nullopt;
   std::optional<oci::Digest> digest = std::nullopt;  // Set if and only if the verb is `finish`.
+  AllowedBy allowed = AllowedBy::configuration;
 };
 
 class UploadService {

@@ -124,10 +124,10 @@ io::Task<Result<std::size_t>> UploadSession::read_within_quota(io::ByteSource& b
   co_return std::move(charged).error();
 }
 
-io::Task<Result<void>> UploadSession::commit(oci::RepositoryName repository, oci::Digest digest) {
+io::Task<Result<void>> UploadSession::commit(oci::RepositoryName repository, oci::Digest digest, AllowedBy allowed) {
   auto obtain = state_ == State::stored ? renew_stored() : store(std::move(digest));
   HANSA_CO_TRY(auto stored, co_await std::move(obtain));
-  HANSA_CO_CHECK(co_await deps_.plane.link(std::move(repository), std::move(stored)));
+  HANSA_CO_CHECK(co_await deps_.plane.link(std::move(repository), std::move(stored), {}, allowed));
   if (mutant(Mutant::finished_upload_forgotten)) co_return co_await discard();
   state_ = State::finished;
   table_.remember_finished(*this);

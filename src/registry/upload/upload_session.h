@@ -95,7 +95,7 @@ class UploadSession {
 
   // Verifies the digest, stores the blob and links it to the repository. After an error the call may be repeated unless
   // the session is closed. The session is still staged if the blob could not be stored.
-  io::Task<Result<void>> commit(oci::RepositoryName repository, oci::Digest digest);
+  io::Task<Result<void>> commit(oci::RepositoryName repository, oci::Digest digest, AllowedBy allowed);
 
   // Records that the client knows the current size, so that a body without a range is appended again.
   void confirm_offset();

@@ -54,6 +54,35 @@ class Boundaries(ht.TestCase):
             connection.send(body)
         self.assertEqual([connection.getresponse().status for connection in pending], [201, 403, 401])
 
+    def test_a_blob_that_ends_after_its_namespace_is_not_left_to_other_rules(self):
+        url = self.start()
+        nt.create_namespace(url, 'team', {'fay': 'writer'})
+        blob, pending = b'private', []
+        session = lt.request('POST', f'{url}/v2/team/app/blobs/uploads/', FAY).headers['Location']
+        for method, path in (('POST', '/v2/team/app/blobs/uploads/'), ('PUT', session)):
+            connection = http.client.HTTPConnection('127.0.0.1', self.node.port, timeout=60)
+            self.addCleanup(connection.close)
+            connection.request(method, f'{path}?digest={ht.sha256(blob)}', None,
+                               FAY | ht.OCTETS | {'Content-Length': str(len(blob)), 'Expect': '100-continue'})
+            self.assertIn(b' 100 ', connection.sock.recv(100))
+            pending.append(connection)
+        ok(url, 'DELETE', TEAM)
+        for connection in pending:
+            connection.send(blob)
+        self.assertEqual([connection.getresponse().status for connection in pending], [403, 403])
+        self.assertEqual(lt.request('GET', f'{url}/v2/team/app/blobs/{ht.sha256(blob)}', GUS).status, 404)
+
+    def test_a_search_finds_descriptions_only_for_readers(self):
+        url = self.start({'extensions': {'search': {'enable': True}}})
+        nt.create_namespace(url, 'team', {'fay': 'reader'})
+        for repository in ('team/app', 'team/invoice', 'team/other'):
+            nt.Client(url).push_image(repository, 'v1')
+        ok(url, 'PUT', f'{TEAM}/repositories', {'repository': 'team/app', 'description': 'Sends the Invoices'})
+        query = {'query': '{GlobalSearch(query: "invoice", requestedPage: {sortBy: RELEVANCE}) {Repos {Name Description}}}'}
+        found = [ok(url, 'POST', '/v2/_zot/ext/search', query, who | {'Content-Type': 'application/json'}) for who in (FAY, GUS)]
+        self.assertEqual([one['data']['GlobalSearch']['Repos'] for one in found], [
+            [{'Name': 'team/invoice', 'Description': ''}, {'Name': 'team/app', 'Description': 'Sends the Invoices'}], []])
+
     def test_the_metrics_name_a_private_repository_only_to_its_readers(self):
         url = self.start({'extensions': {'metrics': {'enable': True}}})
         nt.create_namespace(url, 'team', {'fay': 'reader'})

@@ -121,7 +121,6 @@ class NamespaceService final : public Extension {
   }
 
   Result<void> start(const config::Config&, Endpoints& endpoints) override {
-    host_.node.components().hooks.add(fence_);
     std::ranges::move(namespaces::routes(ports_), std::back_inserter(endpoints.routes));
     endpoints.verbs["namespaces"] = std::bind_front(namespaces::answer_on_socket, std::cref(ports_));
     return {};
@@ -139,7 +138,6 @@ class NamespaceService final : public Extension {
   io::Semaphore previews_{"previews of retention", 1};
   const namespaces::Ports ports_;
   NamespaceOwners owners_;
-  namespaces::PushFence fence_;
   auth::AuthSettings next_logins_;  // From prepare_logins() to commit_logins(), like the next.
   namespaces::Claims next_claims_;
   std::set<std::string> next_workloads_;
