@@ -145,9 +145,8 @@ void print_stateless_members(const Json& status) {
     std::printf("store %s: %s, %s\n", text(store, "name").c_str(), text(store, "location").c_str(),
                 store.value("reachable", false) ? "reachable" : "NOT reachable");
   }
-  constexpr double megabyte = 1e6;
-  std::printf("cache: %.1f of %.1f MB on this node\n", bucket.value("cache_bytes", 0.0) / megabyte,
-              bucket.value("cache_limit", 0.0) / megabyte);
+  std::printf("cache: %s of %s on this node\n", format_size(json_number(bucket, "cache_bytes")).c_str(),
+              format_size(json_number(bucket, "cache_limit")).c_str());
 }
 
 void print_storing_members(const Json& status) {

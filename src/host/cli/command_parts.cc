@@ -72,8 +72,7 @@ Result<Json> ask_in_json(const std::string& root, const std::string& command, co
   auto answer = admin::request_answer(root, command + " " + format_json(request));
   if (!answer) {
     Error error = std::move(answer).error();
-    if (error.code == ErrorCode::not_found)
-      error.message += "; hansa " + command + " needs a running server (hansa serve)";
+    if (error.code == ErrorCode::not_found) error.message += "; this command needs a running server (hansa serve)";
     return error;
   }
   auto json = parse_json(*answer);

@@ -106,7 +106,7 @@ class Generations(Case):
         credential = cache.create(server.config_file, 'site', '--trust-clients')
         bt.hansa(server, 'backup', self.backup)
         target = self.prepared()
-        self.assertRegex(refusal('restore', self.backup, target.config_file), '3 API keys and(.|\n)*--credentials suspend')
+        self.assertRegex(refusal('restore', self.backup, target.config_file), '3 robots, API keys and(.|\n)*--credentials suspend')
         self.assertFalse(target.root.exists())
 
         restored = self.restored('--credentials', 'suspend', **options)

@@ -156,13 +156,13 @@ Result<void> check_credentials_choice(const RestoreArguments& arguments, Offline
   if (!arguments.credentials.empty()) return {};
   HANSA_TRY(const auto count, run_interruptible(offline.executor(), backup::count_credentials(from, generation)));
   if (count == 0) return {};
-  return make_error(
-      ErrorCode::precondition,
-      "nothing was restored, because the generation has " +
-          format_count(count, "API key or credential of a cache node", "API keys and credentials of cache nodes") +
-          ", which may have been revoked since " + generation.created +
-          ".\nAdd --credentials suspend to refuse them until you have enabled them again, or "
-          "--credentials keep to make all of them valid");
+  return make_error(ErrorCode::precondition,
+                    "nothing was restored, because the generation has " +
+                        format_count(count, "robot, API key or credential of a cache node",
+                                     "robots, API keys and credentials of cache nodes") +
+                        ", which may have been revoked since " + generation.created +
+                        ".\nAdd --credentials suspend to refuse them until you have enabled them again, or "
+                        "--credentials keep to make all of them valid");
 }
 
 Result<void> restore_content(const RestoreArguments& arguments, const config::Config& config, Logger& log) {
