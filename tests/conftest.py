@@ -1,6 +1,7 @@
 """Selects and orders the tests, and isolates the pytest workers from each other."""
 import fcntl
 import os
+import pathlib
 import signal
 import socket
 
@@ -9,17 +10,31 @@ import pytest
 import hansa_testing as ht
 
 FIRST_PORT, PORTS_PER_WORKER, MAX_WORKERS = 15_000, 500, 32
+BASIC = pathlib.Path(__file__).with_name('basic.txt').read_text().splitlines()
+
+
+def is_basic(item):
+    name = item.nodeid.removeprefix('tests/')
+    return any(line and name.startswith(line) for line in BASIC) and not any(
+        line and f'!{name}'.startswith(line) for line in BASIC)
 
 
 def pytest_addoption(parser):
     parser.addoption('--nightly', action='store_true', help='also select the nightly tests, without the full volumes')
+    parser.addoption('--tier', choices=('basic', 'integration'), help='select the tests of basic.txt, or all others')
+
+
+def deselect(config, items, unwanted):
+    config.hook.pytest_deselected(items=[item for item in items if unwanted(item)])
+    items[:] = [item for item in items if not unwanted(item)]
 
 
 @pytest.hookimpl(trylast=True)
 def pytest_collection_modifyitems(config, items):
     if not (ht.FULL or config.getoption('nightly')):
-        config.hook.pytest_deselected(items=[item for item in items if item.get_closest_marker('nightly')])
-        items[:] = [item for item in items if not item.get_closest_marker('nightly')]
+        deselect(config, items, lambda item: item.get_closest_marker('nightly'))
+    if tier := config.getoption('tier'):
+        deselect(config, items, lambda item: is_basic(item) != (tier == 'basic'))
     # Workers take whole classes in this order. Short tests at the end keep every worker busy until the run is over.
     slow = {item.parent for item in items if item.get_closest_marker('slow')}
     exclusive = {item.parent for item in items if item.get_closest_marker('exclusive')}
@@ -33,6 +48,13 @@ def pytest_runtest_protocol(item):
     with open(__file__, 'rb') as lock:
         fcntl.flock(lock, fcntl.LOCK_EX if item.get_closest_marker('exclusive') else fcntl.LOCK_SH)
         yield
+
+
+@pytest.hookimpl(hookwrapper=True)
+def pytest_runtest_makereport(item):
+    report = (yield).get_result()
+    if report.skipped and item.config.getoption('tier') == 'basic':
+        report.outcome, report.longrepr = 'failed', f'a test of basic.txt must not be skipped: {report.longrepr[2]}'
 
 
 def pytest_terminal_summary(terminalreporter):

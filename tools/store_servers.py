@@ -204,7 +204,7 @@ class S3(Server):
 
 
 class DynamoDb(Server):
-    name, program, installer = 'dynamodb', NPM_PROGRAMS / 'dynalite', 'npm and Node.js 20'
+    name, program, installer = 'dynamodb', NPM_PROGRAMS / 'dynalite', 'npm'
 
     def arguments(self):
         return ['--host', '127.0.0.1', '--port', str(self.ports[0]), '--path', 'tables', '--createTableMs', '0',
@@ -216,7 +216,7 @@ class DynamoDb(Server):
 
 
 class Azure(Server):
-    name, program, installer = 'azure', NPM_PROGRAMS / 'azurite-blob', 'npm and Node.js 20'
+    name, program, installer = 'azure', NPM_PROGRAMS / 'azurite-blob', 'npm'
 
     def arguments(self):
         return ['--blobHost', '127.0.0.1', '--blobPort', str(self.ports[0]), '--inMemoryPersistence', '--disableTelemetry',

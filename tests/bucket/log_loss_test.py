@@ -6,6 +6,7 @@ import signal
 import pytest
 
 import bucket_testing as bt
+import cluster_testing as ct
 import hansa_testing as ht
 import store_servers
 
@@ -50,7 +51,7 @@ class LogInBucket(bt.TestCase):
         return bt.hansa(machine, *RESTORE, *flags, check=False)
 
     def test_new_node_names_the_checkpoint_command_which_repairs_a_gap(self):
-        self.first.process.send_signal(signal.SIGSTOP)  # It must not repair the log before the new node has seen it.
+        ct.freeze(self.first.process.pid)  # It must not repair the log before the new node has seen it.
         self.addCleanup(self.first.process.send_signal, signal.SIGCONT)
         self.delete(self.items('entry')[8:9])
         output = self.refused_start(self.config())

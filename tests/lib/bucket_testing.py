@@ -77,9 +77,9 @@ class Cluster(ct.DisposableCluster):
 class TestCase(ht.TestCase):
     """A test case with its own directory in the bucket, `self.store`."""
 
-    def setUp(self):
-        super().setUp()
-        self.store = Store()
+    @functools.cached_property
+    def store(self):
+        return Store()
 
     def proxy(self, target=None, link=None):
         proxy = store_proxy.Proxy(target or self.store.url, link)

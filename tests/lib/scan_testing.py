@@ -47,7 +47,8 @@ def require():
 
 def config(**trivy):
     """Returns the configuration of a registry that scans with the databases of push_databases()."""
-    require()
+    if 'path' not in trivy:
+        require()
     settings = {'path': str(TRIVY), 'dbRepository': f'local:{DB_REPOSITORY}',
                 'javaDBRepository': f'local:{JAVA_DB_REPOSITORY}', **trivy}
     return {'extensions': {'search': {'enable': True, 'cve': {'trivy': settings}}, 'metrics': {'enable': True}}}

@@ -112,15 +112,12 @@ conda_program() { # directory name, program, package
 install_seaweedfs() { conda_program seaweedfs weed "$SEAWEEDFS_PACKAGE"; }
 
 # Installs the npm packages that tests/NAME/package-lock.json pins.
-install_npm_packages() { # name, what the packages are, minimum version of Node.js
+install_npm_packages() { # name, what the packages are
   local directory=$CLIENTS/$1 version
   version=$(sha256sum <"tests/$1/package-lock.json")
   if [ "$(cat "$directory.version" 2>/dev/null)" = "$version" ] && [ -d "$directory" ]; then return; fi
   rm -rf "$directory"
-  if ! command -v npm >/dev/null || [ "$(node -p 'parseInt(process.versions.node)')" -lt "$3" ]; then
-    say "no npm with Node.js >= $3: the tests with $2 will be skipped and counted"
-    return
-  fi
+  need_node
   say "installing $2"
   mkdir -p "$directory"
   cp "tests/$1/package.json" "tests/$1/package-lock.json" "$directory"
@@ -132,7 +129,7 @@ install_npm_packages() { # name, what the packages are, minimum version of Node.
   fi
 }
 
-install_npm_servers() { install_npm_packages store-servers "dynalite and azurite" $NODE_MINIMUM; }
+install_npm_servers() { install_npm_packages store-servers "dynalite and azurite"; }
 
 install_keycloak() {
   conda_program java java "$JAVA_PACKAGE"
@@ -148,9 +145,16 @@ install_keycloak() {
   echo "$KEYCLOAK_VERSION" >"$home.version"
 }
 
-install_test_tools() {
-  need "the tests" "${PYTEST_PACKAGES[@]}" "${TEST_PACKAGES[@]}"
+install_basic_test_tools() {
+  need "the tests" "${PYTEST_PACKAGES[@]}" "${BASIC_TEST_PACKAGES[@]}"
   need_node
+  install_npm_servers
+  install_npm_packages openid-provider oidc-provider
+}
+
+install_test_tools() {
+  install_basic_test_tools
+  need "the integration tests" "${TEST_PACKAGES[@]}"
   conda_program ollama ollama "$OLLAMA_PACKAGE"
   conda_program cosign cosign "$COSIGN_PACKAGE"
   conda_program kubernetes kube-apiserver "$KUBERNETES_PACKAGE"
@@ -158,9 +162,7 @@ install_test_tools() {
   conda_program trivy trivy "$TRIVY_PACKAGE"
   conda_program actionlint actionlint "$ACTIONLINT_PACKAGE"
   install_seaweedfs
-  install_npm_servers
-  install_npm_packages openid-provider oidc-provider 18
-  install_npm_packages graphql-js "the reference implementation of GraphQL" 18
+  install_npm_packages graphql-js "the reference implementation of GraphQL"
   if go_is_new_enough; then
     clients
   elif [ "${CI:-}" = true ]; then

@@ -11,8 +11,9 @@ BUILD_PACKAGES=(clang-19 lld-19 cmake ninja-build ccache pkg-config git ca-certi
 CHECK_PACKAGES=(clang-format-19 python3)
 PYTEST_PACKAGES=(python3 python3-pytest python3-pytest-xdist python3-pytest-timeout python3-cryptography python3-jwt
   python3-yaml python3-jsonschema)
-TEST_PACKAGES=(openssl apache2-utils curl skopeo podman buildah umoci etcd-server etcd-client haproxy iproute2
-  chromium chromium-driver docker-registry redis-server slapd ldap-utils nats-server prometheus openapi-specification)
+BASIC_TEST_PACKAGES=(openssl apache2-utils curl skopeo etcd-server etcd-client chromium docker-registry slapd ldap-utils
+  chromium-driver nats-server openapi-specification)
+TEST_PACKAGES=(podman buildah umoci haproxy iproute2 redis-server prometheus)
 # Docker's build of containerd also works, and installing Debian's would replace it.
 command -v containerd >/dev/null && command -v ctr >/dev/null || TEST_PACKAGES+=(containerd)
 NEMESIS_PACKAGES=(iproute2 nftables faketime)

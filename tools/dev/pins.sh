@@ -29,7 +29,6 @@ SEAWEEDFS_PACKAGE='seaweedfs=4.18'   # From conda-forge. An S3 server whose cond
 ACTIONLINT_PACKAGE='actionlint=1.7.12'  # From conda-forge.
 FAKE_GCS_MODULE=github.com/fsouza/fake-gcs-server@v1.56.1
 VERSITYGW_MODULE=github.com/versity/versitygw/cmd/versitygw@v1.8.0  # A second S3 server, for the tests on Kubernetes.
-NODE_MINIMUM=20  # For dynalite and azurite, which tests/store-servers/package-lock.json pins.
 UI_NODE_MINIMUM=18
 OHA_VERSION=1.16.0  # An open-loop HTTP load generator.
 # Debian's etcd is 3.4, so the tests also run on a current version. Each entry is program=package.

@@ -3,6 +3,10 @@
 
 # The Python tests mostly wait for leases and elections, so they run on more workers than there are cores.
 PYTEST_WORKERS=${HANSA_PYTEST_WORKERS:-$((JOBS * 2 + 1))}
+# The C++ tests of --integration: those that need more than the distribution's packages, or root, and the long ones.
+INTEGRATION_CTESTS='/(v36|Current|CurrentEtcd|SeaweedFS|dynalite|azure|gcs)( |$)|S3Server|LogStoreOnServers|TableLogTest'
+INTEGRATION_CTESTS+='|^sim: ([0-9]|traffic|memory)|PowerCutBetweenAnyTwo|NoBitFlip|ResponseTimeoutIsAmbiguous'
+INTEGRATION_CTESTS+='|^inprocess: Cluster|ThousandConcurrentBarriers|RootMayNotWrite'
 PYTEST_NO_TESTS=5  # The exit status of pytest when it selected no test.
 
 # Starts the S3, DynamoDB, Azure and GCS servers of the tests in the background, once. They stop when their standard
@@ -48,7 +52,18 @@ run_pytest() {
   HANSA_BINARY=$ROOT/build/$preset/hansa HANSA_CLIENTS=$CLIENTS tools/sanitized /usr/bin/python3 -m pytest "$@"
 }
 
-# Runs both kinds of tests, or only those whose name contains a pattern.
+# Runs the C++ and Python tests of a tier, and reports the failures of both.
+run_tier() { # preset, basic or integration, options of pytest
+  local preset=$1 tier=$2 select=-E failed=0 log=build/$1/ctest-$2.log
+  shift 2
+  if [ "$tier" = integration ]; then select=-R && await_store_servers; fi
+  run_ctest "$preset" $select "$INTEGRATION_CTESTS" | tee "$log" || failed=1
+  if [ "$tier" = basic ] && grep -F '(Skipped)' "$log"; then failed=1; fi
+  run_pytest "$preset" -n "$PYTEST_WORKERS" --tier "$tier" "$@" || return 1
+  [ $failed -eq 0 ] || die "C++ tests failed or were skipped; see $log"
+}
+
+# Runs the tests of both tiers, or only those whose name contains a pattern.
 run_suites() { # preset, pattern
   local preset=$1 pattern=$2 ctest_options=() pytest_options=(-n "$PYTEST_WORKERS") failed=0 status=0
   case $preset in asan | tsan) ctest_options+=(-LE release-only) pytest_options=(-n "$JOBS" -m "not release_only") ;; esac
@@ -70,10 +85,11 @@ NIGHTLY_STAGES=fuzz,asan,tsan,full,mutants,seeds,kubernetes,keycloak
 NIGHTLY_STAGES_WITH_PATTERN=asan,tsan,full  # A pattern without stages runs these.
 
 run_tests() {
-  local tier=default preset=release stages='' pattern='' stage
+  local tier=basic preset=release stages='' pattern='' stage
   while [ $# -gt 0 ]; do
     case $1 in
       --fast) tier=fast ;;
+      --integration) tier=integration ;;
       --dev) preset=dev ;;
       --nightly) tier=nightly ;;
       --nightly=?*) tier=nightly stages=${1#--nightly=} ;;
@@ -87,23 +103,23 @@ run_tests() {
   for stage in ${stages//,/ }; do
     [[ ",$NIGHTLY_STAGES," == *",$stage,"* ]] || die "--nightly has no stage $stage; its stages are $NIGHTLY_STAGES"
   done
-  install_test_tools
+  case $tier in basic | fast) install_basic_test_tools ;; *) install_test_tools ;; esac
   if [ $tier = nightly ]; then
     if [ -n "$pattern" ]; then : "${stages:=$NIGHTLY_STAGES_WITH_PATTERN}"; else : "${stages:=$NIGHTLY_STAGES}"; fi
     for stage in ${stages//,/ }; do run_nightly_stage "$stage" "$pattern"; done
     return
   fi
-  if [ -z "$pattern" ]; then check || die "the checks failed; their messages are above"; fi
-  if [ -z "$pattern" ]; then start_store_servers; fi
+  if [ -z "$pattern" ] && [ $tier != integration ]; then check || die "the checks failed; their messages are above"; fi
   build $preset
-  if [ $tier = fast ]; then
-    await_store_servers
-    run_ctest $preset -L fast
-    run_pytest $preset -n "$PYTEST_WORKERS" -m fast
-    return
-  fi
-  if [ "${CI:-}" = true ] && [ -z "$pattern" ]; then HANSA_SEED=1 fuzz 5; fi
-  run_suites $preset "$pattern"
+  case ${pattern:+pattern}$tier in
+    pattern*) run_suites $preset "$pattern" ;;
+    fast) run_tier $preset basic -m fast ;;
+    basic) run_tier $preset basic ;;
+    integration)
+      HANSA_SEED=1 fuzz 5
+      run_tier $preset integration
+      ;;
+  esac
 }
 
 # The sanitizers run the default test volumes, because a few rounds show their faults. Full volumes need the fast build.

@@ -1,6 +1,7 @@
 """Vulnerability scans on one node: the real trivy, and stand-ins for one that crashes or hangs."""
 import gzip
 import json
+import pathlib
 import re
 import signal
 
@@ -171,6 +172,23 @@ class RealTrivyTest(ScanCase):
         self.assertEqual(self.metrics(server)['hansa_scan_database_downloads_total{database="java"}'], 1)
         st.push_image(server, 'app', 'v1', OPENSSL)
         self.assertEqual(len(ids(st.wait_scanned(server, 'app', 'v1'))), 2)
+
+
+class RecordedReport(ht.TestCase):
+    """Needs no trivy: a script prints one of its reports."""
+
+    def test_findings_are_reported_and_a_rule_refuses_the_pull(self):
+        report = pathlib.Path(__file__).parents[2] / 'corpora/scan_report/trivy'
+        trivy = self.directory / 'trivy'
+        trivy.write_text(f'#!/bin/sh\nexec cat {report}\n')
+        trivy.chmod(0o755)
+        config = st.config(path=str(trivy))
+        config['extensions']['policy'] = {'rules': [{'repositories': ['app'], 'denySeverity': 'HIGH'}]}
+        server = self.server(config=config)
+        st.wait_databases(server.config_file, st.push_databases(server))
+        st.push_image(server, 'app', 'v1')
+        self.assertEqual(ids(st.wait_scanned(server, 'app', 'v1')), ['CVE-1'])
+        self.assertEqual(server.request('GET', '/v2/app/manifests/v1').status, 403)
 
 
 @pytest.mark.slow
