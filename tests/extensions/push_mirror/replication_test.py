@@ -188,6 +188,20 @@ class Targets(Case):
         with self.away():
             self.assertIn('unconfirmed', self.command('wait', 'app:multi', '--timeout', '1ms', code=1))
 
+    def test_a_non_distributable_layer_follows_if_it_was_uploaded(self):
+        self.start()
+        image = push(self.east, 'app', 'plain', b'uploaded')
+        foreign = 'application/vnd.oci.image.layer.nondistributable.v1.tar+gzip'
+        self.east.push_blob('windows', b'uploaded')
+        self.east.push_blob('windows', b'{}')
+        pm.put(self.east, 'windows', 'v1', image | {'config': ht.descriptor(ht.OCI_CONFIG, b'{}'), 'layers': [
+            ht.descriptor(foreign, b'uploaded'), ht.descriptor(foreign, b'elsewhere')]})
+        path = f'/v2/windows/blobs/{ht.sha256(b"uploaded")}'
+        for _ in range(2):
+            self.command('wait', 'windows:v1')
+            self.assertEqual(self.west.request('GET', path).body, b'uploaded')
+            self.assertEqual(self.west.request('DELETE', path).status, 202)
+
     def test_the_periodic_check_sends_a_lost_blob_again(self):
         self.start_kind('distribution', checkInterval='1s')
         blob = f'/v2/app/blobs/{push(self.east, "app", "v1")["layers"][0]["digest"]}'

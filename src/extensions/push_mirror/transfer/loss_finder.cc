@@ -27,6 +27,13 @@ Result<std::vector<ImagePart>> read_image_parts(const Rule& rule, const Item& it
     HANSA_TRY(const auto references, view.references(item.id.repository, digest));
     if (!references) return make_error(ErrorCode::unavailable, "the references of " + digest.text() + " are loading");
     for (const oci::Digest& blob : references->blobs) parts.insert({blob, false});
+    HANSA_TRY(const auto stored, view.manifest_record(item.id.repository, digest));
+    if (!stored) continue;
+    for (const catalog::ReferenceItem& reference : stored->record.references) {
+      if (reference.kind != catalog::ReferenceKind::foreign) continue;
+      HANSA_TRY(const auto uploaded, view.blob(item.id.repository, reference.descriptor.digest));
+      if (uploaded) parts.insert({reference.descriptor.digest, false});
+    }
   }
   return std::vector(parts.begin(), parts.end());
 }

@@ -106,7 +106,13 @@ io::Task<Result<void>> Sender::send_if_absent(const Item& item, oci::Digest dige
 }
 
 io::Task<Result<void>> Sender::send_blobs(const Item& item, const Manifest& manifest) {
-  const std::vector<oci::Descriptor>& blobs = manifest.parsed.blobs;
+  std::vector<oci::Descriptor> blobs = manifest.parsed.blobs;
+  for (const oci::Descriptor& layer : manifest.parsed.foreign) {
+    // A client has chosen to upload this non-distributable layer, and may have no other source of it.
+    HANSA_CO_TRY(auto view, rule_.ports.catalog.snapshot());
+    HANSA_CO_TRY(const auto stored, view.blob(item.id.repository, layer.digest));
+    if (stored) blobs.push_back(layer);
+  }
   co_return co_await jobs::run_parallel(blobs.size(), parallel_blobs,
                                         [&](std::size_t i) { return send_blob(item, blobs[i].digest); });
 }
