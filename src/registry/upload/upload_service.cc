@@ -1,6 +1,7 @@
 #include "registry/upload/upload_service.h"
 
 #include "base/mutant.h"
+#include "catalog/plan/plan_namespace.h"
 #include "registry/permissions.h"
 
 namespace hansa::registry {
@@ -14,6 +15,24 @@ UploadStatus session_status(const UploadSession& session) {
 
 Error already_finished() {
   return make_error(ErrorCode::not_found, Subject::upload, "this upload is already finished");
+}
+
+// Returns the revision at which the namespace that has allowed an upload was opened, or 0.
+Result<meta::Revision> opened_at(catalog::Catalog& catalog, const oci::RepositoryName& repository, AllowedBy allowed) {
+  if (allowed != AllowedBy::name_space) return meta::Revision{0};
+  HANSA_TRY(auto view, catalog.snapshot());
+  return view.mod_of(catalog::open_marker_key(auth::namespace_of(repository)));
+}
+
+// The client decides how long a body takes, and other people may have got a namespace of that name meanwhile.
+io::Task<Result<void>> append_in_one_namespace(catalog::Catalog& catalog, UploadSession& session,
+                                               UploadSession::AppendOptions options, AllowedBy allowed,
+                                               io::ByteSource& body) {
+  HANSA_CO_TRY(const meta::Revision before, opened_at(catalog, options.repository, allowed));
+  HANSA_CO_CHECK(co_await session.append(options, body));
+  HANSA_CO_TRY(const meta::Revision after, opened_at(catalog, options.repository, allowed));
+  if (before == after) co_return Result<void>{};
+  co_return make_error(ErrorCode::denied, Subject::repository, "the namespace was deleted during the upload");
 }
 
 }  // namespace
@@ -36,8 +55,9 @@ io::Task<Result<void>> UploadService::push(auth::Access who, oci::RepositoryName
                                            io::ByteSource& body) {
   const AllowedBy allowed = allowed_by(who, repository);
   HANSA_CO_TRY(const auto session, co_await open_session(std::move(who), repository, digest.algorithm()));
-  auto outcome = co_await session->append(
-      {.repository = repository, .range = {}, .final_digest = digest, .resumable = false}, body);
+  auto outcome = co_await append_in_one_namespace(
+      deps_.catalog, *session, {.repository = repository, .range = {}, .final_digest = digest, .resumable = false},
+      allowed, body);
   if (outcome) outcome = co_await session->commit(std::move(repository), digest, allowed);
   if (!outcome) {
     // The client does not know the session id, so it cannot resume.
@@ -90,8 +110,9 @@ io::Task<Result<void>> UploadService::finish(const UploadRequest& request, io::B
   HANSA_CO_TRY(const auto session, std::move(acquired));
   if (session->is_staged()) {
     HANSA_CO_CHECK(co_await check_still_owner(*session, request));
-    auto appended = co_await session->append(
-        {.repository = request.repository, .range = request.range, .final_digest = digest}, body);
+    auto appended = co_await append_in_one_namespace(
+        deps_.catalog, *session, {.repository = request.repository, .range = request.range, .final_digest = digest},
+        request.allowed, body);
     if (!appended && appended.error().code == ErrorCode::range &&
         session->state() == SessionState::offset_unconfirmed) {
       // This session may be the leftover replica of a finished upload whose PUT the client is repeating (H12).

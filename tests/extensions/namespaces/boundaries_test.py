@@ -55,6 +55,12 @@ class Boundaries(ht.TestCase):
         self.assertEqual([connection.getresponse().status for connection in pending], [201, 403, 401])
 
     def test_a_blob_that_ends_after_its_namespace_is_not_left_to_other_rules(self):
+        self.check_late_blob(recreate=False)
+
+    def test_a_blob_that_ends_after_its_namespace_does_not_reach_a_later_one(self):
+        self.check_late_blob(recreate=True)
+
+    def check_late_blob(self, recreate):
         url = self.start()
         nt.create_namespace(url, 'team', {'fay': 'writer'})
         blob, pending = b'private', []
@@ -67,6 +73,8 @@ class Boundaries(ht.TestCase):
             self.assertIn(b' 100 ', connection.sock.recv(100))
             pending.append(connection)
         ok(url, 'DELETE', TEAM)
+        if recreate:
+            nt.create_namespace(url, 'team', {'gus': 'owner'})
         for connection in pending:
             connection.send(blob)
         self.assertEqual([connection.getresponse().status for connection in pending], [403, 403])
