@@ -1333,7 +1333,7 @@ components:
           required: [bytes, keptBytes]
           properties:
             bytes: {type: integer, description: What the quota counts.}
-            keptBytes: {type: integer, description: What only the history keeps. It may be four times the quota.}
+            keptBytes: {type: integer, description: Deleted images that are neither collected nor purged. They may take four times the quota.}
         warnings: {type: array, items: {type: string}, description: For owners. Absent if there are none.}
         createdAt: {type: string, format: date-time}
         version: {type: string, description: Changes with every edit of these fields.}

@@ -27,8 +27,9 @@ namespace hansa::registry {
 
 // Belongs to a write that only asks whether it would be refused. Its amendment gets an empty commit, which is dropped.
 struct WritePreview {
-  std::uint64_t earlier_bytes = 0;  // What the earlier writes of the preview would have added to the namespace.
-  std::uint64_t added_bytes = 0;    // What this one would add then.
+  std::uint64_t earlier_bytes = 0;         // What the earlier writes of the preview would have added to the namespace.
+  std::uint64_t added_bytes = 0;           // What this one would add then.
+  std::uint64_t earlier_tagged_bytes = 0;  // What they may have added to the tagged images of the repository.
 };
 
 struct ManifestWrite {

@@ -33,7 +33,7 @@ class Usage {
   explicit Usage(Snapshot& view) : view_(view) {}
 
   Result<NamespaceUsage> of(std::string_view name);
-  // Returns the distinct bytes of the images that garbage collection would have removed without the history of tags.
+  // Returns the distinct bytes of the deleted images that are neither collected nor purged, as the history keeps them.
   Result<std::uint64_t> kept_by(std::string_view name);
   // Returns by how many bytes the usage grows if `manifest` is pushed to a repository of the namespace.
   // With `assumed`, the content in it is taken as counted already, and that of the manifest is added to it.

@@ -109,6 +109,8 @@ Result<void> Applier::manifest_removed(std::int64_t repository, const oci::Diges
   if (parent.subject != 0) HANSA_CHECK(drop_referrer(repository, parent.subject, digest));
   // The tombstone's key sorts first and was already applied, so this never drops references that are still needed.
   if (parent.tombstone_mod == 0) return drop_parent(repository, id, parent);
+  if (parent.loaded && parent.origin != Origin::mirrored)
+    HANSA_CHECK(count_usage(connection_, parent.id, Counted::kept));
   HANSA_TRY(auto update,
             connection_.prepare("UPDATE catalog_holder SET manifest_create=0, manifest_mod=0 WHERE id=?1"));
   update.bind(1, parent.id);
@@ -139,7 +141,7 @@ Result<void> Applier::tombstone(const meta::Change& change, std::int64_t reposit
     if (parent.tombstone_mod == 0) deltas_[repository].tombstones += 1;
     state = record.state;
     if (parent.manifest_create == 0) {
-      const bool counts = state == TombstoneState::kept && parent.loaded && record.manifest.upstream.empty();
+      const bool counts = state != TombstoneState::purged && parent.loaded && record.manifest.upstream.empty();
       HANSA_CHECK(count_usage(connection_, parent.id, counts ? Counted::kept : Counted::nothing));
     }
     released = deleted_revision = record.deleted_at(change.now.mod);

@@ -27,7 +27,7 @@ enum class Counted : std::uint8_t {
   nothing,
   body,  // Its references are not loaded.
   everything,
-  kept,  // Everything of a tombstone that only the history keeps. It adds to the row of kept_usage_name().
+  kept,  // Everything of a tombstone that no purge has marked. It adds to the row of kept_usage_name().
 };
 
 inline std::string kept_usage_name(std::string_view name_space) {

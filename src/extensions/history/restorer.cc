@@ -2,6 +2,7 @@
 
 #include <fmt/core.h>
 
+#include <algorithm>
 #include <memory>
 #include <utility>
 
@@ -29,6 +30,12 @@ Result<std::string> media_type_of(catalog::Catalog& catalog, const oci::Reposito
   HANSA_TRY(const auto tombstone, view.tombstone(name, digest));
   if (tombstone) return tombstone->record.manifest.media_type;
   return make_error(ErrorCode::not_found, Subject::manifest, digest.text() + " was collected during the restore");
+}
+
+std::uint64_t bytes_beyond(const catalog::Usage::Content& content, const catalog::Usage::Content& counted) {
+  std::uint64_t bytes = 0;
+  for (const auto& one : content) bytes += counted.contains(one) ? 0 : one.second;
+  return bytes;
 }
 
 }  // namespace
@@ -74,8 +81,10 @@ io::Task<Result<Json>> Restorer::run() {
     }
     answer["items"].push_back(std::move(item));
   }
+  std::uint64_t previewed_bytes = request_.previewed_bytes;
+  for (const auto& [name, content] : previewed_) previewed_bytes += bytes_beyond(content, {});
   if (!page.next.empty())
-    answer["next"] = request_.dry_run ? fmt::format("{} {}", previewed_bytes_, page.next) : page.next;
+    answer["next"] = request_.dry_run ? fmt::format("{} {}", previewed_bytes, page.next) : page.next;
   co_return answer;
 }
 
@@ -116,7 +125,8 @@ io::Task<Result<void>> Restorer::restore(const RestoreStep& step, Json& outcome)
   if (step.tag && !parts.absent.empty() && parts.absent.back() == *step.target) parts.absent.pop_back();
   HANSA_CO_CHECK(co_await push_parts(step, parts));
   if (step.tag) HANSA_CO_CHECK(co_await push(who, step, *step.target, true));
-  if (std::exchange(may_exceed_quota_, false)) outcome["reason"] = "it may exceed the quota of the namespace";
+  if (std::exchange(may_exceed_quota_, false))
+    outcome["reason"] = "together with the earlier tags, it may exceed a quota";
   if (request_.dry_run) co_return Result<void>{};
   // Until now, garbage collection could take an untagged part.
   HANSA_CO_TRY(parts, co_await content(step));
@@ -156,11 +166,20 @@ io::Task<Result<void>> Restorer::preview(auth::Access who, const oci::Repository
   const auto body = std::make_shared<const std::string>(std::move(push.body));
   HANSA_CO_TRY(oci::Manifest parsed, co_await registry::parse_manifest_body(push.media_type, body));
   const auto manifest = std::make_shared<const oci::Manifest>(std::move(parsed));
-  catalog::Usage::Content assumed = previewed_;
+  catalog::Usage::Content assumed = added_;
   auto measure = [&](catalog::Snapshot& view) {
     return catalog::Usage(view).added_by(catalog::namespace_of(name.text()), digest, *manifest, &assumed);
   };
   HANSA_CO_TRY(const std::uint64_t added, co_await read_view(ports_.catalog, std::move(measure)));
+  catalog::Usage::Content content = {{digest, manifest->size}};
+  for (const catalog::ReferenceItem& item : catalog::references_of(*manifest)) {
+    content.emplace(item.descriptor.digest, std::min(item.descriptor.size, catalog::max_counted_size));
+  }
+  // The earlier requests may have counted the same content, and the earlier tags may have replaced or shared some.
+  const registry::WritePreview most{
+      .earlier_bytes = request_.previewed_bytes + added_bytes_,
+      .added_bytes = added,
+      .earlier_tagged_bytes = request_.previewed_bytes + bytes_beyond(previewed_[name], content)};
   registry::ManifestWrite write{.who = std::move(who),
                                 .repository = name,
                                 .digest = digest,
@@ -168,17 +187,17 @@ io::Task<Result<void>> Restorer::preview(auth::Access who, const oci::Repository
                                 .manifest = manifest,
                                 .body = body,
                                 .is_restore = true,
-                                .preview = {{previewed_bytes_, added}}};
+                                .preview = most};
   Result<void> allowed = co_await ask_rules(write);
-  if (!allowed && registry::is_quota_refusal(allowed.error()) && request_.previewed_bytes > 0) {
-    // The earlier requests may have counted the same content.
-    write.preview->earlier_bytes -= request_.previewed_bytes;
+  if (!allowed && registry::is_quota_refusal(allowed.error())) {
+    write.preview = {.earlier_bytes = added_bytes_, .added_bytes = added};
     allowed = co_await ask_rules(std::move(write));
     if (allowed) may_exceed_quota_ = true;
   }
   HANSA_CO_CHECK(std::move(allowed));
-  previewed_ = std::move(assumed);
-  previewed_bytes_ += added;
+  added_ = std::move(assumed);
+  added_bytes_ += added;
+  previewed_[name].merge(content);
   co_return Result<void>{};
 }
 

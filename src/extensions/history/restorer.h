@@ -4,6 +4,7 @@
 // Thread safety: it serves one request. Everything that it refers to must outlive it.
 #pragma once
 
+#include <map>
 #include <string>
 
 #include "catalog/query/usage.h"
@@ -46,10 +47,11 @@ class Restorer {
   const Manager& manager_;
   const Caller& caller_;
   const RestoreRequest& request_;
-  // What a dry run would have added to the namespace. Content that two requests share counts twice.
-  std::uint64_t previewed_bytes_ = request_.previewed_bytes;
-  catalog::Usage::Content previewed_;
-  bool may_exceed_quota_ = false;  // For that reason, in the present step.
+  // What the dry run of this request would have added to the namespace, and all that it would have pushed.
+  std::uint64_t added_bytes_ = 0;
+  catalog::Usage::Content added_;
+  std::map<oci::RepositoryName, catalog::Usage::Content> previewed_;
+  bool may_exceed_quota_ = false;  // The present step does unless it shares enough with the earlier ones.
 };
 
 }  // namespace hansa::history

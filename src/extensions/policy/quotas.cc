@@ -64,7 +64,8 @@ Result<void> limit_bytes(catalog::Snapshot& view, const registry::ManifestWrite&
   const auto counts_afterwards = [&](std::string_view tag) {
     return counts_towards_quota(tag) && (std::ranges::count(write.tags, tag, &oci::Tag::text) > 0 || is_pushed(tag));
   };
-  HANSA_TRY(const std::uint64_t projected, reachability.tagged_bytes(name, counts_afterwards, &push));
+  HANSA_TRY(std::uint64_t projected, reachability.tagged_bytes(name, counts_afterwards, &push));
+  if (write.preview) projected += write.preview->earlier_tagged_bytes;
   if (projected <= limit) return {};
   // A repository that is above its limit accepts the pushes that do not make it larger.
   HANSA_TRY(const std::uint64_t current, reachability.tagged_bytes(name, counts_now));

@@ -394,15 +394,27 @@ class HostileRobot(OnOneNode):
         self.manage('PATCH', '/web', {'version': self.manage('GET', '/web')['version'], 'quota': {'maxBytes': 15_000}})
         first = owner.call('restores', namespace='web', to=before, dryRun=True)
         last, = owner.call('restores', namespace='web', to=before, dryRun=True, last=first['next'])['items']
-        self.assertEqual((last['tag'], last['reason']), ('z', 'it may exceed the quota of the namespace'))
+        self.assertEqual((last['tag'], last['reason']), ('z', 'together with the earlier tags, it may exceed a quota'))
+
+    def test_preview_warns_if_tags_exceed_the_quota_of_their_repository_together(self):
+        owner, robot = self.start_team({'maxRepoBytes': 15_000})
+        for tag in 'ab':
+            robot.push_image('web/a', tag, layers=1, layer_size=6_000, seed=tag)
+        before = owner.now()
+        for tag in 'ab':
+            robot.delete('web/a', tag)
+        robot.push_image('web/a', 'c', layers=1, layer_size=6_000, seed='c')
+        preview = owner.call('restores', namespace='web', to=before, dryRun=True)['items']
+        self.assertEqual([item['tag'] for item in preview if 'may exceed' in item.get('reason', '')], ['b'])
+        self.assertEqual(owner.restore(namespace='web', to=before), {'a': 'restored', 'b': 'failed', 'c': 'newer'})
 
     def test_deleting_after_each_push_does_not_evade_the_quota(self):
-        owner, robot = self.start_team(kt.FAST_GC)
+        owner, robot = self.start_team()
         self.manage('PATCH', '/web', {'version': self.manage('GET', '/web')['version'], 'quota': {'maxBytes': 12_000}})
         for number in range(5):
             digest, _ = robot.push_image('web/a', 'v1', layers=1, layer_size=10_000, seed=number)
             robot.delete('web/a', digest)
-        ht.wait_for(lambda: self.manage('GET', '/web')['usage']['keptBytes'] > 50_000, SECONDS, 'the images are kept')
+        self.assertGreater(self.manage('GET', '/web')['usage']['keptBytes'], 50_000)
         with self.assertRaisesRegex(AssertionError, '413.*history of namespace web keeps too many'):
             robot.push_image('web/a', 'v1', layers=0)
         self.assertEqual(owner.restore(repository='web/a', tag='v1'), {'v1': 'restored'})
