@@ -111,11 +111,13 @@ bool Statement::column_null(int index) const {
 
 namespace {
 std::string pragmas(const DatabaseOptions& options, RealConnection::Role role) {
-  // The writer gets half of the cache, because it reads every page that it changes. The readers share the other half.
-  const std::int64_t parts = role == RealConnection::Role::writer ? 2 : 2 * static_cast<std::int64_t>(options.readers);
-  const auto bytes =
-      static_cast<std::int64_t>(cache_size_within_limit(static_cast<std::uint64_t>(options.cache_bytes)));
-  const std::int64_t cache_kib = std::max<std::int64_t>(bytes / parts / 1024, 256);
+  // The writer needs the inner pages of the trees. More would fill with leaves that it rarely changes again.
+  constexpr std::int64_t max_writer_bytes = 8 * MiB;
+  const std::int64_t half = options.cache_bytes / 2;
+  const std::int64_t full = role == RealConnection::Role::writer ? std::min(half, max_writer_bytes)
+                                                                 : half / static_cast<std::int64_t>(options.readers);
+  const std::uint64_t cache_kib =
+      std::max<std::uint64_t>(cache_size_within_limit(static_cast<std::uint64_t>(full)) / KiB, 256);
   std::string text = fmt::format("PRAGMA cache_size=-{};PRAGMA temp_store=MEMORY;", cache_kib);
   if (role == RealConnection::Role::reader) return text + "PRAGMA query_only=1;";
   text += fmt::format("PRAGMA page_size={};PRAGMA journal_mode=WAL;", page_size);
