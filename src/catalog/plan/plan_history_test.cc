@@ -98,10 +98,12 @@ TEST_F(TagHistoryTest, PurgeOfAnIndexSparesThePartsOfOtherImages) {
   put("app", "own", image({}));
   put("app", "own-sbom", testing::referrer("own", "sbom"));
   put("app", "bait", testing::index({"own-sbom", "sbom", "signature", "child", "own"}));
-  for (const char* id : {"bait", "good", "signature", "sbom", "child", "own"}) must(deleting_manifest("app", id));
+  for (const char* id : {"bait", "good", "signature", "sbom", "child"}) must(deleting_manifest("app", id));
   EXPECT_EQ(concerned("bait").parts, (std::set{digest("own"), digest("own-sbom")}));
+  must(deleting_manifest("app", "own"));  // It may have been used by its digest.
+  EXPECT_EQ(concerned("bait").spared, std::set{digest("own")});
   purge("bait");
-  for (const char* id : {"good", "signature", "sbom", "child"}) EXPECT_TRUE(is_kept(id)) << id;
+  for (const char* id : {"good", "signature", "sbom", "child", "own"}) EXPECT_TRUE(is_kept(id)) << id;
 }
 
 TEST_F(TagHistoryTest, FloodOfAttachmentTagsNeitherHidesATagFromAPurgeNorStopsIt) {
@@ -125,7 +127,8 @@ TEST_F(TagHistoryTest, NewIndexDoesNotMakePurgedContentKeptAgain) {
     put("app", kind + "-child", image({}));
     put("app", kind, testing::index({kind + "-child"}), {"v1"});
     for (const std::string& id : {kind, kind + "-child"}) must(deleting_manifest("app", id));
-    kind == "one" ? purge(kind) : must([](const Planning& p) { return plan_purge(p, name("app"), nullptr); });
+    kind == "one" ? purge(kind + "-child")
+                  : must([](const Planning& p) { return plan_purge(p, name("app"), nullptr); });
     put("app", kind + "-bait", testing::index({kind + "-child"}), {"v1"});
     must(deleting_tag("app", "v1"));
     EXPECT_FALSE(is_kept(kind + "-child")) << kind;
