@@ -65,11 +65,12 @@ io::Task<bool> PushPull::upload(Client& client, oci::Digest digest, const std::s
       co_await registry.append_upload(access(client), client.repository, begun->session, std::nullopt, first);
   if (!appended || !still_running(incarnation)) co_return false;
   io::MemorySource rest(as_bytes(content).subspan(cut));
+  const io::Duration began = world_.now();
   auto done =
       co_await registry.finish_upload(access(client), client.repository, begun->session, std::nullopt, rest, digest);
   if (!done || !still_running(incarnation)) co_return false;
   ++acknowledged_;
-  if (client.random.one_in(4)) co_await retry_final_put(client, begun->session, digest);
+  if (client.random.one_in(4)) co_await retry_final_put(client, begun->session, digest, began);
   co_return still_running(incarnation);
 }
 

@@ -95,7 +95,7 @@ class PushPull {
   // push_pull_corners.cc
   io::Task<void> leave_upload(Client& client);
   io::Task<void> resume_upload(Client& client);
-  io::Task<void> retry_final_put(Client& client, std::string session, oci::Digest digest);
+  io::Task<void> retry_final_put(Client& client, std::string session, oci::Digest digest, io::Duration began);
   io::Task<void> push_many_tags(Client& client);
   io::Task<void> pull_many_tags(Client& client, std::uint64_t tag_group);
   io::Task<void> race(Client& client);

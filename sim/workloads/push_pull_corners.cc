@@ -49,9 +49,9 @@ io::Task<void> PushPull::leave_upload(Client& client) {
 }
 
 // Repeats the final PUT, as a client does after a lost response. A finished session is remembered for one tick (H12).
-io::Task<void> PushPull::retry_final_put(Client& client, std::string session, oci::Digest digest) {
+// The tick is counted from when the first PUT `began`, because its response can be delayed beyond the grace period.
+io::Task<void> PushPull::retry_final_put(Client& client, std::string session, oci::Digest digest, io::Duration began) {
   const auto incarnation = node_.incarnation();
-  const auto began = world_.now();
   io::MemorySource nothing(ConstBytes{});
   const auto again = co_await node_.registry().finish_upload(access(client), client.repository, std::move(session),
                                                              std::nullopt, nothing, std::move(digest));
