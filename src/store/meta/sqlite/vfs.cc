@@ -104,8 +104,14 @@ bool wal_read_is_valid(OpenFile& open, std::uint64_t offset, ConstBytes bytes) {
 
 int read_checked(OpenFile& open, Bytes out, std::uint64_t offset) {
   if (open.main && out.size() != page_bytes) {
-    if (offset + out.size() > page_bytes) return SQLITE_IOERR_DATA;  // The file has another page size.
-    return read_part_of_page(open, out, offset);
+    const std::uint64_t within = offset % page_bytes;
+    if (within + out.size() > page_bytes) return SQLITE_IOERR_DATA;  // The file has another page size.
+    if (offset < page_bytes) return read_part_of_page(open, out, offset);
+    // Since version 3.45, SQLite reads overflow pages past its cache and without their reserved bytes.
+    std::array<std::byte, page_size> page{};
+    const int code = read_checked(open, page, offset - within);
+    std::ranges::copy(std::span(page).subspan(within, out.size()), out.begin());
+    return code;
   }
   auto got = open.file->read(offset, out);
   if (!got) return SQLITE_IOERR_READ;
