@@ -15,7 +15,7 @@ import push_mirror_testing as pm
 import scan_testing
 
 DOCUMENT = yaml.safe_load((ht.ROOT / 'docs/reference/openapi.yaml').read_text())
-OPENAPI_SCHEMA = pathlib.Path('/usr/share/openapi-specification/schemas/v3.0/schema.json')
+OPENAPI_SCHEMA = pathlib.Path('/usr/share/openapi-specification/schemas/v3.0/schema.yaml')
 # These serve the files of the web UI and the other nodes.
 NOT_FOR_CLIENTS = {'/v2/_hansa/assets/', '/v2/_hansa/join', '/v2/_hansa/peer/', '/v2/_hansa/cache/blob',
                    '/v2/_hansa/cache/heartbeat'}
@@ -61,7 +61,7 @@ class OpenApi(ht.TestCase):
     def test_the_document_is_valid(self):
         if not OPENAPI_SCHEMA.exists():
             ht.missing_tool('openapi-specification is not installed')
-        jsonschema.validate(DOCUMENT, json.loads(OPENAPI_SCHEMA.read_text()))
+        jsonschema.validate(DOCUMENT, yaml.safe_load(OPENAPI_SCHEMA.read_text()))
         self.assertIn(DOCUMENT['info']['version'], ht.run(ht.BINARY, 'version').stdout)
 
     def test_every_route_of_hansas_own_is_described(self):

@@ -93,7 +93,8 @@ class Certificates:
         ca_key = directory / 'ca.key'
         if not self.ca.exists():
             run('openssl', 'req', '-x509', '-newkey', 'ec', '-pkeyopt', 'ec_paramgen_curve:prime256v1', '-nodes',
-                '-keyout', ca_key, '-out', self.ca, '-days', '2', '-subj', '/CN=test CA')
+                '-keyout', ca_key, '-out', self.ca, '-days', '2', '-subj', '/CN=test CA',
+                '-addext', 'keyUsage=keyCertSign,cRLSign')  # Python 3.13 requires it of an authority.
         self.issue(directory, name, ca_key)
 
     def issue(self, directory, name, ca_key):

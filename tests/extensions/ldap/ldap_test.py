@@ -1,5 +1,6 @@
 """Tests logins against a real OpenLDAP server."""
 import concurrent.futures
+import contextlib
 import json
 import os
 import pathlib
@@ -140,12 +141,13 @@ class Logins(ht.TestCase):
         server = self.registry_with('outdated', insecure=False, port=listener.getsockname()[1],
                                     caCert=str(self.ldap.tls.ca))
         with concurrent.futures.ThreadPoolExecutor(1) as pool:
-            login = pool.submit(status, server, ALICE)
-            with context.wrap_socket(listener.accept()[0], server_side=True) as connection:
+            login, connection = pool.submit(status, server, ALICE), None
+            # The library of Debian 13 does not even offer that version.
+            with contextlib.suppress(ssl.SSLError), context.wrap_socket(listener.accept()[0], server_side=True) as connection:
                 self.assertNotIn(b'password', connection.recv(4096))
             self.assertEqual(login.result(), 503)
         server.stop()
-        self.assertIn('enable TLS 1.2 or later', server.log())
+        self.assertRegex(server.log(), 'enable TLS 1.2 or later' if connection else 'TLS')
 
     def test_unusable_settings_prevent_the_start(self):
         missing = str(self.directory / 'missing')
