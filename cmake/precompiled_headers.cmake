@@ -19,24 +19,29 @@ endfunction()
 # ccache can then reuse the header after a checkout.
 add_compile_options("SHELL:-Xclang -fno-pch-timestamp")
 
-foreach(goal speed size)
-  hansa_add_precompiled_header(hansa_base_headers_for_${goal} ${HANSA_BASE_HEADERS})
-  hansa_add_precompiled_header(hansa_catalog_headers_for_${goal} ${HANSA_CATALOG_HEADERS})
-endforeach()
-target_compile_options(hansa_base_headers_for_size PRIVATE -Oz)
-target_compile_options(hansa_catalog_headers_for_size PRIVATE -Oz)
-
-# Requests spend their CPU time in these modules. A release optimises the others for size, which compiles faster.
+# Requests spend their CPU time in these modules. The others get an option that compiles faster.
 set(HANSA_FAST_MODULES base base/.* net/http net/peer store/meta store/meta/sqlite store/meta/replica store/blob
     store/blob/.* catalog cluster/read_lease registry registry/auth registry/cel host/api host/api/distribution
     extensions/search extensions/search/.* sim sim/.*)
 list(JOIN HANSA_FAST_MODULES "|" HANSA_FAST_MODULES)
+if(CMAKE_BUILD_TYPE STREQUAL "Release")
+  set(HANSA_QUICK_OPTION -Oz)
+elseif((HANSA_SANITIZE OR HANSA_MUTANTS) AND NOT HANSA_FUZZ)
+  set(HANSA_QUICK_OPTION -O0)
+endif()
+
+foreach(goal speed size)
+  hansa_add_precompiled_header(hansa_base_headers_for_${goal} ${HANSA_BASE_HEADERS})
+  hansa_add_precompiled_header(hansa_catalog_headers_for_${goal} ${HANSA_CATALOG_HEADERS})
+endforeach()
+target_compile_options(hansa_base_headers_for_size PRIVATE ${HANSA_QUICK_OPTION})
+target_compile_options(hansa_catalog_headers_for_size PRIVATE ${HANSA_QUICK_OPTION})
 
 function(hansa_use_precompiled_header target module imports)
   set(goal speed)
-  if(CMAKE_BUILD_TYPE STREQUAL "Release" AND NOT module MATCHES "^(${HANSA_FAST_MODULES})$")
+  if(HANSA_QUICK_OPTION AND NOT module MATCHES "^(${HANSA_FAST_MODULES})$")
     set(goal size)
-    target_compile_options(${target} PRIVATE -Oz)
+    target_compile_options(${target} PRIVATE ${HANSA_QUICK_OPTION})
   endif()
   set(headers base)
   if("catalog" IN_LIST imports)
