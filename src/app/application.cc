@@ -23,6 +23,7 @@
 #include "host/server/bucket_bootstrap.h"
 #include "host/server/cluster_bootstrap.h"
 #include "host/server/data_directory.h"
+#include "host/server/heap_trimmer.h"
 #include "host/server/main_thread.h"
 #include "host/server/node_options.h"
 #include "host/server/service_manager.h"
@@ -363,6 +364,7 @@ void Application::run() {
                                {.fd = watch_->descriptor(), .events = POLLIN, .revents = 0}}};
   std::optional<io::MonotonicTime> changed;  // Time of the first change that has not been reloaded yet.
   io::MonotonicTime last_poll = clock_.monotonic();
+  HeapTrimmer heap(last_poll);
   bool delay = false;  // Only SIGTERM delays the shutdown. Ctrl-C stops at once.
   while (true) {
     const io::MonotonicTime next = changed ? *changed + settle_time : last_poll + poll_interval;
@@ -370,6 +372,7 @@ void Application::run() {
     if (ready < 0 && errno != EINTR) break;
     // Check the deadline on every iteration, so that a stream of events cannot postpone the reload or the poll.
     const io::MonotonicTime now = clock_.monotonic();
+    heap.trim_if_due(now);
     if (now >= next) {
       if (changed) {
         changed.reset();

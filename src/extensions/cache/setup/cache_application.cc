@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "base/io/asio/posix_disk.h"
+#include "host/server/heap_trimmer.h"
 #include "host/server/main_thread.h"
 #include "host/server/node_options.h"
 #include "host/server/open_files.h"
@@ -160,9 +161,11 @@ Result<void> CacheApplication::reload_certificates() {
 
 void CacheApplication::run() {
   notify_service_manager(log_, "READY=1");
+  HeapTrimmer heap(clock_.monotonic());
   int signal = 0;
   while (signal != SIGINT && signal != SIGTERM) {
     signal = await_signal({SIGINT, SIGTERM, SIGHUP}, certificate_poll_interval);
+    heap.trim_if_due(clock_.monotonic());
     if (signal != SIGHUP && !watch_->rescan()) continue;
     if (const auto reopened = log_.reopen(); !reopened) {
       log_.error("failed to reopen the log file", {{"error", reopened.error().message}});

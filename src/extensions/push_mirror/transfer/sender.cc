@@ -13,7 +13,8 @@ namespace {
 
 constexpr std::size_t parallel_blobs = 16;    // Of one manifest.
 constexpr std::size_t parallel_children = 4;  // Of one index.
-constexpr std::uint64_t remembered_blobs = 20'000;
+// Each use renews an entry, so shared layers stay. For other blobs the catalog names the likely places.
+constexpr std::uint64_t remembered_blobs = 4'096;
 constexpr std::size_t max_examined_repositories = 64;  // That have a blob here.
 constexpr std::size_t max_asked_repositories = 4;      // At the target, including the one that needs the blob.
 // Larger blobs take turns, so that small images get past them.
