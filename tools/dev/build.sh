@@ -10,7 +10,9 @@ ui_script() {
 configure() {
   need "the build" "${BUILD_PACKAGES[@]}"
   case $1 in asan | tsan | fuzz) need "the sanitizers" "${SANITIZER_PACKAGES[@]}" ;; esac
-  [ -f "build/$1/build.ninja" ] || cmake --preset "$1" >"$(mkdir -p build; echo "build/configure-$1.log")" 2>&1 \
+  [ ! -f "build/$1/build.ninja" ] || return 0
+  say "configuring $1, which takes up to two minutes"
+  cmake --preset "$1" >"$(mkdir -p build; echo "build/configure-$1.log")" 2>&1 \
     || { tail -n 30 "build/configure-$1.log" >&2; die "cmake failed; the full log is build/configure-$1.log"; }
 }
 
