@@ -61,6 +61,31 @@ TEST_F(EtcdStoreTest, BarrierDoesNotPassOnViewAheadOfRestoredStore) {
   EXPECT_EQ(store_->health().alarm, "rewound");
 }
 
+// A reload replaces the only evidence of the lost commits.
+TEST_F(EtcdStoreTest, RollbackIsDetectedByAViewThatIsAboutToBeReloaded) {
+  for (const int later_commits : {0, 5}) {
+    SCOPED_TRACE(later_commits);
+    start();
+    committed("a", "kept");
+    const auto backup = etcd_.save();
+    committed("b", "lost");
+    store_->resync("a test");
+    etcd_.restore(backup);
+    auto other = etcd_.channels()(endpoint("one")).value();
+    for (int i = 0; i < later_commits; ++i) {
+      TxnRequest request;
+      request.success.push_back({TxnOperation::Kind::put, "hansa/head", head_value("fork" + std::to_string(i), 1), 0});
+      ASSERT_TRUE(run(other->txn(std::move(request), 1s))->succeeded);
+    }
+    world_.run_for(1s);
+    pass();
+    EXPECT_EQ(get("b"), "absent");
+    EXPECT_EQ(store_->health().alarm, "rewound");
+    ASSERT_TRUE(run(store_->clear_alarm()));
+    stop();
+  }
+}
+
 // Otherwise the first restart would allow deleting the protected blobs, which the correct backup may reference.
 TEST_F(EtcdStoreTest, RollbackAlarmSurvivesRestartsUntilCleared) {
   start();

@@ -133,7 +133,7 @@ io::Task<BarrierQueue::Ticket> EtcdStore::barrier_round(Round round) {
   set_reachable(true);
   check_for_rollback(before, *head);
   auto state = progress_.state();
-  if (!state.loading && state.head.version >= head->version && !matches_history(*head)) {
+  if (!state.loading && state.head.version >= head->version && !heads_.agree_with(head->version, head->operation)) {
     handle_rollback();
     state = progress_.state();
   }
@@ -159,7 +159,7 @@ io::Task<void> EtcdStore::wait_for_view(HeadRead head, Round round, io::BootTime
     const Revision previous = progress_.state().revision;
     auto reached =
         co_await io::with_deadline(options_.barrier_deadline / waits_for_view, progress_.wait_version(head.version));
-    if (reached && matches_history(head)) {
+    if (reached && heads_.agree_with(head.version, head.operation)) {
       complete_round(round, began, *reached);
       co_return;
     }

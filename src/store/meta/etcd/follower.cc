@@ -14,7 +14,6 @@ namespace {
 constexpr std::size_t load_page = 1000;  // Keys per range request.
 constexpr io::Duration follow_pause = std::chrono::milliseconds(100);
 constexpr io::Duration load_attempt = std::chrono::seconds(10);  // The deadline for one page.
-constexpr std::size_t max_remembered_heads = 1000;               // The number of recent head positions to remember.
 
 // Adds the events of `reply` to `open`, grouped by revision, and strips `prefix` from their keys.
 void collect(WatchReply& reply, std::string_view prefix, Revision applied, std::map<Revision, ChangeSet>& open) {
@@ -105,22 +104,9 @@ io::Task<Result<void>> EtcdStore::follow_once() {
   if (must_load_ || replica_->position().origin.empty()) HANSA_CO_CHECK(co_await load());
   const auto position = replica_->position();
   applied_head_ = {.version = position.head_version, .operation = position.head_operation};
-  heads_.clear();
-  remember_head(applied_head_);
+  heads_ = {};
+  heads_.add(applied_head_);
   co_return co_await watch_events(position);
-}
-
-void EtcdStore::remember_head(const HeadPosition& head) {
-  if (!heads_.empty() && heads_.back().version == head.version) return;
-  heads_.push_back(head);
-  if (heads_.size() > max_remembered_heads) heads_.pop_front();
-}
-
-// Returns false if the view saw another operation at this head version, which means that the histories have diverged.
-// Returns true if the version is too old to check.
-bool EtcdStore::matches_history(const HeadRead& head) const {
-  const auto found = std::ranges::lower_bound(heads_, head.version, {}, &HeadPosition::version);
-  return found == heads_.end() || found->version != head.version || found->operation == head.operation;
 }
 
 // Verifies that the view is part of etcd's history by reading `head` at the view's revision. This detects an etcd that
@@ -133,12 +119,12 @@ io::Task<Result<void>> EtcdStore::verify_history(sqlite::ReplicaPosition positio
   if (!now && now.error().code != ErrorCode::out_of_space) co_return std::move(now).error();
   if (!now || !was_rolled_back(view, position.revision, now->version, now->operation, now->revision)) {
     HANSA_CO_TRY(const HeadPosition then, co_await head_at(position.revision));
-    if (then.version == view.version && then.operation == view.operation) co_return Result<void>{};
+    if (then == view) co_return Result<void>{};
     if (mutant(Mutant::lost_event_undetected) && then.version >= view.version) co_return Result<void>{};
     if (view.version != 0 && then.version > view.version) {
       HANSA_CO_TRY(const Revision newest, replica_mod(head_key));
       HANSA_CO_TRY(const HeadPosition last, co_await head_at(newest));
-      if (last.version == view.version && last.operation == view.operation) {
+      if (last == view) {
         handle_lost_event(position.revision);
         co_return make_error(ErrorCode::unavailable, "a watch event was lost");
       }
@@ -211,7 +197,7 @@ io::Task<Result<void>> EtcdStore::apply(std::vector<ChangeSet> sets) {
       handle_lost_event(set.revision);
       co_return make_error(ErrorCode::unavailable, "a watch event was lost");
     }
-    remember_head(applied_head_);
+    heads_.add(applied_head_);
     if (sequence == Sequence::foreign) {
       raise_alarm("foreign", "another program writes to Hansa's etcd key prefix " + options_.prefix +
                                  "; no blob data is deleted until the alarm is cleared");
@@ -243,6 +229,7 @@ io::Task<Result<void>> EtcdStore::load() {
     health.loading = true;
     health.loaded_keys = 0;
   });
+  remember_replaced_view();
   if (must_discard_) {
     HANSA_CO_CHECK(co_await persist_alarm());
     auto empty = [this] { return replica_->discard(); };
@@ -261,8 +248,10 @@ io::Task<Result<void>> EtcdStore::load() {
   if (loaded.origin.empty()) {
     HANSA_CO_TRY(loaded, co_await load_from_etcd());
   }
+  HANSA_CO_CHECK(co_await verify_replaced_view());
   auto finish = [this, &loaded] { return replica_->finish_load(loaded.revision, loaded.origin); };
   HANSA_CO_TRY(auto changes, co_await feed_thread_.run(std::move(finish)));
+  replaced_.reset();
   must_load_ = asked != resyncs_asked_;
   // The keys that disappeared with a discarded view are unknown, so the change set is incomplete.
   if (std::exchange(discarded_, false)) changes.more = true;
@@ -270,6 +259,34 @@ io::Task<Result<void>> EtcdStore::load() {
   log_.info("loaded this node's view of the metadata",
             {{"count", health().loaded_keys}, {"revision", loaded.revision}});
   co_return Result<void>{};
+}
+
+// Whatever makes a view unusable, its last commit is the only evidence of a restore that happens before it is replaced.
+void EtcdStore::remember_replaced_view() {
+  const auto position = replica_->position();
+  if (health().alarm == "rewound") {
+    replaced_.reset();
+  } else if (!position.origin.empty() && position.head_version != 0) {
+    replaced_ = ReplacedView{.head = {.version = position.head_version, .operation = position.head_operation},
+                             .head_revision = replica_mod(head_key).value_or(0),
+                             .revision = position.revision};
+  }
+}
+
+// Runs after the new records have been read, so that it sees every restore that they can stem from.
+io::Task<Result<void>> EtcdStore::verify_replaced_view() {
+  if (!replaced_) co_return Result<void>{};
+  const ReplacedView view = *replaced_;
+  auto now = co_await read_head();
+  if (!now && now.error().code != ErrorCode::out_of_space) co_return std::move(now).error();
+  if (!now || !was_rolled_back(view.head, view.revision, now->version, now->operation, now->revision)) {
+    if (view.head_revision == 0) co_return Result<void>{};
+    auto last = co_await head_at(view.head_revision);
+    if (last ? *last == view.head : last.error().code == ErrorCode::range) co_return Result<void>{};
+    if (!last) co_return std::move(last).error();
+  }
+  handle_rollback();
+  co_return make_error(ErrorCode::unavailable, "the history of the metadata store differs from this node's view");
 }
 
 // Reads all pages at one revision. If that revision is compacted in the meantime, the caller starts over.

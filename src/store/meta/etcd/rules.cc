@@ -125,6 +125,17 @@ Sequence check_sequence(HeadPosition& head, const ChangeSet& changes) {
   return next && whole ? Sequence::follows : Sequence::gap;
 }
 
+void RecentHeads::add(const HeadPosition& head) {
+  if (!heads_.empty() && heads_.back().version == head.version) return;
+  heads_.push_back(head);
+  if (heads_.size() > max_heads) heads_.pop_front();
+}
+
+bool RecentHeads::agree_with(std::uint64_t version, std::string_view operation) const {
+  const auto found = std::ranges::lower_bound(heads_, version, {}, &HeadPosition::version);
+  return found == heads_.end() || found->version != version || found->operation == operation;
+}
+
 bool was_rolled_back(const HeadPosition& view, Revision applied, std::uint64_t version, std::string_view operation,
                      Revision revision) {
   if (mutant(Mutant::rollback_undetected)) {

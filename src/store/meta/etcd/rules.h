@@ -2,6 +2,7 @@
 // reliable reads, and whether a change set continues the history of the view.
 #pragma once
 
+#include <deque>
 #include <functional>
 #include <string>
 #include <string_view>
@@ -43,7 +44,23 @@ bool adds_keys(const Commit& commit);
 struct HeadPosition {  // The version and operation id of `head`, which identify the last commit in a view.
   std::uint64_t version = 0;
   std::string operation;
+  bool operator==(const HeadPosition&) const = default;
 };
+
+// The last positions that a view went through. Thread safety: not thread-safe.
+class RecentHeads {
+ public:
+  // REQUIRES: versions do not decrease.
+  void add(const HeadPosition& head);
+  // Returns false if the view saw another operation at this version, which means that the histories have diverged.
+  // Returns true if the version is too old to check.
+  bool agree_with(std::uint64_t version, std::string_view operation) const;
+
+ private:
+  static constexpr std::size_t max_heads = 1000;
+  std::deque<HeadPosition> heads_;  // Oldest first.
+};
+
 enum class Sequence : std::uint8_t {
   follows,  // Apply the change set.
   gap,      // Events are missing. Reload the view.

@@ -3,7 +3,6 @@
 #pragma once
 
 #include <atomic>
-#include <deque>
 #include <map>
 #include <optional>
 
@@ -148,10 +147,10 @@ class EtcdStore final : public Store {
   Result<Revision> replica_mod(std::string_view name);
   void handle_lost_event(Revision revision);
   io::Task<Result<void>> watch_events(sqlite::ReplicaPosition position);
-  void remember_head(const HeadPosition& head);
-  bool matches_history(const HeadRead& head) const;
   io::Task<Result<void>> apply(std::vector<ChangeSet> sets);
   io::Task<Result<void>> load();
+  void remember_replaced_view();
+  io::Task<Result<void>> verify_replaced_view();
   struct Loaded {
     Revision revision = 0;
     std::string origin;
@@ -205,6 +204,12 @@ class EtcdStore final : public Store {
 
   std::atomic<bool> must_load_ = false;
   std::atomic<bool> must_discard_ = false;
+  struct ReplacedView {
+    HeadPosition head;
+    Revision head_revision = 0;  // It is 0 if the view could not be read.
+    Revision revision = 0;
+  };
+  std::optional<ReplacedView> replaced_;          // Set while a load replaces a view that had a commit.
   std::atomic<std::uint64_t> resyncs_asked_ = 0;  // A resync requested during a load needs another load.
   bool ask_peers_ = false;                        // The view is merely too old, so the next load may use a peer's copy.
   bool asked_peers_ = false;                      // Peers have been asked since the last watch reply.
@@ -213,7 +218,7 @@ class EtcdStore final : public Store {
   std::shared_ptr<Channel> watch_channel_;
   std::shared_ptr<Channel> watched_;  // The endpoint that was current when the watch was opened.
   HeadPosition applied_head_;         // The last head passed to the view.
-  std::deque<HeadPosition> heads_;    // Recent heads of the view, oldest first. Used only on the executor.
+  RecentHeads heads_;                 // Used only on the executor.
   bool discarded_ = false;            // The view was discarded, and listeners have not been notified yet.
 
   std::atomic<bool> closed_ = false;
