@@ -31,6 +31,7 @@
 #include "host/server/config_report.h"
 #include "host/server/container.h"
 #include "host/server/data_directory.h"
+#include "host/server/heap_trimmer.h"
 #include "host/server/main_thread.h"
 
 namespace hansa::cli {
@@ -317,6 +318,7 @@ std::optional<int> parse_arguments(CLI::App& app, int argc, char** argv) {
 
 int run_command_line(int argc, char** argv, std::vector<const server::ExtensionType*> extensions) {
   set_memory_limit(io::asio::memory_limit());
+  server::limit_heap_arenas(io::asio::usable_cores());
   server::install_extensions(std::move(extensions));
   CLI::App app("Hansa, an OCI registry", "hansa");
   app.footer(main_help);

@@ -10,7 +10,7 @@
 namespace hansa::search {
 namespace {
 
-constexpr std::int64_t page_cache_bytes = 8 * MiB;
+constexpr std::int64_t page_cache_bytes = 4 * MiB;  // The kernel caches the rest of the file.
 constexpr std::size_t idle_readers = 2;
 
 // Returns the first column of the first row, or nullopt if there is no row.
