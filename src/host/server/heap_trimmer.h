@@ -13,9 +13,9 @@ namespace hansa::server {
 
 inline constexpr io::Duration heap_trim_interval = std::chrono::seconds(15);
 
-// Gives the heap two arenas per core, so that the worker threads reuse each other's free memory. glibc would allow eight
-// for each core of the host, whatever the CPU quota. It has no effect if MALLOC_ARENA_MAX is set. Call it before the
-// first thread starts.
+// Gives the heap two arenas per core, so that the worker threads reuse each other's free memory. glibc would allow
+// eight per core, whatever the CPU quota. It has no effect if MALLOC_ARENA_MAX is set.
+// Call it before the first thread starts.
 void limit_heap_arenas(std::size_t cores);
 
 class HeapTrimmer {
