@@ -56,7 +56,8 @@ Result<AbsoluteUrl> parse_absolute(std::string_view text) {
   if (endpoint.scheme != "http" && endpoint.scheme != "https") return malformed_url("the scheme is not http or https");
   if (url->has_userinfo()) return malformed_url("the URL has a user name");
   if (endpoint.authority.empty()) return malformed_url("the URL has no host");
-  const bool is_ipv6 = url->host_type() == boost::urls::host_type::ipv6;
+  // Boost.URL 1.81 refuses an IPv6 address with a zone (RFC 6874), and 1.83 accepts it.
+  const bool is_ipv6 = url->host_type() == boost::urls::host_type::ipv6 && !text.substr(0, head).contains('%');
   const bool is_name = head == 0 && wrap(endpoint.authority) == endpoint.authority;
   if (!is_ipv6 && !is_name) {
     return malformed_url("the host is neither a name nor an IP address");
