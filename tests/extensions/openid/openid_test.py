@@ -345,6 +345,8 @@ class LoginTest(ht.TestCase):
         registry.config['http']['auth']['openid']['providers'] = {'google': self.provider.section('google')}
         registry.config_file.write_text(json.dumps(registry.config))
         ht.wait_for(lambda: ping() == 401, 60, 'the sessions of the removed provider end')
+        ht.wait_for(lambda: self.visitor.request('GET', f'{self.second_url}/zot/auth/login?provider=google').status == 302,
+                    60, 'the new provider is offered')
         self.assertEqual(self.visitor.log_in(self.second_url, 'bob', 'google').status, 201)
 
     def test_a_failed_reload_changes_no_provider(self):
