@@ -39,6 +39,8 @@ class Logins(ht.TestCase):
 
     def start(self, program, auth):
         mtls = {'identityAttributes': ['URI', 'CommonName'], 'uriSanPattern': 'spiffe://example.org/(.*)'}
+        if program != ZOT:  # zot takes equal names from different sources for one user, and Hansa does so on request.
+            auth = auth | {'linkedSources': ['htpasswd', 'certificate', *(['workload'] if auth else [])]}
         return self.server(program.name, program=program, tls=self.tls, users=USERS, config={'http': {
             'tls': {'cacert': str(self.tls.ca)}, 'accessControl': RULES,
             'auth': {'apikey': True, 'ldap': self.ldap.config(), 'mtls': mtls, **auth}}})
