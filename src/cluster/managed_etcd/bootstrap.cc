@@ -11,6 +11,7 @@
 #include "catalog/records/backup_records.h"
 #include "catalog/records/records.h"
 #include "store/meta/etcd/rules.h"
+#include "store/meta/leased_keys.h"
 
 namespace hansa::managed_etcd {
 namespace {
@@ -150,7 +151,7 @@ io::Task<Result<void>> RecordCopier::copy_all_except_tags() {
       after = record.key;
       const bool is_tag = record.key.starts_with(tag_prefix);
       if (is_tag || record.key == meta::head_key || record.key == catalog::restore_key) continue;
-      if (meta::etcd::is_leased_key(record.key)) continue;
+      if (meta::is_leased_key(record.key)) continue;
       HANSA_CO_TRY(auto value, migrated_value(record));
       bytes += record.key.size() + value.size();
       batch.push_back({.key = record.key, .value = std::move(value), .lease = 0});

@@ -27,6 +27,33 @@ TEST_F(EtcdStoreTest, RollbackIsDetectedAfterEtcdOvertookTheStoppedView) {
   expect_view_matches_etcd();
 }
 
+// etcd no longer has the view's last commit, so only the records show that the histories differ.
+TEST_F(EtcdStoreTest, RollbackIsDetectedAfterEtcdOvertookTheViewAndCompacted) {
+  // The new history either writes a record at a revision of the view, or keeps one that the view has overwritten.
+  for (const auto& [lost, first_of_fork] : {std::pair("b", "hansa/c"), std::pair("a", "hansa/d")}) {
+    SCOPED_TRACE(lost);
+    start();
+    committed("a", "kept");
+    const auto backup = etcd_.save();
+    committed(lost, "lost");
+    stop();
+    etcd_.restore(backup);
+    auto other = etcd_.channels()(endpoint("one")).value();
+    for (const char* name : {first_of_fork, "hansa/d", "hansa/d"}) {
+      TxnRequest request;
+      request.success.push_back({TxnOperation::Kind::put, name, "after the rollback", 0});
+      request.success.push_back({TxnOperation::Kind::put, "hansa/head", head_value("fork", 1), 0});
+      ASSERT_TRUE(run(other->txn(std::move(request), 1s))->succeeded);
+    }
+    etcd_.compact(etcd_.state().revision);
+    start();
+    EXPECT_EQ(store_->health().alarm, "rewound");
+    expect_view_matches_etcd();
+    ASSERT_TRUE(run(store_->clear_alarm()));
+    stop();
+  }
+}
+
 // After `hansa restore --snapshot`, revisions start far ahead and all earlier ones count as compacted.
 TEST_F(EtcdStoreTest, RestoredClusterRaisesAlarmEvenIfAheadOfTheView) {
   start();

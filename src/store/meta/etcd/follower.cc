@@ -282,8 +282,14 @@ io::Task<Result<void>> EtcdStore::verify_replaced_view() {
   if (!now || !was_rolled_back(view.head, view.revision, now->version, now->operation, now->revision)) {
     if (view.head_revision == 0) co_return Result<void>{};
     auto last = co_await head_at(view.head_revision);
-    if (last ? *last == view.head : last.error().code == ErrorCode::range) co_return Result<void>{};
-    if (!last) co_return std::move(last).error();
+    if (last && *last == view.head) co_return Result<void>{};
+    if (!last && last.error().code != ErrorCode::range) co_return std::move(last).error();
+    if (!last) {
+      // The commit is compacted. In the same history, the view has every record that is not newer than that commit.
+      auto find_change = [this]() -> Result<Revision> { return replica_->earliest_loaded_change().value_or(0); };
+      HANSA_CO_TRY(const Revision earliest, co_await feed_thread_.run(std::move(find_change)));
+      if (earliest == 0 || earliest > view.head_revision) co_return Result<void>{};
+    }
   }
   handle_rollback();
   co_return make_error(ErrorCode::unavailable, "the history of the metadata store differs from this node's view");

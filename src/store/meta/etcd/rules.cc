@@ -6,6 +6,7 @@
 #include <map>
 
 #include "base/mutant.h"
+#include "store/meta/leased_keys.h"
 
 namespace hansa::meta::etcd {
 
@@ -37,10 +38,6 @@ std::string prefix_end(std::string_view prefix) {
   if (end.empty()) return std::string(1, '\0');  // In etcd, the range end "\0" means no upper bound.
   end.back() = static_cast<char>(static_cast<unsigned char>(end.back()) + 1);
   return end;
-}
-
-bool is_leased_key(std::string_view key) {
-  return key.starts_with("alive/") || key.starts_with("task/");
 }
 
 TxnRequest to_transaction(const Commit& commit, std::string_view prefix,

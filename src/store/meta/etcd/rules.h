@@ -29,9 +29,6 @@ inline constexpr ServerVersion oldest_version{3, 4, 0};
 // Returns the first key after all keys that start with `prefix`.
 std::string prefix_end(std::string_view prefix);
 
-// Returns true for keys that are attached to leases. etcd deletes them in revisions that do not write `head`.
-bool is_leased_key(std::string_view key);
-
 // Converts a commit to an etcd transaction. For a deleted key without a compare, `mod_of` must return its mod revision
 // in the view, or 0 if it is absent.
 TxnRequest to_transaction(const Commit& commit, std::string_view prefix,

@@ -3,6 +3,7 @@
 #include <array>
 
 #include "base/bytes.h"
+#include "store/meta/leased_keys.h"
 #include "store/meta/sqlite/vfs_state.h"
 
 namespace hansa::meta::sqlite {
@@ -29,8 +30,8 @@ std::string text_of(const KeyValue& record) {
 bool RecordSums::add(const KeyValue& record) {
   constexpr std::uint64_t low_seed = 0x9e3779b97f4a7c15ULL;
   constexpr std::uint64_t high_seed = 0xd1b54a32d192ed03ULL;
+  if (is_leased_key(record.key)) return false;
   const std::string_view part = std::string_view(record.key).substr(0, record.key.find('/'));
-  if (part == "alive" || part == "task") return false;
   const std::string text = text_of(record);
   Sum& sum = sums_.try_emplace(std::string(part)).first->second;
   const std::uint64_t before = sum.low;

@@ -4,6 +4,7 @@
 #include <map>
 
 #include "base/mutex.h"
+#include "store/meta/leased_keys.h"
 #include "store/meta/sqlite/record_sums.h"
 #include "store/meta/sqlite/record_tables.h"
 #include "store/meta/sqlite/view_file.h"
@@ -41,6 +42,7 @@ class RealReplica final : public Replica {
   Result<void> begin_load() override;
   Result<void> load(std::span<const KeyValue> page) override;
   Result<ChangeSet> finish_load(Revision revision, std::string origin) override;
+  std::optional<Revision> earliest_loaded_change() const override { return earliest_change_; }
   Result<void> discard() override;
   Result<void> set_origin(std::string origin) override;
   Result<void> copy_to(const std::string& path) override { return file_.copy_to(path); }
@@ -81,6 +83,8 @@ class RealReplica final : public Replica {
   ChangeSet load_changes_;        // The changes since the last partial commit.
   // This load or an abandoned one has committed changes that listeners have not received.
   bool has_unreported_changes_ = false;
+  bool was_complete_ = false;  // The replica was complete when this load began.
+  std::optional<Revision> earliest_change_;
 };
 
 Result<void> RealReplica::open() {
@@ -224,6 +228,7 @@ Result<void> RealReplica::begin_load() {
   load_after_.clear();
   load_changes_ = {};
   load_records_ = 0;
+  was_complete_ = !position().origin.empty();
   auto begun = connection_->run("BEGIN IMMEDIATE");
   if (!begun) {
     close_after_error(begun.error());
@@ -290,6 +295,8 @@ Result<void> RealReplica::merge(std::span<const KeyValue> page, bool last) {
     const bool same =
         known != before.end() && known->second->mod == record.mod && known->second->value == fingerprint(record.value);
     if (!same) changes.changes.push_back({.now = record, .deleted = false});
+    if (!same && was_complete_ && !is_leased_key(record.key))
+      earliest_change_ = std::min(earliest_change_.value_or(record.mod), record.mod);
     if (known != before.end()) before.erase(known);
   }
   for (const auto& [key, record] : before) {
@@ -327,6 +334,7 @@ Result<ChangeSet> RealReplica::finish_load(Revision revision, std::string origin
     return publish();
   }));
   loading_ = false;
+  earliest_change_.reset();
   file_.set_complete();
   ChangeSet result = std::exchange(load_changes_, {});
   result.revision = revision;
@@ -345,6 +353,7 @@ Result<void> RealReplica::set_origin(std::string origin) {
 }
 
 Result<void> RealReplica::discard() {
+  earliest_change_.reset();
   return transaction([this]() -> Result<void> {
     HANSA_CHECK(connection_->execute("DELETE FROM kv;DELETE FROM origin;"));
     for (auto* projection : projections_) HANSA_CHECK(projection->create(*connection_));

@@ -10,6 +10,7 @@
 #include <functional>
 #include <limits>
 #include <memory>
+#include <optional>
 #include <span>
 #include <string>
 #include <vector>
@@ -92,6 +93,10 @@ class Replica {
   virtual Result<void> begin_load() = 0;
   virtual Result<void> load(std::span<const KeyValue> page) = 0;
   virtual Result<ChangeSet> finish_load(Revision revision, std::string origin) = 0;
+  // Returns the earliest modification among the records that load() has added to or changed in a complete replica. If
+  // the replica had already passed that revision, the records stem from another history. Leased keys do not count.
+  // finish_load() and discard() reset the result. This counts as a writing method.
+  virtual std::optional<Revision> earliest_loaded_change() const = 0;
 
   // Removes all records. Used when the remote store was rolled back or replaced.
   virtual Result<void> discard() = 0;

@@ -1,0 +1,13 @@
+// Identifies the keys that are attached to leases.
+#pragma once
+
+#include <string_view>
+
+namespace hansa::meta {
+
+// etcd deletes these keys in revisions that do not write `head`, so two views with the same head may differ in them.
+inline bool is_leased_key(std::string_view key) {
+  return key.starts_with("alive/") || key.starts_with("task/");
+}
+
+}  // namespace hansa::meta
