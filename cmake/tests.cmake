@@ -52,6 +52,10 @@ hansa_add_test_program(combined_features ${CMAKE_SOURCE_DIR}/tests/extensions/co
                        hansa_host_node hansa_extensions_mirror_periodic hansa_extensions_policy)
 
 function(hansa_add_simulation name labels)
+  # The simulator has one thread, so the thread sanitizer would only slow its seeds down.
+  if(HANSA_SANITIZE STREQUAL "thread")
+    return()
+  endif()
   add_test(NAME "sim: ${name}" COMMAND hansa_sim ${ARGN})
   set_tests_properties("sim: ${name}" PROPERTIES TIMEOUT 1800 LABELS "${labels}" COST 100)  # Long tests start first.
 endfunction()
