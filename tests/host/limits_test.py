@@ -195,7 +195,8 @@ class PerClientLimits(ht.TestCase):
         with unittest.mock.patch.dict(os.environ, {name: f'{os.environ[name]} {more}' for name, more in low_memory.items()}):
             server = self.server('lists')
         self.leave_lists_unread(server)
-        self.assertLess(ht.resident(server.process.pid, 'VmHWM'), 256 * 1024 * 1024)
+        code = ht.resident(server.process.pid, 'RssFile')  # The program is five times as large with a sanitizer.
+        self.assertLess(ht.resident(server.process.pid, 'VmHWM') - code, 256 * 1024 * 1024)
         if ht.is_sanitized():  # repeat with the default options so that the sanitizers are fully effective
             server.stop()
             self.leave_lists_unread(self.server('watched'))

@@ -52,7 +52,7 @@ def is_sanitized():
 
 
 def resident(pid, field):
-    """Returns a memory field of /proc/PID/status (VmRSS, VmHWM or RssAnon) in bytes."""
+    """Returns a memory field of /proc/PID/status (such as VmHWM or RssAnon) in bytes."""
     for line in pathlib.Path(f'/proc/{pid}/status').read_text().splitlines():
         if line.startswith(field + ':'):
             return int(line.split()[1]) * 1024
