@@ -79,7 +79,7 @@ class Certificate:
         self.key = key or ec.generate_private_key(ec.SECP256R1())
         self.subject = x509.Name([x509.NameAttribute(x509.OID_ORGANIZATION_NAME, 'Example'),
                                   x509.NameAttribute(x509.OID_COMMON_NAME, name)])
-        start, end = (datetime.datetime.utcnow() + datetime.timedelta(seconds=offset) for offset in valid)
+        start, end = (datetime.datetime.now(datetime.UTC) + datetime.timedelta(seconds=offset) for offset in valid)
         builder = x509.CertificateBuilder((issuer or self).subject, self.subject, self.key.public_key(),
                                           x509.random_serial_number(), start, end)
         builder = builder.add_extension(x509.BasicConstraints(ca, None), critical=True)

@@ -65,7 +65,7 @@ class Instance:
     def certify(self, identity, issuer):
         """Returns a new key, its certificate of ten minutes, and the time of signing."""
         key, now = ec.generate_private_key(ec.SECP256R1()), int(time.time()) - SIGNING_AGE
-        start = datetime.datetime.utcfromtimestamp(now - 1)
+        start = datetime.datetime.fromtimestamp(now - 1, datetime.UTC)
         name = x509.UniformResourceIdentifier(identity) if '://' in identity else x509.RFC822Name(identity)
         builder = x509.CertificateBuilder(self.authority.subject, x509.Name([]), key.public_key(),
                                           x509.random_serial_number(), start, start + datetime.timedelta(minutes=10))

@@ -60,7 +60,7 @@ class SigningKey:
     def certificate(self):
         """Returns a self-signed certificate in PEM."""
         name = x509.Name([x509.NameAttribute(x509.NameOID.COMMON_NAME, ISSUER)])
-        now, day = datetime.datetime.utcnow(), datetime.timedelta(days=1)
+        now, day = datetime.datetime.now(datetime.UTC), datetime.timedelta(days=1)
         builder = x509.CertificateBuilder(name, name, self.private.public_key(), 1, now - day, now + 2 * day)
         signed = builder.add_extension(x509.BasicConstraints(True, None), True).sign(
             self.private, None if self.algorithm == 'EdDSA' else hashes.SHA256())

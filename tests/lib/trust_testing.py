@@ -112,7 +112,7 @@ def bundle(key, subject, predicate='https://sigstore.dev/cosign/sign/v1'):
 
 def moment(offset):
     """Returns the time in `offset` seconds, as in RFC 3339."""
-    return (datetime.datetime.utcnow() + datetime.timedelta(seconds=offset)).strftime('%Y-%m-%dT%H:%M:%SZ')
+    return (datetime.datetime.now(datetime.UTC) + datetime.timedelta(seconds=offset)).strftime('%Y-%m-%dT%H:%M:%SZ')
 
 
 def jws(certificate, subject, fields=None, chain=None, stamp=None):
