@@ -113,6 +113,7 @@ def end_with_parent():
 class Server:
     """One server on loopback, whose API is on the first of `ports`. Its data and its log are in `directory`."""
     name, program, installer, port_count = '', pathlib.Path(), '', 1
+    environment = {}
 
     def __init__(self, directory, ports):
         self.directory, self.ports, self.process = pathlib.Path(directory), list(ports), None
@@ -146,7 +147,7 @@ class Server:
         with open(self.directory / 'server.log', 'ab') as log:
             # In its own session, the server gets its share of the CPU beside the nodes, which have theirs.
             self.process = subprocess.Popen([self.program, *self.arguments()], cwd=self.directory, stdout=log, stderr=log,
-                                            stdin=subprocess.DEVNULL, start_new_session=True,
+                                            stdin=subprocess.DEVNULL, env=os.environ | self.environment, start_new_session=True,
                                             preexec_fn=None if detached else end_with_parent)
 
     def wait_ready(self):
@@ -205,6 +206,7 @@ class S3(Server):
 
 class DynamoDb(Server):
     name, program, installer = 'dynamodb', NPM_PROGRAMS / 'dynalite', 'npm'
+    environment = {'NODE_OPTIONS': f'--require "{pathlib.Path(__file__).resolve().with_name("dynalite_preload.cjs")}"'}
 
     def arguments(self):
         return ['--host', '127.0.0.1', '--port', str(self.ports[0]), '--path', 'tables', '--createTableMs', '0',
