@@ -1,4 +1,3 @@
-#include <chrono>
 #include <map>
 #include <utility>
 
@@ -11,9 +10,6 @@
 
 namespace hansa::upstream::credentials {
 namespace {
-
-// The file is small, and reading it works for every way of replacing it, including the links of a Kubernetes secret.
-constexpr io::Duration reread_interval = std::chrono::seconds(1);
 
 using Logins = std::map<std::string, Login>;
 
@@ -59,38 +55,25 @@ class FileProvider final : public Provider {
   FileProvider(cloud::DriverPorts ports, std::string path, Logins logins)
       : ports_(std::move(ports)), path_(std::move(path)), logins_(std::move(logins)) {}
 
+  // Reading the small file costs little next to a request, and works for every way of replacing it, including the links
+  // of a Kubernetes secret. With a cache, one member could still send the old password after another has used the new.
   io::Task<Result<Login>> get(cloud::Endpoint registry) override {
-    if (begin_reading()) {
-      const auto text = co_await cloud::read_credential_file(ports_.disk, path_);
-      end_reading(parse_logins(text, path_));
-    }
-    co_return find(registry);
+    const auto text = co_await cloud::read_credential_file(ports_.disk, path_);
+    if (!text && text.error().code == ErrorCode::cancelled) co_return text.error();
+    co_return update_and_find(parse_logins(text, path_), registry);
   }
   void invalidate(const cloud::Endpoint&) override {}
 
  private:
-  bool begin_reading() {
-    const MutexLock lock(mutex_);
-    if (reading_ || ports_.clock.monotonic() - read_at_ < reread_interval) return false;
-    reading_ = true;
-    return true;
-  }
-
   // A file that is half written must not interrupt the service, so the previous logins stay in use.
-  void end_reading(Result<Logins> logins) {
+  Login update_and_find(Result<Logins> logins, const cloud::Endpoint& registry) {
     const MutexLock lock(mutex_);
-    reading_ = false;
-    read_at_ = ports_.clock.monotonic();
     const bool was_broken = std::exchange(broken_, !logins);
     if (logins) {
       logins_ = std::move(*logins);
     } else if (!was_broken) {
       ports_.log.warn("failed to reload the credentials of upstream registries", {{"error", logins.error().message}});
     }
-  }
-
-  Login find(const cloud::Endpoint& registry) {
-    const MutexLock lock(mutex_);
     return find_login(logins_, registry);
   }
 
@@ -98,8 +81,6 @@ class FileProvider final : public Provider {
   const std::string path_;
   Mutex mutex_;
   Logins logins_ HANSA_GUARDED_BY(mutex_);
-  io::MonotonicTime read_at_ HANSA_GUARDED_BY(mutex_) = ports_.clock.monotonic();
-  bool reading_ HANSA_GUARDED_BY(mutex_) = false;
   bool broken_ HANSA_GUARDED_BY(mutex_) = false;
 };
 

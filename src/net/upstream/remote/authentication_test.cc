@@ -210,7 +210,6 @@ TEST_F(UpstreamAuthentication, RereadsTheCredentialsFileAndSurvivesABrokenOne) {
   log_in("ann", "new");
   for (int round = 0; round < 2; ++round) {
     requests();
-    advance(2s);
     EXPECT_EQ(message(resolve()), "");
     EXPECT_EQ(requests(), Lines{head + " " + basic("ann:new")});
     driver.write_file("logins", R"({"reg.example": {"password": "half)");
