@@ -42,10 +42,13 @@ bool EtcdState::remove(const std::string& key, Revision at) {
 bool EtcdState::holds(const TxnCompare& compare) const {
   const auto known = keys.find(compare.key);
   if (known == keys.end()) return compare.equals == 0;
+  const auto matches = [&compare](std::uint64_t value) {
+    return compare.or_greater ? value >= compare.equals : value == compare.equals;
+  };
   switch (compare.field) {
-    case TxnCompare::Field::mod: return known->second.mod == compare.equals;
-    case TxnCompare::Field::create: return known->second.create == compare.equals;
-    case TxnCompare::Field::version: return known->second.version == compare.equals;
+    case TxnCompare::Field::mod: return matches(known->second.mod);
+    case TxnCompare::Field::create: return matches(known->second.create);
+    case TxnCompare::Field::version: return matches(known->second.version);
   }
   return false;
 }

@@ -145,7 +145,8 @@ Example:
 inline constexpr const char* clear_alarm_help =
     R"(The alarm is raised when the metadata was rolled back, is corrupt, or was written by another program.
 While the alarm is raised, garbage collection deletes no blobs. Clear it only after you have
-checked that the metadata is correct. `hansa cluster status` shows the cause.
+checked that the metadata is correct. `hansa cluster status` shows the cause. The command
+clears the alarm on all members.
 
 Example:
   hansa cluster clear-alarm config.json)";

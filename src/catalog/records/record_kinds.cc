@@ -41,6 +41,8 @@ constexpr RecordKind record_kinds[] = {
     // The metadata store and its members. Of the layout, only the number of replicas applies to other members.
     {"layout", InBackup::settings},
     {"head", InBackup::omitted},
+    {"writer/", InBackup::omitted},
+    {"alarm/", InBackup::omitted},
     {"tick", InBackup::omitted},
     {"addresses", InBackup::omitted},
     {"bucket-cluster", InBackup::omitted},

@@ -11,7 +11,8 @@ namespace {
 // writers wait, which is slower but never wrong.
 constexpr std::string_view unleased_kinds[] = {
     // The metadata store, its members and its readers.
-    "head", "tick", "layout", "addresses", "format", "bucket-cluster", "node", "alive", "holds", "reader",
+    "head", "writer", "alarm", "tick", "layout", "addresses", "format", "bucket-cluster", "node", "alive", "holds",
+    "reader",
     "seat",  // Stored name.
     // Conflict keys.
     "in", "quota",

@@ -300,6 +300,9 @@ Result<cluster::StatusInput> ClusterRuntime::collect_status() {
   if (!health.reachable)
     input.also_degraded.emplace_back("this member cannot reach the metadata store, or etcd has no quorum");
   if (!health.alarm.empty()) input.also_degraded.push_back("the metadata store has an active alarm: " + health.alarm);
+  for (const std::string& endpoint : health.diverged) {
+    input.also_degraded.push_back("the data of etcd at " + endpoint + " differs from that of the other voters");
+  }
   if (health.out_of_space)
     input.also_degraded.emplace_back("the metadata store is nearly full, so pushes are rejected");
   if (std::string problem = replica_setting_.problem(); !problem.empty())
@@ -396,7 +399,7 @@ io::Task<Result<std::string>> ClusterRuntime::forget(std::string id) {
 io::Task<Result<std::string>> ClusterRuntime::operate(Operation operation) {
   if (operation.kind == Operation::Kind::clear_alarm) {
     HANSA_CO_CHECK(co_await parts_.store.clear_alarm());
-    co_return std::string("cleared the alarm on this node");
+    co_return std::string("cleared the alarm");
   }
   if (operation.kind == Operation::Kind::replicas) co_return co_await replica_setting_.set(operation.replicas);
   HANSA_CO_CHECK(co_await parts_.catalog.barrier());

@@ -50,6 +50,9 @@ void BucketNode::describe_metadata(cluster::StatusInput& input) const {
     input.also_degraded.push_back("the metadata store has an active alarm: " + health.alarm +
                                   "; no content is deleted until `hansa cluster clear-alarm`");
   }
+  for (const std::string& endpoint : health.diverged) {
+    input.also_degraded.push_back("the data of etcd at " + endpoint + " differs from that of the other voters");
+  }
   if (health.out_of_space) {
     input.also_degraded.emplace_back("the metadata store is nearly full, so pushes are rejected");
   }
@@ -140,9 +143,7 @@ io::Task<Result<std::string>> BucketNode::verify_metadata() {
 io::Task<Result<std::string>> BucketNode::cluster_operation(Operation operation) {
   switch (operation.kind) {
     using enum Operation::Kind;
-    case clear_alarm:
-      HANSA_CO_CHECK(co_await store_->clear_alarm());
-      co_return std::string(log_store_ != nullptr ? "cleared the alarm" : "cleared the alarm on this node");
+    case clear_alarm: HANSA_CO_CHECK(co_await store_->clear_alarm()); co_return std::string("cleared the alarm");
     case checkpoint: co_return co_await write_checkpoint();
     case raise_format: co_return co_await raise_format_with_log();
     case may_stop:

@@ -1,6 +1,7 @@
 // Tests for an etcd that was rolled back or that another program writes to. The view must follow etcd and raise an
 // alarm.
 #include "store/meta/etcd/testing/store_fixture.h"
+#include "store/meta/etcd/writers.h"
 
 namespace hansa::meta::etcd::testing {
 namespace {
@@ -50,6 +51,130 @@ TEST_F(EtcdStoreTest, RollbackIsDetectedAfterEtcdOvertookTheViewAndCompacted) {
     EXPECT_EQ(store_->health().alarm, "rewound");
     expect_view_matches_etcd();
     ASSERT_TRUE(run(store_->clear_alarm()));
+    stop();
+  }
+}
+
+// A member without a view cannot notice the restore, and its commits leave no trace of it in the other records.
+TEST_F(EtcdStoreTest, RollbackIsDetectedAfterEveryRecordWasWrittenAgainAndCompacted) {
+  // The lost commit is a later one of its process, or the first.
+  for (const bool restarted : {false, true}) {
+    SCOPED_TRACE(restarted);
+    start();
+    committed("a", "kept");
+    const auto backup = etcd_.save();
+    if (restarted) {
+      stop();
+      start();
+    }
+    committed("b", "lost");
+    stop();
+    etcd_.restore(backup);
+    const std::string own = std::exchange(view_, "/data/other" + std::to_string(restarted) + ".db");
+    start();
+    for (int i = 0; i < 3; ++i) committed("b", "after the rollback");
+    EXPECT_EQ(store_->health().alarm, "");
+    stop();
+    etcd_.compact(etcd_.state().revision);
+    view_ = own;
+    start();
+    EXPECT_EQ(store_->health().alarm, "rewound");
+    ASSERT_TRUE(run(store_->clear_alarm()));
+    expect_view_matches_etcd();
+    stop();
+  }
+}
+
+// Otherwise the commit would overwrite the writer record that shows the loss.
+TEST_F(EtcdStoreTest, CommitFailsIfEtcdLacksTheLastCommitOfTheProcess) {
+  start();
+  committed("a", "kept");
+  const auto backup = etcd_.save();
+  committed("b", "lost");
+  etcd_.restore(backup);
+  EXPECT_EQ(put("c", "blind").value().status, CommitStatus::conflict);
+  pass();
+  EXPECT_EQ(store_->health().alarm, "rewound");
+  EXPECT_EQ(get("c"), "absent");
+  committed("c", "after the reload");
+}
+
+class WriterLimitTest : public EtcdStoreTest {
+ protected:
+  // Makes one commit each in the name of `count` processes.
+  void add_writers(std::size_t count) {
+    auto other = etcd_.channels()(endpoint("one")).value();
+    for (std::size_t i = 0; i < count; ++i) {
+      TxnRequest request;
+      request.success.push_back({TxnOperation::Kind::put, "hansa/writer/" + random_.hex(8), "{}", 0});
+      request.success.push_back({TxnOperation::Kind::put, "hansa/head", head_value("other", 1), 0});
+      ASSERT_TRUE(run(other->txn(std::move(request), 1s))->succeeded);
+    }
+  }
+  std::size_t writers() { return read_writers(*store_->snapshot().value()).value().size(); }
+};
+
+TEST_F(WriterLimitTest, DeletedRecordsRaiseNoAlarmOnARunningOrAStoppedMember) {
+  start();
+  committed("a", "by a member that stops");
+  stop();
+  view_ = "/data/idle.db";
+  start();
+  committed("a", "by a member that stays idle");
+  auto idle = std::move(store_);
+  add_writers(max_writers + max_writes);
+  view_ = "/data/new.db";
+  start();
+  world_.run_for(1s);
+  EXPECT_EQ(writers(), max_writers + 4) << "one commit deletes all it can, and has a writer record too";
+  stop();
+  store_ = std::move(idle);
+  EXPECT_EQ(put("a", "again").value().status, CommitStatus::conflict);
+  pass();
+  committed("a", "again");
+  EXPECT_EQ(store_->health().alarm, "");
+  stop();
+  etcd_.compact(etcd_.state().revision);
+  view_ = "/data/view.db";
+  start();
+  EXPECT_EQ(store_->health().alarm, "");
+}
+
+TEST_F(WriterLimitTest, RollbackIsDetectedAtTheLimit) {
+  add_writers(max_writers);
+  const auto backup = etcd_.save();
+  start();
+  committed("a", "lost");
+  stop();
+  etcd_.restore(backup);
+  view_ = "/data/other.db";
+  start();
+  for (int i = 0; i < 3; ++i) committed("a", "after the rollback");
+  stop();
+  etcd_.compact(etcd_.state().revision);
+  view_ = "/data/view.db";
+  start();
+  EXPECT_EQ(store_->health().alarm, "rewound");
+}
+
+// A member that did not see the lost commits, such as a new pod, would otherwise delete their blobs.
+TEST_F(EtcdStoreTest, AlarmsReachMembersThatDidNotRaiseThemAndAreClearedOnAll) {
+  for (const std::string kind : {"rewound", "foreign"}) {
+    start();
+    const auto backup = etcd_.save();
+    committed("a", "1");
+    kind == "rewound" ? etcd_.restore(backup) : etcd_.put_foreign("hansa/b", "foreign");
+    world_.run_for(5s);
+    auto witness = std::move(store_);
+    const std::string own = std::exchange(view_, "/data/" + kind + ".db");
+    start();
+    EXPECT_EQ(store_->health().alarm, kind);
+    EXPECT_TRUE(run(store_->clear_alarm()));
+    stop();
+    view_ = own;
+    store_ = std::move(witness);
+    pass();
+    EXPECT_EQ(store_->health().alarm, "");
     stop();
   }
 }
@@ -145,18 +270,32 @@ TEST_F(EtcdStoreTest, ForeignWriteDoesNotReplaceRollbackAlarm) {
   EXPECT_EQ(store_->health().alarm, "rewound");
 }
 
-TEST_F(EtcdStoreTest, AlarmSurvivesRestartIfClearingItFailedOnDisk) {
+TEST_F(EtcdStoreTest, AlarmThatEtcdCannotRecordSurvivesARestartAndCannotBeCleared) {
   start();
   const auto backup = etcd_.save();
   committed("a", "lost");
   etcd_.restore(backup);
+  etcd_.no_space = true;
   world_.run_for(5s);
-  disk_.fail({.call = sim::Call::sync_directory});
   EXPECT_FALSE(run(store_->clear_alarm()));
-  EXPECT_EQ(store_->health().alarm, "rewound");
   stop();
-  start();
+  open();
   EXPECT_EQ(store_->health().alarm, "rewound");
+  etcd_.no_space = false;
+  world_.run_for(10s);
+  EXPECT_TRUE(run(store_->clear_alarm()));
+}
+
+TEST_F(EtcdStoreTest, SecondRollbackRaisesTheAlarmWhoseRecordItRemoved) {
+  start();
+  const auto backup = etcd_.save();
+  for (int restores = 0; restores < 2; ++restores) {
+    committed("a", "lost");
+    etcd_.restore(backup);
+    world_.run_for(5s);
+    EXPECT_EQ(get("alarm/rewound"), "{}");
+    EXPECT_EQ(store_->health().alarm, "rewound");
+  }
 }
 
 TEST_F(EtcdStoreTest, ListenersGetIncompleteChangeSetAfterRestore) {

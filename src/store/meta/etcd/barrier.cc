@@ -35,6 +35,18 @@ Error view_lagging_error() {
   return make_error(ErrorCode::unavailable, "this node's view of the metadata is lagging; try again soon");
 }
 
+// Builds a transaction that reads `head` through the Raft log. In every version of etcd, a transaction that may write
+// goes through the log and is answered when it is applied. This one deletes a key that never exists, so it creates no
+// revision, triggers no watch, uses no space and succeeds even when etcd is full.
+TxnRequest head_read_via_log(const std::string& prefix) {
+  TxnRequest request;
+  request.success.push_back(
+      {.kind = TxnOperation::Kind::remove, .key = prefix + std::string(absent_key), .value = {}, .lease = 0});
+  request.success.push_back(
+      {.kind = TxnOperation::Kind::range, .key = prefix + std::string(head_key), .value = {}, .lease = 0});
+  return request;
+}
+
 }  // namespace
 
 io::Task<Result<BarrierResult>> EtcdStore::barrier() {
@@ -194,7 +206,7 @@ io::Task<Result<EtcdStore::HeadRead>> EtcdStore::read_head_at(Channel& channel, 
     HANSA_CO_TRY(head, co_await channel.range({.key = key(head_key), .end = {}}, deadline));
     header = head.header;
   } else {
-    HANSA_CO_TRY(TxnReply reply, co_await channel.txn(head_read_via_log(), deadline));
+    HANSA_CO_TRY(TxnReply reply, co_await channel.txn(head_read_via_log(options_.prefix), deadline));
     if (reply.ranges.empty())
       co_return make_error(ErrorCode::internal, "etcd's transaction response lacks the requested key");
     head = std::move(reply.ranges.front());
@@ -206,16 +218,6 @@ io::Task<Result<EtcdStore::HeadRead>> EtcdStore::read_head_at(Channel& channel, 
     out.operation = head_operation(head.values.front().value);
   }
   co_return out;
-}
-
-// Builds a transaction that reads `head` through the Raft log. In every version of etcd, a transaction that may write
-// goes through the log and is answered when it is applied. This one deletes a key that never exists, so it creates no
-// revision, triggers no watch, uses no space and succeeds even when etcd is full.
-TxnRequest EtcdStore::head_read_via_log() const {
-  TxnRequest request;
-  request.success.push_back({.kind = TxnOperation::Kind::remove, .key = key(absent_key), .value = {}, .lease = 0});
-  request.success.push_back({.kind = TxnOperation::Kind::range, .key = key(head_key), .value = {}, .lease = 0});
-  return request;
 }
 
 // If etcd is behind the state that the view had before the read, etcd was restored from a backup (H2). The current
@@ -232,12 +234,18 @@ void EtcdStore::handle_rollback() {
   auto stopped = progress_.state();
   stopped.loading = true;  // Stops serving reads from the view.
   progress_.set(stopped);
-  raise_alarm("rewound",
-              "the metadata store was rolled back, probably by a restore from a backup; reloading this node's view, "
-              "and deleting no blob data until the alarm is cleared");
+  raise_rewound(
+      "the metadata store was rolled back, probably by a restore from a backup; reloading this node's view, "
+      "and deleting no blob data until the alarm is cleared");
   must_discard_ = true;
   must_load_ = true;
+  ++resyncs_asked_;
   interrupt();
+}
+
+void EtcdStore::raise_rewound(std::string_view message) {
+  alarms_.raise(rewound_alarm, message);
+  writer_.renew();
 }
 
 }  // namespace hansa::meta::etcd

@@ -58,6 +58,7 @@ struct TxnCompare {
   std::string key;
   Field field = Field::mod;
   std::uint64_t equals = 0;
+  bool or_greater = false;  // A greater value holds too. `equals` must then not be 0.
 };
 struct TxnOperation {
   enum class Kind : std::uint8_t { put, remove, range };

@@ -97,7 +97,7 @@ TEST_F(CommitBatchTest, ConcurrentCommitsShareTransactionWithAnIdOfItsOwn) {
     revisions.insert(outcome.revision);
   }
   EXPECT_EQ(revisions.size(), 2U);
-  EXPECT_EQ(head_changes(get(head_key)), 9U);
+  EXPECT_EQ(head_changes(get(head_key)), 10U) << "the commits share one writer record";
   EXPECT_FALSE(head_operation(get(head_key)).starts_with("op "));
   expect_view_matches_etcd();
   EXPECT_EQ(store_->health().resyncs, 0U);

@@ -24,10 +24,41 @@ Result<void> Endpoints::set(const std::vector<ChannelSettings>& settings) {
   std::erase_if(linearizable_, [&open](const auto& known) {
     return std::ranges::none_of(open, [&known](const auto& channel) { return channel.get() == known.first; });
   });
+  std::erase_if(diverged_, [&settings](const std::string& name) {
+    return std::ranges::find(settings, name, &ChannelSettings::endpoint) == settings.end();
+  });
   settings_ = settings;
   open_ = std::move(open);
-  current_ = current;
+  choose(current);
   return {};
+}
+
+void Endpoints::choose(std::size_t index) {
+  for (std::size_t step = 0; step < settings_.size(); ++step) {
+    current_ = (index + step) % settings_.size();
+    if (!diverged_.contains(settings_.at(current_).endpoint)) return;
+  }
+  current_ = index % settings_.size();
+}
+
+std::map<std::string, std::shared_ptr<Channel>> Endpoints::by_name() const {
+  const MutexLock guard(mutex_);
+  std::map<std::string, std::shared_ptr<Channel>> channels;
+  for (std::size_t i = 0; i < open_.size(); ++i) channels.emplace(settings_.at(i).endpoint, open_.at(i));
+  return channels;
+}
+
+void Endpoints::set_diverged(const std::string& endpoint, bool diverged) {
+  const MutexLock guard(mutex_);
+  diverged_.erase(endpoint);
+  const bool listed = std::ranges::find(settings_, endpoint, &ChannelSettings::endpoint) != settings_.end();
+  if (diverged && listed) diverged_.insert(endpoint);
+  choose(current_);
+}
+
+std::vector<std::string> Endpoints::diverged() const {
+  const MutexLock guard(mutex_);
+  return {diverged_.begin(), diverged_.end()};
 }
 
 std::size_t Endpoints::size() const {
@@ -48,7 +79,7 @@ std::vector<std::shared_ptr<Channel>> Endpoints::all() const {
 void Endpoints::use(const std::shared_ptr<Channel>& channel) {
   const MutexLock guard(mutex_);
   const auto known = std::ranges::find(open_, channel);
-  if (known != open_.end()) current_ = static_cast<std::size_t>(known - open_.begin());
+  if (known != open_.end()) choose(static_cast<std::size_t>(known - open_.begin()));
 }
 
 void Endpoints::set_linearizable(const std::shared_ptr<Channel>& channel, bool linearizable) {
@@ -73,7 +104,7 @@ Result<std::shared_ptr<Channel>> Endpoints::new_channel() const {
 
 void Endpoints::fail_over(const std::shared_ptr<Channel>& failed) {
   const MutexLock guard(mutex_);
-  if (open_.at(current_) == failed) current_ = (current_ + 1) % open_.size();
+  if (open_.at(current_) == failed) choose(current_ + 1);
 }
 
 }  // namespace hansa::meta::etcd

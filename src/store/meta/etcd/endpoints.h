@@ -5,6 +5,8 @@
 
 #include <map>
 #include <memory>
+#include <set>
+#include <string>
 #include <vector>
 
 #include "base/io/wait.h"
@@ -26,6 +28,11 @@ class Endpoints {
   std::size_t size() const;
   std::shared_ptr<Channel> current() const;
   std::vector<std::shared_ptr<Channel>> all() const;
+  std::map<std::string, std::shared_ptr<Channel>> by_name() const;
+  // Records whether the data of an endpoint differs from that of the majority. Such an endpoint is current only if all
+  // are.
+  void set_diverged(const std::string& endpoint, bool diverged);
+  std::vector<std::string> diverged() const;
   // Makes `channel` the current one, if it is still listed.
   void use(const std::shared_ptr<Channel>& channel);
   // Records whether the version of etcd at this endpoint has correct linearizable reads.
@@ -60,12 +67,16 @@ class Endpoints {
   }
 
  private:
+  // Makes the first endpoint from `index` on that has not diverged the current one.
+  void choose(std::size_t index) HANSA_REQUIRES(mutex_);
+
   ChannelFactory channels_;
   mutable Mutex mutex_;
   std::vector<ChannelSettings> settings_ HANSA_GUARDED_BY(mutex_);
   std::vector<std::shared_ptr<Channel>> open_ HANSA_GUARDED_BY(mutex_);
   // Has an entry for each channel in `open_` whose version is known.
   std::map<const Channel*, bool> linearizable_ HANSA_GUARDED_BY(mutex_);
+  std::set<std::string> diverged_ HANSA_GUARDED_BY(mutex_);
   std::size_t current_ HANSA_GUARDED_BY(mutex_) = 0;
 };
 

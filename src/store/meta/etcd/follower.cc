@@ -66,6 +66,13 @@ void EtcdStore::publish_position() {
   });
 }
 
+Result<void> EtcdStore::observe_view() {
+  HANSA_TRY(const auto view, replica_->read());
+  HANSA_TRY(const auto own, view->get(writer_.state().key));
+  if (own != nullptr) writer_.observe(own->key, own->mod);
+  return alarms_.observe(*view);
+}
+
 bool EtcdStore::resume_view(Revision revision) {
   const auto position = replica_->position();
   if (must_load_ || health().loading || position.origin.empty() || position.revision < revision) return false;
@@ -102,6 +109,7 @@ io::Task<void> EtcdStore::follow_loop() {
 
 io::Task<Result<void>> EtcdStore::follow_once() {
   if (must_load_ || replica_->position().origin.empty()) HANSA_CO_CHECK(co_await load());
+  HANSA_CO_CHECK(observe_view());
   const auto position = replica_->position();
   applied_head_ = {.version = position.head_version, .operation = position.head_operation};
   heads_ = {};
@@ -174,9 +182,9 @@ io::Task<Result<void>> EtcdStore::watch_events(sqlite::ReplicaPosition position)
     if (reply.canceled) co_return make_error(ErrorCode::unavailable, "etcd cancelled the watch: " + reply.reason);
     if (cluster_ != 0 && reply.header.cluster != 0 && reply.header.cluster != cluster_) {
       must_discard_ = must_load_ = true;
-      raise_alarm("rewound",
-                  "the etcd cluster id differs from the one that this node's view was loaded from; reloading the view, "
-                  "and deleting no blob data until the alarm is cleared");
+      raise_rewound(
+          "the etcd cluster id differs from the one that this node's view was loaded from; reloading the view, "
+          "and deleting no blob data until the alarm is cleared");
       co_return make_error(ErrorCode::unavailable, "the etcd cluster id has changed");
     }
     // Verify only after the stream is established, because any later restore breaks the stream.
@@ -198,10 +206,14 @@ io::Task<Result<void>> EtcdStore::apply(std::vector<ChangeSet> sets) {
       co_return make_error(ErrorCode::unavailable, "a watch event was lost");
     }
     heads_.add(applied_head_);
+    for (const Change& change : set.changes) {
+      alarms_.observe(change);
+      if (!change.deleted && change.now.key.starts_with(writer_prefix)) writer_.observe(change.now.key, set.revision);
+    }
     if (sequence == Sequence::foreign) {
-      raise_alarm("foreign", "another program writes to Hansa's etcd key prefix " + options_.prefix +
-                                 "; no blob data is deleted until the alarm is cleared");
-      HANSA_CO_CHECK(co_await persist_alarm());
+      alarms_.raise("foreign", "another program writes to Hansa's etcd key prefix " + options_.prefix +
+                                   "; no blob data is deleted until the alarm is cleared");
+      HANSA_CO_CHECK(co_await alarms_.persist());
     }
   }
   auto work = [this, &sets] { return replica_->apply(sets); };
@@ -231,7 +243,7 @@ io::Task<Result<void>> EtcdStore::load() {
   });
   remember_replaced_view();
   if (must_discard_) {
-    HANSA_CO_CHECK(co_await persist_alarm());
+    HANSA_CO_CHECK(co_await alarms_.persist());
     auto empty = [this] { return replica_->discard(); };
     HANSA_CO_CHECK(co_await feed_thread_.run(std::move(empty)));
     discarded_ = true;
@@ -264,12 +276,14 @@ io::Task<Result<void>> EtcdStore::load() {
 // Whatever makes a view unusable, its last commit is the only evidence of a restore that happens before it is replaced.
 void EtcdStore::remember_replaced_view() {
   const auto position = replica_->position();
-  if (health().alarm == "rewound") {
+  if (alarms_.pending() == rewound_alarm) {
     replaced_.reset();
   } else if (!position.origin.empty() && position.head_version != 0) {
+    const auto view = replica_->read();
     replaced_ = ReplacedView{.head = {.version = position.head_version, .operation = position.head_operation},
                              .head_revision = replica_mod(head_key).value_or(0),
-                             .revision = position.revision};
+                             .revision = position.revision,
+                             .writers = view ? read_writers(**view).value_or(Writers()) : Writers()};
   }
 }
 
@@ -285,10 +299,12 @@ io::Task<Result<void>> EtcdStore::verify_replaced_view() {
     if (last && *last == view.head) co_return Result<void>{};
     if (!last && last.error().code != ErrorCode::range) co_return std::move(last).error();
     if (!last) {
-      // The commit is compacted. In the same history, the view has every record that is not newer than that commit.
+      // The commit is compacted. In the same history, etcd has the view's writer records or newer ones, and the view
+      // has every record that is not newer than that commit.
+      HANSA_CO_TRY(const bool lost, co_await has_lost(view.writers, view.revision));
       auto find_change = [this]() -> Result<Revision> { return replica_->earliest_loaded_change().value_or(0); };
       HANSA_CO_TRY(const Revision earliest, co_await feed_thread_.run(std::move(find_change)));
-      if (earliest == 0 || earliest > view.head_revision) co_return Result<void>{};
+      if (!lost && (earliest == 0 || earliest > view.head_revision)) co_return Result<void>{};
     }
   }
   handle_rollback();
@@ -311,10 +327,10 @@ io::Task<Result<EtcdStore::Loaded>> EtcdStore::load_from_etcd() {
       request.revision = reply.header.revision;
       loaded = {.revision = reply.header.revision, .origin = std::to_string(reply.header.cluster)};
       if (cluster_ != 0 && cluster_ != reply.header.cluster) {
-        raise_alarm("rewound",
-                    "the etcd cluster id differs from the one that this node's view was loaded from; reloading the "
-                    "view, and deleting no blob data until the alarm is cleared");
-        HANSA_CO_CHECK(co_await persist_alarm());
+        raise_rewound(
+            "the etcd cluster id differs from the one that this node's view was loaded from; reloading the "
+            "view, and deleting no blob data until the alarm is cleared");
+        HANSA_CO_CHECK(co_await alarms_.persist());
       }
       cluster_ = reply.header.cluster;
     }

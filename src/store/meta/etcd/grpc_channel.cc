@@ -34,9 +34,9 @@ RangeReply reply_of(const pb::RangeResponse& in) {
 }
 
 void encode(pb::Compare& out, const TxnCompare& in) {
-  out.set_result(pb::Compare::EQUAL);
+  out.set_result(in.or_greater ? pb::Compare::GREATER : pb::Compare::EQUAL);
   out.set_key(in.key);
-  const auto equals = static_cast<std::int64_t>(in.equals);
+  const auto equals = static_cast<std::int64_t>(in.equals) - (in.or_greater ? 1 : 0);
   switch (in.field) {
     case TxnCompare::Field::mod:
       out.set_target(pb::Compare::MOD);

@@ -109,6 +109,15 @@ TEST_P(GrpcChannelTest, TransactionWritesEverythingOrReportsTheConflict) {
   EXPECT_EQ(seen.value, "1");
   EXPECT_EQ(seen.mod, first->header.revision);
   EXPECT_EQ(seen.create, first->header.revision);
+  const auto is_at_least = [&](std::string key, Revision mod) {
+    TxnRequest check;
+    check.compares = {{.key = std::move(key), .equals = mod, .or_greater = true}};
+    return run(channel->txn(check, soon)).value().succeeded;
+  };
+  EXPECT_TRUE(is_at_least("a", seen.mod - 1));
+  EXPECT_TRUE(is_at_least("a", seen.mod));
+  EXPECT_FALSE(is_at_least("a", seen.mod + 1));
+  EXPECT_FALSE(is_at_least("absent", 1));
   TxnRequest remove;
   remove.compares = {{.key = "a", .field = TxnCompare::Field::mod, .equals = seen.mod},
                      {.key = "a", .field = TxnCompare::Field::version, .equals = 1}};

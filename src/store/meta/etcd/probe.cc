@@ -40,6 +40,7 @@ void EtcdStore::set_reachable(bool reachable) {
     } else if (!unreachable_since_) {
       unreachable_since_ = clock_.boot();
     }
+    if (changed && reachable && compared_) compare_now_.notify();  // The outage may have been a restore.
     if (reachable) refusal_.reset();
     if (!reachable) probe_requested_ = true;
     health_changed_.notify();
@@ -168,7 +169,7 @@ void EtcdStore::record_status(const StatusReply& status) {
         "to avoid this cost, upgrade etcd to 3.4.42, 3.5.28, 3.6.9 or newer",
         {{"version", status.version}});
   }
-  if (reports_corruption(status)) raise_alarm("corrupt", corrupt_store);
+  if (reports_corruption(status)) alarms_.raise("corrupt", corrupt_store);
 }
 
 }  // namespace hansa::meta::etcd

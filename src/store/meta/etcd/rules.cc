@@ -6,6 +6,7 @@
 #include <map>
 
 #include "base/mutant.h"
+#include "store/meta/etcd/alarm.h"
 #include "store/meta/leased_keys.h"
 
 namespace hansa::meta::etcd {
@@ -86,7 +87,7 @@ bool adds_keys(const Commit& commit) {
   for (const auto& put : commit.puts) {
     const std::string_view key = put.key;
     const bool small = is_leased_key(key) || key.starts_with("node/") || key.starts_with("holds/") ||
-                       key.starts_with("in/") || key == "tick" || key == "layout";
+                       key.starts_with("in/") || key.starts_with(alarm_prefix) || key == "tick" || key == "layout";
     const auto mod = known.find(key);
     if (!small && (mod == known.end() || mod->second == 0)) ++created;
   }

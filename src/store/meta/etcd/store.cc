@@ -8,6 +8,11 @@
 #include "base/strings.h"
 
 namespace hansa::meta::etcd {
+namespace {
+
+constexpr std::size_t id_bytes = 8;  // The random bytes in the id of a writer or an operation.
+
+}  // namespace
 
 Error view_loading_error() {
   return make_error(ErrorCode::unavailable, "this node's view of the metadata is being loaded; try again soon");
@@ -17,6 +22,7 @@ EtcdStore::EtcdStore(io::Disk& disk, io::Clock& clock, io::Random& random, Logge
                      ChannelFactory channels, StoreOptions options, std::unique_ptr<sqlite::Replica> replica)
     : disk_(disk),
       clock_(clock),
+      random_(random),
       log_(log),
       executor_(executor),
       options_(std::move(options)),
@@ -24,6 +30,8 @@ EtcdStore::EtcdStore(io::Disk& disk, io::Clock& clock, io::Random& random, Logge
       endpoints_(std::move(channels)),
       feed_(std::make_shared<Feed>(options_.history, options_.history_bytes)),
       feed_thread_(options_.own_thread),
+      alarms_(disk, random, log, feed_thread_, options_.view.path + ".alarm"),
+      writer_(random.hex(id_bytes)),
       commits_(clock, random, [this](Commit commit) { return send(std::move(commit)); }),
       scope_(executor) {}
 
@@ -35,12 +43,15 @@ Result<void> EtcdStore::start() {
   feed_->start_at(position.revision);
   if (!position.origin.empty()) cluster_ = std::strtoull(position.origin.c_str(), nullptr, 10);
   update_health([&position](StoreHealth& health) { health.applied = position.revision; });
-  HANSA_CHECK(load_alarm());
+  HANSA_CHECK(alarms_.load());
   executor_.post([this] {
     scope_.spawn("probe", probe_loop());
     scope_.spawn("barrier", barrier_loop());
     scope_.spawn("follow", follow_loop());
     scope_.spawn("ends", lease_expiry_loop());
+    scope_.spawn("divergence", divergence_loop());
+    scope_.spawn("alarms", alarms_.publish_loop(*this));
+    scope_.spawn("writers", delete_surplus_writers());
   });
   return {};
 }
@@ -50,9 +61,18 @@ io::Task<Result<void>> EtcdStore::ready() {
   std::optional<io::MonotonicTime> logged;
   std::string endpoints;
   for (const auto& settings : options_.endpoints) strings::append_item(endpoints, ",", settings.endpoint);
+  const auto is_compared = [this] {
+    health_mutex_.assume_held();
+    return compared_;
+  };
   while (true) {
     auto passed = co_await barrier();
-    if (passed) co_return Result<void>{};
+    if (passed) {
+      // The node's first commits must not go to a member of etcd whose data the others lack.
+      HANSA_CO_TRY(const bool compared, co_await health_changed_.wait(is_compared, options_.barrier_deadline));
+      if (compared) co_return Result<void>{};
+      continue;
+    }
     const ErrorCode code = passed.error().code;
     const bool wait = code == ErrorCode::unavailable || code == ErrorCode::too_many || code == ErrorCode::timeout;
     if (!wait) co_return std::move(passed).error();
@@ -114,12 +134,21 @@ io::Task<Result<CommitOutcome>> EtcdStore::commit(Commit commit) {
 // Tries another endpoint only if the transaction was certainly not proposed, so it is never applied twice.
 io::Task<Result<CommitOutcome>> EtcdStore::send(Commit commit) {
   const auto mod_of = [this](const std::string& name) { return mod_in_view(name); };
-  const TxnRequest request = to_transaction(commit, options_.prefix, mod_of);
+  const OwnWriter::State writer = writer_.state();
+  if (options_.writer_records) commit.puts.push_back({.key = writer.key, .value = "{}", .lease = 0});
+  TxnRequest request = to_transaction(commit, options_.prefix, mod_of);
+  if (options_.writer_records) require_last_commit(request, options_.prefix, writer);
   Error last = make_error(ErrorCode::unavailable, "no etcd endpoint is known");
   for (std::size_t i = 0; i < endpoints_.size(); ++i) {
     const auto channel = endpoints_.current();
     auto reply = co_await channel->txn(request, std::min(attempt_deadline, options_.commit_deadline));
-    if (reply && reply->succeeded) co_return CommitOutcome{CommitStatus::committed, reply->header.revision};
+    if (reply && reply->succeeded) {
+      writer_.observe(writer.key, reply->header.revision);
+      co_return CommitOutcome{CommitStatus::committed, reply->header.revision};
+    }
+    if (reply && missed_last_commit(*reply, writer)) {
+      co_return co_await handle_missed_commit(writer, reply->header.revision);
+    }
     if (reply) co_return CommitOutcome{CommitStatus::conflict, 0};
     last = std::move(reply).error();
     if (last.code == ErrorCode::ambiguous || last.code == ErrorCode::cancelled) {
@@ -139,11 +168,51 @@ io::Task<Result<CommitOutcome>> EtcdStore::send(Commit commit) {
   co_return make_error(ErrorCode::unavailable, "the metadata store is unreachable: " + last.message);
 }
 
+// The record is missing or too old. Either etcd was rolled back, or the record was deleted while this process was idle.
+io::Task<Result<CommitOutcome>> EtcdStore::handle_missed_commit(OwnWriter::State writer, Revision revision) {
+  Writers own = {{writer.key, writer.committed}};
+  HANSA_CO_TRY(const bool lost, co_await has_lost(std::move(own), revision));
+  executor_.post([this, lost, name = std::move(writer.key)] {
+    if (writer_.state().key != name) return;  // A concurrent commit or the watch has already found the cause.
+    if (lost) return handle_rollback();
+    writer_.renew();
+  });
+  co_return CommitOutcome{CommitStatus::conflict, 0};
+}
+
+io::Task<Result<bool>> EtcdStore::has_lost(Writers known, Revision revision) {
+  const auto call = [this, revision](Channel& channel, io::Duration deadline) {
+    return read_writers(channel, options_.prefix, revision, deadline);
+  };
+  HANSA_CO_TRY(const Writers now, co_await endpoints_.read<Writers>(call));
+  co_return lacks_commits(now, known);
+}
+
+// Each process adds about one record, so one attempt per process bounds their number.
+io::Task<void> EtcdStore::delete_surplus_writers() {
+  if (!co_await progress_.wait_revision(0)) co_return;
+  Commit removal{.operation = random_.hex(id_bytes), .compares = {}, .puts = {}, .deletes = {}};
+  if (const auto view = read()) {
+    for (const auto& [name, mod] : surplus_writers(read_writers(**view).value_or(Writers()))) {
+      removal.compares.push_back({.key = name, .equals = mod});
+      removal.deletes.push_back(name);
+    }
+  }
+  if (removal.deletes.empty()) co_return;
+  const auto removed = co_await commit(std::move(removal));
+  if (!removed) log_.debug("failed to delete old writer records", {{"error", removed.error().message}});
+}
+
 // ---- for the operator and for peers -----------------------------------------------------------------------------
 
 StoreHealth EtcdStore::health() const {
+  std::string alarm = alarms_.active();
+  std::vector<std::string> diverged = endpoints_.diverged();
   const MutexLock guard(health_mutex_);
-  return health_;
+  StoreHealth health = health_;
+  health.alarm = std::move(alarm);
+  health.diverged = std::move(diverged);
+  return health;
 }
 
 Result<ViewSums> EtcdStore::sums(const sqlite::SumRange& range) {

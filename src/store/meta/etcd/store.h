@@ -8,9 +8,11 @@
 // - If the version of `head` skips a number, or a revision has fewer events than `head` states, an event was lost. The
 //   view is reloaded before it serves another read.
 // - If etcd's `head` is older than the view's, or has the same version but another operation id, etcd was rolled back.
-//   The view is discarded and reloaded, and health().alarm is set until the operator clears it. The alarm is first
-//   written to <view>.alarm, so it survives restarts. Each new watch also checks `head` at the view's revision, to
-//   detect an etcd that was rolled back and then advanced past the view.
+//   The view is discarded and reloaded, and health().alarm is set on all members until the operator clears it
+//   (alarm.h). Each new watch also checks `head` at the view's revision, to detect an etcd that was rolled back and
+//   then advanced past the view. If that revision is compacted, the writer records decide (writers.h).
+// - At startup, after an outage and twice a minute, `head` is read from every endpoint. If their histories differ, the
+//   alarm is raised, and the store avoids the endpoints of the minority.
 // - A lease expiry does not write `head`. A periodic check finds leased keys that remain only in the view, and reloads
 //   the view.
 // - A commit is applied at most once. The store never resends a commit that may have been applied, and returns
@@ -50,6 +52,8 @@ struct StoreOptions {
   sqlite::DatabaseOptions view;   // The view's database file. Views do not need `full_sync`.
   // Writes the view on a dedicated thread instead of Pool::metadata.
   bool own_thread = true;
+  // Adds a writer record to each commit. Without them a view has exactly the keys that its callers wrote, and `head`.
+  bool writer_records = true;
   std::uint64_t quota_bytes = 2ULL * 1024 * 1024 * 1024;  // etcd's --quota-backend-bytes
   // The fraction of `quota_bytes` at which the store counts as full.
   double quota_limit = default_quota_limit;

@@ -28,6 +28,7 @@ class EtcdFixture final : public sqlite::testing::Fixture {
     };
     server_.start_until(answers);
     StoreOptions options;
+    options.writer_records = false;
     options.endpoints = {settings()};
     options.view.path = harness_.directory() + "/view.db";
     options.view.full_sync = false;
@@ -76,6 +77,7 @@ class ModelFixture final : public sqlite::testing::WorldFixture {
     etcd_.version = std::move(version);
     HANSA_ASSERT(disk_.make_directories("/data"), "the simulated disk starts empty");
     StoreOptions options;
+    options.writer_records = false;
     options.endpoints = {{.endpoint = "model", .tls = {}, .user = {}, .password = {}}};
     options.view.path = "/data/view.db";
     options.view.full_sync = false;

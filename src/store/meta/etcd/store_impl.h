@@ -11,10 +11,12 @@
 #include "base/io/wait.h"
 #include "base/io/wakeup.h"
 #include "base/mutex.h"
+#include "store/meta/etcd/alarm.h"
 #include "store/meta/etcd/commit_batcher.h"
 #include "store/meta/etcd/endpoints.h"
 #include "store/meta/etcd/rules.h"
 #include "store/meta/etcd/store.h"
+#include "store/meta/etcd/writers.h"
 #include "store/meta/feed.h"
 #include "store/meta/replica/barrier_queue.h"
 #include "store/meta/replica/feed_thread.h"
@@ -73,7 +75,7 @@ class EtcdStore final : public Store {
   Result<ViewSums> sums(const sqlite::SumRange& range) override;
   Result<void> copy_view(const std::string& path) override { return replica_->copy_to(path); }
   void resync(std::string_view why) override;
-  io::Task<Result<void>> clear_alarm() override;
+  io::Task<Result<void>> clear_alarm() override { return alarms_.clear(*this); }
   void set_endpoints(std::vector<ChannelSettings> endpoints) override;
   bool resume_view(Revision revision) override;
   io::Task<void> close() override;
@@ -104,13 +106,6 @@ class EtcdStore final : public Store {
   // Like known_availability(), but waits up to `fast_fail` for the probe.
   io::Task<Result<void>> wait_until_available();
 
-  // alarm.cc
-  void raise_alarm(std::string_view alarm, std::string_view what);
-  std::string alarm_file() const;
-  Result<void> sync_alarm_directory();
-  Result<void> load_alarm();               // Restores the alarm of the previous run.
-  io::Task<Result<void>> persist_alarm();  // Makes the active alarm durable, if there is one.
-
   // probe.cc
   struct ProbeAll {
     std::shared_ptr<Channel> found;
@@ -135,9 +130,10 @@ class EtcdStore final : public Store {
   io::Task<Result<void>> wait_for_waiters(BarrierQueue::Ticket after);  // Fails only if cancelled.
   io::Task<Result<HeadRead>> read_head();
   io::Task<Result<HeadRead>> read_head_at(Channel& channel, io::Duration deadline);
-  TxnRequest head_read_via_log() const;
   void check_for_rollback(const ViewProgress::State& before, const HeadRead& head);
-  void handle_rollback();  // Discards the view and raises the alarm after etcd was rolled back.
+  // Discards the view and raises the alarm after etcd was rolled back. Call only on the executor.
+  void handle_rollback();
+  void raise_rewound(std::string_view message);
 
   // follower.cc
   io::Task<void> follow_loop();
@@ -161,7 +157,13 @@ class EtcdStore final : public Store {
   void interrupt();                        // Cancels the current watch. Call only on the executor.
   void interrupt_older(io::Duration age);  // Cancels the current watch if it is at least `age` old.
   void publish_position();
+  Result<void> observe_view();  // Passes the records of a view that no watch has delivered to alarms_ and writer_.
   Revision mod_in_view(const std::string& key);
+
+  // divergence.cc
+  io::Task<void> divergence_loop();
+  enum class Comparison : std::uint8_t { equal, different, too_few_responses };
+  io::Task<Result<Comparison>> compare_endpoints(bool with_writers);
 
   // lease_expiry.cc
   io::Task<void> lease_expiry_loop();
@@ -169,10 +171,15 @@ class EtcdStore final : public Store {
 
   // store.cc and lease.cc
   io::Task<Result<CommitOutcome>> send(Commit commit);
+  io::Task<Result<CommitOutcome>> handle_missed_commit(OwnWriter::State writer, Revision revision);
+  // Returns true if etcd, at `revision` or later, lacks a commit that `known` shows.
+  io::Task<Result<bool>> has_lost(Writers known, Revision revision);
+  io::Task<void> delete_surplus_writers();
   void end_lease(LeaseId lease);
 
   io::Disk& disk_;
   io::Clock& clock_;
+  io::Random& random_;
   Logger& log_;
   io::Executor& executor_;
   StoreOptions options_;
@@ -181,15 +188,17 @@ class EtcdStore final : public Store {
   ViewProgress progress_;
   std::shared_ptr<Feed> feed_;
   FeedThread feed_thread_;
+  Alarms alarms_;
+  OwnWriter writer_;
   CommitBatcher commits_;
 
   mutable Mutex health_mutex_;
-  StoreHealth health_ HANSA_GUARDED_BY(health_mutex_);
-  std::string persisted_alarm_ HANSA_GUARDED_BY(health_mutex_);
-  std::uint64_t alarms_raised_ HANSA_GUARDED_BY(health_mutex_) = 0;
+  StoreHealth health_ HANSA_GUARDED_BY(health_mutex_);  // Without the alarm.
   std::optional<io::BootTime> unreachable_since_ HANSA_GUARDED_BY(health_mutex_);
   bool probe_requested_ HANSA_GUARDED_BY(health_mutex_) = false;
-  io::Condition health_changed_{health_mutex_, "the metadata store"};  // For `reachable` and probe_requested_.
+  bool compared_ HANSA_GUARDED_BY(health_mutex_) = false;  // The endpoints have been compared at least once.
+  io::Condition health_changed_{health_mutex_, "the metadata store"};  // For `reachable` and the two flags.
+  io::Wakeup compare_now_;
   // Set if etcd cannot be used at all, because it is too old or rejects the credentials.
   std::optional<Error> refusal_ HANSA_GUARDED_BY(health_mutex_);
   io::LogRateLimiter write_error_log_;  // Used only on the executor.
@@ -208,6 +217,7 @@ class EtcdStore final : public Store {
     HeadPosition head;
     Revision head_revision = 0;  // It is 0 if the view could not be read.
     Revision revision = 0;
+    Writers writers;
   };
   std::optional<ReplacedView> replaced_;          // Set while a load replaces a view that had a commit.
   std::atomic<std::uint64_t> resyncs_asked_ = 0;  // A resync requested during a load needs another load.

@@ -29,8 +29,9 @@ struct StoreHealth {
   // The active alarm, or empty. "rewound" means that the store was rolled back or restored. Only on etcd, "foreign"
   // means that another program writes under the prefix, and "corrupt" that the data of its members differs.
   std::string alarm;
-  std::string version;          // The version of the current etcd endpoint, or the format of the commit log.
-  bool barrier_by_log = false;  // Barriers go through etcd's Raft log because reads can be stale.
+  std::vector<std::string> diverged = {};  // The endpoints of etcd whose data differs from that of the majority.
+  std::string version;                     // The version of the current etcd endpoint, or the format of the commit log.
+  bool barrier_by_log = false;             // Barriers go through etcd's Raft log because reads can be stale.
   bool out_of_space = false;
   std::uint64_t barriers = 0;       // Calls of barrier().
   std::uint64_t barrier_reads = 0;  // Rounds of reads made for those calls.

@@ -19,12 +19,12 @@ class EtcdStoreTest : public ::testing::Test {
 
   void open() {
     StoreOptions options;
-    options.endpoints = {endpoint("one"), endpoint("two")};
-    options.view.path = "/data/view.db";
+    options.endpoints = endpoints_;
+    options.view.path = view_;
     options.view.full_sync = false;
     options.own_thread = false;
     options.members = [this] { return members_; };
-    store_ = Store::open(disk_, clock_, random_, log_, executor_, etcd_.channels(), options, {}).value();
+    store_ = Store::open(disk_, clock_, random_, log_, executor_, channels_, options, {}).value();
   }
   void start() {
     open();
@@ -62,6 +62,7 @@ class EtcdStoreTest : public ::testing::Test {
   }
   // Expects the view to contain exactly the keys that etcd has under the prefix.
   void expect_view_matches_etcd() {
+    if (!store_->health().alarm.empty()) world_.run_for(1s);  // The store is about to commit the alarm's record.
     auto all = store_->snapshot().value()->range("", "", 10'000).value();
     std::map<std::string, std::pair<std::string, Revision>> view;
     std::map<std::string, std::pair<std::string, Revision>> truth;
@@ -82,7 +83,10 @@ class EtcdStoreTest : public ::testing::Test {
   sim::SimRandom random_{31};
   NullLogger log_;
   sim::EtcdModel etcd_{world_};
+  ChannelFactory channels_ = etcd_.channels();
+  std::vector<ChannelSettings> endpoints_ = {endpoint("one"), endpoint("two")};
   std::size_t members_ = 1;
+  std::string view_ = "/data/view.db";  // A store that opens another file acts as another member.
   std::unique_ptr<Store> store_;
 };
 
