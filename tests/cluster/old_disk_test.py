@@ -6,6 +6,7 @@ before it trusts it, and no acknowledged image may be lost.
 HANSA_OLD_DISKS: number of consecutive restores, and of clones (default 1; 2 with HANSA_FULL).
 """
 import base64
+import contextlib
 import json
 import os
 import random
@@ -143,6 +144,61 @@ class BriefRollback(ct.TestCase):
         for client in cluster.clients(30.0):
             self.assertEqual(client.tag('old/app', 'v1'), (image[0], False))
             client.close()
+
+
+@pytest.mark.slow
+class RollbackOfTheQuorum(ct.TestCase):
+    """A restored voter elects one that was down, while the only voter with the newest commits is away. No node can know
+    of the loss until that one returns."""
+
+    def test_a_voter_that_stalls_on_lost_entries_raises_the_alarm_and_is_replaced(self):
+        self.lose_commits(reuse_term=False)
+
+    def test_a_voter_that_follows_with_other_data_raises_the_alarm_and_is_replaced(self):
+        """The restored voter has forgotten an election, so the next one normally has the same term. Raft then takes the
+        different entries for equal."""
+        self.lose_commits(reuse_term=True)
+
+    def lose_commits(self, reuse_term):
+        cluster = self.cluster()
+        kept, _ = self.push(cluster, cluster.nodes[0], 'kept')
+        pushes.wait_full(cluster)
+        leader = cluster.wait_leader()
+        restored, other = (node for node in cluster.nodes if node is not leader)
+        behind, witness = (leader, other) if reuse_term else (other, leader)
+        voter = next(m['ID'] for m in cluster.tool.voters() if m['name'] == witness.id)
+        ct.copy_frozen(restored, self.directory / 'copy')
+        cluster.kill(behind.number, etcd=True)
+        self.push(cluster, witness, 'lost')
+        for node in (witness, restored):
+            cluster.kill(node.number, etcd=True)
+        shutil.rmtree(restored.data)
+        shutil.move(self.directory / 'copy', restored.data)
+        cluster.start(behind.number, wait=False)
+        cluster.start(restored.number)
+        for number in range(5):
+            self.push(cluster, restored, f'new{number}')
+        cluster.compact()
+        cluster.start(witness.number, wait=False)
+
+        def alarms():
+            return {pushes.status(cluster, node)['metadata']['alarm'] for node in cluster.nodes}
+        cluster.wait(lambda: alarms() == {'rewound'}, 90, 'every node has the alarm', pause=0.25)
+        cluster.wait(lambda: [m for m in cluster.tool.voters() if m['name'] == witness.id and m['ID'] != voter], 120,
+                     'the etcd with the lost entries is replaced')
+        self.assertTrue((witness.data / 'etcd/member.old-1').is_dir(), 'the lost entries are archived')
+        cluster.hansa('cluster', 'clear-alarm', behind.config)
+        cluster.wait(lambda: alarms() == {''}, 30, 'one command has cleared the alarm on all nodes', pause=0.25)
+        pushes.wait_full(cluster)
+        for client in cluster.clients(30.0):
+            self.assertEqual([client.tag('old/app', tag)[0] for tag in ('kept', 'lost')], [kept, None])
+            client.close()
+
+    def push(self, cluster, node, tag):
+        pushed = []
+        with contextlib.closing(ct.Node(node.url, 30.0)) as client:
+            cluster.wait(lambda: not pushed.append(client.push_image('old/app', tag)), 60, f'{tag} is pushed')
+        return pushed[0]
 
 
 @pytest.mark.slow

@@ -45,6 +45,14 @@ std::size_t count_voters(const ClusterState& cluster) {
   return static_cast<std::size_t>(std::ranges::count(cluster.voters, false, &Voter::learner));
 }
 
+bool votes(const Voter& voter) {
+  return !voter.learner && voter.responding && voter.has_leader;
+}
+
+bool has_quorum(const ClusterState& cluster) {
+  return static_cast<std::size_t>(std::ranges::count_if(cluster.voters, votes)) > count_voters(cluster) / 2;
+}
+
 // Counts the responding voters other than `id`.
 std::size_t responding_without(const ClusterState& cluster, std::uint64_t id) {
   const auto counts = [id](const Voter& voter) { return !voter.learner && voter.responding && voter.id != id; };
@@ -266,17 +274,22 @@ VoterDuty duty_of(const ClusterState& cluster, const std::string& node) {
     return {.wait = needed ? "is waiting to become an etcd voter" : ""};
   }
   if (own->learner) return {.wait = "is waiting until its etcd has caught up and votes"};
-  const auto votes = [](const Voter& voter) { return !voter.learner && voter.responding && voter.has_leader; };
   if (votes(*own)) {
     const bool behind = own->applied + promote_lag < cluster.leader_applied;
     return {.wait = behind ? "is waiting until its etcd has caught up" : ""};
   }
   VoterDuty duty{.wait = "is waiting until its etcd runs and votes", .down = !own->responding};
-  if (static_cast<std::size_t>(std::ranges::count_if(cluster.voters, votes)) > count_voters(cluster) / 2) {
+  if (has_quorum(cluster)) {
     duty.error = own->responding ? "its etcd has no contact with the other voters; check the network"
                                  : "its etcd does not respond; see the node's log and etcd.log";
   }
   return duty;
+}
+
+const Voter* stuck_voter(const ClusterState& cluster, const std::string& node) {
+  const auto own = std::ranges::find(cluster.voters, node, &Voter::name);
+  if (own == cluster.voters.end() || own->learner || !has_quorum(cluster)) return nullptr;
+  return cluster.rewound && own->unresponsive_for_a_while ? &*own : nullptr;
 }
 
 bool may_stop(const ClusterState& cluster, const std::string& node) {

@@ -43,13 +43,14 @@ struct Voter {  // A member of etcd: a voter or a learner.
   std::string peer_url = {};
   std::string client_url = {};  // Empty if the member has never started.
   bool learner = false;
-  bool responding = false;             // Whether it responded to the latest status request.
+  bool responding = false;  // Whether it responded to the latest status request and has neither stalled nor diverged.
   bool unresponsive_too_long = false;  // Whether it has not responded for longer than the repair delay.
   bool leader = false;                 // This and the following fields come from the member's own status.
   std::uint64_t applied = 0;           // The applied Raft index.
   std::uint64_t db_size = 0;           // The size of the database file in bytes.
   std::uint64_t db_in_use = 0;
   bool has_leader = false;  // Whether it knows a leader, which shows that it is in contact with the other voters.
+  bool unresponsive_for_a_while = false;  // Whether it has not responded for longer than `stuck_delay`.
 };
 
 struct VoterNode {  // A node of the Hansa cluster.
@@ -73,6 +74,7 @@ struct ClusterState {
   std::vector<Voter> voters;
   std::vector<VoterNode> nodes;
   std::vector<RegistrationEntry> registrations;
+  bool rewound = false;  // Whether Hansa's alarm "rewound" is raised.
 };
 
 struct VoterStep {
@@ -96,5 +98,10 @@ struct VoterDuty {
   bool down = false;       // It is a voter whose etcd does not respond or, before the first poll, does not run.
 };
 VoterDuty duty_of(const ClusterState& cluster, const std::string& node);
+
+// Returns the voter of `node` if it should give up its data although its etcd runs, and otherwise null. That is the
+// case if the others have a quorum without it after a rollback, because its log probably has entries that they have
+// lost (H3). Without the alarm the voter stays, since its absence from the status may be the only sign of such a loss.
+const Voter* stuck_voter(const ClusterState& cluster, const std::string& node);
 
 }  // namespace hansa::managed_etcd

@@ -12,6 +12,17 @@ namespace {
 
 constexpr io::Duration restart_pause = std::chrono::seconds(2);  // The delay between attempts to start etcd.
 
+io::Task<Result<void>> archive_stuck_voter(EtcdProcess& process, Logger& log) {
+  log.error(
+      "the local etcd has stalled or diverged, probably because the other voters have lost entries of its log; "
+      "archiving its data and registering as a new voter");
+  auto archive = [&process]() -> Result<void> {
+    HANSA_CHECK(process.stop(std::chrono::seconds(5)));
+    return process.archive_data();
+  };
+  co_return co_await io::blocking(io::Pool::programs, std::move(archive));
+}
+
 }  // namespace
 
 ManagedEtcd::ManagedEtcd(Ports ports, SupervisorOptions options)
@@ -162,7 +173,8 @@ std::vector<meta::etcd::ChannelSettings> ManagedEtcd::endpoints() const {
 }
 
 void ManagedEtcd::run(io::TaskScope& scope, meta::MetadataStore& store, catalog::Catalog& catalog,
-                      EndpointsListener listener) {
+                      EndpointsListener listener, DivergedEndpoints diverged) {
+  diverged_ = std::move(diverged);
   catalog_ = &catalog;
   endpoints_listener_ = std::move(listener);
   task_ = std::make_unique<jobs::TaskLeader>(store, catalog, "etcd");
@@ -206,6 +218,14 @@ io::Task<Result<void>> ManagedEtcd::reconcile_local_voter() {
   process_running_ = state.ours && state.running;
   // Do this before reading the catalog, which may be loading its view and waiting for this etcd.
   if (state.ours && !state.running) co_return co_await restart_or_archive(*state.marker);
+  if (state.ours && stuck_member_) {
+    HANSA_CO_CHECK(co_await poll_voters());  // The other voters must have a quorum now, not only at the last poll.
+    // The first voter's marker has no member id.
+    const std::string& member = state.marker->member;
+    if (stuck_member_ && (member.empty() || member == member_text(*stuck_member_))) {
+      co_return co_await archive_stuck_voter(process_, ports_.log);
+    }
+  }
   std::optional<RegistrationEntry> registration;
   {
     HANSA_CO_TRY(auto view, catalog_->snapshot());

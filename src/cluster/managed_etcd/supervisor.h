@@ -4,9 +4,9 @@
 //
 // etcd is never started under an existing member id if its data is missing or belongs to another disk or cluster (H3).
 // The node archives any such data and registers as a new voter. It does the same if the cluster has removed its voter,
-// or if its disk was restored from an old copy (see stale_data_check.h and EtcdProcess::lost_raft_entries()). The only
-// voter of a cluster keeps its data even if the disk nonce has changed, because no other voter could grant a new
-// registration.
+// if its etcd runs but does not follow the others (see stuck_voter()), or if its disk was restored from an old copy
+// (see stale_data_check.h and EtcdProcess::lost_raft_entries()). The only voter of a cluster keeps its data even if the
+// disk nonce has changed, because no other voter could grant a new registration.
 //
 // etcd keeps running when Hansa stops. A machine whose address has changed remains the same voter: its etcd is
 // restarted and the membership is updated.
@@ -30,6 +30,7 @@
 #include "cluster/managed_etcd/plan.h"
 #include "cluster/managed_etcd/process.h"
 #include "cluster/managed_etcd/stale_data_check.h"
+#include "cluster/managed_etcd/voter_timers.h"
 #include "store/meta/etcd/channel.h"
 
 namespace hansa::managed_etcd {
@@ -39,8 +40,6 @@ inline constexpr std::string_view voters_rule = "cluster.metadata.managed.voters
 inline constexpr std::size_t max_voters = 7;
 // The time between checks of the local voter and of the cluster.
 inline constexpr io::Duration supervisor_interval = std::chrono::milliseconds(500);
-// How long a voter may be down before it is replaced.
-inline constexpr io::Duration repair_delay = std::chrono::minutes(10);
 inline constexpr io::Duration change_deadline = std::chrono::seconds(5);  // The deadline of an etcd membership change.
 // A slower fsync at startup causes a warning.
 inline constexpr io::Duration slow_fsync = std::chrono::milliseconds(10);
@@ -102,8 +101,11 @@ class ManagedEtcd {
   // Receives the current endpoints after each poll. Voters change over time, and a store that knew only the initial
   // ones would fail when the last of them left.
   using EndpointsListener = std::function<void(std::vector<meta::etcd::ChannelSettings>)>;
+  // Returns the endpoints whose data differs from that of the majority. It is called only while the alarm is raised.
+  using DivergedEndpoints = std::function<std::vector<std::string>()>;
   // Starts supervision. Call it after the node has registered.
-  void run(io::TaskScope& scope, meta::MetadataStore& store, catalog::Catalog& catalog, EndpointsListener listener);
+  void run(io::TaskScope& scope, meta::MetadataStore& store, catalog::Catalog& catalog, EndpointsListener listener,
+           DivergedEndpoints diverged = nullptr);
   // Releases the leadership, which refers to the node's store and catalog. Call it at shutdown, after the loops have
   // ended.
   void detach() { task_.reset(); }
@@ -165,15 +167,17 @@ class ManagedEtcd {
   catalog::Catalog* catalog_ = nullptr;
   std::unique_ptr<jobs::TaskLeader> task_;
   EndpointsListener endpoints_listener_;
+  DivergedEndpoints diverged_;
   // Cached channels to the known voters, which save a TLS handshake per poll.
   std::vector<std::pair<meta::etcd::ChannelSettings, std::shared_ptr<meta::etcd::MaintenanceChannel>>> channels_;
   std::shared_ptr<meta::etcd::MaintenanceChannel> last_responder_;  // The channel that last returned the member list.
   std::atomic<std::uint64_t> certificate_generation_ = 0;
-  std::map<std::string, io::MonotonicTime> dead_since_;      // By node id.
-  std::map<std::uint64_t, io::MonotonicTime> silent_since_;  // By etcd member id.
-  std::atomic<bool> process_running_ = false;                // At the last inspection.
+  std::map<std::string, io::MonotonicTime> dead_since_;  // By node id.
+  VoterTimers timers_;
+  std::atomic<bool> process_running_ = false;  // At the last inspection.
   bool peer_url_checked_ = false;
   bool old_copy_ = false;
+  std::optional<std::uint64_t> stuck_member_;  // See stuck_voter(). As of the latest poll.
   std::string last_error_;  // The error of the last round, so that a repeated error is logged only once.
   mutable Mutex mutex_;
   std::vector<std::string> known_urls_ HANSA_GUARDED_BY(mutex_);

@@ -8,6 +8,7 @@
 #include "base/io/every.h"
 #include "cluster/managed_etcd/backup.h"
 #include "cluster/managed_etcd/supervisor.h"
+#include "store/meta/etcd/alarm.h"
 #include "store/meta/etcd/endpoints.h"
 
 #include "base/strings.h"
@@ -172,21 +173,17 @@ io::Task<Result<void>> ManagedEtcd::poll_voters() {
         voter.db_size = status->db_size;
         voter.db_in_use = status->db_in_use;
         cluster.no_space = cluster.no_space || reports_no_space(*status);
-        cluster.leader_applied = std::max(cluster.leader_applied, status->raft_applied);
       }
     }
-    const io::MonotonicTime now = ports_.clock.monotonic();
-    if (voter.responding) silent_since_.erase(voter.id);
-    const auto since = voter.responding ? now : silent_since_.try_emplace(voter.id, now).first->second;
-    voter.unresponsive_too_long = now - since > repair_delay;
+    // An etcd that failed to start for a long time must have time to catch up once it does.
+    if (!member.learner && member.name == options_.node && !process_running_) timers_.reset(member.id);
     cluster.voters.push_back(std::move(voter));
   }
-  std::erase_if(silent_since_, [&cluster](const auto& one) {
-    return std::ranges::find(cluster.voters, one.first, &Voter::id) == cluster.voters.end();
-  });
   {
     HANSA_CO_TRY(auto view, catalog_->snapshot());
     HANSA_CO_TRY(cluster.registrations, read_registrations(view));
+    HANSA_CO_TRY(const auto rewound, view.mod_of(meta::etcd::alarm_key(meta::etcd::rewound_alarm)));
+    cluster.rewound = rewound != 0;
     HANSA_CO_TRY(const auto nodes, view.nodes());
     const io::MonotonicTime now = ports_.clock.monotonic();
     for (const auto& node : nodes) {
@@ -206,6 +203,16 @@ io::Task<Result<void>> ManagedEtcd::poll_voters() {
                                .zone = node.record.attributes.zone});
     }
   }
+  for (const std::string& url : cluster.rewound&& diverged_ ? diverged_() : std::vector<std::string>()) {
+    const auto voter = std::ranges::find(cluster.voters, url, &Voter::client_url);
+    if (voter != cluster.voters.end() && !voter->learner) voter->responding = false;
+  }
+  timers_.update(cluster.voters, ports_.clock.monotonic());
+  for (const Voter& voter : cluster.voters) {
+    if (voter.responding) cluster.leader_applied = std::max(cluster.leader_applied, voter.applied);
+  }
+  const Voter* stuck = stuck_voter(cluster, options_.node);
+  stuck_member_ = stuck != nullptr ? std::optional(stuck->id) : std::nullopt;
   const MutexLock guard(mutex_);
   cluster_ = std::move(cluster);
   polled_ = true;

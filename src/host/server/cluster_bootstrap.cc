@@ -317,9 +317,11 @@ void ClusterBootstrap::run(node::Node& node) {
   }
   env_.loops.executor(0).post([this, &node] {
     if (etcd_) {
-      etcd_->run(*scope_, node.metadata(), node.catalog(), [&node](std::vector<meta::etcd::ChannelSettings> now) {
+      const auto use = [&node](std::vector<meta::etcd::ChannelSettings> now) {
         node.set_metadata_endpoints(std::move(now));
-      });
+      };
+      const auto diverged = [&node] { return node.status().metadata.value_or(meta::StoreHealth()).diverged; };
+      etcd_->run(*scope_, node.metadata(), node.catalog(), use, diverged);
     }
     scope_->spawn("care", refresh_loop());
     scope_->spawn("record the last contact",

@@ -1,0 +1,34 @@
+#include "cluster/managed_etcd/voter_timers.h"
+
+#include <algorithm>
+
+namespace hansa::managed_etcd {
+namespace {
+
+// Returns for how long `holds` has been true without interruption.
+io::Duration measure(std::optional<io::MonotonicTime>& since, bool holds, io::MonotonicTime now) {
+  since = holds ? std::optional(since.value_or(now)) : std::nullopt;
+  return now - since.value_or(now);
+}
+
+}  // namespace
+
+void VoterTimers::update(std::vector<Voter>& voters, io::MonotonicTime now) {
+  const auto leader = std::ranges::find(voters, true, &Voter::leader);
+  std::map<std::uint64_t, Timer> next;
+  for (Voter& voter : voters) {
+    Timer& timer = next[voter.id] = timers_[voter.id];
+    const bool differs =
+        voter.responding && !voter.leader && leader != voters.end() && voter.applied != leader->applied;
+    if (measure(timer.stalled_since, differs && voter.applied == timer.applied, now) > stall_delay) {
+      voter.responding = false;
+    }
+    timer.applied = voter.applied;
+    const io::Duration silent = measure(timer.silent_since, !voter.responding, now);
+    voter.unresponsive_for_a_while = silent > stuck_delay;
+    voter.unresponsive_too_long = silent > repair_delay;
+  }
+  timers_ = std::move(next);
+}
+
+}  // namespace hansa::managed_etcd
