@@ -133,6 +133,9 @@ io::Task<void> OracleClient::head_blob(oci::RepositoryName repository, oci::Dige
       "HEAD of the blob " + digest.text() + " of " + repository.text(), std::move(action), std::move(format),
       [=, this] {
         return reference_.has_blob(repository, digest) ? digest.text() : std::string(to_string(ErrorCode::not_found));
+      },
+      [=, this](std::size_t member, const std::string& response) {
+        return response == to_string(ErrorCode::not_found) && may_ask_for_upload(member, digest);
       });
 }
 
@@ -172,7 +175,7 @@ io::Task<void> OracleClient::mount() {
       [format](const bool& mounted) { return format(mounted); },
       [=, this] { return format(reference_.mount(repository, from, digest)); },
       [=, this](std::size_t member, const std::string& response) {
-        return response == format(false) && may_decline_mount(member, digest);
+        return response == format(false) && may_ask_for_upload(member, digest);
       });
 }
 

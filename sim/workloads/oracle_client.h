@@ -33,8 +33,8 @@ class OracleClient {
 
   // Called before each operation of work(), while no request is running.
   virtual io::Task<void> before_operation(std::size_t /*number*/) { co_return; }
-  // Returns true if the member may decline to mount a blob that a repository contains, as any registry may.
-  virtual bool may_decline_mount(std::size_t /*member*/, const oci::Digest&) { return false; }
+  // Returns true if the member may answer a mount or a HEAD by asking for a blob that the repository contains.
+  virtual bool may_ask_for_upload(std::size_t /*member*/, const oci::Digest&) { return false; }
 
   template <class T>
   using Request = std::function<io::Task<Result<T>>(registry::Registry&)>;

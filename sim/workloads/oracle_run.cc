@@ -26,7 +26,7 @@ io::Task<void> OracleRun::before_operation(std::size_t number) {
 }
 
 // A member may be unable to obtain the bytes (ADR 6).
-bool OracleRun::may_decline_mount(std::size_t member, const oci::Digest& digest) {
+bool OracleRun::may_ask_for_upload(std::size_t member, const oci::Digest& digest) {
   return (options_.partitions || options_.crashes) && !cluster_.has_file(member, digest);
 }
 

@@ -32,7 +32,7 @@ class OracleRun final : public OracleClient {
 
  private:
   io::Task<void> before_operation(std::size_t number) override;
-  bool may_decline_mount(std::size_t member, const oci::Digest& digest) override;
+  bool may_ask_for_upload(std::size_t member, const oci::Digest& digest) override;
   void inject_faults();
   void inject_pauses();
   void heal_all();
