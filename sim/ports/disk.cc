@@ -59,9 +59,9 @@ std::uint64_t SimDisk::calls(Call call) const {
   return counts_.at(index_of(call));
 }
 
-bool SimDisk::was_unreadable(const std::string& path) const {
+std::set<std::string> SimDisk::unreadable_files() const {
   const MutexLock lock(mutex_);
-  return unreadable_.contains(path);
+  return unreadable_;
 }
 
 void SimDisk::set_capacity(std::optional<std::uint64_t> bytes) {

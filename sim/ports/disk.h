@@ -93,8 +93,8 @@ class SimDisk final : public io::Disk {
   void clear_faults();
   // Returns the number of calls so far, including failed ones. Call::any counts all kinds.
   std::uint64_t calls(Call call) const;
-  // Returns true if an injected fault has ever made an open, size or read of this file fail. Its content is unaffected.
-  bool was_unreadable(const std::string& path) const;
+  // Returns the paths for which an injected fault has ever made an open, size or read fail. Their content is intact.
+  std::set<std::string> unreadable_files() const;
   // Limits the total size of all files. nullopt removes the limit.
   void set_capacity(std::optional<std::uint64_t> bytes);
   // Makes each call from blocking work take a random amount of virtual time in this range.
@@ -143,7 +143,7 @@ class SimDisk final : public io::Disk {
   std::set<const SimInode*> locked_;
   std::list<Fault> faults_;  // Fault::nth counts down.
   std::array<std::uint64_t, kCalls> counts_{};
-  std::set<std::string> unreadable_;  // See was_unreadable().
+  std::set<std::string> unreadable_;  // See unreadable_files().
   std::optional<std::uint64_t> capacity_;
   io::Duration min_delay_{};
   io::Duration max_delay_{};

@@ -127,9 +127,6 @@ void ClusterPushPull::check_replicas_without(std::size_t member) {
 }
 
 void ClusterPushPull::check_health() {
-  // Include blobs that no manifest ever referenced, because a scrub reads them too.
-  std::set<oci::Digest> all_digests = ever_pushed();
-  for (const auto& one : offered_) all_digests.insert(*oci::Digest::parse(one.substr(one.find('@') + 1)));
   for (std::size_t i = 0; i < cluster_.size(); ++i) {
     const std::string name = "node-" + std::to_string(i + 1);
     if (!cluster_.ready(i)) {
@@ -144,8 +141,8 @@ void ClusterPushPull::check_health() {
     if (!status.metadata->alarm.empty()) violation(name + " raised an unexpected alarm: " + status.metadata->alarm);
     if (status.view_differences != 0) violation(name + " found that its view differs from another member's");
     // A node also counts a blob as corrupt if an injected fault made it unreadable.
-    const auto unreadable = std::ranges::count_if(all_digests, [&](const oci::Digest& digest) {
-      return cluster_.disk(i).was_unreadable(SimCluster::file_of(digest));
+    const auto unreadable = std::ranges::count_if(cluster_.disk(i).unreadable_files(), [](const std::string& path) {
+      return path.starts_with("/data/blobs/") && path.size() - path.rfind('/') - 1 == sha256_hex_digits;
     });
     if (std::cmp_greater(status.corrupt_blobs, unreadable) && corrupted_.empty()) {
       violation(name + " reported corrupt blobs although none was corrupted");
