@@ -10,6 +10,7 @@ import contextlib
 import json
 import os
 import random
+import re
 import shutil
 import signal
 import subprocess
@@ -187,6 +188,9 @@ class RollbackOfTheQuorum(ct.TestCase):
         cluster.wait(lambda: [m for m in cluster.tool.voters() if m['name'] == witness.id and m['ID'] != voter], 120,
                      'the etcd with the lost entries is replaced')
         self.assertTrue((witness.data / 'etcd/member.old-1').is_dir(), 'the lost entries are archived')
+        for node in cluster.nodes:  # An operator would remove the members that the log names.
+            for names in re.findall(r'the data of etcd at (.*?) differs', node.log.read_text()):
+                self.assertEqual(names, f'https://127.0.0.1:{witness.ports["etcd"]}')
         cluster.hansa('cluster', 'clear-alarm', behind.config)
         cluster.wait(lambda: alarms() == {''}, 30, 'one command has cleared the alarm on all nodes', pause=0.25)
         pushes.wait_full(cluster)

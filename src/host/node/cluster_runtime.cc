@@ -299,7 +299,11 @@ Result<cluster::StatusInput> ClusterRuntime::collect_status() {
   }
   if (!health.reachable)
     input.also_degraded.emplace_back("this member cannot reach the metadata store, or etcd has no quorum");
-  if (!health.alarm.empty()) input.also_degraded.push_back("the metadata store has an active alarm: " + health.alarm);
+  if (!health.alarm.empty()) {
+    input.also_degraded.push_back(
+        "the metadata store has an active alarm: " + health.alarm +
+        "; no content is deleted until `hansa cluster clear-alarm`; see docs/how-to/recover-a-cluster.md");
+  }
   for (const std::string& endpoint : health.diverged) {
     input.also_degraded.push_back("the data of etcd at " + endpoint + " differs from that of the other voters");
   }

@@ -65,26 +65,30 @@ io::Task<Result<EtcdStore::Comparison>> EtcdStore::compare_endpoints(bool with_w
   if (before.loading || after.loading || after.loads != before.loads) co_return view_loading_error();
 
   const std::vector<std::string> avoided = endpoints_.diverged();
-  std::string names;
   bool left_before = false;  // With three histories, each would otherwise be left for the next in turn.
   for (auto& [endpoint, head, differs] : responses) {
     // In one history, each read lies between the view's positions before the reads and after the barrier.
     differs = differs || was_rolled_back(before.head, before.revision, head.version, head.operation, head.revision) ||
               head.version > after.head.version || !heads_.agree_with(head.version, head.operation);
-    if (differs) strings::append_item(names, ", ", endpoint);
     left_before = left_before || (differs && std::ranges::find(avoided, endpoint) != avoided.end());
   }
   const auto different = static_cast<std::size_t>(std::ranges::count(responses, true, &Response::differs));
   const std::size_t same = responses.size() - different;
   const bool leave = different > same && !left_before;
-  if (leave || different < same) {  // A tie does not show which history will survive.
-    for (const Response& response : responses) endpoints_.set_diverged(response.endpoint, response.differs != leave);
+  const bool has_majority = leave || different < same;  // A tie does not show which history will survive.
+  std::string names;
+  for (const Response& response : responses) {
+    const bool in_minority = response.differs != leave;
+    if (has_majority) endpoints_.set_diverged(response.endpoint, in_minority);
+    if (in_minority || !has_majority) strings::append_item(names, ", ", response.endpoint);
   }
   if (different == 0) co_return same < 2 ? Comparison::too_few_responses : Comparison::equal;
   if (alarms_.active() != rewound_alarm) {
-    alarms_.raise(rewound_alarm, "the members of etcd have different data (" + names +
-                                     " against the others), probably because the disk of one was restored; deleting no "
-                                     "blob data until the alarm is cleared; see docs/how-to/recover-a-cluster.md");
+    const std::string what = has_majority ? "the data of etcd at " + names + " differs from that of the other voters"
+                                          : "the data of etcd differs among " + names;
+    alarms_.raise(rewound_alarm, what +
+                                     ", probably because a voter's disk was restored; deleting no blob data until the "
+                                     "alarm is cleared; see docs/how-to/recover-a-cluster.md");
   }
   if (!leave) co_return Comparison::different;
   handle_rollback();

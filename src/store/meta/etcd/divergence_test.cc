@@ -105,6 +105,14 @@ TEST_F(DivergenceTest, ADifferenceIsFoundBehindEqualHeads) {
   EXPECT_THAT(store_->health().diverged, ElementsAre("other"));
 }
 
+TEST_F(DivergenceTest, AnAlarmOfAnotherMemberStartsAComparison) {
+  endpoints_ = {endpoint("one"), endpoint("two"), endpoint("other")};
+  start();
+  committed("alarm/rewound", "{}");
+  world_.run_for(1s);
+  EXPECT_THAT(store_->health().diverged, ElementsAre("other"));
+}
+
 TEST_F(DivergenceTest, TheAlarmOfARunningMemberReturnsUntilTheEndpointIsReplaced) {
   endpoints_ = {endpoint("one"), endpoint("two"), endpoint("other")};
   start();

@@ -199,6 +199,7 @@ io::Task<Result<void>> EtcdStore::watch_events(sqlite::ReplicaPosition position)
 }
 
 io::Task<Result<void>> EtcdStore::apply(std::vector<ChangeSet> sets) {
+  const bool had_alarm = !alarms_.active().empty();
   for (const auto& set : sets) {
     const Sequence sequence = check_sequence(applied_head_, set);
     if (sequence == Sequence::gap) {
@@ -226,6 +227,8 @@ io::Task<Result<void>> EtcdStore::apply(std::vector<ChangeSet> sets) {
     co_return std::move(applied).error();
   }
   publish_position();
+  // The member that raised the alarm may have found an endpoint that this one must avoid too.
+  if (!had_alarm && !alarms_.active().empty()) compare_now_.notify();
   for (auto& set : sets) feed_->publish(std::move(set));
   co_return Result<void>{};
 }
