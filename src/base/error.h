@@ -65,6 +65,7 @@ enum class ErrorCause : std::uint8_t {
   no_credentials,    // The request had no credentials, as opposed to wrong ones.
   voters_unsettled,  // etcd refuses a membership change until all members have been connected for a few seconds.
   log_forked,        // A restore needs the operator to choose a branch of the commit log.
+  metadata_full,     // etcd is out of space, as opposed to a disk. The message names the way out.
 };
 
 // Values for programs, which the API sends as members of an error's "detail" (docs/reference/api.md).
