@@ -33,6 +33,9 @@ BANNED = [
     (r'co_await[^;]*\?[^;]*co_await', (), 'one co_await per statement'),
     (r'\bstd::mutex\b', ('src/base/mutex.h',), 'hansa::Mutex, which -Wthread-safety can check'),
 ]
+BANNED_IN_THE_PRODUCT = [
+    (r'\b[jJ]son::parse\(', ('src/base/json.cc', 'sim/'), 'parse_json, which bounds the structure of the document'),
+]
 BANNED_IN_COMMENTS_TOO = [
     (r'\bFIXME\b|\bTODO\b|\bXXX\b', 'an issue, or do it now'),
     (r'/work/|/root/', 'a path that does not depend on the machine'),
@@ -51,6 +54,7 @@ RETIRED_WORDS = {
     'stands? aside': 'begin shutdown',
 }
 RETIRED = [(re.compile(rf'\b(?:{words})\b'), instead) for words, instead in RETIRED_WORDS.items()]
+ANY_RETIRED = re.compile(rf'\b(?:{"|".join(RETIRED_WORDS)})\b')
 # Stored keys, SQL names and peer protocol fields keep their old names for compatibility. So does a library's name.
 STORED_NAMES = re.compile(r'\b(grave|seat)/|\bcatalog_\w*(holder|grave)\w*|\bgrave_mod\b|\b[fr]\.holder\b|\(holder\)|'
                           r'\b(graves|holder) INTEGER|\bholder(, kind|=\?| FROM)|links, graves|graves=graves|CURLOPT_NOBODY')
@@ -92,6 +96,8 @@ def retired_words(name, lines):
         if STORED_NAME_MARKER in line.lower():
             continue
         words = re.sub(r'(?<=[a-zA-Z])(?=[A-Z][a-z])|_', ' ', STORED_NAMES.sub('', line)).lower()
+        if not ANY_RETIRED.search(words):
+            continue
         for pattern, instead in RETIRED:
             if match := pattern.search(words):
                 yield f'{name}:{number}: retired word "{match[0]}"; use {instead}'
@@ -123,11 +129,13 @@ def cpp_problems(name, lines):
     code_lines = sum(not is_comment(line) for line in lines)
     if code_lines > MAX_FILE_LINES:
         yield f'{name}: {code_lines} lines of code; the limit is {MAX_FILE_LINES}, so divide the file'
+    rules = BANNED if is_test(name) else BANNED + BANNED_IN_THE_PRODUCT
+    banned = [(re.compile(pattern), instead) for pattern, allowed, instead in rules if not name.startswith(allowed)]
     for number, line in enumerate(lines, 1):
         if len(line) > MAX_LINE_WIDTH and not re.search(r'https?://', line):
             yield f'{name}:{number}: line of {len(line)} characters; the limit is {MAX_LINE_WIDTH}'
-        for pattern, allowed, instead in BANNED:
-            if re.search(pattern, line.split('//')[0]) and not name.startswith(allowed):
+        for pattern, instead in banned:
+            if pattern.search(line.split('//')[0]):
                 yield f'{name}:{number}: banned: {line.strip()[:60]}; use {instead}'
         for pattern, instead in BANNED_IN_COMMENTS_TOO:
             if re.search(pattern, line):

@@ -1,8 +1,35 @@
 #include "base/json.h"
 
 namespace hansa {
+namespace {
 
-Json parse_json(std::string_view text) {
+// Measures the text before anything is allocated. An empty list or object counts as one value. The result for
+// malformed text does not matter, because the parser stops at the first error.
+bool is_within(std::string_view text, JsonLimits limits) {
+  std::size_t depth = 0;
+  std::size_t values = 0;
+  bool in_string = false;
+  for (std::size_t at = 0; at < text.size(); ++at) {
+    const char c = text[at];
+    if (c == '"') {
+      in_string = !in_string;
+    } else if (in_string) {
+      if (c == '\\') ++at;
+    } else if (c == '[' || c == '{') {
+      if (++depth > limits.depth || ++values > limits.values) return false;
+    } else if (c == ']' || c == '}') {
+      if (depth-- == 0) return false;
+    } else if (c == ',') {
+      if (++values > limits.values) return false;
+    }
+  }
+  return true;
+}
+
+}  // namespace
+
+Json parse_json(std::string_view text, JsonLimits limits) {
+  if (!is_within(text, limits)) return Json(Json::value_t::discarded);
   return Json::parse(text, nullptr, /*allow_exceptions=*/false);
 }
 

@@ -4,6 +4,7 @@
 // The accessors accept any value as `object`, and treat a member of the wrong type as absent. All functions are pure.
 #pragma once
 
+#include <cstddef>
 #include <cstdint>
 #include <nlohmann/json.hpp>
 #include <optional>
@@ -15,8 +16,18 @@ namespace hansa {
 
 using Json = nlohmann::json;
 
-// Returns a discarded value, which has no type and no members, if `text` is not JSON.
-Json parse_json(std::string_view text);
+// Bounds on the structure of a document. The code that receives a document bounds its bytes.
+//
+// The defaults admit every manifest that a push admits, so code that reads a stored manifest sees all of it.
+struct JsonLimits {
+  // Levels of lists and objects: `[[1]]` has two. Copying, comparing and printing a value use stack for each level.
+  std::size_t depth = 64;
+  // Items of all lists and members of all objects. Each takes many times its two bytes of text in memory.
+  std::size_t values = 8'000'000;
+};
+
+// Returns a discarded value, which has no type and no members, if `text` is not JSON or exceeds `limits`.
+Json parse_json(std::string_view text, JsonLimits limits = {});
 // Returns one line. Replaces invalid UTF-8, which names and messages from outside may contain.
 std::string format_json(const Json& value);
 // Returns the indented form that files have, with a final newline.

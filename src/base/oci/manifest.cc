@@ -7,6 +7,7 @@
 #include <algorithm>
 #include <array>
 
+#include "base/json.h"
 #include "base/strings.h"
 
 namespace hansa::oci {
@@ -38,6 +39,9 @@ bool is_foreign_layer(std::string_view type) {
   };
   return std::ranges::find(types, type) != types.end();
 }
+
+static_assert(max_json_depth <= JsonLimits{}.depth && max_manifest_size <= JsonLimits{}.values,
+              "parse_json() must accept every stored manifest");
 
 // Checks the depth and rejects duplicate keys, which different parsers could resolve differently.
 Result<void> check_structure(const element& value, std::size_t depth) {

@@ -41,9 +41,7 @@ Error damaged_file(const std::string& location) {
 
 // Parses a file that begins every format: a JSON object with the member "format".
 Result<Json> parse_with_format(const std::string& location, const std::string& text) {
-  constexpr int max_depth = 4;
-  const auto shallow = [](int depth, Json::parse_event_t, Json&) { return depth <= max_depth; };
-  Json json = Json::parse(text, shallow, false);
+  Json json = parse_json(text);
   const auto format = json.find("format");
   if (format == json.end() || !format->is_number_unsigned()) return damaged_file(location);
   if (format->get<std::uint64_t>() <= backup_format) return json;

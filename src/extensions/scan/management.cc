@@ -83,7 +83,7 @@ std::string image_json(const oci::Digest& digest, const Status& status, const st
                                 {"databaseUpdatedAt", summary.database_version}});
   }
   // An empty list would read as "no vulnerabilities".
-  if (status.state == State::scanned) out.update(json::parse(encode_report(merge_reports(reports))));
+  if (status.state == State::scanned) out.update(parse_json(encode_report(merge_reports(reports))));
   return format_json(out);
 }
 

@@ -4,6 +4,7 @@
 #include <string_view>
 #include <utility>
 
+#include "base/json.h"
 #include "extensions/accounts/times.h"
 #include "host/api/api.h"
 #include "host/api/body.h"
@@ -54,7 +55,7 @@ Result<accounts::KeyRequest> parse_key_request(const std::string& body) {
   accounts::KeyRequest request;
   std::string expiration;
   try {
-    const auto json = nlohmann::json::parse(body).get<nlohmann::json::object_t>();
+    const auto json = parse_json(body).get<nlohmann::json::object_t>();
     for (const auto& [name, value] : json) {
       if (value.is_null()) continue;
       if (name == "label") {

@@ -39,7 +39,7 @@ io::Task<Result<void>> check_not_local(accounts::Bindings& bindings, std::string
 // {"verb": "signing-keys" or "rotate", "revokeOld"}. The answer is the JSON of the HTTP API.
 io::Task<Result<std::string>> run_auth_request(accounts::Management& management, accounts::Bindings& bindings,
                                                std::string line) {
-  const auto request = nlohmann::json::parse(line, nullptr, false);
+  const auto request = parse_json(line);
   if (!request.is_object()) co_return make_error(ErrorCode::invalid, "the request is malformed or too long");
   const auto text = [&request](const char* name) { return hansa::json_string(request, name); };
   const accounts::Actor actor{.identity = {}, .address = auth::admin_socket_address};

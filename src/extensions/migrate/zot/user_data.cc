@@ -5,6 +5,7 @@
 #include <optional>
 #include <utility>
 
+#include "base/json.h"
 #include "extensions/accounts/times.h"
 
 namespace hansa::importer::zot {
@@ -107,7 +108,7 @@ Result<catalog::Plan> plan_import_marker(const catalog::Planning& planning, cons
 
 Result<UserData> decode_user_data(std::string_view json) {
   try {
-    const nlohmann::json record = nlohmann::json::parse(json);
+    const nlohmann::json record = parse_json(json);
     if (!record.is_object()) return make_error(ErrorCode::corrupt, "the record is not a JSON object");
     UserData data{
         .groups = user_list(record, "Groups"),
