@@ -89,8 +89,8 @@ TYPED_TEST(ExecutorContract, AnEndlessDelayDoesNotOverflow) {
 
 io::Task<void> work_in_every_pool(io::Executor& executor, Ints* results) {
   EXPECT_TRUE(executor.on_this_thread());
-  for (const auto pool : {io::Pool::disk, io::Pool::sync, io::Pool::metadata, io::Pool::auth, io::Pool::maintenance,
-                          io::Pool::names, io::Pool::programs}) {
+  for (const auto pool : {io::Pool::disk, io::Pool::sync, io::Pool::metadata, io::Pool::commit, io::Pool::query,
+                          io::Pool::auth, io::Pool::maintenance, io::Pool::names, io::Pool::programs}) {
     auto work = [&executor, pool] {
       EXPECT_FALSE(executor.on_this_thread());
       return static_cast<int>(pool);

@@ -198,7 +198,7 @@ io::Task<Result<Submitted>> Catalog::submit(Planner planner, Weight weight, std:
       return {};
     };
     if (weight == Weight::heavy) {
-      HANSA_CO_CHECK(co_await io::blocking(io::Pool::metadata, std::move(run_planner)));
+      HANSA_CO_CHECK(co_await io::blocking(io::Pool::commit, std::move(run_planner)));
     } else {
       HANSA_CO_CHECK(run_planner());
     }

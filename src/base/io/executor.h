@@ -18,7 +18,9 @@ namespace hansa::io {
 enum class Pool : std::uint8_t {
   disk,         // File reads and writes, and hashing of bodies.
   sync,         // fsync and rename, with low concurrency.
-  metadata,     // Metadata reads that may wait a long time for the disk.
+  metadata,     // Metadata reads of the node's own work, which may wait a long time for the disk.
+  commit,       // Planners of commits and nothing else, so that no read delays a push (P11).
+  query,        // Lists, reports and previews that a client asks for. No push or pull may wait for this pool.
   auth,         // Password hashing.
   maintenance,  // Scrubs and sweeps.
   names,        // Host name resolution, which can hang for a long time.

@@ -80,7 +80,7 @@ io::Task<Result<std::vector<CacheCredentialRecord>>> CacheCredentials::list() {
     }
     return records;
   };
-  co_return co_await io::blocking(io::Pool::metadata, std::move(read));
+  co_return co_await io::blocking(io::Pool::query, std::move(read));
 }
 
 Result<bool> CacheCredentials::any() {

@@ -45,7 +45,7 @@ io::Task<Result<Page<Record>>> list_records(catalog::Catalog& catalog, ListQuery
     }
     return page;
   };
-  co_return co_await io::blocking(io::Pool::metadata, std::move(read));
+  co_return co_await io::blocking(io::Pool::query, std::move(read));
 }
 
 template io::Task<Result<Page<SessionRecord>>> list_records(catalog::Catalog&, ListQuery);

@@ -36,7 +36,7 @@ io::Task<std::invoke_result_t<Query, catalog::Snapshot&>> read_view(catalog::Cat
     HANSA_TRY(auto view, catalog.snapshot());
     return query(view);
   };
-  co_return co_await io::blocking(io::Pool::metadata, std::move(read));
+  co_return co_await io::blocking(io::Pool::query, std::move(read));
 }
 
 // The same, with all acknowledged changes and none that a client could see undone.

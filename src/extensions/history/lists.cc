@@ -51,8 +51,9 @@ Result<Json> activity_page(const Manager& manager, catalog::Snapshot& view, cons
   HANSA_TRY(const std::string floor, catalog::History(view).key_before(query.filter, max_rows_per_page));
   if (!floor.empty()) query.filter.first_key = floor;
   std::size_t bytes = 0;
-  while (true) {
-    HANSA_TRY(const auto rows, catalog::History(view).entries(query.filter, query.limit + 1));
+  // Each query takes twice the rows of the last, so a caller who may see few of them causes few queries.
+  for (std::size_t wanted = query.limit + 1;; wanted *= 2) {
+    HANSA_TRY(const auto rows, catalog::History(view).entries(query.filter, wanted));
     if (rows.empty() && !floor.empty()) page["next"] = floor.substr(catalog::activity_prefix.size());
     if (rows.empty()) return page;
     for (const catalog::EntryRow& row : rows) {

@@ -46,7 +46,7 @@ io::Task<Result<void>> prepare(const Request& request, Edit& edit) {
   for (RobotEdit& robot : edit.robots) robot.secret = make_robot_secret(request.ports.random);
   const auto configured = request.ports.configured();
   if (edit.quota || edit.retention || edit.rules) {
-    HANSA_CO_CHECK(co_await io::blocking(io::Pool::disk, [&] { return check_restrictions(request.ports, edit); }));
+    HANSA_CO_CHECK(co_await io::blocking(io::Pool::query, [&] { return check_restrictions(request.ports, edit); }));
   }
   if (edit.members.empty()) co_return Result<void>{};
   HANSA_CO_TRY(const auto present, members_in_view(request.ports.catalog, edit.name));
@@ -135,7 +135,7 @@ io::Task<Result<Preview>> check_entry(const Request& request, const Application&
     co_return field_error(ErrorCode::denied, "name", "you own no such namespace, and only administrators create one");
   }
   HANSA_CO_CHECK(co_await prepare(request, edit));
-  HANSA_CO_TRY(Preview preview, co_await io::blocking(io::Pool::disk, [&] { return preview_in_view(request, edit); }));
+  HANSA_CO_TRY(Preview preview, co_await io::blocking(io::Pool::query, [&] { return preview_in_view(request, edit); }));
   if (!preview.covers.empty() && !all.confirmed && !all.dry_run) {
     co_return field_error(ErrorCode::exists, "confirm",
                           "the namespace would cover " + preview.covers +
@@ -281,7 +281,7 @@ Answer resume_robots(const Request& request) {
       request.name.empty() ? std::string(accounts::keys::robot_prefix) : keys::robots_of(request.name);
   HANSA_CO_CHECK(co_await catalog.barrier());
   HANSA_CO_TRY(const auto robots,
-               co_await io::blocking(io::Pool::disk, [&] { return suspended_robots(catalog, prefix); }));
+               co_await io::blocking(io::Pool::query, [&] { return suspended_robots(catalog, prefix); }));
   Json resumed = Json::array();
   for (const accounts::RobotRecord& robot : robots) {
     const Edit edit{.name = robot.id.substr(0, robot.id.find('/')),

@@ -33,7 +33,7 @@ Answer read_current(const Request& request, std::function<Result<Json>(catalog::
     HANSA_TRY(auto view, catalog.snapshot());
     return query(view);
   };
-  Result<Json> answer = co_await io::blocking(io::Pool::disk, run);
+  Result<Json> answer = co_await io::blocking(io::Pool::query, run);
   HANSA_CO_CHECK(co_await catalog.await_stable());
   co_return answer;
 }
@@ -265,7 +265,7 @@ Answer show_retention(const Request& request) {
               ports.configured()->compile(request.name, restrictions_document({}, wanted, {})));
     return preview_retention(ports.catalog, ports.maintenance, request.name, compiled.retention);
   };
-  Result<Json> answer = co_await io::blocking(io::Pool::disk, evaluate);
+  Result<Json> answer = co_await io::blocking(io::Pool::query, evaluate);
   HANSA_CO_CHECK(co_await ports.catalog.await_stable());
   co_return answer;
 }

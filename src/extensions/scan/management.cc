@@ -117,7 +117,7 @@ io::Task<Result<std::string>> describe_image(const Ports& ports, ReportReader& r
     digest = manifest->digest;
     return read_status(view, repository, digest);
   };
-  auto found = co_await io::blocking(io::Pool::metadata, std::move(read));
+  auto found = co_await io::blocking(io::Pool::query, std::move(read));
   HANSA_CO_CHECK(co_await ports.catalog.await_stable());
   HANSA_CO_TRY(const Status status, std::move(found));
   std::vector<std::shared_ptr<const Report>> loaded;

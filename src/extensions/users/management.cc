@@ -44,7 +44,7 @@ io::Task<std::invoke_result_t<Query, catalog::Snapshot&>> read_current(catalog::
     HANSA_TRY(auto view, catalog.snapshot());
     return query(view);
   };
-  auto result = co_await io::blocking(io::Pool::metadata, std::move(read));
+  auto result = co_await io::blocking(io::Pool::query, std::move(read));
   HANSA_CO_CHECK(co_await catalog.await_stable());
   co_return result;
 }

@@ -23,6 +23,8 @@ struct EventLoops::Impl {
       : disk("disk", sizes.disk),
         sync("sync", sizes.sync),
         metadata("metadata", sizes.metadata),
+        commit("commit", sizes.commit),
+        query("query", sizes.query),
         auth("auth", sizes.auth),
         maintenance("maintenance", sizes.maintenance),
         names("names", sizes.names),
@@ -33,6 +35,8 @@ struct EventLoops::Impl {
       case Pool::disk: return disk;
       case Pool::sync: return sync;
       case Pool::metadata: return metadata;
+      case Pool::commit: return commit;
+      case Pool::query: return query;
       case Pool::auth: return auth;
       case Pool::maintenance: return maintenance;
       case Pool::names: return names;
@@ -45,6 +49,8 @@ struct EventLoops::Impl {
   WorkerPool disk;
   WorkerPool sync;
   WorkerPool metadata;
+  WorkerPool commit;
+  WorkerPool query;
   WorkerPool auth;
   WorkerPool maintenance;
   WorkerPool names;
@@ -82,13 +88,15 @@ Executor& EventLoops::executor(std::size_t index) {
 }
 
 void EventLoops::prioritize_pulls() {
-  for (WorkerPool* pool : {&impl_->sync, &impl_->metadata, &impl_->maintenance}) pool->lower_priority();
+  for (WorkerPool* pool : {&impl_->sync, &impl_->metadata, &impl_->commit, &impl_->query, &impl_->maintenance}) {
+    pool->lower_priority();
+  }
 }
 
 void EventLoops::stop() {
   // Stop the pools first, so that the loops still run the completions that the pools post.
-  for (WorkerPool* pool : {&impl_->disk, &impl_->sync, &impl_->metadata, &impl_->auth, &impl_->maintenance,
-                           &impl_->names, &impl_->programs}) {
+  for (WorkerPool* pool : {&impl_->disk, &impl_->sync, &impl_->metadata, &impl_->commit, &impl_->query, &impl_->auth,
+                           &impl_->maintenance, &impl_->names, &impl_->programs}) {
     pool->stop();
   }
   if (impl_->threads.empty()) return;

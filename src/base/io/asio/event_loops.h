@@ -18,6 +18,8 @@ struct PoolSizes {
   std::size_t disk = 8;
   std::size_t sync = 4;
   std::size_t metadata = 2;
+  std::size_t commit = 2;
+  std::size_t query = 2;
   std::size_t auth = 2;
   std::size_t maintenance = 1;
   std::size_t names = 4;
@@ -34,7 +36,7 @@ class EventLoops {
   std::size_t size() const;
   Loop& loop(std::size_t index);
   Executor& executor(std::size_t index);
-  // Lowers the CPU priority of the pools that pulls never wait for: sync, metadata and maintenance.
+  // Lowers the CPU priority of the pools that pulls never wait for: sync, metadata, commit, query and maintenance.
   void prioritize_pulls();
   // Runs the work that is already queued and joins all threads. REQUIRES: every TaskScope on these loops is closed.
   void stop();

@@ -132,7 +132,7 @@ io::Task<Result<Json>> report_status(const Mirrors& mirrors) {
   Json all = Json::array();
   for (const auto& mirror : mirrors.all()) {
     HANSA_CO_CHECK(co_await mirror->backlog.catch_up());
-    HANSA_CO_TRY(Json one, co_await io::blocking(io::Pool::metadata, [&] { return describe_mirror(*mirror); }));
+    HANSA_CO_TRY(Json one, co_await io::blocking(io::Pool::query, [&] { return describe_mirror(*mirror); }));
     all.push_back(std::move(one));
   }
   co_return Json{{"mirrors", std::move(all)}};
@@ -144,7 +144,7 @@ io::Task<Result<Json>> report_arrival(const Mirrors& mirrors, ItemId image, Valu
   if (!list.empty()) HANSA_CO_CHECK(co_await list.front()->rule.ports.catalog.barrier());
   for (const auto& mirror : list) {
     const auto read = [&] { return read_arrival(mirror->rule, image, expected); };
-    HANSA_CO_TRY(const ImageArrival arrival, co_await io::blocking(io::Pool::metadata, read));
+    HANSA_CO_TRY(const ImageArrival arrival, co_await io::blocking(io::Pool::query, read));
     if (arrival.state == State::ignored) continue;
     std::string_view state = to_string(arrival.state);
     if (arrival.state == State::replicated) {
