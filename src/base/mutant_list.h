@@ -150,6 +150,16 @@ HANSA_MUTANT(sync_ignores_retention, "combined_features_test", 1000,
              "Periodic sync copies the tags that retention removes, so the two never come to rest.")
 HANSA_MUTANT(kept_content_collected, "sim", 1000,
              "P7: The sweep removes an old tombstone although the history keeps it, so its tag cannot be restored.")
+HANSA_MUTANT(last_pull_ignored, "year_test", 1000,
+             "Retention does not see the last pull of an image, and removes one that is in use.")
+HANSA_MUTANT(restored_tag_is_newest, "year_test", 1000,
+             "A restored tag counts as just pushed, so retention removes newer builds in its place.")
+HANSA_MUTANT(expired_tag_stays, "year_test", 1000,
+             "Retention leaves some of the tags that its rules remove.")
+HANSA_MUTANT(history_never_gives_way, "year_test", 1000,
+             "A full history refuses pushes although it has content beyond its minimum time.")
+HANSA_MUTANT(old_tombstone_stays, "year_test", 1000,
+             "The sweep leaves tombstones that nothing keeps, so the stored bytes grow for ever.")
 HANSA_MUTANT(nemesis_control, "nemesis control", 1000,
              "Commits compare neither the conflict keys between pushes and deletes nor the tag that they write. The "
              "cluster loses updates and parts of images, and the nemesis checkers must report that.")
