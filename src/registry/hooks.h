@@ -22,6 +22,7 @@
 #include "base/oci/name.h"
 #include "catalog/catalog.h"
 #include "registry/auth/access.h"
+#include "registry/upload_space.h"
 
 namespace hansa::registry {
 
@@ -112,6 +113,8 @@ class Hooks {
   void add(WriteHook& hook);
   void set(PullHook& hook) { pull_ = &hook; }
   void set(MirrorHook& hook) { mirror_ = &hook; }
+  void set(UploadHook& hook) { upload_ = &hook; }
+  UploadHook* upload_hook() const { return upload_; }  // May be null.
   void set(SignatureSource& source) { signatures_ = &source; }
   SignatureSource* signature_source() const { return signatures_; }  // May be null.
 
@@ -129,6 +132,7 @@ class Hooks {
   mutable Mutex mutex_;
   std::vector<WriteHook*> writes_ HANSA_GUARDED_BY(mutex_);
   std::atomic<PullHook*> pull_ = nullptr;
+  std::atomic<UploadHook*> upload_ = nullptr;
   std::atomic<MirrorHook*> mirror_ = nullptr;
   std::atomic<SignatureSource*> signatures_ = nullptr;
 };

@@ -5,6 +5,7 @@
 #include "registry/blob_service.h"
 #include "registry/list_service.h"
 #include "registry/manifest_service.h"
+#include "registry/upload/staging_space.h"
 #include "registry/upload/upload_router.h"
 
 namespace hansa::registry {
@@ -98,8 +99,15 @@ class RegistryFacade final : public RegistryService {
                 .hooks = options.hooks},
                options.secret),
         lists_(catalog, reader_, loader_, /*cache_tag_pages=*/!reader_.is_remote()),
-        sessions_({.catalog = catalog, .plane = plane, .relaying = traits_.relaying, .random = random, .log = log},
+        sessions_({.catalog = catalog,
+                   .plane = plane,
+                   .relaying = traits_.relaying,
+                   .space = space_,
+                   .hooks = options.hooks,
+                   .random = random,
+                   .log = log},
                   session_options(options, cluster, traits_.relaying)),
+        space_(catalog, plane, sessions_, log),
         failover_(traits_.relaying != nullptr
                       ? std::make_unique<SessionFailover>(*cluster, *traits_.relaying, catalog, sessions_, log)
                       : nullptr),
@@ -185,6 +193,7 @@ class RegistryFacade final : public RegistryService {
   }
 
   io::Task<Result<std::size_t>> expire_uploads() override { return sessions_.expire(); }
+  io::Task<Result<void>> reclaim_uploads(bool disk_is_short) override { return space_.reclaim(disk_is_short); }
   io::Task<void> await_uploads(io::Duration limit) override {
     return sessions_.await_none_open(traits_.staging_survives_restart ? io::Duration::zero() : limit);
   }
@@ -196,6 +205,7 @@ class RegistryFacade final : public RegistryService {
     return failover_->handover.move_all();
   }
   std::size_t open_uploads() const override { return sessions_.open_count(); }
+  UploadBytes upload_bytes() const override { return space_.bytes(); }
   UploadRefusals refused_uploads() const override { return sessions_.refusals(); }
   std::uint64_t stale_answers() const override { return reader_.stale_reads(); }
   void serve(cluster::PeerDispatch& dispatch) override {
@@ -214,6 +224,7 @@ class RegistryFacade final : public RegistryService {
   BlobService blobs_;
   ListService lists_;
   UploadSessions sessions_;
+  StagingSpace space_;
   std::unique_ptr<SessionFailover> failover_;  // Null unless the plane relays uploads.
   UploadService uploads_;
   UploadRouter router_;

@@ -23,6 +23,7 @@
 #include "cluster/peer_dispatch.h"
 #include "registry/plane/blob_plane.h"
 #include "registry/registry.h"
+#include "registry/upload_space.h"
 
 namespace hansa::registry {
 
@@ -64,6 +65,9 @@ class RegistryService : public Registry {
  public:
   // Discards idle upload sessions and returns their number.
   virtual io::Task<Result<std::size_t>> expire_uploads() = 0;
+  // Discards abandoned uploads early if `disk_is_short`, or if an upload has lately been refused for lack of space.
+  // Call it before the first request and then every few seconds, from one task. It needs no commit.
+  virtual io::Task<Result<void>> reclaim_uploads(bool disk_is_short) = 0;
   // Waits until no session is open, for at most `limit`. A node whose sessions end with its process calls this before
   // it stops serving requests. Returns at once on the other planes.
   virtual io::Task<void> await_uploads(io::Duration limit) = 0;
@@ -73,6 +77,7 @@ class RegistryService : public Registry {
   // Moves the idle sessions to other members, and returns the ids of those that remain. Requires ReplicatedDisks.
   virtual io::Task<std::set<std::string>> hand_over_uploads() = 0;
   virtual std::size_t open_uploads() const = 0;
+  virtual UploadBytes upload_bytes() const = 0;
   virtual UploadRefusals refused_uploads() const = 0;
   // Returns how many reads have used the local view without a quorum since the process started (P6).
   virtual std::uint64_t stale_answers() const = 0;

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstddef>
+#include <cstdint>
 #include <memory>
 #include <string>
 #include <utility>
@@ -21,6 +22,8 @@ class ByteSource {
   //
   // The caller must keep `out` valid until the task ends, and must not read again after an error or the end.
   virtual Task<Result<std::size_t>> read(Bytes out) = 0;
+  // Returns how many bytes the sender has announced for the whole stream, or 0 if that is unknown. It is not verified.
+  virtual std::uint64_t declared_size() const { return 0; }
 };
 
 // Reads from memory that the caller owns. Used for tests and small bodies.

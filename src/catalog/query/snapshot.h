@@ -308,6 +308,7 @@ class Snapshot {
  private:
   // These have more queries on the same transaction.
   friend class History;
+  friend class MirroredLinks;
   friend class Reachability;
   friend class Usage;
 

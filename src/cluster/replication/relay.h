@@ -190,8 +190,10 @@ class Relays {
   void serve(PeerDispatch& dispatch);
   // Calls expire() periodically until it is cancelled.
   io::Task<void> expire_loop();
-  // Discards the received uploads that have been idle for idle_timeout.
-  io::Task<void> expire();
+  // Discards the received uploads that have been idle for `limit`, by default idle_timeout.
+  io::Task<void> expire(std::optional<io::Duration> limit = std::nullopt);
+  // Returns the size of all received uploads, not counting requests in progress.
+  std::uint64_t received_bytes() const;
   // Returns true if the staged file `id` belongs to a relayed upload. Cleanup must not discard that file.
   bool is_staging(const std::string& id) const;
 

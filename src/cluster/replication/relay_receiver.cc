@@ -286,13 +286,20 @@ io::Task<Result<io::PeerResponse>> Relays::on_drop(io::NodeId from, io::PeerRequ
   co_return io::PeerResponse{.result = wire::encode_size(0), .body = nullptr};
 }
 
-io::Task<void> Relays::expire() {
+std::uint64_t Relays::received_bytes() const {
+  const MutexLock guard(mutex_);
+  std::uint64_t total = 0;
+  for (const auto& [id, received] : received_) total += received->size;
+  return total;
+}
+
+io::Task<void> Relays::expire(std::optional<io::Duration> limit) {
   std::vector<std::shared_ptr<Received>> idle;
   {
     const MutexLock guard(mutex_);
     const io::MonotonicTime now = ports_.clock.monotonic();
     for (const auto& [id, received] : received_) {
-      if (received->busy || now - received->used < options_.idle_timeout) continue;
+      if (received->busy || now - received->used < limit.value_or(options_.idle_timeout)) continue;
       received->busy = true;
       idle.push_back(received);
     }

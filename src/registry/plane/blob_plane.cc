@@ -8,6 +8,10 @@ io::Task<Result<std::optional<PlaneRedirect>>> BlobPlane::redirect(catalog::Snap
   co_return std::optional<PlaneRedirect>();
 }
 
+io::Task<Result<void>> BlobPlane::check_space(std::uint64_t) {
+  co_return Result<void>{};
+}
+
 io::Task<Result<void>> BlobPlane::link(oci::RepositoryName repository, StoredBlob stored, std::string upstream,
                                        AllowedBy allowed) {
   PlannerFactory make_planner = [repository = std::move(repository), upstream = std::move(upstream), allowed,

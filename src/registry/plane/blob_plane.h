@@ -155,6 +155,8 @@ class BlobPlane {
   // Succeeds if the content is absent, and never removes anything that a commit may refer to.
   virtual io::Task<Result<void>> discard_staged(std::string id) = 0;
   virtual io::Task<Result<std::vector<std::string>>> list_staged() = 0;
+  // Fails with ErrorCode::out_of_space if it is known that `more` bytes could not be staged now.
+  virtual io::Task<Result<void>> check_space(std::uint64_t more);
 
   // Ends content that this plane has staged. Fails with ErrorCode::invalid if the digest does not match.
   virtual io::Task<Result<StoredBlob>> store(StagedContent& staged, oci::Digest digest) = 0;

@@ -115,6 +115,7 @@ class LocalDisk : public BlobPlane {
   }
   io::Task<Result<void>> discard_staged(std::string id) override { return blobs_.discard_staged(std::move(id)); }
   io::Task<Result<std::vector<std::string>>> list_staged() override;  // Omits the files of running fetches.
+  io::Task<Result<void>> check_space(std::uint64_t more) override { return blobs_.check_space(more); }
   blob::FetchStore& fetch_store() override { return fetches_; }
 
   io::Task<Result<StoredBlob>> store(StagedContent& staged, oci::Digest digest) override {

@@ -31,30 +31,30 @@ Error unknown_upload() {
 }
 
 Error too_many_open_by_client(const std::string& client, std::size_t limit) {
-  return make_error(
-      ErrorCode::too_many, Subject::upload,
-      fmt::format(
-          "the {} has reached its quota of open uploads (at most {}); finish or cancel some, or try again later",
-          client, limit));
+  return make_error(ErrorCode::too_many, Subject::upload,
+                    fmt::format("the {} has reached its quota of open uploads (at most {}); finish or cancel some, try "
+                                "again later, or raise http.limits.uploadsPerClient",
+                                client, limit));
 }
 
 Error too_many_open(std::size_t limit) {
-  return make_error(ErrorCode::too_many, Subject::upload,
-                    fmt::format("too many uploads are open ({}); try again later", limit));
-}
-
-Error too_many_bytes(const std::string& client, std::uint64_t limit) {
   return make_error(
       ErrorCode::too_many, Subject::upload,
-      fmt::format(
-          "the unfinished uploads of {} would exceed the limit of {} bytes; finish or cancel some, or try again later",
-          client, limit));
+      fmt::format("too many uploads are open ({}); try again later, or raise http.limits.uploads", limit));
 }
 
-Error upload_too_large(std::uint64_t limit) {
+Error too_many_bytes(const std::string& client, std::uint64_t limit, std::string_view key) {
+  return make_error(ErrorCode::too_many, Subject::upload,
+                    fmt::format("the unfinished uploads of {} would exceed the limit of {} bytes; finish or cancel "
+                                "some, try again later, or raise http.limits.{}",
+                                client, limit, key));
+}
+
+Error upload_too_large(std::uint64_t limit, bool per_client) {
   return make_error(
       ErrorCode::too_large, Subject::upload,
-      fmt::format("this upload exceeds the limit of {} bytes for unfinished uploads (http.limits.uploadBytes)", limit));
+      fmt::format("this upload exceeds the limit of {} bytes for unfinished uploads (http.limits.uploadBytes{})", limit,
+                  per_client ? "PerClient" : ""));
 }
 
 // Returns the size limit for a single upload of `client`, or 0 if there is none.
@@ -130,6 +130,7 @@ io::Task<Result<UploadSessions::Handle>> UploadSessions::begin(oci::RepositoryNa
                                                                std::string address, oci::Algorithm algorithm) {
   const std::string id = ids_.make(deps_.random, repository, user, algorithm);
   auto session = std::make_shared<UploadSession>(*this, deps_, id, quota_key(user, address));
+  session->usage_.repository = repository;
   session->usage_.acquired = true;
   session->usage_.last_used = deps_.catalog.newest_tick();
   {
@@ -169,6 +170,7 @@ io::Task<Result<UploadSessions::Handle>> UploadSessions::acquire(oci::Repository
       co_return make_error(ErrorCode::too_many, Subject::upload, "another request for this upload is in progress");
     }
     session = entry;
+    session->usage_.repository = repository;
     session->usage_.acquired = true;
     session->usage_.last_used = deps_.catalog.newest_tick();
     orphans_.erase(id);
@@ -189,7 +191,11 @@ io::Task<Result<UploadSessions::Handle>> UploadSessions::acquire(oci::Repository
 void UploadSessions::release(UploadSession& session) {
   const MutexLock guard(mutex_);
   session.usage_.acquired = false;
-  if (!std::exchange(session.usage_.for_handover, false)) session.usage_.last_used = deps_.catalog.newest_tick();
+  if (!std::exchange(session.usage_.for_handover, false)) {
+    session.usage_.last_used = deps_.catalog.newest_tick();
+    session.usage_.idle_since = deps_.catalog.boot_time();
+  }
+  session.usage_.announced_bytes = 0;
   session.usage_.size_at_release = session.size();
   const auto entry = sessions_.find(session.id());
   if (entry != sessions_.end() && entry->second.get() == &session) {
@@ -216,13 +222,14 @@ Result<void> UploadSessions::charge(UploadSession& session, std::uint64_t bytes)
   const MutexLock guard(mutex_);
   std::uint64_t& charged = session.usage_.charged_bytes;
   const auto limit = max_upload_size(options_, session.client_);
-  if (limit != 0 && (charged >= limit || bytes > limit - charged)) return upload_too_large(limit);
+  if (limit != 0 && (charged >= limit || bytes > limit - charged))
+    return upload_too_large(limit, limit != options_.max_bytes);
   Result<void> outcome;
   if (options_.max_bytes != 0 && (total_bytes_ >= options_.max_bytes || bytes > options_.max_bytes - total_bytes_)) {
-    outcome = too_many_bytes("all clients", options_.max_bytes);
+    outcome = too_many_bytes("all clients", options_.max_bytes, "uploadBytes");
   } else if (!byte_quota_.take(session.client_, bytes)) {
     ++refusals_.per_client;
-    outcome = too_many_bytes("the " + session.client_, options_.max_bytes_per_client);
+    outcome = too_many_bytes("the " + session.client_, options_.max_bytes_per_client, "uploadBytesPerClient");
   }
   if (!outcome) {
     ++refusals_.all;
@@ -231,6 +238,31 @@ Result<void> UploadSessions::charge(UploadSession& session, std::uint64_t bytes)
   charged += bytes;
   total_bytes_ += bytes;
   return outcome;
+}
+
+UploadGrowth UploadSessions::announce(UploadSession& session, const oci::RepositoryName& repository,
+                                      std::uint64_t size) {
+  UploadGrowth growth{.repository = repository, .size = size};
+  const MutexLock guard(mutex_);
+  session.usage_.announced_bytes = size;
+  for (const auto& [id, other] : sessions_) {
+    const UploadSession::Usage& usage = other->usage_;
+    if (other.get() == &session || !usage.repository) continue;
+    const std::uint64_t bytes = std::max(usage.charged_bytes, usage.announced_bytes);
+    if (*usage.repository == repository) growth.others_in_repository += bytes;
+    if (auth::namespace_of(*usage.repository) == auth::namespace_of(repository)) growth.others_in_namespace += bytes;
+  }
+  return growth;
+}
+
+UploadBytes UploadSessions::bytes() const {
+  const MutexLock guard(mutex_);
+  UploadBytes out{.total = total_bytes_, .by_repository = {}};
+  for (const auto& [id, session] : sessions_) {
+    const UploadSession::Usage& usage = session->usage_;
+    if (usage.repository && usage.charged_bytes > 0) out.by_repository[usage.repository->text()] += usage.charged_bytes;
+  }
+  return out;
 }
 
 void UploadSessions::refund(UploadSession& session) {
@@ -307,6 +339,7 @@ Result<void> UploadSessions::adopt(std::string id, std::string client, std::shar
   set_charge(*session, session->size());
   session->term_ = term;
   session->state_ = state;
+  session->usage_.idle_since = deps_.catalog.boot_time();
   session->usage_.last_used = deps_.catalog.newest_tick();
   return {};
 }
@@ -380,6 +413,27 @@ io::Task<Result<void>> UploadSessions::discard_all() {
     }
   }
   co_return co_await discard_sessions(idle);
+}
+
+io::Task<Result<std::size_t>> UploadSessions::discard_idle(io::Duration limit, std::vector<std::string> files) {
+  std::vector<std::shared_ptr<UploadSession>> idle;
+  {
+    const MutexLock guard(mutex_);
+    const io::BootTime now = deps_.catalog.boot_time();
+    for (const auto& [id, session] : sessions_) {
+      const UploadSession::Usage& usage = session->usage_;
+      if (!usage.acquired && usage.charged_bytes > 0 && now - usage.idle_since >= limit) idle.push_back(session);
+    }
+    for (const std::string& id : files) {
+      if (sessions_.contains(id) || (options_.in_use && options_.in_use(id))) continue;
+      // The placeholder prevents requests from reopening the file while it is being deleted.
+      idle.push_back(std::make_shared<UploadSession>(*this, deps_, id, std::string()));
+      sessions_.emplace(id, idle.back());
+    }
+    for (const auto& session : idle) session->usage_.acquired = true;
+  }
+  HANSA_CO_CHECK(co_await discard_sessions(idle));
+  co_return idle.size();
 }
 
 io::Task<void> UploadSessions::await_none_open(io::Duration limit) {

@@ -3,7 +3,7 @@
 //
 // A session has no stored record. After a restart it is recognised by the MAC in its id, and its staged
 // file is reopened and hashed from the start (H12). A session keeps its id when another node takes it over
-// (session_search.h). Idle time is measured in GC ticks, never in wall time.
+// (session_search.h). Idle time is measured in GC ticks, unless space is short (staging_space.h).
 //
 // The number of sessions and their total size are limited, both per node and per client (see quota_key()). Resuming a
 // session never fails because of the limit on their number. After a restart a session is charged to its user, and an
@@ -29,6 +29,7 @@
 #include "base/per_client_quota.h"
 #include "registry/registry.h"
 #include "registry/upload/upload_session.h"
+#include "registry/upload_space.h"
 
 namespace hansa::registry {
 
@@ -148,6 +149,10 @@ class UploadSessions {
   // Discards idle sessions and orphaned staged files, and returns their number.
   io::Task<Result<std::size_t>> expire();
 
+  // Discards the sessions with staged bytes that have had no request for `limit`, and those of the staged `files` that
+  // nothing uses. Returns their number.
+  io::Task<Result<std::size_t>> discard_idle(io::Duration limit, std::vector<std::string> files);
+
   // Logs a rate-limited warning if `error` is ErrorCode::too_many.
   void log_if_over_limit(const Error& error);
 
@@ -155,6 +160,7 @@ class UploadSessions {
   bool full() const { return open_count() >= options_.max_open; }
   std::size_t open_count() const;
   UploadRefusals refusals() const;
+  UploadBytes bytes() const;  // Of the sessions in this table.
 
  private:
   friend class UploadSession;
@@ -168,6 +174,8 @@ class UploadSessions {
   // size. Fails with ErrorCode::too_large if this session alone would exceed a limit, and with ErrorCode::too_many if
   // it would do so together with others.
   Result<void> charge(UploadSession& session, std::uint64_t bytes);
+  // Records that the current request takes the session to `size` bytes, and returns what the other sessions have.
+  UploadGrowth announce(UploadSession& session, const oci::RepositoryName& repository, std::uint64_t size);
   // Resets the charge of a session whose bytes were deleted.
   void refund(UploadSession& session);
   // Moves a session from the open ones to the recently finished ones.

@@ -122,6 +122,7 @@ io::PeerRequest encode_upload_request(const UploadRequest& request) {
     arguments["first"] = request.range->first;
     arguments["last"] = request.range->last;
   }
+  if (request.declared_size > 0) arguments["length"] = request.declared_size;
   if (request.digest) arguments["digest"] = request.digest->text();
   if (request.allowed == AllowedBy::name_space) arguments["inNamespace"] = true;
   return {.verb = std::string(wire_name(request.verb)), .arguments = arguments.dump(), .body = nullptr};
@@ -135,6 +136,7 @@ Result<UploadRequest> decode_upload_request(UploadVerb verb, const std::string& 
                         .repository = std::move(repository),
                         .user = json_string(json, "user"),
                         .session = json_string(json, "session")};
+  request.declared_size = json_number(json, "length");
   if (json_flag(json, "inNamespace")) request.allowed = AllowedBy::name_space;
   if (const auto first = find_json_number(json, "first")) {
     request.range = ChunkRange{.first = *first, .last = find_json_number(json, "last").value_or(*first)};
@@ -265,6 +267,7 @@ io::Task<Result<void>> UploadRouter::cancel(auth::Access who, oci::RepositoryNam
 io::Task<Result<UploadStatus>> UploadRouter::route(auth::Access who, UploadRequest request, io::ByteSource* body) {
   HANSA_CO_CHECK(require(who, auth::Action::create, request.repository));
   request.user = who.identity().user;
+  if (body != nullptr) request.declared_size = body->declared_size();
   request.allowed = allowed_by(who, request.repository);
   std::shared_ptr<const void> pinned;
   if (failover_) {

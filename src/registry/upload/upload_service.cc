@@ -55,9 +55,13 @@ io::Task<Result<void>> UploadService::push(auth::Access who, oci::RepositoryName
                                            io::ByteSource& body) {
   const AllowedBy allowed = allowed_by(who, repository);
   HANSA_CO_TRY(const auto session, co_await open_session(std::move(who), repository, digest.algorithm()));
-  auto outcome = co_await append_in_one_namespace(
-      deps_.catalog, *session, {.repository = repository, .range = {}, .final_digest = digest, .resumable = false},
-      allowed, body);
+  auto outcome = co_await append_in_one_namespace(deps_.catalog, *session,
+                                                  {.repository = repository,
+                                                   .range = {},
+                                                   .final_digest = digest,
+                                                   .resumable = false,
+                                                   .declared_size = body.declared_size()},
+                                                  allowed, body);
   if (outcome) outcome = co_await session->commit(std::move(repository), digest, allowed);
   if (!outcome) {
     // The client does not know the session id, so it cannot resume.
@@ -93,8 +97,11 @@ io::Task<Result<UploadStatus>> UploadService::append(const UploadRequest& reques
   HANSA_CO_TRY(const auto session, co_await deps_.sessions.acquire(request.repository, request.user, request.session));
   if (!session->is_staged()) co_return already_finished();
   HANSA_CO_CHECK(co_await check_still_owner(*session, request));
-  HANSA_CO_CHECK(
-      co_await session->append({.repository = request.repository, .range = request.range, .final_digest = {}}, body));
+  HANSA_CO_CHECK(co_await session->append({.repository = request.repository,
+                                           .range = request.range,
+                                           .final_digest = {},
+                                           .declared_size = request.declared_size},
+                                          body));
   co_return session_status(*session);
 }
 
@@ -110,9 +117,12 @@ io::Task<Result<void>> UploadService::finish(const UploadRequest& request, io::B
   HANSA_CO_TRY(const auto session, std::move(acquired));
   if (session->is_staged()) {
     HANSA_CO_CHECK(co_await check_still_owner(*session, request));
-    auto appended = co_await append_in_one_namespace(
-        deps_.catalog, *session, {.repository = request.repository, .range = request.range, .final_digest = digest},
-        request.allowed, body);
+    auto appended = co_await append_in_one_namespace(deps_.catalog, *session,
+                                                     {.repository = request.repository,
+                                                      .range = request.range,
+                                                      .final_digest = digest,
+                                                      .declared_size = request.declared_size},
+                                                     request.allowed, body);
     if (!appended && appended.error().code == ErrorCode::range &&
         session->state() == SessionState::offset_unconfirmed) {
       // This session may be the leftover replica of a finished upload whose PUT the client is repeating (H12).
@@ -148,13 +158,13 @@ io::Task<Result<void>> UploadService::handle_store_failure(UploadSession& sessio
   if (digest_mismatch && !committed && session.state() == SessionState::offset_unconfirmed) {
     co_return session.offset_unconfirmed_error();
   }
-  // The bytes are useless after a digest mismatch or a failed fsync. If the disk is full, they are kept for a retry.
+  // The bytes are useless after a digest mismatch or a failed fsync.
   if (digest_mismatch || error.code == ErrorCode::io || !session.staged_file_usable()) {
     auto discarded = co_await session.discard();
     if (!discarded) deps_.log.warn("failed to remove a rejected upload", {{"error", discarded.error().message}});
   }
   if (committed) co_return Result<void>{};
-  co_return error;
+  co_return co_await session.end_if_refused(std::move(error));
 }
 
 io::Task<Result<void>> UploadService::cancel(const UploadRequest& request) {

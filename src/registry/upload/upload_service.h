@@ -43,6 +43,7 @@ struct UploadRequest {
   std::optional<ChunkRange> range = std::nullopt;
   std::optional<oci::Digest> digest = std::nullopt;  // Set if and only if the verb is `finish`.
   AllowedBy allowed = AllowedBy::configuration;
+  std::uint64_t declared_size = 0;  // Of the body, or 0 if it is unknown.
 };
 
 class UploadService {

@@ -2,10 +2,18 @@
 
 #include <fmt/core.h>
 
+#include <algorithm>
+
 #include "base/mutant.h"
+#include "registry/hooks.h"
+#include "registry/upload/staging_space.h"
 
 namespace hansa::registry {
 namespace {
+
+constexpr std::uint64_t growth_check_step = 8 * MiB;
+// A larger declared size counts as this one, so that the sum over all uploads cannot overflow.
+constexpr std::uint64_t declared_size_ceiling = std::uint64_t{64} * 1024 * GiB;
 
 io::Task<void> finish_relay(std::shared_ptr<cluster::Relay> relay, oci::Digest digest, std::uint64_t size,
                             std::optional<catalog::ReplicaReceipt>* receipt) {
@@ -15,15 +23,33 @@ io::Task<void> finish_relay(std::shared_ptr<cluster::Relay> relay, oci::Digest d
 
 }  // namespace
 
-// Charges a request body to the quotas as it is read.
+// Charges a request body to the quotas as it is read. Its declared size has been checked already.
 class UploadSession::ChargedBody final : public io::ByteSource {
  public:
-  ChargedBody(UploadSession& session, io::ByteSource& body) : session_(session), body_(body) {}
-  io::Task<Result<std::size_t>> read(Bytes out) override { return session_.read_within_quota(body_, out); }
+  ChargedBody(UploadSession& session, const AppendOptions& options, io::ByteSource& body)
+      : session_(session),
+        options_(options),
+        body_(body),
+        size_(session.size()),
+        checked_(size_ + options.declared_size) {}
+
+  io::Task<Result<std::size_t>> read(Bytes out) override {
+    HANSA_CO_TRY(const std::size_t count, co_await session_.read_within_quota(body_, out));
+    size_ += count;
+    const bool due =
+        count == 0 ? options_.declared_size == 0 || size_ > checked_ : size_ >= checked_ + growth_check_step;
+    if (!due) co_return count;
+    HANSA_CO_CHECK(co_await session_.check_growth(options_, size_));
+    checked_ = size_;
+    co_return count;
+  }
 
  private:
   UploadSession& session_;
+  const AppendOptions& options_;
   io::ByteSource& body_;
+  std::uint64_t size_;  // Of the upload, with the bytes that were read but are not staged yet.
+  std::uint64_t checked_;
 };
 
 void UploadSession::open(std::shared_ptr<StagedContent> staged) {
@@ -67,6 +93,12 @@ io::Task<Result<void>> UploadSession::append(AppendOptions options, io::ByteSour
     }
     confirm_offset();
   }
+  options.declared_size = std::min(options.declared_size, declared_size_ceiling);
+  if (options.declared_size > 0 && state_ != State::offset_unconfirmed) {
+    auto admitted = co_await check_growth(options, start + options.declared_size);
+    if (admitted) admitted = co_await deps_.space.admit(options.declared_size);
+    if (!admitted) co_return co_await end_if_refused(std::move(admitted).error());
+  }
   auto appended = co_await replicate_body(std::move(options), body);
   if (!appended && is_staged() && !staged_->usable() && !deps_.plane.traits().staging_survives_restart) {
     // Bytes that the client need not send again are lost, so it cannot resume.
@@ -75,7 +107,28 @@ io::Task<Result<void>> UploadSession::append(AppendOptions options, io::ByteSour
   if (!appended && !has_range && is_staged() && size() != start) {
     state_ = start == 0 ? State::first_body_interrupted : State::later_body_interrupted;
   }
-  co_return appended;
+  if (appended) co_return appended;
+  if (appended.error().code == ErrorCode::out_of_space) deps_.space.note_shortage();
+  co_return co_await end_if_refused(std::move(appended).error());
+}
+
+io::Task<Result<void>> UploadSession::check_growth(const AppendOptions& options, std::uint64_t size) {
+  UploadHook* const hook = deps_.hooks != nullptr ? deps_.hooks->upload_hook() : nullptr;
+  if (hook == nullptr) co_return Result<void>{};
+  UploadGrowth growth = table_.announce(*this, options.repository, size);
+  growth.digest = options.final_digest;
+  co_return co_await hook->before_growth(std::move(growth));
+}
+
+// Clients neither resume nor cancel after these errors. They give up, or start a new upload.
+io::Task<Error> UploadSession::end_if_refused(Error error) {
+  const bool fills_disk = error.code == ErrorCode::out_of_space && size() > max_kept_after_refusal;
+  if (!is_staged() || (!fills_disk && error.code != ErrorCode::too_large)) co_return error;
+  const std::uint64_t received = size();
+  const auto discarded = co_await discard();
+  if (!discarded) deps_.log.warn("failed to remove a rejected upload", {{"error", discarded.error().message}});
+  if (fills_disk) error.message += fmt::format("; this upload did not fit and was discarded after {} bytes", received);
+  co_return error;
 }
 
 io::Task<Result<void>> UploadSession::replicate_body(AppendOptions options, io::ByteSource& body) {
@@ -95,7 +148,7 @@ io::Task<Result<void>> UploadSession::replicate_body(AppendOptions options, io::
   // With a range, the size is checked below and must therefore be exact.
   StagedContent::Append staging{.final_digest = options.range ? std::nullopt : options.final_digest};
   if (relayed()) staging.relay = [&relay](ConstBytes bytes, std::uint64_t size) { return relay.write(bytes, size); };
-  ChargedBody charged(*this, body);
+  ChargedBody charged(*this, options, body);
   auto outcome = co_await staged_->append(charged, std::move(staging));
   // The peer needs the bytes after an error too, because the client may resume from them.
   co_await relay.close();

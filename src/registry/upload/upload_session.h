@@ -17,6 +17,8 @@
 
 namespace hansa::registry {
 
+class Hooks;
+class StagingSpace;
 class UploadSessions;
 
 // The dependencies shared by all sessions of a node. They must outlive the sessions.
@@ -24,6 +26,8 @@ struct SessionDependencies {
   catalog::Catalog& catalog;
   BlobPlane& plane;
   const UploadRelaying* relaying;  // Null unless the plane relays uploads.
+  StagingSpace& space;
+  const Hooks* hooks;  // May be null.
   io::Random& random;
   Logger& log;
 };
@@ -59,6 +63,7 @@ class UploadSession {
     std::optional<oci::Digest> final_digest;
     // False if the client has not been given the session id and therefore cannot resume the upload.
     bool resumable = true;
+    std::uint64_t declared_size = 0;  // Of this body, or 0 if it is unknown.
   };
 
   // `client` is the quota_key() to which the session is charged.
@@ -90,7 +95,8 @@ class UploadSession {
   UploadReplica& replica() { return replica_; }
 
   // Appends a request body. Bytes that arrived before an error are kept. Fails with ErrorCode::range if the body does
-  // not continue at size(), or may not. Requires is_staged().
+  // not continue at size(), or may not. The session ends after ErrorCode::too_large, and after
+  // ErrorCode::out_of_space unless it is small. Requires is_staged().
   io::Task<Result<void>> append(AppendOptions options, io::ByteSource& body);
 
   // Verifies the digest, stores the blob and links it to the repository. After an error the call may be repeated unless
@@ -102,6 +108,10 @@ class UploadSession {
 
   // Returns the ErrorCode::range error for the state offset_unconfirmed.
   Error offset_unconfirmed_error() const;
+
+  // Discards the session if `error` shows that its bytes would only keep other uploads from fitting. Returns the error
+  // for the client.
+  io::Task<Error> end_if_refused(Error error);
 
   // Deletes the staged data here and on the peer, and removes the session from the table.
   io::Task<Result<void>> discard();
@@ -119,7 +129,10 @@ class UploadSession {
     bool for_handover = false;  // The session is not acquired for a request, so its idle time continues.
     blob::TickNumber last_used = 0;
     std::uint64_t size_at_release = 0;
-    std::uint64_t charged_bytes = 0;  // The bytes that count against the quotas.
+    std::uint64_t charged_bytes = 0;    // The bytes that count against the quotas.
+    std::uint64_t announced_bytes = 0;  // The size that the current request has announced to the UploadHook.
+    io::BootTime idle_since;
+    std::optional<oci::RepositoryName> repository;  // Unknown until the first request on this node.
   };
 
   bool relayed() const { return deps_.relaying != nullptr; }
@@ -127,6 +140,8 @@ class UploadSession {
   void close();
   // Replaces the staged file by an empty one.
   io::Task<Result<void>> restart(const oci::RepositoryName& repository);
+  // Asks the UploadHook whether the upload may reach `size` bytes.
+  io::Task<Result<void>> check_growth(const AppendOptions& options, std::uint64_t size);
   // Stages the body, and relays it to a peer if the plane does that.
   io::Task<Result<void>> replicate_body(AppendOptions options, io::ByteSource& body);
   // Reads the next bytes of the body and charges them to the quotas.

@@ -6,6 +6,10 @@ io::Task<Result<std::shared_ptr<StagedBlob>>> BlobStore::adopt_staged(std::strin
   co_return make_error(ErrorCode::unsupported, Subject::blob, "this blob store does not support hard links");
 }
 
+io::Task<Result<void>> BlobStore::check_space(std::uint64_t) {
+  co_return Result<void>{};
+}
+
 io::Task<Result<std::shared_ptr<StagedBlob>>> BlobStore::reserve_staged(std::string id, oci::Algorithm algorithm) {
   return create_staged(std::move(id), algorithm);
 }

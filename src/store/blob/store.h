@@ -128,6 +128,8 @@ class BlobStore {
   virtual io::Task<Result<std::shared_ptr<StagedReader>>> read_staged(std::string id) = 0;
   virtual io::Task<Result<void>> discard_staged(std::string id) = 0;  // Succeeds if the blob is absent.
   virtual io::Task<Result<std::vector<std::string>>> list_staged() = 0;
+  // Fails with ErrorCode::out_of_space if `more` bytes could not be staged now. This reserves nothing.
+  virtual io::Task<Result<void>> check_space(std::uint64_t more);
 
   // Stores a staged blob, which may be empty, under `expected`. Fsyncs the file, renames it over any existing one and
   // fsyncs the directory. On success, the blob is durable and no longer staged. Fails with ErrorCode::invalid, changing

@@ -14,7 +14,8 @@ namespace {
 // Adds the bytes read from a request body to the metrics, even if the request fails.
 class CountedBody final : public io::ByteSource {
  public:
-  CountedBody(io::ByteSource& inner, metrics::ServerMetrics& metrics) : inner_(inner), metrics_(metrics) {}
+  CountedBody(const http::Request& request, metrics::ServerMetrics& metrics)
+      : inner_(*request.body), declared_(request.content_length.value_or(0)), metrics_(metrics) {}
   ~CountedBody() override { metrics_.received(count_); }
   CountedBody(const CountedBody&) = delete;
   CountedBody& operator=(const CountedBody&) = delete;
@@ -24,9 +25,11 @@ class CountedBody final : public io::ByteSource {
     if (result) count_ += *result;
     co_return result;
   }
+  std::uint64_t declared_size() const override { return declared_; }
 
  private:
   io::ByteSource& inner_;
+  const std::uint64_t declared_;
   metrics::ServerMetrics& metrics_;
   std::uint64_t count_ = 0;
 };
@@ -132,7 +135,7 @@ ResponseTask mount_or_open(Call& call, std::string mount) {
 
 ResponseTask push_whole(Call& call) {
   HANSA_CO_TRY(const oci::Digest digest, final_digest(call.request.query));
-  CountedBody body(*call.request.body, call.services.metrics);
+  CountedBody body(call.request, call.services.metrics);
   HANSA_CO_CHECK(co_await call.services.registry.push_blob(call.access, call.repository, digest, body));
   co_return created(call, digest);
 }
@@ -161,7 +164,7 @@ ResponseTask upload_status(Call& call) {
 ResponseTask append_upload(Call& call) {
   auto range = chunk_range(call.request);
   if (!range) co_return co_await refuse_chunk(call, std::move(range).error());
-  CountedBody body(*call.request.body, call.services.metrics);
+  CountedBody body(call.request, call.services.metrics);
   auto status =
       co_await call.services.registry.append_upload(call.access, call.repository, call.parameter, *range, body);
   if (status) co_return session_response(call, *status, 202);
@@ -173,7 +176,7 @@ ResponseTask finish_upload(Call& call) {
   HANSA_CO_TRY(const oci::Digest digest, final_digest(call.request.query));
   auto range = chunk_range(call.request);
   if (!range) co_return co_await refuse_chunk(call, std::move(range).error());
-  CountedBody body(*call.request.body, call.services.metrics);
+  CountedBody body(call.request, call.services.metrics);
   auto done =
       co_await call.services.registry.finish_upload(call.access, call.repository, call.parameter, *range, body, digest);
   if (done) co_return created(call, digest);

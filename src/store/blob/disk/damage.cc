@@ -175,7 +175,12 @@ io::Task<void> Store::handle_read_error(oci::Digest digest, ErrorCode error, Par
 void Store::note_unreadable(const oci::Digest& digest) {
   {
     const MutexLock guard(mutex_);
-    if (unreadable_.size() >= max_unreadable || !unreadable_.insert(digest).second) return;
+    if (!unreadable_.insert(digest).second) return;
+    // Another blob is forgotten in its place. Its next read fails, and records and reports it again.
+    if (unreadable_.size() > max_unreadable) {
+      const auto next = unreadable_.upper_bound(digest);
+      unreadable_.erase(next != unreadable_.end() ? next : unreadable_.begin());
+    }
   }
   log_.error("failed to read blob from disk; push it again to repair it", {{"digest", digest.text()}});
   if (options_.on_corrupt) options_.on_corrupt(digest);

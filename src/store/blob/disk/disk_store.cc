@@ -268,6 +268,11 @@ io::Task<Result<std::vector<std::string>>> Store::list_staged() {
   co_return co_await io::blocking(io::Pool::disk, std::move(work));
 }
 
+io::Task<Result<void>> Store::check_space(std::uint64_t more) {
+  auto work = [this, more] { return headroom_.check(more); };
+  co_return co_await io::blocking(io::Pool::disk, std::move(work));
+}
+
 // ---- making durable ---------------------------------------------------------------------------------------------
 
 io::Task<Result<DurabilityReceipt>> Store::finish(std::shared_ptr<StagedBlob> staged, oci::Digest expected) {

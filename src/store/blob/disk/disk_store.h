@@ -40,6 +40,8 @@ struct DiskStoreOptions {
   bool unchecked = false;
   // Bytes kept free for metadata (headroom.h). With less free space, uploads fail with ErrorCode::out_of_space.
   std::uint64_t headroom = 32 * MiB;
+  // Optional. Returns how many more bytes must stay free at present. Must be thread-safe and cheap.
+  std::function<std::uint64_t()> further_headroom = nullptr;
   // Maximum number of corrupt files kept for inspection; further ones are deleted. Zero keeps all, since they may be
   // the only replicas.
   std::size_t max_quarantined = 0;

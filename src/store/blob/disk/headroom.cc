@@ -15,12 +15,12 @@ Result<void> Headroom::check(std::uint64_t more) const {
   if (bytes_ == 0 && more == 0) return {};
   const auto space = disk_.space(path_);
   if (!space) return {};
-  const std::uint64_t kept = std::min(bytes_, space->total / max_reserve_divisor);
+  const std::uint64_t kept = std::min(bytes_ + (further_ ? further_() : 0), space->total / max_reserve_divisor);
   if (space->available >= kept && space->available - kept >= more) return {};
   return make_error(
       ErrorCode::out_of_space,
-      fmt::format("the disk of {} has {} bytes free; {} are reserved for metadata{}; free up space or delete images",
-                  path_, space->available, kept, more > 0 ? fmt::format(", and this upload needs {}", more) : ""));
+      fmt::format("the disk of {} has {} bytes free; {} are reserved for metadata{}", path_, space->available, kept,
+                  more > 0 ? fmt::format(", and this upload needs {}", more) : ""));
 }
 
 }  // namespace hansa::blob::disk

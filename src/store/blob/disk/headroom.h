@@ -1,10 +1,11 @@
 // Keeps uploads from using the last free bytes of a disk. The metadata store needs that space: without commits, nothing
-// can be deleted and no upload expires, so the disk would stay full.
+// can be deleted, so the disk would stay full.
 //
 // Thread safety: thread-safe. check() blocks for one system call.
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <string>
 
 #include "base/io/disk.h"
@@ -14,9 +15,9 @@ namespace hansa::blob::disk {
 
 class Headroom {
  public:
-  // Reserves `bytes`, but at most a quarter, of the disk that contains `path`. Zero reserves nothing.
-  Headroom(io::Disk& disk, std::string path, std::uint64_t bytes)
-      : disk_(disk), path_(std::move(path)), bytes_(bytes) {}
+  // Reserves `bytes` plus the result of `further`, but at most a quarter, of the disk that contains `path`.
+  Headroom(io::Disk& disk, std::string path, std::uint64_t bytes, std::function<std::uint64_t()> further = nullptr)
+      : disk_(disk), path_(std::move(path)), bytes_(bytes), further_(std::move(further)) {}
 
   // Fails with ErrorCode::out_of_space unless the reserve plus `more` bytes are free. Succeeds if the free space is
   // unknown, since a write to a full disk fails anyway.
@@ -26,6 +27,7 @@ class Headroom {
   io::Disk& disk_;
   std::string path_;
   std::uint64_t bytes_;
+  std::function<std::uint64_t()> further_;
 };
 
 }  // namespace hansa::blob::disk

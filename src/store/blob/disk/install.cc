@@ -216,16 +216,21 @@ DurabilityReceipt Store::receipt_locked(const oci::Digest& digest) {
   return DurabilityReceipt{.node = options_.node, .disk = options_.disk, .tick = tick};
 }
 
-bool Store::quarantine_is_full() {
-  if (options_.max_quarantined == 0) return false;
-  const auto kept = disk_.list(paths_.quarantine());
-  return kept && kept->size() >= options_.max_quarantined;
+namespace {
+
+bool is_quarantine_full(io::Disk& disk, const std::string& directory, std::size_t limit) {
+  if (limit == 0) return false;
+  const auto kept = disk.list(directory);
+  return kept && kept->size() >= limit;
 }
+
+}  // namespace
 
 // Returns false if there was no file to move.
 Result<bool> Store::quarantine_locked(const oci::Digest& digest) {
   open_blobs_.drop(digest);
-  const std::string to = quarantine_is_full() ? "" : paths_.quarantined(digest, random_.hex(4));
+  const bool full = is_quarantine_full(disk_, paths_.quarantine(), options_.max_quarantined);
+  const std::string to = full ? "" : paths_.quarantined(digest, random_.hex(4));
   auto moved = to.empty() ? disk_.remove(paths_.file(digest)) : disk_.rename(paths_.file(digest), to);
   if (!moved && moved.error().code == ErrorCode::not_found) return false;
   // The file stays in place. The error makes the caller record it as unreadable.

@@ -35,7 +35,7 @@ class Store final : public DiskBlobStore {
         log_(log),
         options_(std::move(options)),
         paths_(options_.root),
-        headroom_(disk, options_.root, options_.headroom),
+        headroom_(disk, options_.root, options_.headroom, options_.further_headroom),
         background_(disk, paths_.staging()),
         open_blobs_(options_.open_blobs, options_.chunk_memory),
         unchecked_(options_.unchecked),
@@ -52,6 +52,7 @@ class Store final : public DiskBlobStore {
                                                              oci::Algorithm algorithm) override;
   io::Task<Result<void>> discard_staged(std::string id) override;
   io::Task<Result<std::vector<std::string>>> list_staged() override;
+  io::Task<Result<void>> check_space(std::uint64_t more) override;
   io::Task<Result<DurabilityReceipt>> finish(std::shared_ptr<StagedBlob> staged, oci::Digest expected) override;
   io::Task<Result<DurabilityReceipt>> finish_with(std::shared_ptr<StagedBlob> staged, std::string last,
                                                   oci::Digest expected) override;
@@ -130,7 +131,6 @@ class Store final : public DiskBlobStore {
   void abandon_installed_locked(const oci::Digest& digest, bool existed_before);
   DurabilityReceipt receipt_locked(const oci::Digest& digest);
   Result<bool> quarantine_locked(const oci::Digest& digest);
-  bool quarantine_is_full();
 
   // damage.cc
   Result<Hashed> hash_file(io::File& file, const oci::Digest& digest);

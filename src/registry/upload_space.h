@@ -1,0 +1,42 @@
+// The space that open uploads use, and the hook with which a quota bounds it. All sizes are in bytes.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <string>
+
+#include "base/io/task.h"
+#include "base/oci/digest.h"
+#include "base/oci/name.h"
+#include "base/result.h"
+
+namespace hansa::registry {
+
+// The unfinished uploads on one node.
+struct UploadBytes {
+  // Includes the copies that other members relay to this node, and the files from before its start.
+  std::uint64_t total = 0;
+  // Only the sessions that this node owns, so the sum over all members counts each upload once. A session that has
+  // moved here, or that dates from before the start, is listed from its next request on.
+  std::map<std::string, std::uint64_t> by_repository;
+};
+
+struct UploadGrowth {
+  const oci::RepositoryName& repository;
+  std::uint64_t size = 0;  // What the upload has received or declared.
+  // The same for the other open uploads on this node.
+  std::uint64_t others_in_repository = 0;
+  std::uint64_t others_in_namespace = 0;
+  std::optional<oci::Digest> digest = std::nullopt;  // Known only in the last request.
+};
+
+class UploadHook {
+ public:
+  virtual ~UploadHook() = default;
+  // Called on any executor, before a body with a declared length, and otherwise every few MiB and at its end. An error
+  // refuses the request, and ErrorCode::too_large also ends the upload.
+  virtual io::Task<Result<void>> before_growth(UploadGrowth growth) = 0;
+};
+
+}  // namespace hansa::registry
