@@ -149,11 +149,11 @@ groups:
           summary: '{{ $labels.instance }} has found that the metadata was rolled back or is corrupt.'
           runbook_url: docs/how-to/runbook.md#hansametadataalarm
       - alert: HansaMetadataNearlyFull
-        expr: max by (namespace, job) (hansa_metadata_size_bytes) > 0.7 * 2 * 1024 ^ 3
+        expr: max by (namespace, job) (hansa_metadata_used_bytes / (hansa_metadata_limit_bytes > 0)) >= 0.75
         for: 15m
         labels: {severity: warning}
         annotations:
-          summary: 'The etcd of {{ $labels.job }} has reached 70% of its default quota of 2 GiB.'
+          summary: 'The etcd of {{ $labels.job }} has reached 60% of its quota; pushes stop at 80%.'
           runbook_url: docs/how-to/runbook.md#hansametadatanearlyfull
       - alert: HansaBucketErrors
         expr: |-

@@ -73,7 +73,9 @@ metrics::NodeNumbers node_numbers(node::Node& node) {
                                             .unknown_commits = store.unknown,
                                             .resyncs = store.resyncs,
                                             .view_differences = status.view_differences,
-                                            .size = store.db_size};
+                                            .size = store.db_size,
+                                            .used = store.db_used,
+                                            .limit = store.db_limit};
   }
   if (status.read_leases) out.read_leases = read_lease_numbers(*status.read_leases);
   if (const auto& bucket = status.bucket) {

@@ -95,7 +95,8 @@ io::Task<Result<BlobHead>> BlobService::head(auth::Access who, oci::RepositoryNa
     };
     auto renewed = co_await deps_.catalog.submit(std::move(plan), catalog::Weight::light, repository.text());
     if (!renewed && renewed.error().code == ErrorCode::not_found) co_return no_blob(repository, digest);
-    if (!renewed) co_return renewed.error();
+    // The client may only be pulling, which must work while the store is full. A later push checks its references.
+    if (!renewed && renewed.error().code != ErrorCode::out_of_space) co_return renewed.error();
   }
   co_return make_blob_head(digest, found.state, stale);
 }

@@ -147,7 +147,8 @@ io::Task<Result<ManifestHead>> ManifestService::head(auth::Access who, oci::Repo
     };
     auto renewed = co_await deps_.catalog.submit(std::move(plan), catalog::Weight::light, repository.text());
     if (!renewed && renewed.error().code == ErrorCode::not_found) co_return no_manifest(repository, reference);
-    if (!renewed) co_return renewed.error();
+    // The client may only be pulling, which must work while the store is full. A later push checks its references.
+    if (!renewed && renewed.error().code != ErrorCode::out_of_space) co_return renewed.error();
   } else if (!tagged && deps_.recent_pulls != nullptr) {
     // A client that has the image in its cache sends only a HEAD request.
     deps_.recent_pulls->note(repository, found.state->digest);

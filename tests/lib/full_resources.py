@@ -40,7 +40,7 @@ class Refused(Exception):
 
 
 class Client(nt.Client):
-    """Raises Refused if the registry has no room for a request."""
+    """Raises Refused if the registry has no space for a request."""
 
     def request(self, method, path, body=None, headers=None):
         response = super().request(method, path, body, headers)
@@ -89,7 +89,7 @@ class Row:
         raise NotImplementedError
 
     def push(self, client, number):
-        """Pushes a new image and returns its digest. It fills the resource, and later shows that there is room."""
+        """Pushes a new image and returns its digest. It fills the resource, and later shows that there is space."""
         return client.push_image(self.repository, f'v{number}', layers=1, layer_size=self.layer_size)[0]
 
     def fill(self):
@@ -182,7 +182,7 @@ class Row:
                     self.while_waiting(Advice(error.message, self.members[index].config))
             time.sleep(RETRY_PAUSE)
 
-    def test_following_the_messages_makes_room(self):
+    def test_following_the_messages_frees_space(self):
         self.pushed, self.numbers, self.pulling = [], itertools.count(), threading.Lock()
         self.deployment = self.start()
         self.members = members_of(self.deployment)

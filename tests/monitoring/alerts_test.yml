@@ -364,19 +364,21 @@ tests:
   - name: HansaMetadataNearlyFull fires
     interval: 1m
     input_series:
-      - {series: 'hansa_metadata_size_bytes{job="hansa",instance="a"}', values: 1600000000+0x90}
+      - {series: 'hansa_metadata_used_bytes{job="hansa",instance="a"}', values: 610+0x90}
+      - {series: 'hansa_metadata_limit_bytes{job="hansa",instance="a"}', values: 800+0x90}
     alert_rule_test:
       - eval_time: 1h
         alertname: HansaMetadataNearlyFull
         exp_alerts:
           - exp_labels: {severity: warning, job: hansa}
             exp_annotations:
-              summary: 'The etcd of hansa has reached 70% of its default quota of 2 GiB.'
+              summary: 'The etcd of hansa has reached 60% of its quota; pushes stop at 80%.'
               runbook_url: docs/how-to/runbook.md#hansametadatanearlyfull
   - name: HansaMetadataNearlyFull is silent
     interval: 1m
     input_series:
-      - {series: 'hansa_metadata_size_bytes{job="hansa",instance="a"}', values: 1400000000+0x90}
+      - {series: 'hansa_metadata_used_bytes{job="hansa",instance="a"}', values: 590+0x90}
+      - {series: 'hansa_metadata_limit_bytes{job="hansa",instance="a"}', values: 800+0x90}
     alert_rule_test:
       - {eval_time: 1h, alertname: HansaMetadataNearlyFull}
   - name: HansaBucketErrors fires

@@ -178,6 +178,8 @@ void ServerMetrics::export_metadata(const MetadataNumbers& store) {
   set_gauge("hansa_metadata_alarm", store.alarm ? 1 : 0,
             "1 if the metadata appears to have been rolled back or modified by another writer, otherwise 0");
   set_gauge("hansa_metadata_size_bytes", store.size, "Size of the etcd database in bytes; 0 with a commit log");
+  set_gauge("hansa_metadata_used_bytes", store.used, "Bytes of the etcd database that count against the limit");
+  set_gauge("hansa_metadata_limit_bytes", store.limit, "Used bytes at which pushes are refused; 0 with a commit log");
   set_counter("hansa_metadata_barriers_total", store.barriers,
               "Barriers requested; a barrier waits until the local copy of the metadata is current");
   set_counter("hansa_metadata_barrier_reads_total", store.engine_reads,

@@ -40,6 +40,8 @@ struct MetadataNumbers {
   std::uint64_t resyncs = 0;           // Cumulative. Full reloads of the view.
   std::uint64_t view_differences = 0;  // Cumulative.
   std::uint64_t size = 0;              // Size of the store in bytes.
+  std::uint64_t used = 0;              // The bytes that count against `limit`.
+  std::uint64_t limit = 0;             // The bytes at which pushes are refused, or 0.
 };
 
 // Which referenced blobs this member lacks, and what it has fetched from peers.

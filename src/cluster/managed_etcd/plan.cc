@@ -7,7 +7,6 @@
 
 #include "base/mutant.h"
 #include "catalog/plan/member_plan.h"
-#include "store/meta/etcd/store.h"
 
 namespace hansa::managed_etcd {
 namespace {
@@ -153,38 +152,6 @@ bool improves_zones(const ClusterState& cluster, const RegistrationEntry* waitin
   return zone_neighbors(cluster, waiting->node) < zone_neighbors(cluster, owner_of(cluster, most_crowded(cluster)));
 }
 
-bool has_reached(const ClusterState& cluster, std::uint64_t bytes, double fraction) {
-  return static_cast<double>(bytes) >= fraction * static_cast<double>(cluster.quota);
-}
-
-bool blocks_pushes(const ClusterState& cluster, const Voter& voter) {
-  return has_reached(cluster, voter.db_size, meta::etcd::default_quota_limit);
-}
-
-// Reclaiming half of a large file is worth the pause. If pushes are blocked, it is enough to reclaim as much as admits
-// them for a while.
-bool is_worth_defragmenting(const ClusterState& cluster, const Voter& voter) {
-  if (blocks_pushes(cluster, voter) && !has_reached(cluster, voter.db_in_use, defragment_full_to)) return true;
-  return has_reached(cluster, voter.db_size, defragment_from) && voter.db_in_use < voter.db_size / 2;
-}
-
-VoterStep space_step(const ClusterState& cluster) {
-  const bool stable =
-      std::ranges::all_of(cluster.voters, [](const Voter& voter) { return voter.responding && !voter.learner; });
-  if (!stable || cluster.quota == 0) return {};
-  const Voter* leader = nullptr;
-  bool full = false;
-  for (const auto& voter : cluster.voters) {
-    full = full || blocks_pushes(cluster, voter);
-    if (!is_worth_defragmenting(cluster, voter)) continue;
-    if (!voter.leader) return {.kind = Kind::defragment, .member = voter.id, .node = {}};
-    leader = &voter;
-  }
-  if (leader != nullptr) return {.kind = Kind::defragment, .member = leader->id, .node = {}};
-  if (cluster.no_space && !full) return {.kind = Kind::disarm, .member = 0, .node = {}};
-  return {};
-}
-
 // Makes space for the node of `registration`, or adds it. etcd adds no member while a voter is unreachable, so a dead
 // voter is removed first. That costs no fault tolerance, because the dead voter did not contribute to the quorum.
 VoterStep add_step(const ClusterState& cluster, const RegistrationEntry& registration) {
@@ -198,7 +165,9 @@ VoterStep add_step(const ClusterState& cluster, const RegistrationEntry& registr
   return {.kind = Kind::add, .member = 0, .node = registration.node};
 }
 
-VoterStep membership_step(const ClusterState& cluster) {
+}  // namespace
+
+VoterStep next_step(const ClusterState& cluster) {
   for (const auto& voter : cluster.voters) {
     const bool must_remove = is_superseded(cluster, voter) || is_orphaned(cluster, voter);
     if (must_remove && may_remove(cluster, voter)) return removal_of(voter);
@@ -229,13 +198,6 @@ VoterStep membership_step(const ClusterState& cluster) {
   const Voter& surplus = most_crowded(cluster);
   if (all_answer && may_remove(cluster, surplus)) return removal_of(surplus);
   return {};
-}
-
-}  // namespace
-
-VoterStep next_step(const ClusterState& cluster) {
-  const VoterStep step = membership_step(cluster);
-  return step.kind == Kind::none ? space_step(cluster) : step;
 }
 
 std::vector<std::string> degraded(const ClusterState& cluster) {

@@ -19,8 +19,6 @@
 //  - A learner that has not responded for a long time is removed.
 //  - The next node to be added is from the zone with the fewest voters, and among those it has waited longest.
 //  - A cluster of two nodes stays at two voters and is reported as degraded.
-//  - If all voters respond and no other step is due, databases are defragmented one at a time, the leader's last. etcd
-//    compares the file size with its quota, and Hansa rejects pushes before that quota is reached.
 #pragma once
 
 #include <cstdint>
@@ -32,10 +30,6 @@
 namespace hansa::managed_etcd {
 
 inline constexpr std::uint64_t promote_lag = 1000;  // The most Raft entries that a learner may lag when it is promoted.
-// A database file that has reached this fraction of the quota is defragmented if less than half of it is in use.
-inline constexpr double defragment_from = 0.6;
-// A file that is large enough to block pushes is defragmented if less than this fraction of the quota is in use.
-inline constexpr double defragment_full_to = 0.7;
 
 struct Voter {  // A member of etcd: a voter or a learner.
   std::uint64_t id = 0;
@@ -48,7 +42,6 @@ struct Voter {  // A member of etcd: a voter or a learner.
   bool leader = false;                 // This and the following fields come from the member's own status.
   std::uint64_t applied = 0;           // The applied Raft index.
   std::uint64_t db_size = 0;           // The size of the database file in bytes.
-  std::uint64_t db_in_use = 0;
   bool has_leader = false;  // Whether it knows a leader, which shows that it is in contact with the other voters.
   bool unresponsive_for_a_while = false;  // Whether it has not responded for longer than `stuck_delay`.
 };
@@ -68,8 +61,6 @@ struct VoterNode {  // A node of the Hansa cluster.
 struct ClusterState {
   // The configured number of voters.
   std::size_t wanted = 3;
-  std::uint64_t quota = 0;  // The size limit of a voter's database in bytes.
-  bool no_space = false;    // Whether etcd's NOSPACE alarm is raised.
   std::uint64_t leader_applied = 0;
   std::vector<Voter> voters;
   std::vector<VoterNode> nodes;
@@ -78,9 +69,9 @@ struct ClusterState {
 };
 
 struct VoterStep {
-  enum class Kind : std::uint8_t { none, add, promote, remove, defragment, disarm };
+  enum class Kind : std::uint8_t { none, add, promote, remove };
   Kind kind = Kind::none;
-  std::uint64_t member = 0;  // The etcd member to promote, remove or defragment.
+  std::uint64_t member = 0;  // The etcd member to promote or remove.
   std::string node;          // For `add`, the node whose registration is granted.
 };
 

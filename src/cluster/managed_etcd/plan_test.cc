@@ -296,7 +296,6 @@ class VoterStepTest : public ::testing::Test {
     }
     add_voter("a").leader = true;
     add_voter("b");
-    cluster.quota = 1000;
   }
   Voter& add_voter(const std::string& name, bool learner = false) {
     const std::uint64_t id = cluster.voters.size() + 1;
@@ -383,56 +382,6 @@ TEST_F(VoterStepTest, LongestWaitingNodeIsAddedNext) {
   registration("d", RegistrationState::requested);
   cluster.registrations[2].mod = ++mod;  // Node c registers again.
   EXPECT_EQ(step().node, "d");
-}
-
-// etcd's quota applies to the file size, which neither deletions nor compaction reduce.
-TEST_F(VoterStepTest, DefragmentsOneVoterAtATimeWithLeaderLast) {
-  for (auto& voter : cluster.voters) {
-    voter.db_size = 700;
-    voter.db_in_use = 100;
-  }
-  ASSERT_EQ(step().kind, Kind::defragment);
-  EXPECT_EQ(step().member, cluster.voters.back().id) << "not the leader";
-  cluster.no_space = true;
-  cluster.voters.back().db_size = 100;
-  ASSERT_EQ(step().kind, Kind::defragment);
-  EXPECT_EQ(step().member, cluster.voters.front().id);
-  cluster.voters.front().db_size = 100;
-  EXPECT_EQ(step().kind, Kind::disarm);
-  cluster.no_space = false;
-  EXPECT_EQ(step().kind, Kind::none);
-}
-
-TEST_F(VoterStepTest, DoesNotDefragmentWhileVoterIsDownOrSpaceIsInUse) {
-  for (auto& voter : cluster.voters) {
-    voter.db_size = 700;
-    voter.db_in_use = 600;
-  }
-  EXPECT_EQ(step().kind, Kind::none);
-  for (auto& voter : cluster.voters) voter.db_in_use = 100;
-  cluster.voters.back().responding = false;
-  EXPECT_EQ(step().kind, Kind::none);
-}
-
-// Pushes are rejected once the file reaches four fifths of the quota.
-TEST_F(VoterStepTest, DefragmentsFileThatBlocksPushesIfThatUnblocksThem) {
-  const auto all = [this](std::uint64_t size, std::uint64_t in_use) {
-    for (auto& voter : cluster.voters) {
-      voter.db_size = size;
-      voter.db_in_use = in_use;
-    }
-  };
-  all(800, 690);
-  EXPECT_EQ(step().kind, Kind::defragment);
-  all(800, 710);
-  EXPECT_EQ(step().kind, Kind::none) << "it would be full again at once";
-  all(790, 500);
-  EXPECT_EQ(step().kind, Kind::none) << "pushes are not blocked";
-  cluster.no_space = true;
-  all(690, 690);
-  EXPECT_EQ(step().kind, Kind::disarm) << "there is space again";
-  all(990, 900);
-  EXPECT_EQ(step().kind, Kind::none);
 }
 
 TEST(VoterPlan, NodeThatShouldVoteWaitsUntilItDoes) {

@@ -180,6 +180,7 @@ void ManagedEtcd::run(io::TaskScope& scope, meta::MetadataStore& store, catalog:
   task_ = std::make_unique<jobs::TaskLeader>(store, catalog, "etcd");
   scope.spawn("local voter", local_voter_loop());
   scope.spawn("voters", lead_loop());
+  scope.spawn("etcd space", reclaim_loop(&store));
   if (options_.snapshot_interval > io::Duration::zero()) scope.spawn("snapshots", snapshot_loop());
 }
 

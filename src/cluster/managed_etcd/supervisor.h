@@ -1,6 +1,6 @@
 // ManagedEtcd supervises the etcd cluster that Hansa runs for its own metadata. On every node it keeps the local voter
 // running, or registers the node as a candidate if it has no voter. On the node that leads the task "etcd" it also
-// executes the steps of the planner (plan.h).
+// executes the steps of the planner (plan.h). It frees space in etcd with a SpaceReclaimer.
 //
 // etcd is never started under an existing member id if its data is missing or belongs to another disk or cluster (H3).
 // The node archives any such data and registers as a new voter. It does the same if the cluster has removed its voter,
@@ -89,7 +89,10 @@ class ManagedEtcd {
   Result<void> open();
   // Restarts etcd as needed during node startup, which may be waiting for this etcd. Close `scope` before calling
   // run().
-  void supervise_during_startup(io::TaskScope& scope) { scope.spawn("etcd", start_loop()); }
+  void supervise_during_startup(io::TaskScope& scope) {
+    scope.spawn("etcd", start_loop());
+    scope.spawn("etcd space", reclaim_loop(nullptr));
+  }
   // Sets the disk nonce that this start chose, so that etcd data from an old copy of the disk no longer counts as this
   // node's. Call it before run().
   void set_disk(std::string disk) { options_.disk = std::move(disk); }
@@ -154,8 +157,7 @@ class ManagedEtcd {
   io::Task<Result<void>> poll_voters();
   void update_endpoints(const meta::etcd::MembersReply& reply);
   io::Task<Result<void>> execute(VoterStep step);
-  io::Task<Result<void>> defragment(ClusterState cluster, std::uint64_t member);
-  io::Task<Result<void>> disarm(meta::etcd::MaintenanceChannel& channel);
+  io::Task<void> reclaim_loop(meta::MetadataStore* store);  // `store` is null during startup.
   io::Task<Result<meta::etcd::MembersReply>> members();
   Result<std::shared_ptr<meta::etcd::MaintenanceChannel>> maintenance(const meta::etcd::ChannelSettings& settings);
   io::Task<void> snapshot_loop();

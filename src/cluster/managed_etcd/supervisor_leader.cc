@@ -7,6 +7,7 @@
 
 #include "base/io/every.h"
 #include "cluster/managed_etcd/backup.h"
+#include "cluster/managed_etcd/space_reclaimer.h"
 #include "cluster/managed_etcd/supervisor.h"
 #include "store/meta/etcd/alarm.h"
 #include "store/meta/etcd/endpoints.h"
@@ -17,21 +18,15 @@ namespace hansa::managed_etcd {
 namespace {
 
 constexpr io::Duration poll_deadline = std::chrono::seconds(2);
-constexpr io::Duration round_deadline = std::chrono::seconds(30);       // Covers a poll of all voters and one change.
-constexpr io::Duration defragment_deadline = std::chrono::seconds(25);  // Fits within round_deadline.
-constexpr std::string_view snapshot_prefix = "metadata-";               // Followed by the time in seconds since 1970.
+constexpr io::Duration round_deadline = std::chrono::seconds(30);  // Covers a poll of all voters and one change.
+constexpr std::string_view snapshot_prefix = "metadata-";          // Followed by the time in seconds since 1970.
 constexpr std::string_view snapshot_suffix = ".snapshot";
 constexpr std::string_view unfinished_suffix = ".snapshot.new";
-constexpr std::string_view no_space = "NOSPACE";
 
 // Returns the id of the node that runs an etcd member, or an empty string if the member has never started.
 std::string node_name(const ClusterState& cluster, std::uint64_t member) {
   const auto voter = std::ranges::find(cluster.voters, member, &Voter::id);
   return voter == cluster.voters.end() ? std::string() : voter->name;
-}
-
-bool reports_no_space(const meta::etcd::StatusReply& status) {
-  return std::ranges::any_of(status.errors, [](const std::string& text) { return text.contains(no_space); });
 }
 
 // Returns the responding voter that has applied the most entries, other than `except`. Returns null if there is none.
@@ -156,7 +151,6 @@ io::Task<Result<void>> ManagedEtcd::poll_voters() {
   HANSA_CO_TRY(const auto reply, co_await members());
   ClusterState cluster;
   cluster.wanted = options_.voters;
-  cluster.quota = options_.etcd.quota;
   for (const auto& member : reply.members) {
     Voter voter{.id = member.id, .name = member.name, .peer_url = {}, .client_url = {}, .learner = member.learner};
     if (!member.peer_urls.empty()) voter.peer_url = member.peer_urls.front();
@@ -171,8 +165,6 @@ io::Task<Result<void>> ManagedEtcd::poll_voters() {
         voter.leader = status->leader == member.id;
         voter.has_leader = status->leader != 0;
         voter.db_size = status->db_size;
-        voter.db_in_use = status->db_in_use;
-        cluster.no_space = cluster.no_space || reports_no_space(*status);
       }
     }
     // An etcd that failed to start for a long time must have time to catch up once it does.
@@ -246,8 +238,6 @@ io::Task<Result<void>> ManagedEtcd::execute(VoterStep step) {
                     {{"voter", member_text(step.member)}, {"node", node_name(cluster, step.member)}});
     co_return co_await channel->member_promote(step.member, change_deadline);
   }
-  if (step.kind == VoterStep::Kind::defragment) co_return co_await defragment(cluster, step.member);
-  if (step.kind == VoterStep::Kind::disarm) co_return co_await disarm(*channel);
   const auto registration = std::ranges::find(cluster.registrations, step.node, &RegistrationEntry::node);
   if (registration == cluster.registrations.end()) co_return Result<void>{};
   HANSA_CO_TRY(const auto added, co_await channel->member_add(registration->record.peer_url, true, change_deadline));
@@ -264,27 +254,17 @@ io::Task<Result<void>> ManagedEtcd::execute(VoterStep step) {
   co_return co_await put_registration(step.node, std::move(granted), registration->mod);
 }
 
-// The voter serves no other requests during defragmentation, and continues even if this call times out.
-io::Task<Result<void>> ManagedEtcd::defragment(ClusterState cluster, std::uint64_t member) {
-  const auto voter = std::ranges::find(cluster.voters, member, &Voter::id);
-  if (voter == cluster.voters.end()) co_return Result<void>{};
-  ports_.log.info("defragmenting the database of an etcd voter", {{"voter", member_text(member)},
-                                                                  {"node", voter->name},
-                                                                  {"bytes", voter->db_size},
-                                                                  {"used_bytes", voter->db_in_use}});
-  HANSA_CO_TRY(const auto channel, maintenance(settings_of(voter->client_url)));
-  co_return co_await channel->defragment(defragment_deadline);
-}
-
-io::Task<Result<void>> ManagedEtcd::disarm(meta::etcd::MaintenanceChannel& channel) {
-  HANSA_CO_TRY(const auto alarms, co_await channel.alarms(poll_deadline));
-  for (const auto& alarm : alarms) {
-    if (alarm.kind != no_space) continue;
-    ports_.log.info("clearing etcd's NOSPACE alarm because space is available again",
-                    {{"voter", member_text(alarm.member)}});
-    HANSA_CO_CHECK(co_await channel.disarm(alarm, change_deadline));
-  }
-  co_return Result<void>{};
+io::Task<void> ManagedEtcd::reclaim_loop(meta::MetadataStore* store) {
+  const auto voters = [this] {
+    SpaceReclaimer::Channels channels;
+    for (const auto& settings : endpoints()) {
+      if (auto channel = maintenance(settings)) channels.emplace(settings.endpoint, *std::move(channel));
+    }
+    return channels;
+  };
+  return SpaceReclaimer::run(
+      {.clock = ports_.clock, .log = ports_.log, .voters = voters, .store = store, .catalog = catalog_},
+      client_url(options_.etcd), options_.etcd.quota);
 }
 
 // ---- snapshots --------------------------------------------------------------------------------------------------

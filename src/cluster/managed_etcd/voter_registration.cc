@@ -6,7 +6,7 @@ namespace hansa::managed_etcd {
 namespace {
 
 constexpr std::string_view registration_prefix = "seat/";
-constexpr std::size_t max_registrations = 1000;
+constexpr std::size_t registrations_per_page = 1000;
 
 // The stored name of each state.
 constexpr std::pair<RegistrationState, std::string_view> state_names[] = {{RegistrationState::requested, "asked"},
@@ -70,13 +70,16 @@ Result<VoterRegistration> decode_registration(std::string_view value) {
 }
 
 Result<std::vector<RegistrationEntry>> read_registrations(catalog::Snapshot& view) {
-  HANSA_TRY(const auto records, view.range(registration_prefix, {}, max_registrations));
   std::vector<RegistrationEntry> out;
-  for (const auto& record : records) {
-    HANSA_TRY(auto registration, parse_entry(record));
-    out.push_back(std::move(registration));
+  while (true) {
+    const std::string after = out.empty() ? std::string() : registration_key(out.back().node);
+    HANSA_TRY(const auto records, view.range(registration_prefix, after, registrations_per_page));
+    for (const auto& record : records) {
+      HANSA_TRY(auto registration, parse_entry(record));
+      out.push_back(std::move(registration));
+    }
+    if (records.size() < registrations_per_page) return out;
   }
-  return out;
 }
 
 Result<std::optional<RegistrationEntry>> read_registration(catalog::Snapshot& view, const std::string& node) {

@@ -307,8 +307,7 @@ Result<cluster::StatusInput> ClusterRuntime::collect_status() {
   for (const std::string& endpoint : health.diverged) {
     input.also_degraded.push_back("the data of etcd at " + endpoint + " differs from that of the other voters");
   }
-  if (health.out_of_space)
-    input.also_degraded.emplace_back("the metadata store is nearly full, so pushes are rejected");
+  if (!health.space_problem.empty()) input.also_degraded.push_back(health.space_problem);
   if (std::string problem = replica_setting_.problem(); !problem.empty())
     input.also_degraded.push_back(std::move(problem));
   add_routing_status(input);

@@ -56,6 +56,7 @@ Result<void> DiskNode::open_etcd_store() {
 io::Task<Result<void>> DiskNode::await_metadata() {
   if (!etcd_store_) co_return Result<void>{};
   HANSA_CO_CHECK(co_await open_catalog(*etcd_store_));
+  HANSA_CO_CHECK(co_await await_writable_store());
   if (options_.cluster->admit) HANSA_CO_CHECK(co_await options_.cluster->admit());
   co_return Result<void>{};
 }
@@ -306,7 +307,7 @@ io::Task<Result<void>> DiskNode::open() {
     return open_metadata();
   };
   HANSA_CO_CHECK(co_await io::blocking(io::Pool::metadata, std::move(open_files)));
-  HANSA_CO_TRY(const bool resumed, co_await resume_without_quorum());
+  HANSA_CO_TRY(const bool resumed, co_await resume_without_writes());
   if (!resumed) {
     HANSA_CO_CHECK(co_await await_metadata());
     HANSA_CO_CHECK(check_no_restore());

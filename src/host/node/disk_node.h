@@ -55,7 +55,8 @@ class DiskNode final : public NodeBase {
   Result<void> open_cluster_runtime();
   void run_jobs();
   // disk_node_resume.cc
-  io::Task<Result<bool>> resume_without_quorum();
+  io::Task<Result<bool>> resume_without_writes();
+  io::Task<Result<void>> await_writable_store();
   io::Task<void> register_after_outage();
   io::Task<Result<void>> confirm_resumed_start();
   io::Task<Result<void>> store_identity(std::int64_t measured_ms);

@@ -1,5 +1,5 @@
-// The start of a former member while etcd has no quorum. It serves pulls from its view as a member that had kept
-// running would (P6). It commits nothing and runs no job until it has made the checks of a normal start.
+// The start of a former member while etcd has no quorum or no space. It serves pulls from its view as a member that had
+// kept running would (P6). It commits nothing and runs no job until it has made the checks of a normal start.
 #include "base/io/wait.h"
 #include "host/node/disk_node.h"
 
@@ -11,19 +11,28 @@ constexpr io::Duration quorum_wait = std::chrono::seconds(10);
 constexpr io::Duration late_registration_delay = std::chrono::milliseconds(300);
 
 bool is_outage(const Error& error) {
-  return error.code == ErrorCode::unavailable || error.code == ErrorCode::timeout || error.code == ErrorCode::ambiguous;
+  return error.code == ErrorCode::unavailable || error.code == ErrorCode::timeout ||
+         error.code == ErrorCode::ambiguous || error.cause == ErrorCause::metadata_full;
 }
 
 }  // namespace
 
 // Returns false if the normal start should follow.
-io::Task<Result<bool>> DiskNode::resume_without_quorum() {
-  if (!etcd_store_ || !options_.cluster->last_barrier || identity_.filling || identity_.unchecked) co_return false;
-  const auto reached = co_await io::with_deadline(quorum_wait, etcd_store_->ready());
-  if (!reached && reached.error().code == ErrorCode::cancelled) co_return reached.error();
-  if (reached || !is_outage(reached.error()) || etcd_store_->health().reachable) co_return false;
-  if (!etcd_store_->resume_view(options_.cluster->last_barrier->revision)) co_return false;
-  HANSA_CO_CHECK(open_catalog_now(*etcd_store_, options_.cluster->last_barrier->began));
+io::Task<Result<bool>> DiskNode::resume_without_writes() {
+  if (!etcd_store_ || identity_.filling || identity_.unchecked) co_return false;
+  const auto& last_barrier = options_.cluster->last_barrier;
+  bool from_old_view = false;
+  if (last_barrier) {
+    const auto reached = co_await io::with_deadline(quorum_wait, etcd_store_->ready());
+    if (!reached && reached.error().code == ErrorCode::cancelled) co_return reached.error();
+    from_old_view = !reached && is_outage(reached.error()) && !etcd_store_->health().reachable &&
+                    etcd_store_->resume_view(last_barrier->revision);
+  }
+  if (!from_old_view) {
+    HANSA_CO_CHECK(co_await etcd_store_->ready());
+    if (!etcd_store_->health().refuses_all_writes) co_return false;
+  }
+  HANSA_CO_CHECK(open_catalog_now(*etcd_store_, from_old_view ? std::optional(last_barrier->began) : std::nullopt));
   bool unchanged = false;
   {
     HANSA_CO_TRY(auto view, catalog_->snapshot());
@@ -41,12 +50,23 @@ io::Task<Result<bool>> DiskNode::resume_without_quorum() {
   HANSA_CO_CHECK(check_identity());
   observed_store_->hold_commits(true);
   HANSA_CO_CHECK(open_cluster_runtime());
-  ports_.log.warn("starting from the local view because etcd has no quorum; serving only pulls until it has one");
+  if (from_old_view) {
+    ports_.log.warn("starting from the local view because etcd has no quorum; serving only pulls until it has one");
+  } else {
+    ports_.log.warn("starting without a registration because etcd is full; serving only pulls until it has space");
+  }
   co_return true;
+}
+
+// The store logs why it is full and what to do.
+io::Task<Result<void>> DiskNode::await_writable_store() {
+  while (etcd_store_->health().refuses_all_writes) HANSA_CO_CHECK(co_await io::sleep_for(late_registration_delay));
+  co_return Result<void>{};
 }
 
 io::Task<Result<void>> DiskNode::confirm_resumed_start() {
   HANSA_CO_CHECK(co_await etcd_store_->ready());
+  HANSA_CO_CHECK(co_await await_writable_store());
   if (options_.cluster->admit) HANSA_CO_CHECK(co_await options_.cluster->admit());
   // A copy of a running member must not commit with that member's disk id (H4).
   for (io::Duration waited{};; waited += late_registration_delay) {

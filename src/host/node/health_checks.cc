@@ -47,9 +47,9 @@ Result<void> write_like_an_upload(io::Disk& disk, const std::string& root, std::
   return {};
 }
 
-// The compares contradict each other, so the store must agree on the commit but changes nothing.
+// The compares contradict each other, so the store must agree on the commit but changes nothing. A store that refuses
+// only pushes passes, because that is no fault of this node and must not turn clients away from it.
 io::Task<Result<void>> commit_nothing(meta::ReplicatedStore* store, std::string operation) {
-  if (store->health().out_of_space) co_return make_error(ErrorCode::out_of_space, "the metadata store is nearly full");
   const std::string key(meta::head_key);
   meta::Commit commit{.operation = std::move(operation),
                       .compares = {{.key = key, .equals = 0}, {.key = key, .equals = 1}},
@@ -124,7 +124,7 @@ cluster::HealthCheck commit_check(meta::ReplicatedStore& store, ObservedStore& o
           .suspected =
               [&store] {
                 const meta::StoreHealth health = store.health();
-                return !health.reachable || health.out_of_space;
+                return !health.reachable || health.refuses_all_writes;
               }};
 }
 

@@ -60,6 +60,7 @@ meta::etcd::StoreOptions NodeBase::etcd_options() const {
   options.endpoints = options_.cluster->endpoints;
   options.prefix = options_.cluster->prefix;
   options.quota_bytes = options_.cluster->quota;
+  options.managed = options_.cluster->voters != nullptr;
   options.view.path = options_.root + "/view.db";
   options.own_thread = options_.own_metadata_thread;
   options.history_bytes = options_.history_bytes;

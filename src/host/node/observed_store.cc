@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/io/wait.h"
+#include "store/meta/etcd/space.h"
 
 namespace hansa::node {
 namespace {
@@ -52,9 +53,12 @@ io::Task<Result<void>> ObservedStore::probe_barrier() {
 }
 
 io::Task<Result<meta::CommitOutcome>> ObservedStore::commit(meta::Commit commit) {
-  if (held_)
+  if (held_) {
+    if (auto health = store_.health(); health.refuses_all_writes)
+      co_return meta::etcd::space_refusal(std::move(health.space_problem));
     co_return make_error(ErrorCode::unavailable,
                          "this node started without the metadata store and has not registered yet; try again later");
+  }
   commits_.begin();
   auto outcome = co_await store_.commit(std::move(commit));
   if (outcome && outcome->status != meta::CommitStatus::unknown) {

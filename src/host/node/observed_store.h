@@ -14,7 +14,7 @@
 #include "base/io/clock.h"
 #include "base/io/outcome_counter.h"
 #include "base/mutex.h"
-#include "store/meta/store.h"
+#include "store/meta/replica/replicated_store.h"
 
 namespace hansa::node {
 
@@ -24,7 +24,7 @@ inline constexpr io::Duration max_counted_gap = std::chrono::milliseconds(1500);
 
 class ObservedStore final : public meta::MetadataStore, public meta::InheritedView {
  public:
-  ObservedStore(meta::MetadataStore& store, io::Clock& clock, std::optional<io::BootTime> inherited_barrier)
+  ObservedStore(meta::ReplicatedStore& store, io::Clock& clock, std::optional<io::BootTime> inherited_barrier)
       : store_(store), clock_(clock), inherited_barrier_(inherited_barrier) {}
 
   std::optional<io::BootTime> inherited_barrier() const override { return inherited_barrier_; }
@@ -39,7 +39,7 @@ class ObservedStore final : public meta::MetadataStore, public meta::InheritedVi
 
   // Makes one attempt at a barrier. It counts towards an outage, so that the first request in one need not wait.
   io::Task<Result<void>> probe_barrier();
-  // While commits are held, they fail with ErrorCode::unavailable.
+  // While commits are held, they fail with ErrorCode::unavailable, or with out_of_space if that is the reason.
   void hold_commits(bool held) { held_ = held; }
   io::Outcomes barriers() const { return barriers_.totals(); }
   io::Outcomes commits() const { return commits_.totals(); }
@@ -48,7 +48,7 @@ class ObservedStore final : public meta::MetadataStore, public meta::InheritedVi
   // Records an attempt, and returns true if it should be repeated.
   bool note_attempt(const Result<meta::BarrierResult>& result);
 
-  meta::MetadataStore& store_;
+  meta::ReplicatedStore& store_;
   io::Clock& clock_;
   const std::optional<io::BootTime> inherited_barrier_;
   io::OutcomeCounter barriers_;

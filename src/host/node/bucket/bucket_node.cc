@@ -199,7 +199,7 @@ io::Task<Result<void>> BucketNode::join_cluster() {
              [this](io::NodeId, io::PeerRequest request) { return serve_cache(std::move(request)); });
   }
   group_->serve(*registry_, std::move(verbs));
-  if (bucket_options().log.start_from_view) {
+  if (bucket_options().log.start_from_view || store_->health().refuses_all_writes) {
     scope_.spawn("join after the outage", join_after_outage());
   } else {
     HANSA_CO_CHECK(co_await join_log());

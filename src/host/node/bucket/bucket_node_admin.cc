@@ -53,9 +53,7 @@ void BucketNode::describe_metadata(cluster::StatusInput& input) const {
   for (const std::string& endpoint : health.diverged) {
     input.also_degraded.push_back("the data of etcd at " + endpoint + " differs from that of the other voters");
   }
-  if (health.out_of_space) {
-    input.also_degraded.emplace_back("the metadata store is nearly full, so pushes are rejected");
-  }
+  if (!health.space_problem.empty()) input.also_degraded.push_back(health.space_problem);
 }
 
 void BucketNode::describe_stores(cluster::StatusInput& input) const {

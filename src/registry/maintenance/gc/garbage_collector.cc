@@ -129,8 +129,13 @@ io::Task<Result<void>> GarbageCollector::collect() {
   }
   const TryLock lock = deps_.lock.try_acquire();
   if (!lock.owns_lock()) co_return CollectionLock::busy_error();
-  // A node on a bucket has no files of its own, so the request would have no effect unless this node is the leader.
-  if (deps_.sweeper.is_shared()) deps_.remover.begin_extra_run();
+  // Messages advise this command to free space, so it must remove records even if another node is the leader.
+  bool leads = false;
+  if (!deps_.sweeper.is_shared()) {
+    const auto leader = co_await deps_.remover.hold_leadership();
+    leads = leader && leader->has_value();
+  }
+  if (!leads) deps_.remover.begin_extra_run();
   Result<void> result;
   for (const std::string& store : stores) {
     const Cycle cycle{.store = store, .manual = true};
@@ -199,7 +204,9 @@ io::Task<Result<void>> GarbageCollector::sweep_or_skip_repository(oci::Repositor
 }
 
 io::Task<Result<void>> GarbageCollector::sweep_repository(oci::RepositoryName name) {
-  HANSA_CO_CHECK(co_await deps_.retention.expire_tags(name));
+  // Expiring a tag adds records, so a full store refuses it before it refuses the sweep, which frees space.
+  const auto expired = co_await deps_.retention.expire_tags(name);
+  if (!expired && expired.error().cause != ErrorCause::metadata_full) co_return expired.error();
   bool released = true;  // The last pass has removed a manifest, which may have been all that kept other records.
   for (int pass = 0; pass < max_sweep_passes && std::exchange(released, false); ++pass) {
     HANSA_CO_TRY(const auto policy, co_await deps_.retention.sweep_policy(name));

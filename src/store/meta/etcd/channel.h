@@ -161,6 +161,8 @@ class MaintenanceChannel {
   virtual io::Task<Result<void>> move_leader(std::uint64_t to, io::Duration deadline) = 0;
   virtual io::Task<Result<std::vector<Alarm>>> alarms(io::Duration deadline) = 0;
   virtual io::Task<Result<void>> disarm(Alarm alarm, io::Duration deadline) = 0;
+  // Drops the history before `revision` on all members, if it still exists, and waits until this one has freed it.
+  virtual io::Task<Result<void>> compact(Revision revision, io::Duration deadline) = 0;
   virtual io::Task<Result<void>> defragment(io::Duration deadline) = 0;
   // Streams a snapshot file, including etcd's trailing checksum, to `take` piece by piece. `take` runs on
   // Pool::programs and may block.

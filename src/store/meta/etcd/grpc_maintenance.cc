@@ -75,7 +75,8 @@ class GrpcMaintenance final : public MaintenanceChannel {
   explicit GrpcMaintenance(std::shared_ptr<GrpcConnection> connection)
       : connection_(std::move(connection)),
         maintenance_(pb::Maintenance::NewStub(connection_->channel())),
-        cluster_(pb::Cluster::NewStub(connection_->channel())) {}
+        cluster_(pb::Cluster::NewStub(connection_->channel())),
+        kv_(pb::KV::NewStub(connection_->channel())) {}
 
   io::Task<Result<StatusReply>> status(io::Duration deadline) override {
     const auto prepare = std::bind_front(&pb::Maintenance::Stub::PrepareAsyncStatus, maintenance_);
@@ -148,6 +149,16 @@ class GrpcMaintenance final : public MaintenanceChannel {
     co_return Result<void>{};
   }
 
+  io::Task<Result<void>> compact(Revision revision, io::Duration deadline) override {
+    const auto prepare = std::bind_front(&pb::KV::Stub::PrepareAsyncCompact, kv_);
+    pb::CompactionRequest message;
+    message.set_revision(static_cast<std::int64_t>(revision));
+    message.set_physical(true);
+    const auto reply = co_await unary<pb::CompactionResponse>(connection_, prepare, std::move(message), deadline);
+    if (!reply && reply.error().code != ErrorCode::range) co_return reply.error();
+    co_return Result<void>{};
+  }
+
   io::Task<Result<void>> defragment(io::Duration deadline) override {
     const auto prepare = std::bind_front(&pb::Maintenance::Stub::PrepareAsyncDefragment, maintenance_);
     HANSA_CO_CHECK(co_await unary<pb::DefragmentResponse>(connection_, prepare, pb::DefragmentRequest{}, deadline));
@@ -191,6 +202,7 @@ class GrpcMaintenance final : public MaintenanceChannel {
   std::shared_ptr<GrpcConnection> connection_;
   std::shared_ptr<pb::Maintenance::Stub> maintenance_;
   std::shared_ptr<pb::Cluster::Stub> cluster_;
+  std::shared_ptr<pb::KV::Stub> kv_;
 };
 
 }  // namespace

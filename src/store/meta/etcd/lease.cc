@@ -84,6 +84,7 @@ io::Task<Result<std::unique_ptr<Lease>>> EtcdStore::lease(io::Duration ttl) {
     co_return make_error(ErrorCode::unavailable,
                          "failed to get a lease from the metadata store: " + id.error().message);
   }
+  if (!id && id.error().code == ErrorCode::out_of_space) co_return space_.record_refusal();
   if (!id) co_return std::move(id).error();
   auto lease = std::make_unique<EtcdLease>(*this, *id, whole, requested_at);
   lease->start_renewal();

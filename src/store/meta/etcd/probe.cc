@@ -7,6 +7,7 @@ namespace hansa::meta::etcd {
 namespace {
 
 constexpr io::Duration healthy_probe_interval = std::chrono::seconds(5);
+constexpr int size_checks_per_probe = 10;
 constexpr io::Duration probe_attempt = std::chrono::milliseconds(500);
 
 // Returns true if etcd has found that its members' data differs. It then rejects all other requests.
@@ -103,8 +104,15 @@ io::Task<Result<void>> EtcdStore::wait_for_next_probe(bool healthy) {
       health_mutex_.assume_held();
       return probe_requested_;
     };
-    HANSA_CO_TRY(const bool requested, co_await health_changed_.wait(is_requested, healthy_probe_interval));
-    if (!requested) co_return Result<void>{};
+    // While space is short, the health must follow the writes of other members too.
+    const int steps = space_problem(space_.state()).empty() ? 1 : size_checks_per_probe;
+    for (int step = 1;; ++step) {
+      HANSA_CO_TRY(const bool requested, co_await health_changed_.wait(is_requested, healthy_probe_interval / steps));
+      if (requested) break;
+      if (step == steps) co_return Result<void>{};
+      const auto channel = endpoints_.current();
+      if (const auto status = co_await channel->status(probe_attempt)) space_.record(*status);
+    }
   }
   co_return co_await io::sleep_for(options_.probe_interval);
 }
@@ -155,11 +163,9 @@ io::Task<Result<StatusReply>> EtcdStore::probe_at(std::shared_ptr<Channel> chann
 void EtcdStore::record_status(const StatusReply& status) {
   const bool by_log = !endpoints_.has_linearizable_reads(*endpoints_.current());
   by_log_ = by_log;
+  space_.record(status);
   update_health([&](StoreHealth& health) {
     health.version = status.version;
-    health.db_size = status.db_size;
-    const auto limit = static_cast<double>(options_.quota_bytes) * options_.quota_limit;
-    health.out_of_space = static_cast<double>(status.db_size) >= limit;
     health.barrier_by_log = by_log;
   });
   if (by_log && !std::exchange(warned_about_version_, true)) {

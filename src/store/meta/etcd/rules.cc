@@ -6,7 +6,6 @@
 #include <map>
 
 #include "base/mutant.h"
-#include "store/meta/etcd/alarm.h"
 #include "store/meta/leased_keys.h"
 
 namespace hansa::meta::etcd {
@@ -76,22 +75,6 @@ TxnRequest to_transaction(const Commit& commit, std::string_view prefix,
                          .value = head_value(commit.operation, changes),
                          .lease = 0});
   return out;
-}
-
-bool adds_keys(const Commit& commit) {
-  std::map<std::string_view, Revision> known;
-  for (const auto& compare : commit.compares) {
-    if (compare.field == Compare::Field::mod) known.emplace(compare.key, compare.equals);
-  }
-  std::size_t created = 0;
-  for (const auto& put : commit.puts) {
-    const std::string_view key = put.key;
-    const bool small = is_leased_key(key) || key.starts_with("node/") || key.starts_with("holds/") ||
-                       key.starts_with("in/") || key.starts_with(alarm_prefix) || key == "tick" || key == "layout";
-    const auto mod = known.find(key);
-    if (!small && (mod == known.end() || mod->second == 0)) ++created;
-  }
-  return created > commit.deletes.size();
 }
 
 namespace {

@@ -34,10 +34,6 @@ std::string prefix_end(std::string_view prefix);
 TxnRequest to_transaction(const Commit& commit, std::string_view prefix,
                           const std::function<Revision(const std::string& key)>& mod_of);
 
-// Returns true if the commit creates more keys than it deletes. Bookkeeping keys such as liveness leases, task
-// leaderships and watermarks do not count. Near the quota such commits are rejected, while deletes still succeed (H15).
-bool adds_keys(const Commit& commit);
-
 struct HeadPosition {  // The version and operation id of `head`, which identify the last commit in a view.
   std::uint64_t version = 0;
   std::string operation;

@@ -2,7 +2,6 @@
 
 #include <algorithm>
 
-#include "base/mutant.h"
 #include "store/meta/etcd/store_impl.h"
 
 #include "base/strings.h"
@@ -33,6 +32,11 @@ EtcdStore::EtcdStore(io::Disk& disk, io::Clock& clock, io::Random& random, Logge
       alarms_(disk, random, log, feed_thread_, options_.view.path + ".alarm"),
       writer_(random.hex(id_bytes)),
       commits_(clock, random, [this](Commit commit) { return send(std::move(commit)); }),
+      space_(clock, log, {.quota = options_.quota_bytes, .managed = options_.managed},
+             [this] {
+               return endpoints_.read<StatusReply>(
+                   [](Channel& channel, io::Duration deadline) { return channel.status(deadline); });
+             }),
       scope_(executor) {}
 
 EtcdStore::~EtcdStore() = default;
@@ -115,11 +119,8 @@ Revision EtcdStore::mod_in_view(const std::string& name) {
 
 io::Task<Result<CommitOutcome>> EtcdStore::commit(Commit commit) {
   HANSA_CO_CHECK(check_limits(commit));
-  if (health().out_of_space && (adds_keys(commit) || mutant(Mutant::full_store_rejects_deletes))) {
-    co_return make_error(ErrorCode::out_of_space,
-                         "the metadata store is close to etcd's quota; delete unneeded content or raise the quota");
-  }
   HANSA_CO_CHECK(co_await wait_until_available());
+  HANSA_CO_CHECK(co_await space_.admit(commit, options_.members()));
   update_health([](StoreHealth& health) { ++health.commits; });
   HANSA_CO_TRY(const CommitOutcome outcome, co_await commits_.commit(std::move(commit)));
   if (outcome.status == CommitStatus::unknown) update_health([](StoreHealth& health) { ++health.unknown; });
@@ -160,7 +161,7 @@ io::Task<Result<CommitOutcome>> EtcdStore::send(Commit commit) {
     if (last.code == ErrorCode::not_found) {
       co_return make_error(ErrorCode::invalid, "the commit uses a lease that has expired");
     }
-    if (last.code == ErrorCode::out_of_space) update_health([](StoreHealth& health) { health.out_of_space = true; });
+    if (last.code == ErrorCode::out_of_space) co_return space_.record_refusal();
     if (last.code != ErrorCode::unavailable) co_return last;
     endpoints_.fail_over(channel);
   }
@@ -208,10 +209,17 @@ io::Task<void> EtcdStore::delete_surplus_writers() {
 StoreHealth EtcdStore::health() const {
   std::string alarm = alarms_.active();
   std::vector<std::string> diverged = endpoints_.diverged();
+  const SpaceState space = space_.state();
   const MutexLock guard(health_mutex_);
   StoreHealth health = health_;
   health.alarm = std::move(alarm);
   health.diverged = std::move(diverged);
+  health.out_of_space = space.full;
+  health.refuses_all_writes = space.size.no_space;
+  health.db_size = space.size.file;
+  health.db_used = space.size.used;
+  health.db_limit = percent_of(space.quota, push_percent);
+  health.space_problem = space_problem(space);
   return health;
 }
 

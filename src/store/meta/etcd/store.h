@@ -19,8 +19,7 @@
 //   CommitStatus::unknown instead. A successful commit returns when the view shows it, or after `view_wait`.
 // - A delete of an absent key is replaced by a compare, so that `n` in `head` equals the number of events.
 // - Correctness does not depend on leases, progress notifications or wall clocks.
-// - When etcd reaches `quota_limit` of its quota, commits that create more keys than they delete fail with
-//   ErrorCode::out_of_space. Deletes still succeed (H15).
+// - As etcd approaches its quota, commits fail with ErrorCode::out_of_space: pushes first and removals last (space.h).
 //
 // Endpoints are tried in turn, and a working one stays in use. A barrier or commit that cannot reach any endpoint fails
 // within its deadline. Later calls fail within `fast_fail`, and after a few seconds immediately, until a background
@@ -44,8 +43,6 @@
 
 namespace hansa::meta::etcd {
 
-inline constexpr double default_quota_limit = 0.8;
-
 struct StoreOptions {
   std::vector<ChannelSettings> endpoints;
   std::string prefix = "hansa/";  // Prepended to every key in etcd.
@@ -55,8 +52,7 @@ struct StoreOptions {
   // Adds a writer record to each commit. Without them a view has exactly the keys that its callers wrote, and `head`.
   bool writer_records = true;
   std::uint64_t quota_bytes = 2ULL * 1024 * 1024 * 1024;  // etcd's --quota-backend-bytes
-  // The fraction of `quota_bytes` at which the store counts as full.
-  double quota_limit = default_quota_limit;
+  bool managed = false;                                   // Hansa compacts this etcd when space is short.
   io::Duration barrier_deadline = std::chrono::seconds(3);
   io::Duration commit_deadline = std::chrono::milliseconds(3500);
   // How long a call waits for the probe while etcd is unreachable.

@@ -15,6 +15,7 @@
 #include "store/meta/etcd/commit_batcher.h"
 #include "store/meta/etcd/endpoints.h"
 #include "store/meta/etcd/rules.h"
+#include "store/meta/etcd/space_guard.h"
 #include "store/meta/etcd/store.h"
 #include "store/meta/etcd/writers.h"
 #include "store/meta/feed.h"
@@ -191,9 +192,10 @@ class EtcdStore final : public Store {
   Alarms alarms_;
   OwnWriter writer_;
   CommitBatcher commits_;
+  SpaceGuard space_;
 
   mutable Mutex health_mutex_;
-  StoreHealth health_ HANSA_GUARDED_BY(health_mutex_);  // Without the alarm.
+  StoreHealth health_ HANSA_GUARDED_BY(health_mutex_);  // Without the alarm and the space.
   std::optional<io::BootTime> unreachable_since_ HANSA_GUARDED_BY(health_mutex_);
   bool probe_requested_ HANSA_GUARDED_BY(health_mutex_) = false;
   bool compared_ HANSA_GUARDED_BY(health_mutex_) = false;  // The endpoints have been compared at least once.

@@ -290,7 +290,7 @@ TEST_F(EtcdStoreTest, AMemberOfAnOlderVersionIsNotTrustedAfterAFailOver) {
 TEST_F(EtcdStoreTest, NearQuotaNewKeysAreRejectedButDeletesSucceed) {
   start();
   committed("a", "1");
-  etcd_.db_size = 2ULL * 1024 * 1024 * 1024;
+  etcd_.db_size = StoreOptions().quota_bytes / 100 * 85;
   world_.run_for(10s);
   EXPECT_EQ(put("b", "1").error().code, ErrorCode::out_of_space);
   committed("tick", "1");

@@ -32,9 +32,10 @@ struct StoreHealth {
   std::vector<std::string> diverged = {};  // The endpoints of etcd whose data differs from that of the majority.
   std::string version;                     // The version of the current etcd endpoint, or the format of the commit log.
   bool barrier_by_log = false;             // Barriers go through etcd's Raft log because reads can be stale.
-  bool out_of_space = false;
-  std::uint64_t barriers = 0;       // Calls of barrier().
-  std::uint64_t barrier_reads = 0;  // Rounds of reads made for those calls.
+  bool out_of_space = false;               // Pushes are refused.
+  bool refuses_all_writes = false;         // etcd has raised its alarm NOSPACE, so no node can register.
+  std::uint64_t barriers = 0;              // Calls of barrier().
+  std::uint64_t barrier_reads = 0;         // Rounds of reads made for those calls.
   std::uint64_t commits = 0;
   // Commits with an unknown outcome.
   std::uint64_t unknown = 0;
@@ -43,6 +44,9 @@ struct StoreHealth {
   std::uint64_t copied_views = 0;  // Loads from a peer's view.
   // The size of the service's database in bytes, or 0 if it reports none.
   std::uint64_t db_size = 0;
+  std::uint64_t db_used = 0;       // The bytes of it that count against `db_limit`.
+  std::uint64_t db_limit = 0;      // The bytes at which pushes are refused, or 0 if there is no limit.
+  std::string space_problem = {};  // How full the store is and how to free space. Empty unless space is short.
 };
 
 // Checksums for comparing two views at the same head version (T13). Each is the 128-bit sum of the hashes of (key, mod,

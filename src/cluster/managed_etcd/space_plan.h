@@ -1,0 +1,56 @@
+// Decides, as pure functions, when the managed etcd is compacted, defragmented and disarmed.
+//
+// etcd keeps replaced and deleted values for a day. Compacting earlier frees them, but makes every member that is
+// behind reload its view. So it happens only while space is short, and only if there may be something to free.
+#pragma once
+
+#include <cstdint>
+#include <span>
+#include <string>
+#include <vector>
+
+#include "base/io/clock.h"
+#include "store/meta/etcd/space.h"
+
+namespace hansa::managed_etcd {
+
+// Percentages of the quota.
+inline constexpr std::uint64_t compact_percent = 50;     // A smaller file is left alone.
+inline constexpr std::uint64_t defragment_percent = 70;  // A smaller file is defragmented only if half of it is free.
+inline constexpr std::uint64_t disarm_percent = 98;      // Members can register below this.
+inline constexpr std::uint64_t min_growth_percent = 2;   // A smaller change is not worth a compaction.
+
+// The pause after a run is a multiple of its duration, within these bounds.
+inline constexpr io::Duration min_reclaim_pause = std::chrono::seconds(3);
+inline constexpr io::Duration max_reclaim_pause = std::chrono::minutes(2);
+// The pause while the warning lasts and nothing suggests that a run would end it.
+inline constexpr io::Duration idle_reclaim_pause = std::chrono::hours(1);
+
+struct VoterSize {
+  std::string endpoint;
+  bool responding = false;
+  bool leader = false;
+  meta::etcd::DatabaseSize size = {};
+};
+// Returns the largest figures of the voters.
+meta::etcd::DatabaseSize largest_size(std::span<const VoterSize> voters);
+
+// The last run, which is a compaction and the defragmentation after it.
+struct LastReclaim {
+  std::uint64_t used = 0;   // The fewest bytes that have been in use since.
+  std::uint64_t freed = 0;  // In bytes.
+  io::Duration took{};
+  io::Duration age{};
+  bool removals = false;  // Content has been removed since it began.
+};
+bool is_compaction_due(const meta::etcd::DatabaseSize& size, std::uint64_t quota, const LastReclaim& last);
+
+// Returns the endpoints to defragment, with the leader's last. Unless etcd was just `compacted`, those are only the
+// files of which half is free.
+std::vector<std::string> voters_to_defragment(std::span<const VoterSize> voters, std::uint64_t quota, bool compacted);
+// Returns true if one more voter may stop serving for a defragmentation. `absent_for` is how long a voter has not
+// responded.
+bool may_pause_voter(std::span<const VoterSize> voters, std::uint64_t quota, io::Duration absent_for);
+bool may_disarm(const meta::etcd::DatabaseSize& size, std::uint64_t quota);
+
+}  // namespace hansa::managed_etcd

@@ -1,0 +1,137 @@
+#include "store/meta/etcd/space.h"
+
+#include <algorithm>
+#include <span>
+
+#include <fmt/core.h>
+
+#include "base/bytes.h"
+#include "base/mutant.h"
+
+namespace hansa::meta::etcd {
+namespace {
+
+// A name that ends with '/' is a prefix.
+constexpr std::string_view membership_keys[] = {"node/",
+                                                "alive/",
+                                                "task/",
+                                                "seat/",
+                                                "reader/",
+                                                "alarm/",
+                                                "addresses",
+                                                "layout",
+                                                "format",
+                                                "account/signing-keys",
+                                                "account/logins-required"};
+// New records that a client needs in order to log in and delete, and those of a member's background work.
+constexpr std::string_view routine_keys[] = {"account/session/", "account/user/",     "account/totals/",
+                                             "account/key/",     "account/key-hash/", "event/",
+                                             "event-progress",   "reader/",           "holds/"};
+// New records that accompany a removal, or protect content from one. Pulls must be recorded for as long as anything is
+// removed, or retention would take images that are in use for unused.
+constexpr std::string_view accompanying_keys[] = {
+    "activity/", "activity-dropped", "namespace-pending/", "in/", "tick", "horizon", "pulls/", "pulled/", "folded/",
+    "stats/"};
+constexpr std::string_view visible_keys[] = {"tag/", "manifest/"};
+
+bool is_one_of(std::string_view key, std::span<const std::string_view> names) {
+  return std::ranges::any_of(
+      names, [key](std::string_view name) { return name.ends_with('/') ? key.starts_with(name) : key == name; });
+}
+
+bool replaces_record(const Commit& commit, const Put& put) {
+  return std::ranges::any_of(commit.compares,
+                             [&put](const Compare& one) { return one.key == put.key && one.equals != 0; });
+}
+
+std::string way_out(const SpaceState& state) {
+  constexpr std::string_view removal =
+      "delete images (`hansa space` lists the namespaces), run `hansa history purge --namespace NAME`, and run "
+      "`hansa gc` after storage.gcDelay";
+  constexpr std::string_view raise = "raise cluster.metadata.managed.quota on all members and restart them in turn";
+  if (!state.managed) {
+    return fmt::format(
+        "run `etcdctl compact --physical --command-timeout=10m {}`, `etcdctl defrag --cluster --command-timeout=10m` "
+        "and `etcdctl alarm disarm`. If that frees too little, {}, and compact again; or raise etcd's "
+        "--quota-backend-bytes and cluster.metadata.etcd.quota",
+        state.size.revision, removal);
+  }
+  if (has_space(state, Purpose::deletion)) return fmt::format("{}; or {}", removal, raise);
+  return fmt::format("wait a few minutes while Hansa compacts etcd. If that frees too little, {}{}",
+                     has_space(state, Purpose::cleanup)
+                         ? "run `hansa history purge --namespace NAME`, and `hansa gc` after storage.gcDelay; or "
+                         : "",
+                     raise);
+}
+
+}  // namespace
+
+Purpose purpose_of(const Commit& commit) {
+  const auto deletes = [&commit](std::span<const std::string_view> names) {
+    return std::ranges::any_of(commit.deletes, [names](const std::string& key) { return is_one_of(key, names); });
+  };
+  std::size_t added = 0;
+  bool membership = !commit.puts.empty() || commit.deletes.empty() || deletes(membership_keys);
+  bool routine = false;
+  bool logged = false;
+  bool removes = !commit.deletes.empty();
+  for (const Put& put : commit.puts) {
+    if (put.key.starts_with("tag/")) return Purpose::addition;
+    const bool of_member = is_one_of(put.key, membership_keys);
+    membership = membership && of_member;
+    if (replaces_record(commit, put)) {
+      routine = routine || put.key.starts_with("alive/") || put.key.starts_with("holds/");
+      removes = removes || put.key.starts_with("grave/") || put.key.starts_with("activity/");
+    } else if (is_one_of(put.key, routine_keys)) {
+      routine = true;
+    } else if (is_one_of(put.key, accompanying_keys)) {
+      logged = logged || put.key.starts_with("activity/");
+    } else if (!of_member) {
+      ++added;
+    }
+  }
+  if (added > commit.deletes.size()) return Purpose::addition;
+  if (logged && deletes(visible_keys)) return Purpose::deletion;
+  if (routine) return Purpose::routine;
+  if (membership) return Purpose::membership;
+  return removes ? Purpose::cleanup : Purpose::update;
+}
+
+DatabaseSize database_size(const StatusReply& status, std::uint64_t quota) {
+  // etcd reuses the free pages of its file, so they do not count. But a large value needs adjacent pages and can extend
+  // the file, and etcd compares the file with its quota. So a file that is close to the quota counts in full.
+  const bool by_file = status.db_in_use == 0 || status.db_size >= percent_of(quota, cleanup_percent);
+  return {.file = status.db_size,
+          .used = by_file ? status.db_size : status.db_in_use,
+          .no_space = std::ranges::any_of(status.errors, [](const auto& text) { return text.contains("NOSPACE"); }),
+          .revision = status.header.revision};
+}
+
+SpaceState with_size(SpaceState state, const DatabaseSize& size) {
+  state.size = size;
+  state.full = size.no_space || size.used >= percent_of(state.quota, state.full ? resume_percent : push_percent);
+  return state;
+}
+
+bool has_space(const SpaceState& state, Purpose purpose) {
+  if (!state.full || purpose == Purpose::membership) return true;
+  if (state.size.no_space || purpose == Purpose::addition || mutant(Mutant::full_store_rejects_deletes)) return false;
+  const bool is_last = purpose == Purpose::update || purpose == Purpose::cleanup;
+  return state.size.used < percent_of(state.quota, is_last ? cleanup_percent : deletion_percent);
+}
+
+std::string space_problem(const SpaceState& state) {
+  if (!state.full && state.size.used < percent_of(state.quota, warning_percent)) return {};
+  std::string effect = fmt::format("and pushes will be refused at {}%", push_percent);
+  if (state.full) effect = fmt::format("so pushes are refused until it is below {}%", resume_percent);
+  if (!has_space(state, Purpose::deletion)) effect = "so pushes and deletes are refused";
+  if (state.size.no_space) effect = "and etcd refuses all writes (alarm NOSPACE)";
+  return fmt::format("the metadata uses {}% of etcd's quota of {} MiB, {}. To free space, {}",
+                     state.size.used * 100 / state.quota, state.quota / MiB, effect, way_out(state));
+}
+
+Error space_refusal(std::string problem) {
+  return make_error(ErrorCode::out_of_space, std::move(problem)).with_cause(ErrorCause::metadata_full);
+}
+
+}  // namespace hansa::meta::etcd
