@@ -38,6 +38,12 @@ Result<void> require_no_tag_collision(const catalog::Planning& planning, const o
                         tags[1].text() + "; delete the tags first (detectManifestCollision)");
 }
 
+catalog::Author author_of_request(const auth::Access& who) {
+  catalog::Author author = author_of(who.identity(), who.client());
+  author.relayed = who.origin().relayed;
+  return author;
+}
+
 Result<catalog::Plan> made_by(const catalog::Author& author, Result<catalog::Plan> plan) {
   if (plan) plan->author = author;
   return plan;
@@ -218,7 +224,7 @@ io::Task<Result<ManifestPushed>> ManifestService::put(auth::Access who, oci::Rep
   change.from_history = push.from_history;
   set_permission_checks(change, who);
   PlannerFactory make_planner = [change = std::move(change), amendment, allowed = allowed_by(who, repository),
-                                 author = author_of(who.identity(), who.client())](const Durability& durability) {
+                                 author = author_of_request(who)](const Durability& durability) {
     auto put = change;
     put.receipts = durability.receipts;
     put.object = durability.object;
@@ -240,7 +246,7 @@ io::Task<Result<void>> ManifestService::remove(auth::Access who, oci::Repository
                                                oci::Reference reference) {
   HANSA_CO_CHECK(require(who, auth::Action::remove, repository));
   const bool detect = who.detects_collisions(repository);
-  catalog::Planner plan = [repository, reference, detect, author = author_of(who.identity(), who.client())](
+  catalog::Planner plan = [repository, reference, detect, author = author_of_request(who)](
                               const catalog::Planning& planning) -> Result<catalog::Plan> {
     if (const auto* tag = std::get_if<oci::Tag>(&reference)) {
       return made_by(author, plan_delete_tag(planning, repository, *tag));

@@ -22,6 +22,7 @@ void for_fields(Is<ActivityRecord> auto& record, auto field) {
   field.sparse("by", record.author.user);
   field.sparse("method", record.author.method);
   field.sparse("credential", record.author.credential);
+  field.sparse("relayed", record.author.relayed);
   field.sparse("in", record.scope);
   field.sparse("object", record.object);
   field.sparse("detail", record.detail);

@@ -32,6 +32,7 @@ struct Author {
   std::string user = {};
   std::string method = {};      // auth::to_string(Method), or "command_line" for the admin socket.
   std::string credential = {};  // The public id of the API key or session.
+  std::string relayed = {};     // If another registry made the change, its cause (base/oci/relay.h).
 };
 
 // Tags that one commit changed in the same way.

@@ -29,7 +29,7 @@ Json describe_entry(std::string_view key, const catalog::ActivityRecord& entry, 
           {"credential", with_credential ? entry.author.credential : ""},
           {"scope", entry.scope},
           {"object", entry.object},
-          {"detail", entry.detail},
+          {"detail", entry.author.relayed.empty() ? entry.detail : "from another site: " + entry.author.relayed},
           {"changes", std::move(changes)}};
 }
 

@@ -3,6 +3,7 @@
 #include <array>
 #include <string>
 
+#include "base/oci/relay.h"
 #include "extensions/push_mirror/state/decisions.h"
 #include "extensions/push_mirror/transfer/schedule.h"
 
@@ -15,7 +16,8 @@ oci::Digest digest_of(const std::string& text) {
 
 // One tag at two sites, and a worker that may crash at each step.
 struct TagModel {
-  Item item{.id = {*oci::RepositoryName::parse("app"), *oci::Tag::parse("v1")}, .selected = true};
+  Item item{
+      .id = {*oci::RepositoryName::parse("app"), *oci::Tag::parse("v1")}, .removal = Removal::client, .selected = true};
   Value target = {};
   catalog::Revision revision = 0;
 
@@ -91,6 +93,7 @@ TEST(PushMirrorDecisions, RetentionDeletesAtTheTargetOnlyWhatThisSiteSent) {
     model.set_source(digest_of("a"));
     model.work(3);
     model.item.expired = model.item.local;
+    model.item.removal = Removal::retention;
     model.set_source({});
     ASSERT_EQ(model.state(), target_had_it ? State::expired : State::held);
     if (!target_had_it) continue;
@@ -98,6 +101,60 @@ TEST(PushMirrorDecisions, RetentionDeletesAtTheTargetOnlyWhatThisSiteSent) {
     model.item.expired.reset();
     EXPECT_EQ(model.state(), State::kept);
   }
+}
+
+enum class Source : std::uint8_t { here, third_site, target };
+
+bool deletes_at_target(Source source, Removal removal) {
+  TagModel model;
+  if (source == Source::target) model.target = digest_of("a");
+  model.set_source(digest_of("a"));
+  model.item.local->from_site = source != Source::here;
+  model.work(3);
+  model.set_source({});
+  model.item.removal = removal;
+  return model.state() == State::held;
+}
+
+TEST(PushMirrorDecisions, OnlyAClientsDeleteTravelsTowardsTheOrigin) {
+  for (const Removal removal :
+       {Removal::client, Removal::retention, Removal::unknown, Removal::relayed_retention, Removal::relayed_unknown}) {
+    SCOPED_TRACE(static_cast<int>(removal));
+    const bool may_be_own_retention = removal == Removal::retention || removal == Removal::unknown;
+    EXPECT_TRUE(deletes_at_target(Source::here, removal));
+    EXPECT_EQ(deletes_at_target(Source::third_site, removal), !may_be_own_retention);
+    EXPECT_EQ(deletes_at_target(Source::target, removal), removal == Removal::client);
+  }
+}
+
+TEST(PushMirrorDecisions, NoHopTurnsAnotherRemovalIntoAClientsDelete) {
+  const auto received = [](std::string_view header, std::string_view agent, bool by_site_user) {
+    catalog::ActivityRecord entry;
+    entry.action = catalog::cause::deletion;
+    entry.author.relayed = oci::relay::cause_of(header, agent);
+    return removal_of(entry, by_site_user);
+  };
+  for (const Removal removal : {Removal::retention, Removal::relayed_retention}) {
+    EXPECT_EQ(received(relay_cause(removal), "proxy", false), Removal::relayed_retention);
+  }
+  for (const Removal removal : {Removal::unknown, Removal::relayed_unknown}) {
+    EXPECT_EQ(received(relay_cause(removal), "proxy", false), Removal::relayed_unknown);
+  }
+  EXPECT_EQ(received(relay_cause(Removal::client), "hansa", true), Removal::client);
+  EXPECT_EQ(received("", "skopeo", false), Removal::client);
+  EXPECT_EQ(received("", "hansa", false), Removal::relayed_unknown);
+  EXPECT_EQ(received("", "another registry", true), Removal::relayed_unknown);
+}
+
+TEST(PushMirrorDecisions, RetentionSparesAValueThatAnUnconfirmedWriteMayNotHaveReplaced) {
+  TagModel model{.target = digest_of("a")};
+  model.set_source(digest_of("a"));
+  model.work(3);
+  model.set_source(digest_of("b"));
+  model.work(1);
+  model.set_source({});
+  model.item.removal = Removal::retention;
+  EXPECT_EQ(model.state(), State::expired);
 }
 
 TEST(PushMirrorDecisions, AValueThatTheTargetKeepsOutlivesTheTagHere) {

@@ -23,11 +23,12 @@ struct RuleSettings {
   std::vector<mirror::ContentSettings> content = {};
   bool overwrite = false;
   bool deletes = false;
-  std::uint64_t max_deletes = 0;       // Within delete_window, without a confirmation.
-  std::string reverse_user = {};       // The user as whom the target pushes to this registry, or empty.
-  std::uint64_t bytes_per_second = 0;  // 0 means no limit.
-  std::size_t concurrency = 1;         // Images in transfer.
-  io::Duration check_interval = {};    // Between two checks of all that was replicated.
+  std::uint64_t max_deletes = 0;             // Within delete_window, without a confirmation.
+  std::string reverse_user = {};             // The user as whom the target pushes to this registry, or empty.
+  std::uint64_t bytes_per_second = 0;        // 0 means no limit.
+  std::size_t concurrency = 1;               // Images in transfer.
+  io::Duration check_interval = {};          // Between two checks of all that was replicated.
+  std::vector<std::string> site_users = {};  // The reverse users of all rules.
   bool operator==(const RuleSettings&) const = default;
 };
 

@@ -85,6 +85,7 @@ struct RequestOrigin {
   std::string address;  // The client's IP address.
   std::string method;
   std::string user_agent;
+  std::string relayed = {};  // See base/oci/relay.h.
 };
 
 // A barrier of the metadata store (meta::BarrierResult) that was passed to check the credential of a request.

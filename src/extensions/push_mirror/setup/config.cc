@@ -141,6 +141,11 @@ void read_push_mirror_feature(const Section& file, Config& config) {
   if (out.rules.size() > max_push_mirrors) {
     section.error("registries", fmt::format("must have at most {} entries", max_push_mirrors));
   }
+  for (push_mirror::RuleSettings& rule : out.rules) {
+    for (const push_mirror::RuleSettings& other : out.rules) {
+      if (!other.reverse_user.empty()) rule.site_users.push_back(other.reverse_user);
+    }
+  }
   config.extensions.set(std::move(out));
 }
 

@@ -4,14 +4,21 @@
 #include <array>
 #include <utility>
 
+#include "base/oci/relay.h"
+
 namespace hansa::push_mirror {
 namespace {
 
-// Each site sees its own order of pushes and its own pulls, so its retention must not judge the other site's tags.
+// Only a client's delete travels in every direction. Any other removal follows the copies away from the image's origin,
+// because each site sees only its own order of pushes and its own pulls. For example, if an image went from east to
+// west to north, east's retention removes it at all three, and west's only at west.
 bool has_expired_copy(const Item& item) {
   const ItemRecord& record = item.record;
-  if (!item.expired || record.seen == 0 || item.expired->pushed < record.seen) return false;
-  return !record.sent || item.expired->from_target;
+  if (record.seen == 0 || item.removal == Removal::client) return false;
+  // After an unconfirmed write, the target may still have the earlier value, which may be its own.
+  if (!record.sent || (record.shared && !record.sending.empty())) return true;
+  if (item.removal == Removal::relayed_retention || item.removal == Removal::relayed_unknown) return false;
+  return record.forwarded || (item.expired && item.expired->from_site);
 }
 
 State state_after_deletion(const Item& item, bool deletes) {
@@ -57,6 +64,20 @@ std::string_view to_string(State state) {
   return names.at(std::to_underlying(state));
 }
 
+Removal removal_of(const catalog::ActivityRecord& entry, bool by_site_user) {
+  if (entry.action == catalog::cause::retention) return Removal::retention;
+  if (entry.action != catalog::cause::deletion && entry.action != catalog::cause::restore) return Removal::unknown;
+  const std::string& relayed = entry.author.relayed;
+  if (relayed == oci::relay::client || (relayed.empty() && !by_site_user)) return Removal::client;
+  return relayed == oci::relay::retention ? Removal::relayed_retention : Removal::relayed_unknown;
+}
+
+std::string_view relay_cause(Removal removal) {
+  if (removal == Removal::client) return oci::relay::client;
+  const bool by_retention = removal == Removal::retention || removal == Removal::relayed_retention;
+  return by_retention ? oci::relay::retention : oci::relay::unknown;
+}
+
 State state_of(const Item& item, bool deletes) {
   if (!item.local) return state_after_deletion(item, deletes);
   const ItemRecord& record = item.record;
@@ -74,6 +95,7 @@ ItemRecord current_record(const Item& item) {
   ItemRecord record = without_problem(item.record);
   record.seen = item.pushed();
   if (item.id.tag() == nullptr) record.subject = item.subject;
+  if (item.local) record.forwarded = item.local->from_site || (record.forwarded && record.shared == item.value());
   if (item.local && item.local->from_target) {
     // Both sites had this value, even if the target has changed or deleted it before this site could look.
     record.shared = item.local->digest;

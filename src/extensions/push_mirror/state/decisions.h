@@ -7,6 +7,7 @@
 #include <optional>
 #include <string_view>
 
+#include "catalog/records/activity_records.h"
 #include "extensions/push_mirror/state/records.h"
 
 namespace hansa::push_mirror {
@@ -22,13 +23,27 @@ struct Local {
   std::uint64_t manifests = 1;  // It and those of its children that exist.
   bool is_new = false;          // It was pushed in the rule's present epoch and under its present mapping.
   bool from_target = false;     // It is new, and the target pushed it.
+  bool from_site = false;       // The push mirror of any site pushed it. Once the record has it, this may be false.
 };
+
+// Why this registry no longer has an item.
+enum class Removal : std::uint8_t {
+  client,             // A client deleted it, here or at a site that said so.
+  retention,          // The retention of this site removed it.
+  unknown,            // The history does not say, so it may have been that too.
+  relayed_retention,  // Another site deleted it here and named retention as the cause.
+  relayed_unknown,    // Another site deleted it here and named no cause, as earlier versions do.
+};
+// `entry` is the activity that removed the item. `by_site_user` says that its author is the user of another site.
+Removal removal_of(const catalog::ActivityRecord& entry, bool by_site_user);
+// Returns what the target is told about the delete (base/oci/relay.h).
+std::string_view relay_cause(Removal removal);
 
 // From `replicated` on, a later state is further from having arrived.
 enum class State : std::uint8_t {
   ignored,   // The rule does not select it, or it exists nowhere.
   obsolete,  // Only a useless record is left.
-  expired,   // Retention removed what the target had first. The record does not say yet that the target keeps it.
+  expired,   // No client deleted it, and the target must keep it. The record does not say so yet.
   kept,      // It was deleted here, and the target keeps it.
   replicated,
   pending,
@@ -44,9 +59,10 @@ struct Item {
   ItemId id;
   oci::RepositoryName destination = {};
   std::optional<Local> local = {};
-  std::optional<Local> expired = {};  // The tag that retention has removed, for as long as the catalog knows it.
-  bool deleted_by_target = false;     // The history says that the other site has deleted it here.
-  Value subject = {};                 // Set for an attachment: a referrer, or one of cosign's tags.
+  std::optional<Local> expired = {};   // The tag that retention has removed, for as long as the catalog knows it.
+  Removal removal = Removal::unknown;  // Only without `local`.
+  bool deleted_by_target = false;      // The history says that the other site has deleted it here.
+  Value subject = {};                  // Set for an attachment: a referrer, or one of cosign's tags.
   bool subject_exists = false;
   bool selected = false;
   bool has_tag_above = true;  // False for an attachment that no tag keeps, which the target may collect at any time.

@@ -13,16 +13,37 @@
 namespace hansa::push_mirror {
 namespace {
 
-// Returns empty text if the history has no change of the item.
-Result<std::string> last_changed_by(catalog::Snapshot& view, const ItemId& id) {
+// Returns a blank entry with the revisions 0 if the history has no readable change of the item.
+Result<catalog::Stored<catalog::ActivityRecord>> last_change_of(catalog::Snapshot& view, const ItemId& id) {
+  using Entry = catalog::Stored<catalog::ActivityRecord>;
   const std::string name =
       id.tag() != nullptr ? id.tag()->text()
                           : std::string(catalog::deleted_manifest_mark) + std::get<oci::Digest>(id.reference).text();
   HANSA_TRY(const auto changes, catalog::History(view).changes_of(id.repository, name, 1));
-  if (changes.empty()) return std::string();
+  if (changes.empty()) return Entry();
   HANSA_TRY(const auto stored, view.get(changes.front().key));
-  return stored != nullptr ? catalog::decode_activity(stored->value).value_or(catalog::ActivityRecord{}).author.user
-                           : "";
+  if (stored == nullptr) return Entry();
+  auto record = catalog::decode_activity(stored->value);
+  return record ? Entry{*std::move(record), stored->create, stored->mod} : Entry();
+}
+
+bool is_site_user(const RuleSettings& settings, const std::string& user) {
+  return std::ranges::count(settings.site_users, user) > 0;
+}
+
+// Adds who made the item's last change, unless its record already covers that change.
+Result<void> read_last_change(catalog::Snapshot& view, const RuleSettings& settings, Item& item) {
+  if (item.local ? item.record.seen == item.pushed() : item.record_mod == 0) return {};
+  HANSA_TRY(const auto entry, last_change_of(view, item.id));
+  const catalog::Author& author = entry.record.author;
+  if (item.local) {
+    item.local->from_site = item.local->from_site || !author.relayed.empty();
+    return {};
+  }
+  item.deleted_by_target = !settings.reverse_user.empty() && author.user == settings.reverse_user;
+  // An entry that precedes the last known push describes an earlier value.
+  if (entry.create > item.record.seen) item.removal = removal_of(entry.record, is_site_user(settings, author.user));
+  return {};
 }
 
 constexpr std::size_t rows_per_page = 200;
@@ -109,7 +130,8 @@ Result<void> ItemReader::read_local(Item& item, bool& is_mirrored) {
                  .pushed = pushed,
                  .pushed_ms = stored.record.pushed_ms,
                  .is_new = is_new,
-                 .from_target = is_new && !reverse_user.empty() && stored.record.pushed_by == reverse_user};
+                 .from_target = is_new && !reverse_user.empty() && stored.record.pushed_by == reverse_user,
+                 .from_site = is_site_user(rule_.settings, stored.record.pushed_by)};
   };
   const auto take = [&](const oci::Digest& digest, const auto& stored) {
     item.local = describe(digest, stored);
@@ -130,10 +152,7 @@ Result<void> ItemReader::read_local(Item& item, bool& is_mirrored) {
     item.subject = stored ? stored->record.subject : item.record.subject;
     if (stored && item.subject) take(digest, *stored);
   }
-  if (!item.local && item.record_mod != 0 && !rule_.settings.reverse_user.empty()) {
-    HANSA_TRY(const std::string user, last_changed_by(view_, item.id));
-    item.deleted_by_target = user == rule_.settings.reverse_user;
-  }
+  HANSA_CHECK(read_last_change(view_, rule_.settings, item));
   if (!item.local) return {};
   // An image beyond the limit is never sent, so it must differ from every record.
   const auto manifests = manifests_of(repository, item.local->digest);

@@ -26,6 +26,7 @@ void for_fields(Is<ItemRecord> auto& record, auto field) {
   field.sparse("shared", record.shared);
   field.sparse("sending", record.sending);
   field.sparse("sent", record.sent);
+  field.sparse("forwarded", record.forwarded);
   field.sparse("manifests", record.manifests);
   field.sparse("seen", record.seen);
   field.sparse("subject", record.subject);

@@ -52,6 +52,7 @@ struct ItemRecord : catalog::RecordBase {
   // Values that this site may have written since. Each is recorded before the write, whose outcome can be lost.
   std::vector<oci::Digest> sending;
   bool sent = false;            // This site wrote the value there. Otherwise the target had it first.
+  bool forwarded = false;       // This site got the value from another site.
   std::uint64_t manifests = 0;  // How many manifests of `shared` were sent. An index can get its children later.
   catalog::Revision seen = 0;   // The push at this site to which the members below apply, or 0 for its deletion.
   Value subject;                // Of a referrer.

@@ -99,7 +99,8 @@ io::Task<Result<void>> Remover::remove_one(Item& item, std::optional<Uses>& uses
     if (is_tagged) co_return co_await writer_.save(item, after_keeping(item));
   }
   if (item.id.tag() != nullptr) {
-    const auto deleted = co_await target.delete_manifest(item.destination, item.id.reference);
+    const auto deleted =
+        co_await target.delete_manifest(item.destination, item.id.reference, relay_cause(item.removal));
     const ErrorCode code = deleted ? ErrorCode::not_found : deleted.error().code;
     if (code != ErrorCode::not_found && code != ErrorCode::unsupported && code != ErrorCode::invalid) co_return deleted;
     // A registry that knows only digests may answer 404, too.
@@ -115,6 +116,7 @@ io::Task<Result<void>> Remover::remove_one(Item& item, std::optional<Uses>& uses
 io::Task<Result<bool>> Remover::is_subject_tagged(const Item& item, std::optional<Uses>& uses) {
   HANSA_CO_CHECK(co_await refresh_uses(item.destination, uses));
   HANSA_CO_TRY(const auto subjects, subjects_above(rule_, item));
+  if (subjects.size() > catalog::max_examined_owners) co_return true;  // The list is incomplete.
   for (const oci::Digest& subject : subjects) {
     const auto [first, last] = uses->of_manifest.equal_range(subject);
     for (auto entry = first; entry != last; ++entry) {
@@ -141,7 +143,7 @@ io::Task<Result<void>> Remover::remove_by_digest(const Item& item, const oci::Di
   if (uses->denial && item.id.tag() != nullptr) co_return *uses->denial;
   HANSA_CO_TRY(const auto turn, co_await deletions_.take(item.id.repository.text(), max_deletion_wait));
   HANSA_CO_CHECK(check_unused(item, digest, *uses));
-  auto deleted = co_await rule_.target->delete_manifest(item.destination, digest);
+  auto deleted = co_await rule_.target->delete_manifest(item.destination, digest, relay_cause(item.removal));
   if (!deleted) co_return std::move(deleted).error().with_context("failed to delete " + digest.text());
   if (item.id.tag() != nullptr) co_return Result<void>{};
   co_return co_await rule_.target->unlist_referrer(item.destination, *item.subject, digest);

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "base/oci/relay.h"
 #include "base/strings.h"
 #include "host/api/api.h"
 #include "host/api/distribution/common.h"
@@ -81,9 +82,11 @@ Result<registry::ManifestPush> push_of(const Call& call) {
 }
 
 auth::RequestOrigin origin_of(const http::Request& request) {
+  const std::string_view agent = request.headers.get("User-Agent").value_or("");
   return {.address = request.connection.client,
           .method = std::string(to_string(request.method)),
-          .user_agent = std::string(request.headers.get("User-Agent").value_or(""))};
+          .user_agent = std::string(agent),
+          .relayed = std::string(oci::relay::cause_of(request.headers.get(oci::relay::header).value_or(""), agent))};
 }
 
 }  // namespace

@@ -6,6 +6,7 @@
 
 #include "base/io/http_retry.h"
 #include "base/io/wait.h"
+#include "base/oci/relay.h"
 #include "net/upstream/remote/documents.h"
 #include "net/upstream/remote/remote_client.h"
 
@@ -148,6 +149,7 @@ io::Task<Result<Reply>> Target::send_manifest(const oci::RepositoryName& reposit
   const bool by_tag = tag && manifest.digest.algorithm() == oci::Algorithm::sha256;
   Request request = push_request("PUT", repository, "manifests/" + (by_tag ? tag->tag.text() : manifest.digest.text()));
   request.headers = {{"Content-Type", manifest.parsed.media_type}};
+  request.headers.emplace_back(oci::relay::header, oci::relay::copy);
   request.body = manifest.body;
   if (tag && !by_tag) request.query = "?tag=" + tag->tag.text();
   if (tag && tag->previous) request.headers.emplace_back("If-Match", '"' + tag->previous->text() + '"');
@@ -186,9 +188,11 @@ io::Task<Result<void>> Target::edit_referrers_tag(const oci::RepositoryName& rep
   co_return Result<void>{};
 }
 
-io::Task<Result<void>> Target::delete_manifest(const oci::RepositoryName& repository, oci::Reference reference) {
+io::Task<Result<void>> Target::delete_manifest(const oci::RepositoryName& repository, oci::Reference reference,
+                                               std::string_view cause) {
   Request request = push_request("DELETE", repository, "manifests/" + oci::to_string(reference));
   request.right = Right::remove;
+  request.headers.emplace_back(oci::relay::header, cause);
   HANSA_CO_CHECK(co_await send(std::move(request)));
   co_return Result<void>{};
 }

@@ -60,7 +60,9 @@ class Target {
   // ErrorCode::precondition if the registry says that the tag has another value.
   io::Task<Result<void>> put_manifest(const oci::RepositoryName& repository, const ManifestUpload& manifest,
                                       std::optional<TagWrite> tag = std::nullopt);
-  io::Task<Result<void>> delete_manifest(const oci::RepositoryName& repository, oci::Reference reference);
+  // `cause` is a constant of base/oci/relay.h.
+  io::Task<Result<void>> delete_manifest(const oci::RepositoryName& repository, oci::Reference reference,
+                                         std::string_view cause);
   // Removes a referrer from the index at the referrers tag, if there is one.
   io::Task<Result<void>> unlist_referrer(const oci::RepositoryName& repository, const oci::Digest& subject,
                                          const oci::Digest& referrer) {
