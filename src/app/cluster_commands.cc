@@ -378,6 +378,7 @@ CLI::App* add_cluster_commands(CLI::App& app, ClusterArguments& out) {
   out.clear_alarm = add("clear-alarm", "Clear the metadata alarm and resume garbage collection", clear_alarm_help);
   out.recover = add("recover", "Continue from this voter after the etcd quorum is permanently lost", recover_help);
   out.recover->add_flag("--discard-newer", out.discard_newer, "Accept the loss of what only other voters had");
+  out.recover->add_option("--credentials", out.credentials, "What becomes of users, roles, robots and keys")->check(CLI::IsMember({"keep", "suspend"}));
   out.checkpoint = add("checkpoint", "Write a checkpoint of the commit log to the bucket now", checkpoint_help);
   out.raise_format =
       add("raise-format", "End an upgrade by switching to this version's newest format", raise_format_help);
@@ -415,8 +416,11 @@ int run_cluster_command(ClusterArguments arguments) {
   if (arguments.raise_format->parsed()) return show_answer(*config, "cluster raise-format");
   if (arguments.replicas->parsed()) return show_answer(*config, "cluster replicas " + arguments.count);
   if (arguments.init->parsed()) return run_init(arguments, *config);
-  if (arguments.recover->parsed())
-    return print_notes(recover_cluster(*config, {.discard_newer = arguments.discard_newer}));
+  if (arguments.recover->parsed()) {
+    Consent consent{.discard_newer = arguments.discard_newer};
+    if (!arguments.credentials.empty()) consent.suspend_credentials = arguments.credentials == "suspend";
+    return print_notes(recover_cluster(*config, consent));
+  }
   if (arguments.status->parsed()) return show_status(arguments, *config);
   if (arguments.may_stop->parsed()) return show_may_stop(arguments, *config);
   if (arguments.check_update->parsed()) return check_update(*config);

@@ -171,6 +171,6 @@ return. Stop the server first, then follow the printed instructions. Without --d
 command only says how far this machine's data reaches.
 
 Example:
-  hansa cluster recover --discard-newer config.json)";
+  hansa cluster recover --discard-newer --credentials suspend config.json)";
 
 }  // namespace hansa::cli

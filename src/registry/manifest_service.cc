@@ -40,7 +40,7 @@ Result<void> require_no_tag_collision(const catalog::Planning& planning, const o
 
 catalog::Author author_of_request(const auth::Access& who) {
   catalog::Author author = author_of(who.identity(), who.client());
-  author.relayed = who.origin().relayed;
+  if (who.origin() != nullptr) author.relayed = who.origin()->relayed;
   return author;
 }
 

@@ -1,5 +1,7 @@
 #include "catalog/records/record_kinds.h"
 
+#include <algorithm>
+
 namespace hansa::catalog {
 namespace {
 
@@ -63,7 +65,7 @@ constexpr RecordKind record_kinds[] = {
     {"account/cache/", InBackup::credential},
     {"account/key-hash/", InBackup::data},
     {"account/user/", InBackup::data},
-    {"account/local-user/", InBackup::data},
+    {"account/local-user/", InBackup::credential},
     {"account/local-admins", InBackup::data},
     {"account/totals/", InBackup::data},
     {"account/marks/", InBackup::data},
@@ -73,13 +75,13 @@ constexpr RecordKind record_kinds[] = {
     {"account/signing-keys", InBackup::omitted},
     {"account/logins-required", InBackup::omitted},
     // Namespaces.
-    {"namespace/", InBackup::data},
+    {"namespace/", InBackup::credential},
     {"namespace-open/", InBackup::data},
     {"account/namespaces", InBackup::data},
     {"account/robot/", InBackup::credential},
     {"description/", InBackup::data},
     // Keys for signatures.
-    {"trust/key/", InBackup::data},
+    {"trust/key/", InBackup::credential},
     {"trust/removed/", InBackup::data},
     {"trust/imported/", InBackup::data},
     {"trust/version", InBackup::data},
@@ -99,6 +101,15 @@ std::optional<InBackup> backup_rule_of(std::string_view key) {
     if (kind.key.ends_with('/') ? key.starts_with(kind.key) : key == kind.key) return kind.rule;
   }
   return std::nullopt;
+}
+
+std::vector<std::string_view> credential_prefixes() {
+  std::vector<std::string_view> prefixes;
+  for (const RecordKind& kind : record_kinds) {
+    if (kind.rule == InBackup::credential) prefixes.push_back(kind.key);
+  }
+  std::ranges::sort(prefixes);
+  return prefixes;
 }
 
 }  // namespace hansa::catalog

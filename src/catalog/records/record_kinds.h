@@ -8,6 +8,7 @@
 #include <cstdint>
 #include <optional>
 #include <string_view>
+#include <vector>
 
 namespace hansa::catalog {
 
@@ -20,5 +21,7 @@ enum class InBackup : std::uint8_t {
 
 // Returns nullopt if this version knows no such kind of record.
 std::optional<InBackup> backup_rule_of(std::string_view key);
+// Returns the key prefixes of the kinds with InBackup::credential, in key order.
+std::vector<std::string_view> credential_prefixes();
 
 }  // namespace hansa::catalog

@@ -6,6 +6,7 @@
 #include "extensions/accounts/login_requirement.h"
 #include "extensions/accounts/suspension.h"
 #include "extensions/accounts/times.h"
+#include "registry/auth/audited_change.h"
 
 namespace hansa::accounts {
 namespace {
@@ -80,13 +81,13 @@ io::Task<Result<std::string>> Management::revoke(CredentialKind kind, Selection 
   }
   if (kind == CredentialKind::session) {
     auto task = id.empty() ? accounts_.sessions().revoke_all(user) : accounts_.sessions().revoke(id, user);
-    HANSA_CO_TRY(const auto sessions, co_await std::move(task));
+    HANSA_CO_TRY(const auto sessions, co_await auth::audited_change(std::move(task)));
     for (const SessionRecord& session : sessions) record("session_revoked", actor, session.id, session.user);
     if (id.empty()) HANSA_CO_CHECK(co_await accounts_.signing_keys().revoke_tokens(user));
     co_return revoked_text(sessions.size());
   }
   auto task = id.empty() ? accounts_.api_keys().revoke_all(user) : accounts_.api_keys().revoke(id, user);
-  HANSA_CO_TRY(const auto api_keys, co_await std::move(task));
+  HANSA_CO_TRY(const auto api_keys, co_await auth::audited_change(std::move(task)));
   for (const ApiKeyRecord& key : api_keys) record("api_key_revoked", actor, key.id, key.user);
   co_return revoked_text(api_keys.size());
 }
@@ -119,7 +120,8 @@ io::Task<Result<std::string>> Management::enable_keys(Selection selection, Actor
 
 io::Task<Result<std::string>> Management::create_api_key(KeyRequest request, std::string address) {
   const Actor actor{.identity = request.creator, .address = std::move(address)};
-  HANSA_CO_TRY(const CreatedKey created, co_await accounts_.api_keys().create(std::move(request)));
+  HANSA_CO_TRY(const CreatedKey created,
+               co_await auth::audited_change(accounts_.api_keys().create(std::move(request))));
   record("api_key_created", actor, created.record.id, created.record.label);
   Json json = description_of(created.record, created.record.created_ms);
   json["apiKey"] = created.secret;
@@ -138,7 +140,7 @@ io::Task<Result<std::string>> Management::list_signing_keys() {
 
 io::Task<Result<std::string>> Management::rotate_signing_key(bool revoke_old, Actor actor) {
   const Rotation rotation = revoke_old ? Rotation::revoke_old : Rotation::keep_old;
-  HANSA_CO_TRY(std::string id, co_await accounts_.signing_keys().rotate(rotation));
+  HANSA_CO_TRY(std::string id, co_await auth::audited_change(accounts_.signing_keys().rotate(rotation)));
   record("signing_key_rotated", actor, std::move(id), revoke_old ? "the old keys were revoked" : "");
   co_return co_await list_signing_keys();
 }

@@ -113,7 +113,10 @@ Result<void> RecordReader::note_deletion(const std::string& key) {
   if (mod == 0) return {};  // Made-up credentials must not displace real ones.
   const MutexLock guard(mutex_);
   reported_deletions_.erase(key);
-  if (reported_deletions_.size() >= max_reported_deletions) reported_deletions_.erase(reported_deletions_.begin());
+  if (reported_deletions_.size() >= max_reported_deletions) {
+    reported_deletions_.clear();
+    distrusted_revision_ = view.revision();
+  }
   reported_deletions_.emplace(key, mod);
   return {};
 }
@@ -122,6 +125,7 @@ Result<bool> RecordReader::is_reported_deleted(const std::string& key) {
   HANSA_TRY(auto view, catalog_.snapshot());
   HANSA_TRY(const meta::Revision mod, view.mod_of(key));
   const MutexLock guard(mutex_);
+  if (distrusted_revision_ == view.revision()) return true;
   const auto found = reported_deletions_.find(key);
   return found != reported_deletions_.end() && found->second == mod;
 }

@@ -34,7 +34,8 @@ namespace hansa::accounts {
 // them. One client may use a quarter.
 inline constexpr std::size_t max_unknown_credentials = 1024;
 inline constexpr std::size_t cached_records = 2048;
-inline constexpr std::size_t max_reported_deletions = 4096;  // Beyond this, an arbitrary one is forgotten.
+// Beyond this, no credential is accepted from the view alone until the view has advanced.
+inline constexpr std::size_t max_reported_deletions = 4096;
 // How long a cached record is used without a look at the view. Revisions alone do not suffice, because they recur after
 // a restore.
 inline constexpr io::Duration record_recheck_interval = std::chrono::seconds(1);
@@ -141,6 +142,7 @@ class RecordReader {
                           max_unknown_credentials, PerClientQuota(max_unknown_credentials / 4)};
   Mutex mutex_;
   std::map<std::string, meta::Revision> reported_deletions_ HANSA_GUARDED_BY(mutex_);  // With the view's version.
+  std::optional<meta::Revision> distrusted_revision_ HANSA_GUARDED_BY(mutex_);  // See max_reported_deletions.
 };
 
 }  // namespace hansa::accounts

@@ -35,6 +35,17 @@ Result<std::optional<Record>> find_for_update(catalog::Snapshot& view, const std
   return find_record<Record>(view, key);
 }
 
+// Like find_for_update(), for a record that one commit changes several times. If `commit` already writes the key, that
+// value is removed from it and returned.
+template <class Record>
+Result<std::optional<Record>> take_for_update(catalog::Snapshot& view, const std::string& key, meta::Commit& commit) {
+  const auto written = std::ranges::find(commit.puts, key, &meta::Put::key);
+  if (written == commit.puts.end()) return find_for_update<Record>(view, key, commit);
+  HANSA_TRY(Record record, decode<Record>(written->value));
+  commit.puts.erase(written);
+  return std::optional(std::move(record));
+}
+
 template <class Record>
 void put_record(meta::Commit& commit, std::string key, Record record) {
   record.operation = commit.operation;

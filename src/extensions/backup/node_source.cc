@@ -43,6 +43,10 @@ io::Task<Result<UnlinkedBlobs>> find_unlinked_blobs(node::Node& node) {
     HANSA_CO_TRY(auto view, node.catalog().snapshot());
     HANSA_CO_TRY(manifests, view.unloaded(max_unloaded_manifests));
   }
+  if (manifests.size() == max_unloaded_manifests) {
+    co_return make_error(ErrorCode::too_many, "this node has not read " + std::to_string(max_unloaded_manifests) +
+        " or more large manifests, so blobs could be left out; run the command on a running node that has read them");
+  }
   UnlinkedBlobs found;
   for (const catalog::Snapshot::Unloaded& manifest : manifests) {
     const auto body = co_await registry::read_whole_blob(node.components().plane, manifest.repository, manifest.digest,

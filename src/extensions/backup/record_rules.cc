@@ -6,7 +6,7 @@
 #include "catalog/records/format_record.h"
 #include "catalog/records/record_kinds.h"
 #include "extensions/accounts/records.h"
-#include "extensions/accounts/suspension.h"
+
 
 namespace hansa::backup {
 namespace {
@@ -36,12 +36,6 @@ Result<RestoredRecord> without_sessions(const RecordEntry& record) {
   return RestoredRecord{.value = record.value};
 }
 
-Result<RestoredRecord> restored_credential(const RecordEntry& record, Credentials credentials) {
-  if (credentials == Credentials::keep) return RestoredRecord{.value = record.value};
-  HANSA_TRY(auto suspended, accounts::suspended_credential(record.key, record.value));
-  return RestoredRecord{.value = std::move(suspended)};
-}
-
 Result<RestoredRecord> settings_of_layout(const RecordEntry& record) {
   HANSA_TRY(const auto layout, catalog::decode_layout(record.value));
   if (layout.replicas == catalog::all_replicas) return RestoredRecord{};
@@ -62,11 +56,11 @@ bool is_restored(std::string_view key) {
   return is_backed_up(key) && rule_of(key) != catalog::InBackup::settings;
 }
 
-Result<RestoredRecord> restored_record(const RecordEntry& record, std::uint64_t rank_base, Credentials credentials) {
+Result<RestoredRecord> restored_record(const RecordEntry& record, std::uint64_t rank_base) {
   switch (rule_of(record.key)) {
     case catalog::InBackup::omitted: return RestoredRecord{};
     case catalog::InBackup::settings: return settings_of_layout(record);
-    case catalog::InBackup::credential: return restored_credential(record, credentials);
+    case catalog::InBackup::credential: 
     case catalog::InBackup::data: break;
   }
   if (record.key == catalog::format_key) {

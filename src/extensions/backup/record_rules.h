@@ -16,9 +16,6 @@ bool is_backed_up(std::string_view key);
 // Returns true if a restore writes the record itself, instead of omitting it or taking only its settings.
 bool is_restored(std::string_view key);
 
-// What a restore does with API keys and the credentials of cache nodes, some of which may have been revoked since.
-enum class Credentials : std::uint8_t { keep, suspend };
-
 struct RestoredRecord {
   std::optional<std::string> value = std::nullopt;  // Absent if the record is omitted.
   std::uint64_t earlier_rank = 0;  // The rank that it has from an earlier restore (catalog::restored_rank()).
@@ -27,6 +24,6 @@ struct RestoredRecord {
 
 // `rank_base` is the highest earlier rank of all records in the backup. Fails with ErrorCode::corrupt, or with
 // ErrorCode::unsupported if the record has or announces a newer format.
-Result<RestoredRecord> restored_record(const RecordEntry& record, std::uint64_t rank_base, Credentials credentials);
+Result<RestoredRecord> restored_record(const RecordEntry& record, std::uint64_t rank_base);
 
 }  // namespace hansa::backup

@@ -16,6 +16,7 @@
 #include "catalog/records/route.h"
 #include "host/node/components.h"
 #include "host/node/node.h"
+#include "extensions/backup/access/review.h"
 
 namespace hansa::backup {
 namespace {
@@ -72,8 +73,7 @@ class RecordRestorer {
     co_return co_await remove_earlier_records();
   }
 
-  io::Task<Result<void>> put(const std::vector<RecordEntry>& records, std::uint64_t rank_base,
-                             Credentials credentials) {
+  io::Task<Result<void>> put(const std::vector<RecordEntry>& records, std::uint64_t rank_base) {
     std::vector<meta::Put> batch;
     std::size_t bytes = 0;
     const Edit put_batch = [&batch](const catalog::Planning&, catalog::Draft& draft) -> Result<void> {
@@ -81,7 +81,7 @@ class RecordRestorer {
       return {};
     };
     for (const RecordEntry& record : records) {
-      HANSA_CO_TRY(auto restored, restored_record(record, rank_base, credentials));
+      HANSA_CO_TRY(auto restored, restored_record(record, rank_base));
       if (!restored.value) continue;
       const std::size_t size = record.key.size() + restored.value->size();
       if (batch.size() == records_per_commit || bytes + size > bytes_per_commit) {
@@ -264,7 +264,11 @@ io::Task<Result<void>> restore(RestorePorts ports, Destination& from, const Veri
   for (const oci::Digest& digest : generation.segments) {
     HANSA_CO_TRY(const Segment segment, co_await from.read_segment(digest));
     HANSA_CO_CHECK(co_await blobs.put(segment.blobs));
-    HANSA_CO_CHECK(co_await records.put(segment.records, verified.rank_base, credentials));
+    HANSA_CO_CHECK(co_await records.put(segment.records, verified.rank_base));
+  }
+  if (credentials == Credentials::suspend) {
+    ports.progress.begin("suspending access", 0);
+    HANSA_CO_CHECK(co_await suspend_grants(ports.node.catalog()));
   }
   if (after == AfterRestore::copy_to_etcd) {
     HANSA_CO_CHECK(co_await records.set_replicas(verified.replicas.value_or(catalog::all_replicas)));

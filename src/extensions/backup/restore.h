@@ -31,6 +31,9 @@ struct RestorePorts {
 // for stopped_nodes_wait until no node is registered, and otherwise fails with ErrorCode::conflict.
 io::Task<Result<void>> await_empty_registry(RestorePorts ports);
 
+// What a restore does with the grants (access/grants.h), some of which may have been revoked since.
+enum class Credentials : std::uint8_t { keep, suspend };
+
 enum class AfterRestore : std::uint8_t {
   serve,         // The registry is ready for use.
   copy_to_etcd,  // It stays unusable, and managed_etcd::copy_records() finishes the restore.

@@ -7,7 +7,7 @@
 #include <utility>
 
 #include "catalog/jobs/parallel.h"
-#include "catalog/records/record_kinds.h"
+#include "extensions/backup/access/grants.h"
 #include "extensions/backup/record_rules.h"
 
 namespace hansa::backup {
@@ -75,8 +75,9 @@ io::Task<Result<VerifiedGeneration>> verify(Destination& destination, Generation
   for (const oci::Digest& digest : generation.segments) {
     HANSA_CO_TRY(const Segment segment, co_await destination.read_segment(digest));
     for (const RecordEntry& record : segment.records) {
-      auto restored = restored_record(record, 0, Credentials::suspend);
+      auto restored = restored_record(record, 0);
       if (!restored) co_return std::move(restored).error().with_context("the record " + record.key);
+      HANSA_CO_CHECK(grants_in(record.key, record.value));
       out.rank_base = std::max(out.rank_base, restored->earlier_rank);
       if (restored->replicas) out.replicas = restored->replicas;
     }
@@ -92,7 +93,8 @@ io::Task<Result<std::uint64_t>> count_credentials(Destination& destination, Gene
   for (const oci::Digest& digest : generation.segments) {
     HANSA_CO_TRY(const Segment segment, co_await destination.read_segment(digest));
     for (const RecordEntry& record : segment.records) {
-      if (catalog::backup_rule_of(record.key) == catalog::InBackup::credential) ++count;
+      HANSA_CO_TRY(const auto grants, grants_in(record.key, record.value));
+      count += grants.size();
     }
   }
   co_return count;

@@ -25,7 +25,7 @@ struct VerifiedGeneration {
 // ErrorCode::unsupported if this version cannot restore the generation. Changes nothing.
 io::Task<Result<VerifiedGeneration>> verify(Destination& destination, Generation generation, ProgressMeter& progress);
 
-// Returns the number of robots, API keys and credentials of cache nodes. Reads no blob, and fails like verify().
+// Returns the number of grants (access/grants.h). Reads no blob, and fails like verify().
 io::Task<Result<std::uint64_t>> count_credentials(Destination& destination, Generation generation);
 
 }  // namespace hansa::backup

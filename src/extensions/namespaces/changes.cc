@@ -3,9 +3,11 @@
 #include <utility>
 
 #include "base/io/wait.h"
+#include "extensions/accounts/lifetime.h"
 #include "extensions/accounts/stored.h"
 #include "extensions/namespaces/queries.h"
 #include "extensions/namespaces/removal.h"
+#include "registry/auth/audited_change.h"
 
 namespace hansa::namespaces {
 namespace {
@@ -15,7 +17,8 @@ Editor editor_of(const Request& request, const Edit& edit) {
   // A mirror pulls with the administrator's credentials.
   return {.author = request.caller.author(),
           .is_admin = is_admin,
-          .may_publish = is_admin || !is_mirrored(edit.name, request.ports.configured()->claims)};
+          .may_publish = is_admin || !is_mirrored(edit.name, request.ports.configured()->claims),
+          .latest_expiry_ms = accounts::latest_expiry_for(request.ports.catalog, request.caller.identity())};
 }
 
 Error only_for_administrators(const char* what) {
@@ -63,7 +66,8 @@ io::Task<Result<Outcome>> commit_edit(const Request& request, const Edit& edit) 
   catalog::Planner planner = [&](const catalog::Planning& planning) {
     return plan_edit(planning, edit, editor, outcome);
   };
-  HANSA_CO_CHECK(co_await request.ports.catalog.submit(std::move(planner), catalog::Weight::heavy));
+  HANSA_CO_CHECK(
+      co_await auth::audited_change(request.ports.catalog.submit(std::move(planner), catalog::Weight::heavy)));
   for (const Change& change : outcome.changes) audit(request, edit.name, change);
   co_return outcome;
 }
@@ -309,7 +313,8 @@ Answer describe_repository(const Request& request) {
     return plan_describe(planning, edit, caller.author(), result);
   };
   HANSA_CO_CHECK(co_await request.ports.catalog.barrier());
-  HANSA_CO_TRY(const auto done, co_await request.ports.catalog.submit(std::move(planner), catalog::Weight::heavy));
+  HANSA_CO_TRY(const auto done,
+               co_await auth::audited_change(request.ports.catalog.submit(std::move(planner), catalog::Weight::heavy)));
   if (done.changed) audit(request, edit.repository.text(), {'~', "repository_described", "description", edit.text});
   co_return repository_json(edit.repository, result);
 }

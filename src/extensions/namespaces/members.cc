@@ -66,6 +66,24 @@ io::Task<Result<auth::Login>> People::find(const std::string& name, std::string 
                         .origin = origin};
 }
 
+Result<std::string> People::refusal_of(const auth::Login& login) const {
+  const std::string& name = login.identity.user;
+  if (login.origin == accounts::htpasswd_origin) return std::string();
+  const std::string origin =
+      login.origin.starts_with(accounts::workload_origin) ? std::string(accounts::workload_origin) : login.origin;
+  HANSA_TRY(const accounts::UserRecord account, account_of(catalog_, name));
+  const accounts::Binding* const binding = account.binding_of(origin);
+  if (binding != nullptr && binding->disabled) return std::string("the user is disabled, or suspended by a restore");
+  if (binding != nullptr && binding->withdrawn) return std::string("the identity provider no longer confirms the user");
+  if (file_.password_fingerprint(name)) {
+    if (!sources_.are_linked(origin, accounts::htpasswd_origin)) return std::string("the htpasswd file has the name");
+  } else if (origin == accounts::local_origin && sources_.file_has_line(name)) {
+    return std::string("the htpasswd file has a locked line for the user");
+  }
+  const auto others = api::conflicting_origins(account, origin, login.subject, sources_);
+  return binding != nullptr || others.empty() ? std::string() : "the name belongs to a user of " + others.front();
+}
+
 io::Task<Result<Member>> People::resolve(const MemberEdit& edit) const {
   Member member = edit.member;
   const std::string source_field = edit.path + "source";

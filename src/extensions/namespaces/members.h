@@ -25,6 +25,8 @@ class People {
   // without a barrier. Fails with invalid, and names `field` or `source_field`, unless there is exactly one such user.
   io::Task<Result<auth::Login>> find(const std::string& name, std::string source, const std::string& field,
                                      const std::string& source_field) const;
+  // Returns why every login of a user from find() is refused, or empty text.
+  Result<std::string> refusal_of(const auth::Login& login) const;
   // Returns the value for MemberEdit::resolved.
   io::Task<Result<Member>> resolve(const MemberEdit& edit) const;
   // Returns true if the user who was added no longer has the name.

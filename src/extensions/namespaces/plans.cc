@@ -3,6 +3,7 @@
 #include <fmt/core.h>
 
 #include <algorithm>
+#include <limits>
 #include <set>
 #include <tuple>
 #include <utility>
@@ -39,6 +40,9 @@ Result<void> edit_settings(const Edit& edit, const Editor& editor, Outcome& out)
   if (edit.is_public == true && !record.is_public && !editor.may_publish) {
     return field_error(ErrorCode::denied, "visibility",
                        "only an administrator may publish a namespace that a mirror fills");
+  }
+  if (edit.is_public && std::exchange(record.public_suspended, false) && !*edit.is_public) {
+    out.changes.push_back({'~', "namespace_changed", "visibility", "public (suspended) -> private"});
   }
   set("visibility", record.is_public, edit.is_public, [](bool on) { return std::string(on ? "public" : "private"); });
   set("description", record.description, edit.description, [](const std::string& text) { return format_json(text); });
@@ -182,6 +186,25 @@ Result<void> edit_robots(const catalog::Planning& planning, const Edit& edit, me
   return {};
 }
 
+// A credential that expires must not obtain a secret that outlives it, nor prolong or enable one that it may know.
+Result<void> check_lifetimes(catalog::Snapshot& view, const Edit& edit, std::int64_t latest_ms, const Outcome& out) {
+  const auto end_of = [](const RobotRecord& robot) {
+    return robot.expires_ms == 0 ? std::numeric_limits<std::int64_t>::max() : robot.expires_ms;
+  };
+  for (std::size_t i = 0; i < edit.robots.size(); ++i) {
+    const RobotRecord& after = out.robots[i].record;
+    HANSA_TRY(const auto before, accounts::find_record<RobotRecord>(view, keys::robot(edit.name, edit.robots[i].name)));
+    const bool gains = !before || before->secret_id != after.secret_id || end_of(after) > end_of(*before) ||
+                       (before->disabled && !after.disabled);
+    if (!gains || end_of(after) <= latest_ms) continue;
+    return field_error(
+        ErrorCode::denied, edit.robots[i].path + "expiresAt",
+        "the robot would outlive the token, certificate or API key of this request, which counts until " +
+            accounts::format_time(latest_ms) + "; use a password or the web UI, or an earlier expiry");
+  }
+  return {};
+}
+
 Result<void> begin_edit(const catalog::Planning& planning, const Edit& edit, const Editor& editor, meta::Commit& commit,
                         Outcome& out) {
   HANSA_TRY(auto stored, accounts::find_for_update<Namespace>(planning.view, keys::name_space(edit.name), commit));
@@ -240,6 +263,7 @@ Result<catalog::Plan> plan_edit(const catalog::Planning& planning, const Edit& e
     }
   }
   HANSA_CHECK(edit_robots(planning, edit, commit, outcome));
+  if (editor.latest_expiry_ms) HANSA_CHECK(check_lifetimes(planning.view, edit, *editor.latest_expiry_ms, outcome));
   // This also ends the state that an interrupted deletion has left.
   HANSA_TRY(const meta::Revision open, planning.view.mod_of(catalog::open_marker_key(edit.name)));
   if (open == 0) {
@@ -283,7 +307,7 @@ Result<Namespace> require_namespace(catalog::Snapshot& view, std::string_view na
 
 Result<void> note_change(const catalog::Planning& planning, const std::string& name, int added, meta::Commit& commit) {
   const std::string key(keys::index);
-  HANSA_TRY(auto stored, accounts::find_for_update<Index>(planning.view, key, commit));
+  HANSA_TRY(auto stored, accounts::take_for_update<Index>(planning.view, key, commit));
   Index index = std::move(stored).value_or(Index{});
   if (added > 0 && ++index.count > max_namespaces) {
     return field_error(ErrorCode::invalid, "name", fmt::format("there may be at most {} namespaces", max_namespaces));

@@ -21,7 +21,8 @@ inline constexpr std::size_t max_activity_entries = 8;  // Of one commit. The la
 struct Editor {
   catalog::Author author;
   bool is_admin = false;
-  bool may_publish = true;  // Whether it may make the namespace public.
+  bool may_publish = true;                            // Whether it may make the namespace public.
+  std::optional<std::int64_t> latest_expiry_ms = {};  // See accounts::latest_expiry_for().
 };
 
 struct Change {
@@ -55,6 +56,7 @@ Result<std::vector<accounts::RobotRecord>> robots_in(catalog::Snapshot& view, st
 // Fails with no_such_namespace(), or with exists if `version` is neither empty nor the current one.
 Result<Namespace> require_namespace(catalog::Snapshot& view, std::string_view name, std::string_view version = {});
 // Compares and writes the Index. `added` is 1 if the commit creates the namespace, and -1 if it deletes it.
+// A commit that changes several namespaces calls it for each.
 Result<void> note_change(const catalog::Planning& planning, const std::string& name, int added, meta::Commit& commit);
 
 Error no_such_namespace(std::string_view name);

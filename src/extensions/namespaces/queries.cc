@@ -106,8 +106,10 @@ Result<Json> members_json(const Request& request, const Namespace& record) {
   HANSA_TRY(auto view, request.ports.catalog.snapshot());
   Json members = Json::array();
   for (const Member& member : record.members) {
-    members.push_back(
-        {{member.is_group ? "group" : "user", member.name}, {"source", member.source}, {"role", member.role}});
+    members.push_back({{member.is_group ? "group" : "user", member.name},
+                       {"source", member.source},
+                       {"role", member.role_when_resumed()}});
+    if (member.is_suspended()) members.back()["suspended"] = true;
     HANSA_TRY(const bool stale, configured->people.is_stale(view, member));
     if (stale) members.back()["stale"] = true;
   }
@@ -149,34 +151,44 @@ Json decision_json(const auth::Access& access, auth::Action action, const oci::R
   return {{"allowed", access.may(action, repository)}, {"rule", rule_name(why.rule)}, {"explanation", why.text}};
 }
 
-Result<auth::Login> login_of_robot(catalog::Catalog& catalog, const std::string& user) {
+Json refusal_json(const std::string& reason) {
+  return {{"allowed", false}, {"rule", "none"}, {"explanation", reason}};
+}
+
+// Returns nullopt if the robot cannot log in.
+Result<std::optional<auth::Login>> login_of_robot(catalog::Catalog& catalog, const std::string& user) {
   HANSA_TRY(auto view, catalog.snapshot());
   const std::string key = std::string(accounts::keys::robot_prefix) + user.substr(auth::robot_prefix.size());
   HANSA_TRY(const auto robot, accounts::find_record<accounts::RobotRecord>(view, key));
   if (!robot) return field_error(ErrorCode::invalid, "as", "there is no such robot");
   if (robot->disabled || robot->suspended || robot->expired_at(io::unix_ms(catalog.wall_time()))) {
-    return field_error(ErrorCode::invalid, "as", "this robot cannot log in; it is disabled, suspended or expired");
+    return std::nullopt;
   }
   return auth::Login{.identity = {.user = user, .groups = {}, .method = auth::Method::robot},
                      .robot_role = auth::parse_role(robot->role).value_or(Role::none)};
 }
 
-// Returns the rights that `user` would have in this request.
-io::Task<Result<auth::Access>> access_as(const Request& request, std::string user) {
+// Decides as if `user` had sent this request.
+Answer decide_as(const Request& request, std::string user, auth::Action action, oci::RepositoryName repository) {
   const auto configured = request.ports.configured();
   HANSA_CO_CHECK(co_await request.ports.catalog.barrier());
   HANSA_CO_TRY(const auto current, co_await request.ports.directory.current(std::nullopt));
   auth::Login login;
   if (!auth::namespace_of_robot(user).empty()) {
-    HANSA_CO_TRY(login, login_of_robot(request.ports.catalog, user));
+    HANSA_CO_TRY(auto robot, login_of_robot(request.ports.catalog, user));
+    if (!robot) co_return refusal_json("this robot cannot log in; it is disabled, suspended or expired");
+    login = *std::move(robot);
   } else {
     const std::string field = "as";
     const std::string source_field = "source";
     HANSA_CO_TRY(login,
                  co_await configured->people.find(user, json_string(request.query, "source"), field, source_field));
+    HANSA_CO_TRY(const std::string refusal, configured->people.refusal_of(login));
+    if (!refusal.empty()) co_return refusal_json(refusal);
   }
   const auth::Credentials credentials = request.caller.credentials();
-  co_return auth::admit(configured->logins, credentials, std::move(login), current.table).access;
+  const auth::Admission admitted = auth::admit(configured->logins, credentials, std::move(login), current.table);
+  co_return decision_json(admitted.access, action, repository, true);
 }
 
 }  // namespace
@@ -242,8 +254,7 @@ Answer can_i(const Request& request) {
   }
   if (user.value_or("").empty()) co_return field_error(ErrorCode::invalid, "as", "must name a user or a robot");
   if (!caller.is_admin()) co_return field_error(ErrorCode::denied, "as", "only administrators may ask about others");
-  HANSA_CO_TRY(const auth::Access access, co_await access_as(request, *user));
-  co_return decision_json(access, *action, *repository, true);
+  co_return co_await decide_as(request, *user, *action, *repository);
 }
 
 Answer show_retention(const Request& request) {
@@ -300,6 +311,9 @@ Result<Json> namespace_json(const Request& request, const Namespace& record, Rol
   if (role == Role::owner && record.is_public && !configured->logins.own_token_service &&
       !configured->logins.token_service) {
     json["warnings"] = Json::array({"docker pulls without a login only if an administrator sets http.externalUrl"});
+  }
+  if (record.public_suspended || std::ranges::any_of(record.members, &Member::is_suspended)) {
+    json["warnings"].push_back("a restore has suspended roles or public access; see `hansa suspended list` on a node");
   }
   return json;
 }

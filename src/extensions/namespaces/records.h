@@ -30,6 +30,8 @@ std::string description(std::string_view repository);
 
 inline constexpr io::Duration default_keep_content_for = std::chrono::days(14);
 inline constexpr std::size_t remembered_changes = 32;
+// Precedes a role that a restore has suspended. No version knows the resulting role, so it grants nothing.
+inline constexpr std::string_view suspended_mark = "suspended ";
 
 struct Member {
   bool is_group = false;
@@ -37,12 +39,16 @@ struct Member {
   std::string source;   // An origin of accounts/records.h, or auth::file_group_source.
   std::string subject;  // See accounts::Binding. Empty for a group.
   std::string role;     // One that this version does not know grants nothing.
+
+  bool is_suspended() const { return role.starts_with(suspended_mark); }
+  std::string role_when_resumed() const { return role.substr(is_suspended() ? suspended_mark.size() : 0); }
 };
 
 // The id of the commit that wrote it is its version.
 struct Namespace : catalog::RecordBase {
   std::string name;
   bool is_public = false;
+  bool public_suspended = false;  // A restore has made it private until the operator resumes it.
   std::string description;
   std::vector<Member> members;
   std::int64_t keep_content_ms = io::milliseconds_in(default_keep_content_for);

@@ -5,6 +5,7 @@
 #include "base/io/wait.h"
 #include "base/json.h"
 #include "extensions/trust/records.h"
+#include "registry/auth/audited_change.h"
 
 namespace hansa::trust {
 
@@ -48,7 +49,7 @@ io::Task<Result<KeyChanges>> KeyStore::store_keys(Store store, std::string conte
   catalog::Planner planner = [&](const catalog::Planning& planning) {
     return plan_addition(planning, addition, changes);
   };
-  HANSA_CO_CHECK(co_await catalog_.submit(std::move(planner), catalog::Weight::heavy));
+  HANSA_CO_CHECK(co_await auth::audited_change(catalog_.submit(std::move(planner), catalog::Weight::heavy)));
   record("trust_key_added", actor, changes.added);
   record("trust_key_renamed", actor, changes.renamed);
   co_return changes;
@@ -59,7 +60,7 @@ KeyStore::Keys KeyStore::remove(std::string id, std::optional<Store> store, Acto
   catalog::Planner planner = [&](const catalog::Planning& planning) {
     return plan_removal(planning, id, store, removed);
   };
-  HANSA_CO_CHECK(co_await catalog_.submit(std::move(planner), catalog::Weight::heavy));
+  HANSA_CO_CHECK(co_await auth::audited_change(catalog_.submit(std::move(planner), catalog::Weight::heavy)));
   record("trust_key_removed", actor, removed);
   co_return removed;
 }
@@ -100,6 +101,7 @@ std::string keys_json(const std::vector<Key>& keys) {
              {"pem", key.pem()}};
     if (key.store != Store::cosign) entry["subject"] = key.subject;
     if (!key.expires.empty()) entry["expiresAt"] = key.expires;
+    if (key.suspended) entry["suspended"] = true;
   }
   return format_json({{"keys", std::move(list)}});
 }

@@ -53,6 +53,7 @@ struct Key {
   std::string name = {};
   std::string added_at = {};  // In the format of RFC 3339.
   std::string added_by = {};  // A user, or where the key came from.
+  bool suspended = false;     // A restore has brought it back, and it is not trusted until the operator resumes it.
 
   std::string pem() const;  // Returns JSON as it is.
 };

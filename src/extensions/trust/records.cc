@@ -25,7 +25,8 @@ void for_fields(Is<Key> auto& key, auto field) {
 
 namespace {
 
-constexpr std::string_view key_prefix = "trust/key/";
+// Precedes the store of a suspended key. An earlier version then knows no such store, and does not trust the key.
+constexpr std::string_view suspended_mark = "suspended ";
 constexpr std::string_view removed_prefix = "trust/removed/";
 constexpr std::string_view imported_prefix = "trust/imported/";
 constexpr std::string_view version_key = "trust/version";
@@ -37,19 +38,8 @@ std::string path_of(std::string_view prefix, const Key& key) {
 }
 
 Json record_fields(const Key& key) {
-  return with_fields({{"store", to_string(key.store)}, {"der", crypto::base64_encode(key.der)}}, key);
-}
-
-std::optional<Key> decode_key(std::string_view value) {
-  const Json json = parse_json(value);
-  const auto store = parse_store(json_string(json, "store"));
-  auto der = crypto::base64_decode(json_string(json, "der"));
-  Key key;
-  if (json_member(json, "f") != key_record_format || !store || !der || !read_fields(json, key, Strictness::lenient))
-    return std::nullopt;
-  key.store = *store;
-  key.der = *std::move(der);
-  return key;
+  const std::string store = std::string(key.suspended ? suspended_mark : "").append(to_string(key.store));
+  return with_fields({{"store", store}, {"der", crypto::base64_encode(key.der)}}, key);
 }
 
 // Collects the writes of one commit. The version record stands in for the compares of all other keys.
@@ -91,6 +81,27 @@ Error refused_change(std::string message) {
 
 }  // namespace
 
+std::optional<Key> decode_key(std::string_view value) {
+  const Json json = parse_json(value);
+  const std::string stored = json_string(json, "store");
+  const bool suspended = stored.starts_with(suspended_mark);
+  const auto store = parse_store(stored.substr(suspended ? suspended_mark.size() : 0));
+  auto der = crypto::base64_decode(json_string(json, "der"));
+  Key key;
+  if (json_member(json, "f") != key_record_format || !store || !der || !read_fields(json, key, Strictness::lenient))
+    return std::nullopt;
+  key.store = *store;
+  key.suspended = suspended;
+  key.der = *std::move(der);
+  return key;
+}
+
+Result<catalog::Plan> plan_suspension(const catalog::Planning& planning, const std::vector<Key>& keys) {
+  KeyCommit commit(planning);
+  for (const Key& key : keys) HANSA_CHECK(commit.put(path_of(key_prefix, key), record_fields(key)));
+  return commit.finish();
+}
+
 Result<std::string> read_keys_version(catalog::Snapshot& view) {
   HANSA_TRY(const auto stored, view.get(version_key));
   return stored ? std::move(stored->value) : std::string();
@@ -123,8 +134,9 @@ Result<catalog::Plan> plan_addition(const catalog::Planning& planning, const Add
     if (same != stored.end()) {
       const bool renames = !addition.name.empty() && addition.name != same->name;
       if (renames) same->name = addition.name;
-      if (renames) HANSA_CHECK(commit.put(path_of(key_prefix, key), {{"name", same->name}}));
-      (renames ? changes.renamed : changes.kept).push_back(*same);
+      const bool resumes = !addition.is_import && std::exchange(same->suspended, false);
+      if (renames || resumes) HANSA_CHECK(commit.put(path_of(key_prefix, key), record_fields(*same)));
+      (resumes ? changes.added : (renames ? changes.renamed : changes.kept)).push_back(*same);
       continue;
     }
     HANSA_TRY(const meta::Revision removed, planning.view.mod_of(path_of(removed_prefix, key)));

@@ -1,4 +1,4 @@
-// The metadata records of the stored keys, and the planners that change them. Private to this module.
+// The metadata records of the stored keys, and the planners that change them.
 //
 //   trust/key/<store>/<id>       A key.
 //   trust/removed/<store>/<id>   Keeps an import from bringing back a key that an administrator has removed.
@@ -15,6 +15,13 @@
 #include "extensions/trust/keys.h"
 
 namespace hansa::trust {
+
+inline constexpr std::string_view key_prefix = "trust/key/";
+
+// Returns nullopt if this version cannot decode the record.
+std::optional<Key> decode_key(std::string_view value);
+// Stores Key::suspended of stored keys.
+Result<catalog::Plan> plan_suspension(const catalog::Planning& planning, const std::vector<Key>& keys);
 
 // Returns a text that differs after every change of the keys, also across a restore. It is empty before the first.
 Result<std::string> read_keys_version(catalog::Snapshot& view);

@@ -57,7 +57,8 @@ class CurrentRing {
       if (version == version_) return ring_;
       previous = ring_;
     }
-    HANSA_TRY(const auto keys, read_keys(view));
+    HANSA_TRY(auto keys, read_keys(view));
+    std::erase_if(keys, [](const Key& key) { return key.suspended; });
     auto ring = std::make_shared<const KeyRing>(keys, *previous);
     const MutexLock lock(mutex_);
     version_ = std::move(version);

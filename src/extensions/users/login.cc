@@ -47,6 +47,9 @@ io::Task<auth::Verdict> LocalLogin::verify(const auth::UserPassword& sent) {
   }
   if (user == nullptr || (!correct && shared_.of_local_users)) co_return std::nullopt;
   if (!correct) co_return auth::unauthenticated_error("the password is not that of the local user");
+  if (user->disabled && user->suspended) {
+    co_return auth::unauthenticated_error("a restore has suspended the local user; see hansa suspended list");
+  }
   if (user->disabled) co_return auth::unauthenticated_error("the local user is disabled");
   co_return auth::Login{.identity = {.user = user->name, .groups = {}, .method = auth::Method::htpasswd},
                         .password_fingerprint = user->login_stamp,

@@ -1,28 +1,27 @@
 #include "extensions/users/management.h"
 
 #include <algorithm>
-#include <chrono>
 #include <map>
 #include <utility>
 #include <vector>
 
 #include "base/io/wait.h"
 #include "base/strings.h"
+#include "extensions/accounts/lifetime.h"
 #include "extensions/accounts/stored.h"
 #include "extensions/accounts/times.h"
 #include "extensions/history/owners.h"
+#include "extensions/users/password_file.h"
 #include "extensions/users/passwords.h"
+#include "registry/auth/audited_change.h"
 
 namespace hansa::users {
 namespace {
 
 constexpr std::size_t stamp_bytes = 12;
-constexpr io::Duration max_commit_time = std::chrono::seconds(30);
 
-// A client that leaves does not cancel the commit, because it could otherwise make a change without its audit line.
 io::Task<Result<catalog::Submitted>> submit_to_end(catalog::Catalog& catalog, catalog::Planner planner) {
-  return io::uncancelled(
-      io::with_deadline(max_commit_time, catalog.submit(std::move(planner), catalog::Weight::heavy)));
+  return auth::audited_change(catalog.submit(std::move(planner), catalog::Weight::heavy));
 }
 
 // Returns `plan` with an entry of the activity log.
@@ -74,7 +73,8 @@ Result<ImportWork> work_of_import(catalog::Snapshot& view, const PasswordHashes&
   for (const auto& [name, hash] : hashes) {
     HANSA_TRY(const auto user, accounts::find_record<User>(view, key_of(name)));
     if (hash.empty()) {
-      if (user && !user->disabled) work.changes.push_back({.name = name, .change = {.disabled = true}});
+      if (user && (!user->disabled || user->suspended))
+        work.changes.push_back({.name = name, .change = {.disabled = true}});
       work.names["locked"].push_back(name);
     } else if (!user) {
       HANSA_TRY(const auto record, accounts::find_record<accounts::UserRecord>(view, accounts::keys::user(name)));
@@ -93,6 +93,28 @@ Result<ImportWork> work_of_import(catalog::Snapshot& view, const PasswordHashes&
     }
   }
   return work;
+}
+
+Result<std::vector<Edit>> edits_for_file(catalog::Snapshot& view, const PasswordHashes& hashes) {
+  std::vector<Edit> edits;
+  for (const auto& [name, hash] : hashes) {
+    HANSA_TRY(const auto user, accounts::find_record<User>(view, key_of(name)));
+    if (!user || (!hash.empty() && (!user->hash_imported || user->password_hash == hash))) continue;
+    const unsigned cost = bcrypt_cost_of(hash);
+    const unsigned rounds = sha_rounds_of(hash);
+    if (cost + rounds > 0 && cost <= max_bcrypt_cost && rounds <= max_sha_rounds) {
+      edits.push_back({.name = name, .change = {.version = user->operation}, .password_hash = hash});
+    } else if (!user->disabled || user->suspended) {
+      edits.push_back({.name = name, .change = {.disabled = true}, .follows_file = true});
+    }
+  }
+  return edits;
+}
+
+Result<void> check_may_set_password(catalog::Catalog& catalog, const accounts::Actor& actor) {
+  if (!accounts::latest_expiry_for(catalog, actor.identity)) return {};
+  return field_error(ErrorCode::denied, "password",
+                     "would outlive the API key of this request, which expires; use a password or the web UI");
 }
 
 // One commit can change each record of totals only once.
@@ -115,6 +137,7 @@ Json Management::describe(const User& user) const {
           {"groups", user.groups},
           {"admin", user.admin},
           {"disabled", user.disabled},
+          {"suspended", user.disabled && user.suspended},
           {"inHtpasswd", ports_.sources().file_has_line(user.name)},
           {"createdAt", accounts::format_time(user.created_ms)},
           {"passwordSetAt", accounts::format_time(user.password_set_ms)},
@@ -169,6 +192,7 @@ io::Task<Result<Json>> Management::create(NewUser user, accounts::Actor actor) {
     co_return field_error(ErrorCode::exists, "name",
                           "\"" + user.name + "\" is in the htpasswd file; import the file, or choose another name");
   }
+  HANSA_CO_CHECK(check_may_set_password(ports_.catalog, actor));
   HANSA_CO_TRY(const Edit edit, co_await prepare(std::move(user.name), std::move(user.values), actor));
   const api::UserSources sources = ports_.sources();
   User created;
@@ -205,6 +229,7 @@ io::Task<Result<Json>> Management::update(std::string name, Change change, accou
   if (change.disabled == true && ports_.file.password_fingerprint(name)) co_return no_effect("disabled");
   // An administrator who cannot log in would allow the removal of the last one who can.
   if (change.admin == true && ports_.sources().file_has_line(name)) co_return no_effect("admin");
+  if (change.password) HANSA_CO_CHECK(check_may_set_password(ports_.catalog, actor));
   HANSA_CO_TRY(const Edit edit, co_await prepare(std::move(name), std::move(change), actor));
   HANSA_CO_TRY(const User changed, co_await apply(edit, actor));
   co_return describe(changed);
@@ -245,7 +270,23 @@ io::Task<void> Management::remove_ended_keys(const std::string& name, const acco
   } while (removed.size() == accounts::max_keys_per_edit);
 }
 
+io::Task<Result<void>> Management::follow_file(const PasswordHashes& hashes) {
+  const accounts::Actor actor{.identity = {}, .address = "htpasswd file"};
+  auto read = [&](catalog::Snapshot& view) { return edits_for_file(view, hashes); };
+  HANSA_CO_TRY(std::vector<Edit> edits, co_await read_current(ports_.catalog, std::move(read)));
+  for (Edit& edit : edits) {
+    edit.stamp = ports_.random.hex(stamp_bytes);
+    HANSA_CO_CHECK(co_await apply(edit, actor));
+    ports_.log.info(edit.change.disabled ? "disabled a local user whose htpasswd line is locked or cannot be imported"
+                                         : "gave an imported user the new password of the htpasswd file",
+                    {{"user", edit.name}});
+    if ((co_await io::current_context()).cancelled()) co_return make_error(ErrorCode::cancelled, "the server stops");
+  }
+  co_return Result<void>{};
+}
+
 io::Task<Result<Json>> Management::import_hashes(PasswordHashes hashes, accounts::Actor actor) {
+  HANSA_CO_CHECK(check_may_set_password(ports_.catalog, actor));
   const api::UserSources sources = ports_.sources();
   auto read = [&](catalog::Snapshot& view) { return work_of_import(view, hashes, sources); };
   HANSA_CO_TRY(ImportWork work, co_await read_current(ports_.catalog, std::move(read)));

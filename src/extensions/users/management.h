@@ -53,6 +53,8 @@ class Management {
   // the users whom the file locks. If a new name belongs to another source, it changes nothing.
   // It needs a commit for every few users. After an outage or a concurrent change, a repetition adds the rest.
   io::Task<Result<Json>> import_hashes(PasswordHashes hashes, accounts::Actor actor);
+  // Like an import of the htpasswd file that is in force, but creates no user.
+  io::Task<Result<void>> follow_file(const PasswordHashes& hashes);
 
  private:
   Json describe(const User& user) const;

@@ -31,6 +31,7 @@ User with_edit(User user, const Edit& edit, const catalog::Planning& planning) {
   user.groups = change.groups.value_or(user.groups);
   user.admin = change.admin.value_or(user.admin);
   user.disabled = change.disabled.value_or(user.disabled);
+  if (change.disabled) user.suspended = false;
   user.operation = planning.operation;
   return user;
 }
@@ -54,7 +55,7 @@ Result<void> require_other_administrator(catalog::Snapshot& view, const std::str
 Result<void> count_administrators(catalog::Snapshot& view, bool before, bool after, meta::Commit& commit) {
   if (before == after) return {};
   const std::string key(administrators_key);
-  HANSA_TRY(const auto stored, accounts::find_for_update<Administrators>(view, key, commit));
+  HANSA_TRY(const auto stored, accounts::take_for_update<Administrators>(view, key, commit));
   Administrators record = stored.value_or(Administrators{});
   record.count = after ? record.count + 1 : record.count - 1;
   accounts::put_record(commit, key, std::move(record));
@@ -140,7 +141,7 @@ Result<catalog::Plan> plan_update(const catalog::Planning& planning, const Edit&
   meta::Commit commit = accounts::empty_commit(planning);
   HANSA_TRY(const User before, find_to_edit(planning.view, edit, commit));
   result = with_edit(before, edit, planning);
-  if (before.administers() && !result.administers()) {
+  if (before.administers() && !result.administers() && !edit.follows_file) {
     HANSA_CHECK(require_other_administrator(planning.view, edit.name, sources, result.disabled ? "disabled" : "admin"));
   }
   HANSA_CHECK(count_administrators(planning.view, before.administers(), result.administers(), commit));
@@ -171,6 +172,20 @@ Result<catalog::Plan> plan_import(const catalog::Planning& planning, std::span<c
     append_commit(commit, *std::move(plan.commit));
   }
   return accounts::plan_of(std::move(commit));
+}
+
+Result<void> put_suspended(catalog::Snapshot& view, User user, bool suspended, meta::Commit& commit) {
+  const bool administered = user.administers();
+  user.suspended = user.disabled = suspended;
+  HANSA_CHECK(count_administrators(view, administered, user.administers(), commit));
+  const std::string account_key = accounts::keys::user(user.name);
+  HANSA_TRY(auto account, accounts::find_for_update<accounts::UserRecord>(view, account_key, commit));
+  if (account && account->bindings.contains(local)) {
+    account->bindings[local].disabled = suspended;
+    accounts::put_record(commit, account_key, *std::move(account));
+  }
+  accounts::put_record(commit, key_of(user.name), user);
+  return {};
 }
 
 Result<catalog::Plan> plan_remove_ended_keys(const catalog::Planning& planning, const std::string& name,

@@ -24,6 +24,8 @@ struct Edit {
   std::string password_hash = {};  // Of the new password, if there is one.
   std::string stamp = {};          // Random. It becomes the id of a new user, and each stamp that changes.
   std::string login_stamp = {};    // If set, the edit fails with unauthenticated unless the user still has it.
+  bool follows_file =
+      false;  // The htpasswd file has already made the change, so it may disable the last administrator.
 
   bool imports_hash() const { return !password_hash.empty() && !change.password; }
 };
@@ -40,6 +42,9 @@ Result<catalog::Plan> plan_delete(const catalog::Planning& planning, const Edit&
 // Creates several users, who must be no administrators and must differ in accounts::keys::totals().
 Result<catalog::Plan> plan_import(const catalog::Planning& planning, std::span<const Edit> edits,
                                   const api::UserSources& sources);
+
+// Adds to `commit` that a user, also the last administrator, is suspended or resumed. The caller compares its key.
+Result<void> put_suspended(catalog::Snapshot& view, User user, bool suspended, meta::Commit& commit);
 
 // Removes some of the keys that a new password or a deletion has ended. `removed` receives their ids, and is empty if
 // none is left.

@@ -13,6 +13,7 @@ void for_fields(Is<User> auto& user, auto field) {
   field("groups", user.groups);
   field("admin", user.admin);
   field("disabled", user.disabled);
+  field.sparse("suspended", user.suspended);
   field("hashImported", user.hash_imported);
   field("created", user.created_ms);
   field("passwordSet", user.password_set_ms);

@@ -32,6 +32,7 @@ struct User : catalog::RecordBase {
   std::vector<std::string> groups;  // Sorted.
   bool admin = false;
   bool disabled = false;
+  bool suspended = false;      // It is disabled by a restore, and not by an administrator.
   bool hash_imported = false;  // No password has been set since an import, so another import may replace the hash.
   std::int64_t created_ms = 0;
   std::int64_t password_set_ms = 0;

@@ -124,9 +124,7 @@ Error snapshot_needs_consent(const managed_etcd::BackupInfo& snapshot, const std
   return make_error(ErrorCode::precondition,
                     text +
                         ".\nIf the etcd data of a voter has survived, `hansa cluster recover` on that machine loses "
-                        "less, and so does `hansa restore` of a newer backup.\nTo go on, add --discard-newer, and "
-                        "--credentials keep or --credentials suspend for the API keys and the credentials of cache "
-                        "nodes, which may have been revoked since");
+                        "less, and so does `hansa restore` of a newer backup.\nTo go on, add --discard-newer. " + credentials_question);
 }
 
 Error recovery_needs_consent(const std::optional<server::ViewSummary>& view) {
@@ -138,7 +136,7 @@ Error recovery_needs_consent(const std::optional<server::ViewSummary>& view) {
   return make_error(ErrorCode::precondition,
                     text +
                         ".\nIf enough voters can be started to form a quorum, do that instead, which loses nothing. "
-                        "Otherwise use the surviving voter with the highest revision.\nTo go on, add --discard-newer");
+                        "Otherwise use the surviving voter with the highest revision.\nTo go on, add --discard-newer. " + credentials_question);
 }
 
 }  // namespace
@@ -185,7 +183,12 @@ Result<std::vector<std::string>> restore_cluster(const config::Config& config, c
 Result<std::vector<std::string>> recover_cluster(const config::Config& config, Consent consent) {
   Tools tools;
   HANSA_TRY(auto place, place_of(tools, config));
-  if (!consent.discard_newer) return recovery_needs_consent(view_of(tools, config, 0));
+  const auto view = view_of(tools, config, 0);
+  const bool needs_choice = !consent.suspend_credentials && (!view || view->grants_access);
+  if (!consent.discard_newer || needs_choice) return recovery_needs_consent(view);
+  // The etcd data may have a grant that the view lacks.
+  const bool suspend = consent.suspend_credentials.value_or(true);
+  HANSA_CHECK(server::note_restored_logins(*tools.disk, config.storage.root, suspend));
   io::asio::EventLoops loops(1);
   Result<managed_etcd::NewCluster> made = make_error(ErrorCode::internal, "the recovery did not run");
   {
@@ -200,8 +203,20 @@ Result<std::vector<std::string>> recover_cluster(const config::Config& config, C
         loops.executor(0), managed_etcd::recover(std::move(ports), std::move(place.place), std::move(place.etcd)));
   }
   loops.stop();
-  if (!made) return std::move(made).error();
+  if (!made) {
+    // This member may return to the old cluster, whose access must stay as it is.
+    HANSA_CHECK(server::end_logins_of_restore(*tools.disk, config.storage.root, [](bool) { return Result<void>{}; }));
+    return std::move(made).error();
+  }
+  if (consent.suspend_credentials) made->notes.push_back(restored_access_note(suspend));
   return made->notes;
+}
+
+std::string restored_access_note(bool suspended) {
+  return std::string("Users must log in again. Local users, roles, public namespaces, robots, API keys, cache nodes and trusted keys ") +
+         (suspended ? "are suspended. Once a node runs, review them with `hansa suspended list`, repeat the later revocations, and run `hansa suspended resume --all`, or resume them in parts."
+                    : "that were revoked since are valid again, and so are old passwords.") +
+         " Namespaces, rules and releases of names that were made since are lost; repeat them before clients connect.";
 }
 
 }  // namespace hansa::cli

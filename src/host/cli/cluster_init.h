@@ -24,8 +24,13 @@ Result<InitResult> init_cluster(const config::Config& config);
 // The decisions that the operator must make before a cluster continues from older metadata.
 struct Consent {
   bool discard_newer = false;
-  std::optional<bool> suspend_credentials = std::nullopt;  // Only for a snapshot.
+  std::optional<bool> suspend_credentials = std::nullopt;
 };
+
+// What every kind of restore prints before and after the operator's decision about access.
+inline constexpr const char* credentials_question =
+    "Local users and their passwords, roles, public namespaces, robots, API keys, cache nodes and trusted keys may have been revoked since. Add --credentials suspend to refuse them until you have reviewed them, or --credentials keep to make all of them valid";
+std::string restored_access_note(bool suspended);
 
 // Restore a snapshot or recover from the local voter (see cluster/managed_etcd/backup.h). Both return instructions for
 // the operator, one per line, and fail like init_cluster(). Without the operator's consent they change nothing, and

@@ -9,6 +9,7 @@
 #include "net/pki/cluster_directory.h"
 #include "net/pki/files.h"
 #include "store/meta/sqlite/replica.h"
+#include "catalog/records/record_kinds.h"
 
 namespace hansa::server {
 namespace {
@@ -30,6 +31,10 @@ Result<std::optional<ViewSummary>> summarize_view(io::Disk& disk, io::Clock& clo
   HANSA_TRY(const auto replica, meta::sqlite::Replica::open(disk, clock, log, options, {}));
   ViewSummary summary{.revision = replica->position().revision};
   HANSA_TRY(const auto view, replica->read());
+  for (const std::string_view prefix : catalog::credential_prefixes()) {
+    HANSA_TRY(const auto first, view->range(prefix, "", 1));
+    summary.grants_access = summary.grants_access || !first.empty();
+  }
   for (std::string after;;) {
     HANSA_TRY(const auto page, view->range("tag/", after, summary_page));
     if (page.empty()) return std::optional(summary);

@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "registry/auth/audited_change.h"
 #include "registry/auth/cookie.h"
 
 namespace hansa::api {
@@ -34,7 +35,7 @@ io::Task<Result<std::vector<std::string>>> BrowserSessions::start(const auth::Cr
                                                                   accounts::Login login) {
   login.user_agent = credentials.user_agent;
   login.address = credentials.address;
-  HANSA_CO_TRY(std::string secret, co_await accounts_.sessions().start(login));
+  HANSA_CO_TRY(std::string secret, co_await auth::audited_change(accounts_.sessions().start(login)));
   audit_.record({.action = "session_started",
                  .user = login.user,
                  .method = auth::Method::session,
@@ -48,7 +49,7 @@ io::Task<Result<std::string>> BrowserSessions::end(const auth::Credentials& cred
   // The lookup comes first because it limits the work that made-up cookies cause.
   HANSA_CO_TRY(const auto session, co_await accounts_.sessions().find(id, credentials.client));
   if (!session) co_return std::string();
-  const auto ended = co_await accounts_.sessions().revoke(id, "");
+  const auto ended = co_await auth::audited_change(accounts_.sessions().revoke(id, ""));
   if (!ended && ended.error().code != ErrorCode::not_found) co_return ended.error();
   audit_.record({.action = "logout",
                  .user = session.record->user,
@@ -60,7 +61,8 @@ io::Task<Result<std::string>> BrowserSessions::end(const auth::Credentials& cred
 
 io::Task<Result<void>> BrowserSessions::end_for_provider(std::string origin, std::string subject,
                                                          std::string provider_session) {
-  HANSA_CO_TRY(const auto ended, co_await accounts_.sessions().revoke_by_provider(origin, subject, provider_session));
+  HANSA_CO_TRY(const auto ended, co_await auth::audited_change(
+                                     accounts_.sessions().revoke_by_provider(origin, subject, provider_session)));
   for (const accounts::SessionRecord& session : ended) {
     audit_.record({.action = "logout",
                    .user = session.user,

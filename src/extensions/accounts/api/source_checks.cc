@@ -1,6 +1,7 @@
 #include "extensions/accounts/api/source_checks.h"
 
 #include "base/io/wait.h"
+#include "registry/auth/audited_change.h"
 
 namespace hansa::api {
 namespace {
@@ -57,7 +58,7 @@ std::int64_t SourceChecks::now_ms() const {
 }
 
 io::Task<Result<void>> SourceChecks::revoke(accounts::Release what, std::string reason) {
-  HANSA_CO_TRY(const std::size_t count, co_await ports_.bindings.release(what));
+  HANSA_CO_TRY(const std::size_t count, co_await auth::audited_change(ports_.bindings.release(what)));
   if (count == 0 && !what.subject) co_return Result<void>{};
   ports_.log.info("released a name, and revoked the sessions and API keys of its former owner",
                   {{"user", what.user}, {"origin", what.origin}, {"count", count}, {"reason", reason}});

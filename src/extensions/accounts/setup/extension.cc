@@ -8,6 +8,7 @@
 #include "extensions/accounts/suspension.h"
 #include "host/server/extension.h"
 #include "host/server/metadata_restore.h"
+#include "extensions/backup/access/review.h"
 
 namespace hansa::server {
 namespace {
@@ -101,8 +102,9 @@ Result<void> AccountService::prepare_logins(const config::Config& config, auth::
   const config::Auth& configured = config.http.auth;
   const auto& own = configured.settings.get<config::Accounts>();
   if (next_ == nullptr && !config.storage.bucket) {
-    HANSA_CHECK(end_logins_of_restore(host_.disk, config.storage.root, [this](bool suspend) {
-      return wait_for_result(host_.loops.executor(0), accounts::end_restored_logins(accounts_, suspend));
+    HANSA_CHECK(end_logins_of_restore(host_.disk, config.storage.root, [this](bool suspend) -> Result<void> {
+      if (suspend) HANSA_CHECK(wait_for_result(host_.loops.executor(0), backup::suspend_grants(accounts_.catalog())));
+      return wait_for_result(host_.loops.executor(0), accounts::end_restored_logins(accounts_));
     }));
   }
   api_keys_ = configured.api_keys;

@@ -113,6 +113,9 @@ void print_damage(const backup::VerifiedGeneration& verified) {
   for (const auto& [digest, problem] : verified.damaged | std::views::take(max_printed_damage)) {
     std::fprintf(stderr, "hansa: %s\n", problem.c_str());
   }
+  if (verified.damaged.size() > max_printed_damage) {
+    std::fprintf(stderr, "hansa: and %zu more\n", verified.damaged.size() - max_printed_damage);
+  }
 }
 
 std::string describe_generation(const backup::Generation& generation) {

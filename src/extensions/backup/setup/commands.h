@@ -8,5 +8,6 @@ namespace hansa::cli {
 void add_backup_command(Commands& commands);
 void add_export_command(Commands& commands);
 void add_restore_command(Commands& commands);
+void add_suspended_command(Commands& commands);
 
 }  // namespace hansa::cli

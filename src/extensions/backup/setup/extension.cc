@@ -1,8 +1,9 @@
-// Lets `hansa backup` and `hansa export` read from the running server.
+// Lets `hansa backup` and `hansa export` read from the running server, and serves `hansa suspended`.
 #include "host/server/extension.h"
 #include "extensions/backup/setup/backup_verbs.h"
 #include "extensions/backup/setup/commands.h"
 #include "host/server/data_directory.h"
+#include "extensions/backup/access/review.h"
 
 namespace hansa::server {
 namespace {
@@ -14,6 +15,7 @@ class BackupExtension final : public Extension {
   Result<void> start(const config::Config& config, Endpoints& endpoints) override {
     source_ = backup::make_node_source(host_.node, host_.disk, host_.random, node_directory(config));
     endpoints.streaming_verbs["read"] = std::bind_front(&BackupExtension::read, this);
+    endpoints.verbs["suspended"] = std::bind_front(backup::review_grants, std::ref(host_.node.catalog()), host_.audit);
     return {};
   }
 
@@ -33,6 +35,7 @@ void add_backup_commands(cli::Commands& commands) {
   cli::add_backup_command(commands);
   cli::add_export_command(commands);
   cli::add_restore_command(commands);
+  cli::add_suspended_command(commands);
 }
 
 }  // namespace

@@ -24,6 +24,7 @@
 #include "host/server/data_directory.h"
 #include "net/pki/cluster_directory.h"
 #include "store/meta/etcd/grpc_channel.h"
+#include "extensions/backup/access/review.h"
 
 namespace hansa::cli {
 namespace {
@@ -65,20 +66,7 @@ bool suspends(const RestoreArguments& arguments) {
 }
 
 std::string logins_note(const RestoreArguments& arguments) {
-  std::string note = "Users must log in again. ";
-  if (suspends(arguments)) {
-    note +=
-        "API keys and the credentials of cache nodes are suspended. Review them with `hansa auth keys` and `hansa "
-        "cache list`, and enable those that are still wanted with `hansa auth enable` and `hansa cache enable`. "
-        "Robots are suspended too; see `hansa robots list`, `hansa robots enable` and `hansa robots resume`. ";
-  } else if (!arguments.credentials.empty()) {
-    note += "Robots, API keys and credentials of cache nodes that were revoked after the backup are valid again. ";
-  }
-  note +=
-      "Local users are as they were in the backup and are not suspended: those deleted or disabled since can log in, "
-      "and old passwords are valid again; see `hansa users list`. ";
-  note += "Members that were removed from namespaces since have their roles again; see `hansa namespaces members`. ";
-  return note + "Signature keys that were removed after the backup are trusted again; see `hansa trust list`.";
+  return arguments.credentials.empty() ? "Users must log in again." : restored_access_note(suspends(arguments));
 }
 
 bool has_file(const std::string& path) {
@@ -158,11 +146,7 @@ Result<void> check_credentials_choice(const RestoreArguments& arguments, Offline
   if (count == 0) return {};
   return make_error(ErrorCode::precondition,
                     "nothing was restored, because the generation has " +
-                        format_count(count, "robot, API key or credential of a cache node",
-                                     "robots, API keys and credentials of cache nodes") +
-                        ", which may have been revoked since " + generation.created +
-                        ".\nAdd --credentials suspend to refuse them until you have enabled them again, or "
-                        "--credentials keep to make all of them valid");
+                        format_count(count, "grant", "grants") + " of access as of " + generation.created + ".\n" + credentials_question);
 }
 
 Result<void> restore_content(const RestoreArguments& arguments, const config::Config& config, Logger& log) {
@@ -250,19 +234,20 @@ Result<std::vector<std::string>> restore_commit_log(const RestoreArguments& argu
   }
   if (arguments.discard_newer && arguments.credentials.empty()) {
     return make_error(ErrorCode::precondition,
-                      "nothing was restored, because the discarded changes may include the revocation of an API key or "
-                      "of a cache node.\nAdd --credentials suspend to refuse all of them until you have enabled them "
-                      "again, or --credentials keep to leave them valid");
+                      std::string("nothing was restored, because the discarded changes may include revocations.\n") + credentials_question);
   }
   HANSA_TRY(auto notes, OfflineNode(config, log).restore_log(arguments.source, arguments.discard_newer));
   if (arguments.credentials.empty()) return notes;
   OfflineNode offline(config, log);
   auto ended = offline.start();
+  if (ended && suspends(arguments)) {
+ended = run_interruptible(offline.executor(), backup::suspend_grants(offline.node().catalog()));
+}
   if (ended) {
     ended = run_interruptible(offline.executor(),
-                              accounts::end_restored_logins(accounts::of(offline.node()), suspends(arguments)));
+                              accounts::end_restored_logins(accounts::of(offline.node())));
   }
-  if (!ended) return std::move(ended).error().with_context("failed to end the restored logins; run the command again");
+  if (!ended) return std::move(ended).error().with_context("failed to end the restored access; start no node, and run the command again");
   notes.push_back(logins_note(arguments));
   return notes;
 }
@@ -284,7 +269,7 @@ void define_restore_command(CLI::App& app, RestoreArguments& arguments) {
           ->check(CLI::PositiveNumber);
   auto* allow_missing =
       command->add_flag("--allow-missing", arguments.allow_missing, "Restore even if blobs are missing or damaged");
-  command->add_option("--credentials", arguments.credentials, "What becomes of API keys and cache credentials")
+  command->add_option("--credentials", arguments.credentials, "What becomes of users, roles, robots and keys")
       ->check(CLI::IsMember({"keep", "suspend"}));
   auto* snapshot = command->add_flag("--snapshot", arguments.snapshot, "SOURCE is a snapshot of etcd, without blobs");
   snapshot->excludes(generation, allow_missing);

@@ -6,6 +6,7 @@
 #include "extensions/namespaces/queries.h"
 #include "host/api/api.h"
 #include "host/api/body.h"
+#include "host/api/caller.h"
 
 namespace hansa::namespaces {
 namespace {
@@ -59,8 +60,7 @@ io::Task<Result<Json>> read_json_body(api::Call& call) {
   api::BodyMemory::Reservation memory(*call.services.bodies, call.credentials.client);
   HANSA_CO_TRY(const std::string body,
                co_await api::read_body(call.request, max_request_bytes, Subject::request, memory));
-  // The client decides when the body arrives, and may have lost its rights by then.
-  HANSA_CO_TRY(call.caller, co_await call.services.authenticator.authenticate(call.credentials));
+  HANSA_CO_CHECK(co_await api::renew_caller(call));
   co_return parse_json(body);
 }
 

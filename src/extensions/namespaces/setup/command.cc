@@ -92,8 +92,12 @@ Result<NamespaceCall> namespace_call(const NamespacesArguments& arguments) {
 
 void print_namespace_members(const Json& name_space) {
   if (!json_member(name_space, "members").is_array()) return;
-  print_table(name_space["members"],
-              {{"USER", "user"}, {"GROUP", "group"}, {"SOURCE", "source"}, {"ROLE", "role"}, {"STALE", "stale"}});
+  print_table(name_space["members"], {{"USER", "user"},
+                                      {"GROUP", "group"},
+                                      {"SOURCE", "source"},
+                                      {"ROLE", "role"},
+                                      {"STALE", "stale"},
+                                      {"SUSPENDED", "suspended"}});
 }
 
 void print_namespace(const Json& name_space) {

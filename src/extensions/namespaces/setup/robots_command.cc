@@ -50,6 +50,22 @@ Result<NamespaceCall> robot_call(const RobotsArguments& arguments) {
   return NamespaceCall{.method = "POST", .path = namespaces::robots_path, .name = call.name, .body = call.body};
 }
 
+void warn_if_unusable(const Json& robot) {
+  const std::string name = json_string(robot, "username");
+  if (json_flag(robot, "expired")) {
+    std::printf("warning: the robot expired at %s and cannot log in; run `hansa robots update %s --expires TIME`\n",
+                json_string(robot, "expiresAt").c_str(), name.c_str());
+  }
+  if (json_flag(robot, "disabled")) {
+    std::printf("warning: the robot is disabled and cannot log in; run `hansa robots enable %s`\n", name.c_str());
+  }
+  if (json_flag(robot, "suspended")) {
+    std::printf(
+        "warning: a restore has suspended the robot; rotate its secret, or run `hansa robots enable %s` on a node\n",
+        name.c_str());
+  }
+}
+
 Result<void> run_robots_command(const RobotsArguments& arguments) {
   const std::string verb = arguments.verb();
   HANSA_TRY(const NamespaceCall call, robot_call(arguments));
@@ -63,6 +79,7 @@ Result<void> run_robots_command(const RobotsArguments& arguments) {
                                                 {"DISABLED", "disabled"},
                                                 {"SUSPENDED", "suspended"},
                                                 {"EXPIRES", "expiresAt"},
+                                                {"EXPIRED", "expired"},
                                                 {"DESCRIPTION", "description"}});
   } else if (verb == "resume") {
     std::printf("resumed %s\n", format_count(json_member(answer, "resumed").size(), "robot", "robots").c_str());
@@ -70,9 +87,7 @@ Result<void> run_robots_command(const RobotsArguments& arguments) {
     print_robot_secret(answer);
   } else {
     std::printf("%sd %s\n", verb.c_str(), json_string(answer, "username").c_str());
-    if (verb == "enable" && json_flag(answer, "suspended")) {
-      std::puts("A restore has suspended it. Rotate its secret, or run this command on a node.");
-    }
+    if (verb == "enable" || verb == "update") warn_if_unusable(answer);
   }
   return {};
 }
@@ -111,6 +126,7 @@ void define_robots_command(CLI::App& app, RobotsArguments& arguments) {
 void print_robot_secret(const Json& robot) {
   std::printf("user name: %s\nsecret:    %s\nThe secret is not shown again.\n", json_string(robot, "username").c_str(),
               json_string(robot, "secret").c_str());
+  warn_if_unusable(robot);
 }
 
 void add_robots_command(Commands& commands) {

@@ -9,6 +9,7 @@
 #include "extensions/push_mirror/state/commits.h"
 #include "host/api/api.h"
 #include "host/api/body.h"
+#include "host/api/caller.h"
 #include "host/api/operations.h"
 
 namespace hansa::push_mirror {
@@ -109,6 +110,7 @@ io::Task<Result<http::Response>> post_operation(Service service, api::Call& call
   api::BodyMemory::Reservation memory(*call.services.bodies, call.credentials.client);
   HANSA_CO_TRY(const std::string body,
                co_await api::read_body(call.request, api::small_body, Subject::request, memory));
+  HANSA_CO_CHECK(co_await api::renew_caller(call));
   co_return as_response(co_await run_operation(service, call.parameter, parse_json(body), call.access.identity().user));
 }
 
@@ -140,8 +142,11 @@ io::Task<Result<Json>> run_operation(Service service, std::string operation, Jso
     HANSA_CO_TRY(const auto mirror, service.mirrors.find(json_string(request, "mirror")));
     co_return co_await compare_sites(mirror->rule, request);
   }
-  HANSA_CO_TRY(Json answer, co_await change_mirror(service, operation, request));
-  service.log.info("changed a push mirror",
+  Result<Json> answer = co_await change_mirror(service, operation, request);
+  if (!answer && (answer.error().code == ErrorCode::invalid || answer.error().code == ErrorCode::not_found))
+    co_return answer;
+  // A change can take many commits, so one that was interrupted may have had an effect.
+  service.log.info(answer ? "changed a push mirror" : "failed to finish a change of a push mirror",
                    {{"operation", operation}, {"request", format_json(request)}, {"user", user}});
   co_return answer;
 }

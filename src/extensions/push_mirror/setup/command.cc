@@ -19,6 +19,7 @@
 #include "host/server/data_directory.h"
 #include "host/server/main_thread.h"
 #include "net/cloud/timestamp.h"
+#include "extensions/push_mirror/api/reports.h"
 
 namespace hansa::cli {
 namespace {
@@ -131,6 +132,9 @@ void print_push_mirror(const Json& mirror) {
   for (const Json& problem : json_member(mirror, "problems")) {
     text += fmt::format("  {}: {}: {}\n", json_string(problem, "state"), json_string(problem, "image"),
                         describe_difference(problem));
+  }
+  if (json_member(mirror, "problems").size() >= push_mirror::max_reported_problems) {
+    text += fmt::format("  Only the first {} are listed. For all differences: hansa push-mirrors compare {}\n", push_mirror::max_reported_problems, name);
   }
   if (json_number(mirror, "conflicts") > 0) {
     text += "  To end a conflict: hansa push-mirrors resolve " + name + " --image IMAGE --keep source|target\n";

@@ -15,6 +15,7 @@
 #include "extensions/search/graphql/limits.h"
 #include "extensions/search/graphql/response.h"
 #include "host/api/api.h"
+#include "host/api/caller.h"
 #include "net/http/protocol/text.h"
 #include "net/http/server/client_network.h"
 
@@ -110,6 +111,7 @@ io::Task<Result<http::Response>> Endpoint::handle(Call& call) {
     if (request.error().code != ErrorCode::invalid) co_return request.error();
     co_return graphql_response(400, graphql::request_error_response({{request.error().message, bad_input_code}}));
   }
+  if (call.request.method == http::Method::post) HANSA_CO_CHECK(co_await renew_caller(call));
   const std::size_t request_bytes =
       request->document.size() + request->operation_name.size() + graphql::memory_of(request->variables);
   HANSA_CO_CHECK(memory.grow_to(request_bytes));

@@ -5,6 +5,7 @@
 
 #include "host/api/api.h"
 #include "host/api/body.h"
+#include "host/api/caller.h"
 
 namespace hansa::api {
 namespace {
@@ -34,9 +35,7 @@ trust::Actor administrator(const Call& call) {
 Answer upload(trust::KeyStore& keys, Call& call, trust::Store store) {
   BodyMemory::Reservation memory(*call.services.bodies, call.credentials.client);
   HANSA_CO_TRY(std::string body, co_await read_body(call.request, trust::max_upload_bytes, Subject::request, memory));
-  // The client decides when the body arrives, and a key would outlast the end of its rights in the meantime.
-  HANSA_CO_TRY(const auth::Admission caller, co_await call.services.authenticator.authenticate(call.credentials));
-  if (!caller.privileges.admin) co_return auth::unauthenticated_error("the login has ended");
+  HANSA_CO_CHECK(co_await renew_caller(call));
   std::string name(call.request.query.get("name").value_or(""));
   co_return keys_response(co_await keys.add(store, std::move(body), std::move(name), administrator(call)));
 }

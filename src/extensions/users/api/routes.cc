@@ -7,6 +7,7 @@
 #include "base/strings.h"
 #include "host/api/api.h"
 #include "host/api/body.h"
+#include "host/api/caller.h"
 #include "registry/auth/stored_users.h"
 
 namespace hansa::users {
@@ -43,12 +44,11 @@ io::Task<Result<Json>> read_json_body(api::Call& call) {
   co_return parse_json(body);
 }
 
-// The client decides when the body arrives, and may have lost its rights by then.
 io::Task<Result<Json>> read_administrator_body(api::Call& call) {
   HANSA_CO_CHECK(check_may_change(call.caller));
   HANSA_CO_TRY(Json body, co_await read_json_body(call));
-  HANSA_CO_TRY(const auth::Admission caller, co_await call.services.authenticator.authenticate(call.credentials));
-  HANSA_CO_CHECK(check_may_change(caller));
+  HANSA_CO_CHECK(co_await api::renew_caller(call));
+  HANSA_CO_CHECK(check_may_change(call.caller));
   co_return body;
 }
 

@@ -128,6 +128,7 @@ Result<void> print_users(UsersClient& client, bool as_json) {
     print_table(all, {{"NAME", "name"},
                       {"ADMIN", "admin"},
                       {"DISABLED", "disabled"},
+                      {"SUSPENDED", "suspended"},
                       {"IN HTPASSWD", "inHtpasswd"},
                       {"PASSWORD SET", "passwordSetAt"},
                       {"GROUPS", "groups"}});
@@ -199,6 +200,10 @@ Result<void> run_users_command(const UsersArguments& arguments) {
   HANSA_TRY(const Json user, change_user(client, verb, arguments));
   const std::string done = verb == "reset-password" ? "reset the password of" : verb + "d";
   std::printf("%s %s\n", done.c_str(), arguments.name.c_str());
+  if (json_flag(user, "disabled") && verb != "disable" && verb != "delete") {
+    std::printf("warning: the user is %s and cannot log in; run `hansa users enable %s`\n",
+                json_flag(user, "suspended") ? "suspended by a restore" : "disabled", arguments.name.c_str());
+  }
   if (json_flag(user, "inHtpasswd")) std::puts("The htpasswd file also has this name, and decides about its logins.");
   return {};
 }

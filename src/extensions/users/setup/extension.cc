@@ -1,15 +1,18 @@
 // Connects local users to the chain, the routes and the admin socket.
 #include <memory>
+#include <optional>
 #include <string>
 #include <utility>
 
 #include "extensions/accounts/node_part.h"
 #include "extensions/accounts/setup/account_service.h"
 #include "extensions/users/api/routes.h"
+#include "extensions/users/file_follower.h"
 #include "extensions/users/login.h"
 #include "extensions/users/setup/commands.h"
 #include "extensions/users/setup/config.h"
 #include "host/server/extension.h"
+#include "host/server/main_thread.h"
 
 namespace hansa::server {
 namespace {
@@ -61,6 +64,7 @@ class LocalUsers final : public Extension {
                      .sources = [this] { return accounts_.sources(); }}) {}
 
   Result<void> prepare_logins(const config::Config& config, auth::AuthSettings& settings) override {
+    next_file_ = config.http.auth.local_users ? settings.users : std::nullopt;
     if (!config.http.auth.local_users) return {};
     const api::UserSources sources = accounts_.user_sources(config.http, settings);
     // Every password that the file refuses must reach LocalLogin, which evens out the time and then refuses it too.
@@ -75,6 +79,20 @@ class LocalUsers final : public Extension {
     return {};
   }
 
+  void commit_logins() override {
+    if (!next_file_) return;
+    io::Executor& executor = host_.loops.executor(0);
+    call_and_wait(executor, [&] {
+      if (!scope_) scope_.emplace(executor).spawn("follow the htpasswd file", follower_.run());
+      follower_.note(*next_file_);
+    });
+    next_file_.reset();
+  }
+
+  void stop() override {
+    if (scope_) close_and_wait(host_.loops.executor(0), *scope_);
+  }
+
   Result<void> start(const config::Config& config, Endpoints& endpoints) override {
     const bool enabled = config.http.auth.local_users;
     endpoints.verbs["users"] = std::bind_front(answer_users_request, enabled ? &management_ : nullptr);
@@ -87,6 +105,9 @@ class LocalUsers final : public Extension {
   Host& host_;
   AccountService& accounts_;
   users::Management management_;
+  users::FileFollower follower_{management_, host_.log};
+  std::optional<auth::Htpasswd> next_file_;  // From prepare_logins() to commit_logins().
+  std::optional<io::TaskScope> scope_;
 };
 
 }  // namespace

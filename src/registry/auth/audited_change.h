@@ -1,0 +1,20 @@
+// Runs a change that a line of the audit log follows. May be used on any executor.
+#pragma once
+
+#include <chrono>
+#include <utility>
+
+#include "base/io/wait.h"
+
+namespace hansa::auth {
+
+inline constexpr io::Duration max_audited_change_time = std::chrono::seconds(30);
+
+// A client that leaves does not cancel `change`, because it could otherwise make a change without its audit line. Fails
+// like `change`, or with ErrorCode::timeout after max_audited_change_time.
+template <class T>
+io::Task<Result<T>> audited_change(io::Task<Result<T>> change) {
+  return io::uncancelled(io::with_deadline(max_audited_change_time, std::move(change)));
+}
+
+}  // namespace hansa::auth
