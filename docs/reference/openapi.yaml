@@ -1249,6 +1249,7 @@ components:
                     algorithm: {type: string}
                     addedAt: {type: string, format: date-time}
                     addedBy: {type: string}
+                    suspended: {type: boolean, description: Present if a restore has suspended the key.}
                     pem: {type: string}
                     subject: {type: string, description: Only for a certificate.}
                     expiresAt: {type: string, format: date-time, description: Only for a certificate.}
@@ -1289,6 +1290,7 @@ components:
         groups: {type: array, items: {type: string}}
         admin: {type: boolean}
         disabled: {type: boolean}
+        suspended: {type: boolean, description: A restore has disabled the user.}
         inHtpasswd: {type: boolean, description: 'The htpasswd file of this node has the name, and decides about its logins.'}
         createdAt: {type: string, format: date-time}
         passwordSetAt: {type: string, format: date-time}
@@ -1324,6 +1326,7 @@ components:
               source: {type: string}
               role: &memberRole {type: string, enum: [reader, writer, maintainer, owner]}
               stale: {type: boolean, description: 'Present if the name is no longer that of the user who was added. Remove the member, and add the new user.'}
+              suspended: {type: boolean, description: Present if a restore has suspended the role. Setting the role resumes it.}
         history: *historySettings
         quota: *quota
         retention: *retention

@@ -106,7 +106,7 @@ class Generations(Case):
         credential = cache.create(server.config_file, 'site', '--trust-clients')
         bt.hansa(server, 'backup', self.backup)
         target = self.prepared()
-        self.assertRegex(refusal('restore', self.backup, target.config_file), '3 robots, API keys and(.|\n)*--credentials suspend')
+        self.assertRegex(refusal('restore', self.backup, target.config_file), '3 grants of access(.|\n)*--credentials suspend')
         self.assertFalse(target.root.exists())
 
         restored = self.restored('--credentials', 'suspend', **options)
@@ -246,7 +246,8 @@ class BadInput(Case):
         self.assertFalse((root / 'copies').exists())
 
     def test_restore_warns_of_the_keys_that_come_back(self):
-        self.assertIn('Signature keys that were removed', hansa('restore', self.backup, self.prepared().config_file).stdout)
+        restored = hansa('restore', '--credentials', 'keep', self.backup, self.prepared().config_file)
+        self.assertIn('trusted keys that were revoked since are valid again', restored.stdout)
 
     def test_unsuitable_places_are_refused(self):
         config = self.source.config_file

@@ -330,7 +330,7 @@ class OneNode(ht.TestCase):
         self.node.stop()
         shutil.rmtree(self.node.root)
         restored = ht.run(ht.BINARY, 'restore', '--credentials', 'keep', self.directory / 'backup', self.node.config_file)
-        self.assertRegex(restored.stdout, 'old passwords are valid again; see `hansa users list`')
+        self.assertRegex(restored.stdout, 'valid again, and so are old passwords')
         self.node.start()
         self.assertEqual(reads(url, *credentials), [ALLOWED, 401, 401, ALLOWED])
         hansa_users('reset-password', 'root', self.node.config_file, stdin='found-again\n')

@@ -21,6 +21,8 @@ export interface Member {
   role: Role;
   /** Whether the name is no longer that of the user who was added. */
   stale?: boolean;
+  /** Whether a restore has suspended the role. */
+  suspended?: boolean;
 }
 
 /** A caller without a role gets none of the optional fields. */

@@ -104,6 +104,7 @@ function MemberList({ namespace }: SectionProps) {
     <tr key={`${member.source} ${nameOf(member)}`}>
       <th scope="row">
         {member.user ?? member.group} {member.stale && <span class="badge warn">no longer this user</span>}
+        {member.suspended && <span class="badge warn">suspended by a restore</span>}
         <span class="detail">
           {member.user ? 'user' : 'group'}, {member.source}
         </span>

@@ -4,7 +4,7 @@ import { ConfirmDialog, Dialog, useDialog } from '../../components/Dialog';
 import { Card, Table, Time } from '../../components/display';
 import { Field, Form, FormDialog, textIn, verbatim } from '../../components/Form';
 import { NewSecret } from '../../components/NewSecret';
-import { Async, EmptyState } from '../../components/states';
+import { Async, EmptyState, Notice } from '../../components/states';
 import { toast } from '../../components/Toasts';
 import { refreshQueries, useQuery } from '../../lib/query';
 import { RoleField, roleIn } from './fields';
@@ -36,7 +36,11 @@ function valuesIn(fields: FormData, robot?: Robot) {
 }
 
 const RobotSecret = ({ robot, onClose }: { robot: Robot; onClose: () => void }) => (
-  <NewSecret what="the secret" secret={robot.secret!} user={robot.username} onClose={onClose} />
+  <>
+    {robot.expired && <Notice tone="warn">The robot has expired. The secret works once it has a later expiry.</Notice>}
+    {robot.disabled && <Notice tone="warn">The robot is disabled. The secret works once it is enabled.</Notice>}
+    <NewSecret what="the secret" secret={robot.secret!} user={robot.username} onClose={onClose} />
+  </>
 );
 
 function NewRobotDialog({ namespace, onClose }: NamespaceDialogProps) {

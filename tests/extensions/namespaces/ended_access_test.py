@@ -1,0 +1,145 @@
+"""Tests that access which has ended, or will end, stays so, and that the commands and the audit log say it."""
+import http.client
+import json
+import socket
+import struct
+import time
+
+import bucket_testing as bt
+import hansa_testing as ht
+import login_testing as lt
+import namespace_testing as nt
+import push_mirror_testing as pm
+import store_proxy
+import tokens
+import trust_testing as tt
+from namespace_testing import NAMESPACES, ROOT, call, ok, refusal, rights
+
+USERS = '/v2/_hansa/admin/users'
+ROBOTS = f'{NAMESPACES}/team/robots'
+ANN = nt.password_of('ann')
+
+
+class Case:
+    def start(self, config=None, **options):
+        settings = {'http': {'auth': {'localUsers': True, 'apikey': True}}}
+        ht.merge(settings, config or {})
+        self.node = self.server(config=settings, **options)
+        nt.create_root(self.node.config_file)
+        return f'http://127.0.0.1:{self.node.port}'
+
+    def hansa(self, *words, **options):
+        return ht.run(ht.BINARY, *words, self.node.config_file, **options)
+
+    def connect(self):
+        connection = http.client.HTTPConnection('127.0.0.1', self.node.port, timeout=60)
+        self.addCleanup(connection.close)
+        return connection
+
+
+class OneNode(Case, ht.TestCase):
+    def test_can_i_says_no_for_those_who_cannot_log_in(self):
+        url = self.start()
+        ok(url, 'POST', USERS, {'name': 'ann', 'password': 'ann-secret'})
+        nt.create_namespace(url, 'team', {'ann': 'reader'})
+        robot = nt.create_robot(url, 'team', 'ci', 'reader')
+        for command, name, credential in (('users', 'ann', ANN), ('robots', 'robot/team/ci', robot)):
+            for verb, allowed in (('disable', False), ('enable', True)):
+                self.hansa(command, verb, name)
+                answer = ok(url, 'GET', f'/v2/_hansa/can-i?action=pull&repository=team/app&as={name}')
+                self.assertEqual((answer['allowed'], rights(url, 'team/app', credential) == 'r'), (allowed, allowed))
+
+    def test_the_removal_of_a_line_revives_no_password_that_the_file_had_ended(self):
+        url = self.start(users={name: f'{name}-secret' for name in ('ann', 'bob', 'cy')})
+        file, following = self.node.directory / 'htpasswd', self.directory / 'next'
+        self.hansa('users', 'import', file)
+
+        def status(credential):
+            return call(url, 'GET', '/v2/', None, credential).status
+        changed = ht.run('htpasswd', '-nbB', '-C', '4', 'ann', 'new-secret').stdout
+        following.write_text(file.read_text().replace('bob:', 'bob:!') + changed)
+        following.replace(file)
+        ht.wait_for(lambda: status(nt.password_of('bob')) == 401, 60, 'the lock is in force')
+        ht.htpasswd(following, {'dan': 'dan-secret'})
+        following.replace(file)
+        ht.wait_for(lambda: status(nt.password_of('dan')) == 200, 60, 'the lines are removed')
+        credentials = [ANN, nt.password_of('bob'), lt.basic('ann', 'new-secret'), nt.password_of('cy')]
+        ht.wait_for(lambda: list(map(status, credentials)) == [401, 401, 200, 200], 20, 'only the current passwords work')
+
+    def test_a_credential_that_expires_obtains_none_that_outlives_it(self):
+        issuer = self.enterContext(tokens.WorkloadIssuer())
+        url = self.start({'http': {'auth': {'bearer': {'oidc': [issuer.config(claimMapping={'username': 'claims.sub'})]}}}})
+        members = [{'user': 'job', 'source': 'workload', 'role': 'owner'}]
+        ok(url, 'POST', NAMESPACES, {'name': 'team', 'members': members})
+        nt.create_robot(url, 'team', 'lasting', 'reader')
+        key = lt.create_key(url, 'root', ROOT, expirationDate=tt.moment(3600))[1]
+
+        def application(robot):
+            return {'namespaces': [{'name': 'team', 'members': members, 'robots': [{'name': robot, 'role': 'reader'}]}]}
+        for caller in (tokens.bearer(issuer.token('job', exp=int(time.time()) + 3600)), key):
+            ok(url, 'POST', ROBOTS, {'name': 'short', 'role': 'reader', 'expiresAt': tt.moment(1800)}, caller)
+            ok(url, 'POST', f'{ROBOTS}/short/secret', {}, caller)
+            ok(url, 'PATCH', f'{ROBOTS}/lasting', {'disabled': True}, caller)
+            for request in [('POST', ROBOTS, {'name': 'new', 'role': 'reader'}), ('POST', f'{ROBOTS}/lasting/secret', {}),
+                            ('PATCH', f'{ROBOTS}/short', {'expiresAt': tt.moment(7200)}),
+                            ('PATCH', f'{ROBOTS}/short', {'expiresAt': None}), ('PATCH', f'{ROBOTS}/lasting', {'disabled': False}),
+                            ('POST', '/v2/_hansa/apply', application('new'))]:
+                response = call(url, *request, caller)
+                self.assertEqual((response.status, b'would outlive' in response.body), (403, True), request)
+            ok(url, 'POST', '/v2/_hansa/apply', application('lasting'), caller)
+        self.assertEqual(refusal(call(url, 'POST', USERS, {'name': 'ann', 'password': 'ann-secret'}, key)), (403, 'password'))
+        self.assertEqual(refusal(call(url, 'PATCH', f'{USERS}/root', {'password': 'new-secret'}, key)), (403, 'password'))
+
+    def test_every_route_checks_the_login_when_the_body_has_arrived(self):
+        config = pm.config(pm.rule(f'http://127.0.0.1:{ht.free_port()}'))
+        config['extensions'] |= {'search': {}, 'trust': {'cosign': True}}
+        url = self.start(config)
+        ok(url, 'POST', USERS, {'name': 'ann', 'password': 'ann-secret', 'admin': True})
+        bodies = {'/v2/_hansa/admin/push-mirrors/confirm-deletes': b'{"mirror": "west", "count": 0}',
+                  '/v2/_zot/ext/search': b'{"query": "{__typename}"}', tt.COSIGN: tt.public_pem(tt.new_key()),
+                  NAMESPACES: b'{"name": "late"}', USERS: b'{"name": "late", "password": "late-secret"}', '/zot/auth/apikey': b'{}'}
+        pending = {path: self.connect() for path in bodies}
+        for path, connection in pending.items():
+            connection.request('POST', path, None, ANN | {
+                'Content-Type': 'application/json', 'Content-Length': str(len(bodies[path])), 'Expect': '100-continue'})
+            self.assertIn(b' 100 ', connection.sock.recv(100))
+        ok(url, 'PATCH', f'{USERS}/ann', {'disabled': True})
+        for path, connection in pending.items():
+            connection.send(bodies[path])
+            self.assertEqual(connection.getresponse().status, 401, path)
+
+    def test_commands_say_if_a_new_secret_cannot_be_used(self):
+        url = self.start()
+        nt.create_namespace(url, 'team')
+        nt.create_robot(url, 'team', 'ci', 'reader')
+        self.assertNotIn('warning', self.hansa('robots', 'rotate', 'team/ci').stdout)
+        ht.wait_for(lambda: call(url, 'PATCH', f'{ROBOTS}/ci', {'disabled': True, 'expiresAt': tt.moment(2)}).status == 200,
+                    60, 'the expiry is set')
+        ht.wait_for(lambda: ok(url, 'GET', ROBOTS)['robots'][0]['expired'], 60, 'the robot expires')
+        self.assertRegex(self.hansa('robots', 'rotate', 'team/ci').stdout, 'expired at .*--expires.*\n.*is disabled')
+        self.assertIn('expired at', self.hansa('robots', 'enable', 'robot/team/ci').stdout)
+        ok(url, 'POST', USERS, {'name': 'ann', 'password': 'ann-secret'})
+        self.hansa('users', 'disable', 'ann')
+        self.assertIn('`hansa users enable ann`', self.hansa('users', 'reset-password', 'ann', stdin='new-secret\n').stdout)
+
+
+class SlowCommits(Case, bt.TestCase):
+    def test_a_change_is_audited_although_its_client_has_left(self):
+        proxy, audit = self.proxy(), self.directory / 'audit.log'
+        url = self.start(self.store.config(proxy.url) | {'log': {'audit': str(audit)}, 'extensions': {'trust': {'cosign': True}}})
+        nt.create_namespace(url, 'team')
+        for action, key, path, body in [('robot_created', b'account/robot/', ROBOTS, json.dumps({'name': 'ci', 'role': 'reader'})),
+                                        ('api_key_created', b'account/key/', '/zot/auth/apikey', '{}'),
+                                        ('trust_key_added', b'trust/key/', tt.COSIGN, tt.public_pem(tt.new_key()))]:
+            connection = self.connect()
+
+            def leave_during_commit(handler, request):
+                if key in handler.body and connection.sock:
+                    connection.sock.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, struct.pack('ii', 1, 0))
+                    connection.close()
+                    time.sleep(1.5)  # This makes the commit slow.
+                store_proxy.Handler.relay(handler, request)
+            with proxy.failing(leave_during_commit):
+                connection.request('POST', path, body, ROOT)
+                ht.wait_for(lambda: action in audit.read_text(), 30, f'the audit log has {action}')
+            self.assertIsNone(connection.sock)
