@@ -378,7 +378,8 @@ CLI::App* add_cluster_commands(CLI::App& app, ClusterArguments& out) {
   out.clear_alarm = add("clear-alarm", "Clear the metadata alarm and resume garbage collection", clear_alarm_help);
   out.recover = add("recover", "Continue from this voter after the etcd quorum is permanently lost", recover_help);
   out.recover->add_flag("--discard-newer", out.discard_newer, "Accept the loss of what only other voters had");
-  out.recover->add_option("--credentials", out.credentials, "What becomes of users, roles, robots and keys")->check(CLI::IsMember({"keep", "suspend"}));
+  out.recover->add_option("--credentials", out.credentials, "What becomes of users, roles, robots and keys")
+      ->check(CLI::IsMember({"keep", "suspend"}));
   out.checkpoint = add("checkpoint", "Write a checkpoint of the commit log to the bucket now", checkpoint_help);
   out.raise_format =
       add("raise-format", "End an upgrade by switching to this version's newest format", raise_format_help);

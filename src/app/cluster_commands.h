@@ -34,7 +34,7 @@ struct ClusterArguments {
   std::string count;  // For replicas: a number or "all".
   bool json = false;
   bool discard_newer = false;  // For recover.
-  std::string credentials;  // For recover: "keep", "suspend" or empty.
+  std::string credentials;     // For recover: "keep", "suspend" or empty.
   bool discard_blobs = false;  // For forget.
   std::string format;          // For mirrors: "containerd" or "podman".
   std::string name;            // For mirrors: the registry name in image references.

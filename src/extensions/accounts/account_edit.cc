@@ -23,7 +23,8 @@ Result<std::vector<Record>> records_with_ids(catalog::Snapshot& view, std::strin
 
 Error registry_is_full(std::string_view what, std::size_t limit, std::string_view command) {
   return make_error(ErrorCode::too_many, Subject::request,
-                    fmt::format("the registry has too many {} (at most {} for each of {} shares of the users); ask its administrator to free some with `{}`",
+                    fmt::format("the registry has too many {} (at most {} for each of {} shares of the users); ask its "
+                                "administrator to free some with `{}`",
                                 what, limit / totals_shards, totals_shards, command));
 }
 
@@ -64,7 +65,8 @@ Result<void> AccountEdit::check_login_stamp(const std::string& stamp) const {
 
 Result<void> AccountEdit::put_binding(const std::string& origin, Binding binding) {
   if (!record_.bindings.contains(origin)) {
-    if (totals_.bindings >= max_bindings / totals_shards) return registry_is_full("user names", max_bindings, "hansa auth release");
+    if (totals_.bindings >= max_bindings / totals_shards)
+      return registry_is_full("user names", max_bindings, "hansa auth release");
     ++totals_.bindings;
   }
   const bool can_have_keys = origin == ldap_origin || origin.starts_with(openid_origin_prefix);
@@ -106,7 +108,8 @@ Result<void> AccountEdit::set_groups(const std::string& origin, std::vector<std:
 }
 
 Result<void> AccountEdit::add(SessionRecord session) {
-  if (totals_.sessions >= max_sessions / totals_shards) return registry_is_full("sessions", max_sessions, "hansa auth revoke");
+  if (totals_.sessions >= max_sessions / totals_shards)
+    return registry_is_full("sessions", max_sessions, "hansa auth revoke");
   ++totals_.sessions;
   record_.sessions.push_back(session.id);
   std::string key = keys::session(session.id);
@@ -115,7 +118,8 @@ Result<void> AccountEdit::add(SessionRecord session) {
 }
 
 Result<void> AccountEdit::add(ApiKeyRecord key) {
-  if (totals_.api_keys >= max_api_keys / totals_shards) return registry_is_full("API keys", max_api_keys, "hansa auth revoke");
+  if (totals_.api_keys >= max_api_keys / totals_shards)
+    return registry_is_full("API keys", max_api_keys, "hansa auth revoke");
   ++totals_.api_keys;
   record_.api_keys.push_back(key.id);
   KeyHashRecord link;

@@ -142,7 +142,7 @@ class RecordReader {
                           max_unknown_credentials, PerClientQuota(max_unknown_credentials / 4)};
   Mutex mutex_;
   std::map<std::string, meta::Revision> reported_deletions_ HANSA_GUARDED_BY(mutex_);  // With the view's version.
-  std::optional<meta::Revision> distrusted_revision_ HANSA_GUARDED_BY(mutex_);  // See max_reported_deletions.
+  std::optional<meta::Revision> distrusted_revision_ HANSA_GUARDED_BY(mutex_);         // See max_reported_deletions.
 };
 
 }  // namespace hansa::accounts

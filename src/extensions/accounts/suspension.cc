@@ -12,11 +12,10 @@ namespace {
 // Clears the flag of the selected records below `prefix`. Returns the ids of those that changed.
 template <class Record>
 io::Task<Result<std::vector<std::string>>> clear_suspended(catalog::Catalog& catalog, std::string_view prefix,
-                                                          std::function<bool(const Record&)> selects) {
+                                                           std::function<bool(const Record&)> selects) {
   HANSA_CO_CHECK(co_await catalog.barrier());
-  co_return co_await update_records<Record>(catalog, prefix, [&](Record& record) {
-    return selects(record) && std::exchange(record.suspended, false);
-  });
+  co_return co_await update_records<Record>(
+      catalog, prefix, [&](Record& record) { return selects(record) && std::exchange(record.suspended, false); });
 }
 
 io::Task<Result<void>> end_all_sessions(Sessions& sessions) {

@@ -45,7 +45,8 @@ io::Task<Result<UnlinkedBlobs>> find_unlinked_blobs(node::Node& node) {
   }
   if (manifests.size() == max_unloaded_manifests) {
     co_return make_error(ErrorCode::too_many, "this node has not read " + std::to_string(max_unloaded_manifests) +
-        " or more large manifests, so blobs could be left out; run the command on a running node that has read them");
+                                                  " or more large manifests, so blobs could be omitted; run the "
+                                                  "command on a running node that has read them");
   }
   UnlinkedBlobs found;
   for (const catalog::Snapshot::Unloaded& manifest : manifests) {

@@ -7,7 +7,6 @@
 #include "catalog/records/record_kinds.h"
 #include "extensions/accounts/records.h"
 
-
 namespace hansa::backup {
 namespace {
 
@@ -60,7 +59,7 @@ Result<RestoredRecord> restored_record(const RecordEntry& record, std::uint64_t 
   switch (rule_of(record.key)) {
     case catalog::InBackup::omitted: return RestoredRecord{};
     case catalog::InBackup::settings: return settings_of_layout(record);
-    case catalog::InBackup::credential: 
+    case catalog::InBackup::credential:
     case catalog::InBackup::data: break;
   }
   if (record.key == catalog::format_key) {

@@ -14,9 +14,9 @@
 #include "catalog/records/backup_records.h"
 #include "catalog/records/format_record.h"
 #include "catalog/records/route.h"
+#include "extensions/backup/access/review.h"
 #include "host/node/components.h"
 #include "host/node/node.h"
-#include "extensions/backup/access/review.h"
 
 namespace hansa::backup {
 namespace {

@@ -124,7 +124,8 @@ Error snapshot_needs_consent(const managed_etcd::BackupInfo& snapshot, const std
   return make_error(ErrorCode::precondition,
                     text +
                         ".\nIf the etcd data of a voter has survived, `hansa cluster recover` on that machine loses "
-                        "less, and so does `hansa restore` of a newer backup.\nTo go on, add --discard-newer. " + credentials_question);
+                        "less, and so does `hansa restore` of a newer backup.\nTo go on, add --discard-newer. " +
+                        credentials_question);
 }
 
 Error recovery_needs_consent(const std::optional<server::ViewSummary>& view) {
@@ -133,10 +134,12 @@ Error recovery_needs_consent(const std::optional<server::ViewSummary>& view) {
   if (view && view->last_push_ms != 0)
     text += ", and its newest tag is from " +
             cloud::format_rfc3339(io::WallTime(std::chrono::milliseconds(view->last_push_ms)));
-  return make_error(ErrorCode::precondition,
-                    text +
-                        ".\nIf enough voters can be started to form a quorum, do that instead, which loses nothing. "
-                        "Otherwise use the surviving voter with the highest revision.\nTo go on, add --discard-newer. " + credentials_question);
+  return make_error(
+      ErrorCode::precondition,
+      text +
+          ".\nIf enough voters can be started to form a quorum, do that instead, which loses nothing. "
+          "Otherwise use the surviving voter with the highest revision.\nTo go on, add --discard-newer. " +
+          credentials_question);
 }
 
 }  // namespace
@@ -213,8 +216,11 @@ Result<std::vector<std::string>> recover_cluster(const config::Config& config, C
 }
 
 std::string restored_access_note(bool suspended) {
-  return std::string("Users must log in again. Local users, roles, public namespaces, robots, API keys, cache nodes and trusted keys ") +
-         (suspended ? "are suspended. Once a node runs, review them with `hansa suspended list`, repeat the later revocations, and run `hansa suspended resume --all`, or resume them in parts."
+  return std::string(
+             "Users must log in again. Local users, roles, public namespaces, robots, API keys, cache nodes and "
+             "trusted keys ") +
+         (suspended ? "are suspended. Once a node runs, review them with `hansa suspended list`, repeat the later "
+                      "revocations, and run `hansa suspended resume --all`, or resume them in parts."
                     : "that were revoked since are valid again, and so are old passwords.") +
          " Namespaces, rules and releases of names that were made since are lost; repeat them before clients connect.";
 }

@@ -29,7 +29,9 @@ struct Consent {
 
 // What every kind of restore prints before and after the operator's decision about access.
 inline constexpr const char* credentials_question =
-    "Local users and their passwords, roles, public namespaces, robots, API keys, cache nodes and trusted keys may have been revoked since. Add --credentials suspend to refuse them until you have reviewed them, or --credentials keep to make all of them valid";
+    "Local users and their passwords, roles, public namespaces, robots, API keys, cache nodes and trusted keys may "
+    "have been revoked since. Add --credentials suspend to refuse them until you have reviewed them, or --credentials "
+    "keep to make all of them valid";
 std::string restored_access_note(bool suspended);
 
 // Restore a snapshot or recover from the local voter (see cluster/managed_etcd/backup.h). Both return instructions for

@@ -5,11 +5,11 @@
 #include <utility>
 
 #include "base/io/asio/event_loops.h"
+#include "catalog/records/record_kinds.h"
 #include "catalog/records/records.h"
 #include "net/pki/cluster_directory.h"
 #include "net/pki/files.h"
 #include "store/meta/sqlite/replica.h"
-#include "catalog/records/record_kinds.h"
 
 namespace hansa::server {
 namespace {

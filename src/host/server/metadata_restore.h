@@ -21,7 +21,7 @@ struct ViewSummary {
   std::uint64_t revision = 0;
   std::uint64_t newer_tags = 0;   // The tags that were pushed or moved after a given revision.
   std::int64_t last_push_ms = 0;  // Wall-clock time of the newest tag, or 0 without tags.
-  bool grants_access = false;  // It has a record of catalog::InBackup::credential, such as a user.
+  bool grants_access = false;     // It has a record of catalog::InBackup::credential, such as a user.
 };
 // Returns nullopt if `root` has no view.
 Result<std::optional<ViewSummary>> summarize_view(io::Disk& disk, io::Clock& clock, Logger& log,

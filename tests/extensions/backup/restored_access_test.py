@@ -99,7 +99,7 @@ class WholeBackup(Scenario, ht.TestCase):
         self.restore()
         self.assertEqual(self.admitted(), set())
         for words in ('users delete root', 'users disable ann', 'namespaces remove-member team --user fay',
-                      'robots delete team/ci', f'trust remove {self.trusted}'):
+                      'robots delete team/ci', f'trust remove --id {self.trusted}'):
             hansa(*words.split(), self.config)
         ok(self.url, 'PATCH', f'{NAMESPACES}/open', {'visibility': 'private'}, nt.password_of('ops'))
         self.suspended('resume', '--all')

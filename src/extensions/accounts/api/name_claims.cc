@@ -54,10 +54,11 @@ io::Task<Result<void>> NameClaims::claim(const auth::Login& login) {
 io::Task<Result<void>> NameClaims::claim_for_provider(NameClaim claim) {
   HANSA_CO_CHECK(check_not_reserved(claim.user, claim.origin));
   if (claim.refresh.token.size() > accounts::max_refresh_token_bytes) {
-      checks_->ports().log.warn("a refresh token is too long to store, so the provider cannot be asked about the user between logins",
-                     {{"user", claim.user}, {"bytes", claim.refresh.token.size()}, {"limit", accounts::max_refresh_token_bytes}});
-    }
-    co_return co_await bind(claim);
+    checks_->ports().log.warn(
+        "a refresh token is too long to store, so the provider cannot be asked about the user between logins",
+        {{"user", claim.user}, {"bytes", claim.refresh.token.size()}, {"limit", accounts::max_refresh_token_bytes}});
+  }
+  co_return co_await bind(claim);
 }
 
 io::Task<Result<void>> NameClaims::bind(const NameClaim& claim) {

@@ -6,9 +6,9 @@
 #include "extensions/accounts/setup/commands.h"
 #include "extensions/accounts/setup/config.h"
 #include "extensions/accounts/suspension.h"
+#include "extensions/backup/access/review.h"
 #include "host/server/extension.h"
 #include "host/server/metadata_restore.h"
-#include "extensions/backup/access/review.h"
 
 namespace hansa::server {
 namespace {

@@ -34,7 +34,8 @@ Result<std::optional<GrantRecord>> decode_as(std::string_view value) {
 }
 
 Result<std::optional<GrantRecord>> decode_grant_record(std::string_view key, std::string_view value) {
-  if (key.starts_with(accounts::keys::cache_credential_prefix)) return decode_as<accounts::CacheCredentialRecord>(value);
+  if (key.starts_with(accounts::keys::cache_credential_prefix))
+    return decode_as<accounts::CacheCredentialRecord>(value);
   if (key.starts_with(accounts::keys::api_key_prefix)) return decode_as<accounts::ApiKeyRecord>(value);
   if (key.starts_with(users::user_prefix)) return decode_as<users::User>(value);
   if (key.starts_with(accounts::keys::robot_prefix)) return decode_as<accounts::RobotRecord>(value);
@@ -68,7 +69,8 @@ struct GrantToggler {
   }
   void operator()(users::User& user) const {
     if (user.disabled && !user.suspended) return;
-    std::string detail = fmt::format("{}password of {}", user.admin ? "administrator, " : "", accounts::format_time(user.password_set_ms));
+    std::string detail = fmt::format("{}password of {}", user.admin ? "administrator, " : "",
+                                     accounts::format_time(user.password_set_ms));
     if (!user.groups.empty()) detail += ", groups " + strings::join(user.groups, " ");
     user.suspended = user.disabled;  // An earlier version enables a user without clearing the flag.
     toggle(user.suspended, {.kind = "user", .id = user.name, .user = user.name, .detail = std::move(detail)});
@@ -86,7 +88,8 @@ struct GrantToggler {
       const std::string role = member.role_when_resumed();
       bool suspended = member.is_suspended();
       toggle(suspended, {.kind = "role",
-                         .id = fmt::format("{}/{}/{}/{}", record.name, member.source, member.is_group ? "group" : "user", member.name),
+                         .id = fmt::format("{}/{}/{}/{}", record.name, member.source,
+                                           member.is_group ? "group" : "user", member.name),
                          .user = member.is_group ? "" : member.name,
                          .name_space = record.name,
                          .detail = role});
@@ -94,14 +97,16 @@ struct GrantToggler {
     }
   }
   void operator()(trust::Key& key) const {
-    toggle(key.suspended, {.kind = "trust", .id = key.id, .detail = fmt::format("{} {}", to_string(key.store), key.name)});
+    toggle(key.suspended,
+           {.kind = "trust", .id = key.id, .detail = fmt::format("{} {}", to_string(key.store), key.name)});
   }
 };
 
 // Writes changed records of one kind, together with the records through which the nodes notice them.
 class GrantWriter {
  public:
-  explicit GrantWriter(const catalog::Planning& planning) : planning_(planning), commit_(accounts::empty_commit(planning)) {}
+  explicit GrantWriter(const catalog::Planning& planning)
+      : planning_(planning), commit_(accounts::empty_commit(planning)) {}
 
   Result<void> write(const meta::KeyValue& stored, const GrantRecord& record) {
     commit_.compares.push_back({.key = stored.key, .equals = stored.mod});
@@ -181,7 +186,8 @@ Result<GrantPage> read_grants(catalog::Snapshot& view, const std::string& after)
   return page;
 }
 
-Result<catalog::Plan> plan_toggle(const catalog::Planning& planning, const std::string& after, const GrantFilter& toggles, GrantPage& page) {
+Result<catalog::Plan> plan_toggle(const catalog::Planning& planning, const std::string& after,
+                                  const GrantFilter& toggles, GrantPage& page) {
   HANSA_TRY(const auto records, grant_records_after(planning.view, after));
   page = {};
   GrantWriter writer(planning);

@@ -39,6 +39,7 @@ using GrantFilter = std::function<bool(const Grant&)>;
 // Both examine a bounded number of records after the key `after`, which is empty at first. A page before the last may
 // have no grants. The planner suspends or resumes each grant for which `toggles` is true, and `page` receives those.
 Result<GrantPage> read_grants(catalog::Snapshot& view, const std::string& after);
-Result<catalog::Plan> plan_toggle(const catalog::Planning& planning, const std::string& after, const GrantFilter& toggles, GrantPage& page);
+Result<catalog::Plan> plan_toggle(const catalog::Planning& planning, const std::string& after,
+                                  const GrantFilter& toggles, GrantPage& page);
 
 }  // namespace hansa::backup

@@ -27,7 +27,11 @@ io::Task<Result<GrantPage>> list_page(catalog::Catalog& catalog, std::string aft
 }
 
 Json describe_grant(const Grant& grant) {
-  return {{"kind", grant.kind}, {"id", grant.id}, {"user", grant.user}, {"namespace", grant.name_space}, {"detail", grant.detail}};
+  return {{"kind", grant.kind},
+          {"id", grant.id},
+          {"user", grant.user},
+          {"namespace", grant.name_space},
+          {"detail", grant.detail}};
 }
 
 }  // namespace
@@ -62,7 +66,8 @@ io::Task<Result<std::string>> review_grants(catalog::Catalog& catalog, auth::Aud
   for (const Grant& grant : page.grants) {
     answer["grants"].push_back(describe_grant(grant));
     if (!resumes) continue;
-    audit.record({.action = "access_resumed", .client = auth::admin_socket_address, .object = grant.id, .detail = grant.kind});
+    audit.record(
+        {.action = "access_resumed", .client = auth::admin_socket_address, .object = grant.id, .detail = grant.kind});
   }
   co_return format_json(answer);
 }

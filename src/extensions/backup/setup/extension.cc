@@ -1,9 +1,9 @@
 // Lets `hansa backup` and `hansa export` read from the running server, and serves `hansa suspended`.
 #include "host/server/extension.h"
+#include "extensions/backup/access/review.h"
 #include "extensions/backup/setup/backup_verbs.h"
 #include "extensions/backup/setup/commands.h"
 #include "host/server/data_directory.h"
-#include "extensions/backup/access/review.h"
 
 namespace hansa::server {
 namespace {

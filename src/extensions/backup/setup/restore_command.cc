@@ -12,6 +12,7 @@
 #include "cluster/managed_etcd/bootstrap.h"
 #include "extensions/accounts/node_part.h"
 #include "extensions/accounts/suspension.h"
+#include "extensions/backup/access/review.h"
 #include "extensions/backup/restore.h"
 #include "extensions/backup/setup/backup_parts.h"
 #include "extensions/backup/setup/commands.h"
@@ -24,7 +25,6 @@
 #include "host/server/data_directory.h"
 #include "net/pki/cluster_directory.h"
 #include "store/meta/etcd/grpc_channel.h"
-#include "extensions/backup/access/review.h"
 
 namespace hansa::cli {
 namespace {
@@ -144,9 +144,9 @@ Result<void> check_credentials_choice(const RestoreArguments& arguments, Offline
   if (!arguments.credentials.empty()) return {};
   HANSA_TRY(const auto count, run_interruptible(offline.executor(), backup::count_credentials(from, generation)));
   if (count == 0) return {};
-  return make_error(ErrorCode::precondition,
-                    "nothing was restored, because the generation has " +
-                        format_count(count, "grant", "grants") + " of access as of " + generation.created + ".\n" + credentials_question);
+  return make_error(ErrorCode::precondition, "nothing was restored, because the generation has " +
+                                                 format_count(count, "grant", "grants") + " of access as of " +
+                                                 generation.created + ".\n" + credentials_question);
 }
 
 Result<void> restore_content(const RestoreArguments& arguments, const config::Config& config, Logger& log) {
@@ -234,20 +234,22 @@ Result<std::vector<std::string>> restore_commit_log(const RestoreArguments& argu
   }
   if (arguments.discard_newer && arguments.credentials.empty()) {
     return make_error(ErrorCode::precondition,
-                      std::string("nothing was restored, because the discarded changes may include revocations.\n") + credentials_question);
+                      std::string("nothing was restored, because the discarded changes may include revocations.\n") +
+                          credentials_question);
   }
   HANSA_TRY(auto notes, OfflineNode(config, log).restore_log(arguments.source, arguments.discard_newer));
   if (arguments.credentials.empty()) return notes;
   OfflineNode offline(config, log);
   auto ended = offline.start();
   if (ended && suspends(arguments)) {
-ended = run_interruptible(offline.executor(), backup::suspend_grants(offline.node().catalog()));
-}
-  if (ended) {
-    ended = run_interruptible(offline.executor(),
-                              accounts::end_restored_logins(accounts::of(offline.node())));
+    ended = run_interruptible(offline.executor(), backup::suspend_grants(offline.node().catalog()));
   }
-  if (!ended) return std::move(ended).error().with_context("failed to end the restored access; start no node, and run the command again");
+  if (ended) {
+    ended = run_interruptible(offline.executor(), accounts::end_restored_logins(accounts::of(offline.node())));
+  }
+  if (!ended)
+    return std::move(ended).error().with_context(
+        "failed to end the restored access; start no node, and run the command again");
   notes.push_back(logins_note(arguments));
   return notes;
 }

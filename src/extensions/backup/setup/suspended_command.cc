@@ -32,9 +32,14 @@ struct SuspendedArguments : VerbArguments {
   std::string name_space;
 };
 
-Result<void> run_suspended_verb(const config::Config& config, const std::string& verb, const SuspendedArguments& arguments) {
+Result<void> run_suspended_verb(const config::Config& config, const std::string& verb,
+                                const SuspendedArguments& arguments) {
   const bool resumes = verb == "resume";
-  Json request = {{"resume", resumes}, {"kind", arguments.kind}, {"id", arguments.id}, {"user", arguments.user}, {"namespace", arguments.name_space}};
+  Json request = {{"resume", resumes},
+                  {"kind", arguments.kind},
+                  {"id", arguments.id},
+                  {"user", arguments.user},
+                  {"namespace", arguments.name_space}};
   Json grants = Json::array();
   do {
     HANSA_TRY(const Json page, ask_in_json(server::node_directory(config), "suspended", request));

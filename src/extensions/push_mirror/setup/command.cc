@@ -11,6 +11,7 @@
 #include "base/io/http_retry.h"
 #include "base/io/wait.h"
 #include "extensions/push_mirror/api/operations.h"
+#include "extensions/push_mirror/api/reports.h"
 #include "extensions/push_mirror/setup/commands.h"
 #include "extensions/users/setup/remote_registry.h"
 #include "host/cli/commands.h"
@@ -19,7 +20,6 @@
 #include "host/server/data_directory.h"
 #include "host/server/main_thread.h"
 #include "net/cloud/timestamp.h"
-#include "extensions/push_mirror/api/reports.h"
 
 namespace hansa::cli {
 namespace {
@@ -134,7 +134,8 @@ void print_push_mirror(const Json& mirror) {
                         describe_difference(problem));
   }
   if (json_member(mirror, "problems").size() >= push_mirror::max_reported_problems) {
-    text += fmt::format("  Only the first {} are listed. For all differences: hansa push-mirrors compare {}\n", push_mirror::max_reported_problems, name);
+    text += fmt::format("  Only the first {} are listed. For all differences: hansa push-mirrors compare {}\n",
+                        push_mirror::max_reported_problems, name);
   }
   if (json_number(mirror, "conflicts") > 0) {
     text += "  To end a conflict: hansa push-mirrors resolve " + name + " --image IMAGE --keep source|target\n";

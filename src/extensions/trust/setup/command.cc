@@ -68,7 +68,8 @@ void print_trust_keys(nlohmann::json keys) {
                      {"STORE", "store"},
                      {"ALGORITHM", "algorithm"},
                      {"EXPIRES", "expiresAt"},
-                     {"SUBJECT", "subject"}, {"SUSPENDED", "suspended"}});
+                     {"SUBJECT", "subject"},
+                     {"SUSPENDED", "suspended"}});
 }
 
 Result<void> run_trust_verb(const config::Config& config, const std::string& verb, const TrustArguments& arguments) {
