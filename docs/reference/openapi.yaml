@@ -438,7 +438,7 @@ paths:
     post:
       operationId: purge
       tags: [history]
-      summary: Stops keeping an image, or all images with a blob. For owners and administrators.
+      summary: Stops keeping an image, or all images with a blob. For administrators, and beyond the minimum time for owners.
       requestBody:
         required: true
         content:
@@ -446,9 +446,9 @@ paths:
             example: {repository: app, all: true}
             schema:
               type: object
-              required: [repository]
               properties:
                 repository: {type: string}
+                namespace: {type: string, description: 'Instead of a repository, everything under this first component of names.'}
                 digest: {type: string}
                 all: {type: boolean, description: 'Instead of a digest, everything that the repository keeps.'}
                 dryRun: {type: boolean}
@@ -459,9 +459,12 @@ paths:
             application/json:
               schema:
                 type: object
-                required: [dryRun, manifests, parts, blobs, images, truncated, hiddenImages, caches, targets]
+                required: [dryRun, purgedManifests, purgedBytes, protectedChanges, manifests, parts, blobs, images, truncated, hiddenImages, caches, targets]
                 properties:
                   dryRun: {type: boolean}
+                  purgedManifests: {type: integer, description: Those that are no longer kept. 0 means that nothing was.}
+                  purgedBytes: {type: integer, description: The most that this frees. Images that can still be pulled do not count.}
+                  protectedChanges: {type: integer, description: Those whose content stays because of the minimum time.}
                   manifests: *historyTexts
                   parts: {type: array, items: {type: string}, description: Their children and attachments that go too.}
                   blobs: {type: array, items: {type: string}, description: Pullable until they are deleted or collected.}
@@ -530,6 +533,7 @@ paths:
                         visibility: &visibility {type: string, enum: [private, public]}
                         description: {type: string}
                         role: &ownRole {type: string, enum: [none, reader, writer, maintainer, owner], description: The caller's. Administrators are owners.}
+                        deletedAt: &deletedAt {type: string, description: Present while it is deleted and can be restored. Only administrators see it then.}
                   next: {type: string, description: Present if there is another page.}
                   available: {type: boolean, description: False if the registry has no logins.}
                   mayCreate: {type: boolean}
@@ -770,14 +774,16 @@ paths:
                 quota: *quota
                 retention: *retention
                 rules: *rules
+                deleted: {type: boolean, enum: [false], description: Restores a deleted namespace. For administrators.}
                 version: {type: string, description: 'If the namespace has another version, the answer is 409. `members`, `retention` and `rules` need it.'}
       responses: *oneNamespace
     delete:
       operationId: deleteNamespace
       tags: [namespaces]
-      summary: Deletes a namespace with its robots, descriptions and history. For administrators. It gets 409 while it has a manifest.
+      summary: Closes a namespace, and removes it after the minimum time of the history. For administrators. It gets 409 while it has a manifest.
       parameters:
         - *namespace
+        - {name: purge, in: query, description: 'Removes it at once, with its robots, descriptions and history.', schema: {type: boolean}}
         - {name: version, in: query, description: 'If the namespace has another version, the answer is 409.', schema: {type: string}}
       responses: *oneNamespace
   /v2/_hansa/apply:
@@ -1304,6 +1310,7 @@ components:
         visibility: *visibility
         description: {type: string}
         role: *ownRole
+        deletedAt: *deletedAt
         may:
           type: object
           required: [pull, push, delete, describe, manage, setQuota, deleteNamespace]

@@ -28,9 +28,9 @@ struct SimHistory final : node::Part, history::Owners {
     manager->set_owners(*this);
   }
   void release() override { manager.reset(); }
-  Result<std::optional<io::Duration>> keep_content_for(catalog::Snapshot&,
-                                                       const oci::RepositoryName& name) const override {
-    return std::optional<io::Duration>(std::chrono::days(name == kept_repository() ? 14 : 0));
+  Result<std::optional<history::Terms>> terms_of(catalog::Snapshot&, std::string_view group) const override {
+    const bool keeps = group == catalog::history_group_of(kept_repository().text());
+    return std::optional(history::Terms{.keep_for = std::chrono::days(keeps ? 14 : 0)});
   }
   Result<bool> manages(catalog::Snapshot&, const auth::Access&, std::string_view) const override { return true; }
 

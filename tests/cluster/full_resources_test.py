@@ -17,5 +17,26 @@ import namespace_testing as nt
 
 # --- the history ---
 
+class HistoryBytes(fr.Row, ht.TestCase):
+    status, health_when_full, credential, layer_size = 413, 'healthy', nt.ROOT, 50_000
+    history, namespace = {}, {'quota': {'maxBytes': 200_000}}
+
+    def start(self):
+        server = self.server(users={'root': 'root-secret'}, config={
+            'http': {'accessControl': {'adminPolicy': {'users': ['root'], 'actions': ht.ALL_ACTIONS}}},
+            'extensions': {'history': self.history}})
+        nt.create_namespace(f'http://127.0.0.1:{server.port}', 'team', **self.namespace)
+        return server
+
+    def push(self, client, number):
+        self.delete([super().push(client, number)])
+
+    def follow(self, advice):
+        advice.run('hansa history purge').says(r'purged \d+ manifests')
+
+
+class HistoryChanges(HistoryBytes):
+    status, history, namespace = 429, {'maxKeptChanges': 10}, {}
+
 
 # --- etcd ---

@@ -44,7 +44,7 @@ class Client(nt.Client):
 
     def request(self, method, path, body=None, headers=None):
         response = super().request(method, path, body, headers)
-        if response.status in (413, 507):
+        if response.status in (413, 429, 507):
             raise Refused(response)
         return response
 

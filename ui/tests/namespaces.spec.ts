@@ -226,6 +226,15 @@ test('an administrator sets the quota, and deletes only an empty namespace', asy
   await page.goto('namespaces/empty/settings');
   await button(page, 'Delete the namespace').click();
   await submit(page, 'Delete');
+  await expect(page.getByRole('row', { name: /^empty/ })).toContainText('deleted');
+  await link(page, 'empty').click();
+  await button(page, 'Restore the namespace').click();
+  await submit(page, 'Restore');
+  await expect(tab(page, 'Settings')).toBeVisible();
+  await page.request.delete('v2/_hansa/namespaces/empty', { headers });
+  await page.reload();
+  await button(page, 'Purge it now').click();
+  await submit(page, 'Purge');
   await expect(page.getByRole('rowheader')).toHaveText([/^shop/]);
   await page.goto('namespaces/empty');
   await expect(heading(page)).toHaveText('Not found');

@@ -21,9 +21,11 @@ void add_activity(const Planning& planning, const Activity& activity, Plan& plan
 }
 
 void add_activity_record(const Planning& planning, ActivityRecord record, Plan& plan, std::int64_t order_ms) {
+  constexpr std::string_view cut_mark = " [truncated]";
   if (!plan.commit) return;
   for (std::string* text : {&record.author.user, &record.author.credential, &record.object, &record.detail}) {
-    if (text->size() > max_activity_text) text->resize(max_activity_text);
+    if (text->size() > max_activity_text)
+      text->replace(max_activity_text - cut_mark.size(), std::string::npos, cut_mark);
   }
   record.operation = planning.operation;
   // The position among the writes keeps the entries of one commit apart and in order.

@@ -52,6 +52,7 @@ class ChangeFinder {
     return {};
   }
   const oci::RepositoryName& repository() const { return name_; }
+  bool adds_manifest() const { return adds_manifest_; }
   bool complete() const { return complete_; }
   std::int64_t order_ms() const { return order_ms_; }
 
@@ -92,10 +93,11 @@ class ChangeFinder {
   Result<void> add_returned_manifest(const KeyParts& parts) {
     HANSA_TRY(name_, oci::RepositoryName::parse(parts.repository));
     HANSA_TRY(const oci::Digest digest, oci::Digest::parse(parts.rest));
-    const auto deleted = view_.tombstone(name_, digest).value_or(std::nullopt);
-    if (!deleted || deleted->record.swept) return {};
     HANSA_TRY(const Revision present, view_.mod_of(keys::manifest(name_, digest)));
     if (present != 0) return {};
+    adds_manifest_ = true;
+    const auto deleted = view_.tombstone(name_, digest).value_or(std::nullopt);
+    if (!deleted || deleted->record.swept) return {};
     record_.changes.push_back({.to = digest});
     return follow_last_change(std::string(deleted_manifest_mark) + digest.text());
   }
@@ -116,6 +118,7 @@ class ChangeFinder {
   const std::int64_t wall_ms_;
   std::int64_t order_ms_ = 0;
   oci::RepositoryName name_;
+  bool adds_manifest_ = false;
   bool complete_ = true;
 };
 
@@ -138,9 +141,9 @@ Result<void> check_blob_deletion(Snapshot& view, const HistoryRules& rules, cons
 
 // Rewrites the entry without the holds that `ends` selects, if it has any.
 Result<void> draft_release(const Planning& planning, const std::string& key,
-                           const std::function<bool(const TagChange&)>& ends, Draft& draft) {
+                           const std::function<bool(const TagChange&)>& ends, Revision until, Draft& draft) {
   HANSA_TRY(const auto stored, planning.view.get(key));
-  if (stored == nullptr) return {};
+  if (stored == nullptr || stored->create > until) return {};
   HANSA_TRY(ActivityRecord record, decode_activity(stored->value));
   bool changed = false;
   for (TagChange& change : record.changes) {
@@ -164,7 +167,9 @@ Plan history_plan(Draft draft) {
 
 Error too_large_to_purge(const oci::RepositoryName& name) {
   return make_error(ErrorCode::too_many, Subject::repository,
-                    "the purge concerns too many manifests; name a single layer, or purge all of " + name.text());
+                    fmt::format("the purge concerns too many manifests (the limit is {}); name a single layer, or run "
+                                "`hansa history purge {} --all`",
+                                max_purged_manifests, name.text()));
 }
 
 // Finds PurgeSet::parts. It takes everything below the images, and then spares what belongs elsewhere too.
@@ -205,11 +210,12 @@ class PurgedParts {
 
   // Returns the children, the referrers and the former values of the attachment tags.
   Result<std::vector<oci::Digest>> former_parts_of(const oci::Digest& digest) {
-    HANSA_TRY(auto parts, History(view_).referrers_of(name_, digest, max_listed_attachments));
+    HANSA_TRY(auto parts, History(view_).referrers_of(name_, digest, max_purged_manifests));
     HANSA_TRY(const auto references, view_.references(name_, digest));
     if (references) parts.insert(parts.end(), references->children.begin(), references->children.end());
     for (const oci::Tag& tag : oci::attachment_tags(digest)) {
-      HANSA_TRY(const auto changes, History(view_).changes_of(name_, tag.text(), max_listed_attachments));
+      HANSA_TRY(const auto changes, History(view_).changes_of(name_, tag.text(), max_purged_manifests));
+      if (changes.size() == max_purged_manifests) return too_large_to_purge(name_);
       for (const ChangeRow& change : changes) {
         if (change.from) parts.push_back(*change.from);
       }
@@ -278,9 +284,10 @@ class PurgedParts {
 };
 
 Result<void> draft_purged_tombstone(const Planning& planning, const oci::RepositoryName& name,
-                                    const oci::Digest& digest, Draft& draft) {
+                                    const oci::Digest& digest, Revision until, Draft& draft) {
   HANSA_TRY(auto tombstone, planning.view.tombstone(name, digest));
   if (!tombstone || tombstone->record.state == TombstoneState::purged) return {};
+  if (tombstone->record.deleted_at(tombstone->mod) > until) return {};
   tombstone->record.operation = planning.operation;
   tombstone->record.deleted_mod = tombstone->record.deleted_at(tombstone->mod);
   tombstone->record.state = TombstoneState::purged;
@@ -309,11 +316,11 @@ Result<std::set<std::string>> entries_to_purge(Snapshot& view, const oci::Reposi
 
 // Otherwise any pusher could list them in a new index, and have them kept again with it.
 Result<void> draft_purged_tombstones(const Planning& planning, const oci::RepositoryName& name, const PurgeSet* what,
-                                     Draft& draft) {
+                                     Revision until, Draft& draft) {
   const auto mark = [&](const auto& digests) -> Result<void> {
     for (const oci::Digest& digest : digests) {
       if (is_full_of_entries(draft)) break;
-      HANSA_CHECK(draft_purged_tombstone(planning, name, digest, draft));
+      HANSA_CHECK(draft_purged_tombstone(planning, name, digest, until, draft));
     }
     return {};
   };
@@ -326,20 +333,6 @@ Result<void> draft_purged_tombstones(const Planning& planning, const oci::Reposi
 }
 
 }  // namespace
-
-Result<void> check_kept_limit(Snapshot& view, const oci::RepositoryName& name, std::uint64_t limit, bool shared) {
-  const std::string_view group = history_group_of(name.text());
-  HANSA_TRY(const std::uint64_t own, History(view).kept_weight(group));
-  HANSA_TRY(const std::uint64_t all, History(view).kept_weight(""));
-  // Others can fill the registry, but must not stop a group that keeps little.
-  const bool is_full = shared && all >= limit * groups_at_kept_limit && own * reserved_kept_fraction >= limit;
-  if (own < limit && !is_full) return {};
-  return make_error(
-      ErrorCode::too_many, Subject::repository,
-      fmt::format("the history of {} keeps the content of too many changes; wait until some expire, ask an owner to "
-                  "purge them, or raise extensions.history.maxKeptChanges",
-                  own < limit ? "the registry" : group));
-}
 
 Result<std::optional<ActivityRecord>> add_tag_history(const Planning& planning, const HistoryRules& rules, Plan& plan) {
   const std::optional<ActivityRecord> none;
@@ -354,15 +347,21 @@ Result<std::optional<ActivityRecord>> add_tag_history(const Planning& planning, 
   ChangeFinder finder(planning.view, record);
   HANSA_CHECK(finder.examine(*plan.commit));
   const oci::RepositoryName& name = finder.repository();
+  const bool replaces = std::ranges::any_of(record.changes, [](const TagChange& one) { return one.from && one.to; });
+  const bool pushes = plan.cause == cause::push && (finder.adds_manifest() || !record.changes.empty());
+  if (rules.admit && (pushes || (replaces && plan.cause != cause::restore)) && !is_internal(name)) {
+    HANSA_CHECK(rules.admit(planning.view, name, pushes && finder.adds_manifest()));
+  }
   if (record.changes.empty() || is_internal(name)) return none;
   const bool loses = std::ranges::any_of(record.changes, [](const TagChange& one) { return one.from.has_value(); });
   // An eviction exists to free space, and the upstream has the image.
   HANSA_TRY(const bool keeps, loses&& plan.cause != cause::eviction ? rules.keeps_content(planning.view, name) : false);
   if (keeps && !finder.complete()) {
     return make_error(ErrorCode::too_many, Subject::repository,
-                      "the manifest has more tags than the history can record at once; delete some of them first");
+                      fmt::format("the manifest has more tags than the history can record at once ({} bytes of names); "
+                                  "delete some of them first",
+                                  max_history_tag_bytes));
   }
-  if (keeps && plan.cause != cause::restore) HANSA_CHECK(check_kept_limit(planning.view, name, rules.max_kept));
   for (TagChange& change : record.changes) change.keeps = keeps && change.from;
   record.author = plan.author;
   record.action = plan.cause;
@@ -375,7 +374,7 @@ Result<Plan> plan_release_entries(const Planning& planning, std::span<const std:
   Draft draft(planning.operation);
   for (const std::string& key : keys) {
     if (is_full_of_entries(draft)) break;
-    HANSA_CHECK(draft_release(planning, key, [](const TagChange&) { return true; }, draft));
+    HANSA_CHECK(draft_release(planning, key, [](const TagChange&) { return true; }, after_all_revisions, draft));
   }
   return history_plan(std::move(draft));
 }
@@ -417,16 +416,17 @@ Result<PurgeSet> purge_set(Snapshot& view, const oci::RepositoryName& name, cons
   return set;
 }
 
-Result<Plan> plan_purge(const Planning& planning, const oci::RepositoryName& name, const PurgeSet* what) {
+Result<Plan> plan_purge(const Planning& planning, const oci::RepositoryName& name, const PurgeSet* what,
+                        Revision until) {
   Draft draft(planning.operation);
   const auto ends = [what](const TagChange& change) {
     return what == nullptr || what->images.contains(*change.from) || what->parts.contains(*change.from);
   };
   HANSA_TRY(const auto keys, entries_to_purge(planning.view, name, what));
   for (const std::string& key : keys) {
-    if (!is_full_of_entries(draft)) HANSA_CHECK(draft_release(planning, key, ends, draft));
+    if (!is_full_of_entries(draft)) HANSA_CHECK(draft_release(planning, key, ends, until, draft));
   }
-  HANSA_CHECK(draft_purged_tombstones(planning, name, what, draft));
+  HANSA_CHECK(draft_purged_tombstones(planning, name, what, until, draft));
   if (draft.writes() > 0) HANSA_CHECK(add_delete_guards(planning, name, draft));
   return history_plan(std::move(draft));
 }

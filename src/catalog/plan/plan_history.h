@@ -13,33 +13,29 @@
 #include <string>
 
 #include "catalog/plan/plan.h"
+#include "catalog/query/holds.h"
 
 namespace hansa::catalog {
 
 inline constexpr std::size_t max_history_tag_bytes = 48 * KiB;  // Of the tags in one entry.
 inline constexpr std::size_t max_history_entry_bytes = max_history_tag_bytes + 8 * KiB;
 inline constexpr std::size_t max_entries_per_commit = 100;
-inline constexpr std::uint64_t groups_at_kept_limit = 5;     // The whole registry may keep as much as so many groups.
-inline constexpr std::uint64_t reserved_kept_fraction = 10;  // A group may always use one such part of its limit.
 // A change whose clock is further behind the previous change of its tag than this keeps its own time.
 inline constexpr std::int64_t max_clock_skew_ms = 10'000;
 
 // The functions may be called on any thread.
 struct HistoryRules {
   std::function<Result<bool>(Snapshot&, const oci::RepositoryName&)> keeps_content;
-  // The weight of entries that keep content in one group (view/activity_tables.h). The limit of a restore depends
-  // on its caller, so the history extension checks it.
-  std::uint64_t max_kept = 0;
+  // May refuse a push that adds a manifest or changes a tag, and any other replacement of a tag except a restore, whose
+  // limit depends on its caller. Removals are never refused: what they can add to the history is bounded by the pushes.
+  std::function<Result<void>(Snapshot&, const oci::RepositoryName&, bool adds_manifest)> admit = nullptr;
   std::function<void(const ActivityRecord&)> on_commit = nullptr;
 };
 
 // Adds an entry to a plan that has a cause and changes a visible tag, deletes a manifest or brings a deleted one back,
-// and returns it. Fails with ErrorCode::too_many if the entry would keep content and exceed a limit, and with
+// and returns it. Fails like HistoryRules::admit, with ErrorCode::too_many beyond max_history_tag_bytes, and with
 // ErrorCode::referenced if the plan deletes a blob that no tombstone could protect.
 Result<std::optional<ActivityRecord>> add_tag_history(const Planning& planning, const HistoryRules& rules, Plan& plan);
-
-// Fails with ErrorCode::too_many if the group has reached `limit`, or, with `shared`, if the registry is full.
-Result<void> check_kept_limit(Snapshot& view, const oci::RepositoryName& name, std::uint64_t limit, bool shared = true);
 
 // Ends the holds of as many of these entries as fit in a commit. The plan is empty if none keeps anything.
 Result<Plan> plan_release_entries(const Planning& planning, std::span<const std::string> keys);
@@ -62,7 +58,9 @@ struct PurgeSet {
 Result<PurgeSet> purge_set(Snapshot& view, const oci::RepositoryName& name, const oci::Digest& digest);
 
 // Ends some holds of `what`, or of the whole repository if that is null, and marks some tombstones as purged. Repeat
-// it until the plan is empty. The commit conflicts with a concurrent restore.
-Result<Plan> plan_purge(const Planning& planning, const oci::RepositoryName& name, const PurgeSet* what);
+// it until the plan is empty. The commit conflicts with a concurrent restore. Holds and tombstones that arose
+// after the revision `until` stay, because the caller has not checked their age.
+Result<Plan> plan_purge(const Planning& planning, const oci::RepositoryName& name, const PurgeSet* what,
+                        Revision until = after_all_revisions);
 
 }  // namespace hansa::catalog

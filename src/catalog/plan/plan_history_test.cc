@@ -44,8 +44,7 @@ class TagHistoryTest : public ::testing::Test, public testing::Fixture {
     return [again](const Planning& p) { return plan_put_manifest(p, again); };
   }
 
-  HistoryRules rules_{.keeps_content = [](Snapshot&, const oci::RepositoryName&) { return Result<bool>(true); },
-                      .max_kept = 100'000};
+  HistoryRules rules_{.keeps_content = [](Snapshot&, const oci::RepositoryName&) { return Result<bool>(true); }};
 };
 
 TEST_F(TagHistoryTest, KeptImageOutlastsCollectionWithItsPartsButServesNoPushOrUndo) {
@@ -156,12 +155,13 @@ TEST_F(TagHistoryTest, KeptManifestCannotReturnWithAnotherMediaType) {
   put("app", "old", testing::index({}));
 }
 
-TEST_F(TagHistoryTest, FullRegistryDoesNotStopAGroupThatKeepsLittle) {
-  rules_.max_kept = 2;
-  for (const char* repository : {"a", "b", "c", "d", "e", "app"}) put(repository, "old", image({}), {"v1", "v2"});
-  for (const char* repository : {"a", "b", "c", "d", "e"}) must(deleting_manifest(repository, "old"));
-  must(deleting_tag("app", "v1"));
-  EXPECT_EQ(refusal(deleting_tag("app", "v2")), ErrorCode::too_many);
+TEST_F(TagHistoryTest, PurgeLeavesAHoldThatAroseAfterItsCheck) {
+  put("app", "old", image({}), {"v1"});
+  const PurgeSet set = concerned("old");
+  const Revision checked = now().revision();
+  must(deleting_manifest("app", "old"));
+  Snapshot view = now();
+  EXPECT_FALSE(plan_purge({view, "late"}, name("app"), &set, checked).value().commit);
 }
 
 TEST_F(TagHistoryTest, DroppedCreationOfATagIsNoted) {

@@ -14,7 +14,8 @@ Result<void> require_open(Snapshot& view, std::string_view name_space, meta::Com
   if (mod == 0) {
     return make_error(ErrorCode::denied, Subject::repository,
                       "the namespace " + std::string(name_space) +
-                          " is being deleted; if that was interrupted, any change of the namespace opens it again");
+                          " is being deleted; an administrator opens it again with `hansa namespaces restore " +
+                          std::string(name_space) + "`");
   }
   commit.compares.push_back({.key = std::move(key), .equals = mod});
   return {};

@@ -235,9 +235,10 @@ Result<void> check_kept_media_type(const Planning& planning, const ManifestPut& 
   if (!deleted || deleted->record.manifest.media_type == put.manifest->media_type) return {};
   HANSA_TRY(const bool kept, History(planning.view).keeps_tombstone(put.repository, put.digest));
   if (!kept) return {};
-  return make_error(ErrorCode::invalid, Subject::manifest,
-                    fmt::format("the history keeps {} as {}; push it with that media type, or ask an owner to purge it",
-                                put.digest.text(), deleted->record.manifest.media_type));
+  return make_error(
+      ErrorCode::invalid, Subject::manifest,
+      fmt::format("the history keeps {} as {}; push it with that media type, or ask an administrator to purge it",
+                  put.digest.text(), deleted->record.manifest.media_type));
 }
 
 // Checks the permissions and preconditions for one tag, then compares and writes its record.

@@ -254,12 +254,15 @@ Result<std::vector<oci::Digest>> History::unpurged_tombstones(const oci::Reposit
   return collect_rows<oci::Digest>(list.bind(1, repo).bind(2, signed_of(limit)), first_column_digest);
 }
 
-Result<std::string> History::unpurged_repository(std::string_view name_space) {
+Result<std::string> History::unpurged_repository(std::string_view name_space, const std::string& after) {
   const std::string sql =
-      "SELECT name FROM catalog_repo r WHERE name>=?1 AND name<?1||'0' AND (name=?1 OR name>?1||'/') AND "
+      "SELECT name FROM catalog_repo r WHERE name>=max(?1, ?2) AND name<>?2 AND name<?1||'0' AND (name=?1 OR "
+      "name>?1||'/') AND "
       "EXISTS(SELECT 1 FROM catalog_holder h WHERE h.repo=r.id AND " +
-      std::string(is_unpurged_tombstone) + ") LIMIT 1";
-  return first_text(view_.read_->connection().prepare(sql), name_space);
+      std::string(is_unpurged_tombstone) + ") ORDER BY name LIMIT 1";
+  HANSA_TRY(auto find, view_.read_->connection().prepare(sql));
+  find.bind(2, after);
+  return first_text(std::move(find), name_space);
 }
 
 Result<std::vector<ParentName>> History::users_of(const oci::Digest& digest, const oci::RepositoryName* only,

@@ -107,10 +107,10 @@ class History {
   // Lists the manifests and tombstones that have `digest` as a non-distributable layer.
   Result<std::vector<oci::Digest>> foreign_users_of(const oci::RepositoryName& name, const oci::Digest& digest,
                                                     std::size_t limit);
-  // The first lists the tombstones of absent manifests that no purge has marked. The second returns a repository of the
-  // namespace that has one, or empty text.
+  // The first lists the tombstones of absent manifests that no purge has marked. The second returns the first
+  // repository of the namespace after `after` that has one, or empty text.
   Result<std::vector<oci::Digest>> unpurged_tombstones(const oci::RepositoryName& name, std::size_t limit);
-  Result<std::string> unpurged_repository(std::string_view name_space);
+  Result<std::string> unpurged_repository(std::string_view name_space, const std::string& after = "");
   // Lists the images that nothing in the repository leads to: manifests without a tag, an index or a subject, and
   // tombstones that an entry keeps directly. Examines at most `scan` rows. `before` is a page's `next`, or 0.
   Result<UntaggedPage> untagged(const oci::RepositoryName& name, std::int64_t before, std::size_t limit,

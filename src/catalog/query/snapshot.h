@@ -309,6 +309,7 @@ class Snapshot {
   // These have more queries on the same transaction.
   friend class History;
   friend class MirroredLinks;
+  friend class Holds;
   friend class Reachability;
   friend class Usage;
 

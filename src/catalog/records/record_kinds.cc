@@ -77,6 +77,7 @@ constexpr RecordKind record_kinds[] = {
     // Namespaces.
     {"namespace/", InBackup::credential},
     {"namespace-open/", InBackup::data},
+    {"namespace-pending/", InBackup::data},
     {"account/namespaces", InBackup::data},
     {"account/robot/", InBackup::credential},
     {"description/", InBackup::data},

@@ -18,9 +18,11 @@ DROP TABLE IF EXISTS catalog_change;
 DROP TABLE IF EXISTS catalog_kept;
 CREATE TABLE catalog_activity(key TEXT PRIMARY KEY, scope TEXT NOT NULL, kind INTEGER NOT NULL,
   created INTEGER NOT NULL, weight INTEGER NOT NULL, user TEXT NOT NULL, action TEXT NOT NULL, names TEXT NOT NULL,
-  digests TEXT NOT NULL) WITHOUT ROWID;
+  digests TEXT NOT NULL, grp TEXT NOT NULL) WITHOUT ROWID;
 CREATE INDEX catalog_activity_age ON catalog_activity(kind, created, weight) WHERE kind<2;
 CREATE INDEX catalog_activity_keeping ON catalog_activity(scope, created) WHERE kind=2;
+CREATE INDEX catalog_activity_oldest ON catalog_activity(created) WHERE kind=2;
+CREATE INDEX catalog_activity_group ON catalog_activity(grp, created) WHERE kind=2;
 CREATE TABLE catalog_change(scope TEXT NOT NULL, name TEXT NOT NULL, key TEXT NOT NULL, old TEXT NOT NULL,
   keeps INTEGER NOT NULL, time INTEGER NOT NULL, PRIMARY KEY(scope, name, key)) WITHOUT ROWID;
 CREATE INDEX catalog_change_keeps ON catalog_change(scope, old) WHERE keeps=1;
@@ -29,9 +31,13 @@ CREATE TABLE catalog_kept(name TEXT PRIMARY KEY, weight INTEGER NOT NULL) WITHOU
 static_assert(std::to_underlying(EntryKind::keeping) == 2);
 
 Result<void> count_kept(meta::sqlite::Connection& connection, std::string_view scope, std::int64_t weight) {
-  HANSA_TRY(auto add, connection.prepare("INSERT INTO catalog_kept VALUES(?1, ?2), ('', ?2) "
+  HANSA_TRY(auto add, connection.prepare("INSERT INTO catalog_kept VALUES(?1, ?2), ('', ?2), ('/'||?3||'/', ?2) "
                                          "ON CONFLICT(name) DO UPDATE SET weight=weight+?2"));
-  return add.bind(1, history_group_of(scope)).bind(2, weight).run();
+  HANSA_CHECK(add.bind(1, history_group_of(scope)).bind(2, weight).bind(3, scope).run());
+  if (weight > 0) return {};
+  HANSA_TRY(auto remove,
+            connection.prepare("DELETE FROM catalog_kept WHERE name IN (?1, '', '/'||?2||'/') AND weight=0"));
+  return remove.bind(1, history_group_of(scope)).bind(2, scope).run();
 }
 
 Result<void> remove_entry_rows(meta::sqlite::Connection& connection, std::string_view key) {
@@ -98,10 +104,12 @@ Result<void> apply_activity(meta::sqlite::Connection& connection, const meta::Ch
                          : record.changes.empty() ? EntryKind::administrative
                                                   : EntryKind::tags;
   if (keeps) HANSA_CHECK(count_kept(connection, record.scope, weight));
-  HANSA_TRY(auto insert, connection.prepare("INSERT INTO catalog_activity VALUES(?1, ?2, ?3, ?4, ?5, ?6, ?7, ?8, ?9)"));
+  HANSA_TRY(auto insert,
+            connection.prepare("INSERT INTO catalog_activity VALUES(?1, ?2, ?3, ?4, ?5, ?6, ?7, ?8, ?9, ?10)"));
   insert.bind(1, key).bind(2, record.scope).bind(3, std::int64_t{std::to_underlying(kind)});
   insert.bind(4, signed_of(change.now.create)).bind(5, weight).bind(6, record.author.user).bind(7, record.action);
-  return insert.bind(8, names).bind(9, digests).run();
+  const std::string group(keeps ? history_group_of(record.scope) : "");
+  return insert.bind(8, names).bind(9, digests).bind(10, group).run();
 }
 
 }  // namespace hansa::catalog

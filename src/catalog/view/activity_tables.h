@@ -8,7 +8,7 @@
 //
 // An entry lists the names and digests of its changes, because a further index would cost every push another page.
 // The weight of an entry is its number of rows in catalog_change, and at least 1. The row of catalog_kept with the
-// empty name has the total.
+// empty name has the total, and the row "/NAME/" has the weight of one repository. No row has the weight 0.
 #pragma once
 
 #include <cstdint>

@@ -19,16 +19,43 @@ Manager::Manager(catalog::Catalog& catalog, const Settings& settings)
                HANSA_TRY(const io::Duration time, keep_time(view, name));
                return time > io::Duration::zero();
              },
-             .max_kept = settings.max_kept_changes,
+             .admit = std::bind_front(&Manager::admit, this),
              .on_commit = std::bind_front(&Manager::audit, this)} {
   catalog_.set_history(&rules_);
 }
 
-Result<io::Duration> Manager::keep_time(Snapshot& view, const oci::RepositoryName& repository) const {
+Result<Terms> Manager::terms_of(Snapshot& view, std::string_view scope) const {
+  const Terms configured{.keep_for = settings_.keep_content_for};
   const Owners* const owners = owners_;
-  if (owners == nullptr) return settings_.keep_content_for;
-  HANSA_TRY(const auto time, owners->keep_content_for(view, repository));
-  return time.value_or(settings_.keep_content_for);
+  if (owners == nullptr) return configured;
+  HANSA_TRY(const auto terms, owners->terms_of(view, catalog::history_group_of(scope)));
+  return terms.value_or(configured);
+}
+
+Result<io::Duration> Manager::keep_time(Snapshot& view, const oci::RepositoryName& repository) const {
+  HANSA_TRY(const Terms terms, terms_of(view, repository.text()));
+  return terms.keep_for;
+}
+
+Result<void> Manager::admit(Snapshot& view, const oci::RepositoryName& repository, bool adds_manifest) const {
+  HANSA_TRY(const std::uint64_t kept, catalog::History(view).kept_weight(catalog::history_group_of(repository.text())));
+  if (kept == 0) return {};
+  HANSA_TRY(const Terms terms, terms_of(view, repository.text()));
+  if (settings_.minimum_of(terms.keep_for) <= io::Duration::zero()) return {};
+  HANSA_CHECK(admission_.check_changes(view, repository, terms));
+  return adds_manifest ? admission_.check_bytes(view, repository, terms) : Result<void>();
+}
+
+Result<std::vector<std::string>> Manager::warnings_of(Snapshot& view, const std::string& name_space) const {
+  HANSA_TRY(const Terms terms, terms_of(view, name_space));
+  HANSA_TRY(const auto near, near_limits_of(view, name_space, terms, settings_));
+  std::vector<std::string> warnings;
+  for (const LimitUse& use : near) {
+    warnings.push_back(use.describe() +
+                       "; at the limit, the oldest images can no longer be restored, and pushes are refused if all are "
+                       "within the minimum time");
+  }
+  return warnings;
 }
 
 Result<bool> Manager::is_owner(Snapshot& view, const auth::Access& who, std::string_view scope) const {
@@ -38,9 +65,9 @@ Result<bool> Manager::is_owner(Snapshot& view, const auth::Access& who, std::str
 }
 
 Result<void> Manager::check_restore_limit(Snapshot& view, const oci::RepositoryName& repository, bool is_owner) const {
-  HANSA_TRY(const bool keeps, rules_.keeps_content(view, repository));
-  if (!keeps) return {};
-  return check_kept_limit(view, repository, rules_.max_kept * (is_owner ? owner_restore_factor : 1), !is_owner);
+  if (!is_owner) return admit(view, repository, false);
+  HANSA_TRY(const Terms terms, terms_of(view, repository.text()));
+  return admission_.check_owner_changes(view, repository, terms);
 }
 
 void Manager::audit(const catalog::ActivityRecord& entry) const {
@@ -100,10 +127,70 @@ Result<std::vector<std::string>> Manager::expired_holds(Snapshot& view, std::str
   }
 }
 
-io::Task<Result<void>> Manager::trim() {
+Result<std::vector<LimitUse>> Manager::near_limits(const Shortage& shortage) const {
+  HANSA_TRY(auto view, catalog_.snapshot());
+  HANSA_TRY(const auto groups, catalog::Holds(view).groups());
+  std::vector<LimitUse> all;
+  for (const auto& [group, weight] : groups) {
+    HANSA_TRY(const Terms terms, terms_of(view, group));
+    HANSA_TRY(const auto near, near_limits_of(view, group, terms, settings_));
+    all.insert(all.end(), near.begin(), near.end());
+  }
+  // These come last, so that a group above its own limit loses holds before the others do.
+  HANSA_TRY(const auto shared, near_shared_limits(view, settings_, shortage));
+  all.insert(all.end(), shared.begin(), shared.end());
+  return all;
+}
+
+void Manager::warn_once(const std::vector<LimitUse>& near) {
+  Logger* const log = log_;
+  const MutexLock lock(mutex_);
+  const auto before = std::exchange(warned_, {});
+  for (const LimitUse& use : near) {
+    warned_.emplace(use.group, use.kind);
+    if (log != nullptr && !before.contains({use.group, use.kind})) {
+      log->warn("the history is near a limit, at which its oldest images are removed", {{"reason", use.describe()}});
+    }
+  }
+}
+
+io::Task<Result<void>> Manager::shorten(const LimitUse& reached) {
+  for (bool first = true;; first = false) {
+    std::uint64_t count = 0;
+    catalog::Planner planner = [&](const catalog::Planning& planning) -> Result<catalog::Plan> {
+      HANSA_TRY(const auto keys, entries_to_end(planning.view, reached, settings_));
+      count = keys.size();
+      return plan_shortening(planning, reached, keys, first);
+    };
+    HANSA_CO_TRY(const catalog::Submitted done, co_await catalog_.submit(std::move(planner), catalog::Weight::heavy));
+    if (!done.changed) co_return Result<void>{};
+    ended_early_ += count;
+    if (Logger* const log = log_; log != nullptr && first) {
+      log->warn("removed the oldest images from the history before their time", {{"reason", reached.describe()}});
+    }
+    if ((co_await io::current_context()).cancelled()) co_return make_error(ErrorCode::cancelled, "cancelled");
+    HANSA_CO_CHECK(co_await catalog_.barrier());
+  }
+}
+
+io::Task<Result<void>> Manager::shorten_at_limits(Shortage shortage) {
+  const auto find = [&] { return near_limits(shortage); };
+  HANSA_CO_TRY(auto near, co_await io::blocking(io::Pool::metadata, find));
+  warn_once(near);
+  if (std::ranges::none_of(near, &LimitUse::is_reached)) co_return Result<void>{};
+  HANSA_CO_CHECK(co_await catalog_.barrier());  // The quota may have been raised.
+  HANSA_CO_TRY(near, co_await io::blocking(io::Pool::metadata, find));
+  for (const LimitUse& use : near) {
+    if (use.is_reached()) HANSA_CO_CHECK(co_await shorten(use));
+  }
+  co_return Result<void>{};
+}
+
+io::Task<Result<void>> Manager::trim(Shortage shortage) {
   std::string after;
   Select holds = [this, &after](Snapshot& view) { return expired_holds(view, after); };
   HANSA_CO_CHECK(co_await until_none(std::move(holds), catalog::plan_release_entries));
+  HANSA_CO_CHECK(co_await shorten_at_limits(shortage));
   // Each kind has its own limit, so that pushes cannot flush the record of who changed a member or a rule.
   for (const EntryKind kind : {EntryKind::tags, EntryKind::administrative}) {
     Select surplus = [this, kind](Snapshot& view) {
@@ -117,17 +204,21 @@ io::Task<Result<void>> Manager::trim() {
   co_return Result<void>{};
 }
 
-io::Task<Result<void>> Manager::forget(std::string name_space) {
+io::Task<Result<void>> Manager::forget(std::string name_space, Fence fence) {
   if (name_space.empty()) co_return make_error(ErrorCode::invalid, "the name of the namespace is empty");
   HANSA_CO_CHECK(co_await catalog_.barrier());
+  const auto fenced = [&fence](const catalog::Planning& planning, Result<catalog::Plan> plan) -> Result<catalog::Plan> {
+    if (plan && plan->commit) HANSA_CHECK(fence(planning.view, *plan->commit));
+    return plan;
+  };
   Select all = [&name_space](Snapshot& view) -> Result<std::vector<std::string>> {
     HANSA_TRY(auto rows, catalog::History(view).entries({.name_space = name_space}, catalog::max_entries_per_commit));
     std::vector<std::string> keys;
     for (EntryRow& row : rows) keys.push_back(std::move(row.key));
     return keys;
   };
-  PlanFor drop = [](const catalog::Planning& planning, std::span<const std::string> keys) {
-    return plan_drop_entries(planning, keys, catalog::Dropping::whole_history);
+  PlanFor drop = [&](const catalog::Planning& planning, std::span<const std::string> keys) {
+    return fenced(planning, plan_drop_entries(planning, keys, catalog::Dropping::whole_history));
   };
   HANSA_CO_CHECK(co_await until_none(std::move(all), std::move(drop)));
   // The members of a later namespace of this name must not be able to bring the content back.
@@ -135,9 +226,9 @@ io::Task<Result<void>> Manager::forget(std::string name_space) {
     HANSA_TRY(const std::string repository, catalog::History(view).unpurged_repository(name_space));
     return std::vector<std::string>(repository.empty() ? 0 : 1, repository);
   };
-  PlanFor purge = [](const catalog::Planning& planning, std::span<const std::string> names) -> Result<catalog::Plan> {
+  PlanFor purge = [&](const catalog::Planning& planning, std::span<const std::string> names) -> Result<catalog::Plan> {
     HANSA_TRY(const auto name, oci::RepositoryName::parse(names.front()));
-    return plan_purge(planning, name, nullptr);
+    return fenced(planning, plan_purge(planning, name, nullptr));
   };
   co_return co_await until_none(std::move(unpurged), std::move(purge));
 }

@@ -6,21 +6,22 @@
 
 #include <atomic>
 #include <functional>
+#include <set>
 #include <span>
 #include <string>
 #include <vector>
 
 #include "base/log.h"
+#include "base/mutex.h"
 #include "catalog/catalog.h"
 #include "catalog/plan/plan_history.h"
 #include "catalog/query/history.h"
+#include "extensions/history/admission.h"
 #include "extensions/history/owners.h"
 #include "extensions/history/settings.h"
+#include "extensions/history/shortening.h"
 
 namespace hansa::history {
-
-// The restores of an owner may go up to this multiple of Settings::max_kept_changes.
-inline constexpr std::uint64_t owner_restore_factor = 3;
 
 class Manager final : public Service {
  public:
@@ -28,38 +29,54 @@ class Manager final : public Service {
   ~Manager() override { catalog_.set_history(nullptr); }
 
   void set_owners(const Owners& owners) override { owners_ = &owners; }
-  io::Task<Result<void>> forget(std::string name_space) override;
+  io::Task<Result<void>> forget(std::string name_space, Fence fence) override;
+  const Settings& settings() const override { return settings_; }
+  Result<std::vector<std::string>> warnings_of(catalog::Snapshot& view, const std::string& name_space) const override;
+  std::uint64_t changes_ended_early() const override { return ended_early_; }
   void set_targets(Targets targets) override { targets_ = std::move(targets); }
   // Writes a line to `log` for each change that this node commits from now on. `log` may be null.
   void set_audit(Logger* log) { audit_ = log; }
+  // Sets the log for the warnings about limits.
+  void set_log(Logger& log) { log_ = &log; }
 
   catalog::Catalog& catalog() const { return catalog_; }
   Result<io::Duration> keep_time(catalog::Snapshot& view, const oci::RepositoryName& repository) const;
   Result<bool> is_owner(catalog::Snapshot& view, const auth::Access& who, std::string_view scope) const;
-  // Fails with ErrorCode::too_many if a restore may not replace another tag. A writer has the limit of a push, so that
+  // Fails with ErrorCode::too_many if a restore may not make another change. A writer has the limit of a push, so that
   // no flood of changes can use up what an owner needs to undo it.
   Result<void> check_restore_limit(catalog::Snapshot& view, const oci::RepositoryName& repository, bool is_owner) const;
   std::vector<std::string> targets_of(const oci::RepositoryName& repository) const {
     return targets_ ? targets_(repository) : std::vector<std::string>();
   }
 
-  // Ends the holds that are older than the time in force, and then drops the entries that keep nothing and are too old
-  // or too many. Several nodes may do so at once.
-  io::Task<Result<void>> trim();
+  // Ends the holds that are older than the time in force, and the oldest ones where a limit is reached or this node has
+  // a shortage. Then drops the entries that keep nothing and are too old or too many. Several nodes may do so at once.
+  io::Task<Result<void>> trim(Shortage shortage = {});
 
  private:
   using Select = std::function<Result<std::vector<std::string>>(catalog::Snapshot&)>;
   using PlanFor = std::function<Result<catalog::Plan>(const catalog::Planning&, std::span<const std::string>)>;
   io::Task<Result<void>> until_none(Select select, PlanFor plan_for);
   Result<std::vector<std::string>> expired_holds(catalog::Snapshot& view, std::string& after) const;
+  Result<Terms> terms_of(catalog::Snapshot& view, std::string_view scope) const;
+  Result<void> admit(catalog::Snapshot& view, const oci::RepositoryName& repository, bool adds_manifest) const;
+  Result<std::vector<LimitUse>> near_limits(const Shortage& shortage) const;
+  void warn_once(const std::vector<LimitUse>& near);
+  io::Task<Result<void>> shorten(const LimitUse& reached);
+  io::Task<Result<void>> shorten_at_limits(Shortage shortage);
   void audit(const catalog::ActivityRecord& entry) const;
 
   catalog::Catalog& catalog_;
   const Settings settings_;
+  const Admission admission_{settings_};
   const catalog::HistoryRules rules_;
   Targets targets_;
   std::atomic<const Owners*> owners_ = nullptr;
   std::atomic<Logger*> audit_ = nullptr;
+  std::atomic<Logger*> log_ = nullptr;
+  std::atomic<std::uint64_t> ended_early_ = 0;
+  Mutex mutex_;
+  std::set<std::pair<std::string, LimitUse::Kind>> warned_ HANSA_GUARDED_BY(mutex_);
 };
 
 }  // namespace hansa::history

@@ -11,19 +11,26 @@
 
 #include "base/io/task.h"
 #include "catalog/plan/plan_activity.h"
+#include "extensions/history/settings.h"
 #include "registry/auth/access.h"
 
 namespace hansa::history {
+
+// What applies to the history of a namespace.
+struct Terms {
+  io::Duration keep_for = {};  // How long replaced and deleted images are kept. A shorter time ends the older holds.
+  std::uint64_t quota = 0;     // In bytes, or 0.
+  std::uint64_t exempt_bytes = 0;  // So many kept bytes cause no refusal, as they were stored under a larger quota.
+};
 
 // An extension that gives repositories owners implements it. Without one, the configured time applies everywhere, and
 // only administrators manage the history.
 class Owners {
  public:
   virtual ~Owners() = default;
-  // Returns how long the history keeps replaced and deleted images of the repository, or nullopt for the configured
-  // time. Planners call it for each such change, so it may read only `view`. A shorter time ends the older holds.
-  virtual Result<std::optional<io::Duration>> keep_content_for(catalog::Snapshot& view,
-                                                               const oci::RepositoryName& repository) const = 0;
+  // Returns nullopt if the configured time applies to the catalog::history_group_of(). Planners call it, so it may read
+  // only `view`.
+  virtual Result<std::optional<Terms>> terms_of(catalog::Snapshot& view, std::string_view group) const = 0;
   // Returns true if the caller may purge content and see the administrative entries in `scope`, which is a namespace or
   // a repository. It is not called for administrators. `view` has all changes that preceded the request.
   virtual Result<bool> manages(catalog::Snapshot& view, const auth::Access& who, std::string_view scope) const = 0;
@@ -38,7 +45,15 @@ class Service {
   virtual void set_owners(const Owners& owners) = 0;
   // Removes all entries of the namespace and of its repositories, which ends their holds. It takes a commit for every
   // few entries and may be repeated after an error. Call it before the commit that deletes the namespace.
-  virtual io::Task<Result<void>> forget(std::string name_space) = 0;
+  // `fence` adds compares to each commit, or fails, so that a namespace that is open again loses nothing.
+  using Fence = std::function<Result<void>(catalog::Snapshot&, meta::Commit&)>;
+  virtual io::Task<Result<void>> forget(std::string name_space, Fence fence) = 0;
+  virtual const Settings& settings() const = 0;
+  // Returns a sentence for each limit that the history of the namespace is near to.
+  virtual Result<std::vector<std::string>> warnings_of(catalog::Snapshot& view,
+                                                       const std::string& name_space) const = 0;
+  // Returns the number of entries whose holds this node has ended before their time, since it started.
+  virtual std::uint64_t changes_ended_early() const = 0;
   // Names the other registries to which a repository is copied, for the answer of a purge. Call it before the first
   // request. The function must not block.
   using Targets = std::function<std::vector<std::string>(const oci::RepositoryName&)>;

@@ -3,10 +3,14 @@
 #include <algorithm>
 #include <map>
 #include <set>
+#include <span>
 #include <utility>
 #include <vector>
 
 #include "base/json_fields.h"
+#include "catalog/plan/plan_parts.h"
+#include "catalog/query/usage.h"
+#include "registry/hooks.h"
 
 namespace hansa::history {
 namespace {
@@ -38,6 +42,7 @@ class Remains {
 
   Result<void> add_to(Json& answer) {
     HANSA_TRY(const auto digests, content_below(view_, request_.repository, *request_.digest));
+    if (digests.size() == max_traced_digests) answer["truncated"] = true;
     // A base layer is in many images and says little, so the content with the fewest users comes first.
     std::multimap<std::size_t, std::pair<oci::Digest, std::vector<catalog::ParentName>>> by_rarity;
     for (const oci::Digest& digest : digests) {
@@ -84,48 +89,215 @@ class Remains {
   std::set<std::pair<std::string, oci::Digest>> seen_;
 };
 
-Result<catalog::PurgeSet> checked_purge_set(const Manager& manager, catalog::Snapshot& view, const Caller& caller,
-                                            const PurgeRequest& request) {
+// What a purge does in one repository.
+struct Selection {
+  catalog::Revision seen = 0;        // It leaves alone what is newer.
+  std::vector<std::string> entries;  // All their holds end.
+  catalog::PurgeSet set;
+  std::uint64_t manifests = 0;  // Those that are no longer kept afterwards, and their bytes.
+  std::uint64_t bytes = 0;
+  std::uint64_t protected_holds = 0;
+};
+
+Error within_minimum(const PurgeRequest& request) {
   const std::string& name = request.repository.text();
-  HANSA_TRY(const bool allowed, manages(manager, view, caller, name));
-  if (!allowed) {
-    return make_error(ErrorCode::denied, Subject::repository,
-                      "only an owner or an administrator may purge the history of " + name);
-  }
-  if (!request.digest) return catalog::PurgeSet{};
-  HANSA_TRY(auto set, catalog::purge_set(view, request.repository, *request.digest));
-  if (!set.images.empty()) return set;
-  return make_error(ErrorCode::not_found, Subject::manifest,
-                    "no present or kept image of " + name + " has " + request.digest->text());
+  const std::string words = request.digest         ? name + "@" + request.digest->text()
+                            : request.is_namespace ? "--namespace " + name
+                                                   : name + " --all";
+  return registry::policy_refusal(
+      "this content was replaced or deleted within the minimum time of the history "
+      "(extensions.history.keepContentAtLeast); wait, or ask an administrator to run `hansa history purge " +
+      words + "`");
 }
+
+class Selector {
+ public:
+  Selector(catalog::Snapshot& view, const oci::RepositoryName& name) : view_(view), name_(name) {}
+
+  // Spares what the holds within `minimum` keep.
+  Result<Selection> select(const PurgeRequest& request, io::Duration minimum) {
+    selection_.seen = view_.revision();
+    HANSA_TRY(const catalog::Revision since, holds_.first_within(minimum));
+    HANSA_TRY(const auto all, holds_.of(name_));
+    auto older = all.begin();
+    for (; older != all.end() && older->create >= since; ++older) {
+      ++selection_.protected_holds;
+      HANSA_CHECK(holds_.count_image(name_, older->digest, counted_));
+    }
+    // An unloaded index may protect any manifest.
+    if (older != all.begin()) HANSA_CHECK(catalog::require_loaded({.view = view_, .operation = {}}, name_));
+    const std::uint64_t protected_manifests = counted_.manifests.size();
+    counted_.bytes = 0;
+    HANSA_CHECK(request.digest ? select_digest(request) : select_all({older, all.end()}));
+    selection_.manifests = counted_.manifests.size() - protected_manifests;
+    selection_.bytes = counted_.bytes;
+    return std::move(selection_);
+  }
+
+ private:
+  Result<void> select_all(std::span<const catalog::Hold> older) {
+    HANSA_TRY(const auto state, view_.repository_state(name_));
+    HANSA_TRY(const auto tombstones, catalog::History(view_).unpurged_tombstones(name_, state ? state->tombstones : 0));
+    for (const oci::Digest& digest : tombstones) {
+      HANSA_TRY(const bool is_protected, holds_.is_counted(name_, digest, counted_));
+      if (!is_protected) selection_.set.images.insert(digest);
+    }
+    std::set<std::string> entries;
+    for (const catalog::Hold& hold : older) {
+      entries.insert(hold.key);
+      HANSA_CHECK(holds_.count_image(name_, hold.digest, counted_));
+    }
+    selection_.entries.assign(entries.begin(), entries.end());
+    return {};
+  }
+
+  Result<void> select_digest(const PurgeRequest& request) {
+    selection_.protected_holds = 0;  // They concern other images, or the purge is refused.
+    HANSA_TRY(selection_.set, catalog::purge_set(view_, name_, *request.digest));
+    if (selection_.set.images.empty()) {
+      return make_error(ErrorCode::not_found, Subject::manifest,
+                        "no present or kept image of " + name_.text() + " has " + request.digest->text());
+    }
+    for (const auto* digests : {&selection_.set.images, &selection_.set.parts}) {
+      for (const oci::Digest& digest : *digests) {
+        HANSA_TRY(const bool is_protected, holds_.is_counted(name_, digest, counted_));
+        if (is_protected) return within_minimum(request);
+        HANSA_TRY(const auto own, catalog::History(view_).changes_keeping(name_, digest, 1));
+        HANSA_TRY(const bool inherits, catalog::History(view_).keeps_tombstone(name_, digest));
+        if (!own.empty() || inherits) HANSA_CHECK(holds_.count_manifest(name_, digest, counted_));
+      }
+    }
+    return {};
+  }
+
+  catalog::Snapshot& view_;
+  const oci::RepositoryName& name_;
+  catalog::Holds holds_{view_};
+  catalog::CountedContent counted_;
+  Selection selection_;
+};
+
+class Purge {
+ public:
+  Purge(const Manager& manager, const Caller& caller, const PurgeRequest& request)
+      : manager_(manager), caller_(caller), request_(request) {}
+
+  io::Task<Result<Json>> run() {
+    catalog::Catalog& catalog = manager_.catalog();
+    HANSA_CO_TRY(const auto repositories, co_await read_current(catalog, std::bind_front(&Purge::begin, this)));
+    Selection sum;
+    std::set<std::string> targets;
+    for (const std::string& repository : repositories) {
+      HANSA_CO_TRY(const auto name, oci::RepositoryName::parse(repository));
+      auto find = [&](catalog::Snapshot& view) { return select(view, name); };
+      HANSA_CO_TRY(Selection selection, co_await read_view(catalog, std::move(find)));
+      sum.manifests += selection.manifests;
+      sum.bytes += selection.bytes;
+      sum.protected_holds += selection.protected_holds;
+      for (std::string& target : manager_.targets_of(name)) targets.insert(std::move(target));
+      const bool all_protected = selection.manifests == 0 && selection.protected_holds > 0;
+      if (!request_.dry_run && !all_protected) HANSA_CO_CHECK(co_await commit(name, std::move(selection)));
+    }
+    if (sum.manifests == 0 && sum.protected_holds > 0) co_return within_minimum(request_);
+    HANSA_CO_CHECK(co_await catalog.await_stable());
+    answer_["purgedManifests"] = sum.manifests;
+    answer_["purgedBytes"] = std::min(sum.bytes, kept_bytes_);  // Repositories may share layers.
+    answer_["protectedChanges"] = sum.protected_holds;
+    answer_["targets"] = targets;
+    co_return std::move(answer_);
+  }
+
+ private:
+  // Checks the caller, and returns the repositories.
+  Result<std::set<std::string>> begin(catalog::Snapshot& view) {
+    const std::string& name = request_.repository.text();
+    HANSA_TRY(const bool allowed, manages(manager_, view, caller_, name));
+    if (!allowed) {
+      return make_error(ErrorCode::denied, Subject::repository,
+                        "only an owner or an administrator may purge the history of " + name);
+    }
+    HANSA_TRY(kept_bytes_, catalog::Usage(view).kept_by(catalog::history_group_of(name)));
+    if (!request_.is_namespace) return std::set{name};
+    std::set<std::string> names;
+    HANSA_TRY(const auto keeping, catalog::Holds(view).repositories_of(name));
+    for (const auto& [repository, weight] : keeping) names.insert(repository);
+    for (std::string next;; names.insert(next)) {
+      HANSA_TRY(next, catalog::History(view).unpurged_repository(name, next));
+      if (next.empty()) return names;
+    }
+  }
+
+  Result<Selection> select(catalog::Snapshot& view, const oci::RepositoryName& name) {
+    HANSA_TRY(const io::Duration keep_for, manager_.keep_time(view, name));
+    const io::Duration minimum = caller_.admin ? io::Duration::zero() : manager_.settings().minimum_of(keep_for);
+    HANSA_TRY(Selection selection, Selector(view, name).select(request_, minimum));
+    if (!request_.digest) return selection;
+    answer_["manifests"] = json_of(selection.set.images);
+    answer_["parts"] = json_of(selection.set.parts);
+    // Garbage collection may remove the tombstones, and with them the list of layers, as soon as the holds have ended.
+    HANSA_CHECK(Remains(view, caller_, request_, selection.set).add_to(answer_));
+    return selection;
+  }
+
+  io::Task<Result<void>> commit(const oci::RepositoryName& name, Selection selection) {
+    constexpr std::size_t step = catalog::max_entries_per_commit;
+    for (std::size_t at = 0; at < selection.entries.size(); at += step) {
+      const auto some = std::span(selection.entries).subspan(at, std::min(step, selection.entries.size() - at));
+      catalog::Planner release = [some](const catalog::Planning& planning) {
+        return plan_release_entries(planning, some);
+      };
+      HANSA_CO_CHECK(co_await until_empty(std::move(release)));
+    }
+    // The parts go first, because a repetition finds them only through their images.
+    for (auto* digests : {&selection.set.parts, &selection.set.images}) {
+      while (!digests->empty()) {
+        catalog::PurgeSet some;
+        while (!digests->empty() && some.images.size() < step) some.images.insert(digests->extract(digests->begin()));
+        catalog::Planner mark = [&](const catalog::Planning& planning) {
+          return plan_purge(planning, name, &some,
+                            caller_.admin && request_.digest ? catalog::after_all_revisions : selection.seen);
+        };
+        HANSA_CO_CHECK(co_await until_empty(std::move(mark)));
+      }
+    }
+    co_return Result<void>{};
+  }
+
+  // The first commit of the purge also has its entry in the activity log.
+  io::Task<Result<void>> until_empty(catalog::Planner step) {
+    const catalog::Activity activity{.author = author_of(caller_.access.identity(), caller_.access.client()),
+                                     .action = "purge",
+                                     .scope = request_.repository.text(),
+                                     .object = request_.digest ? request_.digest->text() : "all",
+                                     .detail = request_.is_namespace ? "the whole namespace" : ""};
+    const catalog::Planner planner = [&](const catalog::Planning& planning) -> Result<catalog::Plan> {
+      HANSA_TRY(catalog::Plan plan, step(planning));
+      if (!logged_) add_activity(planning, activity, plan);
+      return plan;
+    };
+    while (true) {
+      HANSA_CO_TRY(const catalog::Submitted done, co_await manager_.catalog().submit(planner, catalog::Weight::heavy));
+      if (!done.changed) co_return Result<void>{};
+      logged_ = true;
+      HANSA_CO_CHECK(co_await manager_.catalog().barrier());
+    }
+  }
+
+  const Manager& manager_;
+  const Caller& caller_;
+  const PurgeRequest& request_;
+  std::uint64_t kept_bytes_ = 0;  // Of the namespace, before the purge.
+  bool logged_ = false;
+  Json answer_ = {{"dryRun", request_.dry_run}, {"manifests", Json::array()}, {"parts", Json::array()},
+                  {"blobs", Json::array()},     {"images", Json::array()},    {"hiddenImages", false},
+                  {"truncated", false}};
+};
 
 }  // namespace
 
 io::Task<Result<Json>> purge(const Manager& manager, const Caller& caller, const PurgeRequest& request) {
-  catalog::Catalog& catalog = manager.catalog();
-  auto find = [&](catalog::Snapshot& view) { return checked_purge_set(manager, view, caller, request); };
-  HANSA_CO_TRY(const catalog::PurgeSet set, co_await read_current(catalog, std::move(find)));
-  Json answer = {{"dryRun", request.dry_run}, {"manifests", json_of(set.images)}, {"parts", json_of(set.parts)},
-                 {"blobs", Json::array()},    {"images", Json::array()},          {"hiddenImages", false},
-                 {"truncated", false}};
-  // Garbage collection may remove the tombstones, and with them the list of layers, as soon as the holds have ended.
-  auto trace = [&](catalog::Snapshot& view) { return Remains(view, caller, request, set).add_to(answer); };
-  if (request.digest) HANSA_CO_CHECK(co_await read_view(catalog, std::move(trace)));
-  const catalog::Activity activity{.author = author_of(caller.access.identity(), caller.access.client()),
-                                   .action = "purge",
-                                   .scope = request.repository.text(),
-                                   .object = request.digest ? request.digest->text() : "all"};
-  for (bool first = true, more = !request.dry_run; more; first = false) {
-    catalog::Planner planner = [&](const catalog::Planning& planning) -> Result<catalog::Plan> {
-      HANSA_TRY(catalog::Plan plan, plan_purge(planning, request.repository, request.digest ? &set : nullptr));
-      if (first) add_activity(planning, activity, plan);
-      return plan;
-    };
-    HANSA_CO_TRY(const catalog::Submitted done, co_await catalog.submit(std::move(planner), catalog::Weight::heavy));
-    more = done.changed;
-    if (more) HANSA_CO_CHECK(co_await catalog.barrier());
-  }
-  co_return answer;
+  Purge work(manager, caller, request);
+  co_return co_await work.run();
 }
 
 }  // namespace hansa::history

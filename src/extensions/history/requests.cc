@@ -130,9 +130,18 @@ Result<RestoreRequest> parse_restore_request(const Json& fields) {
 }
 
 Result<PurgeRequest> parse_purge_request(const Json& fields) {
-  HANSA_CHECK(check_fields(fields, {"repository", "digest"}, {"all", "dryRun"}));
+  HANSA_CHECK(check_fields(fields, {"repository", "namespace", "digest"}, {"all", "dryRun"}));
   PurgeRequest request;
   request.dry_run = json_flag(fields, "dryRun");
+  HANSA_TRY(const auto name_space, name_field<oci::RepositoryName>(fields, "namespace"));
+  if (name_space) {
+    if (fields.contains("repository") || fields.contains("digest")) {
+      return bad_field("namespace", "cannot be combined with a repository or a digest");
+    }
+    if (name_space->text().contains('/'))
+      return bad_field("namespace", "must be the first component of repository names");
+    return PurgeRequest{.repository = *name_space, .is_namespace = true, .dry_run = request.dry_run};
+  }
   HANSA_TRY(request.repository, required_repository(fields));
   HANSA_TRY(request.digest, name_field<oci::Digest>(fields, "digest"));
   if (request.digest.has_value() == json_flag(fields, "all")) {

@@ -45,6 +45,7 @@ Result<RestoreRequest> parse_restore_request(const Json& fields);
 
 struct PurgeRequest {
   oci::RepositoryName repository;
+  bool is_namespace = false;               // It also concerns all repositories below `repository`, and has no digest.
   std::optional<oci::Digest> digest = {};  // Of a manifest or a blob. If it is unset, everything is purged.
   bool dry_run = false;
 };

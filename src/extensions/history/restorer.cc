@@ -99,7 +99,7 @@ io::Task<Result<ImageContent>> Restorer::content(const RestoreStep& step) {
 }
 
 io::Task<Result<void>> Restorer::check_limit(const RestoreStep& step) {
-  if (caller_.admin || !step.current) co_return Result<void>{};
+  if (caller_.admin) co_return Result<void>{};
   auto check = [&](catalog::Snapshot& view) -> Result<void> {
     HANSA_TRY(const bool is_owner, manages(manager_, view, caller_, step.repository.text()));
     return manager_.check_restore_limit(view, step.repository, is_owner);

@@ -1,6 +1,7 @@
 // The settings of the history (extensions.history). Times are measured by the GC clock.
 #pragma once
 
+#include <algorithm>
 #include <chrono>
 #include <cstdint>
 
@@ -13,7 +14,19 @@ struct Settings {
   io::Duration keep_content_for = {};  // Where Owners names no time.
   io::Duration keep_entries_for = std::chrono::days(90);
   std::uint64_t max_changes = 100'000;       // Of those that keep nothing: of tags, and again administrative ones.
-  std::uint64_t max_kept_changes = 100'000;  // See catalog::HistoryRules::max_kept.
+  std::uint64_t max_kept_changes = 100'000;  // Of those that keep content, in one catalog::history_group_of().
+  io::Duration minimum_time = std::chrono::days(3);
+
+  // Returns the time within which only an administrator can end a hold, where content is kept for `keep_for`.
+  io::Duration minimum_of(io::Duration keep_for) const { return std::min(minimum_time, keep_for); }
 };
+
+inline constexpr io::Duration min_trim_interval = std::chrono::seconds(1);
+inline constexpr io::Duration max_trim_interval = std::chrono::minutes(1);
+
+// Returns how often a node looks for what is too old.
+inline io::Duration trim_interval(io::Duration gc_interval) {
+  return std::clamp(gc_interval, min_trim_interval, max_trim_interval);
+}
 
 }  // namespace hansa::history

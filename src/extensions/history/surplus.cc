@@ -59,7 +59,8 @@ class SurplusFinder {
 
  private:
   std::uint64_t& weight_of(const EntryRow& row) {
-    return weights_[row.action == description_action ? 1 : 0][std::string(catalog::history_group_of(row.scope))];
+    const bool goes_first = row.action == description_action || row.action == shortening_action;
+    return weights_[goes_first ? 1 : 0][std::string(catalog::history_group_of(row.scope))];
   }
 
   Result<bool> is_needed(const EntryRow& row) {
@@ -73,6 +74,11 @@ class SurplusFinder {
     if (keep_times_[row.scope] <= io::Duration::zero()) return false;
     HANSA_TRY(const std::int64_t age_ms, view_.measured_age(row.create));
     if (age_ms >= io::milliseconds_in(keep_times_[row.scope])) return false;
+    // Without this exception, the entries whose holds have ended early would have no limit.
+    if (may_be_too_many_ && age_ms >= io::milliseconds_in(settings_.minimum_time)) {
+      HANSA_TRY(const auto oldest, catalog::History(view_).oldest_keeping(row.scope, 1));
+      if (oldest.empty() || row.create < oldest.front().create) return false;
+    }
     first_needed_[row.scope] = row.create;
     return true;
   }

@@ -12,15 +12,17 @@
 
 namespace hansa::history {
 
-// Maintainers can cause these entries at will, so they go before all other administrative ones.
+// Members can cause these entries at will, so they go before all other administrative ones.
 inline constexpr std::string_view description_action = "repository_described";
+inline constexpr std::string_view shortening_action = "history_shortened";
 inline constexpr std::size_t max_surplus_entries = 100'000;  // Of one call.
 
 using KeepTime = std::function<Result<io::Duration>(const oci::RepositoryName&)>;
 
 // Returns the keys of the entries of a kind that are too old, and of the oldest ones of the largest groups
 // (catalog::history_group_of()) if there are too many. A restore needs every change of a tag within the time for which
-// its repository keeps content, so those are neither counted nor returned.
+// its repository keeps content, so those are neither counted nor returned, unless they are beyond the minimum time and
+// older than all holds of their repository.
 Result<std::vector<std::string>> surplus_entries(catalog::Snapshot& view, catalog::EntryKind kind,
                                                  const Settings& settings, const KeepTime& keep_time);
 

@@ -5,6 +5,7 @@
 #include "base/io/wait.h"
 #include "extensions/accounts/lifetime.h"
 #include "extensions/accounts/stored.h"
+#include "extensions/accounts/times.h"
 #include "extensions/namespaces/queries.h"
 #include "extensions/namespaces/removal.h"
 #include "registry/auth/audited_change.h"
@@ -12,13 +13,18 @@
 namespace hansa::namespaces {
 namespace {
 
+io::Duration minimum_time_of(const Ports& ports) {
+  return ports.history != nullptr ? ports.history->settings().minimum_time : io::Duration::zero();
+}
+
 Editor editor_of(const Request& request, const Edit& edit) {
   const bool is_admin = request.caller.is_admin();
   // A mirror pulls with the administrator's credentials.
   return {.author = request.caller.author(),
           .is_admin = is_admin,
           .may_publish = is_admin || !is_mirrored(edit.name, request.ports.configured()->claims),
-          .latest_expiry_ms = accounts::latest_expiry_for(request.ports.catalog, request.caller.identity())};
+          .latest_expiry_ms = accounts::latest_expiry_for(request.ports.catalog, request.caller.identity()),
+          .minimum_time = minimum_time_of(request.ports)};
 }
 
 Error only_for_administrators(const char* what) {
@@ -171,7 +177,9 @@ Result<std::vector<accounts::RobotRecord>> suspended_robots(catalog::Catalog& ca
     HANSA_TRY(const auto page, view.range(prefix, after, max_page_size));
     for (const meta::KeyValue& stored : page) {
       HANSA_TRY(auto robot, accounts::decode<accounts::RobotRecord>(stored.value));
-      if (robot.suspended) found.push_back(std::move(robot));
+      if (!robot.suspended) continue;
+      HANSA_TRY(const Namespace record, require_namespace(view, catalog::history_group_of(robot.id)));
+      if (!record.is_deleted()) found.push_back(std::move(robot));
     }
     if (page.size() < max_page_size) return found;
     after = page.back().key;
@@ -230,10 +238,19 @@ Answer delete_namespace(const Request& request) {
   if (!request.caller.is_admin()) co_return only_for_administrators("delete a namespace");
   const auto version = find_json_string(request.query, "version");
   if (version == "") co_return field_error(ErrorCode::invalid, "version", "must not be empty");
+  const std::string purge = find_json_string(request.query, "purge").value_or("false");
+  if (purge != "true" && purge != "false") co_return field_error(ErrorCode::invalid, "purge", "must be true or false");
   HANSA_CO_TRY(Json before, co_await get_namespace(request));
-  Removal removal{.name = request.name, .version = version.value_or(""), .author = request.caller.author()};
-  HANSA_CO_CHECK(co_await remove_namespace(request.ports.catalog, request.ports.history, std::move(removal)));
-  audit(request, request.name, {'-', "namespace_deleted", "namespace " + request.name});
+  Removal removal{.name = request.name,
+                  .version = version.value_or(""),
+                  .author = request.caller.author(),
+                  .purge = purge == "true"};
+  HANSA_CO_TRY(const std::int64_t deleted_ms,
+               co_await close_namespace(request.ports.catalog, request.ports.history, std::move(removal)));
+  audit(request, request.name,
+        {'-', "namespace_deleted", "namespace " + request.name, deleted_ms == 0 ? "permanently" : ""});
+  before.erase("deletedAt");
+  if (deleted_ms != 0) before["deletedAt"] = accounts::format_time(deleted_ms);
   co_return before;
 }
 

@@ -10,6 +10,7 @@
 
 #include "base/strings.h"
 #include "catalog/plan/plan_namespace.h"
+#include "catalog/query/usage.h"
 #include "extensions/accounts/stored.h"
 #include "extensions/accounts/times.h"
 #include "host/config/units.h"
@@ -44,6 +45,12 @@ Result<void> edit_settings(const Edit& edit, const Editor& editor, Outcome& out)
   if (edit.is_public && std::exchange(record.public_suspended, false) && !*edit.is_public) {
     out.changes.push_back({'~', "namespace_changed", "visibility", "public (suspended) -> private"});
   }
+  const io::Duration least =
+      std::min<io::Duration>(editor.minimum_time, std::chrono::milliseconds(record.keep_content_ms));
+  if (edit.keep_content_for && *edit.keep_content_for < least && !editor.is_admin) {
+    return field_error(ErrorCode::denied, "history.keepContentFor",
+                       "only an administrator may set less than the minimum time of " + config::format_duration(least));
+  }
   set("visibility", record.is_public, edit.is_public, [](bool on) { return std::string(on ? "public" : "private"); });
   set("description", record.description, edit.description, [](const std::string& text) { return format_json(text); });
   const auto keep_ms = edit.keep_content_for.transform([](io::Duration time) { return io::milliseconds_in(time); });
@@ -52,6 +59,34 @@ Result<void> edit_settings(const Edit& edit, const Editor& editor, Outcome& out)
   set("quota", record.quota, edit.quota, shown);
   set("retention", record.retention, edit.retention, shown);
   set("rules", record.rules, edit.rules, shown);
+  return {};
+}
+
+// A team gets below a lowered quota by deleting, and the history must not refuse its pushes for that.
+Result<void> exempt_stored_bytes(catalog::Snapshot& view, const Namespace& record, std::uint64_t former_quota,
+                                 meta::Commit& commit) {
+  if (record.max_bytes() == 0 || (former_quota != 0 && record.max_bytes() >= former_quota)) return {};
+  HANSA_TRY(const catalog::NamespaceUsage usage, catalog::Usage(view).of(record.name));
+  HANSA_TRY(const std::uint64_t kept, catalog::Usage(view).kept_by(record.name));
+  if (usage.bytes + kept <= record.max_bytes()) return {};
+  HANSA_TRY(auto stored, accounts::find_for_update<Pending>(view, keys::pending(record.name), commit));
+  Pending pending = std::move(stored).value_or(Pending{});
+  pending.exempt_bytes = usage.bytes + kept;
+  accounts::put_record(commit, keys::pending(record.name), std::move(pending));
+  return {};
+}
+
+// Only its restore changes a deleted namespace, so that an old file for `hansa apply` does not reopen it unnoticed.
+Result<void> undo_deletion(const Edit& edit, const Editor& editor, Outcome& out) {
+  if (!editor.is_admin) return no_such_namespace(edit.name);
+  if (!edit.restores) {
+    return field_error(ErrorCode::exists, "name",
+                       fmt::format("this namespace is deleted; `hansa namespaces restore {0}` brings it back, and "
+                                   "`hansa namespaces delete {0} --purge` frees its name",
+                                   edit.name));
+  }
+  out.record.deleted_ms = 0;
+  out.changes.push_back({'+', "namespace_restored", "namespace " + edit.name});
   return {};
 }
 
@@ -209,9 +244,10 @@ Result<void> begin_edit(const catalog::Planning& planning, const Edit& edit, con
                         Outcome& out) {
   HANSA_TRY(auto stored, accounts::find_for_update<Namespace>(planning.view, keys::name_space(edit.name), commit));
   if (stored) {
-    if (edit.kind == Edit::Kind::create) return field_error(ErrorCode::exists, "name", "this namespace already exists");
-    if (!edit.version.empty() && edit.version != stored->operation) return outdated_version();
     out.record = *std::move(stored);
+    if (out.record.is_deleted()) HANSA_CHECK(undo_deletion(edit, editor, out));
+    if (edit.kind == Edit::Kind::create) return field_error(ErrorCode::exists, "name", "this namespace already exists");
+    if (!edit.version.empty() && edit.version != out.record.operation) return outdated_version();
     return {};
   }
   if (edit.kind == Edit::Kind::update || !editor.is_admin) return no_such_namespace(edit.name);
@@ -252,7 +288,9 @@ Result<catalog::Plan> plan_edit(const catalog::Planning& planning, const Edit& e
   outcome = {};
   meta::Commit commit = accounts::empty_commit(planning);
   HANSA_CHECK(begin_edit(planning, edit, editor, commit, outcome));
+  const std::uint64_t former_quota = outcome.record.max_bytes();
   HANSA_CHECK(edit_settings(edit, editor, outcome));
+  HANSA_CHECK(exempt_stored_bytes(planning.view, outcome.record, former_quota, commit));
   HANSA_CHECK(edit_members(edit, outcome));
   if (!outcome.changes.empty()) {
     outcome.record.operation = planning.operation;

@@ -23,6 +23,7 @@ struct Editor {
   bool is_admin = false;
   bool may_publish = true;                            // Whether it may make the namespace public.
   std::optional<std::int64_t> latest_expiry_ms = {};  // See accounts::latest_expiry_for().
+  io::Duration minimum_time = {};                     // See history::Settings.
 };
 
 struct Change {

@@ -39,10 +39,12 @@ Answer read_current(const Request& request, std::function<Result<Json>(catalog::
 }
 
 Json summary_json(const Namespace& record, Role role) {
-  return {{"name", record.name},
-          {"visibility", record.is_public ? "public" : "private"},
-          {"description", record.description},
-          {"role", to_string(role)}};
+  Json json = {{"name", record.name},
+               {"visibility", record.is_public ? "public" : "private"},
+               {"description", record.description},
+               {"role", to_string(role)}};
+  if (record.is_deleted()) json["deletedAt"] = accounts::format_time(record.deleted_ms);
+  return json;
 }
 
 Result<Json> page_of_namespaces(const Request& request, const auth::NamespaceTable& table, catalog::Snapshot& view) {
@@ -315,6 +317,9 @@ Result<Json> namespace_json(const Request& request, const Namespace& record, Rol
   if (record.public_suspended || std::ranges::any_of(record.members, &Member::is_suspended)) {
     json["warnings"].push_back("a restore has suspended roles or public access; see `hansa suspended list` on a node");
   }
+  if (request.ports.history == nullptr) return json;
+  HANSA_TRY(const auto warnings, request.ports.history->warnings_of(view, record.name));
+  for (const std::string& warning : warnings) json["warnings"].push_back(warning);
   return json;
 }
 

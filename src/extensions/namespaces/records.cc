@@ -8,6 +8,10 @@ std::string keys::name_space(std::string_view name) {
   return std::string(namespace_prefix).append(name);
 }
 
+std::string keys::pending(std::string_view name) {
+  return std::string(pending_prefix).append(name);
+}
+
 std::string keys::robots_of(std::string_view name) {
   return std::string(accounts::keys::robot_prefix).append(name).append("/");
 }
@@ -21,6 +25,8 @@ std::string keys::description(std::string_view repository) {
 }
 
 std::shared_ptr<const auth::NamespaceRules> compile(const Namespace& record) {
+  // Without the name, the rules grant nothing to the robots either.
+  if (record.is_deleted()) return std::make_shared<const auth::NamespaceRules>("", false);
   auto rules = std::make_shared<auth::NamespaceRules>(record.name, record.is_public);
   if (record.quota.is_null() && record.rules.is_null()) rules->set_unrestricted();
   for (const Member& member : record.members) {
@@ -58,6 +64,11 @@ void for_fields(Is<Namespace> auto& record, auto field) {
   field.sparse("retention", record.retention, Json());
   field.sparse("rules", record.rules, Json());
   field("created", record.created_ms);
+  field.sparse("deleted", record.deleted_ms);
+}
+
+void for_fields(Is<Pending> auto& record, auto field) {
+  field.sparse("exempt", record.exempt_bytes);
 }
 
 auto for_items(Is<Index::Change> auto& change) {
@@ -82,6 +93,16 @@ std::string encode(const namespaces::Namespace& record) {
 template <>
 Result<namespaces::Namespace> decode(std::string_view value) {
   return catalog::json::decode<namespaces::Namespace>("namespace", value);
+}
+
+template <>
+std::string encode(const namespaces::Pending& record) {
+  return catalog::json::encode(record);
+}
+
+template <>
+Result<namespaces::Pending> decode(std::string_view value) {
+  return catalog::json::decode<namespaces::Pending>("pending namespace", value);
 }
 
 template <>

@@ -20,9 +20,11 @@ namespace hansa::namespaces {
 
 namespace keys {
 inline constexpr std::string_view namespace_prefix = "namespace/";
+inline constexpr std::string_view pending_prefix = "namespace-pending/";
 using accounts::description_prefix;
 inline constexpr std::string_view index = "account/namespaces";
 std::string name_space(std::string_view name);
+std::string pending(std::string_view name);
 std::string robots_of(std::string_view name);  // A prefix.
 std::string robot(std::string_view name, std::string_view robot);
 std::string description(std::string_view repository);
@@ -57,6 +59,16 @@ struct Namespace : catalog::RecordBase {
   Json retention;
   Json rules;
   std::int64_t created_ms = 0;
+  std::int64_t deleted_ms = 0;  // If not 0, it grants nothing and waits for its removal (removal.h).
+
+  bool is_deleted() const { return deleted_ms != 0; }
+  std::uint64_t max_bytes() const { return json_number(quota, "maxBytes"); }  // 0 without a quota.
+};
+
+// Written when a namespace is deleted, and when it gets a quota below what it stores. settle_pending() reads only the
+// namespaces that have this record, and takes the age of the state from it.
+struct Pending : catalog::RecordBase {
+  std::uint64_t exempt_bytes = 0;  // See history::Terms.
 };
 
 // Every commit that changes a namespace or a robot compares and writes this record. A request reads only this one to
@@ -88,6 +100,10 @@ template <>
 std::string encode(const namespaces::Namespace& record);
 template <>
 Result<namespaces::Namespace> decode(std::string_view value);
+template <>
+std::string encode(const namespaces::Pending& record);
+template <>
+Result<namespaces::Pending> decode(std::string_view value);
 template <>
 std::string encode(const namespaces::Index& record);
 template <>

@@ -1,13 +1,18 @@
 #include "extensions/namespaces/removal.h"
 
+#include <algorithm>
+#include <functional>
 #include <utility>
 
 #include "base/io/wait.h"
+#include "catalog/plan/format_plan.h"
 #include "catalog/plan/plan_namespace.h"
 #include "catalog/plan/plan_parts.h"
+#include "catalog/query/history.h"
 #include "extensions/accounts/stored.h"
 #include "extensions/namespaces/repositories.h"
 #include "extensions/policy/quotas.h"
+#include "registry/auth/audited_change.h"
 
 namespace hansa::namespaces {
 namespace {
@@ -43,6 +48,42 @@ Result<catalog::Plan> plan_close(const catalog::Planning& planning, const Remova
   return accounts::plan_of(std::move(commit));
 }
 
+// Leaves `deleted_ms` at 0 if the namespace is to be removed at once.
+Result<catalog::Plan> plan_mark_deleted(const catalog::Planning& planning, const Removal& removal,
+                                        std::int64_t& deleted_ms) {
+  HANSA_TRY(Namespace record, require_namespace(planning.view, removal.name, removal.version));
+  deleted_ms = record.deleted_ms;
+  if (record.is_deleted() || record.keep_content_ms == 0) return catalog::Plan{};
+  HANSA_TRY(catalog::Plan plan, plan_close(planning, removal));
+  HANSA_TRY(const std::uint32_t format, catalog::format_of(planning.view));
+  if (format < deleted_namespaces_format) {
+    HANSA_TRY(const std::uint64_t kept, catalog::History(planning.view).kept_weight(removal.name));
+    if (kept == 0) return catalog::Plan{};
+    return make_error(ErrorCode::exists, Subject::request,
+                      "the history of the namespace keeps images, and in this format a deleted namespace cannot be "
+                      "restored; run `hansa cluster raise-format` first, or remove them too with purge (--purge)");
+  }
+  meta::Commit& commit = *plan.commit;
+  HANSA_CHECK(accounts::find_for_update<Namespace>(planning.view, keys::name_space(removal.name), commit));
+  HANSA_TRY(auto pending, accounts::find_for_update<Pending>(planning.view, keys::pending(removal.name), commit));
+  deleted_ms = record.deleted_ms = std::max<std::int64_t>(io::unix_ms(planning.wall), 1);
+  accounts::put_record(commit, keys::name_space(removal.name), std::move(record));
+  accounts::put_record(commit, keys::pending(removal.name), std::move(pending).value_or(Pending{}));
+  catalog::add_activity(planning, {removal.author, "namespace_deleted", "", "namespace " + removal.name}, plan);
+  return plan;
+}
+
+// Makes `commit` apply only while this version of the namespace is closed.
+Result<void> require_closed(const Removal& removal, catalog::Snapshot& view, meta::Commit& commit) {
+  HANSA_CHECK(require_namespace(view, removal.name, removal.version));
+  HANSA_TRY(const meta::Revision open, view.mod_of(catalog::open_marker_key(removal.name)));
+  if (open != 0)
+    return make_error(ErrorCode::exists, Subject::request, "the namespace was changed during its deletion");
+  commit.compares.push_back({.key = catalog::open_marker_key(removal.name), .equals = 0});
+  HANSA_CHECK(accounts::find_for_update<Namespace>(view, keys::name_space(removal.name), commit));
+  return {};
+}
+
 // Deletes some blobs of a repository without manifests, as a client's DELETE would.
 Result<void> draft_blob_deletions(const catalog::Planning& planning, const oci::RepositoryName& repository,
                                   catalog::Draft& draft) {
@@ -76,12 +117,10 @@ Result<void> draft_removal(catalog::Snapshot& view, const std::string& key, cata
 Result<catalog::Plan> plan_removal_step(const catalog::Planning& planning, const Removal& removal, bool& is_last) {
   is_last = false;
   catalog::Snapshot& view = planning.view;
-  HANSA_CHECK(require_namespace(view, removal.name, removal.version));
-  HANSA_TRY(const meta::Revision open, view.mod_of(catalog::open_marker_key(removal.name)));
-  if (open != 0)
-    return make_error(ErrorCode::exists, Subject::request, "the namespace was changed during its deletion");
+  meta::Commit closed = accounts::empty_commit(planning);
+  HANSA_CHECK(require_closed(removal, view, closed));
   catalog::Draft draft(planning.operation);
-  draft.same(catalog::open_marker_key(removal.name), 0);
+  for (const meta::Compare& compare : closed.compares) draft.same(compare.key, compare.equals);
   HANSA_TRY(const auto populated, repositories_in(view, removal.name, "", 1));
   if (!populated.empty()) {
     HANSA_CHECK(draft_blob_deletions(planning, populated[0], draft));
@@ -94,11 +133,13 @@ Result<catalog::Plan> plan_removal_step(const catalog::Planning& planning, const
   HANSA_TRY(const auto robots, view.range(keys::robots_of(removal.name), "", max_robots));
   for (const meta::KeyValue& robot : robots) draft.same(robot.key, robot.mod).remove(robot.key);
   HANSA_CHECK(draft_removal(view, policy::namespace_quota_guard(removal.name), draft));
-  HANSA_CHECK(draft_removal(view, keys::name_space(removal.name), draft));
+  HANSA_CHECK(draft_removal(view, keys::pending(removal.name), draft));
+  draft.remove(keys::name_space(removal.name));
   catalog::Plan plan = std::move(draft).plan();
   HANSA_CHECK(note_change(planning, removal.name, -1, *plan.commit));
   // The owners of a later namespace of this name have no business with the entry.
-  catalog::add_activity(planning, {removal.author, "namespace_deleted", "", "namespace " + removal.name}, plan);
+  catalog::add_activity(planning, {removal.author, "namespace_deleted", "", "namespace " + removal.name, "permanently"},
+                        plan);
   is_last = true;
   return plan;
 }
@@ -111,16 +152,32 @@ io::Task<Result<void>> remove_closed(catalog::Catalog& catalog, history::Service
   };
   HANSA_CO_CHECK(co_await catalog.barrier());
   HANSA_CO_CHECK(co_await catalog.submit(std::move(check), catalog::Weight::heavy));
-  if (history != nullptr) HANSA_CO_CHECK(co_await history->forget(removal.name));
+  const history::Service::Fence fence = std::bind_front(require_closed, std::cref(removal));
+  if (history != nullptr) HANSA_CO_CHECK(co_await history->forget(removal.name, fence));
   bool is_last = false;
   const catalog::Planner step = [&](const catalog::Planning& planning) {
     return plan_removal_step(planning, removal, is_last);
   };
-  while (!is_last) HANSA_CO_CHECK(co_await catalog.submit(step, catalog::Weight::heavy));
+  while (!is_last) {
+    if ((co_await io::current_context()).cancelled()) co_return make_error(ErrorCode::cancelled, "cancelled");
+    HANSA_CO_CHECK(co_await auth::audited_change(catalog.submit(step, catalog::Weight::heavy)));
+  }
   co_return Result<void>{};
 }
 
 }  // namespace
+
+io::Task<Result<std::int64_t>> close_namespace(catalog::Catalog& catalog, history::Service* history, Removal removal) {
+  std::int64_t deleted_ms = 0;
+  if (!removal.purge && history != nullptr && history->settings().minimum_time > io::Duration::zero()) {
+    catalog::Planner mark = [&](const catalog::Planning& planning) {
+      return plan_mark_deleted(planning, removal, deleted_ms);
+    };
+    HANSA_CO_CHECK(co_await auth::audited_change(catalog.submit(std::move(mark), catalog::Weight::heavy)));
+  }
+  if (deleted_ms == 0) HANSA_CO_CHECK(co_await remove_namespace(catalog, history, std::move(removal)));
+  co_return deleted_ms;
+}
 
 io::Task<Result<void>> remove_namespace(catalog::Catalog& catalog, history::Service* history, Removal removal) {
   catalog::Planner close = [&removal](const catalog::Planning& planning) { return plan_close(planning, removal); };

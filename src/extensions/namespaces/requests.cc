@@ -253,12 +253,15 @@ Result<Edit> parse_proposed_retention(const Json& body) {
 }
 
 Result<Edit> parse_change(std::string name, const Json& body) {
-  HANSA_TRY(const Fields fields,
-            Fields::of(body, "",
-                       {"visibility", "description", "members", "history", "quota", "retention", "rules", "version"}));
+  HANSA_TRY(const Fields fields, Fields::of(body, "",
+                                            {"visibility", "description", "members", "history", "quota", "retention",
+                                             "rules", "version", "deleted"}));
   Edit edit{.name = std::move(name)};
   HANSA_CHECK(read_settings(fields, edit));
   HANSA_TRY(edit.version, fields.word("version"));
+  HANSA_TRY(const auto deleted, fields.flag("deleted"));
+  if (deleted == true) return fields.bad("deleted", "can only be false; use the method DELETE");
+  edit.restores = deleted.has_value();
   if (edit.version.empty() && (edit.removes_other_members || edit.retention || edit.rules)) {
     return fields.bad("version", "is needed to replace a list, so that no other change of it is lost");
   }

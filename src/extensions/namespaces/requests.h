@@ -66,6 +66,7 @@ struct Edit {
   std::optional<MemberEdit> removed_member = {};
   std::vector<RobotEdit> robots = {};
   bool removes_other_robots = false;
+  bool restores = false;     // It undoes the deletion of the namespace.
   std::string version = {};  // If set, the namespace must still have this version.
 };
 

@@ -75,15 +75,6 @@ Result<void> limit_bytes(catalog::Snapshot& view, const registry::ManifestWrite&
                                  {.current = current, .projected = projected, .limit = limit});
 }
 
-Result<void> limit_kept_bytes(catalog::Usage& usage, const std::string& name, std::uint64_t quota) {
-  HANSA_TRY(const std::uint64_t kept, usage.kept_by(name));
-  if (kept / kept_bytes_per_quota < quota) return {};
-  return registry::quota_refusal(
-      "the history of namespace " + name +
-          " keeps too many bytes for its quota; ask an owner to purge it or to shorten history.keepContentFor",
-      {.current = kept, .projected = kept, .limit = quota * kept_bytes_per_quota});
-}
-
 // Every push that makes the namespace larger writes and compares one key, so the snapshot has all the earlier ones.
 Result<void> limit_namespace(const catalog::Planning& planning, const registry::ManifestWrite& write,
                              std::uint64_t limit, meta::Commit& commit) {
@@ -100,7 +91,6 @@ Result<void> limit_namespace(const catalog::Planning& planning, const registry::
                           " is unknown while the references of its manifests are loading; try again soon");
   }
   if (write.preview) current.bytes += write.preview->earlier_bytes;
-  if (added > 0 && !write.is_restore) HANSA_CHECK(limit_kept_bytes(usage, name, limit));
   if (added > 0 && current.bytes + added > limit) {
     return registry::quota_refusal("namespace " + name +
                                        " would exceed its quota of bytes; delete images, or ask an administrator to "

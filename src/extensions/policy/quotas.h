@@ -16,9 +16,6 @@
 
 namespace hansa::policy {
 
-// The history of a namespace may keep so many times its quota. Otherwise a deletion after each push would evade it.
-inline constexpr std::uint64_t kept_bytes_per_quota = 4;
-
 // Returns the conflict key of the pushes that add manifests to a namespace with a quota.
 inline std::string namespace_quota_guard(std::string_view name) {
   return "quota/namespace/" + std::string(name);

@@ -224,16 +224,16 @@ class OneNode(OnOneNode):
         digest, _ = dev.push_image('team/web', 'first')
         dev.set_tags('team/web', digest, tags[:75])
         dev.set_tags('team/web', digest, tags[75:])
-        dev.push_image('team/web', 'last')
+        last, _ = dev.push_image('team/web', 'last')
         before = dev.now()
         dev.delete('team/web', digest)
-        dev.delete('team/web', 'last', status=429)
+        dev.set_tags('team/web', last, ['more'], 429)
         self.assertIn('151 restored', self.history('restore', 'team/web', '--to', before).stdout)
-        dev.delete('team/web', 'last', status=429)
+        dev.set_tags('team/web', last, ['more'], 429)
         self.node.stop()
         self.node.config['extensions']['history']['keepContentFor'] = '0s'
         self.node.start()
-        dev.delete('team/web', 'last')
+        dev.set_tags('team/web', last, ['more'])
         ht.wait_for(lambda: 'incompleteUntil' in admin.call('restores', namespace='team', to=before, dryRun=True), SECONDS,
                     'the shorter time has ended the hold')
 
@@ -331,7 +331,7 @@ class HostileRobot(OnOneNode):
         bait = json.dumps({'schemaVersion': 2, 'mediaType': INDEX,
                            'manifests': [ht.descriptor(ht.OCI_MANIFEST, robot.body('web/a', digest))]})
         robot.delete('web/a', digest)
-        self.manage('DELETE', '/web')
+        self.manage('DELETE', '/web?purge=true')
         self.create_namespace('web')
         owner.expect(201, 'PUT', '/v2/web/a/manifests/x', bait, {'Content-Type': INDEX})
         owner.delete('web/a', 'x')
@@ -360,7 +360,7 @@ class HostileRobot(OnOneNode):
         note, _ = robot.push_untagged('web/a', b'note', subject=junk)
         for digest in (note, junk, pinned):
             robot.delete('web/a', digest)
-        purged = owner.call('purges', repository='web/a', digest=junk)
+        purged = self.admin.call('purges', repository='web/a', digest=junk)
         self.assertEqual((purged['parts'], [image['digest'] for image in purged['images']]), ([note], [pinned]))
         self.assertEqual(owner.restore(repository='web/a', digest=pinned), {pinned: 'restored'})
 
@@ -419,7 +419,7 @@ class HostileRobot(OnOneNode):
             robot.push_image('web/a', 'v1', layers=0)
         self.assertEqual(owner.restore(repository='web/a', tag='v1'), {'v1': 'restored'})
         self.assertLess(self.manage('GET', '/web')['usage']['keptBytes'], 45_000)
-        owner.call('purges', repository='web/a', all=True)
+        self.admin.call('purges', repository='web/a', all=True)
         self.assertEqual(self.manage('GET', '/web')['usage']['keptBytes'], 0)
 
     @pytest.mark.release_only  # The preloaded library fails during the start of a sanitizer.

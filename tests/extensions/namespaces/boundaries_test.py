@@ -72,7 +72,7 @@ class Boundaries(ht.TestCase):
                                FAY | ht.OCTETS | {'Content-Length': str(len(blob)), 'Expect': '100-continue'})
             self.assertIn(b' 100 ', connection.sock.recv(100))
             pending.append(connection)
-        ok(url, 'DELETE', TEAM)
+        ok(url, 'DELETE', f'{TEAM}?purge=true')
         if recreate:
             nt.create_namespace(url, 'team', {'gus': 'owner'})
         for connection in pending:

@@ -77,6 +77,8 @@ class Cluster:
             ok(self.url, 'PATCH', f'{NAMESPACES}/quick', {'visibility': visibility})
             self.expect('quick/app', [*ann, {}], wanted)
         ok(self.url, 'DELETE', f'{NAMESPACES}/quick')
+        self.expect('quick/app', ann, '')
+        ok(self.url, 'DELETE', f'{NAMESPACES}/quick?purge=true')
         self.expect('quick/app', ann, 'r')
 
     def test_a_robot_ends_at_once_with_its_tokens(self):
@@ -115,7 +117,7 @@ class Cluster:
         late.sendall(f'PUT /v2/gone/new/manifests/v1 HTTP/1.1\r\nHost: x\r\nAuthorization: {robot["Authorization"]}\r\n'
                      f'Content-Type: {ht.OCI_INDEX}\r\nContent-Length: {len(index)}\r\nExpect: 100-continue\r\n\r\n'.encode())
         self.assertIn(b' 100 ', late.recv(4096))
-        ok(self.url, 'DELETE', f'{NAMESPACES}/gone')
+        ok(self.url, 'DELETE', f'{NAMESPACES}/gone?purge=true')
         late.sendall(index)
         self.assertIn(b' 403 ', late.recv(4096))
 
@@ -174,7 +176,7 @@ class Disks(Cluster, ht.TestCase):
                 ('GET', f'{here}/robots', None, owners | {'admin scope'}),
                 ('PUT', f'{here}/repositories', {'repository': 'matrix/app', 'description': 'An app'},
                  owners | {'maintainer', 'robot maintainer'}),
-                ('PATCH', here, {'history': {'keepContentFor': '1h'}}, owners),
+                ('PATCH', here, {'history': {'keepContentFor': '100h'}}, owners),
                 ('PUT', f'{here}/members', {'user': 'reader', 'role': 'reader'}, owners),
                 ('PATCH', f'{here}/robots/reader', {'description': 'Pulls'}, owners),
                 ('POST', '/v2/_hansa/apply', {'namespaces': [{'name': 'matrix'}], 'dryRun': True}, owners),
@@ -182,7 +184,7 @@ class Disks(Cluster, ht.TestCase):
                 ('PATCH', f'{NAMESPACES}/other', {'description': 'x'}, {'root'}),
                 ('PATCH', here, {'quota': {'maxBytes': 10 ** 9}}, {'root'}),
                 ('PATCH', here, {'quota': None}, {'root'}),
-                ('DELETE', f'{NAMESPACES}/other', None, {'root'}),
+                ('DELETE', f'{NAMESPACES}/other?purge=true', None, {'root'}),
                 ('POST', NAMESPACES, {'name': 'other'}, {'root'})]:
             statuses = {name: call(self.url, method, path, body, one).status for name, one in callers.items()}
             self.assertEqual({name for name, status in statuses.items() if status not in (401, 403, 404)}, admitted,
@@ -257,6 +259,7 @@ class Disks(Cluster, ht.TestCase):
         self.assertEqual(call(self.url, 'GET', '/v2/_hansa/activity?namespace=past', None, RICH).json.get('entries', []), [])
         restored = ok(self.url, 'POST', '/v2/_hansa/restores', {'repository': 'past/app', 'tag': 'v1'}, password_of('writer'))
         self.assertEqual([(item['to'], item['outcome']) for item in restored['items']], [(first, 'restored')])
+        ok(self.url, 'PATCH', f'{NAMESPACES}/past', {'history': {'keepContentFor': '0s'}})  # No minimum time remains.
         purges = [call(self.url, 'POST', '/v2/_hansa/purges', {'repository': 'past/app', 'all': True}, one).status
                   for one in (maintainer, robot, RICH, OWNER)]
         self.assertEqual(purges, [403, 403, 403, 200])

@@ -70,6 +70,8 @@ export interface RestoreResult {
 }
 
 export interface PurgeResult {
+  purgedManifests: number;
+  purgedBytes: number;
   manifests: string[];
   parts: string[];
   blobs: string[];

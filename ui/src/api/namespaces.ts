@@ -11,6 +11,8 @@ export interface NamespaceSummary {
   description: string;
   /** The caller's. Administrators are owners. */
   role: Role | 'none';
+  /** Only administrators see a deleted namespace. */
+  deletedAt?: string;
 }
 
 /** Has either `user` or `group`. */
@@ -124,8 +126,12 @@ export async function changeNamespace(seen: Namespace, change: NamespaceChange) 
   await request(pathOf(seen.name), { method: 'PATCH', body: { ...change, version: current.version } });
 }
 
-export const deleteNamespace = ({ name, version }: Namespace) =>
-  request(withQuery(pathOf(name), { version }), { method: 'DELETE' });
+/** Without `purge`, it can be restored for the minimum time of the history. */
+export const deleteNamespace = ({ name, version }: Namespace, purge = false) =>
+  request(withQuery(pathOf(name), { version, purge: String(purge) }), { method: 'DELETE' });
+
+export const restoreNamespace = ({ name, version }: Namespace) =>
+  request(pathOf(name), { method: 'PATCH', body: { deleted: false, version } });
 
 export const addMember = (namespace: string, member: Member) =>
   request(pathOf(namespace, 'members'), { method: 'PUT', body: member });

@@ -15,16 +15,19 @@ namespace hansa::history {
 namespace {
 
 constexpr std::size_t max_history_request_bytes = 4 * KiB;
-constexpr std::size_t max_named_caches = 1000;
+constexpr std::size_t caches_per_range = 1000;
 
 Result<std::set<std::string>> cache_sites(catalog::Snapshot& view) {
-  HANSA_TRY(const auto records, view.range(accounts::keys::cache_credential_prefix, {}, max_named_caches));
   std::set<std::string> sites;
-  for (const meta::KeyValue& stored : records) {
-    HANSA_TRY(auto record, accounts::decode<accounts::CacheCredentialRecord>(stored.value));
-    sites.insert(std::move(record.site));
+  for (std::string after;;) {
+    HANSA_TRY(const auto records, view.range(accounts::keys::cache_credential_prefix, after, caches_per_range));
+    for (const meta::KeyValue& stored : records) {
+      HANSA_TRY(auto record, accounts::decode<accounts::CacheCredentialRecord>(stored.value));
+      sites.insert(std::move(record.site));
+    }
+    if (records.size() < caches_per_range) return sites;
+    after = records.back().key;
   }
-  return sites;
 }
 
 // A form sends the filters that were left empty too.
@@ -92,7 +95,6 @@ io::Task<Result<Json>> Operations::purge_and_name_copies(const Caller& caller, c
   HANSA_CO_TRY(const PurgeRequest request, parse_purge_request(fields));
   HANSA_CO_TRY(Json answer, co_await purge(manager_, caller, request));
   HANSA_CO_TRY(answer["caches"], co_await read_view(manager_.catalog(), cache_sites));
-  answer["targets"] = manager_.targets_of(request.repository);
   co_return answer;
 }
 

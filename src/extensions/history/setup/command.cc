@@ -30,7 +30,8 @@ Examples:
   hansa history log --repository team/web --tag prod --registry registry.example.org
   hansa history restore team/web:prod config.json                    Undo the last change of a tag
   hansa history restore team --namespace --to 2h --dry-run config.json
-  hansa history purge team/web@sha256:4f2a... config.json            Stop keeping an image or a layer)";
+  hansa history purge team/web@sha256:4f2a... config.json            Stop keeping an image or a layer
+  hansa history purge --namespace team config.json                   Free all that the history of a team keeps)";
 
 constexpr std::size_t short_digest_size = 19;
 
@@ -138,6 +139,7 @@ Result<void> print_history_list(const AskHistory& ask, Json fields, bool untagge
                                       }
                                       return all.size() < arguments.limit;
                                     }));
+  const bool may_have_more = all.size() == arguments.limit;
   if (arguments.json) {
     std::puts(format_json({{list, std::move(all)}}).c_str());
   } else if (untagged) {
@@ -156,6 +158,7 @@ Result<void> print_history_list(const AskHistory& ask, Json fields, bool untagge
                                      {"OBJECT", "object"},
                                      {"DETAIL", "detail"}});
   }
+  if (may_have_more) std::fprintf(stderr, "Only the first %zu are listed; raise --limit for more.\n", arguments.limit);
   return {};
 }
 
@@ -197,18 +200,21 @@ Result<void> run_history_restore(const AskHistory& ask, Json fields, const Histo
   return make_error(ErrorCode::invalid, format_count(counts["failed"], "item", "items") + " cannot be restored");
 }
 
-Result<void> run_history_purge(const AskHistory& ask, Json fields, const HistoryArguments& arguments) {
-  fields["dryRun"] = arguments.dry_run;
-  fields["all"] = arguments.all;
-  HANSA_TRY(const Json answer, ask(history::purge_operation, fields));
-  if (arguments.json) {
-    std::puts(format_json(answer).c_str());
-    return {};
-  }
-  const char* const verb = arguments.dry_run ? "would purge" : "purged";
-  if (arguments.all) std::printf("%s all that the history of %s keeps\n", verb, arguments.target.c_str());
+void print_purged(const Json& answer) {
+  const char* const verb = json_flag(answer, "dryRun") ? "would purge" : "purged";
   for (const std::string& digest : json_strings(answer, "manifests")) std::printf("%s %s\n", verb, digest.c_str());
   for (const std::string& digest : json_strings(answer, "parts")) std::printf("%s its part %s\n", verb, digest.c_str());
+  if (!answer.contains("purgedManifests")) return;
+  std::printf("%s %s, with %s that only the history kept\n", verb,
+              format_count(json_number(answer, "purgedManifests"), "manifest", "manifests").c_str(),
+              format_size(json_number(answer, "purgedBytes")).c_str());
+  if (const std::uint64_t left = json_number(answer, "protectedChanges"); left > 0) {
+    std::printf("the content of %s stays: only an administrator may purge within the minimum time\n",
+                format_count(left, "change", "changes").c_str());
+  }
+}
+
+void print_remaining_copies(const Json& answer) {
   for (const std::string& digest : json_strings(answer, "blobs")) {
     std::printf("blob %s can be pulled until it is collected; to stop that now, delete the blob\n", digest.c_str());
   }
@@ -226,7 +232,30 @@ Result<void> run_history_purge(const AskHistory& ask, Json fields, const History
   for (const std::string& url : json_strings(answer, "targets"))
     std::printf("  the replication target %s\n", url.c_str());
   std::puts("  backups and exports since its push, and every client or mirror that pulled it");
-  return {};
+}
+
+Result<void> run_history_purge(const AskHistory& ask, Json fields, const HistoryArguments& arguments) {
+  fields["dryRun"] = arguments.dry_run;
+  fields["all"] = arguments.all;
+  HANSA_TRY(const Json answer, ask(history::purge_operation, fields));
+  // An older server reports no amount.
+  const bool purged = !answer.contains("purgedManifests") || json_number(answer, "purgedManifests") > 0;
+  if (arguments.json) {
+    std::puts(format_json(answer).c_str());
+  } else {
+    if (purged) print_purged(answer);
+    if (purged || fields.contains("digest")) print_remaining_copies(answer);
+  }
+  if (purged) return {};
+  std::string advice = "`hansa space` shows what takes the space";
+  if (fields.contains("digest")) {
+    advice = "if the image still has a tag, delete it and purge again";
+  } else if (!arguments.name_space) {
+    advice =
+        fmt::format("that names one repository, and `hansa history purge --namespace {}` names all of the namespace",
+                    catalog::history_group_of(arguments.target));
+  }
+  return make_error(ErrorCode::not_found, "the history keeps nothing of " + arguments.target + "; " + advice);
 }
 
 Result<void> run_history_command(const HistoryArguments& arguments) {
@@ -263,7 +292,9 @@ void define_history_command(CLI::App& app, HistoryArguments& arguments) {
   restore->add_option("--to", arguments.options["to"], "The time to go back to")->type_name("TIME");
   restore->add_flag("--namespace", arguments.name_space, "Include all repositories below NAME");
   restore->add_flag("--remove-newer", arguments.remove_newer, "Delete the tags that did not exist at that time");
-  CLI::App* const purge = add_verb("purge", "Stop keeping an image, or all images with a layer", "REPOSITORY@DIGEST");
+  CLI::App* const purge =
+      add_verb("purge", "Stop keeping an image, or all images with a layer", "REPOSITORY[@DIGEST], or a namespace");
+  purge->add_flag("--namespace", arguments.name_space, "Everything that the history of the namespace NAME keeps");
   purge->add_flag("--all", arguments.all, "Everything that the history of the repository NAME keeps");
   for (CLI::App* const verb : {restore, purge}) verb->add_flag("--dry-run", arguments.dry_run, "Change nothing");
 }

@@ -16,9 +16,6 @@
 namespace hansa::server {
 namespace {
 
-constexpr io::Duration min_trim_interval = std::chrono::seconds(1);
-constexpr io::Duration max_trim_interval = std::chrono::minutes(1);
-
 // It is part of the node, so that the history also has what imports and retention do before or without a server.
 struct HistoryPart final : node::Part {
   HistoryPart(node::Node& node, const history::Settings& settings) : manager(std::in_place, node.catalog(), settings) {}
@@ -41,6 +38,7 @@ class HistoryExtension final : public Extension {
         manager_(*node::part_of<HistoryPart>(host.node).manager),
         operations_(manager_, {host.node.catalog(), host.node.components().plane, host.node.registry(),
                                host.node.components().hooks}) {
+    manager_.set_log(host.log);
     manager_.set_audit(host.audit.log());
     host.services.set<history::Service*>(&manager_);
   }
@@ -48,10 +46,9 @@ class HistoryExtension final : public Extension {
   Result<void> start(const config::Config&, Endpoints& endpoints) override {
     std::ranges::move(operations_.routes(), std::back_inserter(endpoints.routes));
     endpoints.verbs["history"] = std::bind_front(&HistoryExtension::answer_command, this);
-    const io::Duration interval =
-        std::clamp(host_.node.components().options.gc_interval, min_trim_interval, max_trim_interval);
+    const io::Duration interval = history::trim_interval(host_.node.components().options.gc_interval);
     call_and_wait(tasks_.executor(), [&] {
-      tasks_.spawn("trim history", io::every(interval, [this] { return manager_.trim(); },
+      tasks_.spawn("trim history", io::every(interval, [this] { return trim(); },
                                              {host_.log, LogLevel::warn, "failed to trim the history"}));
     });
     return {};
@@ -60,6 +57,22 @@ class HistoryExtension final : public Extension {
   void stop() override { close_and_wait(tasks_.executor(), tasks_); }
 
  private:
+  history::Capacity capacity() const {
+    const node::Options& options = host_.node.components().options;
+    const node::Status status = host_.node.status();
+    // On a bucket, the disk has only caches.
+    return {.disk_total = options.bucket ? 0 : status.disk_total,
+            .disk_available = status.disk_available,
+            .disk_reserved = options.cluster ? options.cluster->min_free_space : 0,
+            .metadata_used = status.metadata ? status.metadata->db_used : 0,
+            .metadata_limit = status.metadata ? status.metadata->db_limit : 0};
+  }
+
+  io::Task<Result<void>> trim() {
+    const history::Capacity now = co_await io::blocking(io::Pool::disk, [this] { return capacity(); });
+    co_return co_await manager_.trim(history::shortage_of(now));
+  }
+
   // `line` is {"operation", "fields"}.
   io::Task<Result<std::string>> answer_command(std::string line) {
     const Json request = parse_json(line);
@@ -78,8 +91,10 @@ class HistoryExtension final : public Extension {
 // A member with a shorter time would end the holds of all.
 void add_history_rules(const config::Config& config, Rules& rules) {
   const auto text = [](const history::Settings& s) {
-    return fmt::format("{} {} {} {}", s.keep_content_for.count(), s.keep_entries_for.count(), s.max_changes,
-                       s.max_kept_changes);
+    // The default adds nothing, so that the text equals that of a version without the minimum time.
+    const bool has_default = s.minimum_time == history::Settings().minimum_time;
+    return fmt::format("{} {} {} {}{}", s.keep_content_for.count(), s.keep_entries_for.count(), s.max_changes,
+                       s.max_kept_changes, has_default ? "" : fmt::format(" {}", s.minimum_time.count()));
   };
   const std::string own = text(config.extensions.get<history::Settings>());
   rules["history"] = own == text({}) ? "" : rule_fingerprint(own);

@@ -38,8 +38,8 @@ constexpr Operation operations[] = {
     {http::Method::post, apply_path, apply_namespaces},
     {http::Method::get, can_i_path, can_i, api::Need::identity},
 };
-constexpr const char* query_names[] = {"prefix", "n",          "last",    "user",   "group",
-                                       "source", "repository", "version", "action", "as"};
+constexpr const char* query_names[] = {"prefix",     "n",       "last",   "user", "group", "source",
+                                       "repository", "version", "action", "as",   "purge"};
 
 bool has_body(const Operation& operation) {
   return operation.method != http::Method::get && operation.method != http::Method::del;

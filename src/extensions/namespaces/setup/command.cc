@@ -1,6 +1,7 @@
 // `hansa namespaces` manages namespaces and their members, and `hansa can-i` explains a decision.
 #include <fmt/core.h>
 
+#include <algorithm>
 #include <cstdio>
 #include <optional>
 #include <string>
@@ -34,6 +35,7 @@ struct NamespacesArguments : NamespaceTarget {
   bool is_public = false;
   bool is_private = false;
   bool confirm = false;
+  bool purge = false;
 };
 
 Result<Json> namespace_settings(const NamespacesArguments& arguments) {
@@ -64,7 +66,13 @@ Result<NamespaceCall> namespace_call(const NamespacesArguments& arguments) {
   const std::string verb = arguments.verb();
   const std::string& name = arguments.name;
   if (verb == "show" || verb == "members") return NamespaceCall{"GET", namespaces::namespace_path, name};
-  if (verb == "delete") return NamespaceCall{"DELETE", namespaces::namespace_path, name};
+  if (verb == "delete") {
+    return NamespaceCall{
+        "DELETE", namespaces::namespace_path, name, "", {{"purge", arguments.purge ? "true" : "false"}}};
+  }
+  if (verb == "restore")
+    return NamespaceCall{
+        .method = "PATCH", .path = namespaces::namespace_path, .name = name, .body = {{"deleted", false}}};
   if (verb == "preview-retention") {
     HANSA_TRY(Json body, proposed_retention(arguments));
     return NamespaceCall{.method = "POST", .path = namespaces::preview_path, .name = name, .body = std::move(body)};
@@ -128,6 +136,9 @@ Result<void> print_namespace_list(NamespaceClient& client, const NamespacesArgum
   HANSA_TRY(const Json all, client.collect({.path = path, .name = arguments.name}, list));
   Columns columns = {{"NAME", "name"}, {"DESCRIPTION", "description"}};
   if (!of_repositories) columns.insert(columns.begin() + 1, {{"VISIBILITY", "visibility"}, {"YOUR ROLE", "role"}});
+  if (std::any_of(all.begin(), all.end(), [](const Json& one) { return one.contains("deletedAt"); })) {
+    columns.insert(columns.end() - 1, {"DELETED", "deletedAt"});
+  }
   if (arguments.json) {
     std::puts(format_json({{list, all}}).c_str());
   } else {
@@ -154,6 +165,12 @@ Result<void> run_namespaces_command(const NamespacesArguments& arguments) {
     print_namespace_members(answer);
   } else {
     std::printf("%sd %s\n", verb.c_str(), arguments.name.c_str());
+  }
+  if (answer.contains("deletedAt")) {
+    std::puts(fmt::format("The deleted namespace stays closed for the minimum time of the history. `hansa namespaces "
+                          "restore {0}` brings it back, and `hansa namespaces delete {0} --purge` removes it now.",
+                          arguments.name)
+                  .c_str());
   }
   for (const std::string& warning : json_strings(answer, "warnings")) std::printf("warning: %s\n", warning.c_str());
   return {};
@@ -191,7 +208,9 @@ void define_namespaces_command(CLI::App& app, NamespacesArguments& arguments) {
   add_namespace_settings(*create, arguments);
   create->add_flag("--confirm", arguments.confirm, "Take over existing repositories, patterns and mirror destinations");
   add_namespace_settings(*add_verb("update", "Change the settings of a namespace"), arguments);
-  add_verb("delete", "Delete an empty namespace with its robots and its history");
+  add_verb("delete", "Delete an empty namespace, which stays restorable for the minimum time of the history")
+      ->add_flag("--purge", arguments.purge, "Remove it at once, with its robots and its history");
+  add_verb("restore", "Bring back a deleted namespace with its members, robots and history");
   add_verb("preview-retention", "List the tags that retention would remove now")
       ->add_option("-f,--file", arguments.file, "Use the policies in this file for hansa apply, not the stored ones");
   add_verb("members", "List the members");

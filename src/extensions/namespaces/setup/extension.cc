@@ -5,20 +5,22 @@
 #include <string>
 #include <utility>
 
+#include "base/io/every.h"
 #include "base/mutex.h"
 #include "base/strings.h"
 #include "extensions/accounts/node_part.h"
 #include "extensions/accounts/setup/account_service.h"
-#include "extensions/accounts/stored.h"
 #include "extensions/bearer/settings.h"
 #include "extensions/mirror/setup/config.h"
 #include "extensions/namespaces/api/routes.h"
-#include "extensions/namespaces/removal.h"
+#include "extensions/namespaces/owners.h"
+#include "extensions/namespaces/pending.h"
 #include "extensions/namespaces/setup/commands.h"
 #include "extensions/namespaces/setup/restrictions_reader.h"
 #include "extensions/namespaces/stored_restrictions.h"
 #include "extensions/policy/setup/part.h"
 #include "host/server/extension.h"
+#include "host/server/main_thread.h"
 
 namespace hansa::server {
 namespace {
@@ -47,19 +49,6 @@ std::set<std::string> workload_sources_of(const config::Config& config) {
   for (const auto& workload : settings.workloads) sources.insert(auth::workload_source(settings.name_of(workload)));
   return sources;
 }
-
-class NamespaceOwners final : public history::Owners {
- public:
-  Result<std::optional<io::Duration>> keep_content_for(catalog::Snapshot& view,
-                                                       const oci::RepositoryName& repository) const override {
-    const std::string key = namespaces::keys::name_space(auth::namespace_of(repository));
-    HANSA_TRY(const auto record, accounts::find_record<namespaces::Namespace>(view, key));
-    return record ? std::optional<io::Duration>(std::chrono::milliseconds(record->keep_content_ms)) : std::nullopt;
-  }
-  Result<bool> manages(catalog::Snapshot&, const auth::Access& who, std::string_view scope) const override {
-    return who.policy()->role_in(who.identity(), scope.substr(0, scope.find('/'))) == auth::Role::owner;
-  }
-};
 
 // Garbage collection starts with the node, before the extensions do.
 struct RestrictionsPart final : node::Part {
@@ -123,8 +112,17 @@ class NamespaceService final : public Extension {
   Result<void> start(const config::Config&, Endpoints& endpoints) override {
     std::ranges::move(namespaces::routes(ports_), std::back_inserter(endpoints.routes));
     endpoints.verbs["namespaces"] = std::bind_front(namespaces::answer_on_socket, std::cref(ports_));
+    if (ports_.history == nullptr) return {};
+    const io::Duration interval = history::trim_interval(host_.node.components().options.gc_interval);
+    call_and_wait(tasks_.executor(), [&] {
+      tasks_.spawn("remove deleted namespaces",
+                   io::every(interval, [this] { return namespaces::settle_pending(ports_.catalog, *ports_.history); },
+                             {host_.log, LogLevel::warn, "failed to remove a deleted namespace"}));
+    });
     return {};
   }
+
+  void stop() override { close_and_wait(tasks_.executor(), tasks_); }
 
  private:
   std::shared_ptr<const namespaces::Configured> configured() const {
@@ -137,13 +135,14 @@ class NamespaceService final : public Extension {
   namespaces::Directory directory_;
   io::Semaphore previews_{"previews of retention", 1};
   const namespaces::Ports ports_;
-  NamespaceOwners owners_;
+  namespaces::NamespaceOwners owners_;
   auth::AuthSettings next_logins_;  // From prepare_logins() to commit_logins(), like the next.
   namespaces::Claims next_claims_;
   std::set<std::string> next_workloads_;
   namespaces::CompileRestrictions next_compile_;
   mutable Mutex mutex_;
   std::shared_ptr<const namespaces::Configured> configured_ HANSA_GUARDED_BY(mutex_);
+  io::TaskScope tasks_{host_.loops.executor(0)};
 };
 
 }  // namespace

@@ -2,7 +2,7 @@ import { purge, type PurgeResult } from '../../api/history';
 import { ConfirmDialog } from '../../components/Dialog';
 import { Async } from '../../components/states';
 import { toast } from '../../components/Toasts';
-import { shortDigest } from '../../lib/format';
+import { shortDigest, sizeText } from '../../lib/format';
 import { refreshQueries, useQuery } from '../../lib/query';
 
 function Copies({ result }: { result: PurgeResult }) {
@@ -37,8 +37,8 @@ function Copies({ result }: { result: PurgeResult }) {
 export function PurgeDialog({ onClose, ...image }: { repository: string; digest: string; onClose: () => void }) {
   const preview = useQuery(['purge', image], (signal) => purge({ ...image, dryRun: true }, signal));
   async function run() {
-    await purge({ ...image, dryRun: false });
-    toast(`Purged ${shortDigest(image.digest)}.`);
+    const { purgedManifests } = await purge({ ...image, dryRun: false });
+    toast(`${purgedManifests > 0 ? 'Purged' : 'The history keeps nothing of'} ${shortDigest(image.digest)}.`);
     onClose();
     refreshQueries();
   }
@@ -52,6 +52,7 @@ export function PurgeDialog({ onClose, ...image }: { repository: string; digest:
       {preview.data && preview.data.parts.length > 0 && (
         <p>These parts of it are purged too: {preview.data.parts.map((part) => shortDigest(part)).join(', ')}.</p>
       )}
+      {!!preview.data?.purgedBytes && <p>This frees up to {sizeText(preview.data.purgedBytes)}.</p>}
     </ConfirmDialog>
   );
 }

@@ -9,6 +9,7 @@ import { paths } from '../../lib/paths';
 import { useQuery } from '../../lib/query';
 import { NamespaceActivity } from '../history/ActivityLog';
 import { NotFoundPage } from '../NotFoundPage';
+import { DeletedNamespace } from './DeletedNamespace';
 import { Members } from './Members';
 import { Overview } from './Overview';
 import { VisibilityBadge, type SectionProps } from './parts';
@@ -42,7 +43,7 @@ const sections: Section[] = [
 ];
 
 function NamespaceView({ namespace, section }: SectionProps & { section: Section }) {
-  const { name, description, visibility, role } = namespace;
+  const { name, description, visibility, deletedAt, role } = namespace;
   const tabs = sections
     .filter(({ isShown }) => isShown(namespace))
     .map(({ path, label }) => ({ label, to: paths.namespace(name, path), current: path === section.path }));
@@ -58,12 +59,12 @@ function NamespaceView({ namespace, section }: SectionProps & { section: Section
           {description && <p class="subtitle">{description}</p>}
         </div>
         <div class="actions">
-          <VisibilityBadge visibility={visibility} />
+          <VisibilityBadge visibility={visibility} deletedAt={deletedAt} />
           {role !== 'none' && <span class="badge">your role: {role}</span>}
         </div>
       </div>
-      {tabs.length > 1 && <Tabs label="Namespace" tabs={tabs} />}
-      {section.isShown(namespace) ? (
+      {!deletedAt && tabs.length > 1 && <Tabs label="Namespace" tabs={tabs} />}
+      {deletedAt ? <DeletedNamespace namespace={namespace} /> : section.isShown(namespace) ? (
         <section.View namespace={namespace} />
       ) : (
         <EmptyState icon="lock" title="You may not see this">

@@ -82,14 +82,14 @@ function NamespaceTable({ namespaces }: NamespaceListing) {
         </tr>
       </thead>
       <tbody>
-        {namespaces.map(({ name, description, visibility, role }) => (
+        {namespaces.map(({ name, description, visibility, deletedAt, role }) => (
           <tr key={name}>
             <th scope="row">
               <Link to={paths.namespace(name)}>{name}</Link>
               <span class="detail">{description}</span>
             </th>
             <td>
-              <VisibilityBadge visibility={visibility} />
+              <VisibilityBadge visibility={visibility} deletedAt={deletedAt} />
             </td>
             <td>{role}</td>
           </tr>

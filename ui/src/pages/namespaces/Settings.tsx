@@ -28,7 +28,7 @@ function SettingsDialog({ namespace, onClose }: NamespaceDialogProps) {
       <Field
         name="history.keepContentFor"
         label="Keep overwritten and deleted images for"
-        hint="Such as 14d or 36h. They can be restored for this long. 0s keeps none."
+        hint="Such as 14d or 36h. They can be restored for this long. 0s keeps none. Only administrators go below the minimum time."
       >
         <input {...durationInput} defaultValue={withDays(namespace.history?.keepContentFor)} required />
       </Field>
@@ -49,7 +49,7 @@ function DeleteNamespaceDialog({ namespace, onClose }: NamespaceDialogProps) {
   }
   return (
     <ConfirmDialog title={`Delete ${namespace.name}?`} verb="Delete" action={action} onClose={onClose}>
-      <p>Its roles, robots, descriptions and history end with it. This cannot be undone.</p>
+      <p>Its members and robots lose their access. An administrator can restore it within the minimum time of its history, if it has one. Then it is removed with its robots, descriptions and history.</p>
     </ConfirmDialog>
   );
 }

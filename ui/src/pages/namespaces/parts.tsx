@@ -12,7 +12,8 @@ export interface NamespaceDialogProps extends SectionProps {
   onClose: () => void;
 }
 
-export function VisibilityBadge({ visibility }: Pick<NamespaceSummary, 'visibility'>) {
+export function VisibilityBadge({ visibility, deletedAt }: Pick<NamespaceSummary, 'visibility' | 'deletedAt'>) {
+  if (deletedAt) return <span class="badge">deleted</span>;
   return (
     <span class="badge">
       {visibility === 'private' && <Icon name="lock" />} {visibility}

@@ -1,0 +1,65 @@
+// Queries of the entries that keep content, by their age and size (docs/design/history.md). They read the transaction
+// of a Snapshot, and have its errors and its thread rule. A *group* is a history_group_of(), or empty for all groups.
+#pragma once
+
+#include <cstdint>
+#include <limits>
+#include <map>
+#include <set>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "base/io/clock.h"
+#include "catalog/query/snapshot.h"
+
+namespace hansa::catalog {
+
+inline constexpr Revision after_all_revisions = std::numeric_limits<std::int64_t>::max();
+
+struct Hold {
+  std::string key;  // Of its entry.
+  Revision create = 0;
+  oci::Digest digest;
+};
+
+struct KeepingEntries {
+  std::vector<std::string> keys;  // The oldest first.
+  std::uint64_t weight = 0;       // See view/activity_tables.h.
+};
+
+// What several calls of Holds have counted so far. It belongs to one snapshot.
+struct CountedContent {
+  std::set<std::pair<std::int64_t, std::int64_t>> manifests;  // The ids of the repository and the digest.
+  std::set<std::int64_t> blobs;
+  std::uint64_t bytes = 0;  // Distinct bytes of deleted manifests, without what their repository still has in others.
+};
+
+class Holds {
+ public:
+  explicit Holds(Snapshot& view) : view_(view) {}
+
+  // Returns the first revision whose records may be younger than `time` on the GC clock.
+  Result<Revision> first_within(io::Duration time);
+  // Returns the oldest entries of a group that were created before `before`, until they have `weight`.
+  Result<KeepingEntries> oldest(std::string_view group, Revision before, std::uint64_t weight);
+  // Return the weights of all groups that keep content, and of the repositories of one group.
+  Result<std::map<std::string, std::uint64_t>> groups();
+  Result<std::map<std::string, std::uint64_t>> repositories_of(std::string_view group);
+  // Returns all holds of a repository, the newest first.
+  Result<std::vector<Hold>> of(const oci::RepositoryName& name);
+
+  // Adds a manifest to `counted`. count_image() also adds the parts that a hold on it keeps.
+  Result<void> count_manifest(const oci::RepositoryName& name, const oci::Digest& digest, CountedContent& counted);
+  Result<void> count_image(const oci::RepositoryName& name, const oci::Digest& digest, CountedContent& counted);
+  Result<bool> is_counted(const oci::RepositoryName& name, const oci::Digest& digest, const CountedContent& counted);
+
+ private:
+  using Id = std::int64_t;
+  Result<bool> count_once(Id repo, Id digest, CountedContent& counted);  // Returns false if it was counted before.
+
+  Snapshot& view_;
+};
+
+}  // namespace hansa::catalog

@@ -1,0 +1,46 @@
+// Admission refuses pushes while the content within the minimum time alone reaches a limit of the history (ADR 73).
+// Older content never causes a refusal, because the next trim ends its holds.
+//
+// Thread safety: all methods may be called concurrently. They have the errors of catalog::Snapshot too.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <string>
+
+#include "base/lru.h"
+#include "extensions/history/owners.h"
+
+namespace hansa::history {
+
+class Admission {
+ public:
+  explicit Admission(const Settings& settings) : settings_(settings) {}
+
+  // Fail with ErrorCode::too_many. The second is for the restores of an owner, which have a higher limit.
+  Result<void> check_changes(catalog::Snapshot& view, const oci::RepositoryName& name, const Terms& terms) const;
+  Result<void> check_owner_changes(catalog::Snapshot& view, const oci::RepositoryName& name, const Terms& terms) const;
+  // Fails with a registry::quota_refusal(). At the limit it may read all holds of the namespace.
+  Result<void> check_bytes(catalog::Snapshot& view, const oci::RepositoryName& name, const Terms& terms) const;
+
+ private:
+  // The bytes that a namespace keeps within the minimum time.
+  struct RecentBytes {
+    catalog::Revision since = 0;
+    std::uint64_t kept = 0;  // All that it kept when this was measured.
+    std::uint64_t total = 0;
+    std::map<std::string, std::uint64_t> by_repository = {};
+  };
+  static constexpr std::uint64_t max_remembered_repositories = 100'000;
+  static constexpr std::uint64_t remeasured_fraction = 32;  // A growth by one such part makes a measurement invalid.
+
+  Result<std::shared_ptr<const RecentBytes>> recent_bytes(catalog::Snapshot& view, const std::string& group,
+                                                          catalog::Revision since, std::uint64_t kept) const;
+
+  const Settings settings_;
+  mutable LruCache<std::string, const RecentBytes> measured_{
+      {.weight = max_remembered_repositories, .keep_oversized = true}};
+};
+
+}  // namespace hansa::history

@@ -1,0 +1,197 @@
+#include "extensions/history/manager.h"
+
+#include <gtest/gtest.h>
+
+#include "catalog/testing/fixture.h"
+#include "extensions/history/purge.h"
+
+namespace hansa::history {
+namespace {
+
+using catalog::testing::digest;
+using catalog::testing::image;
+using catalog::testing::name;
+
+// Each image has 100 bytes. The minimum time is two ticks.
+class HistoryLimitsTest : public ::testing::Test, public catalog::testing::Fixture, public Owners {
+ protected:
+  void start(Settings settings = {}) {
+    settings.minimum_time = 2 * tick_length;
+    manager_.emplace(*catalog, settings).set_owners(*this);
+  }
+  Result<std::optional<Terms>> terms_of(catalog::Snapshot&, std::string_view) const override {
+    return std::optional(terms_);
+  }
+  Result<bool> manages(catalog::Snapshot&, const auth::Access&, std::string_view) const override { return true; }
+
+  // Pushes and deletes images, whose names are consecutive numbers. Each is one kept change.
+  void churn(const char* repository, int count) {
+    for (int i = 0; i < count; ++i) {
+      const std::string id = std::to_string(images_++);
+      put(repository, id, image({}));
+      must(deleting_manifest(repository, id));
+    }
+  }
+  void pass_minimum() { tick(3); }
+  void trim(Shortage shortage = {}) {
+    const auto done = sim::run(world, executor, manager_->trim(shortage));
+    EXPECT_TRUE(done) << describe(done.error());
+  }
+  bool is_kept(const char* repository, const std::string& id) {
+    catalog::Snapshot snapshot = now();
+    return catalog::History(snapshot).keeps_tombstone(name(repository), digest(id)).value();
+  }
+  // Returns 'k' for each image of churn() that is kept, and '-' for the others.
+  std::string kept(const char* repository) {
+    std::string marks;
+    for (int i = 0; i < images_; ++i) marks += is_kept(repository, std::to_string(i)) ? 'k' : '-';
+    return marks;
+  }
+  std::size_t entries(const char* action) {
+    catalog::Snapshot snapshot = now();
+    return catalog::History(snapshot).entries({.action = action}, 100).value().size();
+  }
+  std::size_t warnings() {
+    catalog::Snapshot snapshot = now();
+    return manager_->warnings_of(snapshot, "web").value().size();
+  }
+  Result<Json> purge_as_owner(const PurgeRequest& request) {
+    Caller owner = local_caller();
+    owner.admin = false;
+    return sim::run(world, executor, purge(*manager_, owner, request));
+  }
+
+  Terms terms_{.keep_for = std::chrono::days(14)};
+  std::optional<Manager> manager_;
+  int images_ = 0;
+};
+
+// The parameter is the error of the limit, which is ten images.
+class EachLimitTest : public HistoryLimitsTest, public ::testing::WithParamInterface<ErrorCode> {
+ protected:
+  EachLimitTest() {
+    if (GetParam() == ErrorCode::too_large) terms_.quota = 250;
+    start(GetParam() == ErrorCode::too_many ? Settings{.max_kept_changes = 10} : Settings{});
+  }
+};
+INSTANTIATE_TEST_SUITE_P(History, EachLimitTest, ::testing::Values(ErrorCode::too_large, ErrorCode::too_many),
+                         [](const auto& one) { return one.param == ErrorCode::too_large ? "Bytes" : "Changes"; });
+
+TEST_P(EachLimitTest, OldestHoldsEndAfterAWarningAndNoPushIsRefusedMeanwhile) {
+  churn("web/a", 7);
+  EXPECT_EQ(warnings(), 0U);
+  churn("web/a", 2);
+  pass_minimum();
+  trim();
+  EXPECT_EQ(warnings(), 1U);
+  EXPECT_EQ(kept("web/a"), "kkkkkkkkk");
+  churn("web/a", 4);
+  trim();
+  EXPECT_EQ(kept("web/a"), "----kkkkkkkkk");
+  EXPECT_EQ(entries("history_shortened"), 1U);
+  EXPECT_EQ(manager_->changes_ended_early(), 4U);
+}
+
+TEST_P(EachLimitTest, WithinTheMinimumTheLargestRepositoryIsRefusedAndThenTheNamespace) {
+  put("web/a", "live", image({}), {"v1", "v2"});
+  churn("web/a", 10);
+  EXPECT_EQ(refusal(putting("web/a", "new", image({}))), GetParam());
+  churn("web/b", 5);
+  churn("web", 5);
+  EXPECT_EQ(refusal(putting("web/new", "new", image({}))), GetParam());
+  put("web-2/a", "new", image({}));
+  must(deleting_tag("web/a", "v1"));
+  must(deleting_manifest("web/a", "live"));
+  tick(2);
+  trim({.disk_bytes = GiB, .metadata = true});
+  EXPECT_EQ(kept("web/a"), "kkkkkkkkkk----------");
+  tick();
+  put("web/a", "new", image({}));
+}
+
+TEST_F(HistoryLimitsTest, FullRegistryDoesNotStopAGroupThatKeepsLittle) {
+  start({.max_kept_changes = 2});
+  for (const char* repository : {"a", "b", "c", "d", "e"}) churn(repository, 2);
+  churn("web", 1);
+  EXPECT_EQ(refusal(putting("web", "new", image({}))), ErrorCode::too_many);
+  pass_minimum();
+  put("web", "new", image({}));
+}
+
+TEST_F(HistoryLimitsTest, FullRegistryEndsItsOldestHolds) {
+  start({.max_kept_changes = 2});
+  for (const char* repository : {"z", "b", "c", "d", "e", "f", "g", "h", "i", "j"}) churn(repository, 1);
+  pass_minimum();
+  trim();
+  EXPECT_FALSE(is_kept("z", "0"));
+  EXPECT_TRUE(is_kept("b", "1"));
+}
+
+TEST_F(HistoryLimitsTest, ShortageEndsNoMoreHoldsWhileTheReleasedBytesAwaitCollection) {
+  start();
+  churn("web/a", 6);
+  pass_minimum();
+  for (int round = 0; round < 2; ++round) {
+    trim({.disk_bytes = 200});
+    EXPECT_EQ(kept("web/a"), "--kkkk");
+  }
+  trim({.metadata = true});
+  EXPECT_EQ(kept("web/a"), "---kkk");
+  EXPECT_EQ(entries("delete"), 5U);
+}
+
+TEST_F(HistoryLimitsTest, EntriesWhoseHoldsEndedEarlyHaveALimit) {
+  start({.max_changes = 1, .max_kept_changes = 10});
+  churn("web/a", 9);
+  pass_minimum();
+  churn("web/a", 5);
+  trim();
+  EXPECT_EQ(entries("delete"), 10U);
+}
+
+TEST_F(HistoryLimitsTest, OwnerPurgesNoPartOfAnImageWithinTheMinimum) {
+  start();
+  link("web/a", "layer");
+  put("web/a", "child", image({"layer"}));
+  put("web/a", "sbom", catalog::testing::referrer("child", "sbom"));
+  must(deleting_manifest("web/a", "sbom"));
+  put("web/a", "index", catalog::testing::index({"child"}), {"v1"});
+  churn("web/a", 2);
+  pass_minimum();
+  must(deleting_manifest("web/a", "index"));
+  for (const char* id : {"index", "child", "layer", "sbom"}) {
+    const auto refused = purge_as_owner({.repository = name("web/a"), .digest = digest(id)});
+    EXPECT_TRUE(!refused && refused.error().code == ErrorCode::denied) << id;
+  }
+  const Json purged = purge_as_owner({.repository = name("web"), .is_namespace = true}).value();
+  EXPECT_EQ(json_number(purged, "purgedBytes"), 200U);
+  EXPECT_EQ(json_number(purged, "protectedChanges"), 1U);
+  EXPECT_EQ(kept("web/a"), "--");
+  for (const char* id : {"index", "sbom"}) EXPECT_TRUE(is_kept("web/a", id)) << id;
+  pass_minimum();
+  EXPECT_TRUE(purge_as_owner({.repository = name("web/a"), .digest = digest("layer")}));
+  EXPECT_FALSE(is_kept("web/a", "index"));
+}
+
+TEST_F(HistoryLimitsTest, PurgeGoesOnBeyondOneCommit) {
+  start();
+  churn("web/a", catalog::max_entries_per_commit + 1);
+  pass_minimum();
+  EXPECT_EQ(json_number(purge_as_owner({.repository = name("web/a")}).value(), "purgedManifests"), 101U);
+  EXPECT_FALSE(kept("web/a").contains('k'));
+  EXPECT_EQ(entries("purge"), 1U);
+}
+
+TEST(HistoryShortage, BeginsBeforeTheResourceIsFull) {
+  EXPECT_EQ(shortage_of({}).disk_bytes, 0U);
+  EXPECT_EQ(shortage_of({.disk_total = 100 * GiB, .disk_available = 9 * GiB}).disk_bytes, 0U);
+  EXPECT_EQ(shortage_of({.disk_total = 100 * GiB, .disk_available = 7 * GiB}).disk_bytes, GiB);
+  EXPECT_EQ(shortage_of({.disk_total = 100 * GiB, .disk_available = 29 * GiB, .disk_reserved = 20 * GiB}).disk_bytes,
+            GiB);
+  EXPECT_FALSE(shortage_of({.metadata_used = 89, .metadata_limit = 100}).metadata);
+  EXPECT_TRUE(shortage_of({.metadata_used = 90, .metadata_limit = 100}).metadata);
+  EXPECT_FALSE(shortage_of({.metadata_used = 90}).metadata);
+}
+
+}  // namespace
+}  // namespace hansa::history
