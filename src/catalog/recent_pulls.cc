@@ -8,7 +8,7 @@ void RecentPulls::note(const oci::RepositoryName& repository, const oci::Digest&
   const auto found = shard.last_pulls.find(std::tie(digest, repository));
   if (found != shard.last_pulls.end()) {
     found->second = ++shard.pulls;
-  } else if (shard.last_pulls.size() < max_per_shard) {
+  } else {
     shard.last_pulls.emplace(std::tuple(digest, repository), ++shard.pulls);
   }
 }

@@ -1,5 +1,6 @@
 // RecentPulls is the set of manifests that clients have pulled by digest from this node and whose records may still
 // need a renewal. The registry adds to it, and maintenance empties it (registry/maintenance/gc/pull_renewer.h).
+// Only stored manifests enter it, which bounds its size. It drops none, because that one would be collected in use.
 //
 // Thread safety: all methods may be called from any thread. note() does no I/O and does not allocate for a manifest
 // that is already in the set.
@@ -19,8 +20,6 @@ namespace hansa::catalog {
 
 class RecentPulls {
  public:
-  static constexpr std::size_t max_per_shard = 10'000;  // Pulls of further manifests are ignored until there is space.
-
   struct Entry {
     oci::RepositoryName repository;
     oci::Digest digest;

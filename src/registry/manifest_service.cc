@@ -143,7 +143,7 @@ io::Task<Result<ManifestHead>> ManifestService::head(auth::Access who, oci::Repo
     HANSA_CO_CHECK(co_await deps_.reader.once_stable(hook->check(std::move(read))));
   }
   // Another registry's periodic sync asks for all tags, which would make them look equally popular.
-  if (deps_.pulls != nullptr && tagged && who.mirror_hints().via.empty()) {
+  if (deps_.pulls != nullptr && !renews && who.mirror_hints().via.empty()) {
     deps_.pulls->note_use(repository, found.state->digest, std::get_if<oci::Tag>(&reference));
   }
   if (found.renewable && renews) {

@@ -119,7 +119,7 @@ test('members and robots are managed, and access is explained', async ({ page })
 });
 
 test('retention is saved after its preview, with the settings that the form does not show', async ({ page }) => {
-  const hidden = { deleteReferrers: true, keepUntagged: { pulledWithin: '24h' } };
+  const hidden = { repositories: ['orders'], deleteReferrers: true, keepUntagged: { pulledWithin: '24h' } };
   const other = { repositories: ['cache/**'], keepTags: [{ pulledWithin: '90m' }] };
   await changeElsewhere(page, { retention: [{ ...hidden, keepTags: [{ patterns: ['^v[0-9 ]'] }] }, other] });
   await logIn(page, 'root', 'root-secret', '/namespaces/shop/retention');
@@ -150,7 +150,7 @@ test('retention is saved after its preview, with the settings that the form does
   await button(page, 'Move up policy 2').click();
   await expect(page.getByRole('dialog')).toContainText('No tag would be removed');
   await submit(page, 'Save');
-  await expect(page.getByRole('heading', { level: 3 })).toHaveText(['Repositories cache/**', 'All repositories']);
+  await expect(page.getByRole('heading', { level: 3 })).toHaveText(['Repositories cache/**', 'Repositories orders']);
 });
 
 test("a rule does not overwrite another person's, and loses the options of a check that is turned off", async ({

@@ -31,4 +31,17 @@ std::optional<Digest> subject_in_tag(std::string_view tag) {
   return digest ? std::optional(*digest) : std::nullopt;
 }
 
+bool has_cosign_suffix(std::string_view tag) {
+  return tag.contains('.') && std::ranges::count(cosign_suffixes, tag.substr(tag.find('.'))) > 0 && subject_in_tag(tag);
+}
+
+std::optional<Digest> subject_of(std::string_view tag, const Digest& target) {
+  const std::optional<Digest> named = subject_in_tag(tag);
+  return named == target ? std::nullopt : named;
+}
+
+bool is_standard_attachment(const Tag& tag, const Digest& target) {
+  return subject_of(tag.text(), target) && (!tag.text().contains('.') || has_cosign_suffix(tag.text()));
+}
+
 }  // namespace hansa::oci

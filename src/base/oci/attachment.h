@@ -31,10 +31,18 @@ bool is_signature_type(std::string_view artifact_type);
 std::optional<Tag> attachment_tag(const Digest& subject, std::string_view suffix);
 // Returns those tags of the subject: that of its referrers, and cosign's.
 std::vector<Tag> attachment_tags(const Digest& subject);
-// The reverse, for any suffix that starts with a dot. Such a tag shares the lifetime of its subject.
+// The reverse, for any suffix that starts with a dot. The name alone does not make an attachment; see subject_of().
 std::optional<Digest> subject_in_tag(std::string_view tag);
-inline bool is_attachment_tag(const Tag& tag) {
+inline bool has_digest_form(const Tag& tag) {
   return subject_in_tag(tag.text()).has_value();
 }
+// Returns true for "sha256-<hex>" with one of `cosign_suffixes`.
+bool has_cosign_suffix(std::string_view tag);
+
+// Returns the subject of a tag that points to `target`, whose lifetime the tag shares, or nullopt for an ordinary tag.
+// A tag that names its own manifest is ordinary: imgpkg stores an image as "sha256-<its own hex>.imgpkg".
+std::optional<Digest> subject_of(std::string_view tag, const Digest& target);
+// Returns true if the tag has a subject and is among its attachment_tags(), so that it can be found from the subject.
+bool is_standard_attachment(const Tag& tag, const Digest& target);
 
 }  // namespace hansa::oci

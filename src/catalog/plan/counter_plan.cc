@@ -3,70 +3,15 @@
 #include <fmt/core.h>
 
 #include <algorithm>
-#include <tuple>
+#include <utility>
 
-#include "catalog/plan/plan_parts.h"
+#include "catalog/plan/pull_editor.h"
 
 namespace hansa::catalog {
 namespace {
 
-constexpr std::size_t entry_overhead = 80;       // Upper bound on the JSON bytes per count, excluding its key.
 constexpr std::size_t repository_overhead = 16;  // JSON bytes per repository.
-constexpr std::size_t record_overhead = 256;     // JSON bytes per record, for the format and the operation id.
-
-std::size_t bytes_of(const PullCounts& counts) {
-  std::size_t bytes = 0;
-  for (const auto& [reference, count] : counts) bytes += reference.size() + entry_overhead;
-  return bytes;
-}
-
-bool is_tag(const std::string& reference) {
-  return reference.starts_with(':');
-}
-
-void merge(PullCount& to, const PullCount& from) {
-  to.pulls += from.pulls;
-  to.last_ms = std::max(to.last_ms, from.last_ms);
-  to.measured_ms = std::max(to.measured_ms, from.measured_ms);
-}
-
-Result<bool> reference_exists(Snapshot& view, const oci::RepositoryName& name, const std::string& reference) {
-  if (is_tag(reference)) {
-    const auto tag = oci::Tag::parse(reference.substr(1));
-    if (!tag) return false;
-    HANSA_TRY(const auto visible, view.tag(name, *tag));
-    return visible.has_value();
-  }
-  const auto digest = oci::Digest::parse(reference);
-  if (!digest) return false;
-  HANSA_TRY(const auto manifest, view.manifest(name, *digest));
-  return manifest.has_value();
-}
-
-// Evicts entries of deleted tags and manifests first, then the least recently pulled.
-Result<void> trim(Snapshot& view, const oci::RepositoryName& name, StatsRecord& stats) {
-  if (stats.entries.size() <= max_stats_entries) return {};
-  std::vector<std::tuple<bool, std::int64_t, std::int64_t, std::string>> by_age;
-  for (const auto& [reference, count] : stats.entries) {
-    HANSA_TRY(const bool exists, reference_exists(view, name, reference));
-    by_age.emplace_back(exists, count.measured_ms, count.last_ms, reference);
-  }
-  std::ranges::sort(by_age);
-  by_age.resize(stats.entries.size() - max_stats_entries);
-  for (const auto& [exists, measured, last, reference] : by_age) {
-    if (exists) stats.forgotten_ms = std::max(stats.forgotten_ms, measured);
-    stats.entries.erase(reference);
-  }
-  return {};
-}
-
-void add(StatsRecord& stats, const PullCounts& counts) {
-  for (const auto& [reference, count] : counts) {
-    merge(stats.entries[reference], count);
-    if (!is_tag(reference)) stats.pulls += count.pulls;  // A pull by tag is also counted under its digest.
-    stats.last_ms = std::max(stats.last_ms, count.last_ms);
-  }
-}
+constexpr std::size_t swept_pull_pages = 32;     // Pages that one commit examines.
 
 std::string pull_import_key(std::string_view source) {
   return "imported-pulls/" + std::string(source);
@@ -106,11 +51,7 @@ class Fold {
   }
 
   Result<Plan> plan() && {
-    for (auto& [key, entry] : stats_) {
-      HANSA_CHECK(trim(planning_.view, entry.name, entry.record));
-      entry.record.operation = planning_.operation;
-      draft_.same(key, entry.mod).put(key, encode(entry.record));
-    }
+    for (auto& [name, editor] : editors_) HANSA_CHECK(std::move(editor).finish(draft_));
     for (auto& [node, entry] : folded_) {
       entry.record.operation = planning_.operation;
       draft_.same(keys::folded(node), entry.mod).put(keys::folded(node), encode(entry.record));
@@ -119,30 +60,30 @@ class Fold {
   }
 
  private:
-  template <class Record>
-  struct Entry {
-    Record record;
-    Revision mod = 0;               // 0 if the record does not exist yet.
-    oci::RepositoryName name = {};  // Set only for statistics records.
-  };
+  bool is_full() const {
+    std::size_t writes = draft_.writes() + folded_.size();
+    std::size_t bytes = 0;
+    for (const auto& [name, editor] : editors_) {
+      writes += editor.writes();
+      bytes += editor.bytes();
+    }
+    return writes >= max_fold_writes || bytes >= max_fold_bytes;
+  }
 
-  Result<bool> take_repository(const std::string& name, const PullCounts& counts) {
-    if (bytes_ >= max_fold_bytes) return false;
+  // Removes what it takes from `counts`. Returns false if some remain.
+  Result<bool> take_repository(const std::string& name, PullCounts& counts) {
+    if (is_full()) return false;
     const auto parsed = oci::RepositoryName::parse(name);
     if (!parsed) return true;  // No repository can have this name.
-    const std::string key = keys::stats(*parsed);
-    auto found = stats_.find(key);
-    if (found == stats_.end()) {
-      if (stats_.size() >= max_fold_repositories) return false;
-      HANSA_TRY(auto stored, planning_.view.stats(*parsed));
-      Entry<StatsRecord> entry;
-      if (stored) entry = {std::move(stored->record), stored->mod};
-      entry.name = *parsed;
-      bytes_ += bytes_of(entry.record.entries) + record_overhead;
-      found = stats_.emplace(key, std::move(entry)).first;
+    if (!editors_.contains(name)) {
+      HANSA_TRY(PullEditor opened, PullEditor::open(planning_, *parsed));
+      editors_.emplace(name, std::move(opened));
     }
-    add(found->second.record, counts);
-    bytes_ += bytes_of(counts);
+    PullEditor& editor = editors_.at(name);
+    for (; !counts.empty(); counts.erase(counts.begin())) {
+      if (editor.has_pages() && is_full()) return false;
+      HANSA_CHECK(editor.add(counts.begin()->first, counts.begin()->second));
+    }
     return true;
   }
 
@@ -150,9 +91,7 @@ class Fold {
     auto found = folded_.find(batch.node);
     if (found == folded_.end()) {
       HANSA_TRY(auto stored, planning_.view.folded(batch.node));
-      Entry<FoldedRecord> entry;
-      if (stored) entry = {std::move(stored->record), stored->mod};
-      found = folded_.emplace(batch.node, std::move(entry)).first;
+      found = folded_.emplace(batch.node, std::move(stored).value_or(Stored<FoldedRecord>())).first;
     }
     auto& batches = found->second.record.batches;
     batches.push_back(batch.batch);
@@ -162,9 +101,8 @@ class Fold {
 
   const Planning& planning_;
   Draft draft_;
-  std::map<std::string, Entry<StatsRecord>> stats_;  // By record key.
-  std::map<std::string, Entry<FoldedRecord>> folded_;
-  std::size_t bytes_ = 0;
+  std::map<std::string, PullEditor> editors_;  // By repository.
+  std::map<std::string, Stored<FoldedRecord>> folded_;
 };
 
 }  // namespace
@@ -172,19 +110,19 @@ class Fold {
 void add_pulls(PullsByRepository& to, const std::string& repository, const std::string& digest, const std::string& tag,
                const PullCount& count) {
   PullCounts& counts = to[repository];
-  merge(counts[digest], count);
-  if (!tag.empty()) merge(counts[":" + tag], count);
+  merge_pulls(counts[digest], count);
+  if (!tag.empty()) merge_pulls(counts[":" + tag], count);
 }
 
 PullBatchRecord take_batch(PullsByRepository& pending) {
   PullBatchRecord batch;
-  std::size_t bytes = record_overhead;
+  std::size_t bytes = pull_record_overhead;
   while (!pending.empty()) {
     const auto repository = pending.begin();
     PullCounts& counts = repository->second;
     bytes += repository->first.size() + repository_overhead;
     while (!counts.empty()) {
-      bytes += counts.begin()->first.size() + entry_overhead;
+      bytes += counts.begin()->first.size() + pull_entry_overhead;
       if (bytes > max_batch_bytes) return batch;
       batch.repositories[repository->first].insert(counts.extract(counts.begin()));
     }
@@ -228,28 +166,41 @@ Result<Plan> plan_fold(const Planning& planning, const TaskLeadership& task) {
   return std::move(fold).plan();
 }
 
+Result<Plan> plan_sweep_pulls(const Planning& planning, const oci::RepositoryName& name, const std::string& after,
+                              std::optional<std::string>& next) {
+  HANSA_TRY(PullEditor editor, PullEditor::open(planning, name));
+  next = after;
+  const bool moves_entries = editor.writes() > 1;  // The next commit examines their pages.
+  for (std::size_t i = 0; i < swept_pull_pages && next && !moves_entries; ++i) {
+    HANSA_TRY(next, editor.sweep_page(*next));
+    if (next->empty()) next.reset();
+  }
+  if (editor.writes() == 1) return Plan{};
+  Draft draft(planning.operation);
+  HANSA_CHECK(std::move(editor).finish(draft));
+  return std::move(draft).plan();
+}
+
 Result<Plan> plan_import_pulls(const Planning& planning, const oci::RepositoryName& name, const PullCounts& counts) {
-  HANSA_TRY(const auto stored, planning.view.stats(name));
+  HANSA_TRY(PullEditor editor, PullEditor::open(planning, name));
+  // The other registry's clock is not trusted (P10), so retention counts the age of these pulls from now.
   HANSA_TRY(const std::int64_t measured, end_of_tick(planning.view));
-  StatsRecord stats = stored ? stored->record : StatsRecord();
+  const std::uint64_t total_before = editor.total();
   std::uint64_t total = 0;
   for (const auto& [reference, count] : counts) {
+    if (editor.has_pages() && (editor.writes() >= max_fold_writes || editor.bytes() >= max_fold_bytes)) break;
     HANSA_TRY(const bool exists, reference_exists(planning.view, name, reference));
     if (!exists) continue;
-    PullCount& entry = stats.entries[reference];
-    entry.pulls = std::max(entry.pulls, count.pulls);
-    entry.last_ms = std::max(entry.last_ms, count.last_ms);
-    // The other registry's clock is not trusted (P10), so retention counts the age of these pulls from now.
-    if (entry.measured_ms == 0) entry.measured_ms = measured;
-    stats.last_ms = std::max(stats.last_ms, count.last_ms);
-    if (!is_tag(reference)) total += entry.pulls;
+    HANSA_TRY(const PullCount known, editor.count_of(reference));
+    if (!reference.starts_with(':')) total += std::max(known.pulls, count.pulls);
+    if (count.pulls <= known.pulls) continue;
+    const PullCount missing{count.pulls - known.pulls, count.last_ms, known.measured_ms == 0 ? measured : 0};
+    HANSA_CHECK(editor.add(reference, missing));
   }
-  if (total <= stats.pulls) return Plan{};
-  stats.pulls = total;
-  HANSA_CHECK(trim(planning.view, name, stats));
-  stats.operation = planning.operation;
+  // Without pages, entries may have been evicted, so only the total shows that they were imported.
+  if (editor.has_pages() ? editor.writes() == 1 : total <= total_before) return Plan{};
   Draft draft(planning.operation);
-  draft.same(keys::stats(name), stored ? stored->mod : 0).put(keys::stats(name), encode(stats));
+  HANSA_CHECK(std::move(editor).finish(draft));
   return std::move(draft).plan();
 }
 

@@ -1,12 +1,13 @@
 // Planners for pull statistics. The rules in plan.h apply. Each node writes its counts as batches at pulls/<node>/<id>.
-// A single task folds (merges) batches into stats/<name> and deletes them in the same commit, so no pull is counted
-// twice.
+// A single task folds (merges) batches into the statistics (pull_editor.h) and deletes them in the same commit, so no
+// pull is counted twice.
 //
 // After an unknown outcome, a node writes the batch again under the same id. folded/<node> lists the batches that were
 // already folded. Every batch write compares that key and every fold writes it, so a delayed first attempt fails.
 #pragma once
 
 #include <map>
+#include <optional>
 #include <string>
 #include <string_view>
 
@@ -19,8 +20,8 @@ inline constexpr std::size_t max_batch_bytes = 64 * 1024;  // Maximum size of a 
 inline constexpr std::size_t max_folded = 32;  // Folded batch ids kept per node. A node has only one batch outstanding.
 // Limits per fold, chosen so that it fits in one commit.
 inline constexpr std::size_t max_fold_batches = 25;
-inline constexpr std::size_t max_fold_repositories = 60;
-// No further repository is added once this size is reached. meta::max_commit_bytes must also hold the statistics of the
+inline constexpr std::size_t max_fold_writes = 80;  // The last repository and its batch may add 28.
+// Nothing further is added once this size is reached. meta::max_commit_bytes must also hold the statistics of the
 // last repository (164 KiB), the rest of a batch (64 KiB), and the keys and the records of folded batches (70 KiB).
 inline constexpr std::size_t max_fold_bytes = 80 * 1024;
 
@@ -42,8 +43,13 @@ Result<Plan> plan_pulls(const Planning& planning, std::string_view node, std::st
 // plan is empty if there are no batches.
 Result<Plan> plan_fold(const Planning& planning, const TaskLeadership& task);
 
-// Raises the statistics of the existing tags and manifests to the counts of another registry. The plan is empty if they
-// are already that high, so it can be repeated.
+// Removes the last pulls of the tags and manifests that can no longer be restored, from some pages after the position
+// `after`, which is empty at first. Sets `next` to the position for the next commit, or to nullopt at the end.
+Result<Plan> plan_sweep_pulls(const Planning& planning, const oci::RepositoryName& name, const std::string& after,
+                              std::optional<std::string>& next);
+
+// Raises the statistics of the existing tags and manifests to the counts of another registry, as far as one commit
+// allows. Repeat it until the plan is empty.
 Result<Plan> plan_import_pulls(const Planning& planning, const oci::RepositoryName& name, const PullCounts& counts);
 // Records at imported-pulls/<source> that all counts of `source` were imported. The plan is empty if that is recorded.
 Result<Plan> plan_finish_pull_import(const Planning& planning, std::string_view source);

@@ -3,6 +3,8 @@
 
 #include <gtest/gtest.h>
 
+#include "catalog/query/pulls.h"
+#include "catalog/records/format_record.h"
 #include "catalog/testing/fixture.h"
 
 namespace hansa::catalog {
@@ -14,7 +16,17 @@ using testing::name;
 
 class CounterPlan : public ::testing::Test {
  protected:
-  CounterPlan() { lead(); }
+  CounterPlan() {
+    lead();
+    set_format(first_format);
+  }
+  void set_format(std::uint32_t number) {
+    fixture.must([number](const Planning& p) -> Result<Plan> {
+      FormatRecord record;
+      record.number = number;
+      return Plan{meta::Commit{p.operation, {}, {{"format", encode(record), 0}}, {}}, std::nullopt};
+    });
+  }
   // Takes over task leadership, as a new leader would.
   void lead() {
     for (const bool remove : {true, false}) {
@@ -193,6 +205,87 @@ TEST_F(CounterPlan, OnlyTheNewestFoldedBatchesAreRemembered) {
   const auto folded = fixture.now().folded("n1").value();
   EXPECT_EQ(folded->record.batches.size(), max_folded);
   EXPECT_EQ(folded->record.batches.back(), "b" + std::to_string(max_folded + 4));
+}
+
+class PullPages : public CounterPlan {
+ protected:
+  // Pushes images with 100 long tags each, and returns one pull of every tag.
+  PullsByRepository push(int images) {
+    PullsByRepository pending;
+    for (int i = 0; i < images; ++i) {
+      const std::string id = std::to_string(i);
+      std::vector<std::string> tags;
+      for (int t = 0; t < 100; ++t) tags.push_back(std::to_string(t) + std::string(120, 't') + id);
+      fixture.put("app", id, testing::image({}), tags);
+      for (const std::string& tag : tags) add_pulls(pending, "app", digest(id).text(), tag, {1, 1});
+    }
+    return pending;
+  }
+  void report(PullsByRepository pending) {
+    while (!pending.empty()) fixture.must(putting("n1", std::to_string(++batches), take_batch(pending)));
+  }
+  PullCounts recorded() {
+    auto view = fixture.now();
+    return committed_pulls(view, name("app")).value();
+  }
+  void sweep_pulls() {
+    for (std::optional<std::string> next = ""; next;) {
+      fixture.must([&next, after = *next](const Planning& p) { return plan_sweep_pulls(p, name("app"), after, next); });
+    }
+  }
+  int batches = 0;
+};
+
+TEST_F(PullPages, EveryReferenceIsRecordedAndOnePullRewritesOnePage) {
+  const PullsByRepository all = push(20);
+  report(all);
+  fold_all();
+  ASSERT_EQ(recorded().size(), max_stats_entries);
+  set_format(pull_pages_format);
+  report(all);
+  EXPECT_EQ(recorded().size(), 2020U) << "before the fold";
+  fold_all();
+  const PullCounts before = recorded();
+  EXPECT_EQ(before.size(), 2020U);
+  EXPECT_EQ(pulls("app"), 4000U);
+  report(all);
+  fold_all();
+  for (const auto& [id, count] : recorded()) ASSERT_EQ(count.pulls - before.at(id).pulls, id[0] == ':' ? 1U : 100U);
+  std::size_t entries = 0;
+  for (const auto& page : fixture.now().range("pulled/", "", 2020).value()) {
+    const std::size_t size = decode_pull_page(page.value).value().entries.size();
+    EXPECT_LE(size, max_pull_page_entries);
+    entries += size;
+  }
+  EXPECT_EQ(entries, 2020U);
+  report({{"app", {{digest("7").text(), {1, 2}}}}});
+  EXPECT_EQ(planned(folding()).commit->puts.size(), 3U) << "the page, the totals and the folded batch";
+}
+
+TEST_F(PullPages, LastPullStaysWithTheTombstoneAndGoesWithIt) {
+  set_format(pull_pages_format);
+  const PullsByRepository all = push(1);
+  report(all);
+  fold_all();
+  fixture.must(fixture.deleting_manifest("app", "0"));
+  sweep_pulls();
+  EXPECT_TRUE(recorded().contains(pull_id(digest("0").text())));
+  fixture.tick(12);
+  fixture.sweep("app");
+  sweep_pulls();
+  report(all);
+  fold_all();
+  EXPECT_TRUE(fixture.now().range("pulled/", "", 1)->empty());
+}
+
+TEST_F(PullPages, LargeImportTakesSeveralCommits) {
+  set_format(pull_pages_format);
+  const PullCounts all = push(10).at("app");
+  int commits = 0;
+  while (changes([&all](const Planning& p) { return plan_import_pulls(p, name("app"), all); }))
+    ASSERT_LT(++commits, 10);
+  EXPECT_EQ(recorded().size(), all.size());
+  EXPECT_EQ(pulls("app"), 1000U);
 }
 
 }  // namespace

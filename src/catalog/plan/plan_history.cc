@@ -217,7 +217,7 @@ class PurgedParts {
       HANSA_TRY(const auto changes, History(view_).changes_of(name_, tag.text(), max_purged_manifests));
       if (changes.size() == max_purged_manifests) return too_large_to_purge(name_);
       for (const ChangeRow& change : changes) {
-        if (change.from) parts.push_back(*change.from);
+        if (change.from && change.from != digest) parts.push_back(*change.from);
       }
     }
     HANSA_CHECK(count_rows(parts.size()));
@@ -235,7 +235,7 @@ class PurgedParts {
   // Also true if there are too many tags to tell, since a pusher can hide one among thousands.
   Result<bool> has_own_tag(const oci::Digest& part) {
     const auto is_own = [&](std::string_view tag) {
-      const auto subject = oci::subject_in_tag(tag);
+      const auto subject = oci::subject_of(tag, part);
       return subject ? !note_owner(*subject, part) : !tag.starts_with(deleted_manifest_mark);
     };
     HANSA_TRY(const auto tags, view_.tags_of(name_, part, max_examined_tags));

@@ -17,7 +17,7 @@ Result<std::vector<AttachedManifest>> attachments_of(Snapshot& view, const oci::
   std::vector<AttachedManifest> found;
   for (const oci::Tag& tag : oci::attachment_tags(subject)) {
     HANSA_TRY(const auto tagged, view.tag(name, tag));
-    if (tagged) found.push_back({tagged->manifest.digest, tag});
+    if (tagged && tagged->manifest.digest != subject) found.push_back({tagged->manifest.digest, tag});
   }
   HANSA_TRY(const auto page, view.list_referrers(name, subject, {}, std::nullopt, max_listed_attachments,
                                                  max_attachment_annotation_bytes));
@@ -32,7 +32,7 @@ Result<std::vector<oci::Digest>> subjects_of(Snapshot& view, const oci::Reposito
   if (stored && stored->record.subject) subjects.push_back(*stored->record.subject);
   HANSA_TRY(const auto tags, view.tags_of(name, digest, max_examined_tags));
   for (const oci::Tag& tag : tags) {
-    if (const auto subject = oci::subject_in_tag(tag.text())) subjects.push_back(*subject);
+    if (const auto subject = oci::subject_of(tag.text(), digest)) subjects.push_back(*subject);
   }
   return subjects;
 }

@@ -4,6 +4,7 @@
 #include <cstdint>
 
 #include "catalog/placement/placement.h"
+#include "catalog/records/pull_records.h"
 #include "catalog/records/record_json.h"
 
 namespace hansa::catalog {
@@ -164,6 +165,18 @@ std::string encode(const StatsRecord& record) {
 
 Result<StatsRecord> decode_stats(std::string_view value) {
   return json::decode<StatsRecord>("pull statistics", value);
+}
+
+void for_fields(Is<PullPageRecord> auto& record, auto field) {
+  field("of", record.entries);
+}
+
+std::string encode(const PullPageRecord& record) {
+  return json::encode(record);
+}
+
+Result<PullPageRecord> decode_pull_page(std::string_view value) {
+  return json::decode<PullPageRecord>("last pulls", value);
 }
 
 bool counts_for_pushes(std::string_view id, const NodeRecord& node, const ClusterLayout& layout) {

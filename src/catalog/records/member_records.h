@@ -68,7 +68,8 @@ struct FoldedRecord : RecordBase {
   std::vector<std::string> batches;
 };
 
-// Limit per repository. Entries for deleted tags and manifests are evicted first, then the least recently pulled.
+// The limit per repository in format 2. Entries for deleted tags and manifests are evicted first, then the least
+// recently pulled. Later formats move the entries to pages and have no limit (pull_records.h).
 inline constexpr std::size_t max_stats_entries = 800;
 
 // Pull statistics of a repository. Stored at stats/<name>.

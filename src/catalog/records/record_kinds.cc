@@ -23,6 +23,7 @@ constexpr RecordKind record_kinds[] = {
     {"grave/", InBackup::data},  // Only the tombstones that the history keeps.
     // Download counts.
     {"pulls/", InBackup::data},
+    {"pulled/", InBackup::data},
     {"stats/", InBackup::data},
     {"imported-pulls/", InBackup::data},
     {"folded/", InBackup::omitted},

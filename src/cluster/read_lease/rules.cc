@@ -21,7 +21,7 @@ constexpr std::string_view unleased_kinds[] = {
     // The activity log, whose readers pass a barrier.
     "activity", "activity-dropped",
     // Pull counts, which only search shows.
-    "pulls", "folded", "stats"};
+    "pulls", "pulled", "folded", "stats"};
 // The kinds whose keys continue with the name of a repository.
 constexpr std::string_view repository_kinds[] = {"repo",  "manifest", "tag",     "link",
                                                  "grave", "expired",  "pending", "incomplete"};  // Stored names.

@@ -264,7 +264,7 @@ std::vector<oci::Tag> ContentRules::select_tags(const oci::RepositoryName& upstr
                                                 const std::vector<oci::Tag>& listed) const {
   std::vector<oci::Tag> tags;
   for (const oci::Tag& tag : listed) {
-    if (!oci::is_attachment_tag(tag) && selects_tag(upstream, tag)) tags.push_back(tag);
+    if (!oci::has_digest_form(tag) && selects_tag(upstream, tag)) tags.push_back(tag);
   }
   std::ranges::sort(tags, [](const oci::Tag& a, const oci::Tag& b) {
     const auto rank = [](const oci::Tag& tag) {
@@ -277,6 +277,11 @@ std::vector<oci::Tag> ContentRules::select_tags(const oci::RepositoryName& upstr
   const ContentEntry* entry = compiled_ ? compiled_->find(upstream) : nullptr;
   if (entry != nullptr && entry->newest != 0 && tags.size() > entry->newest) {
     tags.erase(tags.begin(), tags.end() - static_cast<std::ptrdiff_t>(entry->newest));
+  }
+  // These have no order, so `newest` does not count them. The tags of cosign arrive with their subjects.
+  for (const oci::Tag& tag : listed) {
+    if (oci::has_digest_form(tag) && !oci::has_cosign_suffix(tag.text()) && selects_tag(upstream, tag))
+      tags.push_back(tag);
   }
   return tags;
 }

@@ -46,7 +46,8 @@ Result<void> check_restrictions(const Ports& ports, const Edit& edit) {
   const Json document = restrictions_document(edit.quota.value_or(Json()),
                                               only_quota ? Json() : edit.retention.value_or(record.retention),
                                               only_quota ? Json() : edit.rules.value_or(record.rules));
-  HANSA_CHECK(ports.configured()->compile(edit.name, document));
+  HANSA_TRY(const Restrictions compiled, ports.configured()->compile(edit.name, document));
+  if (compiled.objection) return *compiled.objection;
   return {};
 }
 

@@ -267,15 +267,17 @@ Answer show_retention(const Request& request) {
   HANSA_CO_TRY(Edit proposal, parse_proposed_retention(request.body));
   HANSA_CO_TRY(const auto permit, co_await ports.previews.take(max_preview_wait));
   HANSA_CO_CHECK(co_await ports.catalog.barrier());
-  const auto policies = [&]() -> Result<Json> {
+  const auto stored_policies = [&]() -> Result<Json> {
     HANSA_TRY(auto view, ports.catalog.snapshot());
     HANSA_TRY(const Namespace record, require_namespace(view, request.name));
-    return proposal.retention.value_or(record.retention);
+    return record.retention;
   };
   const auto evaluate = [&]() -> Result<Json> {
-    HANSA_TRY(const Json wanted, policies());
+    HANSA_TRY(const Json stored, stored_policies());
+    const Json wanted = proposal.retention.value_or(stored);
     HANSA_TRY(const Restrictions compiled,
               ports.configured()->compile(request.name, restrictions_document({}, wanted, {})));
+    if (wanted != stored && compiled.objection) return *compiled.objection;
     return preview_retention(ports.catalog, ports.maintenance, request.name, compiled.retention);
   };
   Result<Json> answer = co_await io::blocking(io::Pool::query, evaluate);

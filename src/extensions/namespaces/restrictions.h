@@ -5,6 +5,7 @@
 #include <cstddef>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string_view>
 
 #include "base/json.h"
@@ -19,6 +20,9 @@ struct Restrictions {
   std::shared_ptr<const policy::Settings> policy;  // Null without a quota and rules.
   maintenance::Retention retention;
   std::size_t patterns = 0;  // Their number, which decides the memory that this needs.
+  // Names the first setting that has no effect. No log is read by the person who makes a change, so a change is refused
+  // with this. Stored restrictions apply nonetheless, because an earlier version may have accepted them.
+  std::optional<Error> objection = std::nullopt;
 };
 
 inline Json restrictions_document(const Json& quota, const Json& retention, const Json& rules) {

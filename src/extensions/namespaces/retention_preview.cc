@@ -42,7 +42,7 @@ Result<void> preview_repository(catalog::Catalog& catalog, const maintenance::Op
     HANSA_TRY(expiring, maintenance::expiring_tags(catalog, repository, *policy, store.grace));
   }
   std::erase_if(expiring, [&](const maintenance::Expiring& one) {
-    return options.is_immutable && options.is_immutable(repository, one.tag.tag);
+    return options.is_immutable && options.is_immutable(repository, one.tag.tag, one.digest);
   });
   preview.removed += expiring.size();
   preview.kept += tags - std::min<std::uint64_t>(tags, expiring.size());

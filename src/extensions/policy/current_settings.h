@@ -49,9 +49,9 @@ class CurrentSettings {
   Result<RepositorySettings> for_pull(const oci::RepositoryName& name) const {
     return with_file(namespaces_ ? namespaces_->for_pull(name) : nullptr);
   }
-  bool is_immutable(const oci::RepositoryName& name, const oci::Tag& tag) const {
+  bool is_immutable(const oci::RepositoryName& name, const oci::Tag& tag, const oci::Digest& target) const {
     const auto settings = of(name);
-    return !settings || settings->is_immutable(name, tag);
+    return !settings || settings->is_immutable(name, tag, target);
   }
 
  private:

@@ -16,12 +16,21 @@ Error immutable(const oci::RepositoryName& name, const oci::Tag& tag, const std:
   return registry::policy_refusal("the tag " + name.text() + ":" + tag.text() + " is immutable" + consequence);
 }
 
+// Returns the manifest of a tag if it decides whether the tag is an attachment, and otherwise a digest of nothing.
+Result<oci::Digest> deciding_target(catalog::Snapshot& view, const oci::RepositoryName& name, const oci::Tag& tag) {
+  if (!oci::has_digest_form(tag)) return oci::Digest();
+  HANSA_TRY(const auto current, view.tag(name, tag));
+  return current ? current->manifest.digest : oci::Digest();
+}
+
 // Fails if the manifest has an immutable tag, or is a part of one that has.
 Result<void> require_unprotected(catalog::Snapshot& view, const RepositorySettings& settings,
                                  const oci::RepositoryName& name, const oci::Digest& digest,
                                  const std::string& consequence) {
-  const auto tag =
-      find_tag_above(view, name, digest, [&](const oci::Tag& one) { return settings.is_immutable(name, one); });
+  const auto tag = find_tag_above(view, name, digest, [&](const oci::Tag& one) {
+    const auto target = deciding_target(view, name, one);
+    return !target || settings.is_immutable(name, one, *target);
+  });
   if (tag) return *tag ? Result<void>(immutable(name, **tag, consequence)) : Result<void>();
   if (tag.error().code != ErrorCode::too_many) return tag.error();
   return registry::policy_refusal("the manifest has too many tags to show that none is immutable; delete tags first");
@@ -45,8 +54,9 @@ Result<void> require_unmoved(catalog::Snapshot& view, const RepositorySettings& 
   for (const oci::Tag& tag : write.tags) {
     HANSA_TRY(const auto current, view.tag(write.repository, tag));
     if (!current || current->manifest.digest == write.digest) continue;
-    const auto subject = oci::subject_in_tag(tag.text());
+    const auto subject = oci::subject_of(tag.text(), current->manifest.digest);
     if (!subject) {
+      if (!settings.is_immutable(write.repository, tag, current->manifest.digest)) continue;
       return immutable(write.repository, tag,
                        " and points to " + current->manifest.digest.text() + "; push the image under a new tag");
     }
@@ -65,8 +75,9 @@ Result<void> require_deletable(catalog::Snapshot& view, const RepositorySettings
   const auto* tag = std::get_if<oci::Tag>(&deletion.reference);
   if (tag == nullptr)
     return require_unprotected(view, settings, name, std::get<oci::Digest>(deletion.reference), consequence);
-  if (settings.is_immutable(name, *tag)) return immutable(name, *tag, consequence);
-  const auto subject = oci::subject_in_tag(tag->text());
+  HANSA_TRY(const oci::Digest target, deciding_target(view, name, *tag));
+  if (settings.is_immutable(name, *tag, target)) return immutable(name, *tag, consequence);
+  const auto subject = oci::subject_of(tag->text(), target);
   return subject ? require_unprotected(view, settings, name, *subject, consequence) : Result<void>();
 }
 
@@ -75,7 +86,7 @@ Result<void> require_deletable(catalog::Snapshot& view, const RepositorySettings
 io::Task<Result<std::vector<oci::Digest>>> ImmutableTags::find_extended(const registry::ManifestWrite& write) {
   std::vector<oci::Digest> extended;
   for (const oci::Tag& tag : write.tags) {
-    if (!oci::is_attachment_tag(tag)) continue;
+    if (!oci::has_digest_form(tag)) continue;
     HANSA_CO_CHECK(co_await catalog_.barrier());
     const auto read_tag = [&]() -> Result<std::optional<catalog::TagState>> {
       HANSA_TRY(auto view, catalog_.snapshot());
@@ -95,7 +106,7 @@ io::Task<Result<std::vector<oci::Digest>>> ImmutableTags::find_extended(const re
 io::Task<Result<registry::Amendment>> ImmutableTags::before_push(registry::ManifestWrite write) {
   HANSA_CO_TRY(const RepositorySettings settings, settings_.of(write.repository, write.who));
   std::erase_if(write.tags, [&](const oci::Tag& tag) {
-    return !oci::is_attachment_tag(tag) && !settings.is_immutable(write.repository, tag);
+    return !oci::has_digest_form(tag) && !settings.is_immutable(write.repository, tag, write.digest);
   });
   if (write.tags.empty() || !settings.has_immutable_tags(write.repository)) co_return registry::Amendment();
   HANSA_CO_TRY(auto extended, co_await find_extended(write));

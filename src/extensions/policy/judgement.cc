@@ -27,8 +27,8 @@ bool is_among(const std::vector<T>& list, const T& value) {
   return std::ranges::find(list, value) != list.end();
 }
 
-bool has_ordinary_tag(const std::vector<oci::Tag>& tags) {
-  const auto is_ordinary = [](const oci::Tag& tag) { return !oci::subject_in_tag(tag.text()); };
+bool has_ordinary_tag(const std::vector<oci::Tag>& tags, const oci::Digest& target) {
+  const auto is_ordinary = [&target](const oci::Tag& tag) { return !oci::subject_of(tag.text(), target); };
   return tags.size() == max_attachment_tags || std::ranges::any_of(tags, is_ordinary);
 }
 
@@ -40,7 +40,7 @@ Result<bool> is_in_ordinary_index(catalog::Snapshot& view, const oci::Repository
   for (const oci::Digest& index : indexes) {
     HANSA_TRY(const auto tags, view.tags_of(repository, index, max_attachment_tags));
     HANSA_TRY(const bool nested, view.is_child(repository, index));
-    if (nested || has_ordinary_tag(tags)) return true;
+    if (nested || has_ordinary_tag(tags, index)) return true;
   }
   return false;
 }
@@ -142,7 +142,7 @@ io::Task<Judgement::Examined> Judgement::examine(oci::Digest digest) {
     if (!stored) co_return std::nullopt;
     record = std::move(stored->record);
     HANSA_CO_TRY(const auto tags, view.tags_of(repository, digest, max_attachment_tags));
-    if ((record.subject || !tags.empty()) && !has_ordinary_tag(tags)) {
+    if ((record.subject || !tags.empty()) && !has_ordinary_tag(tags, digest)) {
       HANSA_CO_TRY(const bool listed, is_in_ordinary_index(view, repository, digest));
       is_attached = !listed;
     }

@@ -31,7 +31,9 @@ bool is_linted(const registry::ManifestWrite& write) {
   const auto references = catalog::references_of(*write.manifest);
   if (has_image_config(references)) {
     // cosign gives its signatures and attestations the configuration of an image.
-    const auto names_subject = [](const oci::Tag& tag) { return oci::subject_in_tag(tag.text()).has_value(); };
+    const auto names_subject = [&write](const oci::Tag& tag) {
+      return oci::subject_of(tag.text(), write.digest).has_value();
+    };
     return !has_only_attachment_layers(references) || !std::ranges::all_of(write.tags, names_subject);
   }
   // oras gives plain files the media type of a layer, but nothing runs with the empty configuration.

@@ -59,7 +59,7 @@ TEST(Settings, AnExceptionConcernsOnlyItsOwnRule) {
   Settings settings;
   settings.rules = {rule("**", "^v", "-dev$"), rule("prod/**", ".", "^latest$")};
   const auto is_immutable = [&settings](const char* repository, const std::string& tag) {
-    return settings.is_immutable(*oci::RepositoryName::parse(repository), *oci::Tag::parse(tag));
+    return settings.is_immutable(*oci::RepositoryName::parse(repository), *oci::Tag::parse(tag), oci::Digest());
   };
   EXPECT_TRUE(is_immutable("test/app", "v1"));
   EXPECT_FALSE(is_immutable("test/app", "v1-dev"));

@@ -6,6 +6,7 @@
 #include <string_view>
 #include <utility>
 
+#include "base/oci/attachment.h"
 #include "catalog/query/reachability.h"
 #include "catalog/query/usage.h"
 #include "extensions/policy/attachments.h"
@@ -39,8 +40,13 @@ Result<void> limit_repositories(const catalog::Planning& planning, const oci::Re
   return compare_unchanged(planning.view, guard, commit);
 }
 
-bool counts_towards_quota(std::string_view tag) {
-  return !is_cosign_signature_tag(tag) && !is_referrers_tag(tag);
+// Returns false for the tags of signatures and of indexes of referrers, as they are after the write.
+bool counts_towards_quota(catalog::Snapshot& view, const registry::ManifestWrite& write, std::string_view text) {
+  if (!is_referrers_tag(text)) return !is_cosign_signature_tag(text);
+  if (std::ranges::count(write.tags, text, &oci::Tag::text) > 0) return !oci::subject_of(text, write.digest);
+  const auto tag = oci::Tag::parse(text);
+  const auto stored = tag ? view.tag(write.repository, *tag).value_or(std::nullopt) : std::nullopt;
+  return !stored || !oci::subject_of(text, stored->manifest.digest);
 }
 
 Result<void> limit_bytes(catalog::Snapshot& view, const registry::ManifestWrite& write, std::uint64_t limit,
@@ -49,7 +55,7 @@ Result<void> limit_bytes(catalog::Snapshot& view, const registry::ManifestWrite&
   // Even a push by digest needs this, because an index that lists the manifest may be tagged at the same time.
   HANSA_CHECK(compare_unchanged(view, catalog::keys::push_guard(name), commit));
   HANSA_TRY(const bool listed, view.is_child(name, write.digest));
-  const auto counts = [](const oci::Tag& tag) { return counts_towards_quota(tag.text()); };
+  const auto counts = [&](const oci::Tag& tag) { return counts_towards_quota(view, write, tag.text()); };
   if (!listed && std::ranges::none_of(write.tags, counts)) return {};
   catalog::Reachability reachability(view);
   const catalog::Reachability::Push push{.digest = write.digest, .manifest = *write.manifest, .tags = write.tags};
@@ -60,9 +66,12 @@ Result<void> limit_bytes(catalog::Snapshot& view, const registry::ManifestWrite&
     const auto stored = tag ? view.tag_record(name, *tag).value_or(std::nullopt) : std::nullopt;
     return !stored || stored->record.upstream.empty();
   };
-  const auto counts_now = [&](std::string_view tag) { return counts_towards_quota(tag) && is_pushed(tag); };
+  const auto counts_now = [&](std::string_view tag) {
+    return counts_towards_quota(view, write, tag) && is_pushed(tag);
+  };
   const auto counts_afterwards = [&](std::string_view tag) {
-    return counts_towards_quota(tag) && (std::ranges::count(write.tags, tag, &oci::Tag::text) > 0 || is_pushed(tag));
+    return counts_towards_quota(view, write, tag) &&
+           (std::ranges::count(write.tags, tag, &oci::Tag::text) > 0 || is_pushed(tag));
   };
   HANSA_TRY(std::uint64_t projected, reachability.tagged_bytes(name, counts_afterwards, &push));
   if (write.preview) projected += write.preview->earlier_tagged_bytes;

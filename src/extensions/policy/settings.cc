@@ -16,13 +16,13 @@ std::uint64_t Settings::max_bytes_of(const oci::RepositoryName& name) const {
   return found == max_repository_bytes.end() ? 0 : found->second;
 }
 
-bool Settings::is_immutable(const oci::RepositoryName& name, const oci::Tag& tag) const {
+bool Settings::is_immutable(const oci::RepositoryName& name, const oci::Tag& tag, const oci::Digest& target) const {
   const auto matches = [&tag](const maintenance::TagPattern& pattern) { return pattern.matches(tag.text()); };
   const auto protects = [&](const Rule& rule) {
     return rule.applies_to(name) && std::ranges::any_of(rule.immutable_tags, matches) &&
            std::ranges::none_of(rule.mutable_tags, matches);
   };
-  return std::ranges::any_of(rules, protects) && !oci::subject_in_tag(tag.text());
+  return std::ranges::any_of(rules, protects) && !oci::subject_of(tag.text(), target);
 }
 
 const Rule& RepositorySettings::rule(std::size_t position) const {
@@ -43,8 +43,9 @@ bool RepositorySettings::checks_pulls(const oci::RepositoryName& name) const {
   return false;
 }
 
-bool RepositorySettings::is_immutable(const oci::RepositoryName& name, const oci::Tag& tag) const {
-  return file->is_immutable(name, tag) || (of_namespace && of_namespace->is_immutable(name, tag));
+bool RepositorySettings::is_immutable(const oci::RepositoryName& name, const oci::Tag& tag,
+                                      const oci::Digest& target) const {
+  return file->is_immutable(name, tag, target) || (of_namespace && of_namespace->is_immutable(name, tag, target));
 }
 
 }  // namespace hansa::policy

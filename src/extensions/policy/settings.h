@@ -55,8 +55,9 @@ struct Settings {
   std::string canonical;  // Equal for equal settings, and empty if they restrict nothing.
 
   std::uint64_t max_bytes_of(const oci::RepositoryName& name) const;
-  // Tags such as sha256-HEX.sig are never immutable, because each new signature or referrer moves them.
-  bool is_immutable(const oci::RepositoryName& name, const oci::Tag& tag) const;
+  // `target` is the manifest of the tag. The tags of attachments, such as sha256-HEX.sig, are never immutable,
+  // because each new signature or referrer moves them.
+  bool is_immutable(const oci::RepositoryName& name, const oci::Tag& tag, const oci::Digest& target) const;
 };
 
 // The settings that concern one repository. The rules of both sources apply, so a namespace cannot lift a restriction
@@ -70,7 +71,7 @@ struct RepositorySettings {
   const Rule& rule(std::size_t position) const;
   bool has_immutable_tags(const oci::RepositoryName& name) const;
   bool checks_pulls(const oci::RepositoryName& name) const;
-  bool is_immutable(const oci::RepositoryName& name, const oci::Tag& tag) const;
+  bool is_immutable(const oci::RepositoryName& name, const oci::Tag& tag, const oci::Digest& target) const;
   bool operator==(const RepositorySettings&) const = default;
 };
 

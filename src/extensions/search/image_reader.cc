@@ -156,7 +156,7 @@ Result<std::vector<Signature>> ImageReader::signatures(std::string_view digest) 
   HANSA_TRY(const auto tag, rows_.tag(repository_.name, tag_name));
   if (tag) {
     HANSA_TRY(const auto row, rows_.manifest(repository_.name, tag->digest));
-    if (row && row->is_named_by(*tag) && is_hidden(tag_name, row->outline)) {
+    if (row && row->is_named_by(*tag) && is_hidden(tag_name, *row)) {
       add_signatures(*row, SigningTool::cosign, signatures);
     }
   }
@@ -171,7 +171,14 @@ Result<std::vector<Signature>> ImageReader::signatures(std::string_view digest) 
 Result<std::vector<Referrer>> ImageReader::referrers(std::string_view digest) {
   std::vector<Referrer> referrers;
   if (!repository_.has_attachments) return referrers;
-  HANSA_TRY(const auto rows, rows_.referrers(repository_.name, digest, false, max_reported_referrers));
+  HANSA_TRY(auto rows, rows_.referrers(repository_.name, digest, false, max_reported_referrers));
+  for (const std::string_view suffix : oci::cosign_suffixes) {
+    if (suffix == oci::signature_suffix) continue;  // signatures() reports it.
+    HANSA_TRY(const auto tag, rows_.tag(repository_.name, cosign_tag_of(digest, suffix)));
+    if (!tag || tag->digest == digest || std::ranges::count(rows, tag->digest, &ManifestRow::digest) > 0) continue;
+    HANSA_TRY(auto row, rows_.manifest(repository_.name, tag->digest));
+    if (row && row->is_named_by(*tag)) rows.push_back(*std::move(row));
+  }
   for (const ManifestRow& row : rows) {
     HANSA_TRY(Document stored, document(row, true));
     referrers.push_back({.digest = row.digest,

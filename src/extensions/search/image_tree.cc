@@ -84,10 +84,10 @@ std::uint64_t distinct_size(std::vector<BlobSize> blobs) {
   return size;
 }
 
-std::string cosign_tag_of(std::string_view digest) {
+std::string cosign_tag_of(std::string_view digest, std::string_view suffix) {
   std::string tag(digest);
   std::ranges::replace(tag, ':', '-');
-  return tag.append(oci::signature_suffix);
+  return tag.append(suffix);
 }
 
 std::optional<std::string> digest_signed_by(std::string_view tag) {
@@ -95,9 +95,16 @@ std::optional<std::string> digest_signed_by(std::string_view tag) {
   return digest_in_tag(tag.substr(0, tag.size() - oci::signature_suffix.size()));
 }
 
-bool is_hidden(std::string_view tag, const Outline& manifest) {
-  if (manifest.signs_subject != SigningTool::none || digest_in_tag(tag)) return true;
-  return !manifest.is_index && digest_signed_by(tag);
+std::optional<std::string> digest_described_by(std::string_view tag) {
+  if (!oci::has_cosign_suffix(tag) || tag.ends_with(oci::signature_suffix)) return std::nullopt;
+  return digest_in_tag(tag.substr(0, tag.find('.')));
+}
+
+bool is_hidden(std::string_view tag, const ManifestRow& row) {
+  if (row.outline.signs_subject != SigningTool::none) return true;
+  std::optional<std::string> subject = digest_in_tag(tag);
+  if (!subject && !row.outline.is_index) subject = digest_signed_by(tag);
+  return subject && *subject != row.digest;
 }
 
 }  // namespace hansa::search

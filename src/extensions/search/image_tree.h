@@ -9,6 +9,7 @@
 #include <string_view>
 #include <vector>
 
+#include "base/oci/attachment.h"
 #include "base/result.h"
 #include "extensions/search/rows.h"
 
@@ -48,9 +49,11 @@ std::uint64_t add_sizes(std::uint64_t a, std::uint64_t b);
 std::uint64_t distinct_size(std::vector<BlobSize> blobs);
 
 // Returns the tag under which cosign stores the signatures of `digest`, and the reverse.
-std::string cosign_tag_of(std::string_view digest);
+std::string cosign_tag_of(std::string_view digest, std::string_view suffix = oci::signature_suffix);
 std::optional<std::string> digest_signed_by(std::string_view tag);
+// Returns the subject of the tag under which cosign or ko stores attestations or a bill of materials.
+std::optional<std::string> digest_described_by(std::string_view tag);
 // Returns true for the tags of signatures and of the referrers tag schema (distribution-spec, spec.md).
-bool is_hidden(std::string_view tag, const Outline& manifest);
+bool is_hidden(std::string_view tag, const ManifestRow& row);
 
 }  // namespace hansa::search

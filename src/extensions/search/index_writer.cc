@@ -7,20 +7,13 @@
 
 #include "base/io/backoff.h"
 #include "catalog/internal_repository.h"
+#include "catalog/query/pulls.h"
 #include "extensions/accounts/preferences.h"
 #include "extensions/scan/results/records.h"
 #include "extensions/search/scan_table.h"
 
 namespace hansa::search {
 namespace {
-
-void add_counts(catalog::PullCounts& sum, const catalog::PullCounts& counts) {
-  for (const auto& [reference, count] : counts) {
-    catalog::PullCount& total = sum[reference];
-    total.pulls += count.pulls;
-    total.last_ms = std::max(total.last_ms, count.last_ms);
-  }
-}
 
 bool same_counts(const catalog::PullCounts& a, const catalog::PullCounts& b) {
   return std::ranges::equal(a, b, [](const auto& x, const auto& y) {
@@ -163,18 +156,16 @@ Result<PullLedger> PullLedger::refreshed(catalog::Snapshot& view) const {
   for (const meta::KeyValue& record : records) {
     const auto batch = catalog::decode_pull_batch(record.value);
     if (!batch) continue;  // A newer version wrote it.
-    for (const auto& [repository, counts] : batch->repositories) add_counts(sums[repository], counts);
+    for (const auto& [repository, counts] : batch->repositories) catalog::merge_pulls(sums[repository], counts);
   }
   ledger.unmerged_ = std::make_shared<Sums>(std::move(sums));
   return ledger;
 }
 
 Result<catalog::PullCounts> PullLedger::pulls_of(catalog::Snapshot& view, const oci::RepositoryName& repository) const {
-  HANSA_TRY(auto stats, view.stats(repository));
-  catalog::PullCounts pulls;
-  if (stats) pulls = std::move(stats->record.entries);
+  HANSA_TRY(catalog::PullCounts pulls, catalog::folded_pulls(view, repository));
   if (const auto found = unmerged_->find(repository.text()); found != unmerged_->end())
-    add_counts(pulls, found->second);
+    catalog::merge_pulls(pulls, found->second);
   return pulls;
 }
 

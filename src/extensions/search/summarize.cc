@@ -3,6 +3,7 @@
 #include <unordered_map>
 #include <utility>
 
+#include "catalog/records/pull_records.h"
 #include "extensions/search/image_tree.h"
 #include "extensions/search/table.h"
 
@@ -32,7 +33,9 @@ class Summarizer {
     for (const TagRow& tag : tags) {
       const ManifestRow* root = find(tag.digest);
       if (root == nullptr || !root->is_named_by(tag)) continue;
-      if (!is_hidden(tag.name, root->outline)) {
+      if (const auto image = digest_described_by(tag.name); image && *image != tag.digest && find(*image) != nullptr) {
+        entry_.has_attachments = true;  // It is shown among the referrers of that image.
+      } else if (!is_hidden(tag.name, *root)) {
         shown.emplace_back(&tag, root);
       } else if (auto subject = digest_signed_by(tag.name)) {
         signed_.insert(*std::move(subject));
@@ -60,9 +63,11 @@ class Summarizer {
   }
 
   void add_pulls(const catalog::PullCounts& pulls) {
-    for (const auto& [reference, count] : pulls) {
-      if (find(reference) == nullptr) continue;  // A tag, or a manifest that was deleted.
-      entry_.pulls.push_back({fingerprint_of(reference), count.pulls, from_milliseconds(count.last_ms)});
+    for (const ManifestRow& row : manifests_) {
+      const auto found = pulls.find(catalog::pull_id(row.digest));
+      if (found == pulls.end()) continue;
+      const catalog::PullCount& count = found->second;
+      entry_.pulls.push_back({fingerprint_of(row.digest), count.pulls, from_milliseconds(count.last_ms)});
     }
     std::ranges::sort(entry_.pulls, {}, &PullEntry::manifest);
   }

@@ -10,6 +10,7 @@
 
 #include "base/oci/glob.h"
 #include "host/config/feature.h"
+#include "host/config/retention.h"
 
 namespace hansa::config {
 namespace {
@@ -29,46 +30,6 @@ bool may_match_below(const oci::Glob& pattern, std::string_view first) {
 
 std::string policy_key(const Section& store, std::size_t index) {
   return fmt::format("{}.retention.policies[{}]", store.path(), index);
-}
-
-// Returns true if `wide` certainly matches all repositories that `narrow` matches.
-bool covers_pattern(const oci::Glob& wide, const oci::Glob& narrow) {
-  const std::string& text = wide.text();
-  if (text == "**" || text == narrow.text()) return true;
-  return text.ends_with("/**") && narrow.text().starts_with(text.substr(0, text.size() - 2));
-}
-
-void warn_about_hidden_tag_rules(const maintenance::RetentionPolicy& policy, const std::string& key,
-                                 Problems& problems) {
-  const auto takes_all_tags = [](const maintenance::KeepRules& rules) {
-    return rules.patterns.empty() || std::ranges::any_of(rules.patterns, [](const maintenance::TagPattern& pattern) {
-             return pattern.text() == ".*" || pattern.text() == "^.*$" || pattern.text() == ".+";
-           });
-  };
-  const auto first =
-      static_cast<std::size_t>(std::ranges::find_if(policy.keep_tags, takes_all_tags) - policy.keep_tags.begin());
-  for (std::size_t i = first + 1; i < policy.keep_tags.size(); ++i) {
-    problems.warn(fmt::format("{}.keepTags[{}]", key, i),
-                  fmt::format("has no effect, because keepTags[{}] matches every tag and only the first match applies; "
-                              "reorder or merge them",
-                              first));
-  }
-}
-
-void warn_about_hidden_policies(const StoreSettings& settings, const Section& store, Problems& problems) {
-  const std::vector<maintenance::RetentionPolicy>& policies = settings.retention.rules.policies;
-  for (std::size_t i = 0; i < policies.size(); ++i) {
-    warn_about_hidden_tag_rules(policies[i], policy_key(store, i), problems);
-    for (const oci::Glob& pattern : policies[i].repositories) {
-      const auto covers = [&pattern](const oci::Glob& wide) { return covers_pattern(wide, pattern); };
-      std::size_t first = 0;
-      while (first < i && std::ranges::none_of(policies[first].repositories, covers)) ++first;
-      if (first == i) continue;
-      problems.warn(policy_key(store, i) + ".repositories",
-                    "\"" + pattern.text() + "\" has no effect, because " + policy_key(store, first) +
-                        " matches first; put the more specific policy before it");
-    }
-  }
 }
 
 void warn_about_s3(const object_store::S3Settings& s3, const Section& driver) {
@@ -93,7 +54,7 @@ void warn_about_azure(const object_store::AzureSettings& azure, const Section& d
 
 void warn_about_store(const StoreSettings& settings, const Section& store, Problems& problems) {
   constexpr std::uint64_t largest_part = 20 * MiB;  // As the help of chunksize says.
-  warn_about_hidden_policies(settings, store, problems);
+  warn_about_hidden_rules(settings.retention.rules, store.path() + ".retention.policies", problems);
   if (!settings.bucket) return;
   const Section driver = store.object("storageDriver");
   if (const auto* s3 = std::get_if<object_store::S3Settings>(&settings.bucket->driver)) warn_about_s3(*s3, driver);

@@ -23,4 +23,8 @@ struct RetentionSection {
 // Reads the section and reports errors in `problems`. `gc_delay` is the default for `delay`.
 RetentionSection read_retention(const Section& in, io::Duration gc_delay);
 
+// Warns about each policy, entry of keepTags and pattern that certainly has no effect, because an earlier one matches
+// first. `path` names the list of policies. The rules of the file and of namespaces are both checked with this.
+void warn_about_hidden_rules(const maintenance::Retention& retention, const std::string& path, Problems& problems);
+
 }  // namespace hansa::config

@@ -239,6 +239,7 @@ void DiskNode::create_maintenance() {
   maintenance::Options options = maintenance_options();
   // In a cluster, other members advance the GC clock while this one is down.
   if (!cluster_) options.measured = std::chrono::milliseconds(identity_.measured_ms);
+  ports.counters = counters_.get();
   maintenance_ = std::make_unique<maintenance::Maintenance>(std::move(ports), std::move(options));
   if (cluster_ && !options_.restoring) cluster_->run_for_pulls(scope_);
 }

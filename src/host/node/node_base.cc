@@ -211,7 +211,7 @@ io::Task<void> NodeBase::end_work() {
   }
   if (counters_) {
     auto put = co_await io::with_deadline(maintenance::last_flush_limit, counters_->last_flush());
-    if (!put) ports_.log.info("failed to save the latest pull counts", {{"error", put.error().message}});
+    if (!put) ports_.log.warn("failed to save the latest pull counts", {{"error", put.error().message}});
   }
 }
 

@@ -1,6 +1,7 @@
 // Tests startup, shutdown and crash recovery of a whole node.
 #include <functional>
 
+#include "catalog/query/pulls.h"
 #include "catalog/records/format_record.h"
 #include "host/node/testing/fixture.h"
 
@@ -52,8 +53,12 @@ TEST(NodeTest, PullCountsSurviveCleanShutdown) {
   fixture.run_for(std::chrono::minutes(5));
   ASSERT_TRUE(stats());
   EXPECT_EQ(stats()->record.pulls, 2U);
-  EXPECT_EQ(stats()->record.entries.at(":v1").pulls, 1U);
-  EXPECT_EQ(stats()->record.entries.at(digest(body).text()).pulls, 2U);
+  const auto pulls_of = [&fixture](const std::string& reference) {
+    auto view = fixture.node->catalog().snapshot().value();
+    return catalog::folded_pulls(view, name("team/app")).value().at(catalog::pull_id(reference));
+  };
+  EXPECT_EQ(pulls_of(":v1").pulls, 1U);
+  EXPECT_EQ(pulls_of(digest(body).text()).pulls, 2U);
   fixture.pull("team/app", "v1");
   fixture.restart();
   fixture.run_for(std::chrono::minutes(5));

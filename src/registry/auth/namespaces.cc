@@ -55,8 +55,9 @@ class NamespacePolicy final : public AccessPolicy {
   }
   bool is_admin(const Identity&) const override { return caller_.administrator_by_policy; }
   bool allows_catalog(const Identity& caller) const override { return configured_->allows_catalog(caller); }
+  // This only restricts, so it holds in namespaces too, where the configuration grants nothing.
   bool detects_collisions(const Identity& caller, const oci::RepositoryName& repository) const override {
-    return is_configured(repository) && configured_->detects_collisions(caller, repository);
+    return configured_->detects_collisions(caller, repository);
   }
   std::string denial_message(const Identity& caller, Action action,
                              const oci::RepositoryName& repository) const override {

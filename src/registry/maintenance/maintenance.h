@@ -56,7 +56,8 @@ struct Ports {
   io::Clock& clock;
   Logger& log;
   GcClock::ExpireUploads expire_uploads;
-  MaySweep may_sweep = nullptr;  // Null means that sweeping is always allowed.
+  MaySweep may_sweep = nullptr;        // Null means that sweeping is always allowed.
+  const Counters* counters = nullptr;  // Null if pulls are not counted.
   // The remaining fields are set only in a cluster on disks.
   OpenBody open_body = nullptr;             // Null means that bodies are read from `storage`.
   Scrubber::ReportAbsent absent = nullptr;  // Null means that the scrub reports the blob missing.

@@ -31,8 +31,8 @@ struct StoreOptions {
   std::optional<TimeWindow> window = std::nullopt;
 };
 
-// Returns true if a policy forbids the removal of the tag. It may be called from any thread.
-using IsImmutable = std::function<bool(const oci::RepositoryName&, const oci::Tag&)>;
+// Returns true if a policy forbids the removal of the tag with this digest. It may be called from any thread.
+using IsImmutable = std::function<bool(const oci::RepositoryName&, const oci::Tag&, const oci::Digest&)>;
 
 // The retention of one repository.
 struct RepositoryRetention {

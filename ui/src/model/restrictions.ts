@@ -106,6 +106,12 @@ export const replaced = (list: Entry[], index: number, entry?: Entry) => [
   ...list.slice(index + 1),
 ];
 
+/** Returns the place for a new policy: before the one for all repositories, after which it would have no effect. */
+export function placeOfNewPolicy(policies: Entry[]): number {
+  const general = policies.findIndex(({ repositories }) => wordsOf(repositories ?? '**').includes('**'));
+  return general < 0 ? policies.length : general;
+}
+
 // In the following sentences, backquotes enclose patterns and names.
 const quoted = (value: unknown, separator = ', ') =>
   wordsOf(value)

@@ -26,8 +26,11 @@ io::Task<Result<void>> import_record(catalog::Catalog& catalog, Record record, D
   catalog::Planner plan = [name = *name, shared](const catalog::Planning& planning) {
     return catalog::plan_import_pulls(planning, name, *shared);
   };
-  HANSA_CO_TRY(const auto submitted, co_await catalog.submit(std::move(plan), catalog::Weight::heavy));
+  HANSA_CO_TRY(auto submitted, co_await catalog.submit(plan, catalog::Weight::heavy));
   if (!submitted.changed) co_return Result<void>{};
+  while (submitted.changed) {
+    HANSA_CO_TRY(submitted, co_await catalog.submit(plan, catalog::Weight::heavy));
+  }
   ++report.repositories;
   for (const auto& [reference, count] : *shared) report.downloads += reference.starts_with(':') ? 0 : count.pulls;
   co_return Result<void>{};

@@ -1,6 +1,7 @@
 // Imports from a meta.db that zot 2.1.23 wrote. It has the repositories team/app00 to team/app11, whose one manifest
 // was pulled as often as the name says. Its tag is v1. team/app11 also has v2 to v40, so that its record spans pages.
 #include "extensions/migrate/zot/download_counts.h"
+#include "catalog/query/pulls.h"
 
 #include <gtest/gtest.h>
 
@@ -44,8 +45,11 @@ class DownloadCounts : public ::testing::Test {
                     import_download_counts(*fixture.catalog, *source, source_id, fixture.log));
   }
   catalog::StatsRecord stats(std::string_view repository) {
-    const auto stored = fixture.now().stats(name(repository)).value();
-    return stored ? stored->record : catalog::StatsRecord();
+    auto view = fixture.now();
+    const auto stored = view.stats(name(repository)).value();
+    catalog::StatsRecord record = stored ? stored->record : catalog::StatsRecord();
+    record.entries = catalog::folded_pulls(view, name(repository)).value();
+    return record;
   }
 
   catalog::testing::Fixture fixture;
@@ -60,7 +64,7 @@ TEST_F(DownloadCounts, ExistingManifestsAndTagsGetZotsCounts) {
   EXPECT_EQ(stats("team/app03").pulls, 3U);
   const auto large = stats("team/app11");
   EXPECT_EQ(large.entries.size(), 2U);
-  EXPECT_EQ(large.entries.at(digest(manifest).text()).pulls, 11U);
+  EXPECT_EQ(large.entries.at(catalog::pull_id(digest(manifest).text())).pulls, 11U);
   EXPECT_GT(large.entries.at(":v1").last_ms, 1'700'000'000'000);
   EXPECT_NE(large.entries.at(":v1").measured_ms, 0);
   EXPECT_TRUE(stats("team/app00").entries.empty());  // It was never pulled.

@@ -106,8 +106,9 @@ io::Task<Result<CopyResult>> ImageCopy::copy_root(oci::Reference reference, std:
   claim.seen = before.version;
   HANSA_CO_TRY(digest, co_await target_.client().resolve(target_.source, reference));
   if (digest == unless) co_return CopyResult::not_retained;
-  if (only_signed && before.digest != digest && !oci::is_attachment_tag(*tag)) {
-    HANSA_CO_TRY(const bool allowed, co_await is_signed(target_, digest));
+  if (only_signed && before.digest != digest && !oci::is_standard_attachment(*tag, digest)) {
+    const oci::Digest image = oci::subject_of(tag->text(), digest).value_or(digest);
+    HANSA_CO_TRY(const bool allowed, co_await is_signed(target_, image));
     if (!allowed) co_return CopyResult::not_signed;
   }
   HANSA_CO_CHECK(co_await copy_tree(digest, platforms, 0));

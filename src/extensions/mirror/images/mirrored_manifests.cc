@@ -224,7 +224,8 @@ io::Task<Result<void>> MirroredManifests::remove_attachment(Target target, oci::
   for (const oci::Digest& one : doomed) {
     const catalog::Planner plan = [&](const catalog::Planning& planning) -> Result<catalog::Plan> {
       HANSA_TRY(const auto tags, planning.view.tags_of(target.local, one, catalog::max_examined_tags));
-      if (!std::ranges::all_of(tags, oci::is_attachment_tag)) return catalog::Plan{};
+      const auto is_ordinary = [&one](const oci::Tag& tag) { return !oci::subject_of(tag.text(), one); };
+      if (std::ranges::any_of(tags, is_ordinary)) return catalog::Plan{};
       return plan_evict(planning, target.local, one);
     };
     const auto removed = co_await context_.ports.catalog.submit(plan);

@@ -86,7 +86,7 @@ io::Task<Result<void>> ManifestRefresher::check_tag(const Route& route, const oc
       const auto recorded = co_await record_tag(target, *std::move(answer), before);
       const bool needs_signatures =
           settings.follow_deletions || (settings.cache_signatures && digest != before.state.digest);
-      if (recorded && needs_signatures && !oci::is_attachment_tag(tag)) signatures_.request(target, digest);
+      if (recorded && needs_signatures && !oci::subject_of(tag.text(), digest)) signatures_.request(target, digest);
       if (recorded) checks_.add(refresh_key(route, tag), interval);
       if (recorded || recorded.error().code == ErrorCode::precondition) co_return recorded;
       co_return as_storing_error(target, recorded.error());
@@ -121,7 +121,7 @@ io::Task<Result<ManifestRefresher::Answer>> ManifestRefresher::ask_for_tag(const
     HANSA_CO_TRY(answer.document, co_await manifests_.fetch(target, wanted));
     answer.digest = answer.document->digest;
   }
-  if (!target.upstream->settings.only_signed || oci::is_attachment_tag(tag)) co_return answer;
+  if (!target.upstream->settings.only_signed || oci::subject_of(tag.text(), answer.digest)) co_return answer;
   HANSA_CO_TRY(const bool allowed, co_await is_signed(target, answer.digest));
   if (!allowed) co_return not_signed_error(answer.digest);
   co_return answer;

@@ -33,7 +33,7 @@ class PartGraph {
       }
       if (const auto subject = find(manifest.subject)) add_edge(*subject, i, false);
       for (const oci::Tag& tag : manifest.tags) {
-        if (const auto subject = find(oci::subject_in_tag(tag.text()))) add_edge(*subject, i, false);
+        if (const auto subject = find(oci::subject_of(tag.text(), manifest.digest))) add_edge(*subject, i, false);
       }
     }
     break_cycles();

@@ -8,6 +8,7 @@
 
 #include "base/io/wait.h"
 #include "base/oci/attachment.h"
+#include "catalog/query/pulls.h"
 #include "extensions/mirror/copier.h"
 #include "extensions/mirror/periodic/rounds.h"
 
@@ -15,7 +16,6 @@ namespace hansa::mirror::periodic {
 namespace {
 
 constexpr std::size_t manifests_per_page = 200;
-constexpr std::size_t max_pull_batches = 200;
 // A manifest with more referrers is treated as if one of them had been pushed.
 constexpr std::size_t max_examined_referrers = 2 * upstream::max_listed_referrers;
 constexpr std::size_t max_referrer_bytes = 16 * MiB;
@@ -29,19 +29,19 @@ class InventoryScan {
   // Reads one page. Returns true after the last one.
   Result<bool> step() {
     HANSA_TRY(auto view, catalog_.snapshot());
-    if (!repository_) {
-      HANSA_TRY(batches_, view.pull_batches(max_pull_batches));
-    }
     if (!after_) {
       HANSA_TRY(const auto next, view.all_repositories(repository_ ? repository_->text() : "", 1));
       if (next.names.empty()) return true;
       HANSA_TRY(repository_, oci::RepositoryName::parse(next.names.front()));
+      pulls_.reset();
     }
     HANSA_TRY(auto page, catalog::list_mirrored(view, *repository_, after_, manifests_per_page));
     after_ = page.next;
     if (page.manifests.empty()) return false;
-    HANSA_TRY(const auto pulls, last_pulls(view));
-    for (catalog::MirroredManifest& manifest : page.manifests) HANSA_CHECK(add(view, pulls, std::move(manifest)));
+    if (!pulls_) {
+      HANSA_TRY(pulls_, catalog::committed_pulls(view, *repository_));
+    }
+    for (catalog::MirroredManifest& manifest : page.manifests) HANSA_CHECK(add(view, *pulls_, std::move(manifest)));
     return false;
   }
 
@@ -55,23 +55,8 @@ class InventoryScan {
   }
 
  private:
-  // Includes the pulls that are committed but not yet folded into the statistics.
-  Result<catalog::PullCounts> last_pulls(catalog::Snapshot& view) const {
-    HANSA_TRY(auto stats, view.stats(*repository_));
-    catalog::PullCounts pulls;
-    if (stats) pulls = std::move(stats->record.entries);
-    for (const catalog::PullBatch& batch : batches_) {
-      const auto found = batch.record.repositories.find(repository_->text());
-      if (found == batch.record.repositories.end()) continue;
-      for (const auto& [reference, count] : found->second) {
-        pulls[reference].last_ms = std::max(pulls[reference].last_ms, count.last_ms);
-      }
-    }
-    return pulls;
-  }
-
-  bool is_synced(const std::string& name, const oci::Tag& tag) const {
-    return !oci::is_attachment_tag(tag) && std::ranges::any_of(upstreams_, [&](const auto& upstream) {
+  bool is_synced(const std::string& name, const oci::Tag& tag, const oci::Digest& target) const {
+    return !oci::is_standard_attachment(tag, target) && std::ranges::any_of(upstreams_, [&](const auto& upstream) {
       return is_periodic(*upstream) && upstream->client->name() == name &&
              upstream->rules.selects_local_tag(*repository_, tag);
     });
@@ -88,12 +73,13 @@ class InventoryScan {
       return {};
     }
     Candidate candidate{.repository = *repository_, .manifest = {}, .used_ms = manifest.stored_ms};
-    const auto pulled = pulls.find(manifest.digest.text());
+    const auto pulled = pulls.find(catalog::pull_id(manifest.digest.text()));
     if (pulled != pulls.end()) candidate.used_ms = std::max(candidate.used_ms, pulled->second.last_ms);
     HANSA_TRY(candidate.is_child, view.is_child(*repository_, manifest.digest));
     HANSA_TRY(const bool referred, has_pushed_referrer(view, *repository_, manifest.digest));
-    candidate.kept = referred || manifest.has_pushed_tag ||
-                     std::ranges::any_of(manifest.tags, [&](const oci::Tag& tag) { return is_synced(name, tag); });
+    candidate.kept =
+        referred || manifest.has_pushed_tag ||
+        std::ranges::any_of(manifest.tags, [&](const oci::Tag& tag) { return is_synced(name, tag, manifest.digest); });
     candidate.manifest = std::move(manifest);
     candidates.push_back(std::move(candidate));
     return {};
@@ -102,7 +88,7 @@ class InventoryScan {
   catalog::Catalog& catalog_;
   const Upstreams& upstreams_;
   std::map<std::string, std::uint64_t> limits_;
-  std::vector<catalog::PullBatch> batches_;
+  std::optional<catalog::PullCounts> pulls_;  // Of `repository_`.
   std::optional<oci::RepositoryName> repository_;
   std::optional<oci::Digest> after_;  // Unset between repositories.
   std::set<std::string> partial_;

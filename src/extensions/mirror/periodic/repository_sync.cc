@@ -142,7 +142,9 @@ io::Task<Result<maintenance::UnretainedTags>> RepositorySync::find_unretained(co
   auto evaluate = [&] { return maintenance::unretained_tags(ports_.catalog, local, *policy, selected); };
   HANSA_CO_TRY(auto found, co_await io::blocking(io::Pool::maintenance, std::move(evaluate)));
   const maintenance::IsImmutable& is_immutable = ports_.maintenance.is_immutable;
-  std::erase_if(found, [&](const auto& entry) { return is_immutable && is_immutable(local, entry.first); });
+  std::erase_if(found, [&](const auto& entry) {
+    return is_immutable && is_immutable(local, entry.first, entry.second.value_or(oci::Digest()));
+  });
   co_return found;
 }
 
@@ -164,7 +166,7 @@ io::Task<Result<void>> RepositorySync::remove_obsolete(const oci::RepositoryName
   const std::set<oci::Tag> wanted(selected.begin(), selected.end());
   HANSA_CO_TRY(const auto stored, co_await mirrored_tags(ports_.catalog, local, name, &catalog::Snapshot::tag_details));
   for (const oci::Tag& tag : stored) {
-    const bool superseded = !settings.on_demand && !oci::is_attachment_tag(tag) && !wanted.contains(tag) &&
+    const bool superseded = !settings.on_demand && !oci::has_digest_form(tag) && !wanted.contains(tag) &&
                             upstream_->rules.selects_tag(remote, tag);
     if ((is_listed(tag) && !superseded) || tag.text().starts_with(scoped_tag_prefix)) continue;
     const CopyRequest request{.upstream = upstream_, .remote = remote, .local = local, .reference = tag};
@@ -180,6 +182,16 @@ io::Task<Result<Tally>> RepositorySync::sync_tag(oci::RepositoryName remote, oci
   const io::TaskContext& context = co_await io::current_context();
   if (context.cancelled()) co_return make_error(ErrorCode::cancelled, "the sync was cancelled");
   const std::string what = local.text() + ":" + tag.text();
+  if (oci::has_digest_form(tag) && !tag.text().contains('.')) {
+    // Unless it names its own manifest, this is an index of referrers, which arrive with their subject.
+    const upstream::Source source{.repository = remote, .via = ports_.via, .background = true};
+    const auto target = co_await upstream_->client->resolve(source, tag);
+    if (!target || oci::subject_of(tag.text(), *target)) {
+      advance(weight, 0);
+      if (!target) co_return failure(what, target.error());
+      co_return Tally();
+    }
+  }
   CopyRequest request{.upstream = upstream_,
                       .remote = remote,
                       .local = std::move(local),

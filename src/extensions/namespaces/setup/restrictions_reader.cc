@@ -166,19 +166,23 @@ Result<namespaces::Restrictions> read_restrictions(PolicyEvidence evidence, std:
   if (Value* list = find_for_rewrite(tree, {"extensions", "policy", "rules"}))
     rewriter.rewrite_entries(*list, rules_path);
   if (!problems.errors.empty()) return restriction_error_of(problems.errors.front());
+  // A key that this version would ignore may be a rule that keeps something.
+  if (!problems.warnings.empty()) return restriction_error_of(problems.warnings.front());
 
   const Section file(tree, problems);
   namespaces::Restrictions restrictions{
       .policy = nullptr, .retention = read_retention(file, {}).rules, .patterns = rewriter.count()};
   for (const Section& entry : file.object("extensions.policy").objects("rules")) {
-    const policy::Rule& rule = settings.rules.emplace_back(read_policy_rule(entry, evidence));
-    if (rule.immutable_tags.empty() && !rule.checks_pulls()) {
-      problems.warn(entry.path(), "has no effect without immutableTags, requireSignature or denySeverity; add one");
-    }
+    settings.rules.push_back(read_policy_rule(entry, evidence));
+    warn_about_idle_rule(entry);
   }
-  // No log is read by the person who made the change, so a setting without an effect is refused.
   if (!problems.errors.empty()) return restriction_error_of(problems.errors.front());
-  if (!problems.warnings.empty()) return restriction_error_of(problems.warnings.front());
+  const auto written = file.object("storage.retention").objects("policies");
+  for (std::size_t i = 0; i < written.size(); ++i) {
+    restrictions.retention.policies[i].referrers_follow_subject = written[i].find("deleteReferrers") == nullptr;
+  }
+  warn_about_hidden_rules(restrictions.retention, "retention", problems);
+  if (!problems.warnings.empty()) restrictions.objection = restriction_error_of(problems.warnings.front());
   if (settings.max_namespace_bytes != 0 || !settings.rules.empty()) {
     restrictions.policy = std::make_shared<const policy::Settings>(std::move(settings));
   }

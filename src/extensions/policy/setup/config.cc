@@ -206,13 +206,7 @@ void check_policy_feature(const ValidFile& file) {
     extensions.warn("policy", "has no effect without extensions.policy.rules; add a rule, or remove it");
   }
   for (const Section& rule : extensions.object("policy").objects("rules")) {
-    if (rule.find("immutableTags") == nullptr && rule.find("requireSignature") == nullptr &&
-        rule.find("denySeverity") == nullptr) {
-      file.in.warn(rule.path(), "has no effect without immutableTags, requireSignature or denySeverity; add one");
-    }
-    if (rule.find("requireSignature") == nullptr) {
-      rule.warn_unused({"trustedKeys"}, "while requireSignature is false; set that to true, or remove this");
-    }
+    warn_about_idle_rule(rule);
     if (!file.config.http.has_login()) {
       rule.warn_unused({"exemptUsers", "exemptGroups"}, "without a way to log in; configure one in http.auth");
     }
@@ -252,6 +246,15 @@ policy::Rule read_policy_rule(const Section& in, PolicyEvidence evidence) {
   }
   require_main_keys(in, rule);
   return rule;
+}
+
+void warn_about_idle_rule(const Section& rule) {
+  if (rule.flag("requireSignature")) return;
+  if (rule.texts("immutableTags").empty() && rule.text("denySeverity").empty()) {
+    rule.problems().warn(rule.path(), "has no effect without immutableTags, requireSignature or denySeverity; add one");
+  }
+  if (rule.texts("trustedKeys").empty()) return;
+  rule.warn_unused({"trustedKeys"}, "while requireSignature is false; set that to true, or remove this");
 }
 
 constinit const Feature policy_feature{rows::policy_keys, read_policy_feature, check_policy_feature};

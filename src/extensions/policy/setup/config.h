@@ -18,5 +18,7 @@ PolicyEvidence policy_evidence_of(const Config& config);
 
 // Reads one entry of extensions.policy.rules, and reports errors to the section.
 policy::Rule read_policy_rule(const Section& in, PolicyEvidence evidence);
+// Warns about such a rule, or an option of it, that has no effect.
+void warn_about_idle_rule(const Section& rule);
 
 }  // namespace hansa::config

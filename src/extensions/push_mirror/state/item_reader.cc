@@ -49,7 +49,13 @@ Result<void> read_last_change(catalog::Snapshot& view, const RuleSettings& setti
 constexpr std::size_t rows_per_page = 200;
 
 bool is_named_after_digest(const oci::Tag& tag) {
-  return oci::is_attachment_tag(tag) && !is_cosign_tag(tag);
+  return oci::has_digest_form(tag) && !is_cosign_tag(tag);
+}
+
+bool attaches_by_suffix(catalog::Snapshot& view, const oci::RepositoryName& repository, const oci::Tag& tag) {
+  if (!is_cosign_tag(tag)) return false;
+  const auto tagged = view.tag(repository, tag).value_or(std::nullopt);
+  return tagged && oci::subject_of(tag.text(), tagged->manifest.digest);
 }
 
 Error too_many_manifests() {
@@ -81,7 +87,7 @@ io::Task<Result<void>> scan_records(catalog::Catalog& catalog, std::string prefi
 }  // namespace
 
 bool is_cosign_tag(const oci::Tag& tag) {
-  return oci::is_attachment_tag(tag) && tag.text().contains('.');
+  return oci::has_digest_form(tag) && tag.text().contains('.');
 }
 
 Result<catalog::Stored<RuleRecord>> read_rule_record(catalog::Snapshot& view, std::string_view rule) {
@@ -138,9 +144,10 @@ Result<void> ItemReader::read_local(Item& item, bool& is_mirrored) {
     is_mirrored = !stored.record.upstream.empty();
   };
   if (const oci::Tag* tag = item.id.tag()) {
-    if (is_cosign_tag(*tag)) item.subject = oci::subject_in_tag(tag->text());
     HANSA_TRY(const auto visible, view_.tag(repository, *tag));
     HANSA_TRY(const auto stored, view_.tag_record(repository, *tag));
+    const oci::Digest target = visible ? visible->manifest.digest : item.record.shared.value_or(oci::Digest());
+    if (is_cosign_tag(*tag)) item.subject = oci::subject_of(tag->text(), target);
     if (visible && stored) take(visible->manifest.digest, *stored);
     if (!item.local && item.record.seen != 0) {
       HANSA_TRY(const auto expired, view_.expired_tag(repository, *tag));
@@ -170,7 +177,7 @@ Result<void> ItemReader::select_attachment(Item& item, bool is_mirrored) {
   if (!item.local && !item.subject_exists) return {};
   bool has_other_tag = false;
   const auto above = catalog::find_tag_above(view_, repository, *item.subject, [&](const oci::Tag& tag) {
-    if (is_cosign_tag(tag) || is_referrers_index(repository, tag).value_or(false)) return false;
+    if (attaches_by_suffix(view_, repository, tag) || is_referrers_index(repository, tag).value_or(false)) return false;
     has_other_tag = true;
     if (!rule_.content.selects_tag(repository, tag)) return false;
     const auto stored = view_.tag_record(repository, tag);

@@ -121,7 +121,7 @@ io::Task<Result<bool>> Remover::is_subject_tagged(const Item& item, std::optiona
     const auto [first, last] = uses->of_manifest.equal_range(subject);
     for (auto entry = first; entry != last; ++entry) {
       const auto& [tag, value] = entry->second;
-      if (oci::subject_in_tag(tag.text()).value_or(value) != value) continue;  // It names an attachment.
+      if (oci::subject_of(tag.text(), value)) continue;  // It names an attachment.
       HANSA_CO_TRY(const auto left, co_await rule_.target->find_manifest(item.destination, tag));
       if (left) co_return true;  // The list is older than the latest deletes.
     }

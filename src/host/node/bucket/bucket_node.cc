@@ -268,6 +268,7 @@ void BucketNode::create_maintenance() {
                            .log = ports_.log,
                            .expire_uploads = [registry = registry_.get()] { return registry->expire_uploads(); },
                            .may_sweep = [this] { return store_->health().alarm.empty(); }};
+  ports.counters = counters_.get();
   maintenance_ = std::make_unique<maintenance::Maintenance>(std::move(ports), maintenance_options());
 }
 

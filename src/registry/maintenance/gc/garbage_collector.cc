@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/io/wait.h"
+#include "catalog/plan/counter_plan.h"
 #include "catalog/records/route.h"
 
 namespace hansa::maintenance {
@@ -162,6 +163,7 @@ io::Task<Result<void>> GarbageCollector::collect_store(Cycle cycle) {
 }
 
 io::Task<Result<void>> GarbageCollector::sweep_store(Cycle cycle) {
+  deps_.retention.begin_cycle();
   HANSA_CO_CHECK(co_await deps_.sweeper.require_collectable());
   HANSA_CO_CHECK(co_await deps_.references.load_all());
   // Only the leader sweeps records, but every node sweeps its own blob files.
@@ -207,6 +209,7 @@ io::Task<Result<void>> GarbageCollector::sweep_repository(oci::RepositoryName na
   // Expiring a tag adds records, so a full store refuses it before it refuses the sweep, which frees space.
   const auto expired = co_await deps_.retention.expire_tags(name);
   if (!expired && expired.error().cause != ErrorCause::metadata_full) co_return expired.error();
+  const std::uint64_t swept_earlier = swept_records_;
   bool released = true;  // The last pass has removed a manifest, which may have been all that kept other records.
   for (int pass = 0; pass < max_sweep_passes && std::exchange(released, false); ++pass) {
     HANSA_CO_TRY(const auto policy, co_await deps_.retention.sweep_policy(name));
@@ -218,6 +221,24 @@ io::Task<Result<void>> GarbageCollector::sweep_repository(oci::RepositoryName na
       HANSA_CO_CHECK(co_await sweep_chunks(name, policy.rules, std::move(items)));
       released = released || (has_manifest && swept_records_ != before);
     }
+  }
+  // An unchanged repository has no obsolete pulls. Those that an interrupted cycle leaves go with the next removal.
+  if (swept_records_ == swept_earlier) co_return Result<void>{};
+  co_return co_await sweep_last_pulls(std::move(name));
+}
+
+io::Task<Result<void>> GarbageCollector::sweep_last_pulls(oci::RepositoryName name) {
+  for (std::optional<std::string> next = std::string(); next;) {
+    catalog::Planner plan = [&name, &next, after = *next](const catalog::Planning& planning) {
+      return plan_sweep_pulls(planning, name, after, next);
+    };
+    const auto swept = co_await deps_.catalog.submit(std::move(plan), catalog::Weight::heavy);
+    if (swept) continue;
+    if (swept.error().code == ErrorCode::cancelled) co_return swept.error();
+    // A full store may refuse this, and the other repositories must still be collected.
+    deps_.log.info("failed to remove the pull times of deleted images",
+                   {{"repository", name.text()}, {"error", swept.error().message}});
+    break;
   }
   co_return Result<void>{};
 }
@@ -277,6 +298,7 @@ io::Task<Result<void>> GarbageCollector::dry_run(PrintLine print) {
 }
 
 io::Task<Result<void>> GarbageCollector::dry_run_store(Cycle cycle, const PrintLine& print) {
+  deps_.retention.begin_cycle();
   HANSA_CO_CHECK(co_await deps_.sweeper.require_collectable());
   HANSA_CO_CHECK(co_await for_each_repository_of(
       cycle.store, [this, &print](oci::RepositoryName name) { return dry_run_repository(std::move(name), print); }));

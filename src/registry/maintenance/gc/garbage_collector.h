@@ -99,6 +99,7 @@ class GarbageCollector {
   io::Task<Result<void>> for_each_repository_of(std::string store, RepositoryVisitor visit);
   io::Task<Result<void>> sweep_or_skip_repository(oci::RepositoryName name);
   io::Task<Result<void>> sweep_repository(oci::RepositoryName name);
+  io::Task<Result<void>> sweep_last_pulls(oci::RepositoryName name);
   // Returns the removable records of the page at `cursor` and advances `cursor`, which is empty after the last page.
   io::Task<Result<std::vector<catalog::SweepItem>>> next_removals(const oci::RepositoryName& name,
                                                                   const SweepPolicy& policy,

@@ -67,6 +67,10 @@ io::Task<Result<void>> GcRestore::restore_manifests(const oci::RepositoryName& n
     return view.swept_manifests(name, max_manifests);
   };
   HANSA_CO_TRY(auto remaining, co_await io::blocking(io::Pool::metadata, std::move(query)));
+  if (remaining.size() == max_manifests) {
+    print("one run restores at most " + std::to_string(max_manifests) + " manifests of " + name.text() +
+          "; run `hansa gc --undo` again for the rest");
+  }
   bool progress = true;
   std::vector<std::string> failures;
   while (progress && !remaining.empty()) {

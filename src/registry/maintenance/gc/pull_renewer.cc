@@ -70,7 +70,8 @@ Result<std::vector<PullRenewer::Pull>> PullRenewer::find_due() {
 Result<PullRenewer::Step> PullRenewer::next_step(catalog::Snapshot& view, const Pull& pull, Waiting& state) const {
   HANSA_TRY(const RepositoryRetention retention, options_.retention_of(pull.repository));
   const RetentionPolicy* policy = retention.policy.get();
-  if (policy != nullptr && !policy->delete_untagged && !policy->delete_referrers) return Step::forget;
+  if (policy != nullptr && !policy->delete_untagged && !policy->delete_referrers && !policy->referrers_follow_subject)
+    return Step::forget;
   // A manifest gets a full grace period when the last tag that keeps it goes.
   HANSA_TRY(const bool kept, catalog::Reachability(view).tag_keeps_manifest(pull.repository, pull.digest));
   if (kept) return Step::forget;

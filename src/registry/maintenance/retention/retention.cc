@@ -5,6 +5,7 @@
 
 #include <algorithm>
 #include <numeric>
+#include <set>
 #include <span>
 #include <tuple>
 
@@ -50,13 +51,14 @@ class RuleEvaluator {
     for (const std::size_t i : members_) decisions_[i] = {false, removal_reason};
     const auto children = std::ranges::partition(members_, [this](std::size_t i) { return !all_[i].is_child; });
     const std::span images(members_.begin(), children.begin());
-    keep_top_pulled(images);
+    const io::Duration last_rank = keep_top_pulled(images);
     keep_top_pushed(images);
-    if (rules_.most_recently_pulled != 0) keep_unknown_pulls(images);
+    if (rules_.most_recently_pulled != 0) keep_unknown_pulls(images, last_rank);
     for (const std::size_t i : members_) {
       const Candidate& one = all_[i];
-      if (rules_.pulled_within &&
-          std::min(one.pushed_ago, one.pulled_ago.value_or(one.pushed_ago)) < *rules_.pulled_within) {
+      const io::Duration used_ago = std::min(
+          {one.pushed_ago, one.pulled_ago.value_or(one.pushed_ago), one.maybe_pulled_ago, one.child_pulled_ago});
+      if (rules_.pulled_within && used_ago < *rules_.pulled_within) {
         keep(i, "pulledWithin " + format_rule_duration(*rules_.pulled_within));
       }
       if (rules_.pushed_within && one.pushed_ago < *rules_.pushed_within) {
@@ -74,10 +76,13 @@ class RuleEvaluator {
     for (const std::size_t i : members_) decisions_[i] = {true, "kept by its pattern"};
   }
 
-  void keep_unknown_pulls(std::span<const std::size_t> of) {
+  void keep_unknown_pulls(std::span<const std::size_t> of, io::Duration last_rank) {
     for (const std::size_t i : of) {
       const Candidate& one = all_[i];
       if (!one.pulls_known) keep(i, "mostRecentlyPulledCount, because the pull history is still too short");
+      if (one.maybe_pulled_ago != io::Duration::max() && one.maybe_pulled_ago <= last_rank) {
+        keep(i, "mostRecentlyPulledCount, because its last pull is unknown");
+      }
       if (one.pulled_ms != 0 && one.pulled_ago == io::Duration::zero()) {
         keep(i, "mostRecentlyPulledCount, because it was pulled very recently");
       }
@@ -85,24 +90,30 @@ class RuleEvaluator {
   }
 
   // A pull of a manifest counts for all its tags at once, so they share one rank. New tags of a popular manifest
-  // therefore do not displace other tags.
-  void keep_top_pulled(std::span<std::size_t> of) {
+  // therefore do not displace other tags. Returns the age of the pull that has the last rank, or the maximum
+  // if ranks are left.
+  io::Duration keep_top_pulled(std::span<std::size_t> of) {
     const std::size_t count = rules_.most_recently_pulled;
-    if (count == 0) return;
+    if (count == 0) return io::Duration::max();
     const std::string rule = fmt::format("mostRecentlyPulledCount {}", count);
     const auto others = std::ranges::partition(of, [&](std::size_t i) { return all_[i].pulled_ms != 0; });
     const std::span pulled(of.begin(), others.begin());
     std::ranges::sort(pulled, [&](std::size_t a, std::size_t b) { return pulled_later(all_[a], all_[b]); });
     std::size_t ranks = 0;
+    std::set<oci::Digest> manifests;  // More than `ranks` if several were pulled in one millisecond.
     const Candidate* last = nullptr;
     for (const std::size_t i : pulled) {
       const Candidate& one = all_[i];
       const bool same_pull = last && one.pulled_ago == last->pulled_ago && one.pulled_ms == last->pulled_ms;
-      if (!same_pull && ranks++ == count) return;
+      if (!same_pull && ranks == count) break;
+      if (!same_pull) ++ranks;
       keep(i, rule);
+      manifests.insert(one.manifest);
       last = &one;
     }
-    keep_top({others.begin(), others.end()}, count - ranks, pulled_later, rule);
+    const std::size_t left = count - std::clamp(manifests.size(), ranks, count);
+    keep_top({others.begin(), others.end()}, left, pulled_later, rule);
+    return left == 0 ? last->pulled_ago.value_or(io::Duration::max()) : io::Duration::max();
   }
 
   void keep_top_pushed(std::span<std::size_t> of) {
@@ -169,6 +180,18 @@ bool KeepRules::unconditional() const {
   return most_recently_pushed == 0 && most_recently_pulled == 0 && !pushed_within && !pulled_within;
 }
 
+bool KeepRules::names_digest_tag(std::string_view tag) const {
+  const std::string_view suffix = tag.substr(tag.rfind('.') + 1);  // The whole tag if it has none.
+  return std::ranges::any_of(patterns, [&](const TagPattern& one) {
+    return (one.text().contains("sha256") || (!suffix.empty() && one.text().contains(suffix))) && one.matches(tag);
+  });
+}
+
+const KeepRules* RetentionPolicy::rules_of(std::string_view tag) const {
+  const auto found = std::ranges::find_if(keep_tags, [tag](const KeepRules& one) { return one.applies_to(tag); });
+  return found == keep_tags.end() ? nullptr : &*found;
+}
+
 bool RetentionPolicy::applies_to(const oci::RepositoryName& name) const {
   return std::ranges::any_of(repositories, [&name](const oci::Glob& glob) { return glob.matches(name.text()); });
 }
@@ -209,17 +232,6 @@ std::size_t tags_of_round(std::size_t expiring) {
   constexpr std::size_t least = 1000;
   constexpr std::size_t parts = 8;
   return std::max(least, expiring / parts);
-}
-
-PullTimes::PullTimes(const catalog::StatsRecord* stats) : stats_(stats) {
-  if (stats != nullptr && stats->forgotten_ms != 0) forgotten_ = stats->forgotten_ms;
-}
-
-LastPull PullTimes::of(const std::string& reference) const {
-  if (stats_ == nullptr) return {};
-  const auto found = stats_->entries.find(reference);
-  if (found == stats_->entries.end()) return {forgotten_, 0};
-  return {found->second.measured_ms, found->second.last_ms};
 }
 
 }  // namespace hansa::maintenance

@@ -6,6 +6,7 @@
 //  - Count rules rank by the GC clock and then by revision, so the wall clock cannot expire anything (P10). Content
 //    that was never pulled ranks last, but is kept while its repository is new to this registry. The tags of one pulled
 //    manifest count as one.
+//  - A pull that may have happened keeps what it would keep, but displaces nothing.
 //
 // Thread safety: the functions are pure, and the values may be shared between threads.
 #pragma once
@@ -54,16 +55,23 @@ struct KeepRules {
   std::optional<io::Duration> pulled_within;  // A push also counts as a pull.
   bool applies_to(std::string_view tag) const;
   bool unconditional() const;  // Returns true if the entry has no rules and so keeps every matching tag.
+  bool depends_on_pulls() const { return most_recently_pulled != 0 || pulled_within; }
+  // Returns true if a pattern that matches the tag sha256-<hex>[.suffix] spells out "sha256" or the suffix.
+  // "^sha256-" and "imgpkg$" do, whereas ".*" and "^sha" were written for other tags.
+  bool names_digest_tag(std::string_view tag) const;
 };
 
 struct RetentionPolicy {
   std::vector<oci::Glob> repositories;
   bool delete_referrers = false;
+  // Without `delete_referrers`: attachments go with a subject that was removed from the repository, and others stay.
+  bool referrers_follow_subject = false;
   bool delete_untagged = true;
   std::vector<KeepRules> keep_tags;
   std::optional<KeepRules> keep_untagged;
   bool only_mirrored = false;  // It leaves the tags that clients have pushed alone.
   bool applies_to(const oci::RepositoryName& name) const;
+  const KeepRules* rules_of(std::string_view tag) const;  // Returns the first entry of `keep_tags` for it, or null.
 };
 
 struct Retention {
@@ -91,6 +99,10 @@ struct Candidate {
   // ranks by push among themselves until the higher version is the newer one.
   bool is_version = false;
   bool ranks_last = false;  // By push, whatever its age is.
+  oci::Digest manifest = {};
+  // Lower bounds on the age of a pull that may have gone unrecorded, and of the last pull of a platform of this index.
+  io::Duration maybe_pulled_ago = io::Duration::max();
+  io::Duration child_pulled_ago = io::Duration::max();
 };
 
 struct Decision {
@@ -106,24 +118,5 @@ std::vector<Decision> decide_untagged(const KeepRules& keep, const std::vector<C
 // changed. The number grows with `expiring`, so that rescanning a huge repository does not take longer than removing
 // the tags.
 std::size_t tags_of_round(std::size_t expiring);
-
-// The time of a last pull on the GC clock (empty if never pulled) and on the wall clock.
-struct LastPull {
-  std::optional<std::int64_t> measured_ms;
-  std::int64_t wall_ms = 0;
-};
-// Looks up last pulls in a repository's statistics. The record holds a limited number of references. If some were
-// evicted, an absent reference counts as pulled when the newest evicted one was, so eviction never causes a removal.
-class PullTimes {
- public:
-  // `stats` must outlive this object. Null means that nothing was pulled.
-  explicit PullTimes(const catalog::StatsRecord* stats);
-  // `reference` is a digest as text, or ":" followed by a tag.
-  LastPull of(const std::string& reference) const;
-
- private:
-  const catalog::StatsRecord* stats_;
-  std::optional<std::int64_t> forgotten_;  // StatsRecord::forgotten_ms
-};
 
 }  // namespace hansa::maintenance

@@ -6,6 +6,7 @@
 #include "base/oci/attachment.h"
 #include "catalog/plan/plan_retention.h"
 #include "catalog/query/reachability.h"
+#include "registry/maintenance/stats/counters.h"
 
 namespace hansa::maintenance {
 namespace {
@@ -59,7 +60,7 @@ Result<bool> SweepPolicy::keeps(catalog::Snapshot& view, const oci::RepositoryNa
   }
   if (item.kind == catalog::SweepKind::expired && keeps_expired_mirrored) {
     HANSA_TRY(const auto stored, view.expired_tag(name, item.tag));
-    return stored && !stored->record.upstream.empty() && !oci::is_attachment_tag(item.tag);
+    return stored && !stored->record.upstream.empty() && !oci::is_standard_attachment(item.tag, stored->record.digest);
   }
   if (item.kind != catalog::SweepKind::tombstone || evaluated_at == 0 || keeps_only_mirrored) return false;
   HANSA_TRY(const auto listed, view.references(name, item.digest));
@@ -88,7 +89,8 @@ catalog::SweepRules RetentionEnforcer::rules_for(const oci::RepositoryName& name
   rules.manifest_age = age(options_.of(name).untagged_grace);
   if (policy != nullptr) {
     rules.manifests = policy->delete_untagged;
-    rules.referrers = policy->delete_referrers ? catalog::SweepReferrers::all : catalog::SweepReferrers::none;
+    if (!policy->referrers_follow_subject) rules.referrers = catalog::SweepReferrers::none;
+    if (policy->delete_referrers) rules.referrers = catalog::SweepReferrers::all;
   }
   return rules;
 }
@@ -139,8 +141,27 @@ io::Task<Result<std::vector<Expiring>>> RetentionEnforcer::find_expiring_tags(oc
 
 io::Task<Result<std::vector<Expiring>>> RetentionEnforcer::find_expiring_under(oci::RepositoryName name,
                                                                                RepositoryRetention retention) {
+  const RetentionPolicy* const policy = retention.policy.get();
+  const bool needs_pulls = policy != nullptr && std::ranges::any_of(policy->keep_tags, &KeepRules::depends_on_pulls);
+  const bool is_current = !needs_pulls || deps_.counters == nullptr || deps_.counters->has_committed(cycle_began_);
+  HANSA_CO_TRY(auto expiring, co_await scan_tags(name, retention));
+  if (is_current || std::ranges::none_of(expiring, &Expiring::depends_on_pulls)) co_return expiring;
+  HANSA_CO_TRY(const bool committed, co_await deps_.counters->await_committed(cycle_began_));
+  if (committed) {
+    HANSA_CO_CHECK(co_await deps_.catalog.barrier());
+    co_return co_await scan_tags(std::move(name), std::move(retention));
+  }
+  deps_.log.warn("failed to commit the latest pulls; keeping the tags whose retention depends on pulls",
+                 {{"repository", name.text()}});
+  std::erase_if(expiring, [](const Expiring& one) { return one.depends_on_pulls; });
+  co_return expiring;
+}
+
+io::Task<Result<std::vector<Expiring>>> RetentionEnforcer::scan_tags(oci::RepositoryName name,
+                                                                     RepositoryRetention retention) {
   const RetentionPolicy* policy = policy_in(retention, name);
-  if (policy == nullptr || (policy->keep_tags.empty() && !policy->delete_referrers)) {
+  if (policy == nullptr ||
+      (policy->keep_tags.empty() && !policy->delete_referrers && !policy->referrers_follow_subject)) {
     co_return std::vector<Expiring>();
   }
   // A client may verify a signature through a cache without pulling the image.
@@ -148,7 +169,7 @@ io::Task<Result<std::vector<Expiring>>> RetentionEnforcer::find_expiring_under(o
   auto query = [this, &name, policy, grace] {
     auto found = expiring_tags(deps_.catalog, name, *policy, grace);
     if (found && options_.is_immutable) {
-      std::erase_if(*found, [&](const Expiring& one) { return options_.is_immutable(name, one.tag.tag); });
+      std::erase_if(*found, [&](const Expiring& one) { return options_.is_immutable(name, one.tag.tag, one.digest); });
     }
     return found;
   };

@@ -17,6 +17,8 @@
 
 namespace hansa::maintenance {
 
+class Counters;
+
 // Describes what one collection cycle may remove from one repository.
 struct SweepPolicy {
   catalog::SweepRules rules;
@@ -44,11 +46,16 @@ class RetentionEnforcer {
   struct Dependencies {
     catalog::Catalog& catalog;
     RecordRemover& remover;
+    const Counters* counters;  // May be null.
+    io::Clock& clock;
     Logger& log;
   };
 
   // `options` must outlive this object.
   RetentionEnforcer(Dependencies deps, const Options& options) : deps_(deps), options_(options) {}
+
+  // From now on, no tag is removed for a lack of pulls until the pulls before this call are committed.
+  void begin_cycle() { cycle_began_ = deps_.clock.monotonic(); }
 
   // Returns the tags that the repository's policy would remove now.
   io::Task<Result<std::vector<Expiring>>> find_expiring_tags(oci::RepositoryName name);
@@ -68,11 +75,13 @@ class RetentionEnforcer {
   // Returns the policy of `retention`, or that of a cache, or null.
   const RetentionPolicy* policy_in(const RepositoryRetention& retention, const oci::RepositoryName& name) const;
   io::Task<Result<std::vector<Expiring>>> find_expiring_under(oci::RepositoryName name, RepositoryRetention retention);
+  io::Task<Result<std::vector<Expiring>>> scan_tags(oci::RepositoryName name, RepositoryRetention retention);
   io::Task<Result<std::size_t>> remove_tags(oci::RepositoryName name, std::vector<Expiring> expiring,
                                             RepositoryRetention retention);
 
   Dependencies deps_;
   const Options& options_;
+  io::MonotonicTime cycle_began_;
   std::atomic<std::uint64_t> expired_tags_ = 0;
 };
 

@@ -2,8 +2,8 @@
 
 #include <fmt/core.h>
 
+#include <algorithm>
 #include <functional>
-#include <initializer_list>
 #include <iterator>
 #include <limits>
 #include <utility>
@@ -14,7 +14,7 @@
 #include "base/oci/version.h"
 #include "catalog/records/backup_records.h"
 #include "catalog/records/mirror_records.h"
-#include "registry/maintenance/stats/counters.h"
+#include "registry/maintenance/retention/last_pulls.h"
 
 namespace hansa::maintenance {
 namespace {
@@ -28,64 +28,46 @@ Error too_many(const oci::RepositoryName& name) {
                   name.text(), max_scanned));
 }
 
-// A repository's pull statistics, if any, and the current time on the GC clock.
-struct Pulls {
-  std::optional<catalog::StatsRecord> record;
-  std::int64_t now_ms = 0;
-  bool complete = false;  // Whether pulls have been counted for long enough that their absence is meaningful.
-
-  // Sets the pull fields of a candidate from the most recent pull of any of `references`.
-  void apply_to(const PullTimes& times, std::initializer_list<std::string> references, Candidate& candidate) const {
-    for (const std::string& reference : references) {
-      const LastPull last = times.of(reference);
-      if (!last.measured_ms) continue;
-      const io::Duration recorded_ago = std::chrono::milliseconds(now_ms - *last.measured_ms);
-      const io::Duration ago = std::max(io::Duration::zero(), recorded_ago - max_report_delay);
-      if (candidate.pulled_ago && std::pair(*candidate.pulled_ago, last.wall_ms) < std::pair(ago, candidate.pulled_ms))
-        continue;
-      candidate.pulled_ago = ago;
-      candidate.pulled_ms = last.wall_ms;
-    }
-    candidate.pulls_known = complete || candidate.pulled_ms != 0;
-  }
-};
-
-Result<Pulls> read_pulls(catalog::Catalog& catalog, const oci::RepositoryName& name) {
+Result<LastPulls> read_pulls(catalog::Catalog& catalog, const oci::RepositoryName& name,
+                             const RetentionPolicy& policy) {
+  if (std::ranges::none_of(policy.keep_tags, &KeepRules::depends_on_pulls)) return LastPulls();
   HANSA_TRY(auto view, catalog.snapshot());
-  Pulls pulls;
-  HANSA_TRY(pulls.now_ms, view.measured_now());
-  if (mutant(Mutant::retention_by_wall_clock)) {
-    const auto wall = catalog.wall_time().time_since_epoch();
-    pulls.now_ms = io::milliseconds_in(wall);
-  }
-  HANSA_TRY(auto stored, view.stats(name));
-  if (stored) pulls.record = std::move(stored->record);
-  HANSA_TRY(const auto repository, view.repository(name));
-  if (repository) {
-    HANSA_TRY(const std::int64_t age, view.measured_age(repository->create));
-    pulls.complete = std::chrono::milliseconds(age) >= pull_history_warmup;
-  }
-  return pulls;
+  return LastPulls::read(view, name);
+}
+
+// Returns true if the subject was removed from the repository after the tag was written, and either was collected or
+// has been absent for `grace`. The eviction of a mirrored subject does not count for a signature that a client pushed.
+Result<bool> has_lost_subject(catalog::Snapshot& view, const oci::RepositoryName& name, const catalog::TagDetail& entry,
+                              const oci::Digest& subject, io::Duration grace) {
+  HANSA_TRY(const auto gone, view.tombstone(name, subject));
+  if (!gone || (!gone->record.manifest.upstream.empty() && entry.record.upstream.empty())) return false;
+  const catalog::Revision deleted = gone->record.deleted_at(gone->mod);
+  HANSA_TRY(const std::int64_t age, view.measured_age(deleted));
+  return deleted > entry.mod && (gone->record.swept || std::chrono::milliseconds(age) >= grace);
 }
 
 class TagScan {
  public:
-  TagScan(const oci::RepositoryName& name, const RetentionPolicy& policy, io::Duration grace, const Pulls& pulls)
-      : name_(name), policy_(policy), grace_(grace), pulls_(pulls), times_(pulls.record ? &*pulls.record : nullptr) {}
+  TagScan(const oci::RepositoryName& name, const RetentionPolicy& policy, io::Duration grace, const LastPulls& pulls,
+          io::WallTime wall)
+      : name_(name), policy_(policy), grace_(grace), pulls_(pulls), wall_(wall) {}
 
   Result<void> add(catalog::Snapshot& view, catalog::TagDetail entry) {
     const catalog::Revision pushed = entry.record.pushed_at(entry.mod);
     HANSA_TRY(std::int64_t age, view.measured_age(pushed));
-    if (mutant(Mutant::retention_by_wall_clock)) age = pulls_.now_ms - entry.record.pushed_ms;
+    if (mutant(Mutant::retention_by_wall_clock)) age = io::unix_ms(wall_) - entry.record.pushed_ms;
     const io::Duration ago = std::chrono::milliseconds(age);
-    if (const auto subject = oci::subject_in_tag(entry.tag.text()))
+    if (const auto subject = oci::subject_of(entry.tag.text(), entry.record.digest))
       return add_referrer_tag(view, std::move(entry), *subject, ago);
     if (policy_.keep_tags.empty() || entry.tag == oci::import_tag(entry.record.digest)) return {};
+    if (oci::has_digest_form(entry.tag)) {
+      const KeepRules* const rules = policy_.rules_of(entry.tag.text());
+      if (rules == nullptr || !rules->names_digest_tag(entry.tag.text())) return {};
+    }
     Candidate candidate{.name = entry.tag.text(), .pushed_ago = ago, .pulled_ago = {}, .pulled_ms = 0, .mod = pushed};
     candidate.rank = catalog::restored_rank(entry.record);
     candidate.is_version = !entry.record.upstream.empty() && oci::is_version(candidate.name);
-    // Many clients resolve a tag with HEAD and then pull by digest.
-    pulls_.apply_to(times_, {":" + entry.tag.text(), entry.record.digest.text()}, candidate);
+    HANSA_CHECK(pulls_.describe(view, entry.record.digest, &entry.tag, candidate));
     candidates_.push_back(std::move(candidate));
     tags_.push_back({{std::move(entry.tag), entry.mod}, std::move(entry.record.digest), {}});
     return {};
@@ -99,7 +81,7 @@ class TagScan {
     }
     catalog::Revision order = std::numeric_limits<catalog::Revision>::max() - tags.size();
     for (const oci::Tag& tag : tags) {
-      Candidate candidate{.name = tag.text(), .pulled_ago = {}, .pulls_known = pulls_.complete, .mod = ++order};
+      Candidate candidate{.name = tag.text(), .pulled_ago = {}, .pulls_known = pulls_.is_complete(), .mod = ++order};
       candidate.is_version = oci::is_version(tag.text());
       // An earlier round has passed it over, or it mends an old release. Either must not displace other tags.
       candidate.ranks_last = candidate.is_version && !highest.empty() && oci::compare_versions(tag.text(), highest) < 0;
@@ -113,6 +95,8 @@ class TagScan {
     for (std::size_t i = 0; i < decisions.size(); ++i) {
       if (decisions[i].keep) continue;
       tags_[i].reason = decisions[i].reason;
+      const KeepRules* const rules = policy_.rules_of(candidates_[i].name);
+      tags_[i].depends_on_pulls = rules != nullptr && rules->depends_on_pulls();
       expiring_.push_back(std::move(tags_[i]));
     }
     return std::move(expiring_);
@@ -121,7 +105,12 @@ class TagScan {
  private:
   Result<void> add_referrer_tag(catalog::Snapshot& view, catalog::TagDetail entry, const oci::Digest& subject,
                                 io::Duration ago) {
-    if (!policy_.delete_referrers || ago < grace_) return {};
+    if (ago < grace_) return {};
+    if (!policy_.delete_referrers) {
+      if (!policy_.referrers_follow_subject) return {};
+      HANSA_TRY(const bool lost, has_lost_subject(view, name_, entry, subject, grace_));
+      if (!lost) return {};
+    }
     if (policy_.only_mirrored && entry.record.upstream.empty()) return {};
     HANSA_TRY(const auto present, view.manifest(name_, subject));
     HANSA_TRY(const catalog::Revision arriving, view.mod_of(catalog::keys::incomplete(name_, subject)));
@@ -135,8 +124,8 @@ class TagScan {
   const oci::RepositoryName& name_;
   const RetentionPolicy& policy_;
   const io::Duration grace_;
-  const Pulls& pulls_;
-  const PullTimes times_;
+  const LastPulls& pulls_;
+  const io::WallTime wall_;  // Only a mutant reads it.
   std::vector<Candidate> candidates_;
   std::vector<Expiring> tags_;  // Parallel to `candidates_`.
   std::vector<Expiring> expiring_;
@@ -162,8 +151,8 @@ Result<void> for_each_tag(catalog::Catalog& catalog, const oci::RepositoryName& 
 
 Result<std::vector<Expiring>> expiring_tags(catalog::Catalog& catalog, const oci::RepositoryName& name,
                                             const RetentionPolicy& policy, io::Duration grace) {
-  HANSA_TRY(const Pulls pulls, read_pulls(catalog, name));
-  TagScan scan(name, policy, grace, pulls);
+  HANSA_TRY(const LastPulls pulls, read_pulls(catalog, name, policy));
+  TagScan scan(name, policy, grace, pulls, catalog.wall_time());
   HANSA_CHECK(for_each_tag(catalog, name, &catalog::Snapshot::tag_details, std::bind_front(&TagScan::add, &scan)));
   return std::move(scan).decide();
 }
@@ -171,9 +160,9 @@ Result<std::vector<Expiring>> expiring_tags(catalog::Catalog& catalog, const oci
 Result<UnretainedTags> unretained_tags(catalog::Catalog& catalog, const oci::RepositoryName& name,
                                        const RetentionPolicy& policy, const std::vector<oci::Tag>& offered) {
   UnretainedTags found;
-  if (policy.keep_tags.empty()) return found;
-  HANSA_TRY(const Pulls pulls, read_pulls(catalog, name));
-  TagScan scan(name, policy, io::Duration::max(), pulls);
+  if (policy.keep_tags.empty() && !policy.delete_referrers) return found;
+  HANSA_TRY(const LastPulls pulls, read_pulls(catalog, name, policy));
+  TagScan scan(name, policy, io::Duration::max(), pulls, catalog.wall_time());
   std::set<oci::Tag> absent(offered.begin(), offered.end());
   UnretainedTags removed;
   const auto add_stored = [&](catalog::Snapshot& view, catalog::TagDetail entry) {
@@ -182,18 +171,23 @@ Result<UnretainedTags> unretained_tags(catalog::Catalog& catalog, const oci::Rep
   };
   const auto add_removed = [&](catalog::Snapshot& view, catalog::TagDetail entry) -> Result<void> {
     if (entry.record.upstream.empty() || absent.erase(entry.tag) == 0) return {};
+    if (const auto subject = oci::subject_of(entry.tag.text(), entry.record.digest)) {
+      HANSA_TRY(const auto present, view.manifest(name, *subject));
+      if (!present) found.emplace(entry.tag, entry.record.digest);
+      return {};
+    }
     removed.emplace(entry.tag, entry.record.digest);
     return scan.add(view, std::move(entry));
   };
   HANSA_CHECK(for_each_tag(catalog, name, &catalog::Snapshot::tag_details, add_stored));
   HANSA_CHECK(for_each_tag(catalog, name, &catalog::Snapshot::expired_tags, add_removed));
   std::vector<oci::Tag> unknown;
-  std::ranges::copy_if(offered, std::back_inserter(unknown), [&](const oci::Tag& tag) { return absent.contains(tag); });
+  std::ranges::copy_if(offered, std::back_inserter(unknown),
+                       [&](const oci::Tag& tag) { return absent.contains(tag) && !oci::has_digest_form(tag); });
   scan.add_new(unknown);
   for (const Expiring& one : std::move(scan).decide()) {
     const oci::Tag& tag = one.tag.tag;
-    const bool has_rule =
-        std::ranges::any_of(policy.keep_tags, [&](const KeepRules& r) { return r.applies_to(tag.text()); });
+    const bool has_rule = policy.rules_of(tag.text()) != nullptr;
     if (removed.contains(tag)) found.emplace(tag, has_rule ? removed.at(tag) : std::nullopt);
     if (absent.contains(tag) && (!has_rule || oci::is_version(tag.text()))) found.emplace(tag, std::nullopt);
   }
@@ -202,8 +196,8 @@ Result<UnretainedTags> unretained_tags(catalog::Catalog& catalog, const oci::Rep
 
 Result<std::set<oci::Digest>> kept_untagged(catalog::Catalog& catalog, const oci::RepositoryName& name,
                                             const KeepRules& rules, const catalog::SweepAge& grace) {
-  HANSA_TRY(const Pulls pulls, read_pulls(catalog, name));
-  const PullTimes times(pulls.record ? &*pulls.record : nullptr);
+  std::optional<LastPulls> pulls;  // Read for the first candidate, since most repositories have none.
+  if (!rules.depends_on_pulls()) pulls.emplace();
   // Select only manifests without a subject.
   catalog::SweepRules old;
   old.age.ticks = std::numeric_limits<std::uint64_t>::max();
@@ -236,7 +230,10 @@ Result<std::set<oci::Digest>> kept_untagged(catalog::Catalog& catalog, const oci
                           .mod = pushed,
                           .is_child = is_child,
                           .rank = catalog::restored_rank(state->record)};
-      pulls.apply_to(times, {candidate.name}, candidate);
+      if (!pulls) {
+        HANSA_TRY(pulls, LastPulls::read(view, name));
+      }
+      HANSA_CHECK(pulls->describe(view, item.digest, nullptr, candidate));
       candidates.push_back(std::move(candidate));
       digests.push_back(item.digest);
     }

@@ -26,10 +26,12 @@ struct Expiring {
   catalog::ExpiringTag tag;
   oci::Digest digest;
   std::string reason;
+  bool depends_on_pulls = false;  // A pull could have kept it.
 };
 
-// Returns the tags to remove now. A tag that refers to a subject (base/oci/attachment.h) is included only if
-// `delete_referrers` is set, the subject no longer exists and the tag is at least `grace` old.
+// Returns the tags to remove now. The tag of an attachment (base/oci/attachment.h) is included only if the policy
+// removes referrers, the subject no longer exists and the tag is at least `grace` old. A tag that names its own
+// manifest is included only under an entry that names such tags, because a bundle may need the image.
 Result<std::vector<Expiring>> expiring_tags(catalog::Catalog& catalog, const oci::RepositoryName& name,
                                             const RetentionPolicy& policy, io::Duration grace);
 

@@ -1,5 +1,8 @@
 // Tests retention scans on a catalog whose GC ticks are one day long.
 #include "registry/maintenance/retention/retention_scan.h"
+#include "catalog/plan/counter_plan.h"
+#include "catalog/records/format_record.h"
+#include "catalog/records/pull_records.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
@@ -9,10 +12,15 @@
 namespace hansa::maintenance {
 namespace {
 
+using catalog::testing::digest;
 using catalog::testing::image;
 using catalog::testing::name;
+using ::testing::AllOf;
+using ::testing::Each;
 using ::testing::ElementsAre;
 using ::testing::IsEmpty;
+using ::testing::SizeIs;
+using ::testing::StartsWith;
 
 class RetentionScanTest : public ::testing::Test {
  protected:
@@ -32,7 +40,39 @@ class RetentionScanTest : public ::testing::Test {
     for (const Expiring& one : found.value()) tags.push_back(one.tag.tag.text());
     return tags;
   }
+  void set_format(std::uint32_t number) {
+    fixture.must([number](const catalog::Planning& p) -> Result<catalog::Plan> {
+      catalog::FormatRecord record;
+      record.number = number;
+      return catalog::Plan{meta::Commit{p.operation, {}, {{"format", encode(record), 0}}, {}}, std::nullopt};
+    });
+  }
+  void push(const std::string& prefix, int count) {
+    for (int i = 0; i < count; ++i)
+      fixture.put("app", prefix + std::to_string(i), image({}), {prefix + std::to_string(i)});
+  }
+  void report(catalog::PullsByRepository pending) {
+    while (!pending.empty()) {
+      const auto batch = catalog::take_batch(pending);
+      const std::string id = std::to_string(++batches);
+      fixture.must([&](const catalog::Planning& p) { return plan_pulls(p, "n1", id, batch); });
+    }
+    const catalog::Planner fold = [](const catalog::Planning& p) { return plan_fold(p, {"task/none", 0}); };
+    while (fixture.submit(fold).value().changed) {
+    }
+  }
+  void pull(const std::string& prefix, int count) {
+    catalog::PullsByRepository pending;
+    for (int i = 0; i < count; ++i) {
+      const std::string tag = prefix + std::to_string(i);
+      catalog::add_pulls(pending, "app", digest(tag).text(), tag, {1, 1 + i / 2});
+    }
+    report(std::move(pending));
+  }
+
   catalog::testing::Fixture fixture;
+  int batches = 0;
+  const KeepRules pulled_in_a_week{.patterns = {}, .pushed_within = {}, .pulled_within = std::chrono::days(7)};
 };
 
 // A migration from another registry brings tags that are pulled daily, but no pull counts.
@@ -44,6 +84,52 @@ TEST_F(RetentionScanTest, UnpulledTagsOfNewRepositoryAreKept) {
   EXPECT_THAT(expiring(one), IsEmpty());
   days(20);
   EXPECT_THAT(expiring(one), ElementsAre("v1", "v2")) << "the warm-up period is over";
+}
+
+TEST_F(RetentionScanTest, BothPullRulesWorkForHundredsOfPulledImages) {
+  set_format(catalog::pull_pages_format);
+  push("used", 450);
+  push("idle", 100);
+  days(40);
+  pull("used", 450);
+  days(3);
+  KeepRules count;
+  count.most_recently_pulled = 500;
+  EXPECT_THAT(expiring(count), AllOf(SizeIs(50), Each(StartsWith("idle"))));
+  EXPECT_THAT(expiring(pulled_in_a_week), AllOf(SizeIs(100), Each(StartsWith("idle"))));
+}
+
+TEST_F(RetentionScanTest, EvictedPullsCountAsMadeWhenTheFormatIsRaised) {
+  set_format(catalog::first_format);
+  push("used", 450);
+  push("idle", 100);
+  days(40);
+  pull("used", 450);
+  days(10);
+  KeepRules count;
+  count.most_recently_pulled = 450;
+  EXPECT_THAT(expiring(count), IsEmpty());
+  set_format(catalog::pull_pages_format);
+  days(5);
+  EXPECT_THAT(expiring(count), IsEmpty());
+  EXPECT_THAT(expiring(pulled_in_a_week), SizeIs(400)) << "only the pulls that are known to be old";
+  pull("used", 450);
+  days(5);
+  for (const KeepRules& rules : {count, pulled_in_a_week}) {
+    EXPECT_THAT(expiring(rules), AllOf(SizeIs(100), Each(StartsWith("idle"))));
+  }
+}
+
+TEST_F(RetentionScanTest, PullOfAPlatformOrOfAnUnknownReferenceKeepsATag) {
+  set_format(catalog::pull_pages_format);
+  fixture.put("app", "arm", image({}));
+  fixture.put("app", "index", catalog::testing::index({"arm"}), {"v1"});
+  for (const std::string& reference : {digest("arm").text(), std::string(catalog::any_reference)}) {
+    days(10);
+    EXPECT_THAT(expiring(pulled_in_a_week), ElementsAre("v1"));
+    report({{"app", {{reference, {1, 1}}}}});
+    EXPECT_THAT(expiring(pulled_in_a_week), IsEmpty());
+  }
 }
 
 // The scan would find no candidates, but any manifest could become removable before the sweep runs.

@@ -129,14 +129,15 @@ TEST(Retention, MillionTagsAreRemovedInFewRounds) {
   EXPECT_EQ(tags_of_round(7000), 1000U);
 }
 
-TEST(Retention, EvictedReferenceCountsAsPulledAtLastEviction) {
-  catalog::StatsRecord stats;
-  stats.entries[":t3"] = {1, 0, 5003};
-  EXPECT_EQ(PullTimes(&stats).of(":t3").measured_ms, 5003);
-  EXPECT_EQ(PullTimes(&stats).of(":never").measured_ms, std::nullopt);
-  stats.forgotten_ms = 5000;
-  EXPECT_EQ(PullTimes(&stats).of(":forgotten").measured_ms, 5000);
-  EXPECT_EQ(PullTimes(nullptr).of(":never").measured_ms, std::nullopt);
+TEST(Retention, UnknownPullKeepsUntilEnoughLaterPullsAreKnownAndDisplacesNothing) {
+  KeepRules rules;
+  rules.most_recently_pulled = 1;
+  std::vector<Candidate> tags = {{.name = "known", .pulled_ago = std::chrono::hours(9), .pulled_ms = 1},
+                                 {.name = "unknown", .pulled_ago = {}, .maybe_pulled_ago = std::chrono::hours(5)}};
+  EXPECT_TRUE(decide_tags({rules}, tags)[0].keep);
+  EXPECT_TRUE(decide_tags({rules}, tags)[1].keep);
+  tags[0].pulled_ago = std::chrono::hours(4);
+  EXPECT_FALSE(decide_tags({rules}, tags)[1].keep);
 }
 
 TEST(Retention, RecognizesTagsThatReferToASubject) {

@@ -6,21 +6,25 @@
 
 #include "base/io/every.h"
 #include "base/memory_limit.h"
+#include "catalog/records/pull_records.h"
 #include "cluster/membership/scaling.h"
 
 namespace hansa::maintenance {
 namespace {
 
+std::size_t count_members(catalog::Catalog& catalog) {
+  auto view = catalog.snapshot();
+  if (!view) return 1;
+  const auto nodes = view->nodes();
+  if (!nodes) return 1;
+  return static_cast<std::size_t>(std::ranges::count_if(
+      *nodes, [](const catalog::Member& node) { return node.record.state != catalog::NodeState::gone; }));
+}
+
 // Every member applies every commit, so each one commits less often in a large cluster.
 io::Duration pause_between_flushes(catalog::Catalog& catalog) {
-  auto view = catalog.snapshot();
-  if (!view) return flush_interval;
-  const auto nodes = view->nodes();
-  if (!nodes) return flush_interval;
-  const auto members = std::ranges::count_if(
-      *nodes, [](const catalog::Member& node) { return node.record.state != catalog::NodeState::gone; });
   // max_report_delay allows for no more than this.
-  return std::min(cluster::scaled_interval(flush_interval, static_cast<std::size_t>(members)), fold_interval / 2);
+  return std::min(cluster::scaled_interval(flush_interval, count_members(catalog)), fold_interval / 2);
 }
 
 }  // namespace
@@ -42,6 +46,7 @@ void Counters::add(const oci::RepositoryName& repository, const oci::Digest& dig
   if (found == shard.counts.end()) {
     if (shard.counts.size() >= cache_size_within_limit(max_counted)) {
       not_counted_ += pulls;
+      shard.overflow[repository.text()] = now;
       return;
     }
     found = shard.counts.emplace(PullKey{repository.text(), digest, std::string(key.tag)}, PullEntry{}).first;
@@ -58,8 +63,13 @@ void Counters::add(const oci::RepositoryName& repository, const oci::Digest& dig
 void Counters::gather(bool all) {
   const io::MonotonicTime now = ports_.clock.monotonic();
   const std::int64_t hour = ports_.clock.wall().time_since_epoch() / report_interval;
+  gathered_at_ = now;
   for (Shard& shard : shards_) {
     const MutexLock guard(shard.mutex);
+    for (const auto& [repository, last_ms] : shard.overflow) {
+      catalog::add_pulls(pending_, repository, std::string(catalog::any_reference), "", {.last_ms = last_ms});
+    }
+    shard.overflow.clear();
     const bool full = shard.counts.size() >=
                       cache_size_within_limit(max_counted);  // Report everything, so that the next call can evict.
     for (auto entry = shard.counts.begin(); entry != shard.counts.end();) {
@@ -106,6 +116,9 @@ io::Task<Result<void>> Counters::flush() {
 }
 
 io::Task<Result<void>> Counters::last_flush() {
+  // The deadline may end this early, and retention depends only on the pulls that are due.
+  gather(false);
+  HANSA_CO_CHECK(co_await put_gathered(std::numeric_limits<std::size_t>::max()));
   gather(true);
   co_return co_await put_gathered(std::numeric_limits<std::size_t>::max());
 }
@@ -121,7 +134,26 @@ io::Task<Result<void>> Counters::put_gathered(std::size_t batches) {
     if (!put) co_return std::move(put).error();
     in_flight_.reset();
   }
+  if (pending_.empty()) committed_until_ = gathered_at_;
   co_return Result<void>{};
+}
+
+bool Counters::has_committed(io::MonotonicTime time) const {
+  constexpr io::Duration commit_time = std::chrono::seconds(1);
+  if (count_members(ports_.catalog) > 1) time = time + pause_between_flushes(ports_.catalog) + commit_time;
+  const io::MonotonicTime committed = committed_until_;
+  return committed > time && ports_.clock.monotonic() - committed < fold_interval;
+}
+
+io::Task<Result<bool>> Counters::await_committed(io::MonotonicTime time) const {
+  constexpr int awaited_flushes = 5;
+  constexpr io::Duration poll_interval = std::chrono::milliseconds(250);
+  const io::MonotonicTime deadline = time + awaited_flushes * pause_between_flushes(ports_.catalog);
+  while (!has_committed(time)) {
+    if (ports_.clock.monotonic() >= deadline) co_return false;
+    HANSA_CO_CHECK(co_await io::sleep_for(poll_interval));
+  }
+  co_return true;
 }
 
 io::Task<Result<bool>> Counters::fold() {
@@ -135,12 +167,13 @@ io::Task<Result<bool>> Counters::fold() {
     if (!task) co_return true;
     catalog::Planner plan = [task](const catalog::Planning& planning) { return plan_fold(planning, *task); };
     HANSA_CO_TRY(const auto folded, co_await ports_.catalog.submit(std::move(plan), catalog::Weight::heavy));
-    if (!folded.changed) break;
+    if (!folded.changed) co_return true;
   }
-  co_return true;
+  co_return false;
 }
 
 void Counters::run(io::TaskScope& scope) {
+  committed_until_ = ports_.clock.monotonic();
   scope.spawn("put pulls", flush_loop());
   scope.spawn("fold pulls", fold_loop());
 }

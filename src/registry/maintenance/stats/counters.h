@@ -2,22 +2,16 @@
 // "pulls" folds the batches of all nodes into the records stats/<name> (see catalog/plan/counter_plan.h). Each batch is
 // counted exactly once, whatever the outcome of a commit. A crash loses at most the counts that were not committed yet.
 //
-// A fold rewrites a repository's whole record (up to 59 KB), and etcd must fit a day of history into its quota.
-// Therefore only the first pull of a reference is committed at once. Further pulls are committed at the start of the
-// next hour, by all nodes together. With 3 nodes, a day of history takes:
-//
-//  - 15 MB for 100 repositories with 10 constantly pulled references each,
-//  - 20 MB for 1,000 repositories with one such reference each,
-//  - 140 MB for 100 full records,
-//  - 45 MB for 10,000 different references in one repository.
+// etcd must fit a day of history into its quota. Therefore only the first pull of a reference is committed at once.
+// Further pulls are committed at the start of the next hour, by all nodes together. A report takes about 100 bytes per
+// reference, and its fold rewrites a page of about 1.5 KB, which neighbouring references share.
 //
 // Search shows the counts to users, who expect to see their own pulls. With Ports::early_reports, a reference is also
 // committed once its pulls have paused, or after `fold_interval` if they go on. In a cluster, each node does this at
-// most `cluster_early_reports` times an hour. That adds about 3 MB per node to a day of history, and 85 MB if each of
-// these reports concerns another full record.
+// most `cluster_early_reports` times an hour.
 //
-// Thread safety: count_pull() and note_use() are thread-safe. Call the other methods on one executor. The objects in
-// Ports must outlive this object. At shutdown, close the scope and then call last_flush().
+// Thread safety: count_pull(), note_use() and the const methods are thread-safe. Call the others on one executor. The
+// objects in Ports must outlive this object. At shutdown, close the scope and then call last_flush().
 #pragma once
 
 #include <array>
@@ -43,12 +37,13 @@ inline constexpr io::Duration report_interval = std::chrono::hours(1);
 inline constexpr io::Duration fold_interval = std::chrono::minutes(2);
 // At startup, and after a fold that found no batches.
 inline constexpr io::Duration idle_fold_interval = std::chrono::seconds(10);
-// The longest expected delay until a pull appears in stats/<name>. Retention subtracts it from the age of a pull.
+// The longest expected delay until a repeated pull is committed. Retention subtracts it from the age of a pull.
 inline constexpr io::Duration max_report_delay = report_interval + 5 * fold_interval;
 inline constexpr std::size_t cluster_early_reports = 60;
 inline constexpr std::size_t max_flush_batches = 16;  // Per flush; the rest waits for the next one.
 inline constexpr int max_folds = 50;                  // Commits per call of fold().
-inline constexpr std::size_t max_counted = 10'000;    // References per shard; pulls of further references are dropped.
+// References per shard. A pull of a further one is recorded for its whole repository (catalog::any_reference).
+inline constexpr std::size_t max_counted = 10'000;
 inline constexpr io::Duration last_flush_limit = std::chrono::seconds(2);  // The deadline of last_flush() at shutdown.
 
 class Counters final : public catalog::PullCounter {
@@ -77,9 +72,15 @@ class Counters final : public catalog::PullCounter {
   io::Task<Result<void>> flush();
   // Commits all counts, whether or not they are due. Used at a clean shutdown.
   io::Task<Result<void>> last_flush();
-  // Folds the pending batches if this node is the leader. Returns false if there were none.
+  // Folds the pending batches if this node is the leader. Returns false if there were none, or if some remain
+  // after `max_folds` commits, so that the next call should come soon.
   io::Task<Result<bool>> fold();
-  // Returns how many pulls this process has dropped because of `max_counted`.
+  // Returns true if this node has committed the first pulls that it served before `time` and is not minutes behind, and
+  // the other members have had the time to do the same.
+  bool has_committed(io::MonotonicTime time) const;
+  // Waits for that until a few flushes after `time`, and returns the result. Fails only if it is cancelled.
+  io::Task<Result<bool>> await_committed(io::MonotonicTime time) const;
+  // Returns how many pulls this process has not counted because of `max_counted`.
   std::uint64_t not_counted() const { return not_counted_; }
 
  private:
@@ -120,6 +121,8 @@ class Counters final : public catalog::PullCounter {
   struct alignas(64) Shard {
     Mutex mutex;
     std::unordered_map<PullKey, PullEntry, Hash, Equal> counts HANSA_GUARDED_BY(mutex);
+    // The wall-clock time of the last pull beyond `max_counted`, by repository.
+    std::unordered_map<std::string, std::int64_t> overflow HANSA_GUARDED_BY(mutex);
   };
   struct Batch {
     std::string id;
@@ -140,6 +143,9 @@ class Counters final : public catalog::PullCounter {
   std::atomic<std::uint64_t> not_counted_ = 0;
   catalog::PullsByRepository pending_;  // Gathered counts that are not in a batch yet.
   std::optional<Batch> in_flight_;      // The batch that is not yet known to be committed.
+  io::MonotonicTime gathered_at_;
+  // The time of the last gather() whose counts are all committed. A node that serves no pulls never calls run().
+  std::atomic<io::MonotonicTime> committed_until_ = io::MonotonicTime{io::Duration::max()};
   std::uint64_t last_batch_ = 0;
   std::int64_t early_hour_ = 0;
   std::size_t early_reports_ = 0;  // In that hour.

@@ -1,6 +1,7 @@
 // Tests that each batch of pull counts is counted once, with two nodes and a metadata store that rejects commits, loses
 // replies and applies commits late.
 #include "registry/maintenance/stats/counters.h"
+#include "catalog/query/pulls.h"
 
 #include <gtest/gtest.h>
 
@@ -191,8 +192,13 @@ TEST(Counters, PullsDuringOutageAreCommittedAfterwards) {
     fixture.world.run_for(std::chrono::seconds(7));
   }
   EXPECT_EQ(fixture.put, 0U);
+  const NodeProcess& process = *fixture.processes["n1"];
+  const io::MonotonicTime pulled = process.clock.monotonic();
+  fixture.world.run_for(4 * flush_interval);
+  EXPECT_FALSE(process.counters->has_committed(pulled));
   fixture.shared.set_available(true);
   fixture.world.run_for(std::chrono::minutes(5));
+  EXPECT_TRUE(process.counters->has_committed(pulled));
   EXPECT_EQ(fixture.folded(), 10U);
 }
 
@@ -290,13 +296,16 @@ TEST(Counters, UnderFaultsAndCrashesEveryBatchCountsOnce) {
   for (std::uint64_t seed = 101; seed <= 112; ++seed) run_random_workload(seed, true);
 }
 
-TEST(Counters, PullsBeyondMemoryLimitAreDropped) {
+TEST(Counters, PullsBeyondMemoryLimitMarkTheirRepository) {
   CountersFixture fixture(5);
   const NodeProcess& process = fixture.start("n1");
   for (std::size_t i = 0; i < max_counted + 10; ++i) process.pull("r" + std::to_string(i), "m");
   EXPECT_EQ(process.counters->not_counted(), 10U);
   fixture.world.run_for(std::chrono::minutes(10));
   EXPECT_EQ(fixture.folded(), max_counted);
+  auto view = process.catalog->snapshot().value();
+  const auto marked = catalog::folded_pulls(view, name("r" + std::to_string(max_counted))).value();
+  EXPECT_TRUE(marked.contains(std::string(catalog::any_reference)));
   process.pull("another", "m");
   EXPECT_EQ(process.counters->not_counted(), 10U) << "references that are no longer pulled are evicted";
 }

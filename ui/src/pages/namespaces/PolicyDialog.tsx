@@ -2,7 +2,7 @@ import { useRef, useState } from 'preact/hooks';
 import { changeNamespace, previewRetention, type RetentionPreview } from '../../api/namespaces';
 import { FormDialog } from '../../components/Form';
 import { Icon } from '../../components/Icon';
-import { edited, keepRulesOf, keepShape, policyShape, replaced, type Entry } from '../../model/restrictions';
+import { edited, keepRulesOf, keepShape, placeOfNewPolicy, policyShape, replaced, type Entry } from '../../model/restrictions';
 import { fieldsOf, repositoriesHelp } from './entries';
 import type { NamespaceDialogProps } from './parts';
 import { Preview } from './Preview';
@@ -44,11 +44,13 @@ function KeepRuleFields({
   );
 }
 
-/** Edits the policy at `index`, or adds one after the last. It saves only policies whose preview it has shown. */
+/** Edits the policy at `index`, or adds one if there is none. It saves only policies whose preview it has shown. */
 export function PolicyDialog({ namespace, index, onClose }: NamespaceDialogProps & { index: number }) {
   const policies = namespace.retention ?? [];
   const policy = policies[index] ?? suggestedPolicy;
-  const path = `retention[${index}]`;
+  const isNew = index >= policies.length;
+  const place = isNew ? placeOfNewPolicy(policies) : index;
+  const path = `retention[${place}]`;
   const keepPath = (position: number) => `${path}.keepTags[${position}]`;
   const nextKey = useRef(0);
   const keyed = (rule: Entry) => ({ rule, key: nextKey.current++ });
@@ -64,7 +66,7 @@ export function PolicyDialog({ namespace, index, onClose }: NamespaceDialogProps
       ...edited(policy, policyShape, fields, path),
       keepTags: keepTags.length > 0 ? keepTags : undefined,
     };
-    const retention = replaced(policies, index, entry);
+    const retention = isNew ? [...policies.slice(0, place), entry, ...policies.slice(place)] : replaced(policies, index, entry);
     // The form may have been edited while the preview was loading.
     const json = JSON.stringify(retention);
     if (shown?.json !== json) return setShown({ json, preview: await previewRetention(namespace.name, retention) });

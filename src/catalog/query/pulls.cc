@@ -1,0 +1,49 @@
+#include "catalog/query/pulls.h"
+
+#include <functional>
+#include <string>
+
+namespace hansa::catalog {
+namespace {
+
+Result<void> for_each_pull_record(Snapshot& view, std::string_view prefix,
+                                  const std::function<Result<void>(std::string_view value)>& visit) {
+  constexpr std::size_t rows_per_read = 64;
+  for (std::string after;;) {
+    HANSA_TRY(const auto rows, view.range(prefix, after, rows_per_read));
+    for (const meta::KeyValue& row : rows) HANSA_CHECK(visit(row.value));
+    if (rows.size() < rows_per_read) return {};
+    after = rows.back().key;
+  }
+}
+
+}  // namespace
+
+Result<PullCounts> folded_pulls(Snapshot& view, const oci::RepositoryName& name) {
+  PullCounts pulls;
+  HANSA_TRY(const auto stats, view.stats(name));
+  if (stats) merge_pulls(pulls, stats->record.entries);
+  const auto add_page = [&pulls](std::string_view value) -> Result<void> {
+    HANSA_TRY(const PullPageRecord page, decode_pull_page(value));
+    merge_pulls(pulls, page.entries);
+    return {};
+  };
+  HANSA_CHECK(for_each_pull_record(view, pull_pages_of(name), add_page));
+  return pulls;
+}
+
+Result<PullCounts> committed_pulls(Snapshot& view, const oci::RepositoryName& name) {
+  HANSA_TRY(PullCounts pulls, folded_pulls(view, name));
+  const auto add_batch = [&](std::string_view value) -> Result<void> {
+    // A collection asks for each repository in turn, and must not decode all batches each time.
+    if (!value.contains(name.text())) return {};
+    HANSA_TRY(const PullBatchRecord batch, decode_pull_batch(value));
+    const auto found = batch.repositories.find(name.text());
+    if (found != batch.repositories.end()) merge_pulls(pulls, found->second);
+    return {};
+  };
+  HANSA_CHECK(for_each_pull_record(view, "pulls/", add_batch));
+  return pulls;
+}
+
+}  // namespace hansa::catalog

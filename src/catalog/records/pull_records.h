@@ -1,0 +1,43 @@
+// The records that hold the last pull of every manifest and tag (docs/adr/0070-last-pulls-in-pages.md).
+//
+// The entries of a repository are sorted by their ids and divided into pages at pulled/<name>@<bound>. An entry is in
+// the first page whose bound is greater than its id. With the pages "@:v5" and "@~", the first has ":v4" and the second
+// has ":v5". Every commit that changes a page also compares and writes stats/<name>.
+//
+// Thread safety: the functions are pure. decode_pull_page() fails like the functions of records.h.
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <string_view>
+
+#include "catalog/records/member_records.h"
+
+namespace hansa::catalog {
+
+// Older versions read only stats/<name>, so they would take the content of the pages for never pulled.
+inline constexpr std::uint32_t pull_pages_format = 3;
+inline constexpr std::size_t max_pull_page_entries = 32;  // A larger page is split.
+inline constexpr std::string_view last_pull_bound = "~";  // Greater than every id.
+// Stands for pulls that a node had no memory to attribute. Each reference of the repository may have had one.
+inline constexpr std::string_view any_reference = "*";
+
+struct PullPageRecord : RecordBase {
+  PullCounts entries;  // By pull_id().
+};
+std::string encode(const PullPageRecord& record);
+Result<PullPageRecord> decode_pull_page(std::string_view value);
+
+// Returns the prefix of the keys of a repository's pages.
+std::string pull_pages_of(const oci::RepositoryName& name);
+
+// Shortens a key of PullCounts that is a digest to 64 bits of its hash, and returns any other unchanged. Two manifests
+// with the same id would share their pulls, which only keeps one of them longer.
+std::string pull_id(std::string_view reference);
+
+// Adds up the counts and takes the later times.
+void merge_pulls(PullCount& to, const PullCount& from);
+// Does that for each entry. The keys of `to` are ids.
+void merge_pulls(PullCounts& to, const PullCounts& from);
+
+}  // namespace hansa::catalog

@@ -1,0 +1,86 @@
+// Finds retention rules that earlier ones hide. A namespace refuses them, so a finding must be certain.
+#include <fmt/core.h>
+
+#include <algorithm>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "host/config/retention.h"
+
+namespace hansa::config {
+namespace {
+
+// Returns true if `wide` certainly matches all repositories that `narrow` matches.
+bool covers_pattern(const oci::Glob& wide, const oci::Glob& narrow) {
+  const std::string& text = wide.text();
+  if (text == "**" || text == narrow.text()) return true;
+  if (narrow.text().find_first_of("*?[{\\") == std::string::npos) return wide.matches(narrow.text());
+  return text.ends_with("/**") && narrow.text().starts_with(text.substr(0, text.size() - 2));
+}
+
+bool matches_every_tag(const maintenance::TagPattern& pattern) {
+  constexpr std::string_view known[] = {".", "^.", ".+", "^.+", ".+$", "^.+$", ".*$", "^.*$"};
+  const std::string_view text = pattern.text();
+  // Without an assertion about what follows, a pattern such as "v*" finds the empty string at the start of every tag.
+  const bool looks_ahead = text.contains('$') || text.contains("\\z") || text.contains("\\B");
+  return std::ranges::count(known, text) > 0 || (!looks_ahead && pattern.matches(""));
+}
+
+// Returns true if `wide` certainly matches all tags that `narrow` matches, as "^v" does for "^v1" but not for "^v?1".
+bool covers_pattern(const maintenance::TagPattern& wide, const maintenance::TagPattern& narrow) {
+  std::string_view start = wide.text();
+  std::string_view text = narrow.text();
+  if (start == text) return true;
+  if (start.ends_with(".*")) start.remove_suffix(2);
+  if (text.starts_with('^') && !start.starts_with('^')) text.remove_prefix(1);
+  if (start.find_first_of("\\{") != std::string_view::npos || text.contains('|') || !text.starts_with(start))
+    return false;
+  return text.substr(start.size()).find_first_of("*?{") != 0;
+}
+
+// Warns about the patterns of entries[index] that a pattern of an earlier entry covers.
+template <class Entry, class Pattern>
+void warn_about_hidden_patterns(const std::vector<Entry>& entries, std::size_t index,
+                                std::vector<Pattern> Entry::* patterns, const std::string& path, std::string_view key,
+                                std::string_view noun, Problems& problems) {
+  for (const Pattern& pattern : entries[index].*patterns) {
+    const auto covers = [&pattern](const Pattern& wide) { return covers_pattern(wide, pattern); };
+    std::size_t first = 0;
+    while (first < index && std::ranges::none_of(entries[first].*patterns, covers)) ++first;
+    if (first == index) continue;
+    problems.warn(fmt::format("{}[{}].{}", path, index, key),
+                  fmt::format("\"{}\" has no effect, because {}[{}] matches first; put the more specific {} before it",
+                              pattern.text(), path, first, noun));
+  }
+}
+
+void warn_about_hidden_tag_rules(const std::vector<maintenance::KeepRules>& entries, const std::string& path,
+                                 Problems& problems) {
+  const auto takes_all_tags = [](const maintenance::KeepRules& rules) {
+    return rules.patterns.empty() || std::ranges::any_of(rules.patterns, matches_every_tag);
+  };
+  const auto first = static_cast<std::size_t>(std::ranges::find_if(entries, takes_all_tags) - entries.begin());
+  for (std::size_t i = 0; i < entries.size(); ++i) {
+    if (i <= first) {
+      warn_about_hidden_patterns(entries, i, &maintenance::KeepRules::patterns, path, "patterns", "entry", problems);
+      continue;
+    }
+    problems.warn(fmt::format("{}[{}]", path, i),
+                  fmt::format("has no effect, because keepTags[{}] matches every tag and only the first match applies; "
+                              "reorder or merge them",
+                              first));
+  }
+}
+
+}  // namespace
+
+void warn_about_hidden_rules(const maintenance::Retention& retention, const std::string& path, Problems& problems) {
+  for (std::size_t i = 0; i < retention.policies.size(); ++i) {
+    warn_about_hidden_tag_rules(retention.policies[i].keep_tags, fmt::format("{}[{}].keepTags", path, i), problems);
+    warn_about_hidden_patterns(retention.policies, i, &maintenance::RetentionPolicy::repositories, path, "repositories",
+                               "policy", problems);
+  }
+}
+
+}  // namespace hansa::config
