@@ -216,6 +216,35 @@ Result<Plan> plan_evict(const Planning& planning, const oci::RepositoryName& nam
   return plan;
 }
 
+Result<Plan> plan_note_blob_use(const Planning& planning, const oci::RepositoryName& name, const oci::Digest& digest,
+                                std::uint64_t min_age) {
+  HANSA_TRY(const auto blob, planning.view.blob(name, digest));
+  if (!blob || blob->referenced || blob->manifest) return Plan{};
+  HANSA_TRY(auto link, planning.view.link(name, digest));
+  if (!link || link->record.upstream.empty()) return Plan{};
+  HANSA_TRY(const std::uint64_t age, planning.view.age(link->mod));
+  if (age < min_age) return Plan{};
+  HANSA_TRY(const auto awaited, find_awaited_blob(planning.view, name, digest));
+  if (awaited) return Plan{};
+  Draft draft(planning.operation);
+  HANSA_CHECK(compare_tick(planning, draft));
+  link->record.operation = planning.operation;
+  const std::string key = keys::link(name, digest);
+  draft.same(key, link->mod).put(key, encode(link->record));
+  return std::move(draft).plan();
+}
+
+Result<Plan> plan_evict_blob(const Planning& planning, const oci::RepositoryName& name, const oci::Digest& digest,
+                             Revision mod, const TaskLeadership& task) {
+  HANSA_TRY(const Revision current, planning.view.mod_of(keys::link(name, digest)));
+  HANSA_TRY(const auto awaited, find_awaited_blob(planning.view, name, digest));
+  if (current != mod || awaited) return Plan{};
+  HANSA_TRY(Plan plan, plan_delete_blob(planning, name, digest));
+  plan.cause = cause::eviction;
+  plan.commit->compares.push_back({task.key, task.create, meta::Compare::Field::create});
+  return plan;
+}
+
 Result<Plan> plan_remove_mirrored_tag(const Planning& planning, const oci::RepositoryName& name, const oci::Tag& tag,
                                       const std::string& upstream) {
   HANSA_TRY(const MirrorTag state, mirror_tag(planning.view, name, tag));

@@ -46,6 +46,15 @@ Result<Plan> plan_remove_pending_tag(const Planning& planning, const oci::Reposi
 Result<Plan> plan_evict(const Planning& planning, const oci::RepositoryName& name, const oci::Digest& digest,
                         const std::optional<TaskLeadership>& task = std::nullopt);
 
+// Rewrites the link of a mirrored blob that no manifest needs, so that its age is the time since its last use. The plan
+// is empty for any other blob, and if the link is younger than `min_age` ticks.
+Result<Plan> plan_note_blob_use(const Planning& planning, const oci::RepositoryName& name, const oci::Digest& digest,
+                                std::uint64_t min_age);
+// Deletes such a blob, like plan_delete_blob(). The plan is empty unless its link still has the revision `mod`, so a
+// blob that was used or pushed meanwhile stays.
+Result<Plan> plan_evict_blob(const Planning& planning, const oci::RepositoryName& name, const oci::Digest& digest,
+                             Revision mod, const TaskLeadership& task);
+
 // Deletes a tag that came from `upstream`, because the upstream no longer has it. The plan is empty for any other tag.
 Result<Plan> plan_remove_mirrored_tag(const Planning& planning, const oci::RepositoryName& name, const oci::Tag& tag,
                                       const std::string& upstream);

@@ -64,6 +64,29 @@ Result<MirroredPage> list_mirrored(Snapshot& view, const oci::RepositoryName& na
   return page;
 }
 
+Result<MirroredLinks::Page> MirroredLinks::unattached(const oci::RepositoryName& name, std::int64_t after,
+                                                      std::size_t scan) {
+  HANSA_TRY(const auto repo, view_.repo_id(name));
+  HANSA_TRY(
+      auto list,
+      view_.read_->connection().prepare(
+          "SELECT l.digest, l.gone OR EXISTS(SELECT 1 FROM catalog_ref r CROSS JOIN catalog_holder h ON h.id=r.holder "
+          "WHERE r.digest=l.digest AND r.repo=?1 AND (h.manifest_create>0 OR h.grave_mod>l.mod)) "
+          "FROM catalog_link l WHERE l.repo=?1 AND l.digest>?2 ORDER BY l.digest LIMIT ?3"));
+  list.bind(1, repo).bind(2, after).bind(3, static_cast<std::int64_t>(scan));
+  Page page;
+  for (std::size_t count = 1;; ++count) {
+    HANSA_TRY(const bool row, list.step());
+    if (!row) return page;
+    if (count == scan) page.next = list.column_int(0);
+    if (list.column_int(1) != 0) continue;
+    HANSA_TRY(const oci::Digest digest, view_.digest_name(list.column_int(0)));
+    HANSA_TRY(auto link, view_.link(name, digest));
+    HANSA_TRY(const auto manifest, view_.manifest(name, digest));
+    if (link && !link->record.upstream.empty() && !manifest) page.blobs.push_back({digest, *std::move(link)});
+  }
+}
+
 Result<bool> has_pushed_tag(Snapshot& view, const oci::RepositoryName& name, const oci::Digest& digest) {
   MirroredManifest manifest;
   manifest.digest = digest;

@@ -40,6 +40,27 @@ struct MirroredPage {
 Result<MirroredPage> list_mirrored(Snapshot& view, const oci::RepositoryName& name,
                                    const std::optional<oci::Digest>& after, std::size_t scan);
 
+// A blob that came from an upstream and belongs to no manifest of its repository, as when a client has the manifest
+// already. The blob of a deleted manifest counts only if it was pulled again since.
+struct UnattachedBlob {
+  oci::Digest digest;
+  Stored<LinkRecord> link;
+};
+
+class MirroredLinks {
+ public:
+  struct Page {
+    std::vector<UnattachedBlob> blobs;  // May be empty although `next` is set.
+    std::optional<std::int64_t> next;   // The value of `after` for the next page; nullopt at the end.
+  };
+  explicit MirroredLinks(Snapshot& view) : view_(view) {}
+  // Scans at most `scan` links of the repository. `after` is 0 for the first page.
+  Result<Page> unattached(const oci::RepositoryName& name, std::int64_t after, std::size_t scan);
+
+ private:
+  Snapshot& view_;
+};
+
 // Returns true if the mirror must leave the tag alone. An imported tag counts as mirrored.
 bool is_pushed(const TagRecord& tag);
 Result<bool> has_pushed_tag(Snapshot& view, const oci::RepositoryName& name, const oci::Digest& digest);

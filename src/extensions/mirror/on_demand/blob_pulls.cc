@@ -7,6 +7,7 @@
 #include <utility>
 #include <vector>
 
+#include "catalog/plan/plan_mirror.h"
 #include "extensions/mirror/blobs/forwarded_ranges.h"
 #include "store/blob/fetch/transfer.h"
 
@@ -14,6 +15,8 @@ namespace hansa::mirror {
 namespace {
 
 constexpr std::size_t max_blobs_awaited_by_push = 256;
+// A node records the use of a blob this often, and whenever its grace period needs a renewal.
+constexpr io::Duration blob_use_interval = std::chrono::minutes(10);
 
 // Where a missing blob may come from.
 struct BlobSources {
@@ -101,7 +104,29 @@ io::Task<std::shared_ptr<blob::BlobReader>> forward_ranges(Context& context, Mir
   co_return std::move(reader).value_or(nullptr);
 }
 
+Result<bool> was_mirrored(Context& context, const oci::RepositoryName& repository, const oci::Digest& digest) {
+  HANSA_TRY(auto view, context.ports.catalog.snapshot());
+  HANSA_TRY(const auto link, view.link(repository, digest));
+  return link && !link->record.upstream.empty();
+}
+
 }  // namespace
+
+void BlobPulls::note_use(const oci::RepositoryName& repository, const oci::Digest& digest) {
+  const std::string key = repository.text() + "@" + digest.text();
+  const std::string in_tick = key + " " + std::to_string(context_.ports.catalog.newest_tick());
+  if (noted_.contains(in_tick)) return;
+  notes_.add({}, key, [this, key, in_tick, repository, digest]() -> io::Task<void> {
+    const std::uint64_t min_age = noted_.contains(key) ? catalog::renew_age : 0;
+    const catalog::Planner plan = [&](const catalog::Planning& planning) {
+      return catalog::plan_note_blob_use(planning, repository, digest, min_age);
+    };
+    const auto done = co_await context_.ports.catalog.submit(plan);
+    if (!done) co_return;  // The next pull tries again.
+    noted_.add(in_tick, blob_use_interval);
+    if (done->changed) noted_.add(key, blob_use_interval);
+  });
+}
 
 io::Task<Result<registry::BlobHead>> BlobPulls::head(auth::Access who, Route route, oci::Digest digest) {
   registry::Registry& registry = context_.ports.registry;
@@ -145,6 +170,8 @@ io::Task<Result<registry::BlobContent>> BlobPulls::get(auth::Access who, Route r
   if (stored && !route.targets.empty()) {
     context_.count(route.targets.front().name(), &Counters::blob_hits);
     context_.count(route.targets.front().name(), &Counters::saved_bytes, requested_bytes(pull, stored->head.size));
+    // Any other media type comes from a manifest.
+    if (stored->head.media_type == oci::media_type::octet_stream && !stored->head.stale) note_use(route.local, digest);
   }
   if (stored) co_return stored;
   const Error& error = stored.error();
@@ -157,7 +184,7 @@ io::Task<Result<registry::BlobContent>> BlobPulls::get(auth::Access who, Route r
   co_return repaired ? std::move(repaired) : std::move(stored);
 }
 
-// The pusher may have skipped the upload of a blob because of a forwarded HEAD.
+// The pusher may have skipped the upload of a blob because of a forwarded HEAD, or of one before its eviction.
 io::Task<Result<registry::ManifestPushed>> BlobPulls::put_manifest(auth::Access who, Route route,
                                                                    registry::ManifestPush push) {
   for (std::size_t awaited = 0;; ++awaited) {
@@ -170,7 +197,8 @@ io::Task<Result<registry::ManifestPushed>> BlobPulls::put_manifest(auth::Access 
     HANSA_CO_TRY(const auto digest, oci::Digest::parse(details->at("digest")));
     HANSA_CO_TRY(const BlobSources sources, find_blob_sources(context_, route, digest));
     if (sources.present) continue;  // It has just arrived.
-    if (!sources.awaited) co_return pushed;
+    HANSA_CO_TRY(const bool evicted, was_mirrored(context_, route.local, digest));
+    if (!sources.awaited && !evicted) co_return pushed;
     const auto stored = co_await store_from_any(blobs_, sources, blob_text(route, digest));
     if (!stored) co_return stored.error().code == ErrorCode::not_found ? pushed.error() : stored.error();
   }

@@ -7,12 +7,15 @@
 
 #include "extensions/mirror/blobs/mirrored_blobs.h"
 #include "extensions/mirror/on_demand/route.h"
+#include "extensions/mirror/recent_checks.h"
+#include "extensions/mirror/work_queue.h"
 
 namespace hansa::mirror {
 
 class BlobPulls {
  public:
-  BlobPulls(Context& context, MirroredBlobs& blobs) : context_(context), blobs_(blobs) {}
+  BlobPulls(Context& context, MirroredBlobs& blobs)
+      : context_(context), blobs_(blobs), noted_(context.ports.clock), notes_(context) {}
 
   // A caller that may be pushing gets an answer only for stored bytes, because it will skip the upload. If an
   // incomplete manifest needs the blob, the call waits for them. Another mirror always waits for them, because it takes
@@ -20,15 +23,20 @@ class BlobPulls {
   io::Task<Result<registry::BlobHead>> head(auth::Access who, Route route, oci::Digest digest);
   io::Task<Result<registry::BlobContent>> get(auth::Access who, Route route, oci::Digest digest,
                                               registry::BlobPull pull);
-  // Pushes a manifest, and waits for those of its blobs that are on their way from an upstream with forwardRanges.
+  // Pushes a manifest, and waits for those of its blobs that are on their way from an upstream with forwardRanges,
+  // or that the size limit has evicted.
   io::Task<Result<registry::ManifestPushed>> put_manifest(auth::Access who, Route route, registry::ManifestPush push);
 
  private:
   io::Task<Result<registry::BlobContent>> get_missing(const auth::Access& who, const Route& route,
                                                       const oci::Digest& digest, const registry::BlobPull& pull);
+  // Records in the background that a blob without a manifest is in use, for garbage collection and the size limit.
+  void note_use(const oci::RepositoryName& repository, const oci::Digest& digest);
 
   Context& context_;
   MirroredBlobs& blobs_;
+  RecentChecks noted_;
+  WorkQueue notes_;
 };
 
 }  // namespace hansa::mirror

@@ -76,8 +76,10 @@ class MirroredRegistry final : public registry::Registry {
   io::Task<Result<registry::ManifestPushed>> put_manifest(auth::Access who, oci::RepositoryName repository,
                                                           registry::ManifestPush push) override {
     auto route = route_of(who, repository);
-    const auto forwards = [](const Target& target) { return target.upstream->settings.forward_ranges; };
-    if (route && route->local == repository && std::ranges::any_of(route->targets, forwards)) {
+    const auto may_lack_blobs = [](const Target& target) {
+      return target.upstream->settings.forward_ranges || target.upstream->settings.max_bytes != 0;
+    };
+    if (route && route->local == repository && std::ranges::any_of(route->targets, may_lack_blobs)) {
       return blobs_.put_manifest(std::move(who), *std::move(route), std::move(push));
     }
     return inner_.put_manifest(std::move(who), std::move(repository), std::move(push));

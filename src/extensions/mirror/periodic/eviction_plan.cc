@@ -5,6 +5,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <tuple>
 #include <unordered_map>
 #include <utility>
 
@@ -135,22 +136,22 @@ EvictionPlan choose_victims(const std::vector<Candidate>& candidates, std::uint6
     kept_bytes.add(candidates[i].manifest);
     for (const auto& edge : nodes[i].parts) kept[edge.to] = true;
   }
+  const auto manifests = static_cast<std::uint64_t>(std::ranges::count(candidates, false, &Candidate::is_blob));
   EvictionPlan plan;
-  plan.usage = {
-      .bytes = bytes.total(), .manifests = candidates.size(), .limit = limit, .kept_bytes = kept_bytes.total()};
+  plan.usage = {.bytes = bytes.total(), .manifests = manifests, .limit = limit, .kept_bytes = kept_bytes.total()};
   if (limit == 0) return plan;
 
   std::vector<std::int64_t> used(candidates.size());
-  std::vector<std::pair<std::int64_t, std::size_t>> images;
+  std::vector<std::tuple<std::int64_t, meta::Revision, std::size_t>> images;  // Revisions order the blobs of one tick.
   for (auto at = order.rbegin(); at != order.rend(); ++at) {
     used[*at] = candidates[*at].used_ms;
     for (const auto& edge : nodes[*at].parts) used[*at] = std::max(used[*at], used[edge.to]);
-    if (nodes[*at].owners == 0 && !kept[*at]) images.emplace_back(used[*at], *at);
+    if (nodes[*at].owners == 0 && !kept[*at]) images.emplace_back(used[*at], candidates[*at].manifest.mod, *at);
   }
   std::ranges::sort(images);
 
   std::vector<std::size_t> lost_owners(candidates.size());
-  for (const auto& [used_ms, root] : images) {
+  for (const auto& [used_ms, mod, root] : images) {
     if (bytes.total() <= limit) break;
     plan.victims.push_back({.index = root});
     for (std::size_t at = plan.victims.size() - 1; at < plan.victims.size(); ++at) {

@@ -10,13 +10,14 @@
 
 namespace hansa::mirror::periodic {
 
-// One mirrored manifest of an upstream.
+// One mirrored manifest of an upstream, or one of its blobs that has no manifest.
 struct Candidate {
   oci::RepositoryName repository;
   catalog::MirroredManifest manifest;
   std::int64_t used_ms = 0;  // When it was last pulled or, if that is later, stored.
   bool kept = false;         // It has a pushed tag or referrer, or periodic sync would copy it again.
   bool is_child = false;     // Some index lists it, which may be a pushed one.
+  bool is_blob = false;      // `manifest` has only the blob's digest and size, and the revision of its link.
 };
 
 struct Victim {

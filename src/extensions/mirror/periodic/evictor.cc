@@ -48,6 +48,7 @@ Result<catalog::Plan> plan_victim(const catalog::Planning& planning, const Candi
   if (!leadership || leadership->create != task.create) {
     return make_error(ErrorCode::precondition, "this node no longer leads the eviction");
   }
+  if (victim.is_blob) return catalog::plan_evict_blob(planning, victim.repository, manifest.digest, manifest.mod, task);
   return catalog::plan_evict(planning, victim.repository, manifest.digest, task);
 }
 
@@ -160,8 +161,8 @@ io::Task<Result<void>> Evictor::evict(const std::string& upstream, const Invento
     if (!done->changed) continue;
     ++manifests;
     bytes += victim.freed_bytes;
-    counters_.update(upstream, [&victim](Counters& counters) {
-      ++counters.evicted_manifests;
+    counters_.update(upstream, [&](Counters& counters) {
+      if (!candidate.is_blob) ++counters.evicted_manifests;
       counters.evicted_bytes += victim.freed_bytes;
     });
   }

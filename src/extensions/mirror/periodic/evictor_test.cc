@@ -104,6 +104,28 @@ TEST_F(Eviction, TakesAnImageWithItsPartsAndGarbageCollectionFreesTheirBlobs) {
   EXPECT_TRUE(f.now().is_referenced(t::digest(layer('b'))).value());
 }
 
+TEST_F(Eviction, CountsBlobsWithoutAManifestAndTakesTheLeastRecentlyUsed) {
+  const auto left = [this] {
+    std::string letters;
+    for (const char letter : {'a', 'b', 'c', 'p'}) {
+      if (f.now().blob(t::name("app"), t::digest(layer(letter))).value()) letters += letter;
+    }
+    return letters;
+  };
+  for (const char letter : {'p', 'a', 'b', 'c'}) {
+    catalog::LinkUpload upload{t::name("app"), t::digest(layer(letter)), 1000, f.receipts()};
+    if (letter != 'p') upload.upstream = hub->identity();  // The first is pushed.
+    f.must([&](const catalog::Planning& p) { return catalog::plan_link(p, upload); });
+  }
+  f.must([](const catalog::Planning& p) { return plan_note_blob_use(p, t::name("app"), t::digest(layer('a')), 0); });
+  enforce(3000);
+  EXPECT_EQ(usage().bytes, 3000U);
+  enforce(2000);
+  EXPECT_EQ(left(), "acp");
+  enforce(1);
+  EXPECT_EQ(left(), "p");
+}
+
 TEST_F(Eviction, PullOfAPlatformKeepsItsIndex) {
   mirrored("amd", t::image({layer('a')}));
   mirrored("index", t::index({"amd"}), "v1");

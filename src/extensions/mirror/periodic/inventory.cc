@@ -16,6 +16,7 @@ namespace hansa::mirror::periodic {
 namespace {
 
 constexpr std::size_t manifests_per_page = 200;
+constexpr std::size_t links_per_page = 1000;
 // A manifest with more referrers is treated as if one of them had been pushed.
 constexpr std::size_t max_examined_referrers = 2 * upstream::max_listed_referrers;
 constexpr std::size_t max_referrer_bytes = 16 * MiB;
@@ -29,6 +30,10 @@ class InventoryScan {
   // Reads one page. Returns true after the last one.
   Result<bool> step() {
     HANSA_TRY(auto view, catalog_.snapshot());
+    if (after_link_) {
+      HANSA_CHECK(add_blobs(view));
+      return false;
+    }
     if (!after_) {
       HANSA_TRY(const auto next, view.all_repositories(repository_ ? repository_->text() : "", 1));
       if (next.names.empty()) return true;
@@ -37,6 +42,7 @@ class InventoryScan {
     }
     HANSA_TRY(auto page, catalog::list_mirrored(view, *repository_, after_, manifests_per_page));
     after_ = page.next;
+    if (!after_) after_link_ = 0;
     if (page.manifests.empty()) return false;
     if (!pulls_) {
       HANSA_TRY(pulls_, catalog::committed_pulls(view, *repository_));
@@ -85,12 +91,41 @@ class InventoryScan {
     return {};
   }
 
+  // Reads one page of the repository's links.
+  Result<void> add_blobs(catalog::Snapshot& view) {
+    HANSA_TRY(const auto page, catalog::MirroredLinks(view).unattached(*repository_, *after_link_, links_per_page));
+    after_link_ = page.next;
+    for (const auto& [digest, link] : page.blobs) {
+      const auto origin =
+          std::ranges::find(upstreams_, link.record.upstream, [](const auto& one) { return one->client->identity(); });
+      if (origin == upstreams_.end()) continue;
+      const std::string& name = (*origin)->client->name();
+      std::vector<Candidate>& candidates = inventories_[name].candidates;
+      if (candidates.size() == max_inventory_manifests) {
+        partial_.insert(name);
+        continue;
+      }
+      HANSA_TRY(const std::int64_t age_ms, view.measured_age(link.mod));
+      HANSA_TRY(const auto awaited, catalog::find_awaited_blob(view, *repository_, digest));
+      Candidate candidate{.repository = *repository_, .manifest = {}, .used_ms = began_ms_ - age_ms, .is_blob = true};
+      // Periodic sync stores the blobs of an image before its manifest, and only a pull rewrites their links.
+      candidate.kept = awaited || (is_periodic(**origin) && link.mod == link.create);
+      candidate.manifest.digest = digest;
+      candidate.manifest.size = link.record.size;
+      candidate.manifest.mod = link.mod;
+      candidates.push_back(std::move(candidate));
+    }
+    return {};
+  }
+
   catalog::Catalog& catalog_;
+  const std::int64_t began_ms_ = io::unix_ms(catalog_.wall_time());
   const Upstreams& upstreams_;
   std::map<std::string, std::uint64_t> limits_;
   std::optional<catalog::PullCounts> pulls_;  // Of `repository_`.
   std::optional<oci::RepositoryName> repository_;
-  std::optional<oci::Digest> after_;  // Unset between repositories.
+  std::optional<oci::Digest> after_;        // Unset between repositories.
+  std::optional<std::int64_t> after_link_;  // Set while the links are read, which follow a repository's manifests.
   std::set<std::string> partial_;
   Inventories inventories_;
 };
