@@ -20,6 +20,7 @@
 #include "host/api/distribution/distribution.h"
 #include "host/api/operations.h"
 #include "host/config/units.h"
+#include "host/node/reserve.h"
 #include "host/server/bucket_bootstrap.h"
 #include "host/server/cluster_bootstrap.h"
 #include "host/server/data_directory.h"
@@ -307,6 +308,12 @@ Result<void> Application::open_admin_socket() {
                            .streaming_verbs = endpoints_->streaming_verbs});
   admin_services_->verbs.merge(config_report_.admin_verbs());
   auto control = admin::AdminSocket::open(directory_);
+  // The commands that free space need the socket.
+  node::Reserve reserve(*disk_, directory_, node_options_.reserve);
+  while (!control && control.error().code == ErrorCode::out_of_space && reserve.release_for_new_file()) {
+    control = admin::AdminSocket::open(directory_);
+    if (control) reserve.refill();
+  }
   if (!control) {  // Some file systems do not support Unix sockets.
     log_.error("failed to open the admin socket; hansa scrub, gc, backup and cluster cannot reach this server",
                {{"error", control.error().message}});
@@ -330,13 +337,12 @@ metrics::NodeNumbers Application::numbers() {
   return out;
 }
 
-// Only the admin socket offers a join URL and writes to a file.
+// Only the admin socket offers a join URL.
 io::Task<Result<std::string>> Application::cluster_command(std::string verb, std::string argument) {
   if (verb == "status") co_return co_await endpoints_->status();
-  if (verb != "token" && verb != "backup") co_return co_await cluster_operation(std::move(verb), std::move(argument));
+  if (verb != "token") co_return co_await cluster_operation(std::move(verb), std::move(argument));
   if (!cluster_) co_return node::not_in_a_cluster();
-  if (verb == "token") co_return cluster_->join_url();
-  co_return co_await cluster_->backup(std::move(argument));
+  co_return cluster_->join_url();
 }
 
 io::Task<Result<std::string>> Application::cluster_operation(std::string name, std::string argument) {
@@ -380,6 +386,9 @@ void Application::run() {
       } else {
         last_poll = now;
         if (watch_->rescan()) changed = now;
+        // A full disk may have refused the socket at the start.
+        if (!admin_socket_) admin_socket_ = admin::AdminSocket::open(directory_).value_or(nullptr);
+        if (admin_socket_) waits[1].fd = admin_socket_->descriptor();
       }
     }
     if (ready <= 0) continue;

@@ -126,7 +126,16 @@ Result<void> ManagedEtcd::open() {
 }
 
 Result<void> ManagedEtcd::probe_and_start() {
-  HANSA_TRY(const io::Duration probe, process_.probe_disk());
+  const auto probed = process_.probe_disk();
+  if (!probed && probed.error().code == ErrorCode::out_of_space) {
+    // The node can serve pulls from its view, and the supervision tries again.
+    if (const auto started = restart_etcd(); !started) {
+      ports_.log.error("failed to start the local etcd on a full disk; retrying", {{"error", probed.error().message}});
+    }
+    return {};
+  }
+  if (!probed) return probed.error();
+  const io::Duration probe = *probed;
   if (probe > slow_fsync) {
     ports_.log.warn("fsync on etcd's disk is slow; consider a dedicated disk for cluster.metadata.managed.dataDir",
                     {{"duration_us", std::chrono::duration_cast<std::chrono::microseconds>(probe).count()}});
@@ -138,6 +147,7 @@ Result<void> ManagedEtcd::probe_and_start() {
 // data when it hears from the other voters.
 Result<void> ManagedEtcd::restart_etcd() {
   if (!process_.lost_raft_entries()) {
+    if (options_.before_restart) options_.before_restart();
     auto started = process_.start(EtcdStart::restart, {});
     if (started || !process_.lost_raft_entries()) return started;
   }

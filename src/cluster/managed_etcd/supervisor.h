@@ -56,6 +56,8 @@ struct SupervisorOptions {
   std::string snapshot_directory;
   // Fails if the snapshot disk lacks space for `bytes` more. If null, space is not checked. Called from any thread.
   std::function<Result<void>(std::uint64_t bytes)> check_space = nullptr;
+  // Called before etcd is started on existing data, so that it finds space. Optional. Called from any thread.
+  std::function<void()> before_restart = nullptr;
 };
 
 struct VoterCount {

@@ -74,7 +74,9 @@ Workspace::Workspace(const Ports& ports, std::string root)
 
 Result<void> Workspace::clear() {
   HANSA_CHECK(remove_tree(ports_.disk, runs_));
-  return ports_.disk.make_directories(databases_);
+  // A full disk must not prevent the start. The directory is created again before each use.
+  const auto made = ports_.disk.make_directories(databases_);
+  return !made && made.error().code == ErrorCode::out_of_space ? Result<void>() : made;
 }
 
 io::Task<Result<std::string>> Workspace::make_directory() {

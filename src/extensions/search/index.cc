@@ -6,6 +6,7 @@
 
 #include "extensions/search/report_rows.h"
 #include "extensions/search/rows.h"
+#include "store/meta/sqlite/log_backlog.h"
 
 namespace hansa::search {
 namespace {
@@ -32,6 +33,7 @@ Result<std::shared_ptr<IndexFile>> IndexFile::open(io::Disk& disk, io::Clock& cl
   const meta::sqlite::DatabaseOptions options{
       .path = path, .readers = idle_readers, .cache_bytes = page_cache_bytes, .full_sync = false};
   std::shared_ptr<IndexFile> file(new IndexFile(disk, clock, options));
+  file->vfs_.allow_backlog(path, meta::sqlite::max_log_backlog);
   HANSA_CHECK(file->vfs_.rewrite_wal(path));
   HANSA_TRY(file->writer_,
             meta::sqlite::RealConnection::open(file->vfs_, options, meta::sqlite::RealConnection::Role::writer));

@@ -2,9 +2,23 @@
 
 #include "base/io/every.h"
 #include "base/oci/digest.h"
-#include "host/node/reserve.h"
 
 namespace hansa::node {
+namespace {
+
+std::set<std::string> metadata_files(const std::string& root) {
+  return {root + "/hansa.db", root + "/hansa.db-wal", root + "/view.db", root + "/view.db-wal",
+          root + "/disk.json.new"};
+}
+
+}  // namespace
+
+DataDirectory::DataDirectory(io::Disk& disk, Logger& log, Settings settings)
+    : disk_(disk),
+      log_(log),
+      settings_(std::move(settings)),
+      reserve_(disk, settings_.root, settings_.reserve),
+      with_reserve_(with_reserve(disk, reserve_, metadata_files(settings_.root))) {}
 
 Result<void> DataDirectory::lock() {
   HANSA_CHECK(disk_.make_directories(settings_.root));
@@ -60,10 +74,6 @@ Result<void> DataDirectory::check_new() const {
   return {};
 }
 
-void DataDirectory::use_reserve() {
-  reserve_gone_ = node::use_reserve(disk_, log_, settings_.root, settings_.reserve);
-}
-
 bool DataDirectory::in_place() const {
   if (!lock_ || (lock_->in_place() && has_database())) return true;
   log_.error(
@@ -82,18 +92,18 @@ Result<void> DataDirectory::check() const {
 io::Task<void> DataDirectory::watch() {
   constexpr io::Duration check_interval = std::chrono::seconds(5);
   const auto check_once = [this]() -> Result<void> {
-    if (!in_place() || settings_.reserve == 0 || reserve_gone_) return {};
-    return keep_reserve(disk_, settings_.root, settings_.reserve);
+    if (!in_place() || settings_.reserve == 0) return {};
+    return reserve_.keep();
   };
   return io::every(io::now_and_after(check_interval),
                    [check_once] { return io::blocking(io::Pool::maintenance, check_once); },
                    {log_, LogLevel::warn,
-                    "failed to create the disk space reserve; the node may be unable to restart on a full disk"});
+                    "failed to create the disk space reserve; the node may be unable to delete on a full disk"});
 }
 
 void DataDirectory::leave_empty_log() {
   // An existing WAL is not truncated. It is still needed if SQLite could not checkpoint all of it.
-  auto made = disk_.open(settings_.root + "/hansa.db-wal", io::OpenMode::create);
+  auto made = metadata_disk().open(settings_.root + "/hansa.db-wal", io::OpenMode::create);
   const auto synced = made ? disk_.sync_directory(settings_.root) : Result<void>(made.error());
   if (!synced)
     log_.warn("failed to create an empty hansa.db-wal for file-level backups", {{"error", synced.error().message}});

@@ -17,6 +17,7 @@
 #include "base/log.h"
 #include "base/mutex.h"
 #include "base/result.h"
+#include "host/node/reserve.h"
 
 namespace hansa::node {
 
@@ -27,8 +28,7 @@ class DataDirectory {
     std::uint64_t reserve = 0;        // The size of the reserve file in bytes (host/node/reserve.h). 0 disables it.
     std::function<void()> displaced;  // See node::Options::displaced.
   };
-  DataDirectory(io::Disk& disk, Logger& log, Settings settings)
-      : disk_(disk), log_(log), settings_(std::move(settings)) {}
+  DataDirectory(io::Disk& disk, Logger& log, Settings settings);
 
   // Creates the directory if necessary and locks it. Blocks.
   Result<void> lock();
@@ -41,8 +41,8 @@ class DataDirectory {
   Result<void> check_new() const;
   // Like in_place(), but fails with ErrorCode::conflict. Call before writing to the directory.
   Result<void> check() const;
-  // Deletes the reserve file if the disk is full. Call before the first write at startup. Blocks.
-  void use_reserve();
+  // Returns the disk on which the databases and disk.json can use the reserve.
+  io::Disk& metadata_disk() { return settings_.reserve > 0 ? *with_reserve_ : disk_; }
   // Calls in_place() and maintains the reserve file every few seconds, until cancelled.
   io::Task<void> watch();
   // Creates an empty hansa.db-wal after the database was closed cleanly. If a copy of this directory is later restored
@@ -56,8 +56,8 @@ class DataDirectory {
   Logger& log_;
   const Settings settings_;
   std::unique_ptr<io::DirectoryLock> lock_;
-  // The reserve is not recreated in this run, because the free space of a quota is unknown.
-  bool reserve_gone_ = false;
+  Reserve reserve_;
+  const std::unique_ptr<io::Disk> with_reserve_;
   mutable Mutex mutex_;
   mutable std::unique_ptr<io::File> database_ HANSA_GUARDED_BY(mutex_);  // hansa.db as it was at the first check.
 };

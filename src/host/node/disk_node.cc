@@ -14,6 +14,12 @@ namespace {
 
 constexpr io::Duration alive_ttl = std::chrono::seconds(2);
 
+// etcd defragments its database by writing a copy of it.
+std::function<std::uint64_t()> defragmentation_space(const Options& options, meta::etcd::Store* store) {
+  if (!options.cluster || !options.cluster->voters) return nullptr;
+  return [store] { return store->health().db_size; };
+}
+
 }  // namespace
 
 Result<void> DiskNode::open_root() {
@@ -31,8 +37,8 @@ Result<void> DiskNode::open_metadata() {
   options.on_own_thread = options_.on_metadata_thread;
   options.own_thread = options_.own_metadata_thread;
   options.history_bytes = options_.history_bytes;
-  HANSA_TRY(sqlite_store_,
-            meta::sqlite::Store::open(ports_.disk, ports_.clock, ports_.log, std::move(options), {&view_}));
+  HANSA_TRY(sqlite_store_, meta::sqlite::Store::open(directory_.metadata_disk(), ports_.clock, ports_.log,
+                                                     std::move(options), {&view_}));
   HANSA_TRY(catalog_, catalog::Catalog::open(*sqlite_store_, view_, ports_.clock, ports_.random, ports_.log));
   return check_metadata_format();
 }
@@ -48,8 +54,8 @@ Result<void> DiskNode::open_etcd_store() {
   options.peer_view = [fetch = view_fetch_.get()](std::unique_ptr<meta::sqlite::ReadTransaction> stale) {
     return fetch->fetch(std::move(stale));
   };
-  HANSA_TRY(etcd_store_, meta::etcd::Store::open(ports_.disk, ports_.clock, ports_.random, ports_.log, ports_.executor,
-                                                 ports_.channels, std::move(options), {&view_}));
+  HANSA_TRY(etcd_store_, meta::etcd::Store::open(directory_.metadata_disk(), ports_.clock, ports_.random, ports_.log,
+                                                 ports_.executor, ports_.channels, std::move(options), {&view_}));
   return {};
 }
 
@@ -133,11 +139,6 @@ io::Task<Result<std::uint64_t>> DiskNode::next_watermark_number() {
 
 // Creates the catalog on the first start, and registers this start and this disk (H4). The node issues receipts only
 // afterwards.
-io::Task<Result<void>> DiskNode::register_node() {
-  HANSA_CO_CHECK(check_identity());
-  co_return co_await commit_registration();
-}
-
 io::Task<Result<void>> DiskNode::commit_registration() {
   // Resets the stored GC tick progress, so that it is not counted again after a crash.
   HANSA_CO_CHECK(co_await store_identity(0));
@@ -148,7 +149,9 @@ io::Task<Result<void>> DiskNode::commit_registration() {
     HANSA_CO_TRY(const auto registered, view.node(identity_.node));
     if (registered) identity_.at = registered->mod;
   }
-  co_return co_await store_identity(0);
+  // The file already identifies this start by `next`, as it would after a crash at this point.
+  const auto stored = co_await store_identity(0);
+  co_return !stored && stored.error().code == ErrorCode::out_of_space ? Result<void>() : stored;
 }
 
 Result<void> DiskNode::open_cluster_runtime() {
@@ -202,6 +205,7 @@ Result<void> DiskNode::open_blobs() {
   options.current_tick = [catalog = catalog_.get()] { return catalog->newest_tick(); };
   if (cluster_) options.max_quarantined = max_quarantined_in_cluster;
   options.headroom = headroom();
+  options.further_headroom = defragmentation_space(options_, etcd_store_.get());
   options.on_corrupt = [this](const oci::Digest& digest) {
     ++corrupt_;
     if (cluster_) cluster_->note_lost(digest);
@@ -258,7 +262,8 @@ void DiskNode::run_jobs() {
 }
 
 void DiskNode::start_health_checks() {
-  std::vector<cluster::HealthCheck> checks{disk_blobs_check(ports_.disk, options_.root, headroom())};
+  std::vector<cluster::HealthCheck> checks{
+      disk_blobs_check(ports_.disk, options_.root, headroom(), defragmentation_space(options_, etcd_store_.get()))};
   if (!cluster_) return start_health(nullptr, {}, std::move(checks));
   std::function<void()> on_filled;
   if (identity_.filling) on_filled = [this] { scope_.spawn("note the filled disk", note_filled()); };
@@ -303,16 +308,19 @@ io::Task<void> DiskNode::check_files() {
 
 io::Task<Result<void>> DiskNode::open() {
   auto open_files = [this]() -> Result<void> {
-    directory_.use_reserve();
     HANSA_CHECK(open_root());
     return open_metadata();
   };
   HANSA_CO_CHECK(co_await io::blocking(io::Pool::metadata, std::move(open_files)));
-  HANSA_CO_TRY(const bool resumed, co_await resume_without_writes());
+  HANSA_CO_TRY(bool resumed, co_await resume_without_writes());
   if (!resumed) {
     HANSA_CO_CHECK(co_await await_metadata());
     HANSA_CO_CHECK(check_no_restore());
-    HANSA_CO_CHECK(co_await register_node());
+    HANSA_CO_CHECK(check_identity());
+    if (auto registered = co_await commit_registration(); !registered) {
+      HANSA_CO_CHECK(defer_registration(std::move(registered).error()));
+      resumed = true;
+    }
   }
   auto open_stores = [this] { return open_blobs(); };
   HANSA_CO_CHECK(co_await io::blocking(io::Pool::metadata, std::move(open_stores)));

@@ -21,7 +21,7 @@ class DiskNode final : public NodeBase {
       : NodeBase(ports, std::move(options)),
         directory_(ports.disk, ports.log,
                    {.root = options_.root, .reserve = options_.reserve, .displaced = options_.displaced}),
-        identity_file_(ports.disk, options_.root) {}
+        identity_file_(directory_.metadata_disk(), options_.root) {}
 
   io::Task<Result<void>> open() override;
   void begin_shutdown() override {
@@ -57,12 +57,12 @@ class DiskNode final : public NodeBase {
   // disk_node_resume.cc
   io::Task<Result<bool>> resume_without_writes();
   io::Task<Result<void>> await_writable_store();
+  Result<void> defer_registration(Error refusal);
   io::Task<void> register_after_outage();
   io::Task<Result<void>> confirm_resumed_start();
   io::Task<Result<void>> store_identity(std::int64_t measured_ms);
   io::Task<Result<std::uint64_t>> next_watermark_number();
   io::Task<void> check_files();
-  io::Task<Result<void>> register_node();
   io::Task<Result<void>> submit_start();
   Result<void> open_blobs();
   bool may_delete_blobs();  // Blocks for a system call.

@@ -9,10 +9,21 @@ namespace {
 // Long enough for an election among voters that start together.
 constexpr io::Duration quorum_wait = std::chrono::seconds(10);
 constexpr io::Duration late_registration_delay = std::chrono::milliseconds(300);
+constexpr io::Duration full_disk_retry_delay = std::chrono::seconds(2);
 
 bool is_outage(const Error& error) {
   return error.code == ErrorCode::unavailable || error.code == ErrorCode::timeout ||
          error.code == ErrorCode::ambiguous || error.cause == ErrorCause::metadata_full;
+}
+
+bool is_full_disk(const Error& error) {
+  return error.code == ErrorCode::out_of_space && error.subject == Subject::file;
+}
+
+// SQLite may also be unable to settle the commit, or to delete the liveness record of the previous process.
+bool is_full_database(const Error& error) {
+  return error.code == ErrorCode::out_of_space || error.code == ErrorCode::ambiguous ||
+         (error.code == ErrorCode::conflict && error.subject == Subject::none);
 }
 
 }  // namespace
@@ -86,15 +97,38 @@ io::Task<Result<void>> DiskNode::confirm_resumed_start() {
   HANSA_CO_CHECK(check_no_restore());
   const Identity resumed = identity_;
   HANSA_CO_CHECK(check_identity());
-  if (identity_.disk == resumed.disk && !identity_.filling) co_return Result<void>{};
+  if (identity_.disk == resumed.disk && identity_.filling == resumed.filling) co_return Result<void>{};
   identity_ = resumed;  // The blob store has the old disk id, so the next start must make the change.
   co_return make_error(ErrorCode::conflict,
                        "the cluster does not know this data directory as it is; start the node again");
 }
 
+// Lets a node that has run before serve pulls although its full disk has refused the registration. Returns `refusal`
+// in any other case.
+Result<void> DiskNode::defer_registration(Error refusal) {
+  const bool can_serve = etcd_store_ ? is_full_disk(refusal) && !check_files_ : is_full_database(refusal);
+  if (!can_serve || identity_.boot.empty() || options_.restoring) return refusal;
+  if (etcd_store_) {
+    observed_store_->hold_commits(true);
+    observed_store_->set_disk_full(true);
+    if (!cluster_) HANSA_CHECK(open_cluster_runtime());
+  }
+  ports_.log.warn(
+      "failed to record this start on the disk; serving only pulls until there is space",
+      {{"path", options_.root}, {"error", refusal.code == ErrorCode::conflict ? "the disk is full" : refusal.message}});
+  return {};
+}
+
 io::Task<void> DiskNode::register_after_outage() {
+  while (sqlite_store_) {
+    if (!co_await io::sleep_for(full_disk_retry_delay)) co_return;
+    if (!co_await commit_registration()) continue;  // The health checks report the cause.
+    ports_.log.info("recorded this start on the disk; accepting writes");
+    co_return run_jobs();
+  }
   while (true) {
     auto done = co_await confirm_resumed_start();
+    if (done) done = co_await store_identity(0);  // Commits stay held while the disk is full.
     if (done) {
       observed_store_->hold_commits(false);
       done = co_await commit_registration();
@@ -102,9 +136,11 @@ io::Task<void> DiskNode::register_after_outage() {
     if (done) break;
     observed_store_->hold_commits(true);
     if (done.error().code == ErrorCode::cancelled) co_return;
-    if (!is_outage(done.error())) co_return options_.cluster->on_refusal(done.error());
+    const bool full = is_full_disk(done.error());
+    observed_store_->set_disk_full(full);
+    if (!full && !is_outage(done.error())) co_return options_.cluster->on_refusal(done.error());
     cluster_->release_lease();  // The attempt may have registered after all.
-    if (!co_await io::sleep_for(late_registration_delay)) co_return;
+    if (!co_await io::sleep_for(full ? full_disk_retry_delay : late_registration_delay)) co_return;
   }
   ports_.log.info("registered with the cluster after the outage; accepting writes");
   run_jobs();

@@ -13,6 +13,7 @@ Result<cluster::StatusInput> DiskNode::collect_status() {
   // A single node does not publish its load in a liveness record, so add the local values.
   const Status now = status();
   for (auto& member : input.members) {
+    member.state.alive = true;  // A full disk may have refused the liveness record.
     if (health_) member.condition = health_->condition();
     member.state.load.uploads = now.uploads;
     member.state.load.disk_total = now.disk_total;

@@ -36,8 +36,8 @@ Result<void> write_like_the_view(io::Disk& disk, const std::string& root) {
   return file->sync();
 }
 
-Result<void> write_like_an_upload(io::Disk& disk, const std::string& root, std::uint64_t headroom) {
-  if (!blob::disk::Headroom(disk, root, headroom).check(blob::chunk_size)) {
+Result<void> write_like_an_upload(io::Disk& disk, const std::string& root, const blob::disk::Headroom& headroom) {
+  if (!headroom.check(blob::chunk_size)) {
     return make_error(ErrorCode::out_of_space, "its disk has no space for blobs; free some space or delete images");
   }
   for (const char* directory : {"/staging", "/blobs"}) {
@@ -97,8 +97,10 @@ cluster::HealthCheck view_check(io::Disk& disk, std::string root) {
           .schedule = disk_schedule};
 }
 
-cluster::HealthCheck disk_blobs_check(io::Disk& disk, std::string root, std::uint64_t headroom) {
-  auto write = [&disk, root = std::move(root), headroom] { return write_like_an_upload(disk, root, headroom); };
+cluster::HealthCheck disk_blobs_check(io::Disk& disk, std::string root, std::uint64_t headroom,
+                                      std::function<std::uint64_t()> further) {
+  const blob::disk::Headroom kept(disk, root, headroom, std::move(further));
+  auto write = [&disk, root = std::move(root), kept] { return write_like_an_upload(disk, root, kept); };
   return {.ability = cluster::Ability::store_blobs,
           .probe = [write] { return io::blocking(io::Pool::disk, write); },
           .schedule = disk_schedule};

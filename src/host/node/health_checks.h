@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <string>
 #include <vector>
 
@@ -15,8 +16,9 @@ namespace hansa::node {
 
 // Tests whether the directory `root` takes the writes of the metadata.
 cluster::HealthCheck view_check(io::Disk& disk, std::string root);
-// Tests whether the blob store in `root` takes a small blob, while `headroom` bytes stay free.
-cluster::HealthCheck disk_blobs_check(io::Disk& disk, std::string root, std::uint64_t headroom);
+// Tests whether the blob store in `root` takes a small blob, while `headroom` and `further` bytes stay free.
+cluster::HealthCheck disk_blobs_check(io::Disk& disk, std::string root, std::uint64_t headroom,
+                                      std::function<std::uint64_t()> further);
 // Test barriers and commits.
 cluster::HealthCheck barrier_check(meta::ReplicatedStore& store, ObservedStore& observed);
 cluster::HealthCheck commit_check(meta::ReplicatedStore& store, ObservedStore& observed, io::Random& random);

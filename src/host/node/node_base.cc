@@ -8,6 +8,7 @@
 #include "base/version.h"
 #include "catalog/plan/format_plan.h"
 #include "catalog/records/backup_records.h"
+#include "cluster/placement/placement_service.h"
 #include "cluster/status/status.h"
 #include "host/node/health_checks.h"
 
@@ -18,6 +19,25 @@ namespace {
 std::size_t early_pull_reports(const Options& options) {
   if (!options.prompt_pull_counts) return 0;
   return options.cluster ? maintenance::cluster_early_reports : std::numeric_limits<std::size_t>::max();
+}
+
+// A member on its own disk stops taking replicas long before it refuses uploads.
+bool is_short_of_space(io::Disk& disk, const Options& options) {
+  constexpr std::uint64_t min_free = 64 * MiB;
+  const auto space = disk.space(options.root);
+  if (!space) return false;
+  if (options.cluster && !options.bucket) return cluster::is_disk_full(*space, options.cluster->min_free_space, true);
+  return space->available < std::min(min_free, cluster::effective_min_free(*space, 0));
+}
+
+io::Task<void> reclaim_uploads_loop(const Ports& ports, const Options& options, registry::RegistryService& registry) {
+  constexpr io::Duration interval = std::chrono::seconds(5);
+  const auto step = [&]() -> io::Task<Result<void>> {
+    auto measure = [&] { return is_short_of_space(ports.disk, options); };
+    const bool is_short = co_await io::blocking(io::Pool::disk, std::move(measure));
+    co_return co_await registry.reclaim_uploads(is_short);
+  };
+  return io::every(interval, step, {ports.log, LogLevel::warn, "failed to discard idle uploads"});
 }
 
 }  // namespace
@@ -168,6 +188,11 @@ void NodeBase::make_parts() {
 }
 
 io::Task<Result<void>> NodeBase::start_parts() {
+  if (options_.check_health) {
+    // The first call finds the files of the previous process, so it precedes the parts, which may stage their own.
+    HANSA_CO_CHECK(co_await registry_->reclaim_uploads(false));
+    scope_.spawn("reclaim uploads", reclaim_uploads_loop(ports_, options_, *registry_));
+  }
   for (const auto& part : parts_) HANSA_CO_CHECK(co_await part->start());
   co_return Result<void>{};
 }

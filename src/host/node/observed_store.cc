@@ -54,6 +54,7 @@ io::Task<Result<void>> ObservedStore::probe_barrier() {
 
 io::Task<Result<meta::CommitOutcome>> ObservedStore::commit(meta::Commit commit) {
   if (held_) {
+    if (disk_full_) co_return make_error(ErrorCode::out_of_space, Subject::file, "the disk of this member is full");
     if (auto health = store_.health(); health.refuses_all_writes)
       co_return meta::etcd::space_refusal(std::move(health.space_problem));
     co_return make_error(ErrorCode::unavailable,

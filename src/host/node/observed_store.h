@@ -41,6 +41,7 @@ class ObservedStore final : public meta::MetadataStore, public meta::InheritedVi
   io::Task<Result<void>> probe_barrier();
   // While commits are held, they fail with ErrorCode::unavailable, or with out_of_space if that is the reason.
   void hold_commits(bool held) { held_ = held; }
+  void set_disk_full(bool full) { disk_full_ = full; }
   io::Outcomes barriers() const { return barriers_.totals(); }
   io::Outcomes commits() const { return commits_.totals(); }
 
@@ -54,7 +55,8 @@ class ObservedStore final : public meta::MetadataStore, public meta::InheritedVi
   io::OutcomeCounter barriers_;
   io::OutcomeCounter commits_;
   std::atomic<bool> held_ = false;
-  std::atomic<bool> failing_ = false;  // Saves the lock while barriers succeed.
+  std::atomic<bool> disk_full_ = false;  // Commits are held because the disk has refused the registration.
+  std::atomic<bool> failing_ = false;    // Saves the lock while barriers succeed.
   Mutex mutex_;
   io::MonotonicTime last_failure_ HANSA_GUARDED_BY(mutex_);
   io::Duration failed_for_ HANSA_GUARDED_BY(mutex_){};

@@ -1,28 +1,58 @@
-// Maintains a reserve of disk space for startup. A node must write disk.json and a commit before it serves anything, so
-// on a full disk even pulls would be down until an operator freed space. The reserve is a file of zeros in the data
-// directory. A start on a full disk deletes it, and it is recreated when enough space is free.
+// Space and inodes that a node sets aside for its metadata, so that it can still commit deletions when another program
+// has filled the disk or its quota. See docs/design/blobs.md.
 //
-// Thread safety: the functions block and must not be called concurrently.
+// Thread safety: all methods are thread-safe, and they block. The disk must outlive these objects.
 #pragma once
 
+#include <cstddef>
 #include <cstdint>
+#include <memory>
+#include <set>
 #include <string>
+#include <utility>
 
 #include "base/io/disk.h"
-#include "base/log.h"
+#include "base/mutex.h"
 #include "base/result.h"
 
 namespace hansa::node {
 
-inline constexpr std::uint64_t default_reserve = 8 * MiB;    // In bytes.
+inline constexpr std::uint64_t default_reserve = 8 * MiB;    // In bytes. SQLite recycles its WAL after 4 MiB.
 inline constexpr std::uint64_t reserve_disk_fraction = 64;   // The reserve takes at most 1/64 of the disk.
 inline constexpr std::uint64_t reserve_recreate_factor = 8;  // It is recreated when this multiple of its size is free.
+inline constexpr std::size_t reserve_inodes = 8;
 
-// Deletes the reserve if less than its size is free or a test write fails for lack of space. Call before the first
-// write at startup. Returns true if it was deleted although the disk reports free space, as with an exhausted quota.
-// The reported space then cannot be used to decide when to recreate it.
-bool use_reserve(io::Disk& disk, Logger& log, const std::string& root, std::uint64_t bytes);
-// Creates the reserve if it is missing and enough space is free. Leaves no file behind on failure.
-Result<void> keep_reserve(io::Disk& disk, const std::string& root, std::uint64_t bytes);
+// Consists of the file <directory>/reserve and the empty files in <directory>/.reserve.
+class Reserve {
+ public:
+  Reserve(io::Disk& disk, std::string directory, std::uint64_t bytes)
+      : disk_(disk), directory_(std::move(directory)), bytes_(bytes) {}
+
+  // Creates or completes the reserve if plenty of space is free. A lack of space is no error.
+  Result<void> keep();
+  // Completes an existing reserve with whatever is free.
+  void refill();
+  // Free up to `bytes`, or what the creation of one file needs. They return false if none are left.
+  bool release(std::uint64_t bytes);
+  bool release_for_new_file();
+  // Returns true if less than the reserve's size is free, or if a test write fails for lack of space.
+  bool is_needed();
+
+ private:
+  std::string file() const { return directory_ + "/reserve"; }
+  std::string inodes() const { return directory_ + "/.reserve"; }
+  std::uint64_t size_on(const io::DiskSpace& space) const;
+  Result<void> fill(std::uint64_t size);
+
+  io::Disk& disk_;
+  const std::string directory_;
+  const std::uint64_t bytes_;
+  Mutex mutex_;  // Serializes the changes of the files.
+};
+
+// Returns a disk on which the files at `paths` take from `reserve` what they need when the disk is full, and return to
+// it what they free. A program that takes all free space thus gets almost none of the reserve, however often the node
+// restarts. The arguments must outlive the result and its files.
+std::unique_ptr<io::Disk> with_reserve(io::Disk& disk, Reserve& reserve, std::set<std::string> paths);
 
 }  // namespace hansa::node

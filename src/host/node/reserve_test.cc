@@ -24,54 +24,65 @@ class ReserveTest : public ::testing::Test {
   void leave_free(std::uint64_t left) {
     auto file = disk.open("/data/images", io::OpenMode::create).value();
     const std::string bytes(disk.space("/data")->available - left, 'i');
-    EXPECT_TRUE(file->write(0, as_bytes(bytes)));
+    EXPECT_TRUE(file->write(file->size().value(), as_bytes(bytes)));
   }
 
   sim::World world{{.seed = 4}};
   sim::SimDisk disk{world, "node"};
-  NullLogger log;
+  Reserve space{disk, "/data", default_reserve};
+  const std::unique_ptr<io::Disk> metadata = with_reserve(disk, space, {"/data/log"});
 };
 
 TEST_F(ReserveTest, IsLimitedToAFractionOfASmallDisk) {
-  ASSERT_TRUE(keep_reserve(disk, "/data", default_reserve));
+  ASSERT_TRUE(space.keep());
   EXPECT_EQ(reserve(), kept);
 }
 
-TEST_F(ReserveTest, IsReleasedOnlyWhenDiskIsFull) {
-  ASSERT_TRUE(keep_reserve(disk, "/data", default_reserve));
-  use_reserve(disk, log, "/data", default_reserve);
-  EXPECT_EQ(reserve(), kept);
-  leave_free(100);
-  use_reserve(disk, log, "/data", default_reserve);
-  EXPECT_FALSE(reserve());
-  EXPECT_EQ(disk.space("/data")->available, kept + 100);
+TEST_F(ReserveTest, ServesOnlyTheNamedFilesAndGetsTheirSpaceBack) {
+  ASSERT_TRUE(space.keep());
+  EXPECT_FALSE(space.is_needed());
+  const std::string bytes(128 * KiB, 'x');
+  for (int start = 0; start < 10; ++start) {
+    leave_free(0);
+    EXPECT_TRUE(space.is_needed());
+    EXPECT_FALSE(metadata->open("/data/blob", io::OpenMode::create).value()->write(0, as_bytes(bytes)));
+    EXPECT_TRUE(metadata->open("/data/log", io::OpenMode::create).value()->write(0, as_bytes(bytes)));
+    EXPECT_EQ(reserve(), kept - bytes.size());
+    ASSERT_TRUE(metadata->remove("/data/log"));
+    EXPECT_EQ(reserve(), kept);
+  }
+}
+
+TEST_F(ReserveTest, WriteBeyondItFails) {
+  ASSERT_TRUE(space.keep());
+  leave_free(0);
+  const auto log = metadata->open("/data/log", io::OpenMode::create).value();
+  EXPECT_EQ(log->write(0, as_bytes(std::string(kept + 1, 'x'))).error().code, ErrorCode::out_of_space);
 }
 
 // Simulates an exhausted quota, where the disk still reports free space.
 TEST_F(ReserveTest, IsReleasedWhenWritesFailDespiteFreeSpace) {
-  ASSERT_TRUE(keep_reserve(disk, "/data", default_reserve));
+  ASSERT_TRUE(space.keep());
   disk.fail({.call = sim::Call::write, .code = ErrorCode::out_of_space});
-  use_reserve(disk, log, "/data", default_reserve);
-  EXPECT_FALSE(reserve());
+  EXPECT_TRUE(metadata->open("/data/log", io::OpenMode::create).value()->write(0, as_bytes("commit")));
+  EXPECT_LT(reserve(), kept);
 }
 
 TEST_F(ReserveTest, IsRecreatedOnlyWithEnoughFreeSpace) {
   leave_free(kept * reserve_recreate_factor - 1);
-  ASSERT_TRUE(keep_reserve(disk, "/data", default_reserve));
+  ASSERT_TRUE(space.keep());
   EXPECT_FALSE(reserve());
   ASSERT_TRUE(disk.remove("/data/images"));
-  ASSERT_TRUE(keep_reserve(disk, "/data", default_reserve));
+  ASSERT_TRUE(space.keep());
   EXPECT_EQ(reserve(), kept);
 }
 
-TEST_F(ReserveTest, WriteErrorLeavesNoPartialFile) {
-  for (std::uint64_t nth = 1; nth <= 4; ++nth) {
-    disk.fail({.call = sim::Call::write, .nth = nth, .code = ErrorCode::out_of_space});
-    const auto made = keep_reserve(disk, "/data", default_reserve);
-    EXPECT_EQ(made.has_value(), reserve().has_value()) << nth;
-    disk.clear_faults();
-    (void)disk.remove("/data/reserve");
-  }
+TEST_F(ReserveTest, IsCompletedAfterAFailedWrite) {
+  disk.fail({.call = sim::Call::write, .nth = 2, .code = ErrorCode::out_of_space});
+  ASSERT_TRUE(space.keep());
+  EXPECT_LT(reserve(), kept);
+  ASSERT_TRUE(space.keep());
+  EXPECT_EQ(reserve(), kept);
 }
 
 }  // namespace

@@ -42,7 +42,6 @@ class BucketBootstrap final : public MemberBootstrap {
   Result<std::string> join_url() const override {
     return node::not_on_a_bucket("start the new node with the same configuration, and it joins");
   }
-  io::Task<Result<std::string>> backup(std::string) override { co_return node::not_on_a_bucket("use `hansa backup`"); }
   void add_numbers(metrics::NodeNumbers& numbers) const override;
 
  private:

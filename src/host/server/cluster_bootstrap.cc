@@ -1,12 +1,9 @@
 #include "host/server/cluster_bootstrap.h"
 
-#include <fmt/core.h>
-
 #include <algorithm>
 
 #include "base/crypto/mac.h"
 #include "base/io/every.h"
-#include "cluster/managed_etcd/backup.h"
 #include "host/server/cluster_discovery.h"
 #include "host/server/container.h"
 #include "host/server/data_directory.h"
@@ -21,6 +18,7 @@
 namespace hansa::server {
 namespace {
 
+constexpr io::Duration etcd_reserve_interval = std::chrono::seconds(5);
 constexpr io::Duration etcd_stop_timeout = std::chrono::seconds(10);
 
 io::Task<void> run_stale_data_check(managed_etcd::ManagedEtcd* supervisor, managed_etcd::LocalIdentity own,
@@ -156,6 +154,8 @@ void ClusterBootstrap::prepare_metadata() {
   options.snapshot_directory = snapshot_directory(config_);
   const blob::disk::Headroom headroom(env_.disk, config_.storage.root, node::managed_etcd_headroom);
   options.check_space = [headroom](std::uint64_t bytes) { return headroom.check(bytes); };
+  etcd_reserve_.emplace(env_.disk, env_.clock, env_.log, options.etcd.data_dir);
+  options.before_restart = [this] { etcd_reserve_->before_start(); };
   etcd_ = std::make_unique<managed_etcd::ManagedEtcd>(
       managed_etcd::ManagedEtcd::Ports{.disk = env_.disk,
                                        .clock = env_.clock,
@@ -187,8 +187,10 @@ Result<void> ClusterBootstrap::check_addresses(const std::function<bool()>& stop
 }
 
 Result<void> ClusterBootstrap::start_etcd(const std::function<bool()>& stop) {
-  HANSA_TRY(const bool renewed, renew_certificate_if_needed());
-  if (renewed) {
+  const auto renewed = renew_certificate_if_needed();
+  // Renewal is due long before the expiry, and refresh() tries it again.
+  if (!renewed && renewed.error().code != ErrorCode::out_of_space) return renewed.error();
+  if (renewed.value_or(false)) {
     loaded_ = fingerprints();
     HANSA_CHECK(peers_->reload_tls());
     HANSA_CHECK(listener_->reload_tls());
@@ -323,6 +325,13 @@ void ClusterBootstrap::run(node::Node& node) {
       const auto diverged = [&node] { return node.status().metadata.value_or(meta::StoreHealth()).diverged; };
       etcd_->run(*scope_, node.metadata(), node.catalog(), use, diverged);
     }
+    if (etcd_reserve_) {
+      const auto keep = [this] {
+        return io::blocking(io::Pool::maintenance, [this] { return etcd_reserve_->keep(); });
+      };
+      scope_->spawn("reserve for etcd", io::every(io::now_and_after(etcd_reserve_interval), keep,
+                                                  {env_.log, LogLevel::warn, "failed to reserve disk space for etcd"}));
+    }
     scope_->spawn("care", refresh_loop());
     scope_->spawn("record the last contact",
                   contact_loop(node, env_.log, std::bind_front(&ClusterBootstrap::record_contact, this)));
@@ -346,7 +355,7 @@ void ClusterBootstrap::stop() {
   runtime_.reset();
 }
 
-// ---- Joins, backups and certificates ----
+// ---- Joins and certificates ----
 
 Result<std::string> ClusterBootstrap::join_url() const {
   if (!directory_ || !directory_->managed) {
@@ -402,21 +411,6 @@ io::Task<Result<std::string>> ClusterBootstrap::handle_join(std::string text, st
     env_.log.warn("rejected a join request", {{"address", client}, {"error", answer.error().message}});
   }
   co_return answer;
-}
-
-io::Task<Result<std::string>> ClusterBootstrap::backup(std::string file) {
-  if (!file.starts_with('/')) {
-    co_return make_error(ErrorCode::invalid, Subject::request, "the backup file must be an absolute path");
-  }
-  const auto endpoints = options().endpoints;
-  managed_etcd::BackupSource source;
-  HANSA_CO_TRY(source.channel, runtime_->channels()(endpoints.front()));
-  HANSA_CO_TRY(source.maintenance, runtime_->maintenance()(endpoints.front()));
-  source.prefix = options().prefix;
-  source.cluster = directory_ ? directory_->cluster : "";
-  HANSA_CO_TRY(const auto info, co_await managed_etcd::backup(env_.disk, env_.clock, std::move(source), file));
-  co_return fmt::format("wrote the metadata up to revision {} to {} ({} bytes); the backup does not contain blobs",
-                        info.revision, file, info.size);
 }
 
 void ClusterBootstrap::add_numbers(metrics::NodeNumbers& numbers) const {

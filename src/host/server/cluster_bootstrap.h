@@ -20,6 +20,7 @@
 #include "host/server/address_check.h"
 #include "host/server/cluster_join.h"
 #include "host/server/cluster_settings.h"
+#include "host/server/etcd_reserve.h"
 #include "host/server/http_url_prober.h"
 #include "host/server/member_bootstrap.h"
 #include "net/http/server/server.h"
@@ -50,7 +51,6 @@ class ClusterBootstrap final : public MemberBootstrap {
   void stop() override;
   const http::Handler* client_port_handler() const override { return nullptr; }
   Result<std::string> join_url() const override;
-  io::Task<Result<std::string>> backup(std::string file) override;
   // Adds the figures of the managed etcd, if there is one.
   void add_numbers(metrics::NodeNumbers& numbers) const override;
 
@@ -88,6 +88,7 @@ class ClusterBootstrap final : public MemberBootstrap {
   KeyRing secret_;
   bool addresses_checked_ = false;
   std::unique_ptr<meta::etcd::GrpcRuntime> runtime_;
+  std::optional<EtcdReserve> etcd_reserve_;  // Only with a managed etcd.
   std::unique_ptr<managed_etcd::ManagedEtcd> etcd_;
   node::PeerDirectory peer_directory_;
   std::unique_ptr<peer::HttpPeers> peers_;

@@ -48,9 +48,8 @@ class MemberBootstrap {
 
   // Returns the handler of the peer requests that arrive on the client port, or null if they have their own port.
   virtual const http::Handler* client_port_handler() const = 0;
-  // These return the answers of `hansa cluster token` and `hansa backup --snapshot`.
+  // Returns the answer of `hansa cluster token`.
   virtual Result<std::string> join_url() const = 0;
-  virtual io::Task<Result<std::string>> backup(std::string file) = 0;
   // Adds the figures that the node does not have.
   virtual void add_numbers(metrics::NodeNumbers& numbers) const = 0;
 };

@@ -1,6 +1,8 @@
 // Tests uploads on a single node that are larger than their buffer, which is written in halves (ADR 48).
 #include "host/node/testing/fixture.h"
 #include "registry/plane/upload_buffers.h"
+#include "registry/service.h"
+#include "registry/upload/staging_space.h"
 
 namespace hansa::node::testing {
 namespace {
@@ -57,6 +59,39 @@ TEST_F(LargeUploads, KeepBufferedBytesWhenBodyIsInterrupted) {
   ASSERT_TRUE(append(cut, text.size()));
   ASSERT_TRUE(finish());
   EXPECT_TRUE(fixture.pull_blob("team/app", digest(text)) == text);
+}
+
+TEST_F(LargeUploads, EndWhenTheyHaveFilledTheDisk) {
+  fixture.disk.fail({.call = sim::Call::write, .nth = 3, .code = ErrorCode::out_of_space});
+  EXPECT_TRUE(fails_with(append(0, text.size()), ErrorCode::out_of_space));
+  EXPECT_TRUE(fails_with(append(2 * write_size, text.size()), ErrorCode::not_found));
+}
+
+TEST_F(LargeUploads, GiveWayOnlyWhenIdleAndSpaceIsShort) {
+  auto& service = dynamic_cast<registry::RegistryService&>(fixture.registry());
+  const auto bytes_after = [&](io::Duration wait, bool is_short) {
+    fixture.world.run_for(wait);
+    EXPECT_TRUE(fixture.run(service.reclaim_uploads(is_short)));
+    return service.upload_bytes().total;
+  };
+  ASSERT_TRUE(append(0, text.size()));
+  EXPECT_EQ(service.upload_bytes().by_repository.at("team/app"), text.size());
+  EXPECT_EQ(bytes_after(registry::idle_limit_when_short / 2, true), text.size());
+  EXPECT_EQ(bytes_after(registry::idle_limit_when_short, false), text.size());
+  EXPECT_EQ(bytes_after({}, true), 0U);
+  EXPECT_TRUE(fails_with(finish(), ErrorCode::not_found));
+}
+
+TEST_F(LargeUploads, FromBeforeARestartAreCountedAndGiveWay) {
+  ASSERT_TRUE(append(0, text.size()));
+  fixture.restart();
+  auto& service = dynamic_cast<registry::RegistryService&>(fixture.registry());
+  ASSERT_TRUE(fixture.run(service.reclaim_uploads(true)));
+  EXPECT_EQ(service.upload_bytes().total, text.size());
+  fixture.world.run_for(registry::leftover_limit_when_short);
+  ASSERT_TRUE(fixture.run(service.reclaim_uploads(true)));
+  EXPECT_EQ(service.upload_bytes().total, 0U);
+  EXPECT_TRUE(fails_with(finish(), ErrorCode::not_found));
 }
 
 TEST_F(LargeUploads, ResumeAfterLastWholePieceWhenWriteFails) {

@@ -47,6 +47,17 @@ std::string parent_of(const std::string& path) {
   return slash == 0 ? "/" : path.substr(0, slash);
 }
 
+// ENOSPC also stands for a lack of inodes, which `df` does not show.
+Error creation_error(const char* what, const std::string& path) {
+  Error error = path_error(what, path);
+  struct statvfs info{};
+  if (error.code == ErrorCode::out_of_space && ::statvfs(parent_of(path).c_str(), &info) == 0 && info.f_files > 0 &&
+      info.f_favail == 0) {
+    error.message += " (the file system has no free inodes)";
+  }
+  return error;
+}
+
 class FlockedFile final : public DirectoryLock {
  public:
   FlockedFile(Descriptor fd, std::string path, Descriptor directory)
@@ -103,7 +114,7 @@ class PosixDisk final : public Disk {
 Result<std::unique_ptr<File>> PosixDisk::open(const std::string& path, OpenMode mode) {
   const bool secret = mode == OpenMode::create_private;
   Descriptor fd(open_retry(path, flags_of(mode), secret ? kPrivateMode : kFileMode));
-  if (fd.get() < 0) return path_error("open", path);
+  if (fd.get() < 0) return creation_error("open", path);
   // An existing file may have wider permissions.
   if (secret && ::fchmod(fd.get(), kPrivateMode) < 0) return path_error("chmod", path);
   if (mode == OpenMode::read) {  // open() accepts a directory only in this mode.
@@ -140,7 +151,7 @@ Result<void> PosixDisk::make_one(const std::string& path) {
   }
   const std::string parent = parent_of(path);
   if (parent != path) HANSA_CHECK(make_one(parent));
-  if (::mkdir(path.c_str(), kDirectoryMode) < 0 && errno != EEXIST) return path_error("make directory", path);
+  if (::mkdir(path.c_str(), kDirectoryMode) < 0 && errno != EEXIST) return creation_error("make directory", path);
   return sync_directory(parent);
 }
 
@@ -199,7 +210,7 @@ Result<DiskSpace> PosixDisk::space(const std::string& path) {
 Result<std::unique_ptr<DirectoryLock>> PosixDisk::lock(const std::string& directory) {
   const std::string path = directory + "/.lock";
   Descriptor fd(open_retry(path, O_RDWR | O_CREAT));
-  if (fd.get() < 0) return path_error("open", path);
+  if (fd.get() < 0) return creation_error("open", path);
   if (::flock(fd.get(), LOCK_EX | LOCK_NB) < 0) {
     if (errno != EWOULDBLOCK) return path_error("lock", path);
     std::array<char, kMaxPidText> text{};
@@ -210,7 +221,9 @@ Result<std::unique_ptr<DirectoryLock>> PosixDisk::lock(const std::string& direct
                           ": stop it first, or use another directory");
   }
   const std::string pid = std::to_string(::getpid());
-  if (::ftruncate(fd.get(), 0) < 0 || ::pwrite(fd.get(), pid.data(), pid.size(), 0) < 0) {
+  // The process id only improves a message, so a full disk may refuse it. Overwriting the old one needs no new block.
+  const bool written = ::pwrite(fd.get(), pid.data(), pid.size(), 0) >= 0;
+  if (::ftruncate(fd.get(), written ? std::ssize(pid) : 0) < 0 && errno != ENOSPC && errno != EDQUOT) {
     return path_error("write", path);
   }
   Descriptor handle(open_retry(directory, O_RDONLY | O_DIRECTORY));

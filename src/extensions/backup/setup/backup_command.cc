@@ -11,10 +11,10 @@
 #include "extensions/backup/prune.h"
 #include "extensions/backup/setup/backup_parts.h"
 #include "extensions/backup/setup/commands.h"
-#include "host/admin/admin_socket.h"
 #include "host/cli/command_parts.h"
 #include "host/cli/commands.h"
 #include "host/server/data_directory.h"
+#include "host/server/etcd_snapshot.h"
 
 namespace hansa::cli {
 namespace {
@@ -27,7 +27,7 @@ A backup contains private images and the records of API keys, so keep it private
 DESTINATION is a directory, a URL (s3://, gs://, azure://) whose query sets keys of storageDriver,
 or a configuration file with storage.storageDriver.
 
-With --snapshot, a running member writes only a snapshot of its managed etcd, to the files
+With --snapshot, the command writes only a snapshot of a member's etcd, to the files
 DESTINATION and DESTINATION.json.
 
 Examples:
@@ -111,17 +111,20 @@ Result<void> verify_generation(OfflineNode& host, backup::Destination& destinati
                         "registry still has them");
 }
 
-// The server writes the file, because only it has the certificates for etcd.
-Result<void> save_snapshot(const BackupArguments& arguments) {
+Result<void> save_snapshot(const BackupArguments& arguments, Logger& log) {
   HANSA_TRY(const auto config, load_or_default(arguments.config));
-  HANSA_TRY(const std::string answer, admin::request_answer(server::node_directory(config),
-                                                            "cluster backup " + absolute_path(arguments.destination)));
-  std::printf("%s\n", answer.c_str());
+  OfflineNode offline(config, log);
+  Result<std::string> answer = std::string();
+  with_stop_signals([&](const auto& stop) {
+    answer = server::save_etcd_snapshot(offline.ports(), config, absolute_path(arguments.destination), stop);
+  });
+  if (!answer) return answer.error();
+  std::printf("%s\n", answer->c_str());
   return {};
 }
 
 Result<void> run_backup(const BackupArguments& arguments, Logger& log) {
-  if (arguments.snapshot) return save_snapshot(arguments);
+  if (arguments.snapshot) return save_snapshot(arguments, log);
   const bool reads_registry = !arguments.list && !arguments.verify && !arguments.prune;
   HANSA_TRY(const auto config, reads_registry ? load_or_default(arguments.config) : config::Config());
   if (reads_registry) {

@@ -20,6 +20,9 @@ namespace {
 
 using CommitCompletion = io::Completion<Result<CommitOutcome>>;
 
+// Stands for the leases of the previous process. Writer::leased_keys() returns all leased keys for it.
+constexpr LeaseId earlier_leases = 0;
+
 class RealStore final : public Store {
  public:
   RealStore(io::Disk& disk, io::Clock& clock, Logger& log, StoreOptions options, std::vector<Projection*> projections)
@@ -31,10 +34,15 @@ class RealStore final : public Store {
   ~RealStore() override { close(); }
 
   Result<void> open() {
+    vfs_.allow_backlog(options_.database.path, 0);  // An acknowledged commit must be on the disk.
     HANSA_CHECK(lock_database_file());
     HANSA_TRY(const bool unclean, vfs_.rewrite_wal(options_.database.path));
     if (unclean && options_.database.full_sync) HANSA_CHECK(check_previous_wal());
     HANSA_CHECK(writer_.open(unclean));
+    if (auto dropped = writer_.drop_leased_keys(); !dropped) {
+      if (dropped.error().code != ErrorCode::out_of_space) return dropped;
+      unfinished_leases_.push_back(earlier_leases);  // Reads work without it.
+    }
     if (lock_ == nullptr) HANSA_CHECK(lock_database_file());  // The file did not exist before.
     revision_ = writer_.revision();
     feed_->start_at(revision_);
@@ -141,7 +149,7 @@ Result<void> RealStore::lock_database_file() {
 // Must run before SQLite opens the WAL, because SQLite silently drops everything after a corrupt frame.
 Result<void> RealStore::check_previous_wal() {
   const std::string path = options_.database.path + "-wal";
-  HANSA_TRY(auto log, vfs_.disk().open(path, io::OpenMode::write));
+  HANSA_TRY(auto log, vfs_.open(path, io::OpenMode::write));
   HANSA_TRY(auto database, vfs_.disk().open(options_.database.path, io::OpenMode::read));
   HANSA_TRY(const LogUse use, check_log(*log, *database, path));
   if (use == LogUse::read) return {};
@@ -252,6 +260,14 @@ bool RealStore::work_once() {
   ended.insert(ended.end(), unfinished_leases_.begin(), unfinished_leases_.end());
   unfinished_leases_.clear();
   for (const LeaseId lease : ended) drop_keys_of(lease);
+  // Lease ids restart in each process, so no key may get a lease until the earlier keys are gone.
+  if (std::ranges::count(unfinished_leases_, earlier_leases) > 0) {
+    unfinished_leases_ = {earlier_leases};
+    const Error full =
+        make_error(ErrorCode::out_of_space, Subject::file, "the disk of " + options_.database.path + " is full");
+    for (const Waiting& waiting : group) waiting.completion->complete(full);
+    return true;
+  }
   apply_group(group);
   return true;
 }

@@ -10,6 +10,7 @@
 #include <new>
 
 #include "store/meta/sqlite/coalescing_file.h"
+#include "store/meta/sqlite/log_backlog.h"
 #include "store/meta/sqlite/log_check.h"
 #include "store/meta/sqlite/vfs_state.h"
 
@@ -244,11 +245,10 @@ int open_file(sqlite3_vfs* vfs, const char* path, sqlite3_file* file, int flags,
   auto* handle = new (file) Handle{};
   // temp_store=MEMORY keeps temporary files in memory, so a request for one is a configuration error.
   if (path == nullptr) return SQLITE_CANTOPEN;
-  io::Disk& disk = unwrap(vfs).disk();
   io::OpenMode mode = io::OpenMode::write;
   if ((flags & SQLITE_OPEN_READONLY) != 0) mode = io::OpenMode::read;
   if ((flags & SQLITE_OPEN_CREATE) != 0) mode = io::OpenMode::create;
-  auto opened = disk.open(path, mode);
+  auto opened = unwrap(vfs).open(path, mode);
   if (!opened) return code_of(opened.error(), SQLITE_CANTOPEN);
   auto open = std::make_unique<OpenFile>();
   open->vfs = &unwrap(vfs);
@@ -269,7 +269,7 @@ int open_file(sqlite3_vfs* vfs, const char* path, sqlite3_file* file, int flags,
 int delete_file(sqlite3_vfs* vfs, const char* path, int sync_directory) {
   io::Disk& disk = unwrap(vfs).disk();
   unwrap(vfs).state_of(path)->forget_from(0);
-  auto removed = disk.remove(path);
+  auto removed = unwrap(vfs).remove(path);
   if (!removed) return removed.error().code == ErrorCode::not_found ? SQLITE_IOERR_DELETE_NOENT : SQLITE_IOERR_DELETE;
   if (sync_directory != 0 && !disk.sync_directory(directory_of(path))) return SQLITE_IOERR_DIR_FSYNC;
   return SQLITE_OK;
@@ -319,6 +319,21 @@ int last_error(sqlite3_vfs*, int, char*) {
   return 0;
 }
 
+// Writes the content of a file again, syncs it and returns its size.
+Result<std::uint64_t> rewrite_file(io::File& file) {
+  constexpr std::size_t piece_bytes = 256 * KiB;
+  std::vector<std::byte> piece(piece_bytes);
+  std::uint64_t offset = 0;
+  while (true) {
+    HANSA_TRY(const std::size_t count, file.read(offset, piece));
+    if (count == 0) break;
+    HANSA_CHECK(file.write(offset, ConstBytes(piece).first(count)));
+    offset += count;
+  }
+  HANSA_CHECK(file.sync());
+  return offset;
+}
+
 // SQLite's memory statistics, which Hansa does not use, take a process-wide lock on every allocation. They can be
 // disabled only before SQLite is first used. If that fails, it only costs performance.
 void disable_memory_statistics() {
@@ -362,24 +377,32 @@ std::shared_ptr<Vfs::PathState> Vfs::state_of(const std::string& path) {
   return state;
 }
 
+void Vfs::allow_backlog(const std::string& path, std::uint64_t limit) {
+  backlog_ = std::make_unique<LogBacklog>(disk_, path + "-wal", limit);
+}
+
+Result<std::unique_ptr<io::File>> Vfs::open(const std::string& path, io::OpenMode mode) {
+  return backlog_ && path == backlog_->path() ? backlog_->open(mode) : disk_.open(path, mode);
+}
+
+Result<void> Vfs::remove(const std::string& path) {
+  if (backlog_ && path == backlog_->path()) backlog_->forget();
+  return disk_.remove(path);
+}
+
 Result<bool> Vfs::rewrite_wal(const std::string& path) {
-  constexpr std::size_t piece_bytes = 256 * KiB;
-  const std::string wal = path + "-wal";
-  auto opened = disk_.open(wal, io::OpenMode::write);
+  auto opened = disk_.open(path + "-wal", io::OpenMode::write);
   if (!opened && opened.error().code == ErrorCode::not_found) return false;
   if (!opened) return opened.error();
-  io::File& file = **opened;
-  std::vector<std::byte> piece(piece_bytes);
-  std::uint64_t offset = 0;
-  while (true) {
-    HANSA_TRY(const std::size_t count, file.read(offset, piece));
-    if (count == 0) break;
-    HANSA_CHECK(file.write(offset, ConstBytes(piece).first(count)));
-    offset += count;
+  auto size = rewrite_file(**opened);
+  // A copy-on-write file system needs space even to overwrite a file.
+  if (!size && size.error().code == ErrorCode::out_of_space && backlog_) {
+    HANSA_CHECK(backlog_->hold_all());
+    size = (*opened)->size();
   }
-  HANSA_CHECK(file.sync());
+  if (!size) return size.error();
   HANSA_CHECK(disk_.sync_directory(directory_of(path)));
-  return offset > 0;
+  return *size > 0;
 }
 
 }  // namespace hansa::meta::sqlite

@@ -34,6 +34,8 @@ namespace hansa::meta::sqlite {
 inline constexpr int page_size = 4096;  // In bytes. It is a constant so that a corrupt header cannot change it.
 inline constexpr int page_reserve = 8;  // The size of the checksum at the end of each page, in bytes.
 
+class LogBacklog;
+
 class Vfs {
  public:
   // Use `coalesced` only if every commit is synced (see coalescing_file.h).
@@ -50,6 +52,12 @@ class Vfs {
   LogWrites log_writes() const { return log_writes_; }
   std::shared_ptr<PathState> state_of(const std::string& path);
 
+  // Lets the database at `path` be opened on a full disk, and keep `limit` bytes of its WAL in memory (log_backlog.h).
+  // Call it at most once, before any other method.
+  void allow_backlog(const std::string& path, std::uint64_t limit);
+  // Open and remove a file, together with its backlog if it has one.
+  Result<std::unique_ptr<io::File>> open(const std::string& path, io::OpenMode mode);
+  Result<void> remove(const std::string& path);
   // Rewrites and syncs the WAL of the database at `path`. Call it before the first connection. Returns true if there
   // was a WAL, which means that the previous process did not close the database.
   Result<bool> rewrite_wal(const std::string& path);
@@ -64,6 +72,7 @@ class Vfs {
   const LogWrites log_writes_;
   std::string name_;
   std::unique_ptr<sqlite3_vfs> vfs_;
+  std::unique_ptr<LogBacklog> backlog_;  // May be null.
   Mutex mutex_;
   std::map<std::string, std::weak_ptr<PathState>> states_ HANSA_GUARDED_BY(mutex_);
   std::atomic<bool> found_damage_ = false;

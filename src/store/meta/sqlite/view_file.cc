@@ -1,9 +1,12 @@
 #include "store/meta/sqlite/view_file.h"
+#include "store/meta/sqlite/log_backlog.h"
 
 namespace hansa::meta::sqlite {
 
 struct ViewFile::Opened {
-  Opened(io::Disk& disk, io::Clock& clock, const DatabaseOptions& options) : vfs(disk, clock), readers(vfs, options) {}
+  Opened(io::Disk& disk, io::Clock& clock, const DatabaseOptions& options) : vfs(disk, clock), readers(vfs, options) {
+    vfs.allow_backlog(options.path, max_log_backlog);
+  }
   Vfs vfs;
   ReaderPool readers;
 };

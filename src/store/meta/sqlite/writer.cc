@@ -14,8 +14,7 @@ Result<void> Writer::open(bool check) {
   HANSA_TRY(const auto revision, get_meta(*connection_, "revision"));
   revision_ = static_cast<Revision>(revision);
   if (check) HANSA_CHECK(check_structure(*connection_));
-  HANSA_CHECK(prepare_projections(*connection_, projections_, revision_));
-  return drop_leased_keys();
+  return prepare_projections(*connection_, projections_, revision_);
 }
 
 Result<std::vector<std::string>> Writer::leased_keys(LeaseId lease) {
@@ -38,6 +37,7 @@ Result<void> Writer::drop_leased_keys() {
     keys.resize(keys.size() - count);
     auto outcomes = apply({&commit, 1});
     if (!outcomes[0].result) return outcomes[0].result.error();
+    if (outcomes[0].failure) return *outcomes[0].failure;
   }
   return {};
 }
@@ -88,7 +88,8 @@ Result<void> Writer::overwrite_failed_commit() {
   if (done) return done;
   roll_back();
   needs_reopen_ = true;
-  return done;
+  // begin() has durably emptied the WAL, so the failed transaction is gone although this one did not fit.
+  return done.error().code == ErrorCode::out_of_space ? Result<void>() : done;
 }
 
 std::vector<Writer::Outcome> Writer::after_failed_commit(Attempt attempt) {
@@ -113,6 +114,7 @@ std::vector<Writer::Outcome> Writer::after_failed_commit(Attempt attempt) {
       outcome.result = error;
     } else {
       outcome.result = CommitOutcome{.status = CommitStatus::unknown, .revision = 0};
+      outcome.failure = error;
     }
   }
   return std::move(attempt.outcomes);

@@ -20,15 +20,18 @@ class Writer {
  public:
   struct Outcome {
     Result<CommitOutcome> result = CommitOutcome{};
-    ChangeSet changes;  // Empty unless committed.
+    ChangeSet changes;                            // Empty unless committed.
+    std::optional<Error> failure = std::nullopt;  // Why the status is CommitStatus::unknown.
   };
 
   Writer(Vfs& vfs, DatabaseOptions options, std::vector<Projection*> projections, Logger& log)
       : vfs_(vfs), options_(std::move(options)), projections_(std::move(projections)), log_(log) {}
 
-  // Opens or creates the database, rebuilds new projections and deletes the leased keys of the previous process. Set
-  // `check` after an unclean shutdown to run check_structure().
+  // Opens or creates the database and rebuilds new projections. It writes nothing if neither is needed. Set `check`
+  // after an unclean shutdown to run check_structure().
   Result<void> open(bool check);
+  // Deletes the leased keys of the previous process. Call it before the first commit.
+  Result<void> drop_leased_keys();
   Revision revision() const { return revision_; }
 
   // Applies `commits` in one transaction. An error that one commit causes, such as a rejection by a projection, does
@@ -40,8 +43,6 @@ class Writer {
   Result<std::vector<std::string>> leased_keys(LeaseId lease);
 
  private:
-  Result<void> drop_leased_keys();
-
   // The result of one BEGIN ... COMMIT. An error before COMMIT leaves the database unchanged.
   struct Attempt {
     std::vector<Outcome> outcomes;
