@@ -53,7 +53,7 @@ class Reachability::SizeWalk {
       pending_.pop_back();
       HANSA_CHECK(manifest == pushed ? visit_pushed(manifest) : visit_stored(manifest));
     }
-    // A foreign layer can declare any size.
+    // An imported manifest can declare any size.
     std::uint64_t total = 0;
     for (const auto& [id, size] : sizes_) total += std::min(size, std::numeric_limits<std::uint64_t>::max() - total);
     return total;
@@ -77,9 +77,16 @@ class Reachability::SizeWalk {
     known = std::max(known, size);
   }
 
-  void add_reference(Id digest, ReferenceKind kind, std::uint64_t size) {
-    if (kind == ReferenceKind::child) return reach(digest);
-    add_size(digest, size);
+  Result<void> add_reference(Id digest, ReferenceKind kind, std::uint64_t size) {
+    if (kind == ReferenceKind::child) {
+      reach(digest);
+    } else if (kind == ReferenceKind::foreign) {
+      HANSA_TRY(const Id stored, view_.lookup("SELECT size FROM catalog_link WHERE digest=?1 AND repo=?2 AND gone=0", digest, repo_));
+      add_size(digest, unsigned_of(stored));
+    } else {
+      add_size(digest, size);
+    }
+    return {};
   }
 
   Result<void> reach_tags(const TagFilter& counts) {
@@ -102,7 +109,7 @@ class Reachability::SizeWalk {
     add_size(manifest, push_->manifest.size);
     for (const ReferenceItem& item : references_of(push_->manifest)) {
       HANSA_TRY(const Id digest, id_of(item.descriptor.digest));
-      add_reference(digest, item.kind, item.descriptor.size);
+      HANSA_CHECK(add_reference(digest, item.kind, item.descriptor.size));
     }
     return {};
   }
@@ -125,8 +132,8 @@ class Reachability::SizeWalk {
     while (true) {
       HANSA_TRY(const bool row, references.step());
       if (!row) return {};
-      add_reference(references.column_int(0), static_cast<ReferenceKind>(references.column_int(1)),
-                    unsigned_of(references.column_int(2)));
+      HANSA_CHECK(add_reference(references.column_int(0), static_cast<ReferenceKind>(references.column_int(1)),
+                    unsigned_of(references.column_int(2))));
     }
   }
 

@@ -38,8 +38,8 @@ class Reachability {
   Result<bool> tag_keeps_blob(const oci::RepositoryName& name, const oci::Digest& digest);
 
   // Returns the total size of the distinct manifests, configs and layers that the tags selected by `counts` reach,
-  // according to their descriptors. With `push`, returns the size after that push. Foreign layers count, and absent
-  // children of an index do not. The time is proportional to the number of references, so call it on a pool thread.
+  // according to their descriptors. With `push`, returns the size after that push. Absent foreign layers and
+  // children do not count. The time is proportional to the number of references, so call it on a pool thread.
   // Fails with ErrorCode::unavailable if it reaches a manifest whose references are not loaded (H15).
   Result<std::uint64_t> tagged_bytes(const oci::RepositoryName& name, const TagFilter& counts,
                                      const Push* push = nullptr);

@@ -1,8 +1,8 @@
-// The bytes that a namespace stores: the distinct manifests, configs and layers of all its repositories, with or
-// without tags. Foreign layers and the children of indexes count with their declared sizes, because they keep uploaded
-// blobs too. Mirrored manifests do not count, because any reader can add them, nor does deleted content.
+// The account of space: the bytes that the registry and each namespace store, by what keeps them (view/space.h). A
+// namespace is the first component of repository names here, and the empty name stands for the registry. A foreign layer
+// or the child of an index counts only while it is stored.
 //
-// The view keeps the sum, so the time of these queries does not depend on the size of the namespace. They have the
+// The view keeps the sums, so the time of these queries does not depend on what is stored, unless noted. They have the
 // errors and the thread rule of Snapshot.
 #pragma once
 
@@ -10,8 +10,11 @@
 #include <set>
 #include <string_view>
 #include <utility>
+#include <string>
+#include <vector>
 
 #include "catalog/query/snapshot.h"
+#include "catalog/view/space.h"
 
 namespace hansa::catalog {
 
@@ -24,8 +27,13 @@ constexpr std::string_view namespace_of(std::string_view repository) {
 }
 
 struct NamespaceUsage {
-  std::uint64_t bytes = 0;
+  std::uint64_t bytes = 0;  // Space::images(), which a quota limits.
   bool complete = true;  // False while the references of one of its manifests are not loaded (H15).
+};
+
+struct NamedSpace {
+  std::string name;
+  Space space;
 };
 
 class Usage {
@@ -33,7 +41,7 @@ class Usage {
   explicit Usage(Snapshot& view) : view_(view) {}
 
   Result<NamespaceUsage> of(std::string_view name);
-  // Returns the distinct bytes of the deleted images that are neither collected nor purged, as the history keeps them.
+  // Returns the bytes that only the history keeps.
   Result<std::uint64_t> kept_by(std::string_view name);
   // Returns by how many bytes the usage grows if `manifest` is pushed to a repository of the namespace.
   // With `assumed`, the content in it is taken as counted already, and that of the manifest is added to it.
@@ -41,9 +49,30 @@ class Usage {
   Result<std::uint64_t> added_by(std::string_view name, const oci::Digest& digest, const oci::Manifest& manifest,
                                  Content* assumed = nullptr);
 
- private:
-  Result<bool> counts(std::string_view name, const oci::Digest& digest, std::uint64_t size);
+  Result<Space> space_of(std::string_view name);
+  Result<BlobUses> uses_of(std::string_view name, const oci::Digest& digest, std::uint64_t size);
+  // Returns the bytes of the pushed blobs that no manifest or tombstone of their repository references.
+  Result<std::uint64_t> unattached_in(const oci::RepositoryName& repository);
+  // Lists the namespaces that have ever stored something, in the order of their names.
+  Result<std::vector<NamedSpace>> spaces_after(std::string_view after, std::size_t limit);
+  // Lists the namespaces that store the most. It reads a row for each namespace.
+  Result<std::vector<NamedSpace>> largest(std::size_t limit);
+  // Returns the namespace whose history keeps the most, or empty text.
+  Result<std::string> keeping_most();
+  // Returns the size of this node's database, which has the records and the view.
+  Result<std::uint64_t> database_bytes();
 
+  // A pushed manifest to which no tag leads, or a blob of unattached_in().
+  enum class Loose : std::uint8_t { manifest, blob };
+  using Item = std::pair<oci::RepositoryName, oci::Digest>;
+  // Lists them in order. It reads a row for each repository that it passes, and all items of the last one.
+  Result<std::vector<Item>> loose_items(Loose kind, std::string_view name, const std::optional<Item>& after,
+                                        std::size_t limit);
+  Result<bool> is_untagged(const Item& manifest);
+  // Returns true if the manifest has lost a tag, an index or its subject since its record was last written.
+  Result<bool> is_left_over(const Item& manifest);
+
+ private:
   Snapshot& view_;
 };
 

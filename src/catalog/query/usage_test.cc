@@ -3,6 +3,8 @@
 
 #include <gtest/gtest.h>
 
+#include "catalog/plan/plan_history.h"
+#include "catalog/query/history.h"
 #include "catalog/testing/fixture.h"
 
 namespace hansa::catalog {
@@ -54,7 +56,7 @@ TEST(Usage, NoKindOfReferenceKeepsMoreThanItCounts) {
   fixture.put("team/a", "m", manifest, {"v1"});
   fixture.put("team/a", "i", testing::index({"m", later}), {"v2"});
   fixture.link("team/a", later);
-  EXPECT_EQ(usage_of(fixture, "team"), 100U + 7 + 1 + 200 + 100);
+  EXPECT_EQ(usage_of(fixture, "team"), 100U + 7 + 200);
   {
     auto view = fixture.now();
     EXPECT_EQ(Usage(view).added_by("team", testing::digest("n"), *testing::image({later})).value(), 600U);
@@ -63,6 +65,82 @@ TEST(Usage, NoKindOfReferenceKeepsMoreThanItCounts) {
   fixture.sweep("team/a");
   EXPECT_TRUE(fixture.now().blob(testing::name("team/a"), testing::digest("foreign")).value());
   EXPECT_FALSE(fixture.now().blob(testing::name("team/a"), testing::digest(later)).value());
+}
+
+Space space_in(testing::Fixture& fixture, std::string_view name = "team") {
+  auto view = fixture.now();
+  return Usage(view).space_of(name).value();
+}
+
+TEST(Usage, FollowsAnImageWithItsChildAndSignatureThroughEveryPart) {
+  testing::Fixture fixture;
+  HistoryRules rules = keeping_rules();
+  fixture.catalog->set_history(&rules);
+  fixture.link("team/a", "layer");
+  EXPECT_EQ(space_in(fixture), Space{.unattached = 5});
+  fixture.put("team/a", "m", testing::image({"layer"}));
+  fixture.put("team/a", "s", testing::referrer("m", "signature"));
+  EXPECT_EQ(space_in(fixture), Space{.untagged = 205});
+  fixture.put("team/a", "i", testing::index({"m"}), {"v1"});
+  EXPECT_EQ(space_in(fixture), Space{.tagged = 405});
+  fixture.must(fixture.deleting_tag("team/a", "v1"));
+  EXPECT_EQ(space_in(fixture), Space{.untagged = 405});
+  const auto collect = [&fixture] {
+    for (int level = 0; level < 5; ++level) {
+      fixture.tick(12);
+      fixture.sweep("team/a");
+    }
+  };
+  collect();
+  EXPECT_EQ(space_in(fixture), Space{.kept = 405});
+  fixture.close();
+  fixture.open(2);
+  EXPECT_EQ(space_in(fixture), Space{.kept = 405}) << "after a rebuild of the view";
+  fixture.must([](const Planning& planning) {
+    const std::vector keys{History(planning.view).oldest_keeping("team/a", 1).value().at(0).key};
+    return plan_release_entries(planning, keys);
+  });
+  EXPECT_EQ(space_in(fixture), Space{.waiting = 405});
+  collect();
+  EXPECT_EQ(space_in(fixture, ""), Space{});
+}
+
+TEST(Usage, TheRegistryCountsWhatNamespacesShareOnce) {
+  testing::Fixture fixture;
+  for (const char* repository : {"team/a", "other/a"}) fixture.link(repository, "layer");
+  fixture.put("team/a", "m", testing::image({"layer"}), {"v1"});
+  EXPECT_EQ(space_in(fixture, "other"), Space{.unattached = 5});
+  fixture.must(fixture.deleting_blob("other/a", "layer"));
+  EXPECT_EQ(space_in(fixture, "other"), Space{.waiting = 5});
+  EXPECT_EQ(space_in(fixture, ""), Space{.tagged = 105});
+}
+
+TEST(Usage, AnIndexThatListsItsSubjectDoesNotStayTagged) {
+  testing::Fixture fixture;
+  fixture.put("team/a", "m", testing::image({}), {"v1"});
+  auto index = testing::index({"m"});
+  index->subject = index->children.front();
+  fixture.put("team/a", "i", index);
+  EXPECT_EQ(space_in(fixture), Space{.tagged = 300});
+  fixture.must(fixture.deleting_tag("team/a", "v1"));
+  EXPECT_EQ(space_in(fixture), Space{.untagged = 300});
+}
+
+TEST(Usage, ListsTheLooseItemsOfOneNamespaceInPages) {
+  testing::Fixture fixture;
+  for (const char* repository : {"team", "team-b/a", "team/a", "teams"}) {
+    for (const char* blob : {"layer", "x", "y"}) fixture.link(repository, blob);
+    fixture.put(repository, "tagged", testing::image({"layer"}), {"v1"});
+    for (const char* id : {"m", "n"}) fixture.put(repository, id, testing::image({}));
+  }
+  auto view = fixture.now();
+  Usage usage(view);
+  EXPECT_EQ(usage.unattached_in(testing::name("team/a")).value(), 2U);
+  for (const auto kind : {Usage::Loose::manifest, Usage::Loose::blob}) {
+    EXPECT_EQ(usage.loose_items(kind, "", std::nullopt, 100).value().size(), 8U);
+    const auto first = usage.loose_items(kind, "team", std::nullopt, 3).value();
+    EXPECT_EQ(usage.loose_items(kind, "team", first.at(2), 3).value().size(), 1U);
+  }
 }
 
 TEST(Usage, CountsAMirroredManifestOnlyOnceAClientHasPushedIt) {

@@ -7,7 +7,6 @@
 #include "catalog/view/activity_tables.h"
 #include "catalog/view/interning.h"
 #include "catalog/view/release.h"
-#include "catalog/view/usage_counter.h"
 
 namespace hansa::catalog {
 namespace {
@@ -47,7 +46,11 @@ Result<void> Applier::skip_unreadable(std::int64_t repository) {
 }
 
 Result<void> Applier::change(const meta::Change& change) {
-  if (change.now.key.starts_with(activity_prefix)) return apply_activity(connection_, change);
+  if (change.now.key.starts_with(activity_prefix)) {
+    HANSA_CHECK(usage_.note_holds(change.now.key));
+    HANSA_CHECK(apply_activity(connection_, change));
+    return usage_.note_holds(change.now.key);
+  }
   const KeyParts parts = split_key(change.now.key);
   switch (parts.kind) {
     case KeyKind::delete_guard:
@@ -70,6 +73,7 @@ Result<void> Applier::change(const meta::Change& change) {
 }
 
 Result<void> Applier::finish() {
+  HANSA_CHECK(usage_.finish());
   for (const auto& [repository, delta] : deltas_) HANSA_CHECK(flush(repository, delta));
   for (const std::int64_t digest : maybe_free_) HANSA_CHECK(release(digest));
   return {};
@@ -91,8 +95,7 @@ Result<void> Applier::manifest(const meta::Change& change, std::int64_t reposito
                         : record.pushed_by == adoption_user ? Origin::imported
                                                             : Origin::pushed;
   HANSA_CHECK(update.bind(6, static_cast<std::int64_t>(origin)).run());
-  const Counted counted = parent.loaded ? Counted::everything : Counted::body;
-  HANSA_CHECK(count_usage(connection_, parent.id, origin == Origin::mirrored ? Counted::nothing : counted));
+  usage_.note_parent(parent.id);
   deltas_[repository].count(origin, 1);
   if (parent.manifest_create != 0) deltas_[repository].count(parent.origin, -1);
   if (parent.manifest_create != 0 || parent.subject == 0) return {};
@@ -104,13 +107,11 @@ Result<void> Applier::manifest_removed(std::int64_t repository, const oci::Diges
   HANSA_TRY(ParentRow parent, find_parent(repository, id));
   if (parent.id == 0 || parent.manifest_create == 0) return {};
   deltas_[repository].count(parent.origin, -1);
-  HANSA_CHECK(count_usage(connection_, parent.id, Counted::nothing));
   parent.manifest_create = 0;
   if (parent.subject != 0) HANSA_CHECK(drop_referrer(repository, parent.subject, digest));
   // The tombstone's key sorts first and was already applied, so this never drops references that are still needed.
   if (parent.tombstone_mod == 0) return drop_parent(repository, id, parent);
-  if (parent.loaded && parent.origin != Origin::mirrored)
-    HANSA_CHECK(count_usage(connection_, parent.id, Counted::kept));
+  usage_.note_parent(parent.id);
   HANSA_TRY(auto update,
             connection_.prepare("UPDATE catalog_holder SET manifest_create=0, manifest_mod=0 WHERE id=?1"));
   update.bind(1, parent.id);
@@ -127,10 +128,7 @@ Result<void> Applier::tombstone(const meta::Change& change, std::int64_t reposit
     HANSA_TRY(parent, find_parent(repository, id));
     if (parent.id == 0 || parent.tombstone_mod == 0) return {};
     deltas_[repository].tombstones -= 1;
-    if (parent.manifest_create == 0) {
-      HANSA_CHECK(count_usage(connection_, parent.id, Counted::nothing));
-      return drop_parent(repository, id, parent);
-    }
+    if (parent.manifest_create == 0) return drop_parent(repository, id, parent);
   } else {
     ManifestTombstone unreadable;
     unreadable.manifest = unreadable_manifest();
@@ -140,9 +138,9 @@ Result<void> Applier::tombstone(const meta::Change& change, std::int64_t reposit
     HANSA_TRY(parent, ensure_parent(repository, digest, manifest_key, record.manifest));
     if (parent.tombstone_mod == 0) deltas_[repository].tombstones += 1;
     state = record.state;
-    if (parent.manifest_create == 0) {
-      const bool counts = state != TombstoneState::purged && parent.loaded && record.manifest.upstream.empty();
-      HANSA_CHECK(count_usage(connection_, parent.id, counts ? Counted::kept : Counted::nothing));
+    if (parent.manifest_create == 0 && !record.manifest.upstream.empty()) {  // This view may never have seen it.
+      HANSA_TRY(auto origin, connection_.prepare("UPDATE catalog_holder SET origin=?2 WHERE id=?1"));
+      HANSA_CHECK(origin.bind(1, parent.id).bind(2, static_cast<std::int64_t>(Origin::mirrored)).run());
     }
     released = deleted_revision = record.deleted_at(change.now.mod);
     if (record.swept && parent.manifest_create != 0) {
@@ -150,6 +148,7 @@ Result<void> Applier::tombstone(const meta::Change& change, std::int64_t reposit
       HANSA_TRY(released, unreferenced_since(connection_, repository, id, deleted_revision));
     }
   }
+  usage_.note_parent(parent.id);
   HANSA_TRY(auto update,
             connection_.prepare("UPDATE catalog_holder SET grave_mod=?2, lost=max(lost, ?3), state=?4 WHERE id=?1"));
   update.bind(1, parent.id).bind(2, signed_of(deleted_revision)).bind(3, signed_of(released));
@@ -240,6 +239,7 @@ Result<bool> Applier::load(std::int64_t repository, std::int64_t parent, const s
   update.bind(1, parent);
   HANSA_CHECK(update.run());
   deltas_[repository].unloaded -= 1;
+  if (record.details_in_body) HANSA_CHECK(usage_.note_dependents(parent));  // It may have marks already.
   return true;
 }
 
@@ -255,6 +255,7 @@ Result<void> Applier::insert_reference(std::int64_t repository, std::int64_t par
 }
 
 Result<void> Applier::drop_parent(std::int64_t repository, std::int64_t digest, const ParentRow& parent) {
+  HANSA_CHECK(usage_.remove_parent(parent.id));
   {
     HANSA_TRY(auto referenced, connection_.prepare("SELECT digest FROM catalog_ref WHERE holder=?1"));
     referenced.bind(1, parent.id);
@@ -321,12 +322,14 @@ Result<void> Applier::tag(const meta::Change& change, std::int64_t repository, s
                                           "VALUES(?1, ?2, ?3, ?4)"));
   put.bind(1, repository).bind(2, name).bind(3, digest).bind(4, signed_of(change.now.mod));
   HANSA_CHECK(put.run());
+  HANSA_CHECK(usage_.note_parent(repository, digest));
   if (old_digest == 0 || old_digest == digest) return {};
   return tag_lost(repository, old_digest, old_mod);
 }
 
 // Restarts the manifest's age if the tag that it lost was visible (H6).
 Result<void> Applier::tag_lost(std::int64_t repository, std::int64_t digest, Revision tag_mod) {
+  HANSA_CHECK(usage_.note_parent(repository, digest));
   maybe_free_.insert(digest);
   HANSA_TRY(auto update, connection_.prepare("UPDATE catalog_holder SET lost=?4 WHERE digest=?1 AND repo=?2 AND "
                                              "manifest_create>0 AND manifest_create<=?3"));
@@ -341,6 +344,7 @@ Result<void> Applier::link(const meta::Change& change, std::int64_t repository, 
     HANSA_TRY(auto find, connection_.prepare("SELECT gone FROM catalog_link WHERE digest=?1 AND repo=?2"));
     find.bind(1, id).bind(2, repository);
     HANSA_TRY(const bool found, find.step());
+    if (found) HANSA_CHECK(usage_.count_link(repository, id, -1));
     counted = found && find.column_int(0) == 0;
   }
   if (counted) deltas_[repository].links -= 1;
@@ -353,11 +357,11 @@ Result<void> Applier::link(const meta::Change& change, std::int64_t repository, 
   // An unreadable link still protects its blob.
   const LinkRecord record = decode_link(change.now.value).value_or(LinkRecord{});
   if (!record.gone) deltas_[repository].links += 1;
-  HANSA_TRY(auto put, connection_.prepare("INSERT OR REPLACE INTO catalog_link(digest, repo, mod, size, gone) "
-                                          "VALUES(?1, ?2, ?3, ?4, ?5)"));
+  HANSA_TRY(auto put, connection_.prepare("INSERT OR REPLACE INTO catalog_link(digest, repo, mod, size, gone, mirrored) "
+ "VALUES(?1, ?2, ?3, ?4, ?5, ?6)"));
   put.bind(1, id).bind(2, repository).bind(3, signed_of(change.now.mod)).bind(4, signed_of(record.size));
-  put.bind(5, std::int64_t{record.gone});
-  return put.run();
+  HANSA_CHECK(put.bind(5, std::int64_t{record.gone}).bind(6, std::int64_t{!record.upstream.empty()}).run());
+  return usage_.count_link(repository, id, 1);
 }
 
 // ---- names and counters -----------------------------------------------------------------------------------------

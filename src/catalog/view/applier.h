@@ -11,6 +11,7 @@
 #include <string>
 
 #include "catalog/records/records.h"
+#include "catalog/view/usage_counter.h"
 #include "store/meta/sqlite/database.h"
 
 namespace hansa::catalog {
@@ -82,6 +83,7 @@ class Applier {
   meta::sqlite::Connection& connection_;
   Revision revision_;
   Supplied supplied_;
+  UsageCounter usage_{connection_};
   std::map<std::int64_t, Delta> deltas_;  // Has an entry for every repository that changed.
   std::set<std::int64_t> maybe_free_;     // Digests that lost a reference.
   std::string last_repo_;                 // Cached because a change set usually affects one repository.

@@ -1,41 +1,92 @@
-// Maintains the view's count of the bytes that each namespace stores (see catalog/query/usage.h).
+// UsageCounter maintains the view's account of space (see catalog/query/usage.h). It lives for one change set, of whose
+// changes the Applier tells it. Its time is proportional to the references of the manifests that change their part.
+//
+// Repositories, digests and parents are named by the view's ids. The methods fail only with the errors of SQLite.
 //
 // Thread safety: as for the connection.
 #pragma once
 
+#include <array>
+#include <compare>
 #include <cstdint>
-#include <string>
+#include <map>
+#include <set>
 #include <string_view>
+#include <utility>
 
+#include "catalog/view/space.h"
 #include "store/meta/sqlite/database.h"
 
 namespace hansa::catalog {
 
-// `counted` in catalog_holder says what a parent has added to these tables, so that exactly that is taken away again.
-// The size is part of the key, because a descriptor of absent content can declare any size for any digest.
+// catalog_usage has a Space for each namespace, and one with an empty name for the registry. catalog_usage_blob has
+// their BlobUses. The size is part of its key, because a descriptor of absent content can declare any size for any
+// digest. catalog_unattached lists the pushed links that no parent in their repository references.
 inline constexpr std::string_view usage_schema = R"sql(
 DROP TABLE IF EXISTS catalog_usage;
 DROP TABLE IF EXISTS catalog_usage_blob;
-CREATE TABLE catalog_usage(id INTEGER PRIMARY KEY, name TEXT NOT NULL UNIQUE, bytes INTEGER NOT NULL,
-  unloaded INTEGER NOT NULL);
+DROP TABLE IF EXISTS catalog_unattached;
+CREATE TABLE catalog_usage(id INTEGER PRIMARY KEY, name TEXT NOT NULL UNIQUE, tagged INTEGER NOT NULL DEFAULT 0,
+  untagged INTEGER NOT NULL DEFAULT 0, kept INTEGER NOT NULL DEFAULT 0, mirrored INTEGER NOT NULL DEFAULT 0,
+  waiting INTEGER NOT NULL DEFAULT 0, unattached INTEGER NOT NULL DEFAULT 0, unloaded INTEGER NOT NULL DEFAULT 0);
+CREATE INDEX catalog_usage_kept ON catalog_usage(kept) WHERE kept>0;
+INSERT INTO catalog_usage(id, name) VALUES(0, '');
 CREATE TABLE catalog_usage_blob(digest INTEGER NOT NULL, usage INTEGER NOT NULL, size INTEGER NOT NULL,
-  uses INTEGER NOT NULL, PRIMARY KEY(digest, usage, size)) WITHOUT ROWID;
+  stored INTEGER NOT NULL, tagged INTEGER NOT NULL, untagged INTEGER NOT NULL, kept INTEGER NOT NULL,
+  mirrored INTEGER NOT NULL, waiting INTEGER NOT NULL, unattached INTEGER NOT NULL, deleted INTEGER NOT NULL,
+  PRIMARY KEY(digest, usage, size)) WITHOUT ROWID;
+CREATE TABLE catalog_unattached(repo INTEGER NOT NULL, digest INTEGER NOT NULL, size INTEGER NOT NULL,
+  PRIMARY KEY(repo, digest)) WITHOUT ROWID;
 )sql";
 
-// What a row of catalog_holder contributes to the usage of its namespace.
-enum class Counted : std::uint8_t {
-  nothing,
-  body,  // Its references are not loaded.
-  everything,
-  kept,  // Everything of a tombstone that no purge has marked. It adds to the row of kept_usage_name().
+struct UsageKey {  // Of catalog_usage_blob.
+  std::int64_t digest = 0;
+  std::int64_t usage = 0;
+  std::int64_t size = 0;
+  auto operator<=>(const UsageKey&) const = default;
 };
+Result<BlobUses> read_blob_uses(meta::sqlite::Connection& connection, const UsageKey& key);
 
-inline std::string kept_usage_name(std::string_view name_space) {
-  return std::string(name_space) + "/";
-}
+class UsageCounter {
+ public:
+  explicit UsageCounter(meta::sqlite::Connection& connection) : connection_(connection) {}
 
-// Makes the contribution of the parent with this id equal to `wanted`. The parent's references must still be in the
-// view. The time is proportional to their number. Fails only with the errors of SQLite.
-Result<void> count_usage(meta::sqlite::Connection& connection, std::int64_t parent, Counted wanted);
+  // These note a parent whose row or tags have changed. The second does nothing if there is no such parent.
+  void note_parent(std::int64_t parent) { parents_.insert(parent); }
+  Result<void> note_parent(std::int64_t repo, std::int64_t digest);
+  // Notes its children and referrers.
+  Result<void> note_dependents(std::int64_t parent);
+  // Notes the parents that an entry of the activity log may keep. Call it before and after the entry changes.
+  Result<void> note_holds(std::string_view entry_key);
+  // Call it before the rows of the parent and its references are deleted.
+  Result<void> remove_parent(std::int64_t parent);
+  // Call it with -1 before the row of a link changes, and with 1 afterwards.
+  Result<void> count_link(std::int64_t repo, std::int64_t digest, std::int64_t step);
+  // Writes the tables.
+  Result<void> finish();
+
+ private:
+  struct Parent;
+  struct SpaceChange {
+    std::array<std::int64_t, space_parts.size()> bytes{};
+    std::int64_t unloaded = 0;
+    bool operator==(const SpaceChange&) const = default;
+  };
+
+  Result<std::int64_t> usage_of(std::int64_t repo);
+  Result<void> recount(std::int64_t parent, bool is_removed);
+  Result<void> count_parent(const Parent& parent, std::int64_t counted, std::int64_t step);
+  void count_use(UsageKey key, BlobUse use, bool proves, std::int64_t step);
+  Result<void> write_uses(const UsageKey& key, const BlobUses& change);
+  Result<void> write_unattached(std::int64_t repo, std::int64_t digest);
+  Result<void> write_blobs();
+
+  meta::sqlite::Connection& connection_;
+  std::set<std::int64_t> parents_;
+  std::set<std::pair<std::int64_t, std::int64_t>> links_;  // By repository and digest. They may have become unattached.
+  std::map<UsageKey, BlobUses> uses_;                      // Changes that are not written yet, like the next.
+  std::map<std::int64_t, SpaceChange> spaces_;
+  std::map<std::int64_t, std::int64_t> usage_of_repo_;
+};
 
 }  // namespace hansa::catalog

@@ -23,7 +23,8 @@ DROP TABLE IF EXISTS catalog_link;
 DROP TABLE IF EXISTS catalog_total;
 CREATE TABLE catalog_repo(id INTEGER PRIMARY KEY, name TEXT NOT NULL UNIQUE, manifests INTEGER NOT NULL,
   tags INTEGER NOT NULL, links INTEGER NOT NULL, graves INTEGER NOT NULL, unloaded INTEGER NOT NULL,
-  touched INTEGER NOT NULL, mirrored INTEGER NOT NULL DEFAULT 0, imported INTEGER NOT NULL DEFAULT 0);
+  touched INTEGER NOT NULL, mirrored INTEGER NOT NULL DEFAULT 0, imported INTEGER NOT NULL DEFAULT 0,
+  unattached INTEGER NOT NULL DEFAULT 0);
 CREATE INDEX catalog_repo_listed ON catalog_repo(name) WHERE manifests+links>0;
 CREATE TABLE catalog_digest(id INTEGER PRIMARY KEY, name BLOB NOT NULL UNIQUE);
 CREATE TABLE catalog_media(id INTEGER PRIMARY KEY, name TEXT NOT NULL UNIQUE);
@@ -31,7 +32,9 @@ CREATE TABLE catalog_holder(id INTEGER PRIMARY KEY, repo INTEGER NOT NULL, diges
   manifest_create INTEGER NOT NULL, manifest_mod INTEGER NOT NULL, grave_mod INTEGER NOT NULL, lost INTEGER NOT NULL,
   loaded INTEGER NOT NULL, subject INTEGER NOT NULL, is_index INTEGER NOT NULL, media INTEGER NOT NULL,
   size INTEGER NOT NULL, origin INTEGER NOT NULL DEFAULT 0, counted INTEGER NOT NULL DEFAULT 0,
-  state INTEGER NOT NULL DEFAULT 0, UNIQUE(digest, repo));
+  state INTEGER NOT NULL DEFAULT 0, tagged INTEGER NOT NULL DEFAULT 0, held INTEGER NOT NULL DEFAULT 0,
+  UNIQUE(digest, repo));
+CREATE INDEX catalog_holder_untagged ON catalog_holder(repo) WHERE counted=10;
 CREATE INDEX catalog_holder_repo ON catalog_holder(repo);
 CREATE INDEX catalog_holder_subject ON catalog_holder(subject) WHERE subject>0;
 CREATE INDEX catalog_holder_unloaded ON catalog_holder(id) WHERE loaded=0;
@@ -44,7 +47,7 @@ CREATE TABLE catalog_tag(repo INTEGER NOT NULL, name TEXT NOT NULL, digest INTEG
   PRIMARY KEY(repo, name)) WITHOUT ROWID;
 CREATE INDEX catalog_tag_digest ON catalog_tag(digest, repo, mod);
 CREATE TABLE catalog_link(digest INTEGER NOT NULL, repo INTEGER NOT NULL, mod INTEGER NOT NULL, size INTEGER NOT NULL,
-  gone INTEGER NOT NULL, PRIMARY KEY(digest, repo)) WITHOUT ROWID;
+  gone INTEGER NOT NULL, mirrored INTEGER NOT NULL, PRIMARY KEY(digest, repo)) WITHOUT ROWID;
 CREATE INDEX catalog_link_repo ON catalog_link(repo, digest);
 CREATE TABLE catalog_total(repositories INTEGER NOT NULL, manifests INTEGER NOT NULL, tags INTEGER NOT NULL,
   links INTEGER NOT NULL);
