@@ -58,6 +58,27 @@ groups:
           runbook_url: docs/how-to/runbook.md#hansacertificateexpiring
   - name: hansa-storage
     rules:
+      - alert: HansaQuotaNearlyUsed
+        expr: max by (namespace, job, hansa_namespace) (hansa_namespace_limit_ratio{limit="quota"}) > 0.8
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: 'The images of namespace {{ $labels.hansa_namespace }} use more than 80% of its quota.'
+          runbook_url: docs/how-to/runbook.md#hansaquotanearlyused
+      - alert: HansaUploadsNearLimit
+        expr: max by (namespace, job, hansa_namespace) (hansa_namespace_limit_ratio{limit=~"uploads|waiting"}) > 0.8
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: 'Unfinished pushes or deleted blobs bring namespace {{ $labels.hansa_namespace }} close to a limit.'
+          runbook_url: docs/how-to/runbook.md#hansauploadsnearlimit
+      - alert: HansaHistoryNearLimit
+        expr: max by (namespace, job, hansa_namespace) (hansa_namespace_limit_ratio{limit=~"history|changes"}) > 0.8
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: 'The history of {{ $labels.hansa_namespace }} uses more than 80% of a limit.'
+          runbook_url: docs/how-to/runbook.md#hansahistorynearlimit
       - alert: HansaDiskLow
         expr: hansa_disk_available_bytes / hansa_disk_total_bytes < 0.1
         for: 15m

@@ -534,6 +534,7 @@ paths:
                         description: {type: string}
                         role: &ownRole {type: string, enum: [none, reader, writer, maintainer, owner], description: The caller's. Administrators are owners.}
                         deletedAt: &deletedAt {type: string, description: Present while it is deleted and can be restored. Only administrators see it then.}
+                        space: {$ref: '#/components/schemas/Space'}
                   next: {type: string, description: Present if there is another page.}
                   available: {type: boolean, description: False if the registry has no logins.}
                   mayCreate: {type: boolean}
@@ -843,6 +844,74 @@ paths:
                         robots: {type: array, items: {$ref: '#/components/schemas/Robot'}, description: The new robots with their secrets.}
                   error: {type: string, description: Why the namespaces after the listed ones were not changed.}
         default: {$ref: '#/components/responses/Error'}
+  /v2/_hansa/space:
+    get:
+      operationId: getSpace
+      tags: [namespaces]
+      summary: The account of space of the registry and of its largest namespaces. For administrators.
+      responses: &spaceResponses
+        '200':
+          description: The account.
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/Space'}
+        default: {$ref: '#/components/responses/Error'}
+  /v2/_hansa/space/prune:
+    post:
+      operationId: pruneSpace
+      tags: [namespaces]
+      summary: Deletes up to 50 untagged manifests, or blobs without a manifest. For administrators.
+      description: Children and referrers are spared while their image exists, so repeat all pages until none deletes anything.
+      requestBody: &pruneRequest
+        required: true
+        content:
+          application/json:
+            example: {part: untagged, dryRun: true}
+            schema:
+              type: object
+              required: [part]
+              properties:
+                part: {type: string, enum: [untagged, unattached]}
+                dryRun: {type: boolean}
+                force: {type: boolean, description: Also deletes the manifests that may be in use by digest.}
+                last: {type: string, description: The field `next` of the previous page.}
+      responses: &pruneResponses
+        '200':
+          description: What was deleted or spared.
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [items]
+                properties:
+                  items:
+                    type: array
+                    items:
+                      type: object
+                      required: [repository, digest, deleted]
+                      properties:
+                        repository: {type: string}
+                        digest: {type: string}
+                        deleted: {type: boolean}
+                        reason: {type: string, description: Why it was spared.}
+                  next: {type: string, description: Present if there may be another page.}
+        default: {$ref: '#/components/responses/Error'}
+  /v2/_hansa/namespaces/{namespace}/space:
+    get:
+      operationId: getNamespaceSpace
+      tags: [namespaces]
+      summary: The account of space of a namespace. An administrator may name any first component of repository names.
+      parameters: &spaceParameters
+        - {name: namespace, in: path, required: true, example: team, schema: {type: string}}
+      responses: *spaceResponses
+  /v2/_hansa/namespaces/{namespace}/space/prune:
+    post:
+      operationId: pruneNamespaceSpace
+      tags: [namespaces]
+      summary: Like pruneSpace, for one namespace and its maintainers.
+      parameters: *spaceParameters
+      requestBody: *pruneRequest
+      responses: *pruneResponses
   /v2/_hansa/can-i:
     get:
       operationId: canI
@@ -1338,15 +1407,49 @@ components:
         quota: *quota
         retention: *retention
         rules: *rules
+        space: {$ref: '#/components/schemas/Space'}
         usage:
           type: object
           required: [bytes, keptBytes]
           properties:
             bytes: {type: integer, description: What the quota counts.}
-            keptBytes: {type: integer, description: Deleted images that are neither collected nor purged. They may take four times the quota.}
+            keptBytes: {type: integer, description: What only the history keeps. It may take four times the quota.}
         warnings: {type: array, items: {type: string}, description: For owners. Absent if there are none.}
         createdAt: {type: string, format: date-time}
         version: {type: string, description: Changes with every edit of these fields.}
+    Space:
+      type: object
+      required: [total, bytes, remedies, limits, loading, allUploads]
+      properties:
+        name: {type: string, description: Absent for the registry.}
+        total: {type: integer}
+        bytes:
+          type: object
+          description: Each blob counts in one part.
+          properties:
+            tagged: {type: integer}
+            untagged: {type: integer}
+            kept: {type: integer, description: By the history.}
+            mirrored: {type: integer}
+            unattached: {type: integer, description: Uploaded without a manifest.}
+            uploads: {type: integer, description: In open uploads.}
+            waiting: {type: integer, description: For garbage collection.}
+        remedies: {type: object, additionalProperties: {type: string}, description: What frees each part that is not empty.}
+        metadata: &limitUse
+          type: object
+          required: [used, limit]
+          properties:
+            used: {type: integer}
+            limit: {type: integer, description: 0 means none.}
+        limits:
+          type: object
+          description: Those that apply. All but `changes` are in bytes.
+          properties: {quota: *limitUse, uploads: *limitUse, waiting: *limitUse, history: *limitUse, changes: *limitUse}
+        loading: {type: boolean, description: The layers of some large manifests are not assigned to them yet.}
+        allUploads: {type: boolean, description: False if the open uploads of other members may be missing.}
+        stale: {type: boolean, description: The metadata store did not respond.}
+        namespaces: {type: array, items: {type: object}, description: 'For getSpace, the accounts of the 100 largest.'}
+        truncated: {type: boolean, description: There are more namespaces.}
     MemberRequest:
       type: object
       description: Has either `user` or `group`.
@@ -1480,6 +1583,7 @@ components:
         metadata: {type: object, description: The state of the metadata store. Its fields depend on the store.}
         voters: {type: object, description: The state of the managed etcd.}
         bucket: {type: object, description: 'Replaces layout, voters, balancing and under_replicated_blobs on a bucket.'}
+        space: {$ref: '#/components/schemas/Space'}
         cache_nodes:
           type: array
           description: The running cache nodes. Absent if there is no credential for any.

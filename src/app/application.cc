@@ -21,6 +21,7 @@
 #include "host/api/operations.h"
 #include "host/config/units.h"
 #include "host/node/reserve.h"
+#include "host/node/space_advice.h"
 #include "host/server/bucket_bootstrap.h"
 #include "host/server/cluster_bootstrap.h"
 #include "host/server/data_directory.h"
@@ -255,6 +256,7 @@ void Application::serve_api() {
                          .cluster = endpoints_->status,
                          .audit = audit_.get()};
   services.hydrate_blobs = std::bind_front(&Hydration::applies_to, &hydration_);
+  services.space_advice = std::bind_front(node::advice_for_full_disk, std::ref(*node_));
   std::vector<api::Route> routes = std::move(endpoints_->routes);
   routes.push_back(api::cluster_operation_route(std::bind_front(&Application::cluster_operation, this)));
   admin_services_->verbs["routes"] = [table = api::describe_routes(services.options, routes)](const std::string&) {

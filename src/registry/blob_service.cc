@@ -43,6 +43,14 @@ bool view_lacks_blob(catalog::Catalog& catalog, const oci::RepositoryName& repos
   return blob && !*blob;
 }
 
+// Returns 0 if the repository lacks the blob.
+Result<std::uint64_t> size_in(catalog::Catalog& catalog, const oci::RepositoryName& repository,
+                              const oci::Digest& digest) {
+  HANSA_TRY(auto view, catalog.snapshot());
+  HANSA_TRY(const auto blob, view.blob(repository, digest));
+  return blob ? blob->size : 0;
+}
+
 // Returns the repositories from which the blob could be mounted.
 Result<std::vector<oci::RepositoryName>> mount_sources(catalog::Snapshot& view, const oci::Digest& digest,
                                                        const std::optional<oci::RepositoryName>& from) {
@@ -224,6 +232,11 @@ io::Task<Result<bool>> BlobService::mount_from(const auth::Access& who, const oc
   HANSA_CO_TRY(const bool available, co_await deps_.plane.is_available(repository, digest));
   if (!available) co_return false;
   for (const auto& source : sources) {
+    if (UploadHook* const hook = deps_.hooks != nullptr ? deps_.hooks->upload_hook() : nullptr) {
+      HANSA_CO_TRY(const std::uint64_t size, size_in(deps_.catalog, source, digest));
+      const UploadGrowth growth{.repository = repository, .size = size, .digest = digest};
+      HANSA_CO_CHECK(co_await hook->before_growth(growth));
+    }
     catalog::Mount change{.repository = repository, .from = source, .digest = digest};
     catalog::Planner plan = [change](const catalog::Planning& planning) { return plan_mount(planning, change); };
     auto mounted = co_await deps_.catalog.submit(fenced(std::move(plan), repository, allowed_by(who, repository)));

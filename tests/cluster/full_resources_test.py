@@ -14,6 +14,40 @@ import namespace_testing as nt
 
 # --- quotas ---
 
+class QuotaRow(fr.Row):
+    """The grace period is an hour, so the way out cannot rely on a collection."""
+    status, health_when_full, credential, layer_size = 413, 'healthy', nt.ROOT, 400_000
+
+    def start(self):
+        server = self.server(config={'http': {'auth': {'localUsers': True}}})
+        nt.create_root(server.config_file)
+        nt.create_namespace(fr.members_of(server)[0].url, 'team', quota={'maxBytes': 1 << 20})
+        return server
+
+
+class QuotaOfTaggedImages(QuotaRow, ht.TestCase):
+    def follow(self, advice):
+        advice.says('tagged images take .*: delete images')
+        self.delete(self.pushed)
+
+
+class QuotaOfReplacedImages(QuotaRow, ht.TestCase):
+    def push(self, client, number):
+        return client.push_image(self.repository, 'latest', seed=number, layers=1, layer_size=self.layer_size)[0]
+
+    def follow(self, advice):
+        advice.run('hansa space prune')
+
+
+class QuotaOfBlobsWithoutAManifest(QuotaRow, ht.TestCase):
+    def fill(self):
+        with self.client() as client:
+            for number in range(10):
+                client.push_blob(self.repository, bytes([number]) * self.layer_size)
+
+    def follow(self, advice):
+        advice.run('hansa space prune')
+
 
 # --- the history ---
 

@@ -69,6 +69,8 @@ FEATURE_ROUTES = [
     ('POST', '/v2/_hansa/namespaces/{namespace}/robots/{robot}/secret', 'login'),
     ('POST', '/v2/_hansa/namespaces/{namespace}/retention-preview', 'login'),
     ('POST', '/v2/_hansa/apply', 'login'), ('GET', '/v2/_hansa/can-i', 'login'),
+    ('GET', '/v2/_hansa/space', 'admin'), ('GET', '/v2/_hansa/namespaces/{namespace}/space', 'login'),
+    ('POST', '/v2/_hansa/space/prune', 'admin'), ('POST', '/v2/_hansa/namespaces/{namespace}/space/prune', 'login'),
     ('GET DELETE', '/v2/_hansa/admin/trust-keys', 'admin'), ('POST', '/v2/_zot/ext/cosign', 'admin'),
     ('POST', '/v2/_zot/ext/notation', 'admin'),
     ('GET POST', '/v2/_zot/ext/search', 'login'), ('PUT', '/v2/_zot/ext/userprefs', 'its own'),

@@ -134,6 +134,60 @@ tests:
       - {series: 'hansa_certificate_expiry_timestamp_seconds{job="hansa",instance="a",certificate="http"}', values: 1296000+0x90}
     alert_rule_test:
       - {eval_time: 1h, alertname: HansaCertificateExpiring}
+  - name: HansaQuotaNearlyUsed fires
+    interval: 1m
+    input_series:
+      - {series: 'hansa_namespace_limit_ratio{job="hansa",instance="a",hansa_namespace="web",limit="quota"}', values: 0.85+0x90}
+    alert_rule_test:
+      - eval_time: 1h
+        alertname: HansaQuotaNearlyUsed
+        exp_alerts:
+          - exp_labels: {severity: warning, job: hansa, hansa_namespace: web}
+            exp_annotations:
+              summary: 'The images of namespace web use more than 80% of its quota.'
+              runbook_url: docs/how-to/runbook.md#hansaquotanearlyused
+  - name: HansaQuotaNearlyUsed is silent
+    interval: 1m
+    input_series:
+      - {series: 'hansa_namespace_limit_ratio{job="hansa",instance="a",hansa_namespace="web",limit="quota"}', values: 0.75+0x90}
+    alert_rule_test:
+      - {eval_time: 1h, alertname: HansaQuotaNearlyUsed}
+  - name: HansaUploadsNearLimit fires
+    interval: 1m
+    input_series:
+      - {series: 'hansa_namespace_limit_ratio{job="hansa",instance="a",hansa_namespace="web",limit="uploads"}', values: 0.85+0x90}
+    alert_rule_test:
+      - eval_time: 1h
+        alertname: HansaUploadsNearLimit
+        exp_alerts:
+          - exp_labels: {severity: warning, job: hansa, hansa_namespace: web}
+            exp_annotations:
+              summary: 'Unfinished pushes or deleted blobs bring namespace web close to a limit.'
+              runbook_url: docs/how-to/runbook.md#hansauploadsnearlimit
+  - name: HansaUploadsNearLimit is silent
+    interval: 1m
+    input_series:
+      - {series: 'hansa_namespace_limit_ratio{job="hansa",instance="a",hansa_namespace="web",limit="uploads"}', values: 0.75+0x90}
+    alert_rule_test:
+      - {eval_time: 1h, alertname: HansaUploadsNearLimit}
+  - name: HansaHistoryNearLimit fires
+    interval: 1m
+    input_series:
+      - {series: 'hansa_namespace_limit_ratio{job="hansa",instance="a",hansa_namespace="web",limit="history"}', values: 0.85+0x90}
+    alert_rule_test:
+      - eval_time: 1h
+        alertname: HansaHistoryNearLimit
+        exp_alerts:
+          - exp_labels: {severity: warning, job: hansa, hansa_namespace: web}
+            exp_annotations:
+              summary: 'The history of web uses more than 80% of a limit.'
+              runbook_url: docs/how-to/runbook.md#hansahistorynearlimit
+  - name: HansaHistoryNearLimit is silent
+    interval: 1m
+    input_series:
+      - {series: 'hansa_namespace_limit_ratio{job="hansa",instance="a",hansa_namespace="web",limit="history"}', values: 0.75+0x90}
+    alert_rule_test:
+      - {eval_time: 1h, alertname: HansaHistoryNearLimit}
   - name: HansaDiskLow fires
     interval: 1m
     input_series:

@@ -67,7 +67,7 @@ test('a namespace over existing repositories needs a confirmation', async ({ pag
   await page.getByRole('region', { name: 'About' }).getByRole('link', { name: 'shop' }).click();
   await expect(heading(page)).toHaveText('shop');
   await link(page, 'Namespaces').click();
-  await expect(page.getByRole('row').last()).toContainText(/shop.*private.*owner/);
+  await expect(page.getByRole('row').last()).toContainText(/shop.*private.*owner.* of 10.0 kB/);
   await expectUsable(page);
 });
 

@@ -56,6 +56,7 @@ test('an administrator creates a namespace, and its owner sets up the team', asy
 test('the owner changes the retention, the members and the secret', async ({ page }) => {
   await logIn(page, 'ann', 'ann-secret', '/namespaces/team');
   await expect(page.getByRole('region', { name: 'Storage' })).toContainText(/[1-9][\d.]* kB of 1.0 MB/);
+  await expect(page.getByRole('region', { name: 'Storage' })).toContainText(/Kept by the history.* of 4.0 MB/);
   await tab(page, 'Retention').click();
   await button(page, 'New policy').click();
   await field(page, 'Repositories').fill('app');

@@ -81,7 +81,8 @@ class Reachability::SizeWalk {
     if (kind == ReferenceKind::child) {
       reach(digest);
     } else if (kind == ReferenceKind::foreign) {
-      HANSA_TRY(const Id stored, view_.lookup("SELECT size FROM catalog_link WHERE digest=?1 AND repo=?2 AND gone=0", digest, repo_));
+      HANSA_TRY(const Id stored,
+                view_.lookup("SELECT size FROM catalog_link WHERE digest=?1 AND repo=?2 AND gone=0", digest, repo_));
       add_size(digest, unsigned_of(stored));
     } else {
       add_size(digest, size);
@@ -133,7 +134,7 @@ class Reachability::SizeWalk {
       HANSA_TRY(const bool row, references.step());
       if (!row) return {};
       HANSA_CHECK(add_reference(references.column_int(0), static_cast<ReferenceKind>(references.column_int(1)),
-                    unsigned_of(references.column_int(2))));
+                                unsigned_of(references.column_int(2))));
     }
   }
 

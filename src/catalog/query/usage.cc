@@ -27,7 +27,8 @@ Result<std::vector<NamedSpace>> read_spaces(meta::sqlite::Statement& list) {
 }  // namespace
 
 Result<NamespaceUsage> Usage::of(std::string_view name) {
-  HANSA_TRY(auto find, view_.read_->connection().prepare("SELECT tagged+untagged, unloaded FROM catalog_usage WHERE name=?1"));
+  HANSA_TRY(auto find,
+            view_.read_->connection().prepare("SELECT tagged+untagged, unloaded FROM catalog_usage WHERE name=?1"));
   HANSA_TRY(const bool found, find.bind(1, name).step());
   if (!found) return NamespaceUsage{};
   return NamespaceUsage{.bytes = unsigned_of(find.column_int(0)), .complete = find.column_int(1) == 0};
@@ -45,7 +46,8 @@ Result<Space> Usage::space_of(std::string_view name) {
 }
 
 Result<std::vector<NamedSpace>> Usage::spaces_after(std::string_view after, std::size_t limit) {
-  HANSA_TRY(auto list, view_.read_->connection().prepare(std::string(space_columns) + "WHERE name>?1 ORDER BY name LIMIT ?2"));
+  HANSA_TRY(auto list,
+            view_.read_->connection().prepare(std::string(space_columns) + "WHERE name>?1 ORDER BY name LIMIT ?2"));
   return read_spaces(list.bind(1, after).bind(2, signed_of(limit)));
 }
 
@@ -108,7 +110,8 @@ Result<std::vector<Usage::Item>> Usage::loose_items(Loose kind, std::string_view
                                                     std::size_t limit) {
   const std::string sql =
       std::string("SELECT r.name, d.name FROM catalog_repo r CROSS JOIN ") +
-      (kind == Loose::blob ? "catalog_unattached i ON " : "catalog_holder i INDEXED BY catalog_holder_untagged ON i.counted=10 AND ") +
+      (kind == Loose::blob ? "catalog_unattached i ON "
+                           : "catalog_holder i INDEXED BY catalog_holder_untagged ON i.counted=10 AND ") +
       "i.repo=r.id CROSS JOIN catalog_digest d ON d.id=i.digest WHERE r.name>=max(?1, ?3) AND r.name<?2 "
       "AND (?1='' OR r.name=?1 OR r.name>?1||'/') AND (r.name>?3 OR d.name>?4) ORDER BY r.name, d.name LIMIT ?5";
   const std::string end = name.empty() ? "~" : std::string(name) + "0";  // '0' follows '/'.
@@ -130,7 +133,8 @@ Result<bool> Usage::is_untagged(const Item& manifest) {
   HANSA_TRY(const Snapshot::Id repo, view_.repo_id(manifest.first));
   HANSA_TRY(const Snapshot::Id digest, view_.digest_id(manifest.second));
   HANSA_TRY(const Snapshot::Id untagged,
-            view_.lookup("SELECT manifest_create>0 AND NOT tagged FROM catalog_holder WHERE digest=?1 AND repo=?2", digest, repo));
+            view_.lookup("SELECT manifest_create>0 AND NOT tagged FROM catalog_holder WHERE digest=?1 AND repo=?2",
+                         digest, repo));
   return untagged != 0;
 }
 

@@ -1,5 +1,5 @@
 // The account of space: the bytes that the registry and each namespace store, by what keeps them (view/space.h). A
-// namespace is the first component of repository names here, and the empty name stands for the registry. A foreign layer
+// namespace is the first component of repository names, and the empty name stands for the registry. A foreign layer
 // or the child of an index counts only while it is stored.
 //
 // The view keeps the sums, so the time of these queries does not depend on what is stored, unless noted. They have the
@@ -8,9 +8,9 @@
 
 #include <cstdint>
 #include <set>
+#include <string>
 #include <string_view>
 #include <utility>
-#include <string>
 #include <vector>
 
 #include "catalog/query/snapshot.h"
@@ -28,7 +28,7 @@ constexpr std::string_view namespace_of(std::string_view repository) {
 
 struct NamespaceUsage {
   std::uint64_t bytes = 0;  // Space::images(), which a quota limits.
-  bool complete = true;  // False while the references of one of its manifests are not loaded (H15).
+  bool complete = true;     // False while the references of one of its manifests are not loaded (H15).
 };
 
 struct NamedSpace {

@@ -74,7 +74,7 @@ Space space_in(testing::Fixture& fixture, std::string_view name = "team") {
 
 TEST(Usage, FollowsAnImageWithItsChildAndSignatureThroughEveryPart) {
   testing::Fixture fixture;
-  HistoryRules rules = keeping_rules();
+  const HistoryRules rules{.keeps_content = [](Snapshot&, const oci::RepositoryName&) { return Result<bool>(true); }};
   fixture.catalog->set_history(&rules);
   fixture.link("team/a", "layer");
   EXPECT_EQ(space_in(fixture), Space{.unattached = 5});

@@ -357,8 +357,9 @@ Result<void> Applier::link(const meta::Change& change, std::int64_t repository, 
   // An unreadable link still protects its blob.
   const LinkRecord record = decode_link(change.now.value).value_or(LinkRecord{});
   if (!record.gone) deltas_[repository].links += 1;
-  HANSA_TRY(auto put, connection_.prepare("INSERT OR REPLACE INTO catalog_link(digest, repo, mod, size, gone, mirrored) "
- "VALUES(?1, ?2, ?3, ?4, ?5, ?6)"));
+  HANSA_TRY(auto put,
+            connection_.prepare("INSERT OR REPLACE INTO catalog_link(digest, repo, mod, size, gone, mirrored) "
+                                "VALUES(?1, ?2, ?3, ?4, ?5, ?6)"));
   put.bind(1, id).bind(2, repository).bind(3, signed_of(change.now.mod)).bind(4, signed_of(record.size));
   HANSA_CHECK(put.bind(5, std::int64_t{record.gone}).bind(6, std::int64_t{!record.upstream.empty()}).run());
   return usage_.count_link(repository, id, 1);

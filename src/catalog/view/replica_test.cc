@@ -49,7 +49,10 @@ std::string tables(TestReplica& copy) {
   std::string all =
       rows(copy, "SELECT name, manifests, tags, links, graves, unloaded FROM catalog_repo ORDER BY name", 6);
   all += rows(copy, "SELECT * FROM catalog_total", 4);
-  all += rows(copy, "SELECT name, tagged, untagged, kept, waiting, unattached, unloaded FROM catalog_usage " "WHERE tagged OR untagged OR kept OR waiting OR unattached ORDER BY name", 7);
+  all += rows(copy,
+              "SELECT name, tagged, untagged, kept, waiting, unattached, unloaded FROM catalog_usage "
+              "WHERE tagged OR untagged OR kept OR waiting OR unattached ORDER BY name",
+              7);
   all += rows(copy, "SELECT name, unattached FROM catalog_repo ORDER BY name", 2);
   all += rows(copy,
               "SELECT r.name, " + resolved("h.digest") + ", manifest_create, manifest_mod, grave_mod, loaded, " +

@@ -29,8 +29,9 @@ struct UsageCounter::Parent {
 };
 
 Result<BlobUses> read_blob_uses(meta::sqlite::Connection& connection, const UsageKey& key) {
-  HANSA_TRY(auto find, connection.prepare("SELECT stored, tagged, untagged, kept, mirrored, waiting, unattached, deleted "
-                                          "FROM catalog_usage_blob WHERE digest=?1 AND usage=?2 AND size=?3"));
+  HANSA_TRY(auto find,
+            connection.prepare("SELECT stored, tagged, untagged, kept, mirrored, waiting, unattached, deleted "
+                               "FROM catalog_usage_blob WHERE digest=?1 AND usage=?2 AND size=?3"));
   HANSA_TRY(const bool found, find.bind(1, key.digest).bind(2, key.usage).bind(3, key.size).step());
   BlobUses uses;
   if (!found) return uses;
@@ -78,7 +79,8 @@ Result<void> UsageCounter::remove_parent(std::int64_t parent) {
 
 Result<void> UsageCounter::count_link(std::int64_t repo, std::int64_t digest, std::int64_t step) {
   HANSA_TRY(const std::int64_t usage, usage_of(repo));
-  HANSA_TRY(auto find, connection_.prepare("SELECT size, gone, mirrored FROM catalog_link WHERE digest=?1 AND repo=?2"));
+  HANSA_TRY(auto find,
+            connection_.prepare("SELECT size, gone, mirrored FROM catalog_link WHERE digest=?1 AND repo=?2"));
   HANSA_TRY(const bool found, find.bind(1, digest).bind(2, repo).step());
   if (!found) return {};
   const bool gone = find.column_int(1) != 0;
@@ -190,7 +192,8 @@ Result<void> UsageCounter::write_uses(const UsageKey& key, const BlobUses& chang
   std::ranges::transform(uses.by_use, change.by_use, uses.by_use.begin(), std::plus<>());
   if (const auto part = uses.part()) bytes[std::to_underlying(*part)] += key.size;
   if (uses == BlobUses{}) {
-    HANSA_TRY(auto remove, connection_.prepare("DELETE FROM catalog_usage_blob WHERE digest=?1 AND usage=?2 AND size=?3"));
+    HANSA_TRY(auto remove,
+              connection_.prepare("DELETE FROM catalog_usage_blob WHERE digest=?1 AND usage=?2 AND size=?3"));
     return remove.bind(1, key.digest).bind(2, key.usage).bind(3, key.size).run();
   }
   HANSA_TRY(auto put, connection_.prepare("INSERT OR REPLACE INTO catalog_usage_blob "

@@ -15,9 +15,12 @@
 #include "extensions/namespaces/restrictions.h"
 #include "registry/auth/authenticator.h"
 #include "registry/auth/settings.h"
+#include "registry/hooks.h"
 #include "registry/maintenance/options.h"
 
 namespace hansa::namespaces {
+
+class SpaceReport;
 
 // What one version of the configuration yields.
 struct Configured {
@@ -37,6 +40,9 @@ struct Ports {
   std::function<std::shared_ptr<const Configured>()> configured;
   const maintenance::Options& maintenance;
   io::Semaphore& previews;  // Each evaluates all tags of a namespace.
+  // Both are needed only for the requests about space.
+  const SpaceReport* space = nullptr;
+  const registry::Hooks* hooks = nullptr;
 };
 
 class Caller {

@@ -10,6 +10,7 @@
 #include "extensions/accounts/stored.h"
 #include "extensions/accounts/times.h"
 #include "extensions/namespaces/retention_preview.h"
+#include "extensions/namespaces/space/report.h"
 #include "host/config/units.h"
 #include "registry/auth/admission.h"
 
@@ -63,9 +64,14 @@ Result<Json> page_of_namespaces(const Request& request, const auth::NamespaceTab
     visible.erase(std::prev(visible.end()));
     page["next"] = visible.rbegin()->first;
   }
+  const SpaceReport* const space = request.ports.space;
+  const UploadsByNamespace uploads = space != nullptr ? space->uploads().here() : UploadsByNamespace{};
   for (const auto& [name, role] : visible) {
     HANSA_TRY(const auto record, accounts::find_record<Namespace>(view, keys::name_space(name)));
-    if (record && (role != Role::none || record->is_public)) page["namespaces"].push_back(summary_json(*record, role));
+    if (!record || (role == Role::none && !record->is_public)) continue;
+    page["namespaces"].push_back(summary_json(*record, role));
+    if (space == nullptr || role == Role::none) continue;
+    HANSA_TRY(page["namespaces"].back()["space"], space->json_of(view, name, uploads));
   }
   return page;
 }
@@ -306,6 +312,9 @@ Result<Json> namespace_json(const Request& request, const Namespace& record, Rol
   HANSA_TRY(const catalog::NamespaceUsage usage, catalog::Usage(view).of(record.name));
   HANSA_TRY(const std::uint64_t kept, catalog::Usage(view).kept_by(record.name));
   json["usage"] = {{"bytes", usage.bytes}, {"keptBytes", kept}};
+  if (const SpaceReport* const space = request.ports.space) {
+    HANSA_TRY(json["space"], space->json_of(view, record.name, space->uploads().here()));
+  }
   if (!record.quota.is_null()) json["quota"] = record.quota;
   if (!record.retention.is_null()) json["retention"] = record.retention;
   if (!record.rules.is_null()) json["rules"] = record.rules;

@@ -1,6 +1,9 @@
 #include "extensions/policy/quotas.h"
 
+#include <fmt/core.h>
+
 #include <algorithm>
+#include <array>
 #include <cstdint>
 #include <string>
 #include <string_view>
@@ -10,6 +13,7 @@
 #include "catalog/query/reachability.h"
 #include "catalog/query/usage.h"
 #include "extensions/policy/attachments.h"
+#include "registry/space_account.h"
 
 namespace hansa::policy {
 namespace {
@@ -80,7 +84,8 @@ Result<void> limit_bytes(catalog::Snapshot& view, const registry::ManifestWrite&
   HANSA_TRY(const std::uint64_t current, reachability.tagged_bytes(name, counts_now));
   if (projected <= current) return {};
   return registry::quota_refusal("the tagged images of repository " + name.text() +
-                                     " would have too many bytes; delete tags, or ask to raise maxRepoBytes",
+                                     " would have too many bytes; delete tags, for example with `skopeo delete "
+                                     "docker://IMAGE`, or ask to raise maxRepoBytes",
                                  {.current = current, .projected = projected, .limit = limit});
 }
 
@@ -101,9 +106,12 @@ Result<void> limit_namespace(const catalog::Planning& planning, const registry::
   }
   if (write.preview) current.bytes += write.preview->earlier_bytes;
   if (added > 0 && current.bytes + added > limit) {
-    return registry::quota_refusal("namespace " + name +
-                                       " would exceed its quota of bytes; delete images, or ask an administrator to "
-                                       "raise the quota",
+    HANSA_TRY(const auto account, registry::read_account(planning.view, name, 0));
+    constexpr std::array counted{registry::SpacePart::tagged, registry::SpacePart::untagged};
+    const std::string advice = added > limit ? "the image alone is too large" : space_advice(account, counted);
+    return registry::quota_refusal(fmt::format("namespace {0} would exceed its quota of bytes; {1}; an administrator "
+                                               "raises the quota with `hansa namespaces update {0} --quota SIZE`",
+                                               name, advice),
                                    {.current = current.bytes, .projected = current.bytes + added, .limit = limit});
   }
   const std::string guard = namespace_quota_guard(name);

@@ -13,6 +13,7 @@
 #include <cstring>
 
 #include "base/io/wait.h"
+#include "host/node/space_advice.h"
 
 namespace hansa::admin {
 namespace {
@@ -152,9 +153,11 @@ io::Task<std::string> answer_gc_run(AdminServices& services) {
                                  ? ""
                                  : "; only one member at a time removes tags and records, so if none "
                                    "were removed here, run this on the other members";
-  co_return fmt::format("answer retention removed {} tags; garbage collection removed {} records, {}{}{}\n",
-                        after.expired_tags - before.expired_tags, after.swept_records - before.swept_records,
-                        after.swept_blobs - before.swept_blobs, after.bucket ? " objects" : " files", others);
+  std::string left;
+  for (const std::string& line : node::left_by_collection(services.node)) left += "told " + line + "\n";
+  co_return left + fmt::format("answer retention removed {} tags; garbage collection removed {} records, {}{}{}\n",
+                               after.expired_tags - before.expired_tags, after.swept_records - before.swept_records,
+                               after.swept_blobs - before.swept_blobs, after.bucket ? " objects" : " files", others);
 }
 
 io::Task<std::string> answer_gc_dry_run(AdminServices& services) {

@@ -357,7 +357,9 @@ class Api {
       if (std::string reason = denial_reason(call, match.route->need); !reason.empty())
         detail["reason"] = std::move(reason);
     }
-    http::Response response = error_response(error, std::move(detail));
+    const bool lacks_disk = error.code == ErrorCode::out_of_space && error.cause != ErrorCause::metadata_full;
+    const std::string advice = lacks_disk && services_.space_advice ? services_.space_advice(call.access) : "";
+    http::Response response = error_response(error, std::move(detail), advice);
     // The header would open the browser's password dialog, but the web interface handles login itself.
     if (response.status == 401 && services_.authenticator.enabled() && !call.credentials.from_ui) {
       response.headers.add("WWW-Authenticate", services_.authenticator.challenge(call.credentials, refusal));

@@ -54,6 +54,8 @@ struct Services {
   std::shared_ptr<BodyMemory> responses = std::make_shared<BodyMemory>();
   // Returns the current hydrateBlobOnRead of the repository's store. An empty function counts as false.
   std::function<bool(const oci::RepositoryName&)> hydrate_blobs = nullptr;
+  // Returns what a caller whom a full disk has refused may know about the way out. Optional.
+  std::function<std::string(const auth::Access&)> space_advice = nullptr;
 };
 
 // Returns a handler that serves `routes` as well as /livez, /readyz, /startupz and the metrics. Example:

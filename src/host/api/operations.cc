@@ -40,11 +40,11 @@ io::Task<Result<http::Response>> started(Call& call) {
 
 // Without accessControl every user may read the metrics, but not the names in a private namespace.
 std::string without_private_series(std::string_view text, const auth::Access& who) {
-  constexpr std::string_view label = "repo=\"";
   std::string kept;
   while (!text.empty()) {
     const std::string_view line = text.substr(0, std::min(text.find('\n'), text.size() - 1) + 1);
     text.remove_prefix(line.size());
+    const std::string_view label = line.starts_with("hansa_namespace_") ? "hansa_namespace=\"" : "repo=\"";
     if (const std::size_t at = line.find(label); at != std::string_view::npos) {
       const std::string_view value = line.substr(at + label.size());
       const auto name = oci::RepositoryName::parse(value.substr(0, value.find('"')));

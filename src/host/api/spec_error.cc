@@ -141,9 +141,10 @@ std::string description_of(const Error& error, int status) {
 
 }  // namespace
 
-http::Response error_response(const Error& error, ErrorDetail detail) {
+http::Response error_response(const Error& error, ErrorDetail detail, std::string_view advice) {
   const SpecError spec = spec_error_of(error);
   detail["description"] = description_of(error, spec.status);
+  if (!advice.empty()) detail["description"].append("; ").append(advice);
   // Most clients print only the message, and some look for the standard text in it.
   std::string message(spec.message);
   if (spec.status != 401 && spec.status != 500) message += ": " + detail["description"];

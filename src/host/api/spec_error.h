@@ -20,7 +20,7 @@ inline constexpr std::string_view retry_after_seconds = "1";
 SpecError spec_error_of(const Error& error);
 
 // Returns a response with the body {"errors":[{"code","message","detail":{"description", ...}}]}. Statuses 429 and 503
-// get Retry-After. Status 500 omits the description, which appears only in the log.
-http::Response error_response(const Error& error, ErrorDetail detail = {});
+// get Retry-After. Status 500 omits the description, which appears only in the log. `advice` is appended to it.
+http::Response error_response(const Error& error, ErrorDetail detail = {}, std::string_view advice = {});
 
 }  // namespace hansa::api

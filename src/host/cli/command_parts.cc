@@ -3,12 +3,12 @@
 #include <fmt/core.h>
 
 #include <algorithm>
-#include <array>
 #include <cstddef>
 #include <cstdio>
 #include <filesystem>
 
 #include "base/json.h"
+#include "base/size_text.h"
 #include "host/admin/admin_socket.h"
 
 namespace hansa::cli {
@@ -93,14 +93,7 @@ void print_table(const Json& items, const Columns& columns) {
 }
 
 std::string format_size(std::uint64_t bytes) {
-  if (bytes < 1024) return fmt::format("{} B", bytes);
-  constexpr std::array units{"KiB", "MiB", "GiB", "TiB"};
-  double value = static_cast<double>(bytes) / 1024;
-  std::size_t unit = 0;
-  for (; value >= 1024 && unit + 1 < units.size(); ++unit) value /= 1024;
-  std::array<char, 32> text{};
-  std::snprintf(text.data(), text.size(), "%.1f %s", value, units[unit]);
-  return text.data();
+  return size_text(bytes);
 }
 
 std::string format_count(std::uint64_t count, const char* one, const char* several) {

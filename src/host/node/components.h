@@ -40,6 +40,7 @@ struct Components {
       lasting_secret;  // Identifies the registry and signs nothing, so it outlasts a rotation of Node::secret().
   registry::BlobPlane& plane;
   registry::Hooks& hooks;
+  const registry::RegistryService& service;
   catalog::PullCounter& pulls;
   std::optional<registry::ClusterDependencies> cluster;  // Absent without other nodes.
   const std::vector<std::unique_ptr<Part>>& parts;

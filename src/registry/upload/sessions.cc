@@ -415,13 +415,15 @@ io::Task<Result<void>> UploadSessions::discard_all() {
   co_return co_await discard_sessions(idle);
 }
 
-io::Task<Result<std::size_t>> UploadSessions::discard_idle(io::Duration limit, std::vector<std::string> files) {
+io::Task<Result<std::size_t>> UploadSessions::discard_idle(io::Duration limit, std::vector<std::string> files,
+                                                           std::string name_space) {
   std::vector<std::shared_ptr<UploadSession>> idle;
   {
     const MutexLock guard(mutex_);
     const io::BootTime now = deps_.catalog.boot_time();
     for (const auto& [id, session] : sessions_) {
       const UploadSession::Usage& usage = session->usage_;
+      if (!name_space.empty() && (!usage.repository || auth::namespace_of(*usage.repository) != name_space)) continue;
       if (!usage.acquired && usage.charged_bytes > 0 && now - usage.idle_since >= limit) idle.push_back(session);
     }
     for (const std::string& id : files) {

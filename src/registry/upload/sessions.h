@@ -151,7 +151,9 @@ class UploadSessions {
 
   // Discards the sessions with staged bytes that have had no request for `limit`, and those of the staged `files` that
   // nothing uses. Returns their number.
-  io::Task<Result<std::size_t>> discard_idle(io::Duration limit, std::vector<std::string> files);
+  // With `name_space`, it discards only the sessions in that namespace.
+  io::Task<Result<std::size_t>> discard_idle(io::Duration limit, std::vector<std::string> files,
+                                             std::string name_space = {});
 
   // Logs a rate-limited warning if `error` is ErrorCode::too_many.
   void log_if_over_limit(const Error& error);

@@ -115,9 +115,18 @@ io::Task<Result<void>> UploadSession::append(AppendOptions options, io::ByteSour
 io::Task<Result<void>> UploadSession::check_growth(const AppendOptions& options, std::uint64_t size) {
   UploadHook* const hook = deps_.hooks != nullptr ? deps_.hooks->upload_hook() : nullptr;
   if (hook == nullptr) co_return Result<void>{};
-  UploadGrowth growth = table_.announce(*this, options.repository, size);
-  growth.digest = options.final_digest;
-  co_return co_await hook->before_growth(std::move(growth));
+  const auto ask = [&] {
+    UploadGrowth growth = table_.announce(*this, options.repository, size);
+    growth.digest = options.final_digest;
+    return hook->before_growth(std::move(growth));
+  };
+  auto allowed = co_await ask();
+  if (allowed || !is_quota_refusal(allowed.error())) co_return allowed;
+  // Only its client can cancel an upload, so one that was abandoned must not use up the quota until it expires.
+  std::string name_space(auth::namespace_of(options.repository));
+  HANSA_CO_TRY(const std::size_t ended, co_await table_.discard_idle(idle_limit_when_short, {}, std::move(name_space)));
+  if (ended == 0) co_return allowed;
+  co_return co_await ask();
 }
 
 // Clients neither resume nor cancel after these errors. They give up, or start a new upload.

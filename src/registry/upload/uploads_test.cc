@@ -1,4 +1,5 @@
 // Tests upload sessions from the client's point of view on a complete single node.
+#include "host/node/components.h"
 #include "host/node/testing/fixture.h"
 #include "registry/service.h"
 
@@ -212,6 +213,27 @@ TEST_P(UploadsTest, CancelRemovesTheBytes) {
   EXPECT_TRUE(fixture.run(fixture.registry().cancel_upload(fixture.alice(), repository, session)));
   EXPECT_TRUE(fails_with(status(session), ErrorCode::not_found, Subject::upload));
   EXPECT_EQ(staged_files(), 0U);
+}
+
+TEST_P(UploadsTest, AnAbandonedUploadGivesWayAtTheQuotaOfItsOwnNamespace) {
+  static struct FourBytes final : registry::UploadHook {
+    io::Task<Result<void>> before_growth(registry::UploadGrowth growth) override {
+      if (growth.size + growth.others_in_namespace > 4) co_return registry::quota_refusal("full", {});
+      co_return Result<void>{};
+    }
+  } quota;
+  fixture.options().gc_delay = std::chrono::hours(1);
+  fixture.restart();
+  fixture.node->components().hooks.set(quota);
+  const auto unrelated = begin().value().session;
+  ASSERT_TRUE(append(unrelated, "abc"));
+  repository = name("other/app");
+  ASSERT_TRUE(append(begin().value().session, "abc"));
+  EXPECT_TRUE(fails_with(append(begin().value().session, "abc"), ErrorCode::too_large));
+  fixture.run_for(std::chrono::seconds(61));
+  EXPECT_TRUE(append(begin().value().session, "abc"));
+  repository = name("team/app");
+  EXPECT_TRUE(status(unrelated));
 }
 
 TEST(Uploads, IdleTimeoutIsTwoHoursClampedToTwoToTenTicks) {

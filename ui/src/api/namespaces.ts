@@ -2,6 +2,7 @@
 import { withQuery } from '../lib/router';
 import type { Entry } from '../model/restrictions';
 import { ApiError, request, requestJson } from './http';
+import type { Space } from './space';
 
 export type Role = 'reader' | 'writer' | 'maintainer' | 'owner';
 
@@ -13,6 +14,8 @@ export interface NamespaceSummary {
   role: Role | 'none';
   /** Only administrators see a deleted namespace. */
   deletedAt?: string;
+  /** Absent without a role. */
+  space?: Space;
 }
 
 /** Has either `user` or `group`. */
@@ -33,7 +36,6 @@ export interface Namespace extends NamespaceSummary {
   members?: Member[];
   history?: { keepContentFor: string };
   quota?: { maxBytes: number } | null;
-  usage?: { bytes: number; keptBytes: number };
   retention?: Entry[];
   rules?: Entry[];
   warnings?: string[];

@@ -1,5 +1,6 @@
 // The state of the cluster, its mirrors and its garbage collection. docs/reference/api.md describes the routes.
 import { requestJson } from './http';
+import type { Space } from './space';
 
 const statusTimeoutMs = 5000;
 
@@ -81,6 +82,7 @@ export interface ClusterStatus {
   self: string;
   revision?: number;
   members: Member[];
+  space?: Space;
   cache_nodes?: CacheNode[];
   health?: 'healthy' | 'degraded' | 'down';
   degraded?: string[];

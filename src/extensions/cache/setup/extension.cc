@@ -126,6 +126,7 @@ class CacheExtension final : public Extension {
   std::string client_ca_;  // The path in http.tls.cacert, or empty.
   std::string external_url_;
   std::function<std::string()> own_url_;
+  std::function<io::Task<Result<std::string>>()> inner_status_;
 };
 
 // A cache node learns of the other members from any one of them.
@@ -140,7 +141,7 @@ Result<void> CacheExtension::start(const config::Config& config, Endpoints& endp
       cache::Gateway::Ports{accounts::of(node).cache_credentials(), *endpoints.registry, roster_, host_.clock},
       cache::Gateway::Options{.secret = node.secret(), .external_url = external_url_});
   endpoints.filters.emplace_back([this](http::Handler api) { return gateway_->before(std::move(api)); });
-  endpoints.status = [this] { return cluster_status(); };
+  inner_status_ = std::exchange(endpoints.status, [this] { return cluster_status(); });
   endpoints.verbs["cache"] =
       std::bind_front(answer_cache, CacheVerbPorts{.credentials = accounts::of(node).cache_credentials(),
                                                    .audit = host_.audit,
@@ -178,7 +179,7 @@ void CacheExtension::add_metrics(metrics::Registry& registry) {
 }
 
 io::Task<Result<std::string>> CacheExtension::cluster_status() {
-  HANSA_CO_TRY(std::string status, co_await host_.node.cluster_status());
+  HANSA_CO_TRY(std::string status, co_await inner_status_());
   if (!accounts::of(host_.node).cache_credentials().any().value_or(false)) co_return status;
   const std::string nodes = co_await roster_.list_json();
   status.insert(status.rfind('}'), ",\"cache_nodes\":" + nodes);

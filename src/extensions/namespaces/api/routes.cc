@@ -4,6 +4,8 @@
 
 #include "extensions/namespaces/changes.h"
 #include "extensions/namespaces/queries.h"
+#include "extensions/namespaces/space/prune.h"
+#include "extensions/namespaces/space/report.h"
 #include "host/api/api.h"
 #include "host/api/body.h"
 #include "host/api/caller.h"
@@ -37,6 +39,10 @@ constexpr Operation operations[] = {
     {http::Method::post, preview_path, show_retention},
     {http::Method::post, apply_path, apply_namespaces},
     {http::Method::get, can_i_path, can_i, api::Need::identity},
+    {http::Method::get, space_path, get_space, api::Need::admin},
+    {http::Method::post, prune_path, prune_space, api::Need::admin},
+    {http::Method::get, namespace_space_path, get_space, api::Need::identity},
+    {http::Method::post, namespace_prune_path, prune_space, api::Need::identity},
 };
 constexpr const char* query_names[] = {"prefix",     "n",       "last",   "user", "group", "source",
                                        "repository", "version", "action", "as",   "purge"};

@@ -19,6 +19,10 @@ inline constexpr const char* secret_path = "/v2/_hansa/namespaces/{namespace}/ro
 inline constexpr const char* preview_path = "/v2/_hansa/namespaces/{namespace}/retention-preview";
 inline constexpr const char* apply_path = "/v2/_hansa/apply";
 inline constexpr const char* can_i_path = "/v2/_hansa/can-i";
+inline constexpr const char* space_path = "/v2/_hansa/space";
+inline constexpr const char* prune_path = "/v2/_hansa/space/prune";
+inline constexpr const char* namespace_space_path = "/v2/_hansa/namespaces/{namespace}/space";
+inline constexpr const char* namespace_prune_path = "/v2/_hansa/namespaces/{namespace}/space/prune";
 inline constexpr const char* resume_operation = "resume";  // Takes the place of a path. Only the admin socket has it.
 
 // `ports` must outlive the routes.

@@ -112,9 +112,10 @@ void print_namespace(const Json& name_space) {
   for (const char* field : {"name", "visibility", "description", "role"}) {
     std::printf("%s: %s\n", field, json_string(name_space, field).c_str());
   }
-  for (const char* field : {"history", "quota", "usage", "retention", "rules"}) {
+  for (const char* field : {"history", "quota", "retention", "rules"}) {
     if (name_space.contains(field)) std::printf("%s: %s\n", field, format_json(name_space[field]).c_str());
   }
+  print_space(json_member(name_space, "space"));
   print_namespace_members(name_space);
 }
 
@@ -133,15 +134,18 @@ Result<void> print_namespace_list(NamespaceClient& client, const NamespacesArgum
   const bool of_repositories = arguments.verb() == "repositories";
   const char* const list = of_repositories ? "repositories" : "namespaces";
   const char* const path = of_repositories ? namespaces::repositories_path : namespaces::namespaces_path;
-  HANSA_TRY(const Json all, client.collect({.path = path, .name = arguments.name}, list));
+  HANSA_TRY(Json all, client.collect({.path = path, .name = arguments.name}, list));
   Columns columns = {{"NAME", "name"}, {"DESCRIPTION", "description"}};
-  if (!of_repositories) columns.insert(columns.begin() + 1, {{"VISIBILITY", "visibility"}, {"YOUR ROLE", "role"}});
   if (std::any_of(all.begin(), all.end(), [](const Json& one) { return one.contains("deletedAt"); })) {
     columns.insert(columns.end() - 1, {"DELETED", "deletedAt"});
   }
+  if (!of_repositories)
+    columns.insert(columns.begin() + 1,
+                   {{"VISIBILITY", "visibility"}, {"YOUR ROLE", "role"}, {"IMAGES", "images"}, {"HISTORY", "history"}});
   if (arguments.json) {
     std::puts(format_json({{list, all}}).c_str());
   } else {
+    for (Json& row : all) row.update(space_cells(json_member(row, "space")));
     print_table(all, columns);
   }
   return {};
@@ -265,6 +269,7 @@ void add_namespaces_commands(Commands& commands) {
   });
   add_robots_command(commands);
   add_apply_command(commands);
+  add_space_command(commands);
   commands.add(define_can_i_command, run_can_i_command);
 }
 

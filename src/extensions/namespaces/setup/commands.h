@@ -1,4 +1,4 @@
-// The commands `hansa namespaces`, `hansa robots`, `hansa apply` and `hansa can-i`.
+// The commands `hansa namespaces`, `hansa robots`, `hansa apply`, `hansa space` and `hansa can-i`.
 #pragma once
 
 #include <memory>
@@ -11,6 +11,7 @@ namespace hansa::cli {
 void add_namespaces_commands(Commands& commands);
 void add_robots_command(Commands& commands);
 void add_apply_command(Commands& commands);
+void add_space_command(Commands& commands);
 
 // The arguments that all of these commands have.
 struct NamespaceTarget {
@@ -51,6 +52,10 @@ class NamespaceClient {
 
 // Returns a file for `hansa apply` as the body of its request. "-" names standard input.
 Result<Json> read_namespaces_file(const std::string& file);
+
+// These take an account of space, and ignore null. The second returns its texts for a row of a table.
+void print_space(const Json& space);
+Json space_cells(const Json& space);
 
 // Prints the name and the secret of a robot for `docker login`.
 void print_robot_secret(const Json& robot);

@@ -17,6 +17,7 @@
 #include "extensions/namespaces/pending.h"
 #include "extensions/namespaces/setup/commands.h"
 #include "extensions/namespaces/setup/restrictions_reader.h"
+#include "extensions/namespaces/setup/space_service.h"
 #include "extensions/namespaces/stored_restrictions.h"
 #include "extensions/policy/setup/part.h"
 #include "host/server/extension.h"
@@ -66,6 +67,7 @@ Result<void> configure_namespaces_node(const config::Config&, const SystemPorts*
       std::bind_front(config::read_restrictions, config::PolicyEvidence{}));
   options.stored_retention = std::bind_front(&namespaces::StoredRestrictions::retention_of, stored);
   options.parts.emplace_back([stored](node::Node& node) { return std::make_unique<RestrictionsPart>(node, stored); });
+  options.parts.emplace_back(SpaceService::make_part);
   return {};
 }
 
@@ -75,6 +77,7 @@ class NamespaceService final : public Extension {
       : host_(host),
         robots_(accounts::of(host.node).reader(), host.clock, host.audit),
         directory_(host.node.catalog(), accounts::of(host.node).reader(), robots_, host.log),
+        space_(host, *node::part_of<RestrictionsPart>(host.node).restrictions),
         ports_{.catalog = host.node.catalog(),
                .directory = directory_,
                .random = host.random,
@@ -82,7 +85,9 @@ class NamespaceService final : public Extension {
                .history = host.services.get<history::Service*>(),
                .configured = [this] { return configured(); },
                .maintenance = host.node.components().maintenance,
-               .previews = previews_} {
+               .previews = previews_,
+               .space = &space_.report(),
+               .hooks = &host.node.components().hooks} {
     node::part_of<RestrictionsPart>(host.node).restrictions->follow(directory_);
     if (ports_.history != nullptr) ports_.history->set_owners(owners_);
     host.services.set<auth::Namespaces*>(&directory_);
@@ -112,6 +117,7 @@ class NamespaceService final : public Extension {
   Result<void> start(const config::Config&, Endpoints& endpoints) override {
     std::ranges::move(namespaces::routes(ports_), std::back_inserter(endpoints.routes));
     endpoints.verbs["namespaces"] = std::bind_front(namespaces::answer_on_socket, std::cref(ports_));
+    space_.start(endpoints);
     if (ports_.history == nullptr) return {};
     const io::Duration interval = history::trim_interval(host_.node.components().options.gc_interval);
     call_and_wait(tasks_.executor(), [&] {
@@ -134,6 +140,7 @@ class NamespaceService final : public Extension {
   namespaces::RobotLogin robots_;
   namespaces::Directory directory_;
   io::Semaphore previews_{"previews of retention", 1};
+  SpaceService space_;
   const namespaces::Ports ports_;
   namespaces::NamespaceOwners owners_;
   auth::AuthSettings next_logins_;  // From prepare_logins() to commit_logins(), like the next.

@@ -11,6 +11,7 @@
 #include "extensions/policy/quotas.h"
 #include "extensions/policy/setup/config.h"
 #include "extensions/policy/setup/part.h"
+#include "extensions/policy/upload_quotas.h"
 #include "extensions/scan/setup/config.h"
 #include "host/node/components.h"
 #include "host/server/extension.h"
@@ -45,6 +46,7 @@ class PolicyExtension final : public Extension {
   policy::Lint lint_;
   policy::ImmutableTags immutable_tags_{settings_, node_.catalog(), node_.components().plane};
   policy::Quotas quotas_{settings_};
+  policy::UploadQuotas upload_quotas_{settings_, node_.catalog()};
   std::optional<policy::PullPolicy> pulls_;  // Set by start().
 };
 
@@ -92,6 +94,7 @@ void PolicyExtension::add_needed_hooks() {
   hooks.add(lint_);
   hooks.add(immutable_tags_);
   hooks.add(quotas_);
+  hooks.set(upload_quotas_);
 }
 
 void PolicyExtension::add_metrics(metrics::Registry& registry) {

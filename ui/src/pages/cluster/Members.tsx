@@ -1,6 +1,8 @@
 // The live state of the cluster, as the node that serves the page sees it.
 import { useState } from 'preact/hooks';
 import type { ClusterStatus } from '../../api/operations';
+import { Card } from '../../components/display';
+import { SpaceFacts } from '../../components/Space';
 import { Loading, Notice } from '../../components/states';
 import { durationText } from '../../lib/format';
 import { useInterval, useTitle } from '../../lib/hooks';
@@ -106,6 +108,7 @@ export function Members() {
           {status.cache_nodes && <CacheNodes nodes={status.cache_nodes} />}
           <Throughput status={status} />
           {!status.bucket && <Replication status={status} />}
+{status.space && (<Card title="Space" id="space"><div class="card-body"><SpaceFacts space={status.space} /></div></Card>)}
           <Metadata status={status} />
         </div>
       )}

@@ -6,6 +6,7 @@ import { useDialog } from '../../components/Dialog';
 import { Table } from '../../components/display';
 import { Field, FormDialog, textIn, verbatim } from '../../components/Form';
 import { CursorPagination, FilterField } from '../../components/navigation';
+import { Amount } from '../../components/Space';
 import { Async, EmptyState, Notice } from '../../components/states';
 import { sentence } from '../../lib/format';
 import { useDebounced, useTitle } from '../../lib/hooks';
@@ -79,10 +80,12 @@ function NamespaceTable({ namespaces }: NamespaceListing) {
           <th scope="col">Namespace</th>
           <th scope="col">Visibility</th>
           <th scope="col">Your role</th>
+<th scope="col" class="number">Images</th>
+<th scope="col" class="number wide-only">History</th>
         </tr>
       </thead>
       <tbody>
-        {namespaces.map(({ name, description, visibility, deletedAt, role }) => (
+        {namespaces.map(({ name, description, visibility, deletedAt, role, space }) => (
           <tr key={name}>
             <th scope="row">
               <Link to={paths.namespace(name)}>{name}</Link>
@@ -92,6 +95,8 @@ function NamespaceTable({ namespaces }: NamespaceListing) {
               <VisibilityBadge visibility={visibility} deletedAt={deletedAt} />
             </td>
             <td>{role}</td>
+<td class="number">{space && <Amount used={space.bytes.tagged + space.bytes.untagged} limit={space.limits.quota?.limit} />}</td>
+<td class="number wide-only">{space && <Amount used={space.bytes.kept} limit={space.limits.history?.limit} />}</td>
           </tr>
         ))}
       </tbody>

@@ -1,10 +1,12 @@
 import { Link } from 'wouter-preact';
 import { describeRepository, fetchRepositories, type DescribedRepository } from '../../api/namespaces';
+import type { Space } from '../../api/space';
 import { CopyField } from '../../components/Copy';
 import { useDialog } from '../../components/Dialog';
 import { Bar, Card, RepositoryName, Table } from '../../components/display';
 import { Field, FormDialog, textIn } from '../../components/Form';
 import { CursorPagination } from '../../components/navigation';
+import { SpaceFacts, toneOf } from '../../components/Space';
 import { Async, EmptyState } from '../../components/states';
 import { sizeText } from '../../lib/format';
 import { paths } from '../../lib/paths';
@@ -13,7 +15,6 @@ import { useLocation } from '../../lib/router';
 import { RowButton, type SectionProps } from './parts';
 
 const pageSize = 50;
-const nearlyFull = 0.9;
 
 function DescribeDialog({ repository, onClose }: { repository: DescribedRepository; onClose: () => void }) {
   async function action(fields: FormData) {
@@ -73,9 +74,11 @@ function Repositories({ namespace: { name, may } }: SectionProps) {
   );
 }
 
-function Usage({ bytes, keptBytes, maxBytes }: { bytes: number; keptBytes: number; maxBytes?: number }) {
+function Usage({ space }: { space: Space }) {
+  const bytes = space.bytes.tagged + space.bytes.untagged;
+  const maxBytes = space.limits.quota?.limit;
   const part = maxBytes ? bytes / maxBytes : 0;
-  const tone = part >= 1 ? 'bad' : part >= nearlyFull ? 'warn' : '';
+  const tone = toneOf(part);
   return (
     <Card title="Storage">
       <div class="card-body lines">
@@ -87,8 +90,8 @@ function Usage({ bytes, keptBytes, maxBytes }: { bytes: number; keptBytes: numbe
         </p>
         {maxBytes ? <Bar part={Math.min(part, 1)} tone={tone} /> : null}
         {part >= 1 && <p>The quota is used up, so pushes of new content are refused.</p>}
-        {keptBytes > 0 && <p>The history keeps another {sizeText(keptBytes)} of replaced and deleted images.</p>}
-        <p class="detail">Shared layers count once. Untagged images count until garbage collection removes them.</p>
+        <p class="detail">A quota counts tagged and untagged images. Shared layers count once.</p>
+        <SpaceFacts space={space} />
       </div>
     </Card>
   );
@@ -118,7 +121,7 @@ export function Overview({ namespace }: SectionProps) {
     <div class="with-sidebar">
       <Repositories namespace={namespace} />
       <div class="stack">
-        {namespace.usage && <Usage {...namespace.usage} maxBytes={namespace.quota?.maxBytes} />}
+        {namespace.space && <Usage space={namespace.space} />}
         <Commands namespace={namespace} />
       </div>
     </div>

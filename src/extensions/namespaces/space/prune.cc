@@ -1,0 +1,140 @@
+#include "extensions/namespaces/space/prune.h"
+
+#include <optional>
+#include <string>
+#include <utility>
+
+#include "catalog/internal_repository.h"
+#include "catalog/query/usage.h"
+#include "extensions/history/caller.h"
+#include "extensions/namespaces/space/report.h"
+#include "registry/hooks.h"
+
+namespace hansa::namespaces {
+namespace {
+
+using Loose = catalog::Usage::Loose;
+using LooseItem = catalog::Usage::Item;
+
+struct Pruning {
+  Loose kind = Loose::manifest;
+  bool dry_run = false;
+  bool force = false;
+  std::optional<LooseItem> after = std::nullopt;
+};
+
+Result<Pruning> parse_pruning(const Json& body) {
+  const std::string part = json_string(body, "part");
+  if (part != "untagged" && part != "unattached")
+    return field_error(ErrorCode::invalid, "part", "must be untagged or unattached");
+  // A misspelt "dryRun" must not delete anything.
+  for (const auto& item : body.items()) {
+    const std::string& key = item.key();
+    const bool is_text = (key == "part" || key == "last") && item.value().is_string();
+    const bool is_flag = (key == "dryRun" || key == "force") && item.value().is_boolean();
+    if (!is_text && !is_flag) return field_error(ErrorCode::invalid, key, "is unknown or has the wrong type");
+  }
+  Pruning pruning{.kind = part == "untagged" ? Loose::manifest : Loose::blob,
+                  .dry_run = json_flag(body, "dryRun"),
+                  .force = json_flag(body, "force")};
+  if (const auto last = find_json_string(body, "last")) {
+    const auto repository = oci::RepositoryName::parse(last->substr(0, last->find('@')));
+    const auto digest = oci::Digest::parse(last->substr(last->find('@') + 1));
+    if (!repository || !digest) return field_error(ErrorCode::invalid, "last", "must be the `next` of an answer");
+    pruning.after.emplace(*repository, *digest);
+  }
+  return pruning;
+}
+
+Error spared_because(std::string reason) {
+  return make_error(ErrorCode::referenced, Subject::manifest, std::move(reason));
+}
+
+// Fails with ErrorCode::referenced if an untagged manifest shows signs of use. For example, the platforms of an image
+// have no tag until their index arrives, and a pull by digest renews the record.
+Result<void> require_unused(catalog::Snapshot& view, const LooseItem& item, io::Duration grace) {
+  HANSA_TRY(const auto stored, view.manifest_record(item.first, item.second));
+  if (!stored) return {};
+  HANSA_TRY(const bool left_over, catalog::Usage(view).is_left_over(item));
+  if (const auto& subject = stored->record.subject) {
+    HANSA_TRY(const auto present, view.manifest(item.first, *subject));
+    HANSA_TRY(const bool deleted, view.subject_deleted_since(item.first, *stored));
+    if (present || (stored->record.alone && !deleted)) return spared_because("it belongs to " + subject->text());
+  }
+  HANSA_TRY(const std::int64_t age_ms, view.measured_age(stored->mod));
+  const bool renewed = stored->record.pushed_mod != 0;
+  if ((left_over && !renewed) || age_ms > io::milliseconds_in(grace)) return {};
+  return spared_because("it was pushed or pulled by its digest within the grace period");
+}
+
+// The commit compares the push guard, so a tag or a manifest that arrives meanwhile saves the item.
+Result<catalog::Plan> plan_prune(const catalog::Planning& planning, const Pruning& pruning, const LooseItem& item,
+                                 io::Duration grace) {
+  if (pruning.kind == Loose::blob) return plan_delete_blob(planning, item.first, item.second);
+  HANSA_TRY(catalog::Plan plan, plan_delete_manifest(planning, item.first, item.second));
+  HANSA_TRY(const bool untagged, catalog::Usage(planning.view).is_untagged(item));
+  if (!untagged) return spared_because("it has just been tagged");
+  if (!pruning.force) HANSA_CHECK(require_unused(planning.view, item, grace));
+  return plan;
+}
+
+io::Task<Result<void>> prune_item(const Request& request, const Pruning& pruning, const LooseItem& item) {
+  const Caller& caller = request.caller;
+  if (!caller.may(auth::Action::remove, item.first)) co_return spared_because("you may not delete in this repository");
+  registry::Amendment amendment;
+  if (pruning.kind == Loose::manifest) {
+    HANSA_CO_TRY(const auto retention, request.ports.maintenance.retention_of(item.first));
+    const auto& policy = retention.policy;
+    if (!pruning.force && policy && (!policy->delete_untagged || policy->keep_untagged)) {
+      co_return spared_because("retention has rules that keep untagged images here");
+    }
+    registry::ManifestDeletion deletion{
+        .who = caller.is_shell() ? history::local_caller().access : caller.admission().access,
+        .repository = item.first,
+        .reference = item.second};
+    deletion.who.set_client(caller.address());
+    HANSA_CO_TRY(amendment, co_await request.ports.hooks->before_deletion(std::move(deletion)));
+  }
+  const maintenance::StoreOptions& store = request.ports.maintenance.of(item.first);
+  catalog::Planner planner = [&](const catalog::Planning& planning) -> Result<catalog::Plan> {
+    HANSA_TRY(catalog::Plan plan, plan_prune(planning, pruning, item, std::max(store.grace, store.untagged_grace)));
+    plan.author = caller.author();
+    if (amendment) HANSA_CHECK(amendment(planning, plan));
+    return pruning.dry_run ? catalog::Plan{} : std::move(plan);
+  };
+  HANSA_CO_CHECK(co_await request.ports.catalog.submit(std::move(planner), catalog::Weight::heavy));
+  co_return Result<void>{};
+}
+
+}  // namespace
+
+Answer prune_space(const Request& request) {
+  HANSA_CO_TRY(const Pruning pruning, parse_pruning(request.body));
+  HANSA_CO_CHECK(check_space_role(request, auth::Role::maintainer));
+  const std::string& name = request.name;
+  auto list = [&](catalog::Snapshot& view) {
+    return catalog::Usage(view).loose_items(pruning.kind, name, pruning.after, max_pruned_per_request);
+  };
+  HANSA_CO_TRY(const auto items, co_await history::read_current(request.ports.catalog, std::move(list)));
+  if (!pruning.dry_run && !items.empty())
+    audit(request, name, {.action = "space_pruned", .object = json_string(request.body, "part")});
+  Json answer = {{"items", Json::array()}};
+  for (const LooseItem& item : items) {
+    if (catalog::is_internal(item.first)) continue;
+    const auto pruned = co_await prune_item(request, pruning, item);
+    Json entry = {
+        {"repository", item.first.text()}, {"digest", item.second.text()}, {"deleted", static_cast<bool>(pruned)}};
+    if (!pruned) {
+      const ErrorCode code = pruned.error().code;
+      if (code == ErrorCode::not_found) continue;
+      if (code != ErrorCode::referenced && code != ErrorCode::denied) co_return pruned.error();
+      entry["reason"] = pruned.error().message;
+    }
+    answer["items"].push_back(std::move(entry));
+  }
+  if (items.size() == max_pruned_per_request)
+    answer["next"] = items.back().first.text() + "@" + items.back().second.text();
+  co_return answer;
+}
+
+}  // namespace hansa::namespaces

@@ -1,0 +1,121 @@
+#include "extensions/namespaces/space/report.h"
+
+#include <fmt/core.h>
+
+#include <utility>
+
+#include "catalog/query/history.h"
+#include "catalog/query/usage.h"
+#include "extensions/history/caller.h"
+#include "extensions/history/limits.h"
+#include "extensions/policy/upload_quotas.h"
+
+namespace hansa::namespaces {
+namespace {
+
+Json limit_json(const LimitUse& use) {
+  return {{"used", use.used}, {"limit", use.limit}};
+}
+
+Json remedies_json(const registry::SpaceAccount& account) {
+  Json remedies = Json::object();
+  for (const registry::SpacePart part : registry::all_space_parts) {
+    if (account.bytes(part) > 0) remedies[registry::key_of(part)] = remedy_for(account, part);
+  }
+  return remedies;
+}
+
+}  // namespace
+
+Result<SpaceLimits> SpaceReport::limits_of(catalog::Snapshot& view, const registry::SpaceAccount& account) const {
+  LimitUse changes;
+  HANSA_TRY(changes.used, catalog::History(view).kept_weight(account.name));
+  if (sources_.history != nullptr) {
+    changes.limit =
+        sources_.history->settings().max_kept_changes * (account.name.empty() ? history::groups_at_kept_limit : 1);
+  }
+  // An owner must still be able to see a namespace whose settings this node cannot apply.
+  const auto name = oci::RepositoryName::parse(account.name);
+  const auto settings = name ? sources_.settings.in_view(*name).value_or(nullptr) : nullptr;
+  const std::uint64_t quota = settings ? settings->max_namespace_bytes : 0;
+  if (quota == 0) return SpaceLimits{{{}, {}, {}, {}, changes}};
+  return SpaceLimits{{{account.stored.images(), quota},
+                      {policy::bytes_with_uploads(account), policy::upload_limit(quota)},
+                      {account.stored.waiting, policy::waiting_limit(quota)},
+                      {account.stored.kept, history::kept_bytes_limit(quota)},
+                      changes}};
+}
+
+Result<LimitUse> SpaceReport::metadata(catalog::Snapshot& view) const {
+  if (const auto etcd = sources_.etcd()) return *etcd;
+  HANSA_TRY(const std::uint64_t bytes, catalog::Usage(view).database_bytes());
+  return LimitUse{.used = bytes};
+}
+
+Result<Json> SpaceReport::json_of(catalog::Snapshot& view, const std::string& name,
+                                  const UploadsByNamespace& uploads) const {
+  registry::SpaceAccount account{.name = name, .uploads = uploads.of(name)};
+  HANSA_TRY(account.stored, catalog::Usage(view).space_of(name));
+  HANSA_TRY(const catalog::NamespaceUsage usage, catalog::Usage(view).of(name));
+  Json json = {{"total", account.total()},
+               {"remedies", remedies_json(account)},
+               {"limits", Json::object()},
+               {"loading", !usage.complete},
+               {"allUploads", uploads.complete}};
+  for (const registry::SpacePart part : registry::all_space_parts)
+    json["bytes"][registry::key_of(part)] = account.bytes(part);
+  HANSA_TRY(const SpaceLimits limits, limits_of(view, account));
+  for (std::size_t i = 0; i < limits.size(); ++i) {
+    if (limits[i].limit != 0) json["limits"][space_limit_names[i]] = limit_json(limits[i]);
+  }
+  if (name.empty()) {
+    HANSA_TRY(const LimitUse records, metadata(view));
+    json["metadata"] = limit_json(records);
+  } else {
+    json["name"] = name;
+  }
+  return json;
+}
+
+Result<Json> SpaceReport::overview(catalog::Snapshot& view, const UploadsByNamespace& uploads) const {
+  HANSA_TRY(Json json, json_of(view, "", uploads));
+  HANSA_TRY(const auto account, registry::read_account(view, "", uploads.of("")));
+  json["remedies"] = remedies_json(account);
+  HANSA_TRY(auto largest, catalog::Usage(view).largest(max_listed_spaces + 1));
+  json["truncated"] = largest.size() > max_listed_spaces;
+  if (largest.size() > max_listed_spaces) largest.pop_back();
+  json["namespaces"] = Json::array();
+  for (const catalog::NamedSpace& one : largest) {
+    HANSA_TRY(Json entry, json_of(view, one.name, uploads));
+    json["namespaces"].push_back(std::move(entry));
+  }
+  return json;
+}
+
+Result<void> check_space_role(const Request& request, auth::Role needed) {
+  const std::string& name = request.name;
+  if (name.empty() && request.caller.is_admin()) return {};
+  const auth::Role role = request.caller.role_in(name);
+  if (role == auth::Role::none || name.contains('/') || !oci::RepositoryName::parse(name))
+    return no_such_namespace(name);
+  if (role >= needed) return {};
+  return make_error(ErrorCode::denied, Subject::request,
+                    fmt::format("only a {} or an owner of the namespace may do this", to_string(needed)));
+}
+
+Answer get_space(const Request& request) {
+  HANSA_CO_CHECK(check_space_role(request, auth::Role::reader));
+  const std::string& name = request.name;
+  const SpaceReport& report = *request.ports.space;
+  const UploadsByNamespace uploads = co_await report.uploads().everywhere();
+  // The account is needed most when the metadata store fails, so it then comes from the view as it is.
+  const auto current = co_await request.ports.catalog.barrier();
+  auto read = [&](catalog::Snapshot& view) {
+    return name.empty() ? report.overview(view, uploads) : report.json_of(view, name, uploads);
+  };
+  HANSA_CO_TRY(Json answer, co_await history::read_view(request.ports.catalog, std::move(read)));
+  answer["stale"] = !current;
+  co_return answer;
+}
+
+}  // namespace hansa::namespaces

@@ -1,0 +1,110 @@
+#include "extensions/policy/upload_quotas.h"
+
+#include <algorithm>
+#include <array>
+#include <string>
+
+#include "catalog/query/usage.h"
+#include "registry/hooks.h"
+
+namespace hansa::policy {
+namespace {
+
+using registry::SpacePart;
+
+constexpr std::uint64_t max_effective_quota = std::uint64_t{1} << 59U;  // Its multiples do not overflow.
+
+Result<void> check_repository_upload(catalog::Snapshot& view, const registry::UploadGrowth& growth,
+                                     std::uint64_t quota) {
+  const std::string& name = growth.repository.text();
+  const std::uint64_t largest = std::clamp(quota, min_upload_allowance, max_effective_quota);
+  const std::uint64_t limit = 2 * largest;
+  if (growth.digest && growth.others_in_repository <= limit) {
+    HANSA_TRY(const auto present, view.blob(growth.repository, *growth.digest));
+    if (present && present->size == growth.size) return {};
+  }
+  if (growth.size > largest) {
+    return registry::quota_refusal(
+        "the blob is larger than the quota of repository " + name + "; ask to raise maxRepoBytes",
+        {.projected = growth.size, .limit = quota});
+  }
+  registry::SpaceAccount pending{.name = std::string(catalog::namespace_of(name)),
+                                 .uploads = growth.others_in_repository};
+  HANSA_TRY(pending.stored.unattached, catalog::Usage(view).unattached_in(growth.repository));
+  if (pending.total() + growth.size <= limit) return {};
+  return registry::quota_refusal(
+      "the unfinished pushes to repository " + name + " are too large for its quota (maxRepoBytes); " +
+          space_advice(pending),
+      {.current = pending.total(), .projected = pending.total() + growth.size, .limit = limit});
+}
+
+}  // namespace
+
+std::uint64_t bytes_with_uploads(const registry::SpaceAccount& account) {
+  return account.stored.images() + account.stored.unattached + account.uploads;
+}
+
+std::uint64_t upload_limit(std::uint64_t quota) {
+  return std::min(quota, max_effective_quota) + std::clamp(quota, min_upload_allowance, max_effective_quota);
+}
+
+std::uint64_t waiting_limit(std::uint64_t quota) {
+  return std::max(std::min(quota, max_effective_quota) * waiting_bytes_per_quota, min_waiting_limit);
+}
+
+Result<void> check_upload(const registry::SpaceAccount& account, std::uint64_t quota, std::uint64_t size,
+                          const catalog::BlobUses& uses) {
+  // A copy or a repair of stored content takes space only while it is open.
+  if (uses.stored > 0 && account.uploads <= upload_limit(quota)) return {};
+  if (size > quota) {
+    return registry::quota_refusal(
+        fmt::format("the blob alone exceeds the quota of namespace {0}; an administrator raises it with `hansa "
+                    "namespaces update {0} --quota SIZE`",
+                    account.name),
+        {.current = account.stored.images(), .projected = account.stored.images() + size, .limit = quota});
+  }
+  const auto bound = [&](std::string_view problem, std::initializer_list<SpacePart> parts,
+                         std::uint64_t limit) -> Result<void> {
+    std::uint64_t current = 0;
+    for (const SpacePart part : parts) current += account.bytes(part);
+    if (current + size <= limit) return {};
+    return registry::quota_refusal(
+        fmt::format("namespace {} {}; {}", account.name, problem, space_advice(account, {parts.begin(), parts.size()})),
+        {.current = current, .projected = current + size, .limit = limit});
+  };
+  // A manifest that names the blob as a foreign layer has passed the quota without it, and would keep it from now on.
+  const auto awaited_by = uses.stored == 0 ? uses.first_use() : std::nullopt;
+  constexpr std::string_view over_quota = "would exceed its quota with this foreign layer";
+  if (awaited_by) HANSA_CHECK(bound(over_quota, {SpacePart::tagged, SpacePart::untagged}, quota));
+  if (awaited_by == catalog::BlobUse::kept) HANSA_CHECK(bound(over_quota, {SpacePart::kept}, waiting_limit(quota)));
+  if (awaited_by == catalog::BlobUse::mirrored)
+    HANSA_CHECK(bound(over_quota, {SpacePart::mirrored}, waiting_limit(quota)));
+  HANSA_CHECK(bound("would exceed its quota and the allowance for unfinished pushes",
+                    {SpacePart::tagged, SpacePart::untagged, SpacePart::unattached, SpacePart::uploads},
+                    upload_limit(quota)));
+  return bound("has too much deleted content for its quota", {SpacePart::waiting}, waiting_limit(quota));
+}
+
+io::Task<Result<void>> UploadQuotas::before_growth(registry::UploadGrowth growth) {
+  if (check(growth)) co_return Result<void>{};
+  // The view may lack the deletion or the new quota that has made space (H9).
+  HANSA_CO_CHECK(co_await catalog_.barrier());
+  co_return check(growth);
+}
+
+Result<void> UploadQuotas::check(const registry::UploadGrowth& growth) const {
+  HANSA_TRY(const RepositorySettings settings, settings_.of(growth.repository));
+  const std::uint64_t of_repository = settings.file->max_bytes_of(growth.repository);
+  const std::uint64_t of_namespace = settings.of_namespace ? settings.of_namespace->max_namespace_bytes : 0;
+  if (of_repository == 0 && of_namespace == 0) return {};
+  HANSA_TRY(auto view, catalog_.snapshot());
+  if (of_repository != 0) HANSA_CHECK(check_repository_upload(view, growth, of_repository));
+  if (of_namespace == 0) return {};
+  const std::string name(catalog::namespace_of(growth.repository.text()));
+  HANSA_TRY(const auto account, registry::read_account(view, name, growth.others_in_namespace));
+  HANSA_TRY(const auto uses,
+            growth.digest ? catalog::Usage(view).uses_of(name, *growth.digest, growth.size) : catalog::BlobUses{});
+  return check_upload(account, of_namespace, growth.size, uses);
+}
+
+}  // namespace hansa::policy

@@ -1,0 +1,47 @@
+// UploadQuotas bounds the uploads and mounts of a namespace or repository that has a quota (ADR 72). Garbage collection
+// must keep a blob while a client renews it (P7), so only a refusal at the upload can bound blobs without a manifest.
+//
+// A node sees the finished uploads of all members, but only its own open ones. Concurrent uploads through several
+// members can therefore use the remaining space once on each. All sizes are in bytes.
+//
+// Thread safety: as for registry::UploadHook. The settings and the catalog must outlive it.
+#pragma once
+
+#include <cstdint>
+
+#include "base/bytes.h"
+#include "extensions/policy/current_settings.h"
+#include "registry/space_account.h"
+#include "registry/upload_space.h"
+
+namespace hansa::policy {
+
+// Pushes in progress may take as much again as the quota, and at least this much.
+inline constexpr std::uint64_t min_upload_allowance = 1 * MiB;
+// Deleted content takes space until it is collected. Without a bound, a deletion after each upload would evade a quota.
+inline constexpr std::uint64_t waiting_bytes_per_quota = 10;
+inline constexpr std::uint64_t min_waiting_limit = 256 * MiB;
+
+// Returns the images, the blobs without a manifest and the open uploads, which upload_limit() bounds together.
+std::uint64_t bytes_with_uploads(const registry::SpaceAccount& account);
+std::uint64_t upload_limit(std::uint64_t quota);
+std::uint64_t waiting_limit(std::uint64_t quota);
+
+// Fails with a registry::quota_refusal() unless a blob fits in the namespace. `account` has its other uploads, and
+// `uses` says how it already uses that blob.
+Result<void> check_upload(const registry::SpaceAccount& account, std::uint64_t quota, std::uint64_t size,
+                          const catalog::BlobUses& uses);
+
+class UploadQuotas final : public registry::UploadHook {
+ public:
+  UploadQuotas(const CurrentSettings& settings, catalog::Catalog& catalog) : settings_(settings), catalog_(catalog) {}
+  io::Task<Result<void>> before_growth(registry::UploadGrowth growth) override;
+
+ private:
+  Result<void> check(const registry::UploadGrowth& growth) const;
+
+  const CurrentSettings& settings_;
+  catalog::Catalog& catalog_;
+};
+
+}  // namespace hansa::policy

@@ -1,0 +1,180 @@
+"""Tests the account of space, the bounds that quotas set for uploads, and `hansa space`."""
+import contextlib
+import json
+import os
+import pathlib
+import re
+import tempfile
+
+import pytest
+
+import cluster_testing as ct
+import hansa_testing as ht
+import mirror_testing as mt
+import namespace_testing as nt
+
+QUOTA = 1 << 20
+LAYER = 400_000
+MEMBERS = {'owner': 'owner', 'writer': 'writer'}
+FOREIGN = 'application/vnd.oci.image.layer.nondistributable.v1.tar'
+
+
+def foreign(descriptor):
+    return ct.manifest_of(b'{}', []) | {'layers': [descriptor | {'urls': ['https://example.org/layer']}]}
+
+
+class AnyDeployment:
+    kind, settings = None, {}
+
+    @classmethod
+    def setUpClass(cls):
+        stack = cls.enterClassContext(contextlib.ExitStack())
+        home = pathlib.Path(stack.enter_context(tempfile.TemporaryDirectory(prefix='hansa-test-')))
+        ht.htpasswd(home / 'users', {name: f'{name}-secret' for name in ('stranger', *MEMBERS)})
+        config = {'http': {'auth': {'htpasswd': {'path': str(home / 'users')}, 'localUsers': True}}}
+        cls.registry = mt.Deployment(stack, home / 'registry', cls.kind, config | cls.settings)
+        nt.create_root(cls.registry.config_files[0])
+        cls.url = cls.registry.urls[0]
+
+    def client(self, user, node=0):
+        return self.enterContext(contextlib.closing(nt.Client(self.registry.urls[node], nt.password_of(user))))
+
+    def team(self, name):
+        nt.create_namespace(self.url, name, MEMBERS, quota={'maxBytes': QUOTA})
+        return self.client('owner')
+
+    def hansa(self, *words):
+        return ht.run(ht.BINARY, *words, self.registry.config_files[-1]).stdout
+
+    def layers_in(self, name):
+        """Returns the parts that have at least one layer, with their numbers of layers."""
+        parts = json.loads(self.hansa('space', '--json', '--namespace', name))['bytes']
+        return {part: size // LAYER for part, size in parts.items() if size >= LAYER}
+
+    def begin(self, client, repository):
+        return client.expect(202, 'POST', f'/v2/{repository}/blobs/uploads/').headers['Location']
+
+    def test_no_way_in_admits_a_blob_above_the_quota(self):
+        client, blob = self.team('large'), os.urandom(QUOTA + 1)
+        digest = client.push_blob('outside/app', blob)
+        client.expect(413, 'POST', f'/v2/large/app/blobs/uploads/?digest={digest}', blob, ht.OCTETS)
+        client.expect(413, 'POST', f'/v2/large/app/blobs/uploads/?mount={digest}&from=outside/app')
+        other = self.client('owner', -1)
+        other.expect(413, 'PATCH', self.begin(client, 'large/app'), iter([blob]), ht.OCTETS)
+        location = client.expect(202, 'PATCH', self.begin(client, 'large/app'), blob[:-1], ht.OCTETS).headers['Location']
+        other.expect(413, 'PUT', f'{location}?digest={digest}', blob[-1:], ht.OCTETS)
+        client.expect(404, 'HEAD', f'/v2/large/app/blobs/{digest}')
+        self.assertEqual(self.layers_in('large'), {})
+
+    def test_blobs_without_a_manifest_and_open_uploads_are_bounded_together(self):
+        client = self.team('loose')
+        _, needed = client.push_image('loose/a', 'v1', layers=1, layer_size=LAYER)
+        for repository in ('loose/a', 'loose/b', 'loose/c'):
+            client.push_blob(repository, os.urandom(LAYER))
+        client.expect(202, 'PATCH', self.begin(client, 'loose/a'), os.urandom(LAYER), ht.OCTETS)
+        with self.assertRaisesRegex(AssertionError, '413.*`hansa space prune --blobs --namespace loose`'):
+            client.push_blob('loose/d', os.urandom(LAYER))
+        self.assertEqual(self.layers_in('loose'), {'tagged': 1, 'unattached': 3, 'uploads': 1})
+        client.expect(201, 'POST', f'/v2/loose/e/blobs/uploads/?mount={needed[1]}&from=loose/a')
+        self.hansa('space', 'prune', '--blobs', '--namespace', 'loose')
+        self.assertEqual(self.layers_in('loose'), {'tagged': 1, 'waiting': 3, 'uploads': 1})
+        client.push_blob('loose/d', os.urandom(LAYER))
+        client.blob('loose/a', needed[1])
+
+
+@pytest.mark.slow
+class OnDisks(AnyDeployment, ht.TestCase):
+    kind = 'disks'
+
+
+@pytest.mark.slow
+class OnABucket(AnyDeployment, ht.TestCase):
+    kind = 'bucket'
+
+
+class OneNode(AnyDeployment, ht.TestCase):
+    kind, settings = 'single', {'storage': {'subPaths': {'/limited': {'maxRepoBytes': QUOTA}}}}
+
+    def remote(self, user, *words):
+        login = {'auth': nt.password_of(user)['Authorization'].split()[1]}
+        file = self.directory / 'auth.json'
+        file.write_text(json.dumps({'auths': {self.url.removeprefix('http://'): login}}))
+        return ht.run(ht.BINARY, *words, '--registry', self.url, env=os.environ | {'REGISTRY_AUTH_FILE': str(file)}, check=False)
+
+    def test_an_owner_frees_the_quota_of_replaced_images_as_the_refusal_says(self):
+        client = self.team('web')
+
+        def build(number):
+            return client.push_image('web/app', 'latest', seed=number, layers=1, layer_size=LAYER)[0]
+        first, second = build(1), build(2)
+        with self.assertRaisesRegex(AssertionError, '413.*untagged images take') as refusal:
+            build(3)
+        self.assertRegex(self.hansa('namespaces', 'show', 'web'), r'untagged images +39\d\.\d KiB')
+        words = re.search('`hansa (space prune.*?)`', str(refusal.exception))[1].split()
+        self.assertIn('only a maintainer', self.remote('writer', *words).stderr)
+        self.assertIn(f'would delete web/app@{first}', self.remote('owner', *words, '--dry-run').stdout)
+        self.assertIn(f'deleted web/app@{first}', self.remote('owner', *words).stdout)
+        self.assertEqual(client.tag('web/app', 'latest')[0], second)
+        build(3)
+        self.assertEqual(self.layers_in('web'), {'tagged': 1, 'untagged': 1, 'kept': 1})
+
+    def test_prune_takes_whole_images_over_several_pages_and_spares_a_push_in_progress(self):
+        client = self.team('multi')
+        client.push_blob('multi/app', b'{}')
+
+        def platform(number):
+            body = json.dumps(ct.manifest_of(b'{}', [], annotations={'n': str(number)})).encode()
+            client.push_manifest('multi/app', ht.sha256(body), body)
+            return ht.descriptor(ht.OCI_MANIFEST, body)
+        for numbers in (range(55), [0]):
+            index = {'schemaVersion': 2, 'mediaType': ht.OCI_INDEX, 'manifests': [platform(number) for number in numbers]}
+            client.expect(201, 'PUT', '/v2/multi/app/manifests/latest', json.dumps(index), {'Content-Type': ht.OCI_INDEX})
+        waiting = platform('next')['digest']
+        prune = ('space', 'prune', '--untagged', '--json', '--namespace', 'multi')
+        done = json.loads(self.hansa(*prune))
+        self.assertEqual((done['deleted'], [item['digest'] for item in done['spared']]), (55, [waiting]))
+        self.assertEqual(json.loads(self.hansa(*prune, '--force'))['deleted'], 1)
+        self.assertIsNotNone(client.tag('multi/app', index['manifests'][0]['digest'])[0])
+
+    def test_a_foreign_layer_counts_only_once_it_is_stored(self):
+        client = self.team('windows')
+        for repository in ('windows/app', 'limited/windows'):
+            client.push_blob(repository, b'{}')
+            client.push_manifest(repository, 'v1', foreign(ht.descriptor(FOREIGN, b'absent') | {'size': 2 << 30}))
+        layers = [os.urandom(2 * LAYER) for _ in range(2)]
+        for tag, layer in zip('ab', layers):
+            client.push_manifest('windows/app', tag, foreign(ht.descriptor(FOREIGN, layer)))
+        client.push_blob('windows/app', layers[0])
+        self.assertRaisesRegex(AssertionError, '413', client.push_blob, 'windows/app', layers[1])
+        self.assertEqual(self.layers_in('windows'), {'tagged': 2})
+
+    def test_the_quota_of_a_repository_bounds_its_uploads(self):
+        client = self.client('root')
+        self.assertRaisesRegex(AssertionError, '413.*maxRepoBytes', client.push_blob, 'limited/app', os.urandom(QUOTA + 1))
+        for _ in range(2):
+            client.push_blob('limited/app', os.urandom(QUOTA))
+        self.assertRaisesRegex(AssertionError, '413.*prune --blobs --namespace limited', client.push_blob, 'limited/app', b'x')
+        self.hansa('space', 'prune', '--blobs', '--namespace', 'limited')
+        client.push_blob('limited/app', b'x')
+
+    def test_what_the_history_keeps_is_shown_everywhere_but_not_to_strangers(self):
+        client = self.team('secret')
+        for number in range(9):
+            digest, _ = client.push_image('secret/app', 'v1', seed=number, layers=1, layer_size=LAYER)
+            client.expect(202, 'DELETE', f'/v2/secret/app/manifests/{digest}')
+        purge = '`hansa history purge --namespace secret`'
+        self.assertIn(purge, self.hansa('gc'))
+        self.assertRegex(self.remote('root', 'space').stdout, f'(?s){purge}.*metadata +[1-9].*\nsecret +3.4 MiB')
+        self.assertIn(purge, self.remote('owner', 'space', '--namespace', 'secret').stdout)
+        self.assertRegex(self.hansa('namespaces', 'list'), r'secret .* 0 B of 1.0 MiB \(0%\) +3.4 MiB of 4.0 MiB \(86%\)')
+        self.assertRegex(self.hansa('cluster', 'status'), r'kept by the history 3\.\d MiB')
+        ratio = self.client('root').metrics()['hansa_namespace_limit_ratio{hansa_namespace="secret",limit="history"}']
+        self.assertAlmostEqual(ratio, 0.86, 2)
+
+        stranger = self.client('stranger')
+        for path in ('/metrics', '/v2/_hansa/cluster'):
+            self.assertNotRegex(stranger.expect(200, 'GET', path).body, b'"secret"|namespace secret')
+        stranger.expect(403, 'GET', '/v2/_hansa/space')
+        stranger.expect(404, 'GET', f'{nt.NAMESPACES}/secret/space')
+        self.hansa(*purge.strip('`').split()[1:])
+        self.assertEqual(self.layers_in('secret'), {'waiting': 9})

@@ -1,0 +1,78 @@
+// Shows an account of space: its parts, the use of its limits, and what frees the largest part.
+import type { LimitUse, Space, SpacePart } from '../api/space';
+import { numberText, sizeText } from '../lib/format';
+import { Fact } from './display';
+
+const labels: Record<SpacePart, string> = {
+  tagged: 'Tagged images',
+  untagged: 'Untagged images',
+  kept: 'Kept by the history',
+  mirrored: 'Mirrored images',
+  unattached: 'Blobs without a manifest',
+  uploads: 'Open uploads',
+  waiting: 'Waiting for collection',
+};
+const parts = Object.keys(labels) as SpacePart[];
+
+/** The alerts use the same share. */
+const nearlyFull = 0.8;
+
+export const toneOf = (share: number) => (share >= 1 ? 'bad' : share >= nearlyFull ? 'warn' : '');
+
+const isNear = (use?: LimitUse): use is LimitUse => use !== undefined && use.used >= nearlyFull * use.limit;
+
+interface AmountProps {
+  used: number;
+  limit?: number;
+  text?: (amount: number) => string;
+}
+
+export function Amount({ used, limit, text = sizeText }: AmountProps) {
+  if (!limit) return <>{text(used)}</>;
+  return (
+    <span class={toneOf(used / limit)}>
+      {text(used)} of {text(limit)} ({Math.floor((100 * used) / limit)}%)
+    </span>
+  );
+}
+
+function Remedy({ text }: { text: string }) {
+  return (
+    <span class="detail">
+      To free it, {text.split('`').map((piece, index) => (index % 2 ? <code key={index}>{piece}</code> : piece))}.
+    </span>
+  );
+}
+
+export function SpaceFacts({ space: { bytes, remedies, limits, allUploads, metadata } }: { space: Space }) {
+  const largest = parts.reduce((one, other) => (bytes[other] > bytes[one] ? other : one));
+  const limitOf: Partial<Record<SpacePart, LimitUse>> = { kept: limits.history };
+  if (isNear(limits.waiting)) limitOf.waiting = limits.waiting;
+  return (
+    <dl class="facts across">
+      {parts
+        .filter((part) => part !== 'mirrored' || bytes.mirrored > 0)
+        .map((part) => (
+          <Fact key={part} name={labels[part] + (part === 'uploads' && !allUploads ? ' on this node' : '')}>
+            <Amount used={bytes[part]} limit={limitOf[part]?.limit} />
+            {part === largest && remedies[part] && <Remedy text={remedies[part]} />}
+          </Fact>
+        ))}
+      {isNear(limits.uploads) && (
+        <Fact name="Images and unfinished pushes">
+          <Amount {...limits.uploads} />
+        </Fact>
+      )}
+      {isNear(limits.changes) && (
+        <Fact name="Changes that keep content">
+          <Amount {...limits.changes} text={numberText} />
+        </Fact>
+      )}
+      {metadata && (
+        <Fact name="Metadata">
+          <Amount {...metadata} />
+        </Fact>
+      )}
+    </dl>
+  );
+}
