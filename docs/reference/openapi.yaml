@@ -332,7 +332,7 @@ paths:
                         detail: {type: string}
                         changes:
                           type: array
-                          description: Empty in an administrative entry. A change without tags deletes or brings back a manifest.
+                          description: Empty in an administrative entry. A change without tags attaches, deletes or brings back a manifest.
                           items:
                             type: object
                             required: [tags, from, to, deletesManifest, kept]
@@ -342,6 +342,7 @@ paths:
                               to: *digestOrNull
                               deletesManifest: {type: boolean}
                               kept: {type: boolean, description: The entry keeps the image `from`.}
+                              subject: {type: string, nullable: true, description: The image to which it is attached.}
                   next: {type: string, description: Present if there may be another page.}
                   repository:
                     type: object
@@ -403,12 +404,12 @@ paths:
                 tag: {type: string, description: 'Alone, it gets the digest that it lost last, unless a restore did that (409).'}
                 digest: {type: string}
                 to: {type: string, format: date-time, description: Required without `tag` and `digest`.}
-                removeNewer: {type: boolean, description: Deletes the tags that did not exist at that time.}
-                dryRun: {type: boolean, description: 'Checks content and permissions, but not rules and quotas.'}
+                removeNewer: {type: boolean, description: Deletes the tags and referrers that did not exist at that time.}
+                dryRun: {type: boolean, description: 'Checks content, permissions, rules and quotas.'}
                 last: {type: string}
       responses:
         '200':
-          description: The tags and images that differed. An item that failed does not stop the others.
+          description: The tags and images that differed. An item that failed does not stop the others. A page may be empty.
           content:
             application/json:
               schema:
@@ -428,6 +429,17 @@ paths:
                         to: *digestOrNull
                         outcome: {type: string, enum: [restored, removed, newer, failed]}
                         reason: {type: string, description: 'Why it failed, or what a restored index lacks.'}
+                        warning: {type: string, description: The rules in force would remove it again.}
+                        attachments:
+                          type: array
+                          description: Up to 100 referrers that return with it, or that had been deleted before and do not.
+                          items:
+                            type: object
+                            properties:
+                              digest: {type: string}
+                              artifactType: {type: string}
+                              restored: {type: boolean}
+                        moreAttachments: {type: integer}
                   next: {type: string}
                   incompleteUntil:
                     type: string

@@ -87,6 +87,11 @@ io::Task<Result<void>> restore_on(node::Node& node, history::RestoreRequest requ
   co_return Result<void>{};
 }
 
+io::Task<Result<void>> restore_all_on(node::Node& node, std::vector<history::RestoreRequest> requests) {
+  for (const history::RestoreRequest& request : requests) HANSA_CO_CHECK(co_await restore_on(node, request));
+  co_return Result<void>{};
+}
+
 io::Task<Result<void>> purge_on(node::Node& node, std::optional<oci::Digest> digest) {
   const history::Caller caller = history::local_caller();
   const history::PurgeRequest request{.repository = kept_repository(), .digest = std::move(digest)};
@@ -167,8 +172,10 @@ io::Task<void> HistoryClient::remove(SignedIndex& one, oci::Reference reference)
 }
 
 io::Task<void> HistoryClient::destroy(SignedIndex& one) {
-  if (random_.one_in(2)) co_await remove(one, one.referrer.digest);
-  if (random_.one_in(2)) co_await remove(one, one.signature.digest);
+  one.referrer_deleted = random_.one_in(2);
+  if (one.referrer_deleted) co_await remove(one, one.referrer.digest);
+  one.signature_deleted = random_.one_in(2);
+  if (one.signature_deleted) co_await remove(one, one.signature.digest);
   if (random_.one_in(3)) {
     if (!co_await push(draw_unique_image(random_), one.tag)) one.settled = false;
   } else if (random_.one_in(2)) {
@@ -185,8 +192,15 @@ io::Task<void> HistoryClient::destroy(SignedIndex& one) {
 }
 
 io::Task<void> HistoryClient::restore(SignedIndex& one, bool must_succeed) {
-  const history::RestoreRequest request{.repository = kept_repository(), .tag = one.tag, .digest = one.index.digest};
-  Action action = [request](node::Node& node) { return restore_on(node, request); };
+  std::vector<history::RestoreRequest> requests = {
+      {.repository = kept_repository(), .tag = one.tag, .digest = one.index.digest}};
+  // An attachment that was deleted before its image counts as withdrawn, and returns only if it is named.
+  if (one.referrer_deleted) requests.push_back({.repository = kept_repository(), .digest = one.referrer.digest});
+  if (one.signature_deleted) {
+    requests.push_back(
+        {.repository = kept_repository(), .tag = signature_tag_of(one.index), .digest = one.signature.digest});
+  }
+  Action action = [requests](node::Node& node) { return restore_all_on(node, requests); };
   Answer<void> answer = co_await send(std::move(action));
   const bool restored = succeeded(answer);
   if (restored) answer = co_await read_all(one);

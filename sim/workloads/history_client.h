@@ -48,7 +48,9 @@ class HistoryClient {
     std::vector<Image> children;
     Image index;
     Image referrer;
-    Image signature;        // Under cosign's tag.
+    Image signature;  // Under cosign's tag.
+    bool referrer_deleted = false;
+    bool signature_deleted = false;
     bool promised = false;  // It was seen complete under its tag, and no purge was sent.
     bool settled = true;    // No request with an unknown outcome can still change it.
   };

@@ -22,6 +22,7 @@
 #include "base/oci/name.h"
 #include "catalog/catalog.h"
 #include "registry/auth/access.h"
+#include "registry/end_bytes.h"
 #include "registry/upload_space.h"
 
 namespace hansa::registry {
@@ -42,6 +43,7 @@ struct ManifestWrite {
   std::shared_ptr<const std::string> body;
   bool is_restore = false;  // The content comes from the history of tags.
   std::optional<WritePreview> preview = std::nullopt;
+  std::optional<EndBytes> end_state = std::nullopt;  // Only for a restore.
 };
 
 struct ManifestDeletion {

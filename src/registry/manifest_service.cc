@@ -205,6 +205,7 @@ io::Task<Result<ManifestPushed>> ManifestService::put(auth::Access who, oci::Rep
     ManifestWrite write{
         .who = who, .repository = repository, .digest = digest, .tags = tags, .manifest = manifest, .body = body};
     write.is_restore = push.from_history;
+    write.end_state = push.end_state;
     HANSA_CO_TRY(amendment, co_await stable_refusal(deps_.hooks->before_push(std::move(write))));
   }
   HANSA_CO_TRY(auto stored, co_await deps_.plane.put(repository, digest, *body));

@@ -27,6 +27,7 @@
 #include "base/oci/manifest.h"
 #include "base/oci/name.h"
 #include "registry/auth/access.h"
+#include "registry/end_bytes.h"
 #include "store/blob/store.h"
 
 namespace hansa::registry {
@@ -122,6 +123,7 @@ struct ManifestPush {
   bool if_none_match = false;
   bool check_sizes = true;    // Reject descriptors whose size is not that of the content. An import does not.
   bool from_history = false;  // See catalog::ManifestPut. No client's request may set it.
+  std::optional<EndBytes> end_state = std::nullopt;  // Only with `from_history`.
 };
 
 struct ManifestPushed {

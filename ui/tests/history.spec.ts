@@ -65,7 +65,7 @@ test('tags are restored one by one and to a point in time, and an image is purge
     '1 cannot be restored; 1 to restore; 1 newer, left in place',
   );
   await check(page, 'point-in-time');
-  await page.getByLabel('Delete the tags that did not exist then').check();
+  await page.getByLabel('Delete the tags and attachments that did not exist then').check();
   await expect(dialog(page).getByRole('status')).toContainText('1 to delete');
   await button(page, 'Restore').click();
   await expect(dialog(page).getByRole('status')).toHaveText('1 not restored; 1 deleted; 1 restored');

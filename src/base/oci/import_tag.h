@@ -7,6 +7,10 @@
 
 namespace hansa::oci {
 
+// An export sets this annotation of index.json. Its entries are in the order of their pushes, whatever the times of the
+// files are.
+inline constexpr const char* push_order_annotation = "hansa.in-push-order";
+
 // Returns "imported-" followed by the first digits of the digest.
 inline Tag import_tag(const Digest& digest) {
   constexpr std::size_t digits = 12;

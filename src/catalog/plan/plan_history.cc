@@ -14,6 +14,7 @@
 #include "catalog/plan/plan_parts.h"
 #include "catalog/query/history.h"
 #include "catalog/query/image_parts.h"
+#include "catalog/records/push_order.h"
 
 namespace hansa::catalog {
 namespace {
@@ -22,6 +23,8 @@ constexpr std::size_t max_rewritten_bytes = meta::max_commit_bytes / 2;  // The 
 constexpr std::size_t max_purged_manifests = 50'000;
 constexpr std::size_t max_purge_rows = 1'000'000;  // Read to find the parts of one purge.
 constexpr std::size_t json_bytes_per_tag = 3;
+// Of one change. For further tags, former_order() takes the place from the entry that has set them.
+constexpr std::size_t max_recorded_orders = max_tags_per_commit;
 
 Result<bool> is_present_or_kept(Snapshot& view, const oci::RepositoryName& name, const oci::Digest& digest) {
   HANSA_TRY(const auto present, view.manifest(name, digest));
@@ -47,7 +50,7 @@ class ChangeFinder {
     }
     for (const meta::Put& put : commit.puts) {
       const KeyParts parts = split_key(put.key);
-      if (parts.kind == KeyKind::manifest) HANSA_CHECK(add_returned_manifest(parts));
+      if (parts.kind == KeyKind::manifest) HANSA_CHECK(add_arrived_manifest(parts, put.value));
     }
     return {};
   }
@@ -66,8 +69,17 @@ class ChangeFinder {
     HANSA_CHECK(follow_last_change(tag.text()));
     auto same = std::ranges::find_if(record_.changes, [&](const TagChange& c) { return c.from == from && c.to == to; });
     if (same == record_.changes.end()) same = record_.changes.insert(same, {.from = from, .to = to});
-    same->tags.push_back(std::move(tag));
+    append_tag(std::move(tag), *same);
     return {};
+  }
+
+  void append_tag(oci::Tag tag, TagChange& change) {
+    if (change.from && change.tags.size() < max_recorded_orders) {
+      // A record that cannot be read must remain replaceable.
+      const auto stored = view_.tag_record(name_, tag).value_or(std::nullopt);
+      change.pushed.push_back(stored ? push_order_of(stored->record, stored->mod) : PushOrder{view_.revision(), 0});
+    }
+    change.tags.push_back(std::move(tag));
   }
 
   // Includes the tags that do not fit in the commit and only become invisible.
@@ -76,29 +88,33 @@ class ChangeFinder {
     HANSA_TRY(const oci::Digest digest, oci::Digest::parse(parts.rest));
     HANSA_TRY(auto tags, view_.tags_of(name_, digest, max_history_tag_bytes / json_bytes_per_tag));
     TagChange change{.from = digest, .deletes_manifest = true};
+    HANSA_TRY(const auto manifest, view_.manifest_record(name_, digest));
+    if (manifest) change.subject = manifest->record.subject;
     std::size_t bytes = 0;
     for (oci::Tag& tag : tags) {
       bytes += tag.text().size() + json_bytes_per_tag;
       complete_ = bytes <= max_history_tag_bytes;
       if (!complete_) break;
       HANSA_CHECK(follow_last_change(tag.text()));
-      change.tags.push_back(std::move(tag));
+      append_tag(std::move(tag), change);
     }
     if (!complete_) record_.detail = "further tags were deleted too";
     record_.changes = {std::move(change)};
     return follow_last_change(std::string(deleted_manifest_mark) + digest.text());
   }
 
-  // Without it, a restore could not tell whether a manifest that was deleted twice existed at a time in between.
-  Result<void> add_returned_manifest(const KeyParts& parts) {
+  // Adds a new referrer, or a manifest that a client had deleted. A restore can then tell when either existed.
+  Result<void> add_arrived_manifest(const KeyParts& parts, std::string_view value) {
     HANSA_TRY(name_, oci::RepositoryName::parse(parts.repository));
     HANSA_TRY(const oci::Digest digest, oci::Digest::parse(parts.rest));
     HANSA_TRY(const Revision present, view_.mod_of(keys::manifest(name_, digest)));
     if (present != 0) return {};
     adds_manifest_ = true;
     const auto deleted = view_.tombstone(name_, digest).value_or(std::nullopt);
-    if (!deleted || deleted->record.swept) return {};
-    record_.changes.push_back({.to = digest});
+    if (deleted && deleted->record.swept) return {};
+    HANSA_TRY(const ManifestRecord manifest, decode_manifest(value));
+    if (!deleted && (!manifest.subject || !manifest.upstream.empty())) return {};
+    record_.changes.push_back({.to = digest, .subject = manifest.subject});
     return follow_last_change(std::string(deleted_manifest_mark) + digest.text());
   }
 

@@ -189,9 +189,9 @@ TEST_F(TagHistoryTest, TimeOfAClockThatWasAheadDoesNotSpread) {
   History history(view);
   const std::int64_t present = io::unix_ms(clock.wall());
   EXPECT_FALSE(history.first_change_of(name("app"), "v2", present).value());
-  const auto ahead = history.first_changes(name("app"), present, "", 10).value();
-  ASSERT_EQ(ahead.size(), 1U);
-  EXPECT_TRUE(history.is_followed_by_earlier(name("app"), ahead[0], present).value());
+  const auto ahead = history.first_change_of(name("app"), "v1", present).value();
+  ASSERT_TRUE(ahead);
+  EXPECT_TRUE(history.is_followed_by_earlier(name("app"), *ahead, present).value());
 }
 
 TEST_F(TagHistoryTest, PurgedReferrerIsNotKeptWithItsSubject) {

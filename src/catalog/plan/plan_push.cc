@@ -3,7 +3,9 @@
 #include <fmt/core.h>
 
 #include "base/mutant.h"
+#include "base/oci/attachment.h"
 #include "catalog/plan/plan_parts.h"
+#include "catalog/query/former_order.h"
 #include "catalog/query/history.h"
 #include "catalog/query/reachability.h"
 #include "catalog/records/mirror_records.h"
@@ -241,6 +243,16 @@ Result<void> check_kept_media_type(const Planning& planning, const ManifestPut& 
                   put.digest.text(), deleted->record.manifest.media_type));
 }
 
+// A restore is no new push for retention, which would otherwise prefer the restored images to the newest ones.
+Result<void> keep_former_push(Snapshot& view, const ManifestPut& put, ManifestRecord& record) {
+  HANSA_TRY(const PushOrder order, former_order(view, put.repository, put.digest));
+  set_push_order(record, order);
+  HANSA_TRY(const auto present, view.manifest_record(put.repository, put.digest));
+  HANSA_TRY(const auto deleted, view.tombstone(put.repository, put.digest));
+  if (present || deleted) record.pushed_ms = (present ? present->record : deleted->record.manifest).pushed_ms;
+  return {};
+}
+
 // Checks the permissions and preconditions for one tag, then compares and writes its record.
 Result<void> draft_tag(const Planning& planning, const ManifestPut& put, const std::string& media_type,
                        const oci::Tag& tag, Draft& draft) {
@@ -259,6 +271,12 @@ Result<void> draft_tag(const Planning& planning, const ManifestPut& put, const s
   record.media_type = media_type;
   record.pushed_ms = wall_ms(planning);
   record.pushed_by = put.user;
+  // The tag of an attachment is not ranked. It needs a new grace period, in which its subject can follow.
+  if (put.from_history && !oci::subject_of(tag.text(), put.digest)) {
+    HANSA_TRY(const PushOrder order, former_order(planning.view, put.repository, put.digest, tag));
+    set_push_order(record, order);
+    set_history_restore_revision(record, planning.view.revision() + 1);
+  }
   const bool unchecked = (mutant(Mutant::tag_not_compared) && mod != 0) || mutant(Mutant::nemesis_control);
   if (!unchecked) draft.same(key, mod);
   draft.put(key, encode(record));
@@ -314,6 +332,7 @@ Result<Plan> plan_put_manifest(const Planning& planning, const ManifestPut& put)
   record.pushed_ms = wall_ms(planning);
   record.pushed_by = put.user;
   record.upstream = put.upstream;
+  if (put.from_history && !record.subject) HANSA_CHECK(keep_former_push(planning.view, put, record));
   draft.same(key, mod).put(key, encode(record));
   for (const oci::Tag& tag : tags) HANSA_CHECK(draft_tag(planning, put, record.media_type, tag, draft));
 

@@ -22,6 +22,8 @@ Result<void> draft_tombstone(const Planning& planning, const oci::RepositoryName
   ManifestTombstone tombstone;
   tombstone.operation = planning.operation;
   tombstone.manifest = std::move(manifest.record);
+  // A referrer is not ranked, and its return must count as later than the deletion of its subject.
+  if (!tombstone.manifest.subject) tombstone.manifest.pushed_mod = tombstone.manifest.pushed_at(manifest.mod);
   tombstone.swept = swept;
   draft.same(manifest_key, manifest.mod).same(tombstone_key, tombstone_mod);
   draft.put(tombstone_key, encode(tombstone)).remove(manifest_key);

@@ -211,16 +211,21 @@ Result<bool> History::is_followed_by_earlier(const oci::RepositoryName& name, co
   return find.bind(1, name.text()).bind(2, change.name).bind(3, change.key).bind(4, time_ms).step();
 }
 
-Result<std::vector<ChangeRow>> History::first_changes(const oci::RepositoryName& name, std::int64_t after_ms,
-                                                      std::string_view after, std::size_t limit) {
-  // With min(), SQLite takes the other columns from the row that has the minimum.
+Result<std::string> History::next_changed_name(const oci::RepositoryName& name, std::string_view after) {
+  HANSA_TRY(auto find, view_.read_->connection().prepare(
+                           "SELECT name FROM catalog_change WHERE scope=?2 AND name>?1 ORDER BY name LIMIT 1"));
+  find.bind(2, name.text());
+  return first_text(std::move(find), std::string(after));
+}
+
+Result<std::vector<ChangeRow>> History::last_loss(const oci::RepositoryName& name, std::string_view changed,
+                                                  const oci::Digest& digest) {
   HANSA_TRY(auto list, view_.read_->connection().prepare(
-                           "SELECT min(key), name, old, time FROM catalog_change "
-                           "WHERE scope=?1 AND name>?2 AND key>?3 AND time>?5 GROUP BY name ORDER BY name LIMIT ?4"));
-  const std::string from(after);
-  const std::string first = activity_key_at(after_ms + 1);
-  list.bind(1, name.text()).bind(2, from).bind(3, first).bind(4, signed_of(limit)).bind(5, after_ms);
-  return collect_rows<ChangeRow>(list, change_row);
+                           "SELECT key, name, old, time FROM catalog_change WHERE scope=?1 AND name=?2 AND key<=("
+                           "SELECT key FROM catalog_change WHERE scope=?1 AND name=?2 AND old=?3 "
+                           "ORDER BY key DESC LIMIT 1) ORDER BY key DESC LIMIT 2"));
+  const std::string text = digest.text();
+  return collect_rows<ChangeRow>(list.bind(1, name.text()).bind(2, changed).bind(3, text), change_row);
 }
 
 Result<std::vector<oci::Digest>> History::referrers_of(const oci::RepositoryName& name, const oci::Digest& digest,

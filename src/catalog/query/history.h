@@ -94,9 +94,11 @@ class History {
                                                    std::int64_t after_ms);
   // Returns true if a later change of the same name has a time up to `time_ms`, which only a wrong clock causes.
   Result<bool> is_followed_by_earlier(const oci::RepositoryName& name, const ChangeRow& change, std::int64_t time_ms);
-  // Like first_change_of(), for each name after `after` that has such a change, in the order of the names.
-  Result<std::vector<ChangeRow>> first_changes(const oci::RepositoryName& name, std::int64_t after_ms,
-                                               std::string_view after, std::size_t limit);
+  // Returns the first ChangeRow::name of the repository after `after`, or empty text.
+  Result<std::string> next_changed_name(const oci::RepositoryName& name, std::string_view after);
+  // Returns the last change that took `digest` from `changed`, and then the one before it, as far as they exist.
+  Result<std::vector<ChangeRow>> last_loss(const oci::RepositoryName& name, std::string_view changed,
+                                           const oci::Digest& digest);
 
   // These include tombstones. The first lists those whose subject is `digest`. The second lists those that are `digest`
   // or reference it, in the repository `only` or in all.

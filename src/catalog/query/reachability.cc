@@ -148,15 +148,40 @@ class Reachability::SizeWalk {
   std::unordered_map<Id, std::uint64_t> sizes_;
 };
 
+Result<std::vector<Reachability::Arrival>> Reachability::referrers_of(const oci::RepositoryName& name,
+                                                                      const oci::Digest& subject,
+                                                                      const std::optional<Arrival>& after,
+                                                                      std::size_t limit, Order order) {
+  HANSA_TRY(const Snapshot::Id repo, view_.repo_id(name));
+  HANSA_TRY(const Snapshot::Id digest, view_.digest_id(subject));
+  std::string sql =
+      "SELECT h.manifest_create, d.name FROM catalog_holder h INDEXED BY catalog_holder_subject CROSS JOIN "
+      "catalog_digest d ON d.id=h.digest WHERE h.subject=?1 AND h.subject>0 AND h.repo=?2 AND h.manifest_create>=?3 "
+      "AND (h.manifest_create>?3 OR d.name>?4) ORDER BY ";
+  sql += order == Order::newest_first ? "1 DESC, 2 DESC LIMIT ?5" : "1, 2 LIMIT ?5";
+  HANSA_TRY(auto list, view_.read_->connection().prepare(sql));
+  // A single zero byte sorts before every digest.
+  const std::string from = after ? digest_blob(after->digest) : std::string(1, '\0');
+  list.bind(1, digest).bind(2, repo).bind(3, signed_of(after ? after->create : 1));
+  list.bind(4, as_bytes(from)).bind(5, signed_of(limit));
+  std::vector<Arrival> referrers;
+  while (true) {
+    HANSA_TRY(const bool row, list.step());
+    if (!row) return referrers;
+    HANSA_TRY(oci::Digest referrer, digest_from_blob(list.column_blob(1)));
+    referrers.push_back({unsigned_of(list.column_int(0)), std::move(referrer)});
+  }
+}
+
 Result<std::vector<oci::Digest>> Reachability::indexes_of(const oci::RepositoryName& name, const oci::Digest& child,
-                                                          std::size_t limit) {
+                                                          std::size_t limit, Order order) {
   HANSA_TRY(const Snapshot::Id repo, view_.repo_id(name));
   HANSA_TRY(const Snapshot::Id digest, view_.digest_id(child));
-  HANSA_TRY(auto list, view_.read_->connection().prepare(
-                           "SELECT d.name FROM catalog_ref r CROSS JOIN catalog_holder h ON h.id=r.holder "
-                           "CROSS JOIN catalog_digest d ON d.id=h.digest "
-                           "WHERE r.digest=?1 AND r.repo=?2 AND r.kind=?3 AND h.manifest_create>0 "
-                           "ORDER BY r.holder DESC LIMIT ?4"));
+  std::string sql =
+      "SELECT d.name FROM catalog_ref r CROSS JOIN catalog_holder h ON h.id=r.holder CROSS JOIN catalog_digest d "
+      "ON d.id=h.digest WHERE r.digest=?1 AND r.repo=?2 AND r.kind=?3 AND h.manifest_create>0 ORDER BY r.holder ";
+  sql += order == Order::newest_first ? "DESC LIMIT ?4" : "LIMIT ?4";
+  HANSA_TRY(auto list, view_.read_->connection().prepare(sql));
   list.bind(1, digest).bind(2, repo).bind(3, static_cast<std::int64_t>(ReferenceKind::child)).bind(4, signed_of(limit));
   std::vector<oci::Digest> indexes;
   while (true) {

@@ -24,9 +24,19 @@ class Reachability {
 
   explicit Reachability(Snapshot& view) : view_(view) {}
 
-  // Returns the newest `limit` indexes of the repository that list `child`.
+  enum class Order : std::uint8_t { newest_first, oldest_first };
+  // The place of a manifest in the order of arrival. A later arrival is always greater.
+  struct Arrival {
+    Revision create = 0;
+    oci::Digest digest;
+  };
+  // Lists the referrers of `subject` that arrived after `after`. The time does not depend on how many there are.
+  Result<std::vector<Arrival>> referrers_of(const oci::RepositoryName& name, const oci::Digest& subject,
+                                            const std::optional<Arrival>& after, std::size_t limit, Order order);
+
+  // Returns the first `limit` indexes of the repository that list `child`.
   Result<std::vector<oci::Digest>> indexes_of(const oci::RepositoryName& name, const oci::Digest& child,
-                                              std::size_t limit);
+                                              std::size_t limit, Order order = Order::newest_first);
 
   // Returns the revision at which the latest manifest that references `digest` was removed, or 0 if none of them has a
   // tombstone.

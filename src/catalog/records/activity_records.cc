@@ -8,12 +8,18 @@
 
 namespace hansa::catalog {
 
+auto for_items(Is<PushOrder> auto& order) {
+  return std::tie(order.revision, order.rank);
+}
+
 void for_fields(Is<TagChange> auto& change, auto field) {
   field.sparse("from", change.from);
   field.sparse("to", change.to);
   field.sparse("tags", change.tags);
   field.sparse("manifest", change.deletes_manifest);
   field.sparse("keeps", change.keeps);
+  field.sparse("pushed", change.pushed);
+  field.sparse("subject", change.subject);
 }
 
 void for_fields(Is<ActivityRecord> auto& record, auto field) {

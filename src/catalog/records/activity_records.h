@@ -35,13 +35,22 @@ struct Author {
   std::string relayed = {};     // If another registry made the change, its cause (base/oci/relay.h).
 };
 
+// A place in the order of pushes (push_order.h). A later push is greater.
+struct PushOrder {
+  Revision revision = 0;
+  std::uint64_t rank = 0;  // See restored_rank().
+  auto operator<=>(const PushOrder&) const = default;
+};
+
 // Tags that one commit changed in the same way.
 struct TagChange {
   std::optional<oci::Digest> from = {};  // Unset if the tags are new.
   std::optional<oci::Digest> to = {};    // Unset if they were removed.
   std::vector<oci::Tag> tags = {};
-  bool deletes_manifest = false;  // `from` was deleted too. If not, empty `tags` mean that a deleted `to` is back.
-  bool keeps = false;             // The entry keeps `from` and its parts from garbage collection.
+  bool deletes_manifest = false;            // `from` was deleted too. If not, empty `tags` mean that `to` has arrived.
+  bool keeps = false;                       // The entry keeps `from` and its parts from garbage collection.
+  std::vector<PushOrder> pushed = {};       // When each of the first `tags` was set to `from`.
+  std::optional<oci::Digest> subject = {};  // Of a manifest that has arrived or was deleted.
 };
 
 struct ActivityRecord : RecordBase {

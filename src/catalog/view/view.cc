@@ -36,7 +36,7 @@ CREATE TABLE catalog_holder(id INTEGER PRIMARY KEY, repo INTEGER NOT NULL, diges
   UNIQUE(digest, repo));
 CREATE INDEX catalog_holder_untagged ON catalog_holder(repo) WHERE counted=10;
 CREATE INDEX catalog_holder_repo ON catalog_holder(repo);
-CREATE INDEX catalog_holder_subject ON catalog_holder(subject) WHERE subject>0;
+CREATE INDEX catalog_holder_subject ON catalog_holder(subject, repo, manifest_create) WHERE subject>0;
 CREATE INDEX catalog_holder_unloaded ON catalog_holder(id) WHERE loaded=0;
 CREATE TABLE catalog_ref(digest INTEGER NOT NULL, repo INTEGER NOT NULL, holder INTEGER NOT NULL, kind INTEGER NOT NULL,
   size INTEGER NOT NULL, media INTEGER NOT NULL, PRIMARY KEY(digest, repo, holder, kind)) WITHOUT ROWID;

@@ -10,15 +10,11 @@
 
 namespace hansa::managed_etcd {
 
-// The number of newest tags per repository whose exact push order is preserved.
-inline constexpr std::size_t ranked_tags = 1000;
-
 // Copies the records of `from` into an empty etcd under `prefix` and returns their number. `from` must not change
 // during the call. Each batch also writes the key `head`.
 //
 //  - Tags are copied last, because a tag is visible only if its manifest is not newer than the tag.
-//  - Tags are copied in push order, and each of the newest `ranked_tags` of a repository gets its own revision, because
-//    retention ranks tags by revision.
+//  - Ranks preserve the order of pushes (catalog::with_ranks()), also for what the history can bring back.
 //  - Tags of a deleted manifest that was later pushed again, leased keys and the old `head` are not copied.
 //  - The history of the GC clock is cleared, because it refers to revisions of the old store. All content then appears
 //    recent, which is safe.

@@ -1,6 +1,7 @@
 // Tests that copying a single node's records into etcd preserves its images and their push order.
 #include "cluster/managed_etcd/bootstrap.h"
 
+#include "catalog/records/push_order.h"
 #include "catalog/testing/fixture.h"
 #include "sim/ports/etcd_model.h"
 
@@ -27,7 +28,7 @@ class BootstrapTest : public ::testing::Test {
 };
 
 // Retention relies on this order to keep the newest tags.
-TEST_F(BootstrapTest, TagsAreCopiedInPushOrder) {
+TEST_F(BootstrapTest, TagsKeepTheirPushOrder) {
   const std::vector<std::string> pushed{"z", "b", "y", "a", "c"};
   for (const std::string& tag : pushed) {
     fixture.put("app", "image " + tag, image({}), {tag});
@@ -35,9 +36,11 @@ TEST_F(BootstrapTest, TagsAreCopiedInPushOrder) {
   }
   copy();
   for (const std::string repository : {"app", "lib"}) {
-    meta::Revision last = mod("manifest/" + repository + "@" + catalog::testing::digest("image z").text());
+    catalog::PushOrder last;
     for (const std::string& tag : pushed) {
-      const meta::Revision now = mod("tag/" + repository + ":" + tag);
+      const auto& stored = etcd.state().keys.at("hansa/tag/" + repository + ":" + tag);
+      EXPECT_GT(stored.mod, mod("manifest/" + repository + "@" + catalog::testing::digest("image " + tag).text()));
+      const auto now = catalog::push_order_of(catalog::decode_tag(stored.value).value(), stored.mod);
       EXPECT_GT(now, last) << repository << ":" << tag;
       last = now;
     }

@@ -2,23 +2,13 @@
 
 #include <utility>
 
-#include "catalog/records/backup_records.h"
 #include "catalog/records/format_record.h"
+#include "catalog/records/push_order.h"
 #include "catalog/records/record_kinds.h"
 #include "extensions/accounts/records.h"
 
 namespace hansa::backup {
 namespace {
-
-template <class Record>
-Result<RestoredRecord> with_rank(Result<Record> record, std::uint64_t revision, std::uint64_t rank_base) {
-  if (!record) return std::move(record).error();
-  const std::uint64_t earlier = catalog::restored_rank(*record);
-  const catalog::Revision pushed = record->pushed_at(revision);
-  catalog::set_restored_rank(*record, pushed == catalog::restored_revision ? earlier : rank_base + pushed);
-  record->pushed_mod = catalog::restored_revision;
-  return RestoredRecord{.value = catalog::encode(*record), .earlier_rank = earlier};
-}
 
 Result<RestoredRecord> without_sessions(const RecordEntry& record) {
   if (record.key.starts_with("account/user/")) {
@@ -66,22 +56,21 @@ Result<RestoredRecord> restored_record(const RecordEntry& record, std::uint64_t 
     HANSA_TRY(const auto format, catalog::decode_format(record.value));
     HANSA_CHECK(catalog::check_format("the registry in the backup", format.number));
   }
+  HANSA_TRY(auto ranked, catalog::with_ranks(record.key, record.value, record.revision, rank_base));
   switch (catalog::split_key(record.key).kind) {
-    case catalog::KeyKind::tag: return with_rank(catalog::decode_tag(record.value), record.revision, rank_base);
-    case catalog::KeyKind::manifest:
-      return with_rank(catalog::decode_manifest(record.value), record.revision, rank_base);
     case catalog::KeyKind::link: {
       HANSA_TRY(auto link, catalog::decode_link(record.value));
       link.on.clear();
       return RestoredRecord{.value = catalog::encode(link)};
     }
     case catalog::KeyKind::tombstone: {
-      HANSA_TRY(auto tombstone, catalog::decode_tombstone(record.value));
-      tombstone.deleted_mod = tombstone.manifest.pushed_mod = 0;
+      HANSA_TRY(auto tombstone, catalog::decode_tombstone(ranked->value));
       tombstone.state = catalog::TombstoneState::kept;  // The backup lacks the links that say which blobs were deleted.
-      return RestoredRecord{.value = catalog::encode(tombstone)};
+      return RestoredRecord{.value = catalog::encode(tombstone), .earlier_rank = ranked->earlier_rank};
     }
-    default: return without_sessions(record);
+    default:
+      if (ranked) return RestoredRecord{.value = std::move(ranked->value), .earlier_rank = ranked->earlier_rank};
+      return without_sessions(record);
   }
 }
 

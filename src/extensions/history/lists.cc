@@ -19,7 +19,8 @@ Json describe_entry(std::string_view key, const catalog::ActivityRecord& entry, 
                        {"from", json_of(change.from)},
                        {"to", json_of(change.to)},
                        {"deletesManifest", change.deletes_manifest},
-                       {"kept", change.keeps}});
+                       {"kept", change.keeps},
+                       {"subject", json_of(change.subject)}});
   }
   return {{"id", key.substr(catalog::activity_prefix.size())},
           {"time", format_instant(entry.time_ms)},

@@ -35,7 +35,7 @@ struct RestoreRequest {
   std::optional<oci::Tag> tag = {};
   std::optional<oci::Digest> digest = {};
   std::optional<std::int64_t> to_ms = {};
-  bool remove_newer = false;  // Delete the tags that did not exist at that time.
+  bool remove_newer = false;  // Delete the tags and referrers that did not exist at that time.
   bool dry_run = false;
   // The `next` of the previous answer is this, or "BYTES AFTER" in a dry run.
   std::string after = {};

@@ -6,6 +6,7 @@
 
 #include "base/oci/attachment.h"
 #include "catalog/plan/plan_history.h"
+#include "catalog/query/former_order.h"
 
 namespace hansa::history {
 namespace {
@@ -13,76 +14,6 @@ namespace {
 using catalog::ChangeRow;
 using catalog::History;
 using catalog::Snapshot;
-
-constexpr std::size_t max_image_depth = 32;
-constexpr std::size_t max_examined_changes = 100;  // Of one tag or digest.
-
-std::string deletion_name(const oci::Digest& digest) {
-  return std::string(catalog::deleted_manifest_mark) + digest.text();
-}
-
-class ImageWalk {
- public:
-  ImageWalk(Snapshot& view, const oci::RepositoryName& name, std::optional<std::int64_t> at_ms)
-      : view_(view), name_(name), at_ms_(at_ms) {}
-
-  // Returns false if the manifest is neither present nor kept. Any pusher can attach any number of referrers, so they
-  // have a limit of their own and never make the walk fail.
-  Result<bool> visit(const oci::Digest& digest, std::size_t depth = 0, bool attached = false) {
-    if (reached.contains(digest)) return true;
-    HANSA_TRY(const auto present, view_.manifest(name_, digest));
-    HANSA_TRY(const bool kept, History(view_).keeps_tombstone(name_, digest));
-    if (!present && !kept) return false;
-    if (++(attached ? attached_ : own_) > max_manifests_per_image || depth == max_image_depth) {
-      content.truncated = true;
-      return true;
-    }
-    reached.insert(digest);
-    HANSA_CHECK(visit_children(digest, depth, attached));
-    if (!present) content.absent.push_back(digest);
-    if (attached_ > max_manifests_per_image) return true;
-    HANSA_TRY(const auto referrers, History(view_).referrers_of(name_, digest, max_manifests_per_image + 1));
-    for (const oci::Digest& referrer : referrers) {
-      HANSA_TRY(const bool wanted, is_wanted(referrer));
-      if (wanted) HANSA_CHECK(visit(referrer, depth + 1, true));
-    }
-    return true;
-  }
-
-  ImageContent content;
-  std::set<oci::Digest> reached;
-
- private:
-  Result<void> visit_children(const oci::Digest& digest, std::size_t depth, bool attached) {
-    HANSA_TRY(const auto references, view_.references(name_, digest));
-    if (!references) {
-      return make_error(ErrorCode::unavailable, Subject::manifest,
-                        "the references of " + digest.text() + " are still loading; try again soon");
-    }
-    for (const oci::Digest& child : references->children) {
-      HANSA_TRY(const bool available, visit(child, depth + 1, attached));
-      if (!available) ++content.lost_children;
-    }
-    return {};
-  }
-
-  // Deleting a signature is the way to withdraw it.
-  Result<bool> is_wanted(const oci::Digest& referrer) {
-    HANSA_TRY(const auto present, view_.manifest_record(name_, referrer));
-    HANSA_TRY(const auto tombstone, view_.tombstone(name_, referrer));
-    const catalog::ManifestRecord& record = present ? present->record : tombstone->record.manifest;
-    if (at_ms_ && record.first_push_ms() > *at_ms_) return false;
-    if (!at_ms_) return true;
-    HANSA_TRY(const auto next, History(view_).first_change_of(name_, deletion_name(referrer), *at_ms_));
-    return next ? next->from.has_value() : present || tombstone->record.swept;
-  }
-
-  Snapshot& view_;
-  const oci::RepositoryName& name_;
-  const std::optional<std::int64_t> at_ms_;
-  std::size_t own_ = 0;
-  std::size_t attached_ = 0;
-};
 
 // The time to go back to, and the present.
 struct RestoreTimes {
@@ -102,6 +33,9 @@ Result<bool> add_tag_step(Snapshot& view, RestoreStep step, std::vector<RestoreS
   HANSA_TRY(const auto now, view.tag(step.repository, *step.tag));
   if (now) step.current = now->manifest.digest;
   if (step.current == step.target && !step.has_wrong_time) return false;
+  if (step.target) {
+    HANSA_TRY(step.order, former_order(view, step.repository, *step.target, *step.tag));
+  }
   steps.push_back(std::move(step));
   return true;
 }
@@ -110,78 +44,111 @@ Result<bool> add_undoing_step(Snapshot& view, const oci::RepositoryName& name, c
                               RestoreTimes times, std::vector<RestoreStep>& steps) {
   HANSA_TRY(const auto tag, oci::Tag::parse(first.name));
   HANSA_TRY(const bool wrong, is_wrongly_timed(view, name, first, times));
-  return add_tag_step(view, {name, tag, std::nullopt, first.from, wrong}, steps);
+  return add_tag_step(view, {name, tag, std::nullopt, first.from, wrong, {times.to_ms}}, steps);
 }
 
-// A manifest can be pushed again after its children and referrers were collected.
-Result<void> add_parts_step(Snapshot& view, const oci::RepositoryName& name, const oci::Digest& digest,
-                            std::int64_t to_ms, std::set<oci::Digest>& examined, std::vector<RestoreStep>& steps) {
-  if (!examined.insert(digest).second) return {};
-  // If the image cannot be examined, its step reports why, and the others go on.
-  const auto content = content_of(view, name, digest, to_ms);
-  if (!content || !content->absent.empty()) steps.push_back({name, std::nullopt, std::nullopt, digest});
-  return {};
-}
+// Collects the steps of one request that undo the changes since a time.
+class ChangeScan {
+ public:
+  ChangeScan(Snapshot& view, RestoreTimes times, RestoreSteps& page) : view_(view), times_(times), page_(page) {}
 
-// Adds a manifest that was deleted after the time, unless it came later or returns with a tag.
-Result<void> add_manifest_step(Snapshot& view, const oci::RepositoryName& name, const ChangeRow& deletion,
-                               RestoreTimes times, std::set<oci::Digest>& examined, std::vector<RestoreStep>& steps) {
-  const std::int64_t to_ms = times.to_ms;
-  const oci::Digest& digest = *deletion.from;
-  HANSA_TRY(const auto present, view.manifest_record(name, digest));
-  HANSA_TRY(const auto tombstone, view.tombstone(name, digest));
-  if (present && present->record.first_push_ms() > to_ms) return {};
-  if (present) return add_parts_step(view, name, digest, to_ms, examined, steps);
-  if (tombstone && tombstone->record.manifest.first_push_ms() > to_ms) return {};
-  HANSA_TRY(const auto stored, view.get(deletion.key));
-  HANSA_TRY(const auto entry, catalog::decode_activity(stored->value));
-  const std::vector<oci::Tag>& last_tags = entry.changes.front().tags;
-  if (!tombstone && !last_tags.empty()) return {};  // Its age is unknown, and their steps say whether it is missed.
-  HANSA_TRY(auto changes, History(view).changes_keeping(name, digest, max_examined_changes));
-  for (const oci::Tag& tag : last_tags) changes.emplace_back().name = tag.text();
-  for (const ChangeRow& change : changes) {
-    if (change.name.starts_with(catalog::deleted_manifest_mark)) continue;
-    HANSA_TRY(const auto first, History(view).first_change_of(name, change.name, to_ms));
-    if (first && first->from == digest) return {};
-  }
-  HANSA_TRY(const bool wrong, is_wrongly_timed(view, name, deletion, times));
-  steps.push_back({name, std::nullopt, std::nullopt, digest, wrong});
-  return {};
-}
-
-// Adds the steps after the name `after` until there are enough, and then sets `next`.
-Result<void> add_repository_steps(Snapshot& view, const oci::RepositoryName& name, RestoreTimes times,
-                                  std::string after, RestoreSteps& page) {
-  std::set<oci::Digest> examined;
-  while (true) {
-    HANSA_TRY(const auto changes, History(view).first_changes(name, times.to_ms, after, max_steps_per_request));
-    if (changes.empty()) return {};
-    for (const ChangeRow& change : changes) {
-      if (page.steps.size() == max_steps_per_request) {
-        page.next = name.text() + ":" + after;
-        return {};
+  // Adds the steps for the names after `after`, and sets `next` if it reaches a limit. With `subjects`, it adds only
+  // their newer referrers.
+  Result<void> add_repository(const oci::RepositoryName& name, std::string after,
+                              const std::set<oci::Digest>* subjects = nullptr) {
+    walked_.clear();
+    while (true) {
+      HANSA_TRY(std::string changed, History(view_).next_changed_name(name, after));
+      if (changed.empty() || !admit(name, after)) return {};
+      after = std::move(changed);
+      HANSA_TRY(const auto change, History(view_).first_change_of(name, after, times_.to_ms));
+      if (!change) continue;
+      if (!after.starts_with(catalog::deleted_manifest_mark)) {
+        HANSA_TRY(const bool differs, add_undoing_step(view_, name, *change, times_, page_.steps));
+        if (!differs && change->from) add_missing_parts(name, *change->from);
+      } else if (!change->from) {
+        HANSA_CHECK(add_newer_referrer(name, *change, subjects));
+      } else if (subjects == nullptr) {
+        HANSA_CHECK(add_deleted_manifest(name, *change));
       }
-      after = change.name;
-      if (change.name.starts_with(catalog::deleted_manifest_mark)) {
-        if (change.from) HANSA_CHECK(add_manifest_step(view, name, change, times, examined, page.steps));
-        continue;
-      }
-      HANSA_TRY(const bool differs, add_undoing_step(view, name, change, times, page.steps));
-      if (!differs && change.from)
-        HANSA_CHECK(add_parts_step(view, name, *change.from, times.to_ms, examined, page.steps));
     }
   }
-}
+
+  void add_denied(const oci::RepositoryName& name) {
+    if (admit(name, "")) page_.denied.push_back(name);
+  }
+
+ private:
+  bool admit(const oci::RepositoryName& name, const std::string& after) {
+    const bool has_space = page_.steps.size() + page_.denied.size() < max_steps_per_request;
+    if (has_space && examined_++ < max_examined_per_request) return true;
+    page_.next = name.text() + ":" + after;
+    return false;
+  }
+
+  // A manifest can be pushed again after its children and referrers were collected.
+  void add_missing_parts(const oci::RepositoryName& name, const oci::Digest& digest) {
+    if (!walked_.insert(digest).second) return;
+    // If the image cannot be examined, its step reports why, and the others go on.
+    const auto content = content_of(view_, name, digest, {times_.to_ms});
+    if (content) examined_ += content->examined;
+    if (content && content->absent.empty() && !content->truncated) return;
+    page_.steps.push_back({name, std::nullopt, std::nullopt, digest, false, {times_.to_ms}});
+  }
+
+  Result<void> add_newer_referrer(const oci::RepositoryName& name, const ChangeRow& arrival,
+                                  const std::set<oci::Digest>* subjects) {
+    HANSA_TRY(const auto digest, oci::Digest::parse(arrival.name.substr(catalog::deleted_manifest_mark.size())));
+    HANSA_TRY(const auto present, view_.manifest_record(name, digest));
+    if (!present || !present->record.subject) return {};
+    if (subjects != nullptr && !subjects->contains(*present->record.subject)) return {};
+    HANSA_TRY(const bool wrong, is_wrongly_timed(view_, name, arrival, times_));
+    page_.steps.push_back({name, std::nullopt, digest, std::nullopt, wrong});
+    return {};
+  }
+
+  // Adds a manifest that was deleted after the time, unless it came later or returns with a tag.
+  Result<void> add_deleted_manifest(const oci::RepositoryName& name, const ChangeRow& deletion) {
+    const oci::Digest& digest = *deletion.from;
+    HANSA_TRY(const auto present, view_.manifest_record(name, digest));
+    HANSA_TRY(const auto tombstone, view_.tombstone(name, digest));
+    if (present && present->record.first_push_ms() <= times_.to_ms) add_missing_parts(name, digest);
+    if (present || (tombstone && tombstone->record.manifest.first_push_ms() > times_.to_ms)) return {};
+    HANSA_TRY(const auto stored, view_.get(deletion.key));
+    HANSA_TRY(const auto entry, catalog::decode_activity(stored->value));
+    const std::vector<oci::Tag>& last_tags = entry.changes.front().tags;
+    if (!tombstone && !last_tags.empty()) return {};  // Its age is unknown, and their steps say whether it is missed.
+    // A tag beyond this limit only causes a step that has nothing to do.
+    HANSA_TRY(auto changes, History(view_).changes_keeping(name, digest, max_examined_changes));
+    for (const oci::Tag& tag : last_tags) changes.emplace_back().name = tag.text();
+    for (const ChangeRow& change : changes) {
+      if (change.name.starts_with(catalog::deleted_manifest_mark)) continue;
+      ++examined_;
+      HANSA_TRY(const auto first, History(view_).first_change_of(name, change.name, times_.to_ms));
+      if (first && first->from == digest) return {};
+    }
+    HANSA_TRY(const bool wrong, is_wrongly_timed(view_, name, deletion, times_));
+    page_.steps.push_back({name, std::nullopt, std::nullopt, digest, wrong, {times_.to_ms}});
+    return {};
+  }
+
+  Snapshot& view_;
+  const RestoreTimes times_;
+  RestoreSteps& page_;
+  std::set<oci::Digest> walked_;  // In the present repository.
+  std::size_t examined_ = 0;
+};
 
 Result<bool> is_known_repository(Snapshot& view, const oci::RepositoryName& name) {
   HANSA_TRY(const auto state, view.repository_state(name));
-  HANSA_TRY(const auto changes, History(view).first_changes(name, 0, "", 1));
-  return state || !changes.empty();
+  HANSA_TRY(const std::string changed, History(view).next_changed_name(name, ""));
+  return state || !changed.empty();
 }
 
 Result<RestoreSteps> point_in_time_steps(Snapshot& view, const RestoreRequest& request, RestoreTimes times,
-                                         const std::function<bool(const oci::RepositoryName&)>& is_visible) {
+                                         const FindRight& right_in) {
   RestoreSteps page;
+  ChangeScan scan(view, times, page);
   const std::string& first = request.repository ? request.repository->text() : request.name_space;
   const std::string prefix = first + "/";
   const std::size_t colon = request.after.find(':');
@@ -190,10 +157,11 @@ Result<RestoreSteps> point_in_time_steps(Snapshot& view, const RestoreRequest& r
   bool known = !request.after.empty();
   while (repository == first || (!request.repository && repository.starts_with(prefix))) {
     HANSA_TRY(const auto name, oci::RepositoryName::parse(repository));
-    if (is_visible(name)) {
-      HANSA_TRY(known, known ? Result<bool>(true) : is_known_repository(view, name));
-      HANSA_CHECK(add_repository_steps(view, name, times, after, page));
-    }
+    const RestoreRight right = right_in(name);
+    HANSA_TRY(const bool visible, right == RestoreRight::none ? false : is_known_repository(view, name));
+    known = known || visible;
+    if (visible && right == RestoreRight::see) scan.add_denied(name);
+    if (visible && right == RestoreRight::push) HANSA_CHECK(scan.add_repository(name, after));
     if (!page.next.empty()) break;
     after.clear();
     // Names such as "team-b" sort between "team" and "team/a".
@@ -214,17 +182,40 @@ Result<std::optional<oci::Digest>> previous_value(Snapshot& view, const oci::Rep
   return found == changes.end() ? std::nullopt : found->from;
 }
 
-// Without a time, an attachment tag that exists is left alone, and a missing one gets its last value.
-Result<void> add_attachment_step(Snapshot& view, const oci::RepositoryName& name, const oci::Tag& tag,
-                                 std::optional<RestoreTimes> times, std::vector<RestoreStep>& steps) {
-  if (times) {
-    HANSA_TRY(const auto change, History(view).first_change_of(name, tag.text(), times->to_ms));
-    if (change && change->from) HANSA_CHECK(add_undoing_step(view, name, *change, *times, steps));
-    return {};
+// Returns when the tag last lost the image, or else when the repository did. It is the present for an image in use.
+Result<Moment> moment_of_loss(Snapshot& view, const RestoreStep& step) {
+  const oci::RepositoryName& name = step.repository;
+  if (step.tag) {
+    HANSA_TRY(const auto loss, History(view).last_loss(name, step.tag->text(), *step.target));
+    if (!loss.empty()) return moment_of(view, loss.front());
   }
+  HANSA_TRY(const auto tags, view.tags_of(name, *step.target, 1));
+  if (!tags.empty()) return Moment{};
+  HANSA_TRY(const std::string last_tag, History(view).last_tag_of(name, *step.target));
+  Moment latest;
+  for (const std::string& changed : {last_tag, std::string(catalog::deleted_manifest_mark) + step.target->text()}) {
+    HANSA_TRY(const auto loss, History(view).last_loss(name, changed, *step.target));
+    HANSA_TRY(Moment moment, loss.empty() ? Moment{} : moment_of(view, loss.front()));
+    if (moment.commit > latest.commit) latest = std::move(moment);
+  }
+  return latest;
+}
+
+// Without a time, the tag of an attachment is not replaced while another tag uses the image.
+Result<void> add_attachment_step(Snapshot& view, const RestoreStep& image, const oci::Tag& tag,
+                                 std::optional<RestoreTimes> times, std::vector<RestoreStep>& steps) {
+  const oci::RepositoryName& name = image.repository;
+  HANSA_TRY(const auto change, first_change_after(view, name, tag.text(), image.moment));
+  if (!change || tag == image.tag) return {};
   HANSA_TRY(const auto current, view.tag(name, tag));
-  HANSA_TRY(const auto previous, previous_value(view, name, tag));
-  if (!current && previous) steps.push_back({name, tag, std::nullopt, previous});
+  const auto value = change->from || !current ? change->from : std::optional(current->manifest.digest);
+  if (value == oci::subject_in_tag(tag.text())) return {};  // A tag that names its own manifest is an ordinary one.
+  HANSA_TRY(const auto users, view.tags_of(name, *image.target, 1));
+  if (times) {
+    HANSA_CHECK(add_undoing_step(view, name, *change, *times, steps));
+  } else if (change->from && (!current || users.empty())) {
+    HANSA_CHECK(add_tag_step(view, {name, tag, std::nullopt, change->from, false, image.moment}, steps));
+  }
   return {};
 }
 
@@ -261,22 +252,31 @@ Result<RestoreStep> requested_step(Snapshot& view, const RestoreRequest& request
                     "the history has no earlier value of " + name.text() + ":" + request.tag->text());
 }
 
+Result<void> add_image_steps(Snapshot& view, const RestoreStep& step, const ImageContent& content,
+                             std::optional<RestoreTimes> times, std::vector<RestoreStep>& steps) {
+  for (const oci::Digest& part : content.reached) {
+    for (const oci::Tag& tag : oci::attachment_tags(part))
+      HANSA_CHECK(add_attachment_step(view, step, tag, times, steps));
+  }
+  HANSA_TRY(const bool differs, step.tag ? add_tag_step(view, step, steps) : false);
+  if (!differs && step.target && (!content.available || !content.absent.empty() || content.truncated)) {
+    steps.push_back({step.repository, std::nullopt, std::nullopt, step.target, false, step.moment});
+  }
+  return {};
+}
+
 Result<RestoreSteps> one_image_steps(Snapshot& view, const RestoreRequest& request, std::optional<RestoreTimes> times) {
   RestoreSteps page;
   const oci::RepositoryName& name = *request.repository;
-  HANSA_TRY(const RestoreStep step, requested_step(view, request, times));
-  const auto target = step.has_wrong_time ? std::nullopt : step.target;
-  ImageWalk walk(view, name, request.to_ms);
-  HANSA_TRY(const bool available, target ? walk.visit(*target) : true);
-  for (const oci::Digest& part : walk.reached) {
-    for (const oci::Tag& tag : oci::attachment_tags(part)) {
-      HANSA_CHECK(add_attachment_step(view, name, tag, times, page.steps));
-    }
-  }
-  const std::size_t attachments = page.steps.size();
-  if (request.tag) HANSA_CHECK(add_tag_step(view, step, page.steps));
-  if (page.steps.size() == attachments && (!available || !walk.content.absent.empty())) {
-    page.steps.push_back({name, std::nullopt, std::nullopt, target});
+  HANSA_TRY(RestoreStep step, requested_step(view, request, times));
+  HANSA_TRY(step.moment, times ? Moment{times->to_ms} : moment_of_loss(view, step));
+  HANSA_TRY(const ImageContent content,
+            step.target && !step.has_wrong_time ? content_of(view, name, *step.target, step.moment) : ImageContent{});
+  if (request.after.empty()) HANSA_CHECK(add_image_steps(view, step, content, times, page.steps));
+  if (times && !content.reached.empty()) {
+    const std::string after =
+        std::max(request.after.substr(request.after.find(':') + 1), std::string(catalog::deleted_manifest_mark));
+    HANSA_CHECK(ChangeScan(view, *times, page).add_repository(name, after, &content.reached));
   }
   return page;
 }
@@ -284,17 +284,10 @@ Result<RestoreSteps> one_image_steps(Snapshot& view, const RestoreRequest& reque
 }  // namespace
 
 Result<RestoreSteps> restore_steps(Snapshot& view, const RestoreRequest& request, std::int64_t now_ms,
-                                   const std::function<bool(const oci::RepositoryName&)>& is_visible) {
+                                   const FindRight& right_in) {
   const auto times = request.to_ms ? std::optional(RestoreTimes{*request.to_ms, now_ms}) : std::nullopt;
   return request.tag || request.digest ? one_image_steps(view, request, times)
-                                       : point_in_time_steps(view, request, *times, is_visible);
-}
-
-Result<ImageContent> content_of(Snapshot& view, const oci::RepositoryName& name, const oci::Digest& digest,
-                                std::optional<std::int64_t> at_ms) {
-  ImageWalk walk(view, name, at_ms);
-  HANSA_TRY(walk.content.available, walk.visit(digest));
-  return std::move(walk.content);
+                                       : point_in_time_steps(view, request, *times, right_in);
 }
 
 }  // namespace hansa::history

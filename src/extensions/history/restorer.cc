@@ -4,15 +4,21 @@
 
 #include <algorithm>
 #include <memory>
+#include <numeric>
 #include <utility>
 
 #include "base/json_fields.h"
+#include "base/oci/attachment.h"
+#include "catalog/query/image_parts.h"
+#include "catalog/query/reachability.h"
 #include "registry/manifest_loader.h"
 #include "registry/permissions.h"
 #include "registry/plane/whole_blob.h"
 
 namespace hansa::history {
 namespace {
+
+constexpr std::size_t max_named_attachments = 100;  // Of one item. The answer also has their number.
 
 // Returns the time up to which values of tags may be missing, or 0.
 Result<std::int64_t> dropped_until(catalog::Snapshot& view) {
@@ -38,54 +44,129 @@ std::uint64_t bytes_beyond(const catalog::Usage::Content& content, const catalog
   return bytes;
 }
 
+// Returns the positions of the steps in the order of execution. Signatures precede their images, and tags return
+// in the order of their pushes, which is all that a replication target can go by.
+std::vector<std::size_t> order_of_steps(const std::vector<RestoreStep>& steps) {
+  std::vector<std::size_t> order(steps.size());
+  std::iota(order.begin(), order.end(), std::size_t{0});
+  std::ranges::sort(order, {}, [&](std::size_t i) {
+    const RestoreStep& step = steps[i];
+    return std::tuple(!step.tag, step.tag && !oci::has_digest_form(*step.tag), step.order, i);
+  });
+  return order;
+}
+
+Json describe_step(const RestoreStep& step, const char* outcome) {
+  return {{"repository", step.repository.text()},
+          {"tag", json_of(step.tag)},
+          {"from", json_of(step.current)},
+          {"to", json_of(step.target)},
+          {"outcome", outcome}};
+}
+
+Result<void> name_attachments(catalog::Snapshot& view, const oci::RepositoryName& name, const ImageContent& parts,
+                              Json& item) {
+  for (const bool returns : {true, false}) {
+    for (const oci::Digest& digest : returns ? parts.returning_referrers : parts.withdrawn_referrers) {
+      if (item["attachments"].size() == max_named_attachments) break;
+      HANSA_TRY(const auto deleted, view.tombstone(name, digest));
+      item["attachments"].push_back({{"digest", digest.text()},
+                                     {"artifactType", deleted ? deleted->record.manifest.artifact_type : ""},
+                                     {"restored", returns}});
+    }
+  }
+  const std::size_t count = parts.returning_referrers.size() + parts.withdrawn_referrers.size();
+  if (count > max_named_attachments) item["moreAttachments"] = count - max_named_attachments;
+  return {};
+}
+
+// Returns the untagged indexes that list the referrer and were pushed after the time. A client that uses the referrers
+// tag schema leaves one behind with each signature, and they would prevent the deletion.
+Result<std::vector<oci::Digest>> newer_indexes_of(catalog::Snapshot& view, const RestoreStep& step,
+                                                  std::int64_t to_ms) {
+  std::vector<oci::Digest> newer;
+  HANSA_TRY(const auto indexes,
+            catalog::Reachability(view).indexes_of(step.repository, *step.current, catalog::max_examined_owners));
+  for (const oci::Digest& index : indexes) {
+    HANSA_TRY(const auto stored, view.manifest_record(step.repository, index));
+    HANSA_TRY(const bool retained, view.is_manifest_retained(step.repository, index));
+    if (stored && !retained && stored->record.first_push_ms() > to_ms) newer.push_back(index);
+  }
+  return newer;
+}
+
+Result<catalog::Plan> plan_newer_removal(const catalog::Planning& planning, const RestoreStep& step, bool dry_run) {
+  if (step.tag) return plan_delete_tag(planning, step.repository, *step.tag, step.current);
+  if (dry_run) return catalog::Plan{};  // The tags and indexes that earlier steps remove are still there.
+  HANSA_TRY(const auto tags, planning.view.tags_of(step.repository, *step.current, 1));
+  if (tags.empty()) return plan_delete_manifest(planning, step.repository, *step.current);
+  return make_error(ErrorCode::referenced, "it has the tag " + tags.front().text() + "; delete that first");
+}
+
 }  // namespace
 
 io::Task<Result<Json>> Restorer::run() {
   if (request_.repository) HANSA_CO_CHECK(require_history(caller_, *request_.repository));
+  std::string reference = request_.tag ? request_.tag->text() : request_.digest ? request_.digest->text() : "";
+  HANSA_CO_TRY(const auth::Access who, co_await access_for("PUT", std::move(reference)));
+  if (request_.repository) HANSA_CO_CHECK(registry::require_push(who, *request_.repository));
+  const FindRight right_in = [&](const oci::RepositoryName& name) {
+    if (!sees_history(caller_, name)) return RestoreRight::none;
+    return who.may_push(name) ? RestoreRight::push : RestoreRight::see;
+  };
   std::int64_t incomplete_until = 0;
   auto read = [&](catalog::Snapshot& view) -> Result<RestoreSteps> {
     HANSA_TRY(incomplete_until, dropped_until(view));
-    return restore_steps(view, request_, io::unix_ms(ports_.catalog.wall_time()),
-                         std::bind_front(sees_history, std::cref(caller_)));
+    return restore_steps(view, request_, io::unix_ms(ports_.catalog.wall_time()), right_in);
   };
   HANSA_CO_TRY(const RestoreSteps page, co_await read_current(ports_.catalog, std::move(read)));
-  Json answer = {{"dryRun", request_.dry_run}, {"items", Json::array()}};
+  end_state_.emplace(ports_.catalog, ports_.maintenance, who, request_, page);
+  HANSA_CO_TRY(Json items, co_await take_steps(page));
+  for (const oci::RepositoryName& name : page.denied) {
+    items.push_back(describe_step({name, {}, {}, {}}, "failed"));
+    items.back()["reason"] = "you may not push to this repository, so it was not examined";
+  }
+  Json answer = {{"dryRun", request_.dry_run}, {"items", std::move(items)}};
   if (request_.to_ms && *request_.to_ms < incomplete_until)
     answer["incompleteUntil"] = format_instant(incomplete_until);
-  for (const RestoreStep& step : page.steps) {
-    Json item = {{"repository", step.repository.text()},
-                 {"tag", json_of(step.tag)},
-                 {"from", json_of(step.current)},
-                 {"to", json_of(step.target)},
-                 {"outcome", step.target             ? "restored"
-                             : request_.remove_newer ? "removed"
-                                                     : "newer"}};
-    Result<void> done;
-    if (step.has_wrong_time) {
-      done =
-          make_error(ErrorCode::invalid,
-                     "a clock was wrong, so its value at that time is unknown; find the digest in the log and name it");
-    } else if (step.target) {
-      done = co_await restore(step, item);
-    } else if (request_.remove_newer) {
-      done = co_await remove(step);
-    }
-    if (!done) {
-      // In an outage, the remaining steps would each wait and fail as well.
-      const ErrorCode code = done.error().code;
-      if (code == ErrorCode::cancelled) co_return done.error();
-      if (code == ErrorCode::unavailable || code == ErrorCode::ambiguous)
-        HANSA_CO_CHECK(co_await ports_.catalog.barrier());
-      item["outcome"] = "failed";
-      item["reason"] = done.error().subject == Subject::file ? "the storage failed" : done.error().message;
-    }
-    answer["items"].push_back(std::move(item));
-  }
   std::uint64_t previewed_bytes = request_.previewed_bytes;
   for (const auto& [name, content] : previewed_) previewed_bytes += bytes_beyond(content, {});
   if (!page.next.empty())
     answer["next"] = request_.dry_run ? fmt::format("{} {}", previewed_bytes, page.next) : page.next;
   co_return answer;
+}
+
+io::Task<Result<Json>> Restorer::take_steps(const RestoreSteps& page) {
+  Json items = Json::array();
+  for (const RestoreStep& step : page.steps) {
+    items.push_back(describe_step(step, step.target ? "restored" : request_.remove_newer ? "removed" : "newer"));
+    HANSA_CO_TRY(const std::string warning, co_await end_state_->removal_warning(step));
+    if (!warning.empty()) items.back()["warning"] = warning;
+  }
+  for (const std::size_t i : order_of_steps(page.steps)) {
+    Json& item = items[i];
+    const Result<void> done = co_await take_step(page.steps[i], item);
+    if (done) continue;
+    // In an outage, the remaining steps would each wait and fail as well.
+    const ErrorCode code = done.error().code;
+    if (code == ErrorCode::cancelled) co_return done.error();
+    if (code == ErrorCode::unavailable || code == ErrorCode::ambiguous)
+      HANSA_CO_CHECK(co_await ports_.catalog.barrier());
+    item = describe_step(page.steps[i], "failed");
+    item["reason"] = done.error().subject == Subject::file ? "the storage failed" : done.error().message;
+  }
+  co_return items;
+}
+
+io::Task<Result<void>> Restorer::take_step(const RestoreStep& step, Json& item) {
+  if (step.has_wrong_time) {
+    co_return make_error(
+        ErrorCode::invalid,
+        "a clock was wrong, so its value at that time is unknown; find the digest in the log and name it");
+  }
+  if (step.target) co_return co_await restore(step, item);
+  if (request_.remove_newer) co_return co_await remove(step);
+  co_return Result<void>{};
 }
 
 io::Task<Result<auth::Access>> Restorer::access_for(const char* method, std::string reference) {
@@ -94,7 +175,7 @@ io::Task<Result<auth::Access>> Restorer::access_for(const char* method, std::str
 }
 
 io::Task<Result<ImageContent>> Restorer::content(const RestoreStep& step) {
-  auto read = [&](catalog::Snapshot& view) { return content_of(view, step.repository, *step.target, request_.to_ms); };
+  auto read = [&](catalog::Snapshot& view) { return content_of(view, step.repository, *step.target, step.moment); };
   co_return co_await read_view(ports_.catalog, std::move(read));
 }
 
@@ -120,7 +201,12 @@ io::Task<Result<void>> Restorer::restore(const RestoreStep& step, Json& outcome)
     outcome["reason"] =
         fmt::format("the repository lacks {} of the manifests that the index lists", parts.lost_children);
   }
-  if (parts.truncated) outcome["reason"] = "the image has too many parts; restore the missing ones by their digests";
+  if (parts.truncated) {
+    outcome["reason"] = fmt::format("the image has more than {} parts; restore the missing ones by their digests",
+                                    max_manifests_per_image);
+  }
+  auto name = [&](catalog::Snapshot& view) { return name_attachments(view, step.repository, parts, outcome); };
+  HANSA_CO_CHECK(co_await read_view(ports_.catalog, std::move(name)));
   // The tag comes last, so that it never shows an incomplete image and a repetition finds what remains to be done.
   if (step.tag && !parts.absent.empty() && parts.absent.back() == *step.target) parts.absent.pop_back();
   HANSA_CO_CHECK(co_await push_parts(step, parts));
@@ -155,8 +241,22 @@ io::Task<Result<void>> Restorer::push(auth::Access who, const RestoreStep& step,
     manifest.if_match = step.current;
     manifest.if_none_match = !step.current;
   }
-  if (request_.dry_run) co_return co_await preview(std::move(who), step.repository, std::move(manifest));
-  HANSA_CO_CHECK(co_await ports_.registry.put_manifest(std::move(who), step.repository, std::move(manifest)));
+  Result<void> pushed = co_await submit(who, step.repository, manifest);
+  // A manifest that is restored without a tag replaces nothing, so the present state is all that counts for it.
+  if (pushed || !registry::is_quota_refusal(pushed.error()) || (!request_.tag && !request_.to_ms)) co_return pushed;
+  const auto end = co_await end_state_->bytes(step.repository);
+  if (!end && end.error().code != ErrorCode::too_many) co_return end.error();
+  manifest.end_state = end.value_or(registry::EndBytes{UINT64_MAX, UINT64_MAX});
+  pushed = co_await submit(std::move(who), step.repository, std::move(manifest));
+  if (pushed || end) co_return pushed;
+  co_return std::move(pushed).error().with_context(
+      fmt::format("with more than {} tags and manifests, what the restore replaces counts too", max_measured_rows));
+}
+
+io::Task<Result<void>> Restorer::submit(auth::Access who, const oci::RepositoryName& name,
+                                        registry::ManifestPush push) {
+  if (request_.dry_run) co_return co_await preview(std::move(who), name, std::move(push));
+  HANSA_CO_CHECK(co_await ports_.registry.put_manifest(std::move(who), name, std::move(push)));
   co_return Result<void>{};
 }
 
@@ -187,9 +287,10 @@ io::Task<Result<void>> Restorer::preview(auth::Access who, const oci::Repository
                                 .manifest = manifest,
                                 .body = body,
                                 .is_restore = true,
-                                .preview = most};
+                                .preview = most,
+                                .end_state = push.end_state};
   Result<void> allowed = co_await ask_rules(write);
-  if (!allowed && registry::is_quota_refusal(allowed.error())) {
+  if (!allowed && registry::is_quota_refusal(allowed.error()) && (push.end_state || !request_.to_ms)) {
     write.preview = {.earlier_bytes = added_bytes_, .added_bytes = added};
     allowed = co_await ask_rules(std::move(write));
     if (allowed) may_exceed_quota_ = true;
@@ -212,14 +313,15 @@ io::Task<Result<void>> Restorer::ask_rules(registry::ManifestWrite write) {
 }
 
 // Registry::delete_manifest() would apply the limit of kept changes of an ordinary client.
-io::Task<Result<void>> Restorer::remove(const RestoreStep& step) {
-  HANSA_CO_TRY(const auth::Access who, co_await access_for("DELETE", step.tag->text()));
+io::Task<Result<void>> Restorer::remove_one(const RestoreStep& step) {
+  const oci::Reference reference = step.tag ? oci::Reference(*step.tag) : oci::Reference(*step.current);
+  HANSA_CO_TRY(const auth::Access who, co_await access_for("DELETE", oci::to_string(reference)));
   HANSA_CO_CHECK(registry::require(who, auth::Action::remove, step.repository));
   HANSA_CO_CHECK(co_await check_limit(step));
-  registry::ManifestDeletion deletion{.who = who, .repository = step.repository, .reference = *step.tag};
+  registry::ManifestDeletion deletion{.who = who, .repository = step.repository, .reference = reference};
   HANSA_CO_TRY(const registry::Amendment rules, co_await ports_.hooks.before_deletion(std::move(deletion)));
   catalog::Planner planner = [&](const catalog::Planning& planning) -> Result<catalog::Plan> {
-    HANSA_TRY(catalog::Plan plan, plan_delete_tag(planning, step.repository, *step.tag, step.current));
+    HANSA_TRY(catalog::Plan plan, plan_newer_removal(planning, step, request_.dry_run));
     plan.author = author_of(who.identity(), who.client());
     plan.cause = catalog::cause::restore;
     if (rules) HANSA_CHECK(rules(planning, plan));
@@ -227,6 +329,18 @@ io::Task<Result<void>> Restorer::remove(const RestoreStep& step) {
   };
   HANSA_CO_CHECK(co_await ports_.catalog.submit(std::move(planner), catalog::Weight::heavy));
   co_return Result<void>{};
+}
+
+io::Task<Result<void>> Restorer::remove(const RestoreStep& step) {
+  if (!step.tag && !request_.dry_run) {
+    auto read = [&](catalog::Snapshot& view) { return newer_indexes_of(view, step, *request_.to_ms); };
+    HANSA_CO_TRY(const auto indexes, co_await read_view(ports_.catalog, std::move(read)));
+    for (const oci::Digest& index : indexes) {
+      const RestoreStep above{step.repository, std::nullopt, index, std::nullopt};
+      HANSA_CO_CHECK(co_await remove_one(above));
+    }
+  }
+  co_return co_await remove_one(step);
 }
 
 }  // namespace hansa::history

@@ -5,11 +5,12 @@
 #pragma once
 
 #include <map>
+#include <optional>
 #include <string>
 
 #include "catalog/query/usage.h"
 #include "extensions/history/caller.h"
-#include "extensions/history/restore_plan.h"
+#include "extensions/history/end_state.h"
 #include "registry/hooks.h"
 #include "registry/plane/blob_plane.h"
 #include "registry/registry.h"
@@ -23,21 +24,26 @@ class Restorer {
     registry::BlobPlane& plane;
     registry::Registry& registry;
     const registry::Hooks& hooks;
+    const maintenance::Options* maintenance = nullptr;  // Without it, there is no warning about retention.
   };
   Restorer(Ports ports, const Manager& manager, const Caller& caller, const RestoreRequest& request)
       : ports_(ports), manager_(manager), caller_(caller), request_(request) {}
 
   // Takes the next steps, and returns their outcomes in the JSON form of docs/reference/openapi.yaml. A step that fails
   // does not fail the request. A tag that a client changes meanwhile is not overwritten. A dry run asks the same rules,
-  // each time about today's tags. Fails like require_history() and restore_steps().
+  // each time about today's tags. Fails like require_history(), registry::require_push() and restore_steps().
   io::Task<Result<Json>> run();
 
  private:
+  io::Task<Result<Json>> take_steps(const RestoreSteps& page);
+  io::Task<Result<void>> take_step(const RestoreStep& step, Json& item);
   io::Task<Result<void>> restore(const RestoreStep& step, Json& outcome);
   io::Task<Result<void>> check_limit(const RestoreStep& step);
   io::Task<Result<void>> remove(const RestoreStep& step);
+  io::Task<Result<void>> remove_one(const RestoreStep& step);
   io::Task<Result<ImageContent>> content(const RestoreStep& step);
   io::Task<Result<void>> push(auth::Access who, const RestoreStep& step, const oci::Digest& digest, bool with_tag);
+  io::Task<Result<void>> submit(auth::Access who, const oci::RepositoryName& name, registry::ManifestPush push);
   io::Task<Result<void>> push_parts(const RestoreStep& step, const ImageContent& parts);
   io::Task<Result<void>> preview(auth::Access who, const oci::RepositoryName& name, registry::ManifestPush push);
   io::Task<Result<void>> ask_rules(registry::ManifestWrite write);
@@ -47,6 +53,7 @@ class Restorer {
   const Manager& manager_;
   const Caller& caller_;
   const RestoreRequest& request_;
+  std::optional<EndState> end_state_;  // It exists during run().
   // What the dry run of this request would have added to the namespace, and all that it would have pushed.
   std::uint64_t added_bytes_ = 0;
   catalog::Usage::Content added_;

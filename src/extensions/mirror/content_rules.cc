@@ -7,6 +7,7 @@
 #include <array>
 #include <cstddef>
 #include <cstdint>
+#include <cstring>
 #include <string_view>
 #include <utility>
 
@@ -271,8 +272,10 @@ std::vector<oci::Tag> ContentRules::select_tags(const oci::RepositoryName& upstr
       return tag.text() == "latest" ? 2 : oci::is_version(tag.text()) ? 1 : 0;
     };
     if (rank(a) != rank(b)) return rank(a) < rank(b);
+    // The numbers in other tags count by their value too, so that build-10 arrives after build-9.
     const bool differ = rank(a) == 1 && oci::compare_versions(a.text(), b.text()) != 0;
-    return differ ? oci::compare_versions(a.text(), b.text()) < 0 : a.text() < b.text();
+    return differ ? oci::compare_versions(a.text(), b.text()) < 0
+                  : ::strverscmp(a.text().c_str(), b.text().c_str()) < 0;
   });
   const ContentEntry* entry = compiled_ ? compiled_->find(upstream) : nullptr;
   if (entry != nullptr && entry->newest != 0 && tags.size() > entry->newest) {

@@ -3,6 +3,7 @@
 #include <fmt/core.h>
 
 #include <algorithm>
+#include <ranges>
 #include <tuple>
 #include <utility>
 
@@ -14,12 +15,14 @@
 namespace hansa::policy {
 namespace {
 
-constexpr std::size_t max_signed_candidates = 64;  // A manifest and the indexes above it.
-constexpr std::size_t max_fetched_candidates = 4;  // Of those, for which a mirror asks its upstream.
-constexpr std::size_t max_judged_children = 256;   // Of one index, at all depths together.
+constexpr std::size_t max_signed_candidates = 256;  // A manifest and the indexes above it.
+constexpr std::size_t max_indexes_per_end = 64;     // Of those that list one manifest, the newest and the oldest.
+constexpr std::size_t max_fetched_candidates = 4;   // Of those, for which a mirror asks its upstream.
+constexpr std::size_t max_judged_children = 256;    // Of one index, at all depths together.
 constexpr std::size_t max_attachment_tags = 16;
 constexpr std::size_t max_referrers_indexes = 100;  // Each new referrer leaves the previous index behind.
 constexpr std::size_t max_named_vulnerabilities = 5;
+constexpr io::Duration max_signature_time = std::chrono::seconds(30);  // For all candidates. The answer is then 503.
 constexpr io::Duration scan_poll_interval = std::chrono::milliseconds(200);
 
 template <class T>
@@ -129,7 +132,17 @@ io::Task<Outcome> Judgement::decide() {
   }
   HANSA_CO_TRY(const bool exempt, co_await is_exempt_attachment(*pulled));
   if (exempt) co_return std::nullopt;
-  co_return co_await judge(*pulled);
+  Outcome outcome = co_await judge(*pulled);
+  if (!outcome || !*outcome) co_return outcome;
+  if (!pulled->is_attached && pulled->subject && pulled->shape->only_documents) {
+    (*outcome)->reason += fmt::format(
+        "; an attachment is exempt only without an ordinary tag or index, and with fewer than {} tags and {} indexes",
+        max_attachment_tags, max_referrers_indexes);
+  } else if (pulled->is_attached && pulled->is_index && pulled->shape->references.size() > max_judged_children) {
+    (*outcome)->reason +=
+        fmt::format("; an index of referrers is exempt only with up to {} entries", max_judged_children);
+  }
+  co_return outcome;
 }
 
 io::Task<Judgement::Examined> Judgement::examine(oci::Digest digest) {
@@ -189,7 +202,7 @@ io::Task<Outcome> Judgement::require_signature(const Pulled& pulled) {
     co_return Objection{Ground::signature, "its signature cannot be verified while extensions.trust is off"};
   }
   std::vector<oci::Digest> candidates{pulled.digest};
-  Outcome outcome = co_await find_signature(candidates);
+  Outcome outcome = co_await find_signature(pulled, candidates);
   registry::SignatureSource* const source = evidence_.hooks.signature_source();
   if (!outcome || !*outcome || source == nullptr) co_return outcome;
   std::string trouble;
@@ -198,30 +211,68 @@ io::Task<Outcome> Judgement::require_signature(const Pulled& pulled) {
     if (!fetched && fetched.error().code == ErrorCode::cancelled) co_return fetched.error();
     if (!fetched) trouble = "; the signatures of the upstream could not be fetched: " + fetched.error().message;
   }
-  outcome = co_await find_signature(candidates);
+  outcome = co_await find_signature(pulled, candidates);
   if (outcome && *outcome) (*outcome)->reason += trouble;
   co_return outcome;
 }
 
+// The oldest come first, because a pusher can add any number of indexes after the signed one.
+Result<bool> Judgement::add_indexes(const oci::Digest& digest, std::vector<oci::Digest>& candidates) const {
+  using Order = catalog::Reachability::Order;
+  HANSA_TRY(auto view, evidence_.catalog.snapshot());
+  catalog::Reachability reachability(view);
+  HANSA_TRY(auto indexes, reachability.indexes_of(read_.repository, digest, max_indexes_per_end));
+  bool complete = true;
+  if (indexes.size() == max_indexes_per_end) {
+    HANSA_TRY(const auto oldest,
+              reachability.indexes_of(read_.repository, digest, max_indexes_per_end, Order::oldest_first));
+    complete = is_among(indexes, oldest.back());
+    indexes.insert(indexes.begin(), oldest.begin(), oldest.end());
+  }
+  for (const oci::Digest& index : indexes) {
+    if (is_among(candidates, index)) continue;
+    if (candidates.size() >= max_signed_candidates) return false;
+    candidates.push_back(index);
+  }
+  return complete;
+}
+
 // The signature of an index covers the digests of its children, at any depth. Appends those indexes to `candidates`.
-io::Task<Outcome> Judgement::find_signature(std::vector<oci::Digest>& candidates) {
+io::Task<Outcome> Judgement::find_signature(const Pulled& pulled, std::vector<oci::Digest>& candidates) {
+  const auto key_of = [this](const oci::Digest& digest) { return read_.repository.text() + ' ' + digest.text(); };
+  // A client pulls an index before its platform, so no number of other indexes hides the signed one.
+  if (const auto known = evidence_.signed_indexes.find(key_of(pulled.digest)); known && !is_among(candidates, *known))
+    candidates.insert(candidates.begin(), *known);
   std::string explanation;
   bool pending = false;
+  bool complete = true;
   for (std::size_t i = 0; i < candidates.size(); ++i) {
-    HANSA_CO_TRY(const trust::Verdict verdict, co_await evidence_.verifier->verify(read_.repository, candidates[i]));
-    if (verdict.find_trusted(rule_.trusted_keys) != nullptr) co_return std::nullopt;
-    pending = pending || verdict.is_pending();
-    if (i == 0) explanation = verdict.explain(rule_.trusted_keys);
-    HANSA_CO_TRY(auto view, evidence_.catalog.snapshot());
-    HANSA_CO_TRY(const auto indexes, catalog::Reachability(view).indexes_of(read_.repository, candidates[i],
-                                                                            max_signed_candidates - candidates.size()));
-    for (const oci::Digest& index : indexes) {
-      if (!is_among(candidates, index)) candidates.push_back(index);
+    const oci::Digest candidate = candidates[i];
+    HANSA_CO_TRY(const trust::Verdict verdict,
+                 co_await evidence_.verifier->find_signature(read_.repository, candidate, rule_.trusted_keys));
+    if (verdict.find_trusted(rule_.trusted_keys) != nullptr) {
+      const auto signed_one = std::make_shared<const oci::Digest>(candidate);
+      if (candidate != pulled.digest) evidence_.signed_indexes.put(key_of(pulled.digest), signed_one, 1);
+      for (const auto& [kind, child] : pulled.shape->references | std::views::take(max_judged_children)) {
+        if (pulled.is_index && kind == catalog::ReferenceKind::child)
+          evidence_.signed_indexes.put(key_of(child.digest), signed_one, 1);
+      }
+      co_return std::nullopt;
     }
+    pending = pending || verdict.is_pending();
+    if (candidate == pulled.digest) explanation = verdict.explain(rule_.trusted_keys);
+    if (pending && evidence_.catalog.boot_time() - began_ > max_signature_time) break;
+    HANSA_CO_TRY(const bool all, add_indexes(candidate, candidates));
+    complete = complete && all;
   }
   if (pending) {
     co_return make_error(ErrorCode::unavailable, Subject::manifest,
-                         "the signatures of " + candidates.front().text() + " cannot be checked now: " + explanation);
+                         "the signatures of " + pulled.digest.text() + " cannot be checked now: " + explanation);
+  }
+  if (!complete) {
+    co_return objection(Ground::signature, fmt::format("{}, and only {} of the indexes that list it can be examined; "
+                                                       "pull the signed index first, delete the others, or sign it",
+                                                       explanation, candidates.size() - 1));
   }
   if (candidates.size() > 1) explanation += ", and no index that lists it has a trusted one";
   co_return objection(Ground::signature,
@@ -262,7 +313,9 @@ io::Task<Outcome> Judgement::limit_vulnerabilities(const Pulled& pulled, int dep
 // asks only for the index, which is therefore refused if none of them is allowed.
 io::Task<Outcome> Judgement::limit_platforms(const Pulled& index, int depth) {
   const Shape& shape = *index.shape;
-  const auto odd = [this](const char* why) { return unscanned(rule_.vulnerabilities, why, "push an ordinary index"); };
+  const auto odd = [this](const std::string& why) {
+    return unscanned(rule_.vulnerabilities, why, "push an ordinary index");
+  };
   if (shape.lists_other_content) co_return odd("it lists content that is not a manifest");
   std::optional<Objection> first;
   bool any_allowed = false;
@@ -270,7 +323,8 @@ io::Task<Outcome> Judgement::limit_platforms(const Pulled& index, int depth) {
     const bool embedded = is_among(shape.embedded, item.descriptor.digest);
     if (any_allowed && !embedded) continue;
     if (depth >= scan::max_index_depth || ++judged_children_ > max_judged_children)
-      co_return odd("it has too many manifests or levels");
+      co_return odd(fmt::format("it has too many manifests or levels: the limits are {} and {}", max_judged_children,
+                                scan::max_index_depth));
     HANSA_CO_TRY(const auto child, co_await examine(item.descriptor.digest));
     if (child && child->is_attestation()) continue;
     Outcome outcome = std::nullopt;

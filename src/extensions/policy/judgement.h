@@ -28,6 +28,9 @@ struct Objection {
 // Nullopt if the rule allows the pull. The error is ErrorCode::unavailable if the facts cannot be read now.
 using Outcome = Result<std::optional<Objection>>;
 
+// For a repository and a manifest, an index above it that had a trusted signature. It is verified again at each use.
+using SignedIndexes = LruCache<std::string, const oci::Digest>;
+
 // The sources of the facts.
 struct Evidence {
   catalog::Catalog& catalog;
@@ -36,6 +39,7 @@ struct Evidence {
   Inspector& inspector;
   scan::ReportReader& reports;
   io::Semaphore& scan_waiters;
+  SignedIndexes& signed_indexes;
 };
 
 class Judgement {
@@ -53,7 +57,9 @@ class Judgement {
   io::Task<Result<bool>> is_exempt_attachment(const Pulled& pulled);
   io::Task<Outcome> judge(const Pulled& pulled);
   io::Task<Outcome> require_signature(const Pulled& pulled);
-  io::Task<Outcome> find_signature(std::vector<oci::Digest>& candidates);
+  io::Task<Outcome> find_signature(const Pulled& pulled, std::vector<oci::Digest>& candidates);
+  // Appends indexes that list `digest`. Returns false if it had to leave some out.
+  Result<bool> add_indexes(const oci::Digest& digest, std::vector<oci::Digest>& candidates) const;
   io::Task<Outcome> limit_vulnerabilities(const Pulled& pulled, int depth);
   io::Task<Outcome> limit_platforms(const Pulled& index, int depth);
   io::Task<Result<scan::Status>> await_scan(const oci::Digest& digest);

@@ -61,7 +61,9 @@ class PullPolicy final : public registry::PullHook {
   Inspector inspector_;
   scan::ReportReader reports_;
   io::Semaphore scan_waiters_{"pulls that wait for a scan", max_scan_waiters};
-  const Evidence evidence_{deps_.catalog, deps_.hooks, deps_.verifier, inspector_, reports_, scan_waiters_};
+  SignedIndexes signed_indexes_{{.weight = max_remembered_pulls}};
+  const Evidence evidence_{deps_.catalog, deps_.hooks,   deps_.verifier, inspector_,
+                           reports_,      scan_waiters_, signed_indexes_};
   LruCache<std::string, const Approval> approvals_{{.weight = max_remembered_pulls}};
   LruCache<std::string, const io::BootTime> logged_{{.weight = max_remembered_pulls}};
   PullsByGround refused_{};

@@ -124,8 +124,10 @@ Result<void> limit_namespace(const catalog::Planning& planning, const registry::
 io::Task<Result<registry::Amendment>> Quotas::before_push(registry::ManifestWrite write) {
   HANSA_CO_TRY(const RepositorySettings settings, settings_.of(write.repository, write.who));
   const std::uint64_t repositories = settings.file->max_repositories;
-  const std::uint64_t bytes = settings.file->max_bytes_of(write.repository);
-  const std::uint64_t namespace_bytes = settings.of_namespace ? settings.of_namespace->max_namespace_bytes : 0;
+  std::uint64_t bytes = settings.file->max_bytes_of(write.repository);
+  std::uint64_t namespace_bytes = settings.of_namespace ? settings.of_namespace->max_namespace_bytes : 0;
+  if (write.end_state && write.end_state->of_repository <= bytes) bytes = 0;
+  if (write.end_state && write.end_state->of_namespace <= namespace_bytes) namespace_bytes = 0;
   if (repositories == 0 && bytes == 0 && namespace_bytes == 0) co_return registry::Amendment();
   co_return registry::Amendment([write = std::move(write), repositories, bytes, namespace_bytes](
                                     const catalog::Planning& planning, catalog::Plan& plan) -> Result<void> {

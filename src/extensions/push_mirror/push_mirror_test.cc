@@ -196,8 +196,22 @@ TEST(PushMirrorSchedule, ANewChangePassesTheBacklogAndASlowJob) {
 
 TEST(PushMirrorSchedule, ABacklogStartsInTheOrderOfItsPushes) {
   Schedule schedule(3);
-  for (const int number : {10, 8, 9}) schedule.add(job_for(number), false, static_cast<catalog::Revision>(number));
+  for (const int number : {10, 8, 9}) schedule.add(job_for(number), false, {1, static_cast<std::uint64_t>(number)});
   for (const int number : {8, 9, 10}) EXPECT_EQ(schedule.start({}), job_for(number));
+  EXPECT_FALSE(schedule.would_overtake(job_for(8)));
+  EXPECT_TRUE(schedule.would_overtake(job_for(9)));
+  schedule.finish(job_for(8), true, {});
+  EXPECT_FALSE(schedule.would_overtake(job_for(9)));
+}
+
+TEST(PushMirrorSchedule, AnOutageKeepsTheOrderOfThePushes) {
+  Schedule schedule(3);
+  schedule.add(job_for(1), true, {1, 0});
+  schedule.finish(*schedule.start({}), false, {});
+  schedule.add(job_for(2), false, {2, 0});
+  schedule.add(job_for(3), true, {3, 0});
+  schedule.retry_all();
+  for (const int number : {1, 2, 3}) EXPECT_EQ(schedule.start({}), job_for(number));
 }
 
 TEST(PushMirrorSchedule, AFailedJobWaitsLongerEachTimeUnlessItsItemChanges) {

@@ -1,8 +1,6 @@
 #include "extensions/trust/attachments.h"
 
 #include <algorithm>
-#include <functional>
-#include <tuple>
 #include <utility>
 
 #include "base/json.h"
@@ -13,31 +11,17 @@
 namespace hansa::trust {
 namespace {
 
-// In the order of Format.
-const std::vector<std::string>& signature_artifact_types() {
-  static const std::vector<std::string> types(oci::signature_types.begin(), oci::signature_types.end());
-  return types;
-}
-
 // The annotation is not signed, so it only saves the reading of attestations. read_bundle() decides.
-std::optional<Format> format_of(const catalog::ReferrerState& referrer) {
-  if (referrer.manifest.kind != oci::ManifestKind::image) return std::nullopt;
-  const auto& types = signature_artifact_types();
-  const auto format = static_cast<Format>(std::ranges::find(types, referrer.artifact_type) - types.begin());
+std::optional<Format> format_of(const catalog::ManifestRecord& referrer) {
+  const auto& types = oci::signature_types;  // In the order of Format.
+  const auto type = std::ranges::find(types, std::string_view(referrer.artifact_type));
+  if (referrer.kind != oci::ManifestKind::image || type == types.end()) return std::nullopt;
+  const auto format = static_cast<Format>(type - types.begin());
   const auto predicate = referrer.annotations.find("dev.sigstore.bundle.predicateType");
   if (format == Format::bundle && predicate != referrer.annotations.end() && predicate->second != cosign_predicate) {
     return std::nullopt;
   }
   return format;
-}
-
-Result<std::optional<Attachment>> tagged_attachment(catalog::Snapshot& view, const oci::RepositoryName& repository,
-                                                    const oci::Digest& digest) {
-  const auto tag = oci::attachment_tag(digest, oci::signature_suffix);
-  if (!tag) return std::optional<Attachment>();
-  HANSA_TRY(const auto found, view.tag(repository, *tag));
-  if (!found || found->manifest.kind != oci::ManifestKind::image) return std::optional<Attachment>();
-  return std::optional(Attachment{Format::simple_signing, found->manifest.digest, found->manifest.size});
 }
 
 template <class Claim>
@@ -52,6 +36,22 @@ Tool tool_of(Format format) {
   return format == Format::notation ? Tool::notation : Tool::cosign;
 }
 
+Result<std::optional<Attachment>> tagged_attachment(catalog::Snapshot& view, const oci::RepositoryName& repository,
+                                                    const oci::Digest& digest) {
+  const auto tag = oci::attachment_tag(digest, oci::signature_suffix);
+  if (!tag) return std::optional<Attachment>();
+  HANSA_TRY(const auto found, view.tag(repository, *tag));
+  if (!found || found->manifest.kind != oci::ManifestKind::image) return std::optional<Attachment>();
+  return std::optional(Attachment{Format::simple_signing, found->manifest.digest});
+}
+
+Result<std::optional<Attachment>> referrer_attachment(catalog::Snapshot& view, const oci::RepositoryName& repository,
+                                                      const oci::Digest& referrer) {
+  HANSA_TRY(const auto stored, view.manifest_record(repository, referrer));
+  const auto format = stored ? format_of(stored->record) : std::nullopt;
+  return format ? std::optional(Attachment{*format, referrer}) : std::nullopt;
+}
+
 Result<Attachments> find_attachments(catalog::Snapshot& view, const oci::RepositoryName& repository,
                                      const oci::Digest& digest) {
   Attachments found;
@@ -61,34 +61,36 @@ Result<Attachments> find_attachments(catalog::Snapshot& view, const oci::Reposit
   HANSA_TRY(const auto tagged, tagged_attachment(view, repository, digest));
   if (tagged) found.list.push_back(*tagged);
 
-  HANSA_TRY(auto page, view.list_referrers(repository, digest, signature_artifact_types(), std::nullopt,
-                                           max_listed_referrers, max_listed_annotation_bytes));
-  found.truncated = page.more;
-  std::ranges::sort(page.referrers, std::greater(), [](const catalog::ReferrerState& referrer) {
-    return std::tie(referrer.manifest.create, referrer.manifest.digest);
-  });
-  for (const catalog::ReferrerState& referrer : page.referrers) {
-    const auto format = format_of(referrer);
-    if (!format || (tagged && tagged->digest == referrer.manifest.digest)) continue;
-    found.list.push_back({*format, referrer.manifest.digest, referrer.manifest.size});
+  HANSA_TRY(auto referrers,
+            catalog::Reachability(view).referrers_of(repository, digest, std::nullopt, max_signatures + 1,
+                                                     catalog::Reachability::Order::newest_first));
+  found.truncated = referrers.size() > max_signatures;
+  if (found.truncated) referrers.pop_back();
+  for (const auto& referrer : referrers) {
+    HANSA_TRY(const auto attachment, referrer_attachment(view, repository, referrer.digest));
+    // Under cosign's tag it is read in another format, so the tag must not hide a signature of its own format.
+    if (attachment && attachment != tagged) found.list.push_back(*attachment);
   }
   return found;
 }
 
-Result<SignatureLayers> read_layers(Format format, std::string_view manifest) {
+Result<SignatureLayers> read_layers(const Attachment& attachment, std::string_view manifest) {
   const Json json = parse_json(manifest);
   const Json& layers = json_member(json, "layers");
   if (!layers.is_array() || layers.empty()) return invalid_signature("its manifest has no layer");
-  if (format != Format::simple_signing && layers.size() > 1)
+  if (attachment.format != Format::simple_signing && layers.size() > 1)
     return invalid_signature("its manifest has several layers");
-  SignatureLayers found{.list = {}, .truncated = layers.size() > max_signatures_per_manifest};
-  for (auto layer = layers.rbegin(); layer != layers.rend() && found.list.size() < max_signatures_per_manifest;
-       ++layer) {
-    const auto digest = oci::Digest::parse(json_text(*layer, "digest"));
-    const Json& annotations = json_member(*layer, "annotations");
+  const std::size_t first = attachment.slice ? *attachment.slice * signatures_per_slice
+                                             : layers.size() - std::min(layers.size(), signatures_per_slice);
+  const std::size_t end = std::min(first + signatures_per_slice, layers.size());
+  SignatureLayers found{.list = {}, .truncated = attachment.slice ? end < layers.size() : first > 0};
+  for (std::size_t i = end; i > first; --i) {
+    const Json& layer = layers[i - 1];
+    const auto digest = oci::Digest::parse(json_text(layer, "digest"));
+    const Json& annotations = json_member(layer, "annotations");
     found.list.push_back(
         {.digest = digest ? std::optional(*digest) : std::nullopt,
-         .media_type = json_text(*layer, "mediaType"),
+         .media_type = json_text(layer, "mediaType"),
          .annotations = {.signature = json_text(annotations, "dev.cosignproject.cosign/signature"),
                          .certificates = json_text(annotations, "dev.sigstore.cosign/certificate") + "\n" +
                                          json_text(annotations, "dev.sigstore.cosign/chain"),

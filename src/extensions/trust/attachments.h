@@ -9,16 +9,15 @@
 #include <vector>
 
 #include "base/oci/manifest.h"
-#include "catalog/query/snapshot.h"
+#include "catalog/query/reachability.h"
 #include "extensions/trust/claims.h"
 #include "extensions/trust/cosign.h"
 
 namespace hansa::trust {
 
-inline constexpr std::size_t max_listed_referrers = 1000;  // Of a signature's artifact type, which attestations share.
-inline constexpr std::size_t max_listed_annotation_bytes = 1 * MiB;
-inline constexpr std::size_t max_signatures = 100;  // Of one image. This is also notation's default.
-inline constexpr std::size_t max_signatures_per_manifest = 50;
+// A verdict lists so many signatures of an image, from as many of its newest referrers. A SearchCursor finds the rest.
+inline constexpr std::size_t max_signatures = 100;
+inline constexpr std::size_t signatures_per_slice = 50;  // Of one manifest, which are examined together.
 
 enum class Format : std::uint8_t { simple_signing, bundle, notation };
 Tool tool_of(Format format);
@@ -26,7 +25,9 @@ Tool tool_of(Format format);
 struct Attachment {
   Format format = Format::bundle;
   oci::Digest digest;
-  std::uint64_t size = 0;
+  // Selects signatures_per_slice of its layers. Slice 0 has the oldest. Without a number, the newest are meant.
+  std::optional<std::size_t> slice = std::nullopt;
+  bool operator==(const Attachment&) const = default;
 };
 
 struct Attachments {
@@ -39,18 +40,25 @@ struct Attachments {
 Result<Attachments> find_attachments(catalog::Snapshot& view, const oci::RepositoryName& repository,
                                      const oci::Digest& digest);
 
+// Returns the manifest under cosign's tag for the signatures of `digest`.
+Result<std::optional<Attachment>> tagged_attachment(catalog::Snapshot& view, const oci::RepositoryName& repository,
+                                                    const oci::Digest& digest);
+// Returns nullopt if the referrer is absent or no signature.
+Result<std::optional<Attachment>> referrer_attachment(catalog::Snapshot& view, const oci::RepositoryName& repository,
+                                                      const oci::Digest& referrer);
+
 struct SignatureLayer {
   std::optional<oci::Digest> digest;  // nullopt if the descriptor is malformed.
   std::string media_type;
   SimpleSigning annotations;  // Only for Format::simple_signing.
 };
 struct SignatureLayers {
-  std::vector<SignatureLayer> list;  // Newest first, and never empty.
-  bool truncated = false;
+  std::vector<SignatureLayer> list;  // Newest first.
+  bool truncated = false;  // There are further layers: newer ones for a slice with a number, and otherwise older ones.
 };
 
 // Reads the body of an attachment. Fails with invalid_signature().
-Result<SignatureLayers> read_layers(Format format, std::string_view manifest);
+Result<SignatureLayers> read_layers(const Attachment& attachment, std::string_view manifest);
 // Checks the content of a layer as far as that is possible without keys.
 Evidence read_evidence(Format format, const SignatureLayer& layer, std::string_view content,
                        const oci::Descriptor& subject);

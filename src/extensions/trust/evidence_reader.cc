@@ -45,10 +45,10 @@ void EvidenceCache::put(std::string key, std::shared_ptr<const Examined> examine
 io::Task<Result<Examined>> EvidenceReader::read(const oci::RepositoryName& repository, const Attachment& attachment,
                                                 const oci::Descriptor& subject) {
   const Tool tool = tool_of(attachment.format);
-  HANSA_CO_TRY(const Blob body, co_await read_blob(repository, attachment.digest, max_attachment_bytes));
+  HANSA_CO_TRY(const Blob body, co_await read_blob(repository, attachment.digest, oci::max_manifest_size));
   auto parse_manifest = [&]() -> Result<SignatureLayers> {
     if (!body.content) return body.content.error();
-    return read_layers(attachment.format, *body.content);
+    return read_layers(attachment, *body.content);
   };
   const auto layers = co_await worker_.run(std::move(parse_manifest));
   Examined examined;
@@ -86,7 +86,7 @@ io::Task<Result<EvidenceReader::Blob>> EvidenceReader::read_blob(const oci::Repo
     if (bytes) co_return Blob{std::move(bytes)};
     if (bytes.error().code != ErrorCode::too_large) co_return std::move(bytes).error();
   }
-  co_return Blob{invalid_signature("it is too large")};
+  co_return Blob{invalid_signature("it is too large: the limit is " + std::to_string(limit) + " bytes")};
 }
 
 }  // namespace hansa::trust

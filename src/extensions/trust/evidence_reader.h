@@ -43,9 +43,6 @@ class EvidenceCache {
   LruCache<std::string, const Examined> entries_;
 };
 
-// A signature manifest of cosign carries a certificate chain and a log entry for each layer.
-inline constexpr std::size_t max_attachment_bytes = 1 * MiB;
-
 class EvidenceReader {
  public:
   // Parsing runs on `worker`.

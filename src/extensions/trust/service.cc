@@ -17,6 +17,7 @@
 #include "extensions/trust/judge.h"
 #include "extensions/trust/keyless.h"
 #include "extensions/trust/records.h"
+#include "extensions/trust/search_cursor.h"
 #include "net/cloud/timestamp.h"
 #include "store/meta/replica/feed_thread.h"
 
@@ -79,14 +80,37 @@ struct Inquiry {
   Attachments attachments;
   SharedRing ring;
   io::BootTime started;
+  std::vector<std::string> keys;  // See Verdict::find_trusted().
+
+  std::string search_key() const {
+    std::string key = repository.text() + ' ' + attachments.subject.digest.text();
+    for (const std::string& one : keys) key += '\n' + one;
+    return key;
+  }
 
   // Names everything on which the evidence depends.
   std::string cache_key(const Attachment& attachment) const {
     const oci::Descriptor& subject = attachments.subject;
-    return fmt::format("{} {}{}{}{}", repository.text(), std::to_underlying(attachment.format), subject.media_type,
-                       as_text(subject.digest.hash()), as_text(attachment.digest.hash()));
+    return fmt::format("{} {} {}{}{}{}", repository.text(), attachment.slice ? *attachment.slice + 1 : 0,
+                       std::to_underlying(attachment.format), subject.media_type, as_text(subject.digest.hash()),
+                       as_text(attachment.digest.hash()));
   }
 };
+
+// How far the search for an accepted signature among all those of one image has come.
+struct SearchProgress {
+  std::weak_ptr<const KeyRing> ring;  // With which it began.
+  SearchCursor cursor = {};
+  bool found = false;    // The cursor is at such a signature.
+  bool skipped = false;  // It has passed a signature that could not be verified.
+  std::optional<io::BootTime> ended = std::nullopt;
+};
+
+SignatureVerdict unfinished_search() {
+  return {.status = Status::pending,
+          .reason =
+              fmt::format("more than {} are attached, and not all have been verified yet; try again", max_signatures)};
+}
 
 bool all_settled(const Examined& examined, const KeyRing& ring) {
   for (std::size_t i = 0; i < examined.evidence.size(); ++i) {
@@ -119,20 +143,12 @@ class CachingVerifier final : public Service {
       : ports_(ports), settings_(settings), worker_(own_thread) {}
 
   io::Task<Result<Verdict>> verify(oci::RepositoryName repository, oci::Digest digest) override {
-    HANSA_CO_TRY(Attachments attachments, attachments_of(repository, digest));
-    Verdict verdict{.signatures = {}, .truncated = attachments.truncated};
-    if (attachments.list.empty()) co_return verdict;
-    HANSA_CO_TRY(SharedRing ring, co_await ring_.get());
-    const Inquiry inquiry{std::move(repository), std::move(attachments), std::move(ring), ports_.catalog.boot_time()};
-    for (const Attachment& attachment : inquiry.attachments.list) {
-      if (verdict.signatures.size() >= max_signatures) {
-        verdict.truncated = true;
-        break;
-      }
-      HANSA_CO_CHECK(co_await add_signatures(inquiry, attachment, verdict));
-    }
-    if (verdict.is_pending()) ++pending_;
-    co_return verdict;
+    return inquire(std::move(repository), digest, {}, true);
+  }
+
+  io::Task<Result<Verdict>> find_signature(oci::RepositoryName repository, oci::Digest digest,
+                                           std::vector<std::string> keys) override {
+    return inquire(std::move(repository), digest, std::move(keys), false);
   }
 
   Statistics statistics() const override {
@@ -140,6 +156,77 @@ class CachingVerifier final : public Service {
   }
 
  private:
+  io::Task<Result<Verdict>> inquire(oci::RepositoryName repository, oci::Digest digest, std::vector<std::string> keys,
+                                    bool lists_all) {
+    HANSA_CO_TRY(Attachments attachments, attachments_of(repository, digest));
+    Verdict verdict{.signatures = {}, .truncated = attachments.truncated};
+    if (attachments.list.empty() && !attachments.truncated) co_return verdict;
+    HANSA_CO_TRY(SharedRing ring, co_await ring_.get());
+    const Inquiry inquiry{std::move(repository), std::move(attachments), std::move(ring), ports_.catalog.boot_time(),
+                          std::move(keys)};
+    // Once an older signature is known, a pull spends no time on what is attached later.
+    if (const auto known = searches_.find(inquiry.search_key()); known && known->found && !lists_all) {
+      HANSA_CO_TRY(const auto older, co_await search(inquiry));
+      if (older && older->status == Status::trusted) co_return Verdict{.signatures = {*older}, .truncated = true};
+    }
+    for (const Attachment& attachment : inquiry.attachments.list) {
+      if (verdict.signatures.size() >= max_signatures ||
+          (!lists_all && verdict.find_trusted(inquiry.keys) != nullptr)) {
+        verdict.truncated = true;
+        break;
+      }
+      HANSA_CO_CHECK(co_await add_signatures(inquiry, attachment, verdict));
+    }
+    const bool has_unseen = verdict.truncated || (verdict.is_pending() && verdict.signatures.size() > 1);
+    if (has_unseen && verdict.find_trusted(inquiry.keys) == nullptr) {
+      HANSA_CO_TRY(const auto older, co_await search(inquiry));
+      if (older && (older->status == Status::trusted || !verdict.is_pending())) {
+        verdict.signatures.insert(verdict.signatures.begin(), *older);
+        verdict.signatures.resize(std::min(verdict.signatures.size(), max_signatures));
+      }
+    }
+    if (verdict.is_pending()) ++pending_;
+    co_return verdict;
+  }
+
+  // Returns an accepted signature, a pending one if the time is up, or nullopt if the image has none.
+  io::Task<Result<std::optional<SignatureVerdict>>> search(Inquiry inquiry) {
+    const std::string key = inquiry.search_key();
+    const auto known = searches_.find(key);
+    SearchProgress progress = known ? *known : SearchProgress{inquiry.ring};
+    const auto save = [&] { searches_.put(key, std::make_shared<const SearchProgress>(progress), 1); };
+    for (const io::BootTime began = ports_.catalog.boot_time(); ports_.catalog.boot_time() - began < max_search_time;) {
+      inquiry.started = ports_.catalog.boot_time();  // Each slice has the whole time, or a slow one would never end.
+      HANSA_CO_TRY(const SearchCursor::Place place, peek(inquiry, progress.cursor));
+      Verdict slice;
+      if (place.attachment) HANSA_CO_CHECK(co_await add_signatures(inquiry, *place.attachment, slice));
+      const SignatureVerdict* const accepted = slice.find_trusted(inquiry.keys);
+      progress.found = accepted != nullptr;
+      if (!place.at_end) {
+        progress.skipped = progress.skipped || slice.is_pending();
+        if (accepted == nullptr) progress.cursor.advance(slice.truncated);
+        save();
+        if (accepted != nullptr) co_return std::optional(*accepted);
+        co_await io::yield();
+        continue;
+      }
+      if (!progress.ended) progress.ended = inquiry.started;
+      const bool skipped = progress.skipped;
+      const bool is_final = !skipped && progress.ring.lock() == inquiry.ring &&
+                            inquiry.started - *progress.ended < failed_search_lifetime;
+      if (!is_final) progress = {inquiry.ring};
+      save();
+      if (is_final) co_return std::optional<SignatureVerdict>();
+      if (skipped) break;
+    }
+    co_return std::optional(unfinished_search());
+  }
+
+  Result<SearchCursor::Place> peek(const Inquiry& inquiry, SearchCursor& cursor) {
+    HANSA_TRY(auto view, ports_.catalog.snapshot());
+    return cursor.peek(view, inquiry.repository, inquiry.attachments.subject.digest);
+  }
+
   Result<Attachments> attachments_of(const oci::RepositoryName& repository, const oci::Digest& digest) {
     HANSA_TRY(auto view, ports_.catalog.snapshot());
     return find_attachments(view, repository, digest);
@@ -192,8 +279,8 @@ class CachingVerifier final : public Service {
     Result<void> verified;
     for (std::size_t i = 0; i < examined.evidence.size() && !context.cancelled(); ++i) {
       if (is_settled(examined.evidence[i], examined.matches[i], *inquiry.ring)) continue;
-      auto search = [&] { return update_match(examined.evidence[i], examined.matches[i], *inquiry.ring); };
-      examined.matches[i] = co_await worker_.run(std::move(search));
+      auto match = [&] { return update_match(examined.evidence[i], examined.matches[i], *inquiry.ring); };
+      examined.matches[i] = co_await worker_.run(std::move(match));
       if (const auto* signer = unverified_signer(examined.evidence[i], examined.matches[i], *inquiry.ring);
           signer && verified) {
         verified = co_await find_root(attachment, *signer, *inquiry.ring, examined.matches[i]);
@@ -235,6 +322,7 @@ class CachingVerifier final : public Service {
   CurrentRing ring_{ports_.catalog, worker_};
   EvidenceReader reader_{ports_.catalog, ports_.plane, worker_};
   EvidenceCache cache_{max_cache_bytes};
+  LruCache<std::string, const SearchProgress> searches_{{.weight = max_remembered_searches}};
   io::Semaphore permits_{"signature verifications", max_concurrent_examinations};
   std::atomic<std::uint64_t> examined_ = 0;
   std::atomic<std::uint64_t> pending_ = 0;

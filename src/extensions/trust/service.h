@@ -19,6 +19,11 @@ namespace hansa::trust {
 inline constexpr io::Duration max_verification_time = std::chrono::seconds(10);  // For the signatures of one image.
 inline constexpr std::size_t max_concurrent_examinations = 16;                   // Of signature manifests.
 inline constexpr std::size_t max_cache_bytes = 64 * MiB;                         // About 50,000 signatures.
+// For one request's part of the search among the older signatures of an image. The next request goes on from there.
+inline constexpr io::Duration max_search_time = std::chrono::seconds(3);
+inline constexpr std::size_t max_remembered_searches = 10'000;  // A forgotten one begins again.
+// A search that found nothing is repeated after this time, since a certificate may have become valid.
+inline constexpr io::Duration failed_search_lifetime = std::chrono::minutes(10);
 
 class KeylessVerifier;
 

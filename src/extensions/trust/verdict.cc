@@ -33,7 +33,7 @@ bool Verdict::is_pending() const {
 }
 
 std::string Verdict::explain(const std::vector<std::string>& keys) const {
-  if (signatures.empty()) return truncated ? "it has too many attestations to find a signature" : "it has no signature";
+  if (signatures.empty()) return truncated ? "it has no trusted signature" : "it has no signature";
   std::string text;
   if (const SignatureVerdict* other = find_trusted(); other != nullptr && !keys.empty()) {
     text = "it is signed with the key \"" + other->key_name + "\", which is not accepted here";
@@ -41,12 +41,12 @@ std::string Verdict::explain(const std::vector<std::string>& keys) const {
     const auto pending = std::ranges::find(signatures, Status::pending, &SignatureVerdict::status);
     const SignatureVerdict& shown = pending != signatures.end() ? *pending : signatures.front();
     const std::string tool(to_string(shown.tool));
-    text = signatures.size() == 1
-               ? "its " + tool + " signature is not trusted: "
-               : fmt::format("none of its {} signatures is trusted; of one by {}, ", signatures.size(), tool);
+    text = signatures.size() == 1 && !truncated ? "its " + tool + " signature is not trusted: "
+                                                : fmt::format("none of its {}{} signatures is trusted; of one by {}, ",
+                                                              signatures.size(), truncated ? " or more" : "", tool);
     text += shown.reason;
   }
-  return truncated ? text + "; it has more signatures than are examined, so delete the old ones" : text;
+  return text;
 }
 
 }  // namespace hansa::trust

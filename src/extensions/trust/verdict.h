@@ -37,7 +37,7 @@ struct SignatureVerdict {
 
 struct Verdict {
   std::vector<SignatureVerdict> signatures;  // Empty if the manifest is unsigned or absent.
-  bool truncated = false;                    // It has more signatures than are examined.
+  bool truncated = false;  // The list is partial. If any signature is trusted, it has one, or a pending one.
 
   // Returns a trusted signature by one of the given keys, or null. An entry of `keys` is a name or an id. An empty list
   // accepts every stored key.

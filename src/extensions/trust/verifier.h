@@ -9,6 +9,7 @@
 #pragma once
 
 #include <string>
+#include <vector>
 
 #include "base/io/task.h"
 #include "base/oci/digest.h"
@@ -25,6 +26,9 @@ class Verifier {
   // permission. A bad or unreadable signature is part of the verdict, so this fails only if the view cannot be read
   // or the caller is cancelled.
   virtual io::Task<Result<Verdict>> verify(oci::RepositoryName repository, oci::Digest digest) = 0;
+  // The same, but it stops at the first trusted signature by one of `keys` (see Verdict::find_trusted()).
+  virtual io::Task<Result<Verdict>> find_signature(oci::RepositoryName repository, oci::Digest digest,
+                                                   std::vector<std::string> keys) = 0;
 };
 
 // The settings of extensions.trust.

@@ -167,8 +167,10 @@ class OneNode(OnOneNode):
         dev.call('purges', 403, repository='team/guarded', all=True)
         for namespace in ('secret', 'absent'):
             dev.call('restores', 404, namespace=namespace, to=before)
-        self.assertEqual(reader.restore(namespace='team', to=before), {})  # The reader may not read team/guarded.
-        self.assertEqual(reader.restore(repository='team/fixed', tag='x', digest=old), {'x': 'failed'})
+        refused, = reader.call('restores', namespace='team', to=before)['items']  # The reader may not read team/guarded.
+        self.assertEqual((refused['repository'], refused['outcome']), ('team/fixed', 'failed'))
+        reader.call('restores', 403, repository='team/fixed', tag='x', digest=old)
+        reader.call('restores', 403, repository='team/fixed', to=before, dryRun=True)
         self.assertEqual(dev.restore(namespace='team', to=before), {'prod': 'failed', 'test': 'restored'})
         self.assertIn('immutable', dev.call('restores', repository='team/fixed', tag='v1', digest=old)['items'][0]['reason'])
         for field, fields in (('dryrun', {'dryrun': True}), ('tag', {'tag': ''}), ('to', {'to': 'yesterday'})):
@@ -384,6 +386,20 @@ class HostileRobot(OnOneNode):
         self.assertEqual([item['tag'] for item in preview if item['outcome'] == 'failed'], ['c', 'v1', 'v2'])
         self.assertEqual([item['outcome'] for item in outcomes()], [item['outcome'] for item in preview])
 
+    def test_restore_is_judged_by_its_end_state(self):
+        owner, robot = self.start_team()
+        self.manage('PATCH', '/web', {'version': self.manage('GET', '/web')['version'], 'quota': {'maxBytes': 100_000}})
+        good, _ = robot.push_image('web/a', 'prod', layers=1, layer_size=60_000, seed=1)
+        before = owner.now()
+        robot.delete('web/a', good)
+        for seed, repository in enumerate(('web/a', 'web/z'), 2):
+            robot.push_image(repository, 'prod', layers=1, layer_size=45_000, seed=seed)
+        for fields, outcomes in (({}, ['failed', 'newer']), ({'removeNewer': True}, ['restored', 'removed'])):
+            for dry_run in (True, False):
+                items = owner.call('restores', namespace='web', to=before, dryRun=dry_run, **fields)['items']
+                self.assertEqual([item['outcome'] for item in items], outcomes)
+        self.assertEqual(owner.tag('web/a', 'prod')[0], good)
+
     def test_preview_warns_if_only_the_sum_of_its_pages_exceeds_the_quota(self):
         owner, robot = self.start_team()
         images = [robot.push_image('web/a', tag, layers=1, layer_size=10_000, seed=tag)[0] for tag in ('a', 'z')]
@@ -468,7 +484,6 @@ class StolenKey(ht.TestCase):
             images.append((repository, digest, blobs, tags))
         for number, (repository, digest, _, _) in enumerate(images[:2]):
             cosign.sign(f'{hosts[0]}/{repository}@{digest}', legacy=number == 1)
-        # A referrer has no tag, so its push is not in the log.
         dev.push_image('team/marker', 'v1')
         before = dev.now()
 

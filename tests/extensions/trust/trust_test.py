@@ -174,7 +174,7 @@ class Cosign(TestCase):
         lines = server.request('GET', '/metrics', None, tt.ADMIN).body.decode().splitlines()
         return next(float(line.split()[1]) for line in lines if line.startswith('hansa_trust_signature_reads_total'))
 
-    def test_cve_2023_33958_only_the_newest_signatures_are_examined(self):
+    def test_cve_2023_33958_older_signatures_are_not_read_if_a_new_one_is_trusted(self):
         server, key = self.registry(), tt.new_key()
         tt.manage(server, 'POST', tt.COSIGN, tt.public_pem(key))
         subject = tt.push_subject(server, 'app', 'v1')

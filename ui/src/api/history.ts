@@ -9,6 +9,8 @@ export interface TagChange {
   deletesManifest: boolean;
   /** Whether the entry keeps the image `from`. */
   kept: boolean;
+  /** The image to which the manifest is attached. */
+  subject?: string | null;
 }
 
 export interface ActivityEntry {
@@ -61,6 +63,10 @@ export interface RestoreItem {
   to: string | null;
   outcome: 'restored' | 'removed' | 'newer' | 'failed';
   reason?: string;
+  /** Says that the rules in force would remove it again. */
+  warning?: string;
+  attachments?: { digest: string; artifactType: string; restored: boolean }[];
+  moreAttachments?: number;
 }
 
 export interface RestoreResult {

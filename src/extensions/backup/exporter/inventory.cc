@@ -7,6 +7,7 @@
 #include <utility>
 #include <variant>
 
+#include "base/oci/import_tag.h"
 #include "catalog/internal_repository.h"
 #include "catalog/records/records.h"
 #include "extensions/backup/entry.h"
@@ -113,8 +114,10 @@ std::string format_layout_index(const ListedRepository& repository, const std::s
       rows.push_back(row);
     }
   }
-  const nlohmann::json index = {
-      {"schemaVersion", 2}, {"mediaType", std::string(oci::media_type::image_index)}, {"manifests", std::move(rows)}};
+  const nlohmann::json index = {{"schemaVersion", 2},
+                                {"mediaType", std::string(oci::media_type::image_index)},
+                                {"manifests", std::move(rows)},
+                                {"annotations", {{std::string(oci::push_order_annotation), "true"}}}};
   return index.dump();
 }
 

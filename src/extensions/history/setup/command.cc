@@ -119,6 +119,8 @@ Json activity_rows(const Json& entries) {
     if (changes.empty()) rows.push_back(entry);
     for (const Json& change : changes) {
       entry["object"] = json_member(change, "tags");
+      if (!json_string(change, "subject").empty())
+        entry["object"].push_back("attachment of " + short_digest(change, "subject"));
       const std::string from = json_string(change, "from");  // In full, since a restore or a purge needs it.
       entry["detail"] = fmt::format("{}{} -> {}", from.empty() ? "none" : from,
                                     json_flag(change, "kept") ? " (kept)" : "", short_digest(change, "to"));
@@ -168,6 +170,14 @@ void print_restore_item(const Json& item) {
   std::printf("%-8s  %s%s  %s -> %s%s\n", json_string(item, "outcome").c_str(), json_string(item, "repository").c_str(),
               (tag.empty() ? "" : ":" + tag).c_str(), short_digest(item, "from").c_str(),
               short_digest(item, "to").c_str(), (reason.empty() ? "" : "  (" + reason + ")").c_str());
+  for (const Json& one : json_member(item, "attachments")) {
+    std::printf("          %s %s %s\n",
+                json_flag(one, "restored") ? "with the attachment" : "without the attachment that was deleted before,",
+                json_string(one, "digest").c_str(), format_json(json_member(one, "artifactType")).c_str());
+  }
+  if (item.contains("moreAttachments"))
+    std::puts(fmt::format("          and {} more attachments", json_number(item, "moreAttachments")).c_str());
+  if (item.contains("warning")) std::printf("          warning: %s\n", json_string(item, "warning").c_str());
 }
 
 Result<void> run_history_restore(const AskHistory& ask, Json fields, const HistoryArguments& arguments) {
@@ -179,6 +189,7 @@ Result<void> run_history_restore(const AskHistory& ask, Json fields, const Histo
     if (page.contains("incompleteUntil")) all["incompleteUntil"] = json_string(page, "incompleteUntil");
     for (const Json& item : json_member(page, "items")) {
       ++counts[json_string(item, "outcome")];
+      if (item.contains("warning")) ++counts["warned"];
       arguments.json ? all["items"].push_back(item) : print_restore_item(item);
     }
     std::fflush(stdout);
@@ -191,6 +202,10 @@ Result<void> run_history_restore(const AskHistory& ask, Json fields, const Histo
                           arguments.dry_run ? "dry run, nothing was changed: " : "", counts["restored"],
                           counts["removed"], counts["newer"], counts["failed"])
                   .c_str());
+    if (counts["warned"] > 0) {
+      std::puts(
+          fmt::format("The rules in force would remove {} of them again; see the warnings.", counts["warned"]).c_str());
+    }
     if (all.contains("incompleteUntil")) {
       std::printf("Entries up to %s have been dropped, so changes before then may not be undone.\n",
                   json_string(all, "incompleteUntil").c_str());
@@ -291,7 +306,8 @@ void define_history_command(CLI::App& app, HistoryArguments& arguments) {
                                      "REPOSITORY[:TAG][@DIGEST], or a namespace");
   restore->add_option("--to", arguments.options["to"], "The time to go back to")->type_name("TIME");
   restore->add_flag("--namespace", arguments.name_space, "Include all repositories below NAME");
-  restore->add_flag("--remove-newer", arguments.remove_newer, "Delete the tags that did not exist at that time");
+  restore->add_flag("--remove-newer", arguments.remove_newer,
+                    "Delete the tags and attachments that did not exist then");
   CLI::App* const purge =
       add_verb("purge", "Stop keeping an image, or all images with a layer", "REPOSITORY[@DIGEST], or a namespace");
   purge->add_flag("--namespace", arguments.name_space, "Everything that the history of the namespace NAME keeps");

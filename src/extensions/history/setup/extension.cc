@@ -37,7 +37,7 @@ class HistoryExtension final : public Extension {
       : host_(host),
         manager_(*node::part_of<HistoryPart>(host.node).manager),
         operations_(manager_, {host.node.catalog(), host.node.components().plane, host.node.registry(),
-                               host.node.components().hooks}) {
+                               host.node.components().hooks, &host.node.components().maintenance}) {
     manager_.set_log(host.log);
     manager_.set_audit(host.audit.log());
     host.services.set<history::Service*>(&manager_);

@@ -37,7 +37,7 @@ LayoutAccess::Entries DiskLayouts::in_order_of_push(const LayoutIndex& index, co
     linked = linked || (!error && names > 1);
   }
   for (auto& [digest, time] : times) {
-    if (linked) time = std::filesystem::file_time_type::min();
+    if (linked || index.in_push_order) time = std::filesystem::file_time_type::min();
   }
   std::ranges::sort(out, {}, [&times](const auto& one) { return std::pair(times.at(one.first), one.second.row); });
   return out;

@@ -1,6 +1,7 @@
 #include "extensions/migrate/layout/layout_index.h"
 
 #include "base/json.h"
+#include "base/oci/import_tag.h"
 
 namespace hansa::importer {
 namespace {
@@ -37,6 +38,7 @@ Result<LayoutIndex> parse_layout_index(std::string_view text) {
   const auto json = parse_json(text);
   if (!json.is_object()) return make_error(ErrorCode::invalid, Subject::file, "is not a JSON object");
   LayoutIndex index;
+  index.in_push_order = json_member(json, "annotations").contains(oci::push_order_annotation);
   const auto rows = json.find("manifests");
   if (rows == json.end() || rows->is_null()) return index;
   if (!rows->is_array()) return make_error(ErrorCode::invalid, Subject::file, "\"manifests\" is not an array");

@@ -29,6 +29,7 @@ struct LayoutEntry {
 struct LayoutIndex {
   std::map<oci::Digest, LayoutEntry> entries;
   std::vector<std::string> problems;
+  bool in_push_order = false;  // It has oci::push_order_annotation.
 };
 
 // Returns the tag in `name`, which is a tag or a full image name such as "registry.example/app:1.0". A full name

@@ -11,6 +11,7 @@
 #include "extensions/policy/quotas.h"
 #include "extensions/policy/setup/config.h"
 #include "extensions/policy/setup/part.h"
+#include "extensions/policy/signature_tags.h"
 #include "extensions/policy/upload_quotas.h"
 #include "extensions/scan/setup/config.h"
 #include "host/node/components.h"
@@ -44,6 +45,7 @@ class PolicyExtension final : public Extension {
   bool scans_ = false;
   bool has_write_hooks_ = false;
   policy::Lint lint_;
+  policy::SignatureTags signature_tags_{settings_, node_.catalog(), node_.components().plane};
   policy::ImmutableTags immutable_tags_{settings_, node_.catalog(), node_.components().plane};
   policy::Quotas quotas_{settings_};
   policy::UploadQuotas upload_quotas_{settings_, node_.catalog()};
@@ -93,6 +95,7 @@ void PolicyExtension::add_needed_hooks() {
   has_write_hooks_ = true;
   hooks.add(lint_);
   hooks.add(immutable_tags_);
+  hooks.add(signature_tags_);
   hooks.add(quotas_);
   hooks.set(upload_quotas_);
 }

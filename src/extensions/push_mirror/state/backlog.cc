@@ -148,6 +148,7 @@ io::Task<Result<void>> Backlog::scan(const oci::RepositoryName& repository) {
 
 void Backlog::update(const Item& item, bool is_fresh) {
   Entry entry{.state = item.state, .pushed = item.pushed(), .shared = item.record.shared, .since_ms = rule_.now_ms()};
+  if (item.local) entry.order = item.local->order;
   if (item.local) entry.manifests = item.local->manifests;
   if (item.local && (item.record.shared != item.value() || item.record.seen != item.pushed())) {
     entry.since_ms = std::max(item.local->pushed_ms, epoch_.record.started_ms);

@@ -35,6 +35,7 @@ class Backlog {
     std::uint64_t manifests = 0;
     Value shared = {};
     std::int64_t since_ms = 0;
+    catalog::PushOrder order = {};
   };
   // `is_fresh` tells a single change from one of many that a scan has found.
   using Listener = std::function<void(const ItemId& id, const Entry& entry, bool is_fresh)>;

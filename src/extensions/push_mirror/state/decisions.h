@@ -20,10 +20,11 @@ struct Local {
   oci::Digest digest;
   catalog::Revision pushed = 0;
   std::int64_t pushed_ms = 0;
-  std::uint64_t manifests = 1;  // It and those of its children that exist.
-  bool is_new = false;          // It was pushed in the rule's present epoch and under its present mapping.
-  bool from_target = false;     // It is new, and the target pushed it.
-  bool from_site = false;       // The push mirror of any site pushed it. Once the record has it, this may be false.
+  std::uint64_t manifests = 1;    // It and those of its children that exist.
+  bool is_new = false;            // It was pushed in the rule's present epoch and under its present mapping.
+  bool from_target = false;       // It is new, and the target pushed it.
+  bool from_site = false;         // The push mirror of any site pushed it. Once the record has it, this may be false.
+  catalog::PushOrder order = {};  // It precedes `pushed` if the item was restored.
 };
 
 // Why this registry no longer has an item.

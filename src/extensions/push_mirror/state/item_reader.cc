@@ -9,6 +9,7 @@
 #include "catalog/query/history.h"
 #include "catalog/query/image_parts.h"
 #include "catalog/records/activity_records.h"
+#include "catalog/records/push_order.h"
 
 namespace hansa::push_mirror {
 namespace {
@@ -40,6 +41,8 @@ Result<void> read_last_change(catalog::Snapshot& view, const RuleSettings& setti
     item.local->from_site = item.local->from_site || !author.relayed.empty();
     return {};
   }
+  // Garbage collection leaves no entry, so the last one of a referrer may be that of its push.
+  if (!entry.record.changes.empty() && entry.record.changes.front().to) return {};
   item.deleted_by_target = !settings.reverse_user.empty() && author.user == settings.reverse_user;
   // An entry that precedes the last known push describes an earlier value.
   if (entry.create > item.record.seen) item.removal = removal_of(entry.record, is_site_user(settings, author.user));
@@ -129,7 +132,8 @@ Result<void> ItemReader::read_record(Item& item) {
 Result<void> ItemReader::read_local(Item& item, bool& is_mirrored) {
   const oci::RepositoryName& repository = item.id.repository;
   const auto describe = [&](const oci::Digest& digest, const auto& stored) {
-    const catalog::Revision pushed = stored.record.pushed_at(stored.mod);
+    const catalog::PushOrder order = catalog::push_order_of(stored.record, stored.mod);
+    const catalog::Revision pushed = std::max(order.revision, catalog::history_restore_revision(stored.record));
     const bool is_new = item.record.epoch != 0 && pushed > new_after_;
     const std::string& reverse_user = rule_.settings.reverse_user;
     return Local{.digest = digest,
@@ -137,7 +141,8 @@ Result<void> ItemReader::read_local(Item& item, bool& is_mirrored) {
                  .pushed_ms = stored.record.pushed_ms,
                  .is_new = is_new,
                  .from_target = is_new && !reverse_user.empty() && stored.record.pushed_by == reverse_user,
-                 .from_site = is_site_user(rule_.settings, stored.record.pushed_by)};
+                 .from_site = is_site_user(rule_.settings, stored.record.pushed_by),
+                 .order = order};
   };
   const auto take = [&](const oci::Digest& digest, const auto& stored) {
     item.local = describe(digest, stored);

@@ -71,6 +71,7 @@ io::Task<Result<void>> Copier::write(Item& item, const Value& theirs, io::Monoto
   if (item.id.tag() == nullptr) co_return co_await rule_.target->put_manifest(item.destination, manifest);
   // These include the attachments of attachments, so no copy waits for one that waits for it.
   if (!item.subject) HANSA_CO_CHECK(co_await send_attachments(item, manifest));
+  if (!item.subject) HANSA_CO_CHECK(co_await await_turn_(item.id));
   if (rule_.ports.clock.monotonic() - looked > max_age_of_look) {
     HANSA_CO_TRY(const Value now, co_await value_at_target(rule_, item));
     if (now != theirs) co_return make_error(ErrorCode::precondition, "the tag has changed at the target");

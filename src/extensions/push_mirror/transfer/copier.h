@@ -3,6 +3,9 @@
 // Thread safety: use it on one executor. Its arguments must outlive it, and it must outlive its tasks.
 #pragma once
 
+#include <functional>
+#include <utility>
+
 #include "base/io/single_flight.h"
 #include "extensions/push_mirror/transfer/outcomes.h"
 #include "extensions/push_mirror/transfer/remover.h"
@@ -12,8 +15,17 @@ namespace hansa::push_mirror {
 
 class Copier {
  public:
-  Copier(const Rule& rule, const ItemWriter& writer, Outcomes& outcomes, Remover& remover, Counters& counters)
-      : rule_(rule), writer_(writer), outcomes_(outcomes), remover_(remover), sender_(rule, counters) {}
+  // Called when everything but the tag of an image has been sent.
+  using AwaitTurn = std::function<io::Task<Result<void>>(ItemId)>;
+
+  Copier(const Rule& rule, const ItemWriter& writer, Outcomes& outcomes, Remover& remover, Counters& counters,
+         AwaitTurn await_turn)
+      : rule_(rule),
+        writer_(writer),
+        outcomes_(outcomes),
+        remover_(remover),
+        sender_(rule, counters),
+        await_turn_(std::move(await_turn)) {}
 
   // Succeeds after a conflict too. Without `distrusts_record`, it asks nothing about an item that has arrived.
   io::Task<Result<void>> copy(ItemId id, bool distrusts_record);
@@ -29,6 +41,7 @@ class Copier {
   Outcomes& outcomes_;
   Remover& remover_;
   Sender sender_;
+  const AwaitTurn await_turn_;
   io::SingleFlight<ItemId, void> copies_;
 };
 

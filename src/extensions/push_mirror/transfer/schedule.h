@@ -11,6 +11,7 @@
 #include <utility>
 
 #include "base/io/clock.h"
+#include "catalog/records/activity_records.h"
 #include "extensions/push_mirror/state/records.h"
 
 namespace hansa::push_mirror {
@@ -31,14 +32,16 @@ class Schedule {
  public:
   explicit Schedule(std::size_t concurrency) : concurrency_(concurrency) {}
 
-  // Makes the job due, or makes it run once more if it is running. Jobs that are not fresh start in the order of
-  // `pushed`, because the target's retention takes the order of arrival for that of the pushes.
-  void add(const Job& job, bool is_fresh, catalog::Revision pushed = 0);
+  // Makes the job due, or makes it run once more if it is running. The fresh jobs and the others each start in
+  // the order of `pushed`, because the target's retention takes the order of arrival for that of the pushes.
+  void add(const Job& job, bool is_fresh, catalog::PushOrder pushed = {});
+  // Returns true if `job` runs as a part of the backlog, and so does an earlier push to its repository.
+  bool would_overtake(const Job& job) const;
   // Returns a job that counts as running from now on, or nullopt if none may start.
   std::optional<Job> start(io::MonotonicTime now);
   // A job that is not `complete` runs again after a delay.
   void finish(const Job& job, bool complete, io::MonotonicTime now);
-  // Ends all delays.
+  // Ends all delays. The fresh jobs join the backlog, since they must not pass what failed in the same outage.
   void retry_all();
 
  private:
@@ -48,15 +51,17 @@ class Schedule {
     bool again = false;
     std::uint64_t failures = 0;
     io::MonotonicTime time = {};  // When it started, or when it is due.
+    catalog::PushOrder pushed = {};
   };
   void end_delays(io::MonotonicTime until);
 
   const std::size_t concurrency_;
   std::map<Job, Entry> entries_;
   // The fresh jobs, and the others. Those that are not `queued` are skipped. Equal keys keep their order.
-  std::array<std::multimap<catalog::Revision, Job>, 2> queues_;
+  std::array<std::multimap<catalog::PushOrder, Job>, 2> queues_;
   std::size_t turn_ = 0;
   std::set<std::pair<io::MonotonicTime, Job>> delayed_;
+  std::set<Job> running_backlog_;
   std::multiset<io::MonotonicTime> starts_;  // Of the running jobs.
 };
 

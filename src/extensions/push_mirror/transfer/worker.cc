@@ -25,6 +25,7 @@ constexpr io::Duration worker_tick = std::chrono::milliseconds(250);
 constexpr io::Duration max_probe_delay = std::chrono::seconds(5);
 constexpr io::Duration pause_after_failed_step = std::chrono::seconds(5);
 constexpr io::Duration time_to_answer = std::chrono::seconds(5);
+constexpr io::Duration max_wait_for_turn = std::chrono::seconds(30);  // Then a tag overtakes the earlier ones.
 constexpr std::size_t parallel_checks = 8;
 
 bool is_removal(const Backlog::Entry& entry) {
@@ -57,7 +58,7 @@ class WorkerTerm {
         writer_(rule, std::move(leadership)),
         outcomes_(rule, writer_, counters),
         remover_(rule, writer_, outcomes_),
-        copier_(rule, writer_, outcomes_, remover_, counters),
+        copier_(rule, writer_, outcomes_, remover_, counters, std::bind_front(&WorkerTerm::await_turn, this)),
         schedule_(rule.settings.concurrency),
         scope_(executor) {}
 
@@ -84,7 +85,7 @@ class WorkerTerm {
     has_expiries_ = has_expiries_ || entry.state == State::expired;
     if (entry.state == State::skipped || entry.state == State::expired) return;
     schedule_.add({id.repository, is_removal(entry) ? std::nullopt : std::optional(id.reference)}, is_fresh,
-                  entry.pushed);
+                  entry.order);
     wakeup_.notify();
   }
 
@@ -99,6 +100,14 @@ class WorkerTerm {
       }
       while (auto job = schedule_.start(rule_.ports.clock.monotonic())) scope_.spawn("replicate", run(*std::move(job)));
     } while (co_await wakeup_.wait(worker_tick));
+  }
+
+  // The layers of a backlog are sent in parallel, but its tags arrive in order, which the target's retention relies on.
+  io::Task<Result<void>> await_turn(ItemId id) {
+    const Job job{id.repository, id.reference};
+    io::Condition::Ready is_next = [&] { return !schedule_.would_overtake(job); };
+    HANSA_CO_CHECK(co_await job_ended_.wait(std::move(is_next), max_wait_for_turn));
+    co_return Result<void>{};
   }
 
   io::Task<void> run(Job job) {
@@ -117,6 +126,8 @@ class WorkerTerm {
     }
     schedule_.finish(job, complete, rule_.ports.clock.monotonic());
     wakeup_.notify();
+    const MutexLock lock(mutex_);
+    job_ended_.notify();
   }
 
   io::Task<Result<void>> update_rule_record() {
@@ -220,6 +231,8 @@ class WorkerTerm {
   Copier copier_;
   Schedule schedule_;
   io::Wakeup wakeup_;
+  Mutex mutex_;
+  io::Condition job_ended_{mutex_, "the earlier tags of a repository"};
   bool has_probed_ = false;
   bool has_new_deletes_ = false;
   bool has_expiries_ = false;

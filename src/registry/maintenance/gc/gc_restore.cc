@@ -34,6 +34,7 @@ io::Task<Result<RestoreReport>> GcRestore::restore(std::optional<oci::Repository
 io::Task<Result<void>> GcRestore::restore_repository(oci::RepositoryName name, const PrintLine& print,
                                                      RestoreReport& report) {
   HANSA_CO_CHECK(co_await restore_manifests(name, print, report));
+  const std::uint64_t earlier_tags = report.tags;
   std::string after;
   while (true) {
     auto query = [this, &name, &after]() -> Result<std::vector<catalog::TagDetail>> {
@@ -54,8 +55,20 @@ io::Task<Result<void>> GcRestore::restore_repository(oci::RepositoryName name, c
       ++report.impossible;
       print("cannot restore " + name.text() + ":" + entry.tag.text() + ": " + restored.error().message);
     }
-    if (page.size() < tag_page) co_return Result<void>{};
+    if (page.size() < tag_page) break;
   }
+  if (report.tags > earlier_tags) HANSA_CO_CHECK(co_await warn_of_retention(name, print));
+  co_return Result<void>{};
+}
+
+// Restored tags keep their age, so unchanged rules remove them again.
+io::Task<Result<void>> GcRestore::warn_of_retention(const oci::RepositoryName& name, const PrintLine& print) {
+  HANSA_CO_CHECK(co_await deps_.catalog.barrier());
+  HANSA_CO_TRY(const auto expiring, co_await deps_.retention.find_expiring_tags(name));
+  if (expiring.empty()) co_return Result<void>{};
+  print("warning: the retention in force would remove " + std::to_string(expiring.size()) + " of the tags of " +
+        name.text() + " again; `hansa gc --dry-run` lists them");
+  co_return Result<void>{};
 }
 
 // A manifest may use the body of another as a blob. The list is in no particular order, so the remaining manifests are

@@ -28,6 +28,7 @@ class GcRestore {
   struct Dependencies {
     catalog::Catalog& catalog;
     BlobSweeper& sweeper;
+    RetentionEnforcer& retention;
     CollectionLock& lock;
     Logger& log;
   };
@@ -42,6 +43,7 @@ class GcRestore {
   io::Task<Result<void>> restore_repository(oci::RepositoryName name, const PrintLine& print, RestoreReport& report);
   io::Task<Result<void>> restore_manifests(const oci::RepositoryName& name, const PrintLine& print,
                                            RestoreReport& report);
+  io::Task<Result<void>> warn_of_retention(const oci::RepositoryName& name, const PrintLine& print);
 
   Dependencies deps_;
 };

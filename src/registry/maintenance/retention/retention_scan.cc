@@ -150,10 +150,18 @@ Result<void> for_each_tag(catalog::Catalog& catalog, const oci::RepositoryName& 
 }  // namespace
 
 Result<std::vector<Expiring>> expiring_tags(catalog::Catalog& catalog, const oci::RepositoryName& name,
-                                            const RetentionPolicy& policy, io::Duration grace) {
+                                            const RetentionPolicy& policy, io::Duration grace,
+                                            const TagEdits& assumed) {
   HANSA_TRY(const LastPulls pulls, read_pulls(catalog, name, policy));
   TagScan scan(name, policy, grace, pulls, catalog.wall_time());
-  HANSA_CHECK(for_each_tag(catalog, name, &catalog::Snapshot::tag_details, std::bind_front(&TagScan::add, &scan)));
+  const auto add_stored = [&](catalog::Snapshot& view, catalog::TagDetail entry) {
+    return assumed.contains(entry.tag) ? Result<void>() : scan.add(view, std::move(entry));
+  };
+  HANSA_CHECK(for_each_tag(catalog, name, &catalog::Snapshot::tag_details, add_stored));
+  for (const auto& [tag, record] : assumed) {
+    HANSA_TRY(auto view, catalog.snapshot());
+    if (record) HANSA_CHECK(scan.add(view, {tag, *record, view.revision()}));
+  }
   return std::move(scan).decide();
 }
 

@@ -29,11 +29,15 @@ struct Expiring {
   bool depends_on_pulls = false;  // A pull could have kept it.
 };
 
+// Changes of tags that an evaluation takes as made. A record needs its digest and push order. Nullopt is a deletion.
+using TagEdits = std::map<oci::Tag, std::optional<catalog::TagRecord>>;
+
 // Returns the tags to remove now. The tag of an attachment (base/oci/attachment.h) is included only if the policy
 // removes referrers, the subject no longer exists and the tag is at least `grace` old. A tag that names its own
 // manifest is included only under an entry that names such tags, because a bundle may need the image.
 Result<std::vector<Expiring>> expiring_tags(catalog::Catalog& catalog, const oci::RepositoryName& name,
-                                            const RetentionPolicy& policy, io::Duration grace);
+                                            const RetentionPolicy& policy, io::Duration grace,
+                                            const TagEdits& assumed = {});
 
 // Returns those of the `offered` tags that the repository lacks and that the policy would remove if a mirror copied
 // them in this order. A tag that retention has removed counts with its former age, and comes with its former digest, to

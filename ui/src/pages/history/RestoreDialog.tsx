@@ -31,8 +31,10 @@ function Outcomes({ result, tense }: { result: RestoreResult; tense: 'planned' |
     .map(([outcome, words]) => ({ words, items: result.items.filter((item) => item.outcome === outcome) }))
     .filter(({ items }) => items.length > 0);
   const rows = groups.flatMap(({ words, items }) => items.map((item) => ({ words, item })));
+  const warned = result.items.filter((item) => item.warning).length;
   return (
     <>
+      {warned > 0 && <Notice tone="warn">The rules in force would remove {counted(warned, 'image')} again.</Notice>}
       {result.incompleteUntil && (
         <Notice tone="warn">
           Entries up to {new Date(result.incompleteUntil).toLocaleString()} have been dropped, so earlier changes may
@@ -46,7 +48,7 @@ function Outcomes({ result, tense }: { result: RestoreResult; tense: 'planned' |
       {rows.length > 0 && (
         <ul class="outcomes" aria-label="Tags and images" tabIndex={0}>
           {rows.slice(0, maxListedItems).map(({ words, item }) => (
-            <li key={`${item.repository}:${item.tag}@${item.to}`}>
+            <li key={`${item.repository}:${item.tag}@${item.to ?? item.from}`}>
               <span>{item.tag ? `${item.repository}:${item.tag}` : item.repository}</span>
               <span class={`badge ${words.tone}`}>{words[tense]}</span>
               <span class="detail">
@@ -54,8 +56,14 @@ function Outcomes({ result, tense }: { result: RestoreResult; tense: 'planned' |
                   {item.from ? shortDigest(item.from) : 'none'}
                   {item.outcome !== 'newer' && ` → ${item.to ? shortDigest(item.to) : 'none'}`}
                 </code>{' '}
-                {item.reason && sentence(item.reason)}
+                {item.reason && sentence(item.reason)} {item.warning && sentence(item.warning)}
               </span>
+              {item.attachments?.map(({ digest, artifactType, restored }) => (
+                <span class="detail" key={digest}>
+                  {restored ? 'With the attachment' : 'Without the deleted attachment'} <code title={digest}>{shortDigest(digest)}</code> {artifactType}
+                </span>
+              ))}
+              {item.moreAttachments && <span class="detail">and {counted(item.moreAttachments, 'other attachment')}</span>}
             </li>
           ))}
           {rows.length > maxListedItems && <li class="quiet">and {counted(rows.length - maxListedItems, 'other')}</li>}
@@ -160,7 +168,7 @@ export function PointInTimeDialog({
         </label>
         <label class="choice">
           <input type="checkbox" checked={removeNewer} onChange={() => setRemoveNewer(!removeNewer)} /> Delete the tags
-          that did not exist then
+          and attachments that did not exist then
         </label>
       </div>
     </RestoreDialog>

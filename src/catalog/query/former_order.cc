@@ -1,0 +1,34 @@
+#include "catalog/query/former_order.h"
+
+#include <algorithm>
+
+#include "catalog/query/history.h"
+
+namespace hansa::catalog {
+
+Result<PushOrder> former_order(Snapshot& view, const oci::RepositoryName& name, const oci::Digest& digest) {
+  HANSA_TRY(const auto present, view.manifest_record(name, digest));
+  if (present) return push_order_of(present->record, present->mod);
+  HANSA_TRY(const auto deleted, view.tombstone(name, digest));
+  if (!deleted) return PushOrder{view.revision(), 0};
+  // The tombstones of an earlier version lack the push, which the deletion then stands for.
+  return push_order_of(deleted->record.manifest, deleted->record.deleted_at(deleted->mod));
+}
+
+Result<PushOrder> former_order(Snapshot& view, const oci::RepositoryName& name, const oci::Digest& digest,
+                               const oci::Tag& tag) {
+  HANSA_TRY(const PushOrder of_manifest, former_order(view, name, digest));
+  HANSA_TRY(const auto changes, History(view).last_loss(name, tag.text(), digest));
+  if (changes.empty()) return of_manifest;
+  HANSA_TRY(const auto loss, view.get(changes.front().key));
+  HANSA_TRY(const ActivityRecord entry, decode_activity(loss->value));
+  for (const TagChange& change : entry.changes) {
+    const auto position = static_cast<std::size_t>(std::ranges::find(change.tags, tag) - change.tags.begin());
+    if (position < change.pushed.size()) return change.pushed[position];
+  }
+  // The entry has too many tags, or is from an earlier version. The change before it has set the tag.
+  HANSA_TRY(const auto setting, view.get(changes.back().key));
+  return std::min(of_manifest, PushOrder{setting->create, 0});
+}
+
+}  // namespace hansa::catalog

@@ -1,0 +1,75 @@
+#include "catalog/records/push_order.h"
+
+#include <algorithm>
+
+#include "base/json.h"
+
+namespace hansa::catalog {
+namespace {
+
+constexpr const char* history_restore_field = "restored";
+
+// Converts the orders in one record.
+class Ranker {
+ public:
+  explicit Ranker(std::uint64_t base) : base_(base) {}
+
+  PushOrder convert(PushOrder order) {
+    earlier_ = std::max(earlier_, order.rank);
+    return order.revision == restored_revision ? order : PushOrder{restored_revision, base_ + order.revision};
+  }
+  // A referrer is never ranked, and must not seem to precede the deletion of its subject.
+  void convert(ManifestRecord& record, Revision mod) {
+    set_push_order(record, record.subject ? PushOrder{} : convert(push_order_of(record, mod)));
+  }
+  std::optional<RankedRecord> finish(const auto& record) const { return RankedRecord{encode(record), earlier_}; }
+
+ private:
+  const std::uint64_t base_;
+  std::uint64_t earlier_ = 0;
+};
+
+}  // namespace
+
+void set_history_restore_revision(RecordBase& record, Revision revision) {
+  Json extra = record.extra.empty() ? Json::object() : parse_json(record.extra);
+  extra[history_restore_field] = revision;
+  record.extra = format_json(extra);
+}
+
+Revision history_restore_revision(const RecordBase& record) {
+  return record.extra.empty() ? 0 : json_number(parse_json(record.extra), history_restore_field);
+}
+
+Result<std::optional<RankedRecord>> with_ranks(std::string_view key, std::string_view value, Revision mod,
+                                               std::uint64_t rank_base) {
+  Ranker ranker(rank_base);
+  const KeyKind kind = split_key(key).kind;
+  if (kind == KeyKind::tag || key.starts_with("expired/")) {
+    HANSA_TRY(TagRecord tag, decode_tag(value));
+    set_push_order(tag, ranker.convert(push_order_of(tag, mod)));
+    if (history_restore_revision(tag) != 0) set_history_restore_revision(tag, 0);
+    return ranker.finish(tag);
+  }
+  if (kind == KeyKind::manifest) {
+    HANSA_TRY(ManifestRecord manifest, decode_manifest(value));
+    ranker.convert(manifest, mod);
+    return ranker.finish(manifest);
+  }
+  if (kind == KeyKind::tombstone) {
+    HANSA_TRY(ManifestTombstone tombstone, decode_tombstone(value));
+    ranker.convert(tombstone.manifest, tombstone.deleted_at(mod));
+    tombstone.deleted_mod = 0;
+    return ranker.finish(tombstone);
+  }
+  if (!key.starts_with(activity_prefix)) return std::optional<RankedRecord>();
+  ActivityRecord entry = decode_activity(value).value_or(ActivityRecord{});
+  bool has_orders = false;
+  for (TagChange& change : entry.changes) {
+    for (PushOrder& order : change.pushed) order = ranker.convert(order);
+    has_orders = has_orders || !change.pushed.empty();
+  }
+  return has_orders ? ranker.finish(entry) : std::nullopt;
+}
+
+}  // namespace hansa::catalog

@@ -1,0 +1,190 @@
+"""Tests what a restore does to the order of pushes, to quotas and to signatures, and that junk hides no signature."""
+import datetime
+import json
+import time
+
+from cryptography.hazmat.primitives import hashes
+from cryptography.hazmat.primitives.asymmetric import ec
+
+import backup_testing as kt
+import hansa_testing as ht
+import policy_testing as pt
+import signers
+import trust_testing as tt
+
+SECONDS = 120
+BUILDS = [f'b{number}' for number in range(1, 13)]
+SIMPLE_SIGNING = 'application/vnd.dev.cosign.simplesigning.v1+json'
+
+
+def keep_last(count):
+    return {'storage': {'retention': {'policies': [{'repositories': ['**'], 'keepTags': [
+        {'patterns': ['.*'], 'mostRecentlyPushedCount': count}]}]}}, 'extensions': {'history': {'keepContentFor': '1h'}}}
+
+
+class Case(ht.TestCase):
+    def hansa(self, *words):
+        return kt.hansa(*words, self.node.config_file).stdout
+
+    def now(self):
+        """Returns a time that separates the changes so far from all later ones."""
+        text = json.loads(self.hansa('history', 'log', '--json', '--limit', '1'))['entries'][0]['time']
+        ht.wait_for(lambda: time.time() > datetime.datetime.fromisoformat(text).timestamp() + 0.002, SECONDS, 'a later time')
+        return text
+
+    def restore(self, *words):
+        return json.loads(self.hansa('history', 'restore', *words, '--json'))['items']
+
+    def delete(self, reference, repository='app'):
+        self.assertEqual(self.node.request('DELETE', f'/v2/{repository}/manifests/{reference}').status, 202)
+
+
+class Order(Case):
+    def start(self, count):
+        self.node = self.server(config=keep_last(count))
+        self.digests = {tag: tt.push_subject(self.node, 'app', tag)['digest'] for tag in BUILDS}
+
+    def assert_collection_leaves(self, tags):
+        ht.wait_for(lambda: kt.hansa('gc', self.node.config_file, check=False).returncode == 0, SECONDS, 'a collection')
+        self.assertCountEqual(json.loads(self.node.request('GET', '/v2/app/tags/list').body)['tags'], tags)
+
+    def test_restore_after_a_wrong_rule_keeps_the_newest_and_warns_about_the_others(self):
+        self.start(3)
+        before = self.now()
+        self.assert_collection_leaves(BUILDS[-3:])
+        self.node.stop()
+        self.node.config['storage'] |= keep_last(8)['storage']
+        self.node.start()
+        preview = self.restore('app', '--to', before, '--dry-run')
+        output = self.hansa('history', 'restore', 'app', '--to', before)
+        self.assert_collection_leaves(BUILDS[-8:])
+        self.assertEqual([item['tag'] for item in preview if 'warning' in item], BUILDS[:4])
+        self.assertIn('would remove 4 of them again', output)
+        self.assertIn('would remove 4 of the tags of app again', self.hansa('gc', '--undo'))
+        self.assert_collection_leaves(BUILDS[-8:])
+
+    def test_deleted_images_return_to_their_places_also_after_a_backup(self):
+        self.start(5)
+        before = self.now()
+        for tag in ('b1', 'b8', 'b9', 'b10', 'b12'):
+            self.delete(self.digests[tag])
+        self.hansa('backup', self.directory / 'backup')
+        copy = kt.prepared_server(self, config=keep_last(5))
+        kt.hansa('restore', self.directory / 'backup', copy.config_file)
+        copy.start()
+        for self.node in (self.node, copy):
+            self.restore('app:b12')
+            self.restore(f'app:b1@{self.digests["b1"]}')
+            self.restore('app', '--to', before)
+            for tag in ('b13', 'b14', 'b15'):
+                tt.push_subject(self.node, 'app', tag)
+            self.assert_collection_leaves(['b11', 'b12', 'b13', 'b14', 'b15'])
+
+    def test_import_of_an_export_keeps_the_order(self):
+        self.start(3)
+        self.hansa('export', self.directory / 'export')
+        self.node = kt.prepared_server(self, config=keep_last(3))
+        self.hansa('import', self.directory / 'export')
+        self.node.start()
+        self.assert_collection_leaves(BUILDS[-3:])
+
+    def test_request_examines_a_bounded_number_of_tags(self):
+        self.node = self.server()
+        tt.push_subject(self.node, 'app', 'z')
+        body = self.node.request('GET', '/v2/app/manifests/z').body
+        for batch in range(21):
+            query = '&'.join(f'tag=t{batch}-{number}' for number in range(100))
+            self.node.push_manifest('app', f'{ht.sha256(body)}?{query}', body)
+        before = self.now()
+        self.delete('z')
+        page = json.loads(self.node.request('POST', '/v2/_hansa/restores', json.dumps({'repository': 'app', 'to': before})).body)
+        self.assertEqual((page['items'], 'next' in page), ([], True))
+        self.assertEqual([item['tag'] for item in self.restore('app', '--to', before)], ['z'])
+
+
+class Signatures(Case):
+    def setUp(self):
+        super().setUp()
+        config = tt.config(self.directory)
+        config['extensions'] |= pt.rules({'repositories': ['**'], 'requireSignature': True})['extensions']
+        config['extensions']['history'] = {'keepContentFor': '1h'}
+        config['http']['accessControl']['repositories']['writable'] = dict.fromkeys(
+            ('anonymousPolicy', 'defaultPolicy'), ['read', 'create', 'update'])
+        self.node, self.key = self.server(config=config), tt.new_key()
+        tt.manage(self.node, 'POST', tt.COSIGN, tt.public_pem(self.key))
+
+    def pull(self, reference='v1', repository='app'):
+        """Returns the status once the search for a signature has ended."""
+        def status():
+            return self.node.request('GET', f'/v2/{repository}/manifests/{reference}').status
+        ht.wait_for(lambda: status() != 503, SECONDS, 'a verdict')
+        return status()
+
+    def attach_junk(self, subject, count):
+        first = tt.attach(self.node, 'app', subject, tt.bundle(tt.new_key(), subject))
+        manifest = json.loads(self.node.request('GET', f'/v2/app/manifests/{first}').body)
+        return [first] + [tt.push_referrer(self.node, 'app', manifest | {'annotations': {'n': str(n)}}) for n in range(1, count)]
+
+    def test_junk_on_both_sides_hides_no_signature_and_is_logged_and_removed(self):
+        subject = tt.push_subject(self.node, 'app', 'v1')
+        self.attach_junk(subject, 101)
+        self.assertEqual(self.pull(), 403)
+        signature = tt.attach(self.node, 'app', subject, tt.bundle(self.key, subject))
+        certificate = signers.Certificate('signer')
+        tt.attach(self.node, 'app', subject, tt.jws(certificate, subject), tt.JWS)
+        before = self.now()
+        junk = self.attach_junk(subject, 102)
+        self.assertEqual(self.pull(), 200)
+        self.assertIn('TRUSTED', tt.statuses(self.node, 'app')['v1'])
+        self.assertIn(f'attachment of {subject["digest"][:19]}', self.hansa('history', 'log', '--digest', junk[0]))
+        self.delete(signature)
+        self.assertEqual(self.pull(), 403)
+        tt.manage(self.node, 'POST', tt.NOTATION, certificate.pem)
+        self.assertEqual(self.pull(), 200)
+
+        listed = json.loads(self.node.request('GET', f'/v2/app/manifests/{junk[0]}').body)
+        self.assertEqual(pt.put(self.node, 'app', subject['digest'].replace(':', '-'), pt.index_of(listed)).status, 201)
+        for words in (('app:v1', '--dry-run'), ('app',)):
+            items = self.restore(*words, '--to', before, '--remove-newer')
+            self.assertCountEqual([item['from'] for item in items if item['outcome'] == 'removed' and not item['tag']], junk)
+        self.assertEqual([self.pull(one) for one in (junk[0], junk[-1], signature)], [404, 404, 200])
+
+    def test_writer_cannot_displace_a_signature_under_the_tag_of_cosign(self):
+        digest = tt.push_subject(self.node, 'writable', 'v1')['digest']
+        payload = json.dumps({'critical': {'identity': {'docker-reference': 'writable'}, 'image': {
+            'docker-manifest-digest': digest}, 'type': 'cosign container image signature'}}).encode()
+        manifest = pt.stage(self.node, 'writable', payload, layer_type=SIMPLE_SIGNING)
+        good, junk = (manifest['layers'][0] | {'annotations': {'dev.cosignproject.cosign/signature': tt.encode(
+            key.sign(payload, ec.ECDSA(hashes.SHA256())))}} for key in (self.key, tt.new_key()))
+        for layers, pushed, pulled in (([junk] * 60, 201, 403), ([junk] * 60 + [good] + [junk] * 60, 201, 200),
+                                       ([junk] * 121, 403, 200), ([junk], 403, 200)):
+            response = pt.put(self.node, 'writable', digest.replace(':', '-') + '.sig', manifest | {'layers': layers})
+            self.assertEqual((response.status, self.pull(repository='writable')), (pushed, pulled))
+
+    def test_cosign_adds_signatures_without_the_permission_to_delete(self):
+        subject = tt.push_subject(self.node, 'writable', 'v1')
+        tt.attach(self.node, 'writable', subject, tt.bundle(self.key, subject))  # cosign reads the image.
+        for name in ('first', 'second'):
+            signers.Cosign(self.directory / name, 'bob:secret').sign(f'{self.node.name}/writable@{subject["digest"]}', legacy=True)
+        self.assertEqual(len(tt.statuses(self.node, 'writable')['v1']), 3)
+
+    def test_junk_indexes_do_not_hide_the_signed_one(self):
+        child = pt.stage(self.node, 'app', b'layer')
+        indexes = [pt.index_of(child) | {'annotations': {'n': str(number)}} for number in range(131)]
+        for manifest in (child, *indexes):
+            self.assertEqual(pt.put(self.node, 'app', None, manifest).status, 201)
+        signed, platform = pt.describe(indexes[65]), pt.describe(child)['digest']
+        signature = tt.attach(self.node, 'app', signed, tt.bundle(self.key, signed))
+        self.assertEqual([self.pull(signed['digest']), self.pull(platform)], [200, 200])
+        self.delete(signature)
+        self.assertIn(b'can be examined', self.node.request('GET', f'/v2/app/manifests/{platform}').body)
+
+    def test_restore_brings_back_what_was_attached_when_the_tag_lost_the_image(self):
+        subject = tt.push_subject(self.node, 'app', 'v1')
+        withdrawn, other = (tt.attach(self.node, 'app', subject, tt.bundle(key, subject)) for key in (self.key, tt.new_key()))
+        self.delete(withdrawn)
+        self.node.push_image('app', 'v1')
+        self.delete(other)
+        output = self.hansa('history', 'restore', 'app:v1')
+        self.assertEqual([self.pull(one) for one in ('v1', withdrawn, other)], [403, 404, 200])
+        self.assertRegex(output, f'with the attachment {other}.*\n.*without the attachment.* {withdrawn}')
