@@ -4,6 +4,7 @@
 
 #include "base/oci/attachment.h"
 #include "catalog/plan/plan_retention.h"
+#include "catalog/query/former_order.h"
 #include "catalog/query/history.h"
 #include "catalog/testing/fixture.h"
 
@@ -65,6 +66,22 @@ TEST_F(TagHistoryTest, KeptImageOutlastsCollectionWithItsPartsButServesNoPushOrU
   EXPECT_EQ(refusal(restoring("child", image({"layer"}))), ErrorCode::not_found);
   collect();
   for (const char* id : {"layer", "child", "index", "sbom"}) EXPECT_FALSE(is_stored(id)) << id;
+}
+
+TEST_F(TagHistoryTest, EveryTagAndTheManifestKeepTheirPlacesHoweverManyTagsThereAre) {
+  std::vector<std::pair<oci::Tag, Revision>> pushes;
+  for (std::size_t i = 0; i < max_tags_per_commit + 2; ++i) {
+    const std::string text = "t" + std::to_string(i);
+    put("app", "old", image({}), {text});
+    pushes.emplace_back(oci::Tag::parse(text).value(), now().manifest(name("app"), digest("old")).value()->mod);
+  }
+  must(deleting_manifest("app", "old"));
+  must(restoring("old", image({})));
+  Snapshot view = now();
+  EXPECT_EQ(former_order(view, name("app"), digest("old"))->revision, pushes.back().second);
+  for (const auto& [pushed, revision] : pushes) {
+    EXPECT_EQ(former_order(view, name("app"), digest("old"), pushed)->revision, revision) << pushed.text();
+  }
 }
 
 TEST_F(TagHistoryTest, RestoreThatWasPlannedBeforeAPurgeConflicts) {

@@ -28,6 +28,12 @@ std::string selected_tags(const ContentSettings& content, const std::vector<std:
   return out;
 }
 
+TEST(SyncOrder, NumbersInTagsCountByTheirValue) {
+  const oci::Tag nine = oci::Tag::parse("build-9").value();
+  const oci::Tag ten = oci::Tag::parse("build-10").value();
+  EXPECT_EQ(rules_of({}).select_tags(rule_name("app"), {ten, nine}), (std::vector{nine, ten}));
+}
+
 TEST(ContentRules, MapsNamesInBothDirections) {
   struct Case {
     std::string prefix, destination;
