@@ -4,9 +4,15 @@ Each class is a row of the table. It fills one resource on real nodes and then d
 lib/full_resources.py checks that the health is true meanwhile, that pulls never stop, and that pushes work again within
 five minutes plus the configured grace periods.
 """
+import os
+
+import pytest
+
 import cluster_testing as ct
+import full_etcd
 import full_resources as fr
 import hansa_testing as ht
+import login_testing as lt
 import namespace_testing as nt
 
 # --- disks ---
@@ -74,3 +80,88 @@ class HistoryChanges(HistoryBytes):
 
 
 # --- etcd ---
+
+@pytest.mark.slow
+class ManagedEtcd(full_etcd.Row, ct.TestCase):
+    def while_full(self):
+        self.restart_all(lambda: self.exhaust(b'other/replaced'))
+        self.wait_registered()
+        self.assertEqual(self.cluster_status()['health'], 'down')
+
+    def follow(self, advice):
+        self.credential = lt.start_session(self.members[0].url, nt.ROOT)
+        advice.says('delete images')
+        self.delete(self.pushed[1:])
+        advice.run('hansa history purge', NAME='team')
+
+    def while_waiting(self, advice):
+        self.assertEqual(self.cluster_status()['metadata']['alarm'], '')
+        advice.run('hansa gc')
+
+
+@pytest.mark.slow
+class ManagedEtcdWithNothingToFree(full_etcd.Row, ct.TestCase):
+    nodes, layers = 1, []
+
+    def fill(self):
+        self.occupy(62)
+        self.deployment.wait(lambda: self.problem().says('will be refused at 80%'), 60, 'a warning', 0.5)
+        with self.client() as client:
+            self.pushed.append(self.push(client, next(self.numbers)))
+            self.exhaust()
+            self.push(client, next(self.numbers))
+
+    def while_full(self):
+        self.restart_all(lambda: None)
+
+    def follow(self, advice):
+        advice.says('raise cluster.metadata.managed.quota on all members and restart them in turn')
+        for node in self.deployment.nodes:
+            full_etcd.set_quota(node, 'managed', 2 * full_etcd.QUOTA)
+            with self.restarting():
+                self.deployment.terminate(node.number)
+                self.deployment.start(node.number)
+
+
+@pytest.mark.nightly
+class ManagedEtcdOfThreeWithNothingToFree(ManagedEtcdWithNothingToFree):
+    nodes = 3
+
+
+@pytest.mark.slow
+class ExternalEtcd(full_etcd.Row, ct.TestCase):
+    kind, nodes, compacted = full_etcd.ExternalCluster, 1, None
+
+    def while_full(self):
+        self.restart_all(lambda: self.exhaust(b'other/replaced'))
+        self.problem().says('NOSPACE')
+        self.deployment.etcd_any('/v3/kv/range', {'key': 'AA==', 'revision': 1})  # Fails if Hansa has compacted etcd.
+
+    def compact(self, advice):
+        revision = advice.says(r'`etcdctl compact [^`]* (\d+)`')[1]
+        if revision != self.compacted:
+            for command in ('etcdctl compact', 'etcdctl defrag', 'etcdctl alarm'):
+                advice.run(command, env=os.environ | {'ETCDCTL_ENDPOINTS': self.deployment.nodes[0].etcd_url('etcd')})
+        self.compacted = revision
+
+    def follow(self, advice):
+        self.compact(self.problem())
+        self.wait_registered()
+        advice.says('delete images')
+        for digest in self.pushed[1:]:
+            self.with_compactions(lambda: self.delete([digest]))
+        self.with_compactions(lambda: advice.run('hansa history purge', NAME='team'))
+
+    def with_compactions(self, removal):
+        """Repeats a removal that was refused, which must happen before etcd has used up its quota."""
+        for _ in range(20):
+            try:
+                return removal()
+            except (fr.Refused, AssertionError) as error:
+                self.assertNotIn('NOSPACE', str(error))
+                self.compact(fr.Advice(str(error), self.members[0].config))
+        self.fail('the compactions do not free enough')
+
+    def while_waiting(self, advice):
+        self.compact(advice)
+        self.with_compactions(lambda: advice.run('hansa gc'))

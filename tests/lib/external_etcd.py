@@ -17,6 +17,7 @@ class ExternalEtcdNode(tool.Node):
     """A node paired with one external etcd member, so that tests can inject faults as they do with managed etcd."""
     addresses = ()  # HTTP addresses of all nodes
     endpoints = ()
+    etcd_arguments = ()
 
     def write_config(self):
         super().write_config()
@@ -46,6 +47,7 @@ class ExternalEtcdNode(tool.Node):
                  f'--listen-client-urls={self.etcd_url("etcd")}', f'--advertise-client-urls={self.etcd_url("etcd")}',
                  f'--listen-peer-urls={self.etcd_url("etcd_peer")}',
                  f'--initial-advertise-peer-urls={self.etcd_url("etcd_peer")}', f'--initial-cluster={peers}',
+                 *self.etcd_arguments,
                  '--pre-vote=true'],  # the default since etcd 3.5; operators are asked to set it on 3.4
                 stdin=subprocess.DEVNULL, stdout=log, stderr=log, start_new_session=True)
 

@@ -1,0 +1,88 @@
+"""What the rows for etcd in cluster/full_resources_test.py share."""
+import base64
+import json
+import uuid
+
+import cluster_testing as ct
+import external_etcd
+import full_resources as fr
+import namespace_testing as nt
+
+QUOTA = 16 << 20  # the smallest that the configuration accepts
+SETTINGS = {'storage': {'gcDelay': '4s'}, 'http': {'auth': {'localUsers': True}},
+            'cluster': {'metadata': {'managed': {'quota': QUOTA}}}}
+CONFIG = b'{}'
+
+
+def set_quota(node, kind, quota):
+    config = json.loads(node.config.read_text())
+    config['cluster']['metadata'][kind]['quota'] = quota
+    node.config.write_text(json.dumps(config))
+
+
+class ExternalNode(external_etcd.ExternalEtcdNode):
+    etcd_arguments = (f'--quota-backend-bytes={QUOTA}',)
+
+    def write_config(self):
+        super().write_config()
+        set_quota(self, 'etcd', QUOTA)
+
+
+class ExternalCluster(external_etcd.ExternalEtcdCluster):
+    node_kind = ExternalNode
+
+
+class Row(fr.Row):
+    """Pushes images with large records into a namespace. To save time, keys outside Hansa's prefix use half the quota."""
+    kind, nodes = ct.DisposableCluster, 3
+    credential, grace_seconds = nt.ROOT, 4
+    layers = [b'layer %d' % number for number in range(100)]
+
+    def start(self):
+        cluster = self.cluster(kind=self.kind, nodes=self.nodes, extra=SETTINGS)
+        nt.create_root(cluster.nodes[0].config)
+        nt.create_namespace(cluster.urls[0], 'team')
+        return cluster
+
+    def push(self, client, number):
+        manifest = ct.manifest_of(CONFIG, self.layers, annotations={'build': str(number)})
+        for blob in [CONFIG, *self.layers] if not self.pushed else []:
+            client.push_blob(self.repository, blob)
+        return client.push_manifest(self.repository, f'v{number}', manifest)
+
+    def occupy(self, percent, key=None):
+        """Writes a part of the quota to etcd. With a `key`, each value replaces the last, so a compaction frees it."""
+        for _ in range(percent * 4):
+            pair = {'key': key or b'other/' + uuid.uuid4().bytes, 'value': bytes(QUOTA // 400)}
+            self.deployment.etcd_any('/v3/kv/put', {name: base64.b64encode(data).decode() for name, data in pair.items()})
+
+    def exhaust(self, key=None):
+        """Writes until etcd raises NOSPACE, as the deletes of earlier versions did."""
+        with self.assertRaisesRegex(OSError, 'space exceeded'):
+            self.occupy(200, key)
+
+    def fill(self):
+        self.occupy(50)
+        try:
+            super().fill()
+        finally:
+            self.occupy(4)  # A compaction alone must not be enough.
+
+    def problem(self):
+        """Returns what the status says about etcd's space."""
+        lines = [line for line in self.cluster_status()['degraded'] if "etcd's quota" in line]
+        return fr.Advice(''.join(lines), self.members[0].config)
+
+    def restart_all(self, meanwhile):
+        cluster = self.deployment
+        with self.restarting():
+            for node in cluster.nodes:
+                cluster.kill(node.number)
+            meanwhile()
+            for node in cluster.nodes:
+                cluster.start(node.number, wait=False)
+            cluster.wait_ready()
+
+    def wait_registered(self):
+        cluster = self.deployment
+        cluster.wait(lambda: all(map(cluster.tool.sees_all, cluster.nodes)), 120, 'all members have registered', 0.5)
