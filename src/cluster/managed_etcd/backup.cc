@@ -152,7 +152,8 @@ io::Task<Result<BackupInfo>> take_backup(io::Disk& disk, io::Clock& clock, Backu
     *written += chunk.size();
     return {};
   };
-  HANSA_CO_CHECK(co_await source.maintenance->snapshot(append, snapshot_deadline));
+  HANSA_CO_CHECK(
+      co_await source.maintenance->snapshot(append, snapshot_deadline + std::chrono::seconds(status.db_size / MiB)));
   info.size = *written;
   info.wall_ms = io::unix_ms(clock.wall());
   const auto finalize = [&]() -> Result<void> {

@@ -27,9 +27,10 @@
 
 namespace hansa::managed_etcd {
 
+// A snapshot may take this long, and one more second for each MiB.
 inline constexpr io::Duration snapshot_deadline = std::chrono::minutes(10);
-// How long recover() waits for etcd to respond as a single-member cluster.
-inline constexpr io::Duration recover_timeout = std::chrono::seconds(60);
+// How long recover() waits for a running etcd to respond as a single-member cluster. etcd first reads all its data.
+inline constexpr io::Duration recover_timeout = std::chrono::minutes(30);
 
 struct BackupInfo {
   std::string cluster;          // The nonce of the cluster that was backed up.

@@ -64,7 +64,14 @@ io::Task<Result<meta::Revision>> RecordCopier::commit(meta::Commit batch) {
   batch.operation = fmt::format("take-over-{}", batches_++);
   if (restore_mod_ != 0) batch.compares.push_back({.key = std::string(catalog::restore_key), .equals = restore_mod_});
   const auto request = meta::etcd::to_transaction(batch, prefix_, nullptr);
-  HANSA_CO_TRY(const auto reply, co_await to_.txn(request, batch_deadline));
+  auto sent = co_await to_.txn(request, batch_deadline);
+  if (!sent && sent.error().code == ErrorCode::out_of_space) {
+    co_return make_error(
+        ErrorCode::out_of_space,
+        "the registry's metadata does not fit into etcd's quota; raise cluster.metadata.managed.quota and try again")
+        .with_cause(ErrorCause::metadata_full);
+  }
+  HANSA_CO_TRY(const auto reply, std::move(sent));
   if (!reply.succeeded) co_return make_error(ErrorCode::conflict, "another program writes to etcd under " + prefix_);
   co_return reply.header.revision;
 }

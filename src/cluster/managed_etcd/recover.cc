@@ -70,7 +70,8 @@ Result<RecoveryIntent> begin_recovery(io::Disk& disk, io::Random& random, const 
 }
 
 // Waits until etcd reports itself as the leader and only member.
-io::Task<Result<meta::etcd::Member>> wait_until_single_member(io::Clock& clock, meta::etcd::MaintenanceFactory channels,
+io::Task<Result<meta::etcd::Member>> wait_until_single_member(EtcdProcess& process, io::Clock& clock,
+                                                              meta::etcd::MaintenanceFactory channels,
                                                               meta::etcd::ChannelSettings settings) {
   const io::MonotonicTime began = clock.monotonic();
   std::string last_error = "no response";
@@ -79,6 +80,7 @@ io::Task<Result<meta::etcd::Member>> wait_until_single_member(io::Clock& clock, 
     const auto status = co_await channel->status(recover_call_deadline);
     if (!status) {
       last_error = status.error().message;
+      if (!co_await io::blocking(io::Pool::sync, [&process] { return process.running(); })) break;
     } else if (status->leader != 0 && status->leader == status->header.member) {
       HANSA_CO_TRY(auto members, co_await channel->member_list(recover_call_deadline));
       if (members.members.size() == 1) co_return members.members.front();
@@ -118,12 +120,12 @@ io::Task<Result<NewCluster>> recover(RecoverPorts ports, ClusterPlace place, Etc
       .tls = meta::etcd::ClientTls{.ca = paths.ca, .certificate = paths.certificate, .key = paths.key},
       .user = {},
       .password = {}};
-  HANSA_CO_TRY(const auto member, co_await wait_until_single_member(ports.clock, ports.channels, self));
+  HANSA_CO_TRY(const auto member, co_await wait_until_single_member(process, ports.clock, ports.channels, self));
   // With --force-new-cluster still set, etcd would drop newly joined members at its next start.
   ports.progress("Restarting etcd as an ordinary member.");
   HANSA_CO_CHECK(co_await io::blocking(io::Pool::sync, [&process] { return process.stop(recover_stop_timeout); }));
   HANSA_CO_CHECK(co_await io::blocking(io::Pool::sync, [&start] { return start(EtcdStart::restart); }));
-  HANSA_CO_CHECK(co_await wait_until_single_member(ports.clock, ports.channels, self));
+  HANSA_CO_CHECK(co_await wait_until_single_member(process, ports.clock, ports.channels, self));
   std::array<char, 17> id{};
   const auto end = std::to_chars(id.data(), id.data() + id.size(), member.id, 16).ptr;
   const EtcdMarker marker{.member = std::string(id.data(), end), .disk = place.disk, .cluster = intent.to};
