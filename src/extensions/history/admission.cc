@@ -82,7 +82,10 @@ Result<void> Admission::check_bytes(catalog::Snapshot& view, const oci::Reposito
   HANSA_TRY(const std::uint64_t kept, catalog::Usage(view).kept_by(group));
   const std::uint64_t limit = kept_bytes_limit(terms.quota);
   const auto counted = [&](std::uint64_t bytes) { return bytes - std::min(bytes, terms.exempt_bytes); };
-  if (counted(kept) < limit) return {};
+  if (counted(kept) < limit) {
+    measured_.drop(group);  // Other repositories may bring it to the same size again.
+    return {};
+  }
   HANSA_TRY(const catalog::Revision since, catalog::Holds(view).first_within(settings_.minimum_of(terms.keep_for)));
   HANSA_TRY(const auto recent, recent_bytes(view, group, since, kept));
   HANSA_TRY(const auto older, catalog::Holds(view).oldest(group, since, 1));

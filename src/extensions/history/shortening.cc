@@ -49,6 +49,12 @@ Result<std::vector<LimitUse>> near_shared_limits(catalog::Snapshot& view, const 
       {LimitUse::Kind::changes, "", changes, percent_of(settings.max_kept_changes, 100 * groups_at_kept_limit)}};
   if (shortage.metadata)
     uses.push_back({LimitUse::Kind::metadata, "", changes, percent_of(changes, left_percent_for_metadata)});
+  // What earlier trims have released still waits for its collection.
+  HANSA_TRY(const catalog::Space space, catalog::Usage(view).space_of(""));
+  if (shortage.disk_bytes > space.waiting) {
+    const std::uint64_t to_free = std::min(space.kept, shortage.disk_bytes - space.waiting);
+    uses.push_back({LimitUse::Kind::disk, "", space.kept, space.kept - to_free});
+  }
   return only_near(std::move(uses));
 }
 
