@@ -146,6 +146,15 @@ class Cosign(TestCase):
         [found] = tt.signatures(server, 'app:v1')
         self.assertEqual((found['IsTrusted'], found['Reason']), (False, 'it is an attestation, not a signature'))
 
+    def test_a_bundle_one_level_beyond_the_depth_limit_is_not_read(self):
+        server, key = self.registry(), tt.new_key()
+        tt.manage(server, 'POST', tt.COSIGN, tt.public_pem(key))
+        for tag, lists in (('at', 63), ('beyond', 64)):
+            subject = tt.push_subject(server, 'app', tag)
+            bundle = json.loads(tt.bundle(key, subject)) | {'note': json.loads('[' * lists + ']' * lists)}
+            tt.attach(server, 'app', subject, json.dumps(bundle).encode())
+        self.assertEqual(tt.statuses(server, 'app'), {'at': ['TRUSTED'], 'beyond': ['INVALID']})
+
     def test_malformed_signatures_are_stored_and_untrusted(self):
         server = self.registry()
         contents = {'empty': b'', 'text': b'hello', 'list': b'[]', 'short-cose': b'\xd2\x84\x40', 'large': b' ' * 300_000}
