@@ -48,8 +48,10 @@ target_compile_definitions(extensions_migrate_zot_test PRIVATE HANSA_SOURCE_DIRE
 
 file(GLOB_RECURSE files CONFIGURE_DEPENDS ${CMAKE_SOURCE_DIR}/tests/inprocess/*_test.cc)
 hansa_add_test_program(inprocess "${files}" hansa_host_node)
-hansa_add_test_program(combined_features ${CMAKE_SOURCE_DIR}/tests/extensions/combined/seeded_test.cc
-                       hansa_host_node hansa_extensions_mirror_periodic hansa_extensions_policy)
+file(GLOB files CONFIGURE_DEPENDS ${CMAKE_SOURCE_DIR}/tests/extensions/combined/*_test.cc)
+hansa_add_test_program(combined_features "${files}"
+                       hansa_host_node hansa_extensions_history hansa_extensions_mirror_periodic hansa_extensions_policy)
+hansa_add_test_program(year ${CMAKE_SOURCE_DIR}/tests/year/year_test.cc hansa_app hansa_extensions)
 
 function(hansa_add_simulation name labels)
   # The simulator has one thread, so the thread sanitizer would only slow its seeds down.

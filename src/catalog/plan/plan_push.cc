@@ -272,7 +272,7 @@ Result<void> draft_tag(const Planning& planning, const ManifestPut& put, const s
   record.pushed_ms = wall_ms(planning);
   record.pushed_by = put.user;
   // The tag of an attachment is not ranked. It needs a new grace period, in which its subject can follow.
-  if (put.from_history && !oci::subject_of(tag.text(), put.digest)) {
+  if (put.from_history && !oci::subject_of(tag.text(), put.digest) && !mutant(Mutant::restored_tag_is_newest)) {
     HANSA_TRY(const PushOrder order, former_order(planning.view, put.repository, put.digest, tag));
     set_push_order(record, order);
     set_history_restore_revision(record, planning.view.revision() + 1);

@@ -131,7 +131,7 @@ Result<void> draft_tombstone_sweep(const Planning& planning, const oci::Reposito
   HANSA_TRY(const Revision mod, planning.view.mod_of(key));
   HANSA_TRY(const bool kept, History(planning.view).keeps_tombstone(name, digest));
   draft.same(key, mod);
-  if (!kept || mutant(Mutant::kept_content_collected)) {
+  if ((!kept && !mutant(Mutant::old_tombstone_stays)) || mutant(Mutant::kept_content_collected)) {
     draft.remove(key);
     return {};
   }

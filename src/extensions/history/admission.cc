@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/mutant.h"
 #include "catalog/query/history.h"
 #include "catalog/query/holds.h"
 #include "catalog/query/usage.h"
@@ -89,7 +90,8 @@ Result<void> Admission::check_bytes(catalog::Snapshot& view, const oci::Reposito
   HANSA_TRY(const catalog::Revision since, catalog::Holds(view).first_within(settings_.minimum_of(terms.keep_for)));
   HANSA_TRY(const auto recent, recent_bytes(view, group, since, kept));
   HANSA_TRY(const auto older, catalog::Holds(view).oldest(group, since, 1));
-  const std::uint64_t bytes = counted(older.keys.empty() ? kept : std::min(kept, recent->total));
+  const bool all_recent = older.keys.empty() || mutant(Mutant::history_never_gives_way);
+  const std::uint64_t bytes = counted(all_recent ? kept : std::min(kept, recent->total));
   const Refused refused = refusal_of(name.text(), bytes, limit, recent->by_repository);
   if (refused == Refused::nothing) return {};
   return registry::quota_refusal(explain_refusal(name, refused, "bytes", "the quota"),

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/io/wait.h"
+#include "base/mutant.h"
 #include "extensions/history/surplus.h"
 
 namespace hansa::history {
@@ -177,7 +178,8 @@ io::Task<Result<void>> Manager::shorten_at_limits(Shortage shortage) {
   const auto find = [&] { return near_limits(shortage); };
   HANSA_CO_TRY(auto near, co_await io::blocking(io::Pool::metadata, find));
   warn_once(near);
-  if (std::ranges::none_of(near, &LimitUse::is_reached)) co_return Result<void>{};
+  if (std::ranges::none_of(near, &LimitUse::is_reached) || mutant(Mutant::history_never_gives_way))
+    co_return Result<void>{};
   HANSA_CO_CHECK(co_await catalog_.barrier());  // The quota may have been raised.
   HANSA_CO_TRY(near, co_await io::blocking(io::Pool::metadata, find));
   for (const LimitUse& use : near) {

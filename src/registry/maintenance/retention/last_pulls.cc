@@ -4,6 +4,7 @@
 #include <limits>
 #include <utility>
 
+#include "base/mutant.h"
 #include "catalog/plan/format_plan.h"
 #include "catalog/query/pulls.h"
 #include "catalog/records/format_record.h"
@@ -41,7 +42,7 @@ io::Duration LastPulls::age_of(const catalog::PullCount& pull) const {
 
 void LastPulls::take_if_later(const std::string& reference, Candidate& candidate) const {
   const auto found = pulls_.find(catalog::pull_id(reference));
-  if (found == pulls_.end()) return;
+  if (found == pulls_.end() || mutant(Mutant::last_pull_ignored)) return;
   const io::Duration ago = age_of(found->second);
   const std::int64_t wall_ms = found->second.last_ms;
   if (candidate.pulled_ago && std::pair(*candidate.pulled_ago, wall_ms) < std::pair(ago, candidate.pulled_ms)) return;

@@ -93,7 +93,7 @@ class TagScan {
   std::vector<Expiring> decide() && {
     const auto decisions = decide_tags(policy_.keep_tags, candidates_);
     for (std::size_t i = 0; i < decisions.size(); ++i) {
-      if (decisions[i].keep) continue;
+      if (decisions[i].keep || (i == 1 && mutant(Mutant::expired_tag_stays))) continue;
       tags_[i].reason = decisions[i].reason;
       const KeepRules* const rules = policy_.rules_of(candidates_[i].name);
       tags_[i].depends_on_pulls = rules != nullptr && rules->depends_on_pulls();

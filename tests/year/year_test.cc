@@ -1,0 +1,305 @@
+// Three teams use a whole node for a year of virtual time, with quotas, retention, the history and garbage collection
+// at their default limits. Each evening, the model of model.h checks that:
+//
+//  - nothing in use has gone, and what has just gone can still be restored,
+//  - what the rules remove has gone,
+//  - no request was refused, since the teams stay within their quotas, and
+//  - the disk has no more than the images of the last weeks, so the stored bytes level off.
+//
+// Without HANSA_FULL, the test runs five weeks with fewer old images.
+#include <fmt/core.h>
+#include <gtest/gtest.h>
+
+#include <cstdlib>
+#include <limits>
+
+#include "app/testing/all_extensions_installed.h"
+#include "extensions/history/api/routes.h"
+#include "extensions/namespaces/owners.h"
+#include "extensions/namespaces/records.h"
+#include "extensions/namespaces/setup/restrictions_reader.h"
+#include "extensions/namespaces/stored_restrictions.h"
+#include "extensions/policy/quotas.h"
+#include "extensions/policy/upload_quotas.h"
+#include "host/node/components.h"
+#include "host/node/testing/fixture.h"
+#include "tests/year/model.h"
+
+namespace hansa::year {
+namespace {
+
+using namespace node::testing;
+using namespace std::chrono_literals;
+
+const bool full = std::getenv("HANSA_FULL") != nullptr;
+const int days = full ? 365 : 35;
+constexpr int days_per_week = 7;
+constexpr int days_per_month = 30;
+constexpr int day_of_the_mistake = 12;  // The first one hits build-8 to build-12, whose names sort in another order.
+constexpr int days_per_branch = 4;
+
+struct Team {
+  std::string name;
+  std::uint64_t quota;
+  std::size_t layer_bytes;
+  std::size_t kept_builds;
+  int releases;        // Old images that production pulls each week. A tenth as many more are never pulled.
+  bool uses_digests;   // It pulls by digest and signs with referrers. The others use tags for both.
+  bool ranks_by_pull;  // Its rule is mostRecentlyPulledCount instead of pulledWithin.
+};
+// Each build of `data` takes over a third of its quota, so 14 days of them exceed what the history may keep.
+const std::vector<Team> teams = {{"web", 2 * MiB, 8 * KiB, 5, full ? 1100 : 450, false, true},
+                                 {"pay", 2 * MiB, 8 * KiB, 5, full ? 900 : 30, true, false},
+                                 {"data", 640 * KiB, 128 * KiB, 1, 0, false, false}};
+
+Json retention_of(const Team& team) {
+  const std::string rule = team.ranks_by_pull ? fmt::format(R"("mostRecentlyPulledCount": {})", team.releases)
+                                              : fmt::format(R"("pulledWithin": "{}d")", release_days);
+  return parse_json(fmt::format(R"([
+      {{"repositories": ["app"], "keepTags": [{{"patterns": ["^latest$"]}}, {{"mostRecentlyPushedCount": {}}}]}},
+      {{"repositories": ["branch-*"], "keepTags": [{{"pushedWithin": "{}d"}}]}},
+      {{"repositories": ["releases"], "keepTags": [{{{}}}]}}])",
+                                team.kept_builds, branch_days, rule));
+}
+
+// Connects the features as their extensions do.
+struct Features final : node::Part {
+  Features(node::Node& of, const policy::CurrentSettings& current) : host(of), settings(current) {
+    manager->set_owners(owners);
+    host.components().hooks.add(quotas);
+    host.components().hooks.set(upload_quotas);
+  }
+  void release() override { manager.reset(); }
+
+  node::Node& host;
+  const policy::CurrentSettings& settings;
+  namespaces::NamespaceOwners owners;
+  std::optional<history::Manager> manager{std::in_place, host.catalog(), history::Settings()};
+  policy::Quotas quotas{settings};
+  policy::UploadQuotas upload_quotas{settings, host.catalog()};
+};
+
+class Year : public ::testing::Test {
+ protected:
+  void SetUp() override {
+    for (const Team& team : teams) {
+      create_namespace(team);
+      for (int i = 0; i < team.releases + team.releases / 10; ++i) push_release(team, i);
+    }
+  }
+
+  void play_day() {
+    for (const Team& team : teams) {
+      build(team, Kind::build);
+      if (day % days_per_branch < 2) build(team, Kind::branch);
+      pull_releases(team);
+    }
+    collect_at(5h);
+    const bool errs = day % days_per_month == day_of_the_mistake;
+    const std::int64_t before = io::unix_ms(fixture_.clock.wall());
+    fixture_.run_for(1s);
+    if (errs) std::ranges::for_each(teams, std::bind_front(&Year::delete_by_mistake, this));
+    collect_at(10h);
+    collect_at(15h);
+    if (errs) std::ranges::for_each(teams, std::bind_front(&Year::restore, this, before));
+    collect_at(20h);
+    check_images();
+    stored.push_back(bytes_in("/data/blobs"));
+    EXPECT_LE(stored.back(), model_.bytes_of([this](const Image& one) { return may_be_stored(one, day); }))
+        << "the stored bytes do not level off";
+    wait_until(24h);
+  }
+
+  history::Manager& manager() { return *node::part_of<Features>(*fixture_.node).manager; }
+
+  int day = 0;
+  std::vector<std::uint64_t> stored;  // Bytes on each evening.
+
+ private:
+  node::Options options() {
+    node::Options all = small_options();
+    all.gc_delay = node::Options().gc_delay;
+    all.gc_interval = std::chrono::years(2);  // collect_at() starts the collections.
+    all.stored_retention = std::bind_front(&namespaces::StoredRestrictions::retention_of, restrictions_);
+    all.parts.emplace_back([this](node::Node& host) {
+      settings_.set_namespaces(restrictions_);
+      restrictions_->attach(host.catalog());
+      return std::make_unique<Features>(host, settings_);
+    });
+    return all;
+  }
+
+  template <class T>
+  static void accepted(const Result<T>& result) {
+    if (!result && !HasFailure()) ADD_FAILURE() << "a request was refused: " << result.error().message;
+  }
+
+  // ---- Time ----
+
+  // The node is paused between two ticks of the GC clock, because a year of its idle timers would take hours.
+  void wait_until(io::Duration time_of_day) {
+    const io::Duration length = maintenance::tick_length(fixture_.node->components().maintenance);
+    while (fixture_.world.now() < std::chrono::days(day) + time_of_day) {
+      fixture_.executor.pause(length);
+      fixture_.run_for(length + 100ms);
+    }
+  }
+
+  void collect_at(io::Duration time_of_day) {
+    wait_until(time_of_day);
+    fixture_.collect();
+    accepted(fixture_.run(manager().trim()));
+  }
+
+  // ---- The teams ----
+
+  void create_namespace(const Team& team) {
+    accepted(fixture_.run(fixture_.node->catalog().submit([&](const catalog::Planning& p) -> Result<catalog::Plan> {
+      namespaces::Namespace record;
+      record.operation = p.operation;
+      record.name = team.name;
+      record.quota = {{"maxBytes", team.quota}};
+      record.retention = retention_of(team);
+      meta::Commit commit{
+          p.operation, {}, {{namespaces::keys::name_space(team.name), accounts::encode(record), 0}}, {}};
+      return catalog::Plan{std::move(commit), std::nullopt};
+    })));
+  }
+
+  // Pushes by digest if `tag` is empty.
+  void push_manifest(Image& of, const std::string& tag, const std::string& body) {
+    accepted(fixture_.put(of.repository, tag.empty() ? digest(body).text() : tag, body));
+    of.manifests.insert(tag == of.tag ? of.manifests.begin() : of.manifests.end(), digest(body).text());
+    of.files[digest(body).text()] = body.size();
+  }
+
+  // Uploads the blobs that the repository lacks, as clients do, and then their manifest, which it returns.
+  std::string push_part(Image& of, const std::string& tag, std::size_t bytes, const std::string& more = "") {
+    const std::string layer = fmt::format("{:<{}}", ++serial_, bytes);
+    for (const std::string& blob : {std::string("{}"), std::string("base"), layer}) {
+      of.files[digest(blob).text()] = blob.size();
+      if (fixture_.run(fixture_.registry().head_blob(fixture_.alice(), name(of.repository), digest(blob)))) continue;
+      accepted(fixture_.try_push_blob(of.repository, blob));
+    }
+    std::string body = image("{}", {"base", layer}, more);
+    push_manifest(of, tag, body);
+    return body;
+  }
+
+  void push_release(const Team& team, int number) {
+    Image one{Kind::release, team.name, team.name + "/releases", fmt::format("r{}", number)};
+    one.in_production = number < team.releases;
+    push_part(one, one.tag, 16);
+    model_.add(one, std::numeric_limits<std::size_t>::max());
+  }
+
+  void build(const Team& team, Kind kind) {
+    const bool main = kind == Kind::build;
+    Image one{kind, team.name,
+              main ? team.name + "/app" : fmt::format("{}/branch-{}", team.name, day / days_per_branch),
+              main ? fmt::format("build-{}", day) : "latest"};
+    one.pushed = day;
+    const std::size_t bytes = main ? team.layer_bytes : KiB;
+    const std::string body = index({push_part(one, "", bytes), push_part(one, "", bytes)});
+    push_manifest(one, one.tag, body);
+    if (main) accepted(fixture_.put(one.repository, "latest", body));
+    if (team.uses_digests) {
+      push_part(one, "", 16, R"(,"subject":)" + descriptor(oci::media_type::image_index, body));
+    } else {
+      push_part(one, "sha256-" + digest(body).hex() + ".sig", 16);
+    }
+    model_.add(one, main ? team.kept_builds : 1);
+    const auto counts = [&](const Image& other) { return other.team == team.name && is_in_use(other, day - 1); };
+    EXPECT_LE(model_.bytes_of(counts), team.quota) << "the scenario must stay within the quota";
+  }
+
+  void pull_releases(const Team& team) {
+    const auto& releases = model_.wanted_in(team.name + "/releases");
+    for (int i = day % days_per_week; i < team.releases; i += days_per_week) {
+      const Image& one = *releases.at(static_cast<std::size_t>(i));
+      const std::string body = fixture_.pull(one.repository, team.uses_digests ? one.manifests.front() : one.tag);
+      ASSERT_EQ(digest(body).text(), one.manifests.front()) << "in use, but gone: " << one.repository << ":" << one.tag;
+    }
+  }
+
+  // Deletes the oldest of the builds and releases that are in use.
+  void delete_by_mistake(const Team& team) {
+    for (const char* repository : {"/app", "/releases"}) {
+      for (const Image* one : model_.wanted_in(team.name + repository) | std::views::take(4)) {
+        accepted(fixture_.remove(one->repository, one->manifests.front()));
+      }
+    }
+  }
+
+  void restore(std::int64_t to_ms, const Team& team) {
+    node::Node& host = *fixture_.node;
+    const node::Components& parts = host.components();
+    history::Operations operations(manager(), {host.catalog(), parts.plane, host.registry(), parts.hooks});
+    const history::Caller writer{.access = fixture_.alice()};
+    Json request = {{"namespace", team.name}, {"to", history::format_instant(to_ms)}};
+    do {
+      const auto page = fixture_.run(operations.run(history::restore_operation, writer, request));
+      ASSERT_TRUE(page) << page.error().message;
+      for (const Json& item : json_member(*page, "items")) EXPECT_EQ(json_string(item, "outcome"), "restored") << item;
+      request["last"] = json_string(*page, "next");
+    } while (request["last"] != "");
+  }
+
+  // ---- Checks. They ask the catalog and the disk, because a pull would count as use. ----
+
+  void check_images() {
+    auto view = fixture_.node->catalog().snapshot().value();
+    const auto parsed = [](const std::string& text) { return oci::Digest::parse(text).value(); };
+    for (const Image& one : model_.images()) {
+      const auto has_tag = [&](const std::string& tag) {
+        const auto found = view.tag(name(one.repository), oci::Tag::parse(tag).value()).value();
+        return found && found->manifest.digest.text() == one.manifests.front();
+      };
+      const auto exists = [&](const std::string& manifest) {
+        return view.manifest(name(one.repository), parsed(manifest)).value().has_value();
+      };
+      const auto is_stored = [&](const auto& file) { return fixture_.has_file(parsed(file.first)); };
+      const std::string what = one.repository + ":" + one.tag;
+      if (is_in_use(one, day)) {
+        ASSERT_TRUE(has_tag(one.tag) && std::ranges::all_of(one.manifests, exists)) << "in use, but gone: " << what;
+      }
+      if (one.kind == Kind::build && one.pushed == day) ASSERT_TRUE(has_tag("latest")) << "not latest: " << what;
+      if (must_be_restorable(one, day))
+        ASSERT_TRUE(std::ranges::all_of(one.files, is_stored)) << "lost bytes: " << what;
+      if (must_be_gone(one, day)) ASSERT_TRUE(std::ranges::none_of(one.manifests, exists)) << "not removed: " << what;
+    }
+  }
+
+  std::uint64_t bytes_in(const std::string& directory) {
+    std::uint64_t bytes = 0;
+    const auto entries = fixture_.disk.list(directory).value();
+    for (const io::DirectoryEntry& entry : entries) {
+      const std::string path = directory + "/" + entry.name;
+      bytes += entry.directory ? bytes_in(path) : fixture_.disk.info(path).value().size;
+    }
+    return bytes;
+  }
+
+  Model model_;
+  int serial_ = 0;
+  policy::CurrentSettings settings_{policy::Settings()};
+  const std::shared_ptr<namespaces::StoredRestrictions> restrictions_ =
+      std::make_shared<namespaces::StoredRestrictions>(
+          std::bind_front(config::read_restrictions, config::PolicyEvidence{}));
+  Fixture fixture_{options()};
+};
+
+TEST_F(Year, TeamsKeepWhatTheyUseAndAreNeverRefused) {
+  for (; day < days; ++day) {
+    play_day();
+    ASSERT_FALSE(HasFailure()) << "on day " << day;
+    if (day % days_per_week == 0) fmt::print(stderr, "day {}: {} bytes are stored\n", day, stored.back());
+  }
+  EXPECT_GT(manager().changes_ended_early(), 0U) << "the scenario must reach the limit of the history";
+  if (!full) return;
+  const auto peak = [this](int from, int to) { return *std::max_element(stored.begin() + from, stored.begin() + to); };
+  EXPECT_LE(peak(days * 3 / 4, days), peak(days / 4, days / 2) * 102 / 100) << "the stored bytes do not level off";
+}
+
+}  // namespace
+}  // namespace hansa::year
