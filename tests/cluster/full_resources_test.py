@@ -4,6 +4,7 @@ Each class is a row of the table. It fills one resource on real nodes and then d
 lib/full_resources.py checks that the health is true meanwhile, that pulls never stop, and that pushes work again within
 five minutes plus the configured grace periods.
 """
+import contextlib
 import os
 
 import pytest
@@ -14,8 +15,135 @@ import full_resources as fr
 import hansa_testing as ht
 import login_testing as lt
 import namespace_testing as nt
+import small_disks as sd
 
 # --- disks ---
+
+class Disk(fr.Row):
+    """A single node on a small disk."""
+    mib, grace_seconds = 24, 16
+    settings = {'storage': {'gcDelay': '4s'}}
+
+    def start(self):
+        self.disks = [sd.tmpfs(self, self.directory / 'disk', self.mib)]
+        return self.server(root=self.disks[0] / 'root', config=self.settings)
+
+    def while_waiting(self, advice):
+        advice.run('hansa gc')
+
+
+class ClusterDisks(Disk):
+    """Three members, each on a small disk, of which etcd's log takes half."""
+    mib = 256
+
+    def start(self):
+        cluster = ct.TestCluster(self.directory / 'cluster')
+        cluster.tool.prepare(3, self.settings)
+        self.disks = [sd.tmpfs(self, node.data, self.mib) for node in cluster.nodes]
+        self.addCleanup(cluster.stop)
+        cluster.tool.up()
+        return cluster
+
+
+class OfImages:
+    def fill(self):
+        for self.layer_size in (4_000_000, 500_000):
+            with contextlib.suppress(fr.Refused):
+                super().fill()
+        self.layer_size = 50_000
+        try:
+            super().fill()
+        finally:
+            self.layer_size = 2_000_000
+            self.wait_health(('down',))
+
+    def follow(self, advice):
+        advice.says('delete images')
+        self.delete(self.pushed)
+
+
+class OfKeptContent(OfImages):
+    settings = Disk.settings | {'extensions': {'history': {'enable': True, 'keepContentFor': '336h'}}}
+
+    def fill(self):
+        with contextlib.suppress(fr.Refused):
+            super().fill()
+        self.delete(self.pushed)
+        fr.Row.fill(self)
+
+    def follow(self, advice):
+        advice.run('hansa history purge')
+
+
+class OfOneUpload:
+    """The client of a layer that is larger than the disk gives up. Nobody has to do anything."""
+    health_when_full, layer_size = 'healthy', 2 * sd.MIB
+
+    def fill(self):
+        response = sd.upload_zeros(self.members[0].url, 'other/huge', self.mib)
+        ht.wait_for(lambda: not any(list(disk.glob('**/staging/*sha256*')) for disk in self.disks), 20, 'the upload is gone')
+        self.wait_health(('healthy',))
+        raise fr.Refused(response)
+
+    def follow(self, advice):
+        advice.says('this upload did not fit and was discarded')
+
+
+class DiskFullOfImages(OfImages, Disk, ht.TestCase):
+    pass
+
+
+class DiskFullOfKeptContent(OfKeptContent, Disk, ht.TestCase):
+    pass
+
+
+class DiskFullOfOneUpload(OfOneUpload, Disk, ht.TestCase):
+    pass
+
+
+@pytest.mark.nightly
+class ClusterFullOfImages(OfImages, ClusterDisks, ct.TestCase):
+    pass
+
+
+class ClusterFullOfKeptContent(OfKeptContent, ClusterDisks, ct.TestCase):
+    pass
+
+
+class ClusterFullOfOneUpload(OfOneUpload, ClusterDisks, ct.TestCase):
+    pass
+
+
+class ClusterFilledByAnotherProgram(ClusterDisks, ct.TestCase):
+    def take_all_space(self):
+        for disk in self.disks:
+            sd.take_blocks(disk)
+
+    def fill(self):
+        with self.client() as client:
+            self.pushed = [self.push(client, next(self.numbers)) for _ in range(2)]
+        self.deployment.wait(lambda: all((disk / 'etcd/reserve').exists() for disk in self.disks), 30, 'etcd has its reserve')
+        self.take_all_space()
+        self.wait_health(('down',))
+        super().fill()
+
+    def while_full(self):
+        """All machines restart twice, and the other program takes whatever that frees."""
+        cluster = self.deployment
+        for digest in self.pushed:
+            with self.restarting():
+                cluster.stop()
+                self.take_all_space()
+                for node in cluster.nodes:
+                    cluster.start(node.number, wait=False)
+            path = f'/v2/{self.repository}/manifests/{digest}'
+            with contextlib.closing(ct.Node(cluster.urls[0], 30.0)) as client:
+                cluster.wait(lambda: client.request('DELETE', path).status in (202, 404), 60, 'a delete works', fr.RETRY_PAUSE)
+
+    def follow(self, advice):
+        advice.says('other files')
+        for disk in self.disks:
+            sd.give_back(disk)
 
 
 # --- quotas ---

@@ -1,54 +1,26 @@
 """Tests a full disk and a read-only disk: writes fail clearly, pulls continue, and no acknowledged data is lost (P1).
 
-The disks are a small tmpfs and a small ext4 image. They are mounted in a private mount namespace, so they disappear
-however this process exits. The tests are skipped where mounting is not permitted.
+The disks are a small tmpfs and a small ext4 image.
 """
-import ctypes
 import json
 import os
+import shutil
+import signal
 import subprocess
 import threading
 import time
 
 import hansa_testing as ht
+import small_disks as sd
 
-CLONE_NEWNS = 0x20000
 REJECT_WITHIN = 2.0  # seconds within which a push to a full disk must fail
 DISK = 24  # MiB
 MIB = 1024 * 1024
 
 
-def unshare_mounts():
-    """Moves this process into a private mount namespace. Returns an error message, or None on success."""
-    libc = ctypes.CDLL(None, use_errno=True)
-    if libc.unshare(CLONE_NEWNS) != 0:
-        return f'failed to create a mount namespace: {os.strerror(ctypes.get_errno())}'
-    done = subprocess.run(['mount', '--make-rprivate', '/'], capture_output=True, text=True)
-    return done.stderr.strip() or None if done.returncode else None
-
-
 class DiskCase(ht.TestCase):
-    skip_reason = ''  # empty until the first test has tried to create the namespace
-
-    def setUp(self):
-        if DiskCase.skip_reason == '':
-            DiskCase.skip_reason = unshare_mounts()
-        if DiskCase.skip_reason:
-            self.skipTest(DiskCase.skip_reason)
-        super().setUp()
-
     def mount(self, *arguments):
-        mount_point = self.directory / 'disk'
-        mount_point.mkdir()
-        done = subprocess.run(['mount', *arguments, str(mount_point)], capture_output=True, text=True)
-        if done.returncode != 0:
-            self.skipTest(f'mounting is not possible here: {done.stderr.strip()}')
-        self.addCleanup(self.unmount, mount_point)
-        return mount_point
-
-    def unmount(self, mount_point):
-        if subprocess.run(['umount', str(mount_point)], capture_output=True).returncode != 0:
-            subprocess.run(['umount', '-l', str(mount_point)], check=True)
+        return sd.mount(self, self.directory / 'disk', *arguments)
 
     def assert_spec_error(self, answer, *statuses):
         """Asserts one of the statuses and an error body in the format of the distribution specification."""
@@ -84,20 +56,13 @@ class DiskCase(ht.TestCase):
 
 
 class FullDisk(DiskCase):
-    def small_server(self, **options):
-        self.disk = self.mount('-t', 'tmpfs', '-o', f'size={DISK}m', 'none')
+    def small_server(self, mib=DISK, **options):
+        self.disk = sd.tmpfs(self, self.directory / 'disk', mib)
         return self.server(root=self.disk / 'root', **options)
 
     def fill_disk(self):
         """Uses up all free space. Returns the file to remove to free it again."""
-        filler = self.disk / 'filler'
-        with open(filler, 'wb', buffering=0) as file:
-            for size in (MIB, 4096, 1):
-                try:
-                    while True:
-                        file.write(b'\0' * size)
-                except OSError:
-                    pass
+        filler = sd.take_blocks(self.disk)
         self.assertEqual(os.statvfs(self.disk).f_bavail, 0)
         return filler
 
@@ -142,33 +107,60 @@ class FullDisk(DiskCase):
             self.assertEqual(answer.status, 202, answer.body)
         ht.wait_for(lambda: self.push(server, 'after', 3_000_000, {}).status == 201, 60, 'there is space for a push')
 
-    def test_server_started_on_a_full_disk_serves_pulls(self):
-        server, images = self.small_server(), {}
-        self.push(server, 'v1', 600_000, images)
-        reserve = self.disk / 'root/reserve'
-        ht.wait_for(reserve.exists, 30, 'the reserve file exists')
-        for end in (lambda: server.stop(), lambda: (server.process.kill(), server.process.wait())):
-            ht.wait_for(lambda: reserve.exists() and reserve.stat().st_size == DISK * MIB // 64, 30, 'the reserve is complete')
-            filler = self.fill_disk()
-            end()
-            self.refill_disk()
-            server.start()
-            self.assert_pullable(server, images)
-            self.assert_spec_error(self.push(server, 'late', 1_000_000, images), 507)
-            self.assertEqual(server.request('GET', '/readyz').status, 200)
-            filler.unlink()
-            (self.disk / 'rest').unlink(missing_ok=True)
-            self.assertEqual(self.push(server, 'after', 100_000, images).status, 201)
+    def status(self, server):
+        return json.loads(ht.run(ht.BINARY, 'cluster', 'status', '--json', server.config_file, check=False).stdout)
 
-    def refill_disk(self):
-        """Uses up the space that the server released when it exited."""
-        with open(self.disk / 'rest', 'wb', buffering=0) as file:
-            for size in (4096, 1):
-                try:
-                    while True:
-                        file.write(b'\0' * size)
-                except OSError:
-                    pass
+    def check_starts(self, take, cause, has_reserve):
+        """Restarts a server several times, while another program takes whatever it frees."""
+        features = {'search': {'enable': True}, 'ui': {'enable': True}, 'trust': {'enable': True, 'cosign': True}}
+        server, images = self.small_server(mib=64, config={'extensions': features}), {}
+        for number in range(5):
+            self.push(server, f'v{number}', 1000, images)
+        reserve = server.root / 'reserve'
+        ht.wait_for(lambda: reserve.exists() and reserve.stat().st_size == MIB, 30, 'the reserve is complete')
+
+        def is_found():
+            query = json.dumps({'query': '{ImageList(repo: "team/app") {Results {Tag}}}'})
+            return b'"v4"' in server.request('POST', '/v2/_zot/ext/search', query, {'Content-Type': 'application/json'}).body
+        ht.wait_for(is_found, 30, 'the images are indexed')
+        for number, how in enumerate((signal.SIGTERM, signal.SIGTERM, signal.SIGKILL, signal.SIGTERM)):
+            server.stop(how)
+            if not has_reserve:
+                reserve.unlink(missing_ok=True)
+                shutil.rmtree(server.root / '.reserve', ignore_errors=True)
+            take(self.disk)
+            server.start()
+            take(self.disk)
+            self.assert_pullable(server, images)
+            ht.wait_for(is_found, 30, 'search answers')
+            self.assert_spec_error(self.push(server, 'late', 1000, images), 507)
+            if has_reserve:
+                answer = server.request('DELETE', f'/v2/team/app/manifests/{images.pop(f"v{number}")}')
+                self.assertEqual(answer.status, 202, answer.body)
+        ht.wait_for(lambda: json.loads(server.request('GET', '/v2/_hansa/cluster').body)['health'] == 'down', 30, 'it is down')
+        self.assertIn(cause, json.dumps(self.status(server)) if has_reserve else server.log())
+        sd.give_back(self.disk)
+        ht.wait_for(lambda: self.push(server, 'after', 1000, images).status == 201, 30, 'pushes work')
+        ht.wait_for((server.root / 'hansa.sock').exists, 30, 'commands reach the server')
+        ht.wait_for(lambda: self.status(server)['health'] == 'healthy', 30, 'it is healthy')
+        server.stop(signal.SIGKILL)
+        server.start()
+        self.assert_pullable(server, images)
+        self.assertNotIn('differs from the one', server.log())
+
+    def test_every_start_without_free_blocks_serves_pulls_and_deletes(self):
+        self.check_starts(sd.take_blocks, 'disk is full', has_reserve=True)
+
+    def test_every_start_without_free_inodes_serves_pulls_and_deletes(self):
+        self.check_starts(sd.take_inodes, 'no free inodes', has_reserve=True)
+
+    def test_every_start_without_blocks_inodes_and_a_reserve_serves_pulls(self):
+        self.check_starts(lambda disk: (sd.take_blocks(disk), sd.take_inodes(disk)), 'disk is full', has_reserve=False)
+
+    def test_declared_length_that_cannot_fit_is_refused_before_the_body(self):
+        server = self.small_server()
+        answer = sd.upload_zeros(f'http://127.0.0.1:{server.port}', 'team/app', 0, declared=DISK * MIB)
+        self.assertIn(f'this upload needs {DISK * MIB}'.encode(), self.assert_spec_error(answer, 507).body)
 
     def test_every_kind_of_write_gets_507_and_can_be_retried(self):
         """Chunks, whole blobs, manifests and tags get 507, and the same request succeeds once there is space."""
@@ -256,32 +248,16 @@ class FullDisk(DiskCase):
         self.assert_pullable(server, images)
 
     def test_kill_and_restart_on_a_full_disk_lose_nothing(self):
-        """The server either serves its images or reports the full disk. With free space, all images are present."""
         server, images = self.small_server(), {}
         for number in range(5):
             self.push(server, f'v{number}', 100_000, images)
         filler = self.fill_disk()
         server.process.kill()
         server.process.wait()
-        server.expect_ready = False
         server.start()
-        end = time.monotonic() + ht.START_SECONDS
-        served = False
-        while server.process.poll() is None and not served and time.monotonic() < end:
-            try:
-                served = server.request('GET', '/readyz').status == 200
-            except OSError:
-                time.sleep(0.02)
-        if served:
-            self.assert_pullable(server, images)
-            server.stop()
-        else:
-            self.assertNotEqual(server.process.wait(10), 0)
-            message = server.log().strip().splitlines()[-1]
-            self.assertIn('free some space on this disk', message)
-            self.assertIn(str(server.root), message)
+        self.assert_pullable(server, images)
+        server.stop()
         filler.unlink()
-        server.expect_ready = True
         server.start()
         self.assert_pullable(server, images)
         self.assertEqual(self.push(server, 'after', 100_000, images).status, 201)
@@ -326,7 +302,7 @@ class ReadOnlyDisk(DiskCase):
         self.assertEqual(server.request('GET', '/livez').status, 200)
         # After the disk is repaired, all acknowledged writes are present and no rejected write is.
         server.stop()
-        self.unmount(mount_point)
+        sd.unmount(mount_point)
         subprocess.run(['fsck.ext4', '-p', '-f', str(image)], capture_output=True)
         subprocess.run(['mount', '-o', 'loop', str(image), str(mount_point)], check=True, capture_output=True)
         server.start()

@@ -9,6 +9,7 @@ import cache_testing as cache
 import cluster_testing as ct
 import continuous_pushes
 import external_etcd
+import hansa_testing as ht
 from backup_testing import hansa, refusal
 
 
@@ -53,7 +54,9 @@ class Backup(ct.TestCase):
         node, client, snapshot = cluster.nodes[0], cluster.clients(30.0)[0], self.directory / 'snapshot'
         client.push_image('app', 'old')
         cache.create(node.config, 'site')
-        hansa('backup', '--snapshot', snapshot, node.config)
+        # This path leads elsewhere for the server, as /tmp does under the systemd unit.
+        ht.run('env', '-C', self.directory, ht.BINARY, 'backup', '--snapshot', '/proc/self/cwd/snapshot', node.config)
+        self.assertTrue(snapshot.exists())
         for tag in ('a', 'b'):
             client.push_image('app', tag)
         client.close()

@@ -165,6 +165,36 @@ class Upstream(ht.TestCase):
         for name, settings in {'trusting': {'certDir': str(self.directory / 'trusted')}, 'lax': {'tlsVerify': False}}.items():
             self.assertEqual(mt.pull(url_of(self.mirror(name, url, **settings)), 'app', 'v1'), digest)
 
+    def test_layers_without_a_manifest_count_and_stay_while_they_are_pulled(self):
+        upstream, layers = self.server('upstream'), [os.urandom(100_000) for _ in range(4)]
+        entry = {'urls': [url_of(upstream)], 'onDemand': True, 'maxRetries': 0}
+        limited = self.server('limited', config=mt.sync_config(entry))
+        collecting = self.server('collecting', config=mt.sync_config(entry) | {'storage': {'gcDelay': '4s', 'gcInterval': '1s'}})
+
+        def status(mirror, number, method='GET'):
+            return mirror.request(method, f'/v2/app/blobs/{ht.sha256(layers[number])}').status
+
+        def fetch(mirror, number):
+            self.assertEqual(status(mirror, number), 200)
+            ht.wait_for(lambda: status(mirror, number, 'HEAD') == 200, 30, 'the layer is stored')
+
+        for number, layer in enumerate(layers):
+            upstream.push_blob('app', layer)
+            fetch(limited, number)
+        fetch(limited, 0)
+        fetch(collecting, 0)
+        fetch(collecting, 1)
+        upstream.stop()
+
+        def only_the_idle_layer_is_collected():
+            self.assertEqual(status(collecting, 0), 200)
+            return not list(collecting.root.glob(f'blobs/*/*/{ht.sha256(layers[1])[7:]}'))
+        ht.wait_for(only_the_idle_layer_is_collected, 60, 'the idle layer is collected')
+
+        limited.config_file.write_text(json.dumps(limited.config | mt.sync_config(entry | {'maxSize': '250KB'})))
+        ht.wait_for(lambda: 'evicted mirrored' in limited.log(), 60, 'layers are evicted')
+        self.assertEqual([status(limited, number) for number in range(4)], [200, 503, 503, 200])
+
     def test_only_signed_images_are_mirrored(self):
         upstream = self.server('upstream')
         origin = bt.client(upstream)
