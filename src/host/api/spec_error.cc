@@ -133,7 +133,8 @@ std::string description_of(const Error& error, int status) {
   if (status == 500) return "the server's log has the details of this error";
   if (error.code == ErrorCode::out_of_space && error.subject == Subject::file) {
     return "the registry's disk is full, so pushes fail; pulls and deletes still work. Ask the administrator to free "
-           "space; the server's log names the file";
+           "space; the server's log names the file (" +
+           without_paths(error.message) + ")";
   }
   // A failure may quote the error of a file or of a peer. Other messages quote only what the client has sent.
   return status > 500 || error.subject == Subject::file ? without_paths(error.message) : error.message;

@@ -17,10 +17,12 @@ Result<void> Headroom::check(std::uint64_t more) const {
   if (!space) return {};
   const std::uint64_t kept = std::min(bytes_ + (further_ ? further_() : 0), space->total / max_reserve_divisor);
   if (space->available >= kept && space->available - kept >= more) return {};
-  return make_error(
-      ErrorCode::out_of_space,
-      fmt::format("the disk of {} has {} bytes free; {} are reserved for metadata{}", path_, space->available, kept,
-                  more > 0 ? fmt::format(", and this upload needs {}", more) : ""));
+  std::string message =
+      fmt::format("the disk of {} has {} bytes free; {} are reserved for metadata", path_, space->available, kept);
+  if (more > 0) message += fmt::format(", and this upload needs {}", more);
+  // Uploads stop at the reserve, so they cannot have used this much.
+  if (space->available < kept / 2) message += "; other files have used the reserve, so remove them or enlarge the disk";
+  return make_error(ErrorCode::out_of_space, std::move(message));
 }
 
 }  // namespace hansa::blob::disk
