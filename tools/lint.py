@@ -20,6 +20,7 @@ LARGE_CLASSES = {'blob::disk::Store': 69, 'catalog::Snapshot': 69, 'managed_etcd
 # Each entry is (pattern, path prefixes where it is allowed, what to use instead).
 BANNED = [
     (r'\bstd::regex\b|#include <regex>', (), 'RE2 or a hand-written parser, because std::regex overflows the stack'),
+    (r'\.load_(buffer|string)\w*\(', ('src/net/cloud/xml.cc',), 'cloud::parse_xml, which has limits'),
     (r'\basio::detached\b', (), 'TaskScope::spawn'),
     (r'\b(system|steady|high_resolution)_clock::now\b', ('src/base/io/asio/',), 'io::Clock'),
     (r'\brandom_device\b|\bmt19937|#include <random>', (), 'io::Random'),

@@ -1,15 +1,12 @@
 #include "extensions/policy/content.h"
 
-#include <archive.h>
-#include <archive_entry.h>
-
 #include <algorithm>
 #include <array>
 #include <charconv>
-#include <memory>
 #include <set>
 
 #include "base/strings.h"
+#include "base/tar/reader.h"
 
 namespace hansa::policy {
 namespace {
@@ -19,7 +16,7 @@ using namespace std::string_view_literals;
 constexpr std::string_view json_space = " \t\r\n";
 constexpr std::size_t max_key_bytes = 16;  // No longer key is of interest.
 constexpr std::size_t max_listed_paths = 64;
-constexpr std::int64_t max_unpacked_bytes = 16 * 1024 * 1024;  // That a listing skips.
+constexpr std::uint64_t max_unpacked_bytes = 16 * 1024 * 1024;  // That a listing skips.
 constexpr std::size_t tar_block = 512;
 
 // Removes the rest of a string from `text`, and returns its start in lower case. Go also takes U+017F for an "s".
@@ -115,21 +112,9 @@ bool is_document(std::string_view start) {
 }
 
 std::vector<std::string> archive_paths(std::string_view start) {
-  const std::unique_ptr<::archive, int (*)(::archive*)> reader(::archive_read_new(), ::archive_read_free);
-  ::archive_read_support_format_tar(reader.get());
-  ::archive_read_support_filter_gzip(reader.get());
-  ::archive_read_support_filter_zstd(reader.get());
+  tar::Reader reader(tar::source_of(as_bytes(start)), {.entries = max_listed_paths, .bytes = max_unpacked_bytes});
   std::vector<std::string> paths;
-  if (::archive_read_open_memory(reader.get(), start.data(), start.size()) != ARCHIVE_OK) return paths;
-  ::archive_entry* entry = nullptr;
-  std::int64_t unpacked = 0;
-  while (paths.size() < max_listed_paths && unpacked < max_unpacked_bytes) {
-    const int status = ::archive_read_next_header(reader.get(), &entry);
-    if (status != ARCHIVE_OK && status != ARCHIVE_WARN) break;
-    const char* const path = ::archive_entry_pathname(entry);
-    paths.emplace_back(path != nullptr ? path : "");
-    unpacked += std::min<std::int64_t>(::archive_entry_size(entry), max_unpacked_bytes);
-  }
+  while (auto entry = reader.next().value_or(std::nullopt)) paths.push_back(std::move(entry->path));
   return paths;
 }
 

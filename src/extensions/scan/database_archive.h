@@ -11,9 +11,8 @@
 #include <vector>
 
 #include "base/io/disk.h"
+#include "base/tar/reader.h"
 #include "extensions/scan/database_format.h"
-
-struct archive;
 
 namespace hansa::scan {
 
@@ -26,20 +25,19 @@ class DatabaseArchive {
   Result<bool> step();
 
  private:
-  Result<void> open();
+  Result<std::size_t> read_file(Bytes out);
   Result<bool> begin_entry();  // Returns false at the end of the archive.
-  Error malformed() const;
 
   io::Disk& disk_;
   const DatabaseFormat format_;
   const std::string file_;
   const std::string directory_;
-  std::unique_ptr<::archive, int (*)(::archive*)> reader_;
+  std::unique_ptr<io::File> in_;
+  std::uint64_t position_ = 0;  // In `in_`.
+  tar::Reader reader_;
   bool in_entry_ = false;
   std::unique_ptr<io::File> out_;  // Null while an entry is being skipped.
   std::uint64_t offset_ = 0;       // In `out_`.
-  std::uint64_t total_ = 0;
-  std::size_t entries_ = 0;
   std::vector<std::byte> buffer_;
 };
 

@@ -1,5 +1,6 @@
 #include <nlohmann/json.hpp>
 
+#include "host/config/tree_bounds.h"
 #include "host/config/value.h"
 
 namespace hansa::config {
@@ -31,7 +32,11 @@ class Builder final : public nlohmann::json_sax<nlohmann::json> {
   bool start_object(std::size_t) override { return open(Value::Kind::map); }
   bool start_array(std::size_t) override { return open(Value::Kind::list); }
   bool key(string_t& name) override {
-    levels_.back().key = name;
+    Level& level = levels_.back();
+    const auto below = bounds_.add_key(level.depth, name);
+    if (!below) return fail(below.error());
+    level.key = name;
+    level.next_depth = *below;
     return true;
   }
   bool end_object() override { return close(); }
@@ -55,6 +60,8 @@ class Builder final : public nlohmann::json_sax<nlohmann::json> {
   struct Level {
     Value value;
     std::string key;  // Name of the next field.
+    std::size_t depth = 0;
+    std::size_t next_depth = 0;  // Of the next field or item.
   };
 
   static Value scalar(Value::Kind kind, std::string text) {
@@ -64,22 +71,26 @@ class Builder final : public nlohmann::json_sax<nlohmann::json> {
     problem_ = std::move(error);
     return false;
   }
+  std::size_t next_depth() const { return levels_.empty() ? 0 : levels_.back().next_depth; }
+
+  bool count(std::string_view text) {
+    const auto counted = bounds_.add_value(next_depth(), text);
+    return counted ? true : fail(counted.error());
+  }
+
   bool open(Value::Kind kind) {
-    if (levels_.size() >= max_config_depth) {
-      return fail(make_error(ErrorCode::invalid, Subject::config, "nested too deeply"));
-    }
-    levels_.push_back({{.kind = kind, .text = {}, .items = {}, .fields = {}}, {}});
+    if (!count({})) return false;
+    levels_.push_back({{.kind = kind, .text = {}, .items = {}, .fields = {}}, {}, next_depth(), next_depth() + 1});
     return true;
   }
   bool close() {
     Value done = std::move(levels_.back().value);
     levels_.pop_back();
-    return add(std::move(done));
+    return attach(std::move(done));
   }
-  bool add(Value value) {
-    if (++count_ > max_config_values) {
-      return fail(make_error(ErrorCode::invalid, Subject::config, "too many values"));
-    }
+  bool add(Value value) { return count(value.text) && attach(std::move(value)); }
+
+  bool attach(Value value) {
     if (levels_.empty()) {
       root_ = std::move(value);
       return true;
@@ -95,7 +106,7 @@ class Builder final : public nlohmann::json_sax<nlohmann::json> {
 
   Value root_;
   std::vector<Level> levels_;
-  std::size_t count_ = 0;
+  TreeBounds bounds_;
   std::optional<Error> problem_;
 };
 

@@ -5,6 +5,7 @@
 
 #include <sstream>
 
+#include "host/config/tree_bounds.h"
 #include "host/config/value.h"
 
 namespace hansa::config {
@@ -26,11 +27,9 @@ Value scalar_of(const YAML::Node& node) {
   return value;
 }
 
-// Counts the values after alias expansion, because aliases can repeat a node many times.
-Result<Value> convert(const YAML::Node& node, std::size_t depth, std::size_t& count) {
-  if (depth > max_config_depth) return yaml_error(node.Mark(), "nested too deeply");
-  if (++count > max_config_values)
-    return yaml_error(node.Mark(), "too many values (aliases count where they are used)");
+Result<Value> convert(const YAML::Node& node, std::size_t depth, TreeBounds& bounds) {
+  const auto counted = bounds.add_value(depth, node.IsScalar() ? std::string_view(node.Scalar()) : std::string_view());
+  if (!counted) return yaml_error(node.Mark(), counted.error().message);
   switch (node.Type()) {
     case YAML::NodeType::Undefined:
     case YAML::NodeType::Null: return Value{};
@@ -38,7 +37,7 @@ Result<Value> convert(const YAML::Node& node, std::size_t depth, std::size_t& co
     case YAML::NodeType::Sequence: {
       Value list{.kind = Value::Kind::list, .text = {}, .items = {}, .fields = {}};
       for (const auto& item : node) {
-        HANSA_TRY(auto value, convert(item, depth + 1, count));
+        HANSA_TRY(auto value, convert(item, depth + 1, bounds));
         list.items.push_back(std::move(value));
       }
       return list;
@@ -48,7 +47,9 @@ Result<Value> convert(const YAML::Node& node, std::size_t depth, std::size_t& co
   Value map{.kind = Value::Kind::map, .text = {}, .items = {}, .fields = {}};
   for (const auto& field : node) {
     if (!field.first.IsScalar()) return yaml_error(field.first.Mark(), "a key must be plain text");
-    HANSA_TRY(auto value, convert(field.second, depth + 1, count));
+    const auto below = bounds.add_key(depth, field.first.Scalar());
+    if (!below) return yaml_error(field.first.Mark(), below.error().message);
+    HANSA_TRY(auto value, convert(field.second, *below, bounds));
     auto added = add_field(map, field.first.Scalar(), std::move(value));
     if (!added) return yaml_error(field.first.Mark(), added.error().message);
   }
@@ -68,23 +69,33 @@ class Bounds final : public YAML::EventHandler {
     count(mark);
   }
   void OnSequenceStart(const YAML::Mark& mark, const std::string&, YAML::anchor_t, YAML::EmitterStyle::value) override {
-    count(mark);
+    open(mark);
   }
   void OnMapStart(const YAML::Mark& mark, const std::string&, YAML::anchor_t, YAML::EmitterStyle::value) override {
-    count(mark);
+    open(mark);
   }
-  void OnSequenceEnd() override {}
-  void OnMapEnd() override {}
+  void OnSequenceEnd() override { --depth_; }
+  void OnMapEnd() override { --depth_; }
   void OnDocumentEnd() override {}
 
  private:
+  void open(const YAML::Mark& mark) {
+    count(mark);
+    if (const auto within = TreeBounds().add_value(depth_++); !within) {
+      throw YAML::ParserException(mark, within.error().message);
+    }
+  }
+
   void count(const YAML::Mark& mark) {
     // Keys count as nodes too.
-    if (++nodes_ > 2 * max_config_values) throw YAML::ParserException(mark, "too many values");
+    if (++nodes_ > 2 * max_config_values) {
+      throw YAML::ParserException(mark, fmt::format("too many values; the limit is {}", max_config_values));
+    }
   }
 
   std::size_t documents_ = 0;
   std::size_t nodes_ = 0;
+  std::size_t depth_ = 0;
 };
 
 YAML::Node load_within_bounds(const std::string& text) {
@@ -100,8 +111,8 @@ YAML::Node load_within_bounds(const std::string& text) {
 
 Result<Value> parse_yaml(std::string_view text) {
   try {
-    std::size_t count = 0;
-    return convert(load_within_bounds(std::string(text)), 0, count);
+    TreeBounds bounds;
+    return convert(load_within_bounds(std::string(text)), 0, bounds);
   } catch (const YAML::Exception& error) {
     return yaml_error(error.mark, error.msg);
   }

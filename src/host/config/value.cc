@@ -4,6 +4,8 @@
 
 #include <algorithm>
 
+#include "base/strings.h"
+
 namespace hansa::config {
 namespace {
 
@@ -16,9 +18,8 @@ Error duplicate_key(std::string_view key) {
 }
 
 Value* find_field(Value& map, std::string_view key) {
-  const std::string wanted = lower(key);
   for (auto& [name, value] : map.fields) {
-    if (lower(name) == wanted) return &value;
+    if (strings::equal_ignoring_case(name, key)) return &value;
   }
   return nullptr;
 }

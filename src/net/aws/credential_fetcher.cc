@@ -15,6 +15,7 @@
 #include "net/aws/target.h"
 #include "net/cloud/exchange.h"
 #include "net/cloud/timestamp.h"
+#include "net/cloud/xml.h"
 #include "net/http/protocol/text.h"
 
 namespace hansa::aws {
@@ -52,8 +53,7 @@ Fetched parse_json_credentials(const std::string& body, std::string origin) {
 }
 
 Fetched parse_sts_credentials(const std::string& body, const std::string& action, const Role& role) {
-  pugi::xml_document document;
-  if (!document.load_buffer(body.data(), body.size())) document.reset();
+  const auto document = cloud::parse_xml(body).value_or(pugi::xml_document());
   const auto node = document.document_element().child((action + "Result").c_str()).child("Credentials");
   return checked_credentials({.access_key = node.child_value("AccessKeyId"),
                               .secret_key = node.child_value("SecretAccessKey"),

@@ -8,13 +8,14 @@
 #include <string_view>
 
 #include "base/json.h"
+#include "net/cloud/xml.h"
 
 namespace hansa::aws {
 namespace {
 
 void read_xml_error(const std::string& body, ProviderError& error) {
-  pugi::xml_document document;
-  if (!document.load_buffer(body.data(), body.size())) return;
+  const auto document = cloud::parse_xml(body).value_or(pugi::xml_document());
+  if (!document.document_element()) return;
   const auto node = document.child("Error") ? document.child("Error") : document.child("ErrorResponse").child("Error");
   error.code = node.child_value("Code");
   error.message = node.child_value("Message");

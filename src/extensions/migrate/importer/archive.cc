@@ -1,18 +1,17 @@
 #include "extensions/migrate/importer/archive.h"
 
-#include <fmt/core.h>
-
-#include <archive.h>
-#include <archive_entry.h>
-#include <fcntl.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include <algorithm>
 #include <cerrno>
+#include <cstdio>
 #include <filesystem>
 #include <memory>
+#include <vector>
 
 #include "base/oci/digest.h"
+#include "base/tar/reader.h"
 
 namespace hansa::importer {
 namespace {
@@ -29,15 +28,20 @@ bool is_layout_file(std::string_view name) {
   return oci::Digest::parse(digest).has_value();
 }
 
-Error unreadable_archive(::archive* reader, const std::string& file) {
-  const char* reason = ::archive_error_string(reader);
-  return make_error(ErrorCode::invalid, Subject::file,
-                    file + ": failed to read the tar archive: " + (reason != nullptr ? reason : "unknown error") +
-                        "; import a complete OCI archive or the directory of an OCI layout");
+struct StreamCloser {
+  void operator()(std::FILE* stream) const { std::fclose(stream); }
+};
+using Stream = std::unique_ptr<std::FILE, StreamCloser>;
+
+Error unreadable_archive(const Error& cause, const std::string& file) {
+  const char* advice = cause.code == ErrorCode::too_large
+                           ? "; unpack it with tar and import the directory"
+                           : "; import a complete OCI archive or the directory of an OCI layout";
+  return make_error(cause.code, Subject::file, file + ": failed to read the tar archive: " + cause.message + advice);
 }
 
 // Writes the reader's current entry to `target`.
-Result<void> unpack_entry(::archive* reader, const std::string& file, const std::filesystem::path& target,
+Result<void> unpack_entry(tar::Reader& reader, const std::string& file, const std::filesystem::path& target,
                           std::uint64_t size) {
   std::error_code error;
   std::filesystem::create_directories(target.parent_path(), error);
@@ -47,16 +51,19 @@ Result<void> unpack_entry(::archive* reader, const std::string& file, const std:
     return make_error(ErrorCode::out_of_space, Subject::file,
                       file + ": the archive does not fit into the data directory; free up space and try again");
   }
-  const int out = ::open(target.c_str(), O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
-  if (out < 0) return errno_error(errno, "create " + target.string());
-  Result<void> result;
-  if (::archive_read_data_into_fd(reader, out) != ARCHIVE_OK) {
-    result = unreadable_archive(reader, file);
-  } else if (::fsync(out) != 0) {
-    result = errno_error(errno, "sync " + target.string());
+  const Stream out(std::fopen(target.c_str(), "we"));
+  if (!out || ::fchmod(::fileno(out.get()), 0600) != 0) return errno_error(errno, "create " + target.string());
+  std::vector<std::byte> block(std::min<std::uint64_t>(size, archive_block_size));
+  while (true) {
+    const auto count = reader.read(block);
+    if (!count) return unreadable_archive(count.error(), file);
+    if (*count == 0) break;
+    if (std::fwrite(block.data(), 1, *count, out.get()) != *count)
+      return errno_error(errno, "write " + target.string());
   }
-  ::close(out);
-  return result;
+  if (std::fflush(out.get()) != 0 || ::fsync(::fileno(out.get())) != 0)
+    return errno_error(errno, "sync " + target.string());
+  return {};
 }
 
 }  // namespace
@@ -71,31 +78,21 @@ Result<void> UnpackedArchive::unpack(const std::string& file) {
   std::error_code error;
   std::filesystem::remove_all(directory_, error);
   if (error) return errno_error(error.value(), "remove " + directory_);
-  const std::unique_ptr<::archive, decltype(&::archive_read_free)> reader(::archive_read_new(), &::archive_read_free);
-  ::archive_read_support_format_tar(reader.get());
-  ::archive_read_support_filter_gzip(reader.get());
-  ::archive_read_support_filter_zstd(reader.get());
-  if (::archive_read_open_filename(reader.get(), file.c_str(), archive_block_size) != ARCHIVE_OK) {
-    return unreadable_archive(reader.get(), file);
-  }
-  ::archive_entry* entry = nullptr;
-  for (std::size_t count = 0;; ++count) {
-    const int status = ::archive_read_next_header(reader.get(), &entry);
-    if (status == ARCHIVE_EOF) break;
-    if (status != ARCHIVE_OK && status != ARCHIVE_WARN) return unreadable_archive(reader.get(), file);
-    if (count == max_archive_entries) {
-      return make_error(
-          ErrorCode::too_many, Subject::file,
-          fmt::format("{}: the archive has more than {} entries; unpack it with tar and import the directory", file,
-                      max_archive_entries));
-    }
-    const char* path = ::archive_entry_pathname(entry);
-    std::string_view name = path != nullptr ? path : "";
-    if (name.starts_with("./")) name.remove_prefix(2);
-    const bool regular = ::archive_entry_filetype(entry) == AE_IFREG && ::archive_entry_hardlink(entry) == nullptr;
-    if (!regular || !is_layout_file(name)) continue;
-    const auto size = static_cast<std::uint64_t>(::archive_entry_size(entry));
-    HANSA_CHECK(unpack_entry(reader.get(), file, directory_ + "/" + std::string(name), size));
+  const Stream in(std::fopen(file.c_str(), "re"));
+  if (!in) return errno_error(errno, "open " + file);
+  const auto source = [&in](Bytes out) -> Result<std::size_t> {
+    const std::size_t count = std::fread(out.data(), 1, out.size(), in.get());
+    if (std::ferror(in.get()) != 0) return errno_error(errno, "read");
+    return count;
+  };
+  tar::Reader reader(source, {.entries = max_archive_entries, .bytes = max_archive_bytes});
+  while (true) {
+    const auto next = reader.next();
+    if (!next) return unreadable_archive(next.error(), file);
+    if (!*next) break;
+    const tar::Entry& entry = **next;
+    if (!entry.is_regular_file || !is_layout_file(entry.path)) continue;
+    HANSA_CHECK(unpack_entry(reader, file, directory_ + "/" + entry.path, entry.size));
   }
   if (std::filesystem::exists(directory_ + "/oci-layout", error)) return {};
   return make_error(ErrorCode::unsupported, Subject::file,

@@ -10,11 +10,13 @@
 #include <cstdint>
 #include <string>
 
+#include "base/bytes.h"
 #include "base/result.h"
 
 namespace hansa::importer {
 
 inline constexpr std::size_t max_archive_entries = 1'000'000;
+inline constexpr std::uint64_t max_archive_bytes = 16 * 1024 * GiB;  // Decompressed.
 // Unpacking leaves at least this many bytes free on the disk, for the registry's metadata.
 inline constexpr std::uint64_t unpack_reserve = 64 * 1024 * 1024;
 
@@ -29,7 +31,8 @@ class UnpackedArchive {
   UnpackedArchive& operator=(const UnpackedArchive&) = delete;
 
   // Unpacks and syncs the layout in `file`. Fails with ErrorCode::invalid if the file is not a complete tar archive,
-  // with ErrorCode::unsupported if it holds no OCI layout, and with ErrorCode::out_of_space.
+  // with ErrorCode::unsupported if it holds no OCI layout, with ErrorCode::too_large beyond the limits above,
+  // and with ErrorCode::out_of_space.
   Result<void> unpack(const std::string& file);
 
   const std::string& directory() const { return directory_; }

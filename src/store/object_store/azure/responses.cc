@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "base/crypto/base64.h"
+#include "net/cloud/xml.h"
 #include "net/http/protocol/text.h"
 
 namespace hansa::object_store::azure {
@@ -23,8 +24,7 @@ ErrorCode classify(int status, std::string_view reason) {
 }  // namespace
 
 Error response_error(const cloud::Response& response) {
-  pugi::xml_document document;
-  document.load_buffer(response.body.data(), response.body.size());
+  const auto document = cloud::parse_xml(response.body).value_or(pugi::xml_document());
   const pugi::xml_node error = document.child("Error");
   const std::string_view reason =
       io::find_header(response.headers, "x-ms-error-code").value_or(error.child_value("Code"));
@@ -43,8 +43,7 @@ std::string version_of(std::string_view etag) {
 }
 
 std::optional<Page<ObjectInfo>> parse_blob_list(const std::string& body) {
-  pugi::xml_document document;
-  if (!document.load_buffer(body.data(), body.size())) return std::nullopt;
+  const auto document = cloud::parse_xml(body).value_or(pugi::xml_document());
   const pugi::xml_node results = document.child("EnumerationResults");
   if (!results) return std::nullopt;
   Page<ObjectInfo> page{{}, results.child_value("NextMarker")};
@@ -62,8 +61,7 @@ std::optional<Page<ObjectInfo>> parse_blob_list(const std::string& body) {
 }
 
 std::optional<SasKey> parse_delegation_key(const std::string& body) {
-  pugi::xml_document document;
-  if (!document.load_buffer(body.data(), body.size())) return std::nullopt;
+  const auto document = cloud::parse_xml(body).value_or(pugi::xml_document());
   const pugi::xml_node key = document.child("UserDelegationKey");
   auto bytes = crypto::base64_decode(key.child_value("Value"));
   if (!bytes || bytes->empty()) return std::nullopt;

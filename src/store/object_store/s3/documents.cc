@@ -6,6 +6,7 @@
 #include <sstream>
 #include <utility>
 
+#include "net/cloud/xml.h"
 #include "net/http/protocol/text.h"
 
 namespace hansa::object_store::s3 {
@@ -16,9 +17,10 @@ Error malformed(const std::string& what) {
 }
 
 Result<pugi::xml_node> load_root(pugi::xml_document& document, std::string_view xml, const char* name) {
-  if (!document.load_buffer(xml.data(), xml.size()) || !document.child(name)) {
-    return malformed(std::string("it is no ") + name);
-  }
+  auto parsed = cloud::parse_xml(xml);
+  if (!parsed) return malformed(std::string("it is no ") + name + ": " + parsed.error().message);
+  document = *std::move(parsed);
+  if (!document.child(name)) return malformed(std::string("it is no ") + name);
   return document.child(name);
 }
 
@@ -85,10 +87,9 @@ cloud::Query upload_list_markers(std::string_view token) {
 }
 
 Result<std::string> parse_upload_id(std::string_view xml) {
-  pugi::xml_document document;
+  const auto document = cloud::parse_xml(xml).value_or(pugi::xml_document());
   // The name of the root element varies: rclone omits the "Result" of InitiateMultipartUploadResult.
-  const pugi::xml_node result =
-      document.load_buffer(xml.data(), xml.size()) ? document.document_element() : pugi::xml_node();
+  const pugi::xml_node result = document.document_element();
   if (has_text(result, "UploadId", "")) return malformed("it has no upload id");
   return std::string(result.child_value("UploadId"));
 }
