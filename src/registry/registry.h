@@ -143,7 +143,8 @@ struct Page {
 struct NameList {
   std::vector<std::string> names;  // Sorted bytewise.
   bool more = false;
-  bool stale = false;  // The result comes from a possibly outdated view.
+  bool stale = false;    // The result comes from a possibly outdated view.
+  bool partial = false;  // The entries of an upstream are missing.
 };
 
 struct Referrer {
@@ -155,7 +156,8 @@ struct Referrer {
 struct ReferrerList {
   std::vector<Referrer> referrers;  // Sorted by digest.
   bool more = false;
-  bool stale = false;  // The result comes from a possibly outdated view.
+  bool stale = false;    // The result comes from a possibly outdated view.
+  bool partial = false;  // The entries of an upstream are missing.
 };
 
 class Registry {

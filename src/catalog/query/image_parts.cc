@@ -1,5 +1,7 @@
 #include "catalog/query/image_parts.h"
 
+#include <fmt/core.h>
+
 #include <algorithm>
 
 #include "base/oci/attachment.h"
@@ -13,16 +15,23 @@ constexpr std::size_t max_attachment_annotation_bytes = 16 * MiB;
 }  // namespace
 
 Result<std::vector<AttachedManifest>> attachments_of(Snapshot& view, const oci::RepositoryName& name,
-                                                     const oci::Digest& subject) {
+                                                     const oci::Digest& subject, std::size_t limit) {
   std::vector<AttachedManifest> found;
   for (const oci::Tag& tag : oci::attachment_tags(subject)) {
     HANSA_TRY(const auto tagged, view.tag(name, tag));
     if (tagged && tagged->manifest.digest != subject) found.push_back({tagged->manifest.digest, tag});
   }
-  HANSA_TRY(const auto page, view.list_referrers(name, subject, {}, std::nullopt, max_listed_attachments,
-                                                 max_attachment_annotation_bytes));
-  for (const ReferrerState& referrer : page.referrers) found.push_back({referrer.manifest.digest});
-  return found;
+  for (std::optional<oci::Digest> after;; after = found.back().digest) {
+    HANSA_TRY(const auto page,
+              view.list_referrers(name, subject, {}, after, max_listed_attachments, max_attachment_annotation_bytes));
+    for (const ReferrerState& referrer : page.referrers) found.push_back({referrer.manifest.digest});
+    if (found.size() > limit) {
+      return make_error(ErrorCode::too_many, Subject::manifest,
+                        fmt::format("{}@{} has more than {} attachments; delete those that are not needed", name.text(),
+                                    subject.text(), limit));
+    }
+    if (!page.more) return found;
+  }
 }
 
 Result<std::vector<oci::Digest>> subjects_of(Snapshot& view, const oci::RepositoryName& name,
@@ -54,7 +63,10 @@ Result<std::optional<oci::Tag>> find_tag_above(Snapshot& view, const oci::Reposi
     }
   }
   if (complete && reached.size() <= max_examined_owners) return std::optional<oci::Tag>();
-  return make_error(ErrorCode::too_many, Subject::manifest, "the manifest has too many tags or indexes above it");
+  return make_error(
+      ErrorCode::too_many, Subject::manifest,
+      fmt::format("the manifest has too many tags or indexes above it; the limits are {} and {}, so delete some",
+                  max_examined_tags, max_examined_owners));
 }
 
 }  // namespace hansa::catalog

@@ -14,17 +14,19 @@
 
 namespace hansa::catalog {
 
-inline constexpr std::size_t max_examined_tags = 10'000;  // Of one manifest.
-inline constexpr std::size_t max_examined_owners = 256;   // Of one manifest, at all depths together.
-inline constexpr std::size_t max_listed_attachments = 2000;
+inline constexpr std::size_t max_examined_tags = 10'000;     // Of one manifest.
+inline constexpr std::size_t max_examined_owners = 256;      // Of one manifest, at all depths together.
+inline constexpr std::size_t max_listed_attachments = 2000;  // In one query.
+inline constexpr std::size_t max_attachments = 20'000;       // Of one manifest.
 
 struct AttachedManifest {
   oci::Digest digest;
   std::optional<oci::Tag> tag = {};  // Unset for a referrer.
 };
-// Returns the direct attachments of `subject`, which need not exist.
+// Returns all direct attachments of `subject`, which need not exist. Fails with ErrorCode::too_many if there are more
+// than `limit`.
 Result<std::vector<AttachedManifest>> attachments_of(Snapshot& view, const oci::RepositoryName& name,
-                                                     const oci::Digest& subject);
+                                                     const oci::Digest& subject, std::size_t limit = max_attachments);
 
 // Returns the manifests to which `digest` is directly attached. They need not exist.
 Result<std::vector<oci::Digest>> subjects_of(Snapshot& view, const oci::RepositoryName& name,

@@ -5,6 +5,7 @@
 
 #include <algorithm>
 
+#include "catalog/query/image_parts.h"
 #include "catalog/testing/fixture.h"
 
 namespace hansa::catalog {
@@ -234,6 +235,15 @@ TEST(Lists, RepositoryScanIsBoundedAndResumable) {
   } while (!page.resume_after.empty() && snapshots < 100);
   EXPECT_EQ(snapshots, 5u);
   EXPECT_EQ(page.names, std::vector<std::string>{"r4999"});
+}
+
+TEST(Lists, AttachmentsAreCompleteOrRefused) {
+  Fixture fixture;
+  const std::size_t count = max_listed_attachments + 1;
+  for (std::size_t i = 0; i < count; ++i) fixture.put("app", std::to_string(i), referrer("subject", "note"));
+  auto view = fixture.now();
+  EXPECT_EQ(attachments_of(view, app(), digest("subject"), count).value().size(), count);
+  EXPECT_EQ(attachments_of(view, app(), digest("subject"), count - 1).error().code, ErrorCode::too_many);
 }
 
 TEST(Lists, ReferrersArePagedInDigestOrderAndFilteredByType) {

@@ -70,6 +70,11 @@ Result<Answer> Client::identify(Connection& connection, const Query& query, Inte
   auto name = stored_name(query.user, entry.names);
   if (!name) return refuse("the name differs from that of the LDAP entry in more than case");
   if (entry.disabled) return refuse("the LDAP account is disabled");
+  if (entry.groups_incomplete && settings_.group_base_dn.empty()) {
+    return make_error(ErrorCode::unavailable,
+                      "the server lists only some groups of " + *name +
+                          "; set groupBaseDN to the entry above the groups that the registry needs");
+  }
   User user{.name = std::move(*name), .groups = std::move(entry.groups), .id = std::move(entry.id)};
   // The search comes first, because the connection then has the rights of the user.
   if (!settings_.group_base_dn.empty()) HANSA_CHECK(add_groups(connection, entry.dn, user));
@@ -81,10 +86,11 @@ Result<Answer> Client::identify(Connection& connection, const Query& query, Inte
 }
 
 // Each search finds the groups of one further level. A group that is known is not followed again, which ends a cycle.
+// Each level adds a group, so max_groups also limits the depth.
 Result<void> Client::add_groups(Connection& connection, const std::string& dn, User& user) const {
   std::vector<std::string> members = {dn};
   if (settings_.nested_groups) members.insert(members.end(), user.groups.begin(), user.groups.end());
-  for (int depth = 0; depth < (settings_.nested_groups ? max_group_depth : 1) && !members.empty(); ++depth) {
+  for (int depth = 0; (depth == 0 || settings_.nested_groups) && !members.empty(); ++depth) {
     const std::string filter = group_filter(members, depth == 0 ? user.name : "");
     HANSA_TRY(members, connection.find_groups(settings_.group_base_dn, filter));
     std::erase_if(members, [&user](const std::string& group) { return std::ranges::count(user.groups, group) > 0; });

@@ -16,8 +16,6 @@ namespace hansa::auth::ldap {
 // An older connection is not used again, because a firewall may have dropped it without notice.
 inline constexpr io::Duration max_idle_time = std::chrono::seconds(30);
 
-inline constexpr int max_group_depth = 10;  // Groups that are nested more deeply do not count.
-
 struct Query {
   std::string user;
   std::optional<std::string> password;  // If absent, the user is only looked up.

@@ -12,6 +12,7 @@
 #include <cstdlib>
 
 #include "base/bytes.h"
+#include "base/strings.h"
 #include "extensions/ldap/names.h"
 
 namespace hansa::auth::ldap {
@@ -134,11 +135,26 @@ std::string id_of(LDAP* handle, LDAPMessage* message) {
   return is_utf8(dn) ? dn : hex_encode(as_bytes(dn));
 }
 
+// Active Directory sends only the first values of a long list, under a name such as "memberOf;range=0-1499".
+bool has_range_of(LDAP* handle, LDAPMessage* message, const std::string& attribute) {
+  const std::string prefix = strings::lower(attribute) + ";range=";
+  bool found = false;
+  BerElement* position = nullptr;
+  for (char* name = ldap_first_attribute(handle, message, &position); name != nullptr;
+       name = ldap_next_attribute(handle, message, position)) {
+    found = found || strings::lower(name).starts_with(prefix);
+    ldap_memfree(name);
+  }
+  ber_free(position, 0);
+  return found;
+}
+
 Entry entry_of(LDAP* handle, LDAPMessage* message, const LdapSettings& settings) {
   Entry entry{.dn = dn_of(handle, message),
               .names = only_utf8(values_of(handle, message, settings.user_attribute)),
               .groups = only_utf8(values_of(handle, message, settings.group_attribute)),
-              .id = id_of(handle, message)};
+              .id = id_of(handle, message),
+              .groups_incomplete = has_range_of(handle, message, settings.group_attribute)};
   for (const char* attribute : lock_attributes) {
     for (const std::string& value : values_of(handle, message, attribute)) {
       entry.disabled = entry.disabled || means_disabled(attribute, value);
@@ -241,6 +257,12 @@ Result<std::vector<std::string>> Connection::find_groups(const std::string& base
   const int code = ldap_search_ext_s(handle, base.c_str(), LDAP_SCOPE_SUBTREE, filter.c_str(), attributes.data(), 0,
                                      nullptr, nullptr, nullptr, max_groups, &raw);
   const std::unique_ptr<LDAPMessage, decltype(&ldap_msgfree)> messages(raw, ldap_msgfree);
+  if (code == LDAP_SIZELIMIT_EXCEEDED) {
+    return make_error(
+        ErrorCode::unavailable,
+        fmt::format("the user has more than {} groups, or more than the server lists; choose a narrower groupBaseDN",
+                    max_groups));
+  }
   if (code != LDAP_SUCCESS) {
     return protocol_error(handle, "cannot search for groups; check groupBaseDN and the rights of bindDN", code);
   }

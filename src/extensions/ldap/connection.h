@@ -22,6 +22,7 @@ struct Entry {
   std::vector<std::string> groups;  // The values of the group attribute.
   std::string id;                   // Its unique id, or its distinguished name if the server shows none.
   bool disabled = false;            // See means_disabled().
+  bool groups_incomplete = false;   // The server has withheld values of the group attribute.
 };
 
 struct HandleCloser {

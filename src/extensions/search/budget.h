@@ -1,10 +1,14 @@
-// Budget limits the time of a query, and the memory that the results of one session may take.
+// Budget limits the time of a query, and the memory that the results of one session may take. It also records
+// where other limits have cut those results.
 //
 // Thread safety: not thread-safe.
 #pragma once
 
 #include <chrono>
 #include <cstddef>
+#include <set>
+#include <string>
+#include <vector>
 
 #include "base/io/clock.h"
 #include "base/result.h"
@@ -31,6 +35,10 @@ class Budget {
     return {};
   }
 
+  // `what` is one of the words that docs/reference/search.md lists for partial results.
+  void note_omission(std::string what) { omissions_.insert(std::move(what)); }
+  std::vector<std::string> omissions() const { return {omissions_.begin(), omissions_.end()}; }
+
  private:
   static constexpr std::size_t steps_per_clock_read = 64;
 
@@ -38,6 +46,7 @@ class Budget {
   io::MonotonicTime deadline_;
   std::size_t spent_ = 0;
   std::size_t steps_ = 0;
+  std::set<std::string> omissions_;
 };
 
 }  // namespace hansa::search

@@ -42,7 +42,7 @@ constexpr std::array well_known = {
 std::string cut(std::string_view text, std::size_t limit) {
   if (text.size() <= limit) return std::string(text);
   while (limit > 0 && (static_cast<unsigned char>(text[limit]) & 0xc0) == 0x80) --limit;
-  return std::string(text.substr(0, limit));
+  return std::string(text.substr(0, limit)) + cut_mark;
 }
 
 std::string text_of(const JsonValue& value, std::size_t limit = max_name_bytes) {
@@ -65,10 +65,13 @@ TextMap text_map_of(const JsonValue& value) {
   std::size_t bytes = 0;
   for (const auto [key, member] : members) {
     std::string_view text;
-    if (key.size() > max_name_bytes || member.get(text) != simdjson::SUCCESS) continue;
-    bytes += key.size() + std::min(text.size(), max_value_bytes) + entry_overhead;
-    if (bytes > max_section_bytes) break;
-    map.insert_or_assign(std::string(key), cut(text, max_value_bytes));
+    if (member.get(text) != simdjson::SUCCESS) continue;
+    bytes += std::min(key.size(), max_name_bytes) + std::min(text.size(), max_value_bytes) + entry_overhead;
+    if (bytes > max_section_bytes) {
+      map.emplace(cut_mark, "");
+      break;
+    }
+    map.insert_or_assign(cut(key, max_name_bytes), cut(text, max_value_bytes));
   }
   return map;
 }
@@ -112,11 +115,14 @@ std::vector<BuildStep> history_of(const JsonValue& value) {
   std::size_t bytes_left = max_section_bytes;
   const auto take = [&bytes_left](const JsonValue& field) {
     std::string text = text_of(field, std::min(bytes_left, max_value_bytes));
-    bytes_left -= text.size();
+    bytes_left -= std::min(bytes_left, text.size());
     return text;
   };
   for_each_item(value, [&](simdjson::dom::element step) {
-    if (history.size() == max_build_steps) return;
+    if (history.size() == max_build_steps) {
+      history.push_back({.created = {}, .created_by = cut_mark, .author = {}, .comment = {}, .empty_layer = true});
+    }
+    if (history.size() > max_build_steps) return;
     bool empty_layer = false;
     if (step["empty_layer"].get(empty_layer) != simdjson::SUCCESS) empty_layer = false;
     history.push_back({.created = to_timestamp(parse_time(text_of(step["created"]))),

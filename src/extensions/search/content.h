@@ -1,5 +1,5 @@
 // What the index keeps of a manifest and its configuration blob, and the parsers that extract it. The functions are
-// pure. They accept any input, ignore fields of an unexpected type and cut what exceeds a limit.
+// pure. They accept any input, ignore fields of an unexpected type and put `cut_mark` for what exceeds a limit.
 #pragma once
 
 #include <cstddef>
@@ -20,6 +20,7 @@ inline constexpr std::size_t max_platform_bytes = 64;        // Of an operating 
 inline constexpr std::size_t max_value_bytes = 16 * KiB;     // Of an annotation, a label or a field of a build step.
 inline constexpr std::size_t max_section_bytes = 256 * KiB;  // Of all annotations, all labels or the whole history.
 inline constexpr std::size_t max_build_steps = 1000;
+inline constexpr char cut_mark[] = "[truncated]";
 
 // Nanoseconds since 1970. The unknown time is earlier than all others.
 using Instant = std::int64_t;

@@ -32,9 +32,17 @@ void add_history(std::vector<BuildStep> steps, Manifest& manifest) {
   }
 }
 
+template <class Item>
+void cut_list(std::vector<Item>& items, std::size_t limit, const char* what, Budget& budget) {
+  if (items.size() <= limit) return;
+  items.resize(limit);
+  budget.note_omission(what);
+}
+
+// Stops one beyond the limit, so that the caller can tell that there are more.
 void add_signatures(const ManifestRow& row, SigningTool tool, std::vector<Signature>& signatures) {
   const std::size_t layers = std::max<std::size_t>(row.outline.blobs.size(), 2) - 1;
-  for (std::size_t i = 0; i < layers && signatures.size() < max_reported_signatures; ++i) {
+  for (std::size_t i = 0; i < layers && signatures.size() <= max_reported_signatures; ++i) {
     signatures.push_back({.tool = tool == SigningTool::notation ? "notation" : "cosign", .digest = row.digest});
   }
 }
@@ -50,11 +58,13 @@ Result<std::optional<ManifestRow>> ImageReader::resolve(const std::string& refer
 }
 
 Result<ImageTree> ImageReader::tree(const ManifestRow& root) {
-  return flatten(root, [this](const std::string& digest) -> Result<const ManifestRow*> {
+  auto found = flatten(root, [this](const std::string& digest) -> Result<const ManifestRow*> {
     HANSA_TRY(auto row, rows_.manifest(repository_.name, digest));
     HANSA_CHECK(budget_.spend(row ? memory_of(*row) : sizeof(Platform)));
     return row ? &children_.emplace_back(*std::move(row)) : nullptr;
   });
+  if (found && found->truncated) budget_.note_omission("manifests");
+  return found;
 }
 
 Result<Image> ImageReader::image(const TagEntry& tag, const ManifestSet* matching) {
@@ -91,6 +101,7 @@ Result<Image> ImageReader::image(const ManifestRow& root, const TagEntry* tag, c
   image.upstream = root.push.upstream;
   image.downloads = pulls.count;
   image.description = std::move(own.summary.description);
+  image.truncated = found.truncated;
   image.absent_platforms = std::move(found.absent);
   if (detail_.metadata) image.annotations = own.extras.annotations;
   if (!root.outline.is_index) {
@@ -123,6 +134,7 @@ Result<Manifest> ImageReader::manifest(const Leaf& leaf, Document document) {
   manifest.kind = figures.kind;
   manifest.config_digest = std::move(document.summary.config.digest);
   manifest.config_state = document.summary.config_state;
+  if (document.summary.config.size > max_config_bytes) budget_.note_omission("configuration");
   manifest.size = figures.size;
   manifest.platform = leaf.platform;
   manifest.updated = to_timestamp(figures.updated);
@@ -160,10 +172,11 @@ Result<std::vector<Signature>> ImageReader::signatures(std::string_view digest) 
       add_signatures(*row, SigningTool::cosign, signatures);
     }
   }
-  HANSA_TRY(const auto rows, rows_.referrers(repository_.name, digest, true, max_reported_signatures));
+  HANSA_TRY(const auto rows, rows_.referrers(repository_.name, digest, true, max_reported_signatures + 1));
   for (const ManifestRow& row : rows) {
     if (!tag || tag->digest != row.digest) add_signatures(row, row.outline.signs_subject, signatures);
   }
+  cut_list(signatures, max_reported_signatures, "signatures", budget_);
   HANSA_CHECK(budget_.spend(signatures.size() * sizeof(Signature)));
   return signatures;
 }
@@ -171,7 +184,8 @@ Result<std::vector<Signature>> ImageReader::signatures(std::string_view digest) 
 Result<std::vector<Referrer>> ImageReader::referrers(std::string_view digest) {
   std::vector<Referrer> referrers;
   if (!repository_.has_attachments) return referrers;
-  HANSA_TRY(auto rows, rows_.referrers(repository_.name, digest, false, max_reported_referrers));
+  HANSA_TRY(auto rows, rows_.referrers(repository_.name, digest, false, max_reported_referrers + 1));
+  cut_list(rows, max_reported_referrers, "referrers", budget_);
   for (const std::string_view suffix : oci::cosign_suffixes) {
     if (suffix == oci::signature_suffix) continue;  // signatures() reports it.
     HANSA_TRY(const auto tag, rows_.tag(repository_.name, cosign_tag_of(digest, suffix)));
@@ -201,6 +215,7 @@ Result<Repository> ImageReader::repository() {
   for (const auto& [platform, configured] : repository_.platforms) {
     if (configured) result.platforms.push_back(platform);
   }
+  if (repository_.truncated) budget_.note_omission("summary");
   result.vendors = repository_.vendors;
   result.downloads = repository_.downloads;
   result.stars = repository_.stars;

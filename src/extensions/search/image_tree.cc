@@ -17,9 +17,11 @@ struct TreeWalk {
   Result<void> visit(const ManifestRow& row, const Platform& declared, int depth) {
     const Outline& outline = row.outline;
     if (!outline.is_index) tree.leaves.push_back({&row, outline.platform.empty() ? declared : outline.platform});
-    if (depth == max_index_depth) return {};
     for (const Child& child : outline.children) {
-      if (tree.leaves.size() == max_image_manifests || ++visited > max_visited_children) break;
+      if (depth == max_index_depth || tree.leaves.size() == max_image_manifests || ++visited > max_visited_children) {
+        tree.truncated = true;
+        break;
+      }
       HANSA_TRY(const ManifestRow* found, find(child.digest));
       if (found == nullptr) tree.absent.push_back(child.platform);
       if (found != nullptr) HANSA_CHECK(visit(*found, child.platform, depth + 1));

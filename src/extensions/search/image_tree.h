@@ -28,6 +28,7 @@ struct Leaf {
 struct ImageTree {
   std::vector<Leaf> leaves;      // The image manifests that are present, in the order of the indexes.
   std::vector<Platform> absent;  // Of the children that are not present.
+  bool truncated = false;        // A limit has ended the walk.
 };
 
 // Returns the row of a manifest in the same repository, or null. The row must outlive the tree.

@@ -73,6 +73,17 @@ Result<std::vector<std::string>> QueryRunner::described_with(const std::string& 
   });
 }
 
+void QueryRunner::note_truncated_entries(ReadSet& read_set, const std::string& only) {
+  const auto note = [&](const RepositoryEntry& entry) {
+    if (entry.truncated && read_set.contains(entry)) budget_.note_omission("summary");
+  };
+  if (only.empty()) {
+    table_.for_each(note);
+  } else if (const RepositoryEntry* entry = table_.find(only)) {
+    note(*entry);
+  }
+}
+
 Result<Page<Repository>> QueryRunner::repositories(const RepositoryQuery& query) {
   HANSA_CHECK(check_texts({query.text}));
   HANSA_CHECK(check_filter(query.filter));
@@ -80,6 +91,7 @@ Result<Page<Repository>> QueryRunner::repositories(const RepositoryQuery& query)
   RepositoryQuery cleaned = query;
   cleaned.text = strings::trim(query.text, "/");
   ReadSet read_set = readable();
+  if (query.filter.names_platforms()) note_truncated_entries(read_set);
   HANSA_TRY(const auto described, described_with(cleaned.text));
   HANSA_TRY(const auto matches, select_repositories(table_, read_set, cleaned, caller_.marks, described));
   Page<Repository> page{.items = {}, .total = matches.total};
@@ -105,6 +117,7 @@ Result<Page<Image>> QueryRunner::read_images(const ImageQuery& query, const Mani
   }
   HANSA_CHECK(check_sort(query.page.sort));
   ReadSet read_set = readable();
+  if (manifests != nullptr || query.filter.names_platforms()) note_truncated_entries(read_set, query.repository);
   HANSA_TRY(const auto matches, select_images(table_, read_set, query, manifests));
   Page<Image> page{.items = {}, .total = matches.total};
   page.items.reserve(matches.items.size());
@@ -127,7 +140,10 @@ Result<Page<Image>> QueryRunner::images(const ImageQuery& query) {
 
 Result<Totals> QueryRunner::totals() {
   ReadSet read_set = readable();
-  return count_totals(table_, read_set);
+  note_truncated_entries(read_set);
+  HANSA_TRY(Totals totals, count_totals(table_, read_set));
+  if (totals.platforms.size() == max_listed_platforms) budget_.note_omission("summary");
+  return totals;
 }
 
 Result<Repository> QueryRunner::repository(const std::string& name, const Detail& detail) {
@@ -155,6 +171,7 @@ Result<Page<Image>> QueryRunner::related(const RelatedQuery& query) {
   ManifestSet manifests;
   const RowReader::Found found = collect_into(manifests);
   for (const Leaf& leaf : tree.leaves) {
+    if (leaf.row->outline.blobs.size() > max_related_layers + 1) budget_.note_omission("layers");
     HANSA_CHECK(query.relation == Relation::base ? rows_.find_bases(*leaf.row, found)
                                                  : rows_.find_derived(*leaf.row, found));
   }

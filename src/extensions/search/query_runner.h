@@ -57,6 +57,8 @@ class QueryRunner {
   Result<Repository> read_repository(const RepositoryEntry& entry, const Detail& detail);
   Result<Page<Image>> read_images(const ImageQuery& query, const ManifestSet* manifests);
   Result<std::vector<std::string>> described_with(const std::string& text);
+  // Notes an omission if a readable repository, or the one named, may match in a part that its entry lacks.
+  void note_truncated_entries(ReadSet& read_set, const std::string& only = {});
   RowReader::Found collect_into(ManifestSet& manifests);
   Result<void> check_sort(Sort sort) const;
   Result<void> add_scans(Image& image, const Detail& detail);

@@ -1,4 +1,7 @@
 // The queries of QueryRunner that concern vulnerabilities.
+
+#include <fmt/core.h>
+
 #include <algorithm>
 #include <cstddef>
 #include <string>
@@ -107,6 +110,12 @@ Result<void> ScanReader::add_scans(Image& image) {
       whole.state = own.state;
       whole.reason = own.reason;
     }
+  }
+  if (image.truncated && whole.state == scan::State::scanned) {  // One of the others may be such an image.
+    whole.state = scan::State::failed;
+    whole.reason =
+        fmt::format("only the first {} manifests of the index were examined; ask for one platform by its digest",
+                    image.manifests.size());
   }
   if (const auto reports = distinct_reports(whole); reports.size() > 1) {
     HANSA_TRY(const auto counts, reports_.count_union(reports));

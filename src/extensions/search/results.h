@@ -165,6 +165,7 @@ struct Image {
   // The image manifests that are present, with nested indexes flattened. A query by digest or by layers lists only
   // those that match.
   std::vector<Manifest> manifests;
+  bool truncated = false;                  // The index has more manifests than image_tree.h allows.
   std::vector<Platform> absent_platforms;  // One for each child of a sparse index that is not in the repository.
   std::vector<Referrer> referrers;         // Only with Detail::referrers.
   TextMap annotations;                     // Only with Detail::metadata.

@@ -48,9 +48,22 @@ TEST(AddConfig, CutsLongTextsAndRejectsDeepNesting) {
   add_config(R"({"os":7,"config":{"Labels":{"n":1,"long":")" + std::string(max_value_bytes - 1, 'a') + "é\"}}}",
              content);
   EXPECT_EQ(content.summary.config_state, ConfigState::read);
-  EXPECT_EQ(content.extras.labels, (TextMap{{"long", std::string(max_value_bytes - 1, 'a')}}));
+  EXPECT_EQ(content.extras.labels, (TextMap{{"long", std::string(max_value_bytes - 1, 'a') + cut_mark}}));
   add_config(R"({"config":)" + std::string(100, '[') + std::string(100, ']') + "}", content);
   EXPECT_EQ(content.summary.config_state, ConfigState::invalid);
+}
+
+TEST(AddConfig, MarksWhereLabelsAndStepsAreMissing) {
+  std::string labels = R"("first":"")";
+  std::string steps = "{}";
+  for (std::size_t i = 0; i < max_build_steps; ++i) {
+    labels += ",\"" + std::to_string(i) + "\":\"" + std::string(max_section_bytes / max_build_steps, 'a') + "\"";
+    steps += ",{}";
+  }
+  Content content;
+  add_config(R"({"config":{"Labels":{)" + labels + R"(}},"history":[)" + steps + "]}", content);
+  EXPECT_TRUE(content.extras.labels.contains(cut_mark));
+  EXPECT_EQ(content.extras.history.back().created_by, cut_mark);
 }
 
 TEST(Flatten, StopsInIndexesThatNestWithoutEnd) {

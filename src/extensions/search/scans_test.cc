@@ -8,6 +8,7 @@
 
 #include "catalog/internal_repository.h"
 #include "extensions/scan/results/records.h"
+#include "extensions/search/image_tree.h"
 #include "extensions/search/index_writer.h"
 #include "extensions/search/testing/fixture.h"
 #include "host/node/components.h"
@@ -113,6 +114,16 @@ TEST_F(Scans, OnlyACompleteResultHasCountsOfZero) {
   restart(with_search());
   EXPECT_EQ(scan_of("app", "clean").state, State::disabled);
   EXPECT_FALSE(scan_of("app", "clean").counts);
+}
+
+TEST_F(Scans, IndexWithUnexaminedManifestsIsNotClean) {
+  Names children(max_image_manifests, scanned(push("app", ""), {}));
+  put_body("app", "whole", node::testing::index(children));
+  children.push_back(children.back());
+  put_body("app", "cut", node::testing::index(children));
+  EXPECT_EQ(scan_of("app", "whole").counts, scan::Counts{});
+  EXPECT_TRUE(scan_of("app", "cut").partial);
+  EXPECT_FALSE(scan_of("app", "cut").counts);
 }
 
 TEST_F(Scans, IndexCountsEachVulnerabilityOnceWithItsHighestSeverity) {

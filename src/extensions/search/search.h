@@ -65,6 +65,8 @@ struct Filter {
   bool signed_only = false;                    // A repository matches if its newest image is signed.
   std::optional<bool> starred = std::nullopt;  // These two are ignored for images.
   std::optional<bool> bookmarked = std::nullopt;
+
+  bool names_platforms() const { return !os.empty() || !arch.empty(); }
 };
 
 // Selects the expensive parts of a result. Leave out what the client has not asked for.
@@ -140,6 +142,8 @@ class Session {
   virtual ~Session() = default;
   // Returns false if results may lack something that was pushed before the session was opened.
   virtual bool is_current() const = 0;
+  // Returns what the results so far may lack because of a limit, such as "referrers", in alphabetical order.
+  virtual std::vector<std::string> omissions() const = 0;
 
   virtual io::Task<Result<Page<Repository>>> repositories(RepositoryQuery query) = 0;
   virtual io::Task<Result<Page<Image>>> images(ImageQuery query) = 0;

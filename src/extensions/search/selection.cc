@@ -18,8 +18,6 @@
 namespace hansa::search {
 namespace {
 
-constexpr std::size_t max_listed_platforms = 256;  // In Totals. Pushes can invent any number of platforms.
-
 // Collects the requested page from matches that arrive in the order of their names. It keeps only the best of them, so
 // its memory does not grow with the table.
 class PageCollector {
@@ -109,10 +107,6 @@ bool accepts(const Filter& filter, const Platform& platform) {
   return accepts(filter.os, platform.os) && accepts(filter.arch, platform.arch);
 }
 
-bool names_platforms(const Filter& filter) {
-  return !filter.os.empty() || !filter.arch.empty();
-}
-
 bool accepts_content(const Filter& filter, const TagEntry& tag) {
   return (!filter.signed_only || tag.is_signed) &&
          (filter.kinds.empty() || std::ranges::find(filter.kinds, tag.kind) != filter.kinds.end());
@@ -126,7 +120,7 @@ bool accepts_repository(const Filter& filter, const RepositoryEntry& repository,
   const auto has_platform = [&filter](const PlatformEntry& one) {
     return one.configured && accepts(filter, one.platform);
   };
-  if ((filter.needs_platform || names_platforms(filter)) && std::ranges::none_of(repository.platforms, has_platform)) {
+  if ((filter.needs_platform || filter.names_platforms()) && std::ranges::none_of(repository.platforms, has_platform)) {
     return false;
   }
   return accepts_content(filter, repository.tags[repository.newest]) &&
@@ -139,7 +133,7 @@ bool accepts_image(const ImageQuery& query, const ManifestSet* manifests, const 
   if (!tag.name.starts_with(query.tag_prefix) || !accepts_content(query.filter, tag)) return false;
   if (!contains_ignoring_case(tag.name, query.tag_contains)) return false;
   const bool any_manifest = manifests == nullptr || manifests->contains(tag.manifest);
-  const bool any_platform = !names_platforms(query.filter);
+  const bool any_platform = !query.filter.names_platforms();
   if (any_manifest && any_platform) return true;
   return std::ranges::any_of(repository.leaves_of(tag), [&](const LeafEntry& leaf) {
     if (!any_manifest && !manifests->contains(leaf.id)) return false;

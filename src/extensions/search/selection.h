@@ -15,6 +15,7 @@
 
 namespace hansa::search {
 
+inline constexpr std::size_t max_listed_platforms = 256;  // In Totals. Pushes can invent any number of platforms.
 // Returns zot's rank of a repository's name for a search text, or nullopt if it does not match. Lower is better.
 std::optional<int> rank_of(std::string_view text, std::string_view name);
 

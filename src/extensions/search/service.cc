@@ -109,6 +109,7 @@ class IndexSession final : public Session {
       : shared_(shared), caller_(std::move(caller)), budget_(clock), current_(current) {}
 
   bool is_current() const override { return current_; }
+  std::vector<std::string> omissions() const override { return budget_.omissions(); }
   io::Task<Result<Page<Repository>>> repositories(RepositoryQuery query) override {
     return run(&QueryRunner::repositories, std::move(query));
   }

@@ -105,6 +105,7 @@ class Summarizer {
     };
     note_tagged(root);
     const ImageTree tree = flatten(root, find_child).value();
+    entry_.truncated = entry_.truncated || tree.truncated;
     const ImageFigures figures = figures_of(root, tree.leaves);
     const TagEntry tag{.name = {},
                        .manifest = root.id,
@@ -124,7 +125,10 @@ class Summarizer {
     add_blobs(row, tagged_blobs_);
     const std::string& vendor = row.outline.vendor;
     auto& vendors = entry_.vendors;
-    if (!vendor.empty() && vendors.size() < max_repository_vendors && std::ranges::count(vendors, vendor) == 0) {
+    if (vendor.empty() || std::ranges::count(vendors, vendor) > 0) return;
+    if (vendors.size() == max_repository_vendors) {
+      entry_.truncated = true;
+    } else {
       vendors.push_back(vendor);
     }
   }
@@ -134,7 +138,10 @@ class Summarizer {
     if (leaf.platform.empty()) return LeafEntry::no_platform;
     auto found = std::ranges::find(platforms, leaf.platform, &PlatformEntry::platform);
     if (found == platforms.end()) {
-      if (platforms.size() == max_repository_platforms) return LeafEntry::no_platform;
+      if (platforms.size() == max_repository_platforms) {
+        entry_.truncated = true;
+        return LeafEntry::no_platform;
+      }
       found = platforms.insert(found, {.platform = leaf.platform});
     }
     found->configured = found->configured || !leaf.row->outline.platform.empty();

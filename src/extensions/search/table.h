@@ -69,6 +69,7 @@ struct RepositoryEntry {
   std::uint32_t newest = 0;  // An index into `tags`, if there are any.
   std::uint32_t manifests = 0;
   bool has_attachments = false;  // A manifest has a subject, or a tag names a cosign signature.
+  bool truncated = false;        // A limit has cut the leaves, the platforms or the vendors.
   std::vector<TagEntry> tags;    // Those that are not hidden, in the order of their names.
   std::vector<PlatformEntry> platforms;
   Instant updated = unknown_time;

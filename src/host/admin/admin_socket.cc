@@ -46,11 +46,19 @@ void set_timeouts(int socket) {
   ::setsockopt(socket, SOL_SOCKET, SO_SNDTIMEO, &socket_timeout, sizeof socket_timeout);
 }
 
-std::string read_command(int connection) {
+Error command_too_long() {
+  return make_error(ErrorCode::too_large,
+                    fmt::format("the request has more than {} bytes; divide it", max_command_bytes));
+}
+
+// Fails unless the whole line arrives, because its start may be another command: "gc undo" concerns all repositories.
+Result<std::string> read_command(int connection) {
   std::string command;
-  char c = 0;
-  while (command.size() < max_command_bytes && ::recv(connection, &c, 1, 0) == 1 && c != '\n') command += c;
-  return command;
+  for (char c = 0; ::recv(connection, &c, 1, 0) == 1; command += c) {
+    if (c == '\n') return command;
+    if (command.size() == max_command_bytes) return command_too_long();
+  }
+  return make_error(ErrorCode::invalid, "the request did not arrive completely; try again");
 }
 
 void send_all(int connection, std::string_view text) {
@@ -221,7 +229,12 @@ io::Task<void> serve_connection(int connection, AdminServices& services) {
   const Descriptor socket(connection);
   set_timeouts(socket.get());
   auto read = [fd = socket.get()] { return read_command(fd); };
-  const std::string command = co_await io::blocking(io::Pool::metadata, std::move(read));
+  const Result<std::string> received = co_await io::blocking(io::Pool::metadata, std::move(read));
+  if (!received) {
+    send_some(socket.get(), "error " + received.error().message + "\n");
+    co_return;
+  }
+  const std::string& command = *received;
   const std::string word = command.substr(0, command.find(' '));
   const std::string rest = command.substr(std::min(command.size(), word.size() + 1));
   std::string answer = "error unknown command \"" + command + "\"\n";
@@ -249,7 +262,7 @@ io::Task<void> answer_while_starting(const AdminSocket& socket, std::function<st
     if (connection.get() < 0) continue;
     auto answer = [fd = connection.get(), line = std::string(starting_prefix) + explain() + "\n"] {
       set_timeouts(fd);
-      read_command(fd);  // Closing the connection with unread data would reset it.
+      static_cast<void>(read_command(fd));  // Closing the connection with unread data would reset it.
       send_all(fd, line);
     };
     co_await io::blocking(io::Pool::programs, std::move(answer));
@@ -257,6 +270,7 @@ io::Task<void> answer_while_starting(const AdminSocket& socket, std::function<st
 }
 
 Result<Descriptor> open_request(const std::string& root, std::string_view command) {
+  if (command.size() > max_command_bytes) return command_too_long();
   if (::access(root.c_str(), F_OK) != 0 && errno == ENOENT) {
     return make_error(ErrorCode::not_found, "no server is running on " + root +
                                                 ", which does not exist; pass the server's configuration file");

@@ -41,6 +41,14 @@ std::string verified(const std::string& compact, const std::string& keys) {
   return token ? outcome(verify_signature(*token, must(parse_keys(keys)))) : outcome(token);
 }
 
+TEST(Signature, RefusalSaysThatNotAllKeysWereTried) {
+  const Signer signer("a");
+  std::string others;
+  for (std::size_t i = 1; i < max_keys_tried; ++i) others += Signer("a").pem();
+  EXPECT_EQ(verified(signer.sign(some_claims), others + signer.pem()), "ok");
+  EXPECT_THAT(verified(signer.sign(some_claims), others + Signer("a").pem() + signer.pem()), HasSubstr("first 8 keys"));
+}
+
 TEST(Signature, IsAcceptedOnlyFromTheKeyAndForTheSameText) {
   for (const Signer& signer : {Signer("a"), rsa_signer()}) {
     const std::string token = signer.sign(some_claims);

@@ -106,9 +106,13 @@ Result<void> verify_signature(const Token& token, const KeySet& keys) {
   std::size_t tried = 0;
   for (const PublicKey& key : keys) {
     if ((!token.key_id.empty() && !key.id.empty() && key.id != token.key_id) || !key.permits(token.algorithm)) continue;
+    if (++tried > max_keys_tried) {
+      return refusal(fmt::format(
+          "has a wrong signature for the first {} keys, and no more are tried; give the token and the keys a key id",
+          max_keys_tried));
+    }
     if (key.verifies(token.algorithm, token.signed_text, token.signature) || mutant(Mutant::signature_unchecked))
       return {};
-    if (++tried == max_keys_tried) break;
   }
   return refusal(tried == 0 ? "names no known key that permits its algorithm" : "has a wrong signature");
 }

@@ -23,13 +23,16 @@ void Audit::record(const AuditEvent& event) const {
   constexpr std::size_t max_value = 512;  // In bytes.
   if (log_ == nullptr) return;
 
+  const auto shown = [](std::string_view text) {
+    return std::string(text.substr(0, max_value)) + (text.size() > max_value ? "..." : "");
+  };
   const std::string_view method = event.client == admin_socket_address ? "command_line" : to_string(event.method);
   log_->info("identity audit", {{"action", event.action},
-                                {"subject", event.user.substr(0, max_value)},
+                                {"subject", shown(event.user)},
                                 {"method", method},
                                 {"clientIP", event.client},
-                                {"object", event.object.substr(0, max_value)},
-                                {"detail", event.detail.substr(0, max_value)}});
+                                {"object", shown(event.object)},
+                                {"detail", shown(event.detail)}});
 }
 
 }  // namespace hansa::auth

@@ -43,6 +43,22 @@ class Directory(ht.TestCase):
         pt.reload(server, {'http': {'auth': {'ldap': {'nestedGroups': True}}}})
         self.assertEqual(statuses(), [404, 403])
 
+    def test_groups_count_at_any_depth(self):
+        chain = [slapd.group_dn(name) for name in ('dev', *range(12))]
+        self.ldap.modify(''.join(f'dn: {outer}\nobjectClass: groupOfNames\nmember: {inner}\n\n'
+                                 for inner, outer in zip(chain, chain[1:])))
+        section = self.ldap.config(groupBaseDN=GROUPS, nestedGroups=True)
+        server = self.server(config={'http': {'auth': {'ldap': section}, 'accessControl': readable_by(chain[-1])}})
+        self.assertEqual(server.request('GET', TAGS, user='ann:word').status, 404)
+
+    def test_a_list_of_groups_that_the_server_has_cut_is_refused(self):
+        self.ldap.modify(slapd.person('eve', 'word', extra='description;range=0-0: first'))
+        server = self.server(config={'http': {'auth': {'ldap': self.ldap.config(userGroupAttribute='description')}}})
+        self.assertEqual(server.request('GET', TAGS, user='eve:word').status, 503)
+        self.assertIn('only some groups of eve; set groupBaseDN', server.complete_log())
+        pt.reload(server, {'http': {'auth': {'ldap': {'groupBaseDN': GROUPS}}}})
+        self.assertEqual(server.request('GET', TAGS, user='eve:word').status, 404)
+
     def test_the_log_has_the_reason_of_a_refusal_and_the_client_does_not(self):
         server = self.server(users={'admin': 'word'}, config={'http': {'auth': {'ldap': self.ldap.config()}}})
         answers = set()

@@ -2,6 +2,7 @@
 
 #include <fmt/core.h>
 
+#include <algorithm>
 #include <chrono>
 #include <cstddef>
 
@@ -47,6 +48,11 @@ io::Task<Result<void>> Heartbeats::beat() {
       ports_.log.error("failed to report to the store nodes", {{"error", error.message}});
     }
     co_return error;
+  }
+  const bool unlisted = !leaving_ && std::ranges::count(view->nodes, ports_.site.self().url()) == 0;
+  if (!unlisted_.exchange(unlisted) && unlisted) {
+    ports_.log.warn("the site or the registry has too many cache nodes; this one serves, but is not listed or shared",
+                    {{"site", view->site}, {"count", view->nodes.size()}});
   }
   ports_.site.update(*view);
   if (learn_stores_) ports_.stores.learn(view->stores);

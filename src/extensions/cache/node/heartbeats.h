@@ -46,6 +46,7 @@ class Heartbeats {
   const bool learn_stores_;
   std::atomic<State> state_ = State::starting;
   std::atomic<bool> leaving_ = false;
+  std::atomic<bool> unlisted_ = false;
 };
 
 }  // namespace hansa::cache

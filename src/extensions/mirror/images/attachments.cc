@@ -1,5 +1,7 @@
 #include "extensions/mirror/images/attachments.h"
 
+#include <fmt/core.h>
+
 #include <algorithm>
 #include <functional>
 #include <map>
@@ -49,6 +51,7 @@ io::Task<Result<bool>> is_signed(Target target, oci::Digest digest) {
   std::vector<upstream::ListedReferrer> listed = referrers.value_or(std::vector<upstream::ListedReferrer>());
   if (std::ranges::any_of(listed, oci::is_signature_type, &upstream::ListedReferrer::artifact_type)) co_return true;
   std::erase_if(listed, std::not_fn(lacks_type));
+  const bool all_examined = listed.size() <= max_untyped_referrers;
   listed.resize(std::min(listed.size(), max_untyped_referrers));
   for (const upstream::ListedReferrer& entry : listed) {
     const auto fetched = co_await target.client().get_manifest(target.source, entry.descriptor.digest);
@@ -58,10 +61,16 @@ io::Task<Result<bool>> is_signed(Target target, oci::Digest digest) {
     if (document && oci::is_signature_type(document->manifest->artifact_type)) co_return true;
   }
   const auto tag = oci::attachment_tag(digest, oci::signature_suffix);
-  if (!tag) co_return false;
-  const auto legacy = co_await target.client().resolve(target.source, *tag);
-  if (!legacy && legacy.error().code != ErrorCode::not_found) co_return legacy.error();
-  co_return legacy.has_value();
+  if (tag) {
+    const auto legacy = co_await target.client().resolve(target.source, *tag);
+    if (legacy) co_return true;
+    if (legacy.error().code != ErrorCode::not_found) co_return legacy.error();
+  }
+  if (all_examined) co_return false;
+  co_return make_error(ErrorCode::too_large, Subject::manifest,
+                       fmt::format("cannot tell whether {} is signed, because the upstream lists more than {} of its "
+                                   "referrers without a type; delete some there, or turn off onlySigned",
+                                   digest.text(), max_untyped_referrers));
 }
 
 }  // namespace hansa::mirror

@@ -226,6 +226,7 @@ io::Task<Result<void>> MirroredManifests::remove_attachment(Target target, oci::
       HANSA_TRY(const auto tags, planning.view.tags_of(target.local, one, catalog::max_examined_tags));
       const auto is_ordinary = [&one](const oci::Tag& tag) { return !oci::subject_of(tag.text(), one); };
       if (std::ranges::any_of(tags, is_ordinary)) return catalog::Plan{};
+      if (tags.size() == catalog::max_examined_tags) return catalog::Plan{};  // A further tag may be an ordinary one.
       return plan_evict(planning, target.local, one);
     };
     const auto removed = co_await context_.ports.catalog.submit(plan);

@@ -63,16 +63,18 @@ io::Task<Result<registry::NameList>> Lists::tags(auth::Access who, Route route, 
   page.limit = std::min(page.limit.value_or(max_merged_tags), max_merged_tags);
   auto local = co_await local_tags(who, route, page);  // It checks the permission.
   if ((!local && local.error().code != ErrorCode::not_found) || route.background) co_return local;
-  Names remote = page.after.empty() ? nullptr : remembered_tags(route);
+  std::optional<Listing> remote = page.after.empty() ? std::nullopt : remembered_tags(route);
   if (!remote) {
     auto fetch = calls_.run(route.group(), "tags " + route.key(), [this, route] { return fetch_tags(route); });
     const auto fetched = co_await (local ? io::with_deadline(max_list_wait, std::move(fetch)) : std::move(fetch));
     if (!fetched && (!local || fetched.error().code == ErrorCode::cancelled)) co_return fetched.error();
     if (fetched) remote = remembered_tags(route);
+    if (!remote && local) local->partial = fetched.has_value() || is_outage(fetched.error());
     if (!remote) co_return local;
   }
   registry::NameList list = std::move(local).value_or(registry::NameList{});
-  merge_page(list, *remote, page);
+  merge_page(list, *remote->names, page);
+  list.partial = remote->partial;
   co_return list;
 }
 
@@ -80,12 +82,14 @@ io::Task<Result<void>> Lists::fetch_tags(Route route) {
   Failures failures;
   std::set<std::string> names;
   bool answered = false;
+  bool partial = false;
   for (const Target& target : route.targets) {
     const auto listed = co_await target.client().list_tags(target.source);
     if (!listed && listed.error().code == ErrorCode::cancelled) co_return listed.error();
     if (!listed) {
       context_.note_failure(target, listed.error());
       failures.add(target, listed.error());
+      partial = partial || is_outage(listed.error());
       continue;
     }
     answered = true;
@@ -95,7 +99,7 @@ io::Task<Result<void>> Lists::fetch_tags(Route route) {
   }
   if (!answered) co_return failures.for_client(Subject::repository, "the repository " + route.local.text());
   Listing listing{route.key(), context_.ports.clock.monotonic(),
-                  std::make_shared<const std::vector<std::string>>(names.begin(), names.end())};
+                  std::make_shared<const std::vector<std::string>>(names.begin(), names.end()), partial};
   const MutexLock guard(mutex_);
   std::size_t kept = 0;
   std::erase_if(listings_, [&](const Listing& old) {
@@ -106,11 +110,11 @@ io::Task<Result<void>> Lists::fetch_tags(Route route) {
   co_return Result<void>{};
 }
 
-Lists::Names Lists::remembered_tags(const Route& route) {
+std::optional<Lists::Listing> Lists::remembered_tags(const Route& route) {
   const MutexLock guard(mutex_);
   const auto found = std::ranges::find(listings_, route.key(), &Listing::key);
-  if (found == listings_.end() || context_.ports.clock.monotonic() - found->at > listing_lifetime) return nullptr;
-  return found->names;
+  if (found == listings_.end() || context_.ports.clock.monotonic() - found->at > listing_lifetime) return std::nullopt;
+  return *found;
 }
 
 io::Task<Result<registry::ReferrerList>> Lists::referrers(auth::Access who, Route route, oci::Digest subject,
@@ -142,6 +146,7 @@ io::Task<Result<registry::ReferrerList>> Lists::referrers(auth::Access who, Rout
                          "the referrers are still being fetched from " + route.targets.front().name() + "; try again");
   }
   if (state == SubjectState::absent && list.referrers.empty()) co_return copied.error();
+  list.partial = is_outage(copied.error());
   co_return list;
 }
 

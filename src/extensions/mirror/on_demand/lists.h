@@ -6,6 +6,7 @@
 
 #include <deque>
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -34,11 +35,12 @@ class Lists {
     std::string key;
     io::MonotonicTime at;
     Names names;
+    bool partial = false;  // One of several upstreams has failed.
   };
 
   io::Task<Result<registry::NameList>> local_tags(const auth::Access& who, const Route& route, registry::Page page);
   io::Task<Result<void>> fetch_tags(Route route);
-  Names remembered_tags(const Route& route);  // Returns null if there is no recent list.
+  std::optional<Listing> remembered_tags(const Route& route);  // Returns nullopt if there is no recent list.
   io::Task<Result<void>> copy_referrers(Route route, oci::Digest subject, std::vector<std::string> types,
                                         std::string key);
   io::Task<void> copy_referrers_unawaited(Route route, oci::Digest subject, std::string key);

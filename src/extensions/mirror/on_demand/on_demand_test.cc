@@ -394,6 +394,26 @@ TEST_P(OnDemand, AManifestTooLargeForARecordIsServedWhenItIsComplete) {
   EXPECT_TRUE(is_complete("app", body));
 }
 
+TEST_P(OnDemand, ListsWithoutTheEntriesOfTheUpstreamArePartial) {
+  const std::string body = cached("app", "v1", "one");
+  for (const ErrorCode code : {ErrorCode::too_large, ErrorCode::denied}) {
+    hub->failure = code;
+    EXPECT_EQ(tags().value().partial, code == ErrorCode::too_large);
+    EXPECT_EQ(referrers(body).value().partial, code == ErrorCode::too_large);
+  }
+}
+
+TEST_P(OnDemand, ImageWithUnexaminedReferrersIsNotCalledUnsigned) {
+  configure({.on_demand = true, .only_signed = true});
+  const std::string untyped =
+      R"(,"artifactType":"application/vnd.oci.empty.v1+json","subject":)" +
+      node::testing::descriptor(oci::media_type::image_manifest, publish(*hub, "app", {"v1"}, {"one"}));
+  for (int i = 0; i < 32; ++i) publish(*hub, "app", {}, {std::to_string(i)}, untyped);
+  EXPECT_EQ(copy("v1").value().result, CopyResult::not_signed);
+  publish(*hub, "app", {}, {"one more"}, untyped);
+  EXPECT_TRUE(copy("v1").error().message.contains("more than 32 of its referrers"));
+}
+
 TEST_P(OnDemand, OnlySignedAdmitsSignedImagesAndTheirChildren) {
   configure({.on_demand = true, .only_signed = true});
   const std::string plain = publish(*hub, "app", {"plain"}, {"plain"});

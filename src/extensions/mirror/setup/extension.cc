@@ -62,7 +62,9 @@ io::Task<std::string> answer_sync_run(mirror::periodic::Periodic& periodic, int 
   mirror::periodic::RunObserver observer;
   observer.on_progress = [&progress](const RunProgress& now) { progress = now; };
   observer.on_event = [&unsent](const std::string& line) {
-    if (unsent.size() < max_unsent_bytes) unsent += "told " + line + "\n";
+    if (unsent.size() >= max_unsent_bytes) return;
+    unsent += "told " + line + "\n";
+    if (unsent.size() >= max_unsent_bytes) unsent += "told (lines are omitted until this output has been read)\n";
   };
   std::optional<Result<Tally>> result;
   io::TaskContext& context = co_await io::current_context();

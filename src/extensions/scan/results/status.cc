@@ -1,5 +1,7 @@
 #include "extensions/scan/results/status.h"
 
+#include <fmt/core.h>
+
 #include <algorithm>
 #include <array>
 #include <iterator>
@@ -53,7 +55,10 @@ class StatusWalk {
   Result<std::optional<Status>> visit(const oci::Digest& digest, int depth) {
     if (!seen_.insert(digest).second) return std::optional<Status>();
     if (depth > max_index_depth || seen_.size() > max_index_manifests) {
-      return std::optional(unfinished(State::failed, "the index has too many manifests or levels"));
+      return std::optional(unfinished(
+          State::failed,
+          fmt::format("the index has more than {} manifests or {} levels; ask for one platform by its digest",
+                      max_index_manifests, max_index_depth)));
     }
     HANSA_TRY(const auto manifest, view_.manifest_record(repository_, digest));
     if (manifest) {

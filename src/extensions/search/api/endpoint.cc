@@ -9,6 +9,7 @@
 #include <utility>
 
 #include "base/assert.h"
+#include "base/strings.h"
 #include "extensions/search/api/queries.h"
 #include "extensions/search/api/schema_text.h"
 #include "extensions/search/graphql/introspection.h"
@@ -163,6 +164,9 @@ io::Task<Result<http::Response>> Endpoint::execute(Call& call, const graphql::Re
   http::Response response = graphql_response(200, {});
   response.body = counted_text(std::move(memory), std::move(writer).finish());
   if (!warning.empty()) response.headers.add("Hansa-Search-Index", std::string(warning));
+  if (const auto omitted = queries.omissions(); !omitted.empty()) {
+    response.headers.add("Hansa-Search-Partial", strings::join(omitted, ", "));
+  }
   co_return response;
 }
 

@@ -33,6 +33,7 @@ class Queries {
   void release() { kept_.reset(); }
   // Returns true if results may lack something that was pushed before open().
   bool is_late() const { return session_ && !session_->is_current(); }
+  std::vector<std::string> omissions() const { return session_ ? session_->omissions() : std::vector<std::string>(); }
 
  private:
   using Answer = io::Task<Result<graphql::Output>>;

@@ -39,6 +39,13 @@ void append_names(std::string& out, const std::vector<std::string>& names) {
   }
 }
 
+// See "Warnings" in the distribution specification.
+void mark_partial(http::Response& response, bool partial) {
+  if (!partial) return;
+  response.headers.add("Warning",
+                       "299 - \"an upstream's list is unavailable or too long; this list may be incomplete\"");
+}
+
 // Appends a JSON array of names to `body` and returns the response. Calls `fetch(page)` until it has `wanted.limit`
 // names or the list ends, and keeps only the serialized text of each page.
 template <class Fetch>
@@ -49,6 +56,7 @@ ResponseTask names_response(const Call& call, std::string body, std::string path
   std::size_t count = 0;
   bool more = false;
   bool stale = false;
+  bool partial = false;
   body += '[';
   do {
     if (count > 0) co_await io::yield();  // A fetch may complete without suspending, so let other requests run.
@@ -56,6 +64,7 @@ ResponseTask names_response(const Call& call, std::string body, std::string path
     HANSA_CO_TRY(const registry::NameList part, co_await fetch(std::move(page)));
     more = part.more;
     stale = stale || part.stale;
+    partial = partial || part.partial;
     if (part.names.empty()) break;
     std::size_t size = body.size() + 2;
     for (const auto& name : part.names) size += name.size() + 3;
@@ -79,6 +88,7 @@ ResponseTask names_response(const Call& call, std::string body, std::string path
     response.body = std::move(body);
   }
   if (more && count > 0) add_next_link(response, path, wanted.limit, wanted.after);
+  mark_partial(response, partial);
   mark_stale(response, stale, call.services.metrics);
   co_return response;
 }
@@ -131,6 +141,7 @@ ResponseTask list_referrers(Call& call) {
       {"schemaVersion", 2}, {"mediaType", oci::media_type::image_index}, {"manifests", std::move(manifests)}};
   auto response = json_response(format_json(body));
   response.headers.set("Content-Type", std::string(oci::media_type::image_index));
+  mark_partial(response, list.partial);
   mark_stale(response, list.stale, call.services.metrics);
   if (filtered) response.headers.add("OCI-Filters-Applied", "artifactType");
   if (list.more && !list.referrers.empty()) {

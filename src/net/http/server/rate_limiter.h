@@ -28,8 +28,8 @@ struct RateLimits {
   bool operator==(const RateLimits&) const = default;
 };
 
-// Counters that are started within one second. Requests that would need a further one pass uncounted, because refusing
-// them would let one client lock out all others.
+// Counters that are started within one second. Beyond them, all further paths of a client share one of as many spare
+// counters. Passing such requests would let a flood switch the limit off, and refusing them would lock out all clients.
 inline constexpr std::size_t max_rate_counters = 65536;
 
 // Thread-safe.
@@ -46,7 +46,6 @@ class RateLimiter {
   using Counters = std::unordered_map<std::size_t, io::MonotonicTime>;
 
   io::MonotonicTime full_at(std::size_t key, io::MonotonicTime now) const HANSA_REQUIRES(mutex_);
-  void store(std::size_t key, io::MonotonicTime time) HANSA_REQUIRES(mutex_);
 
   const RateLimits limits_;
   Mutex mutex_;

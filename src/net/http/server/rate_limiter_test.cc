@@ -38,7 +38,7 @@ TEST(RateLimiter, CountsClientsAndPathsSeparatelyAndMethodsAlsoTogether) {
   EXPECT_EQ(passing(limiter, {}, Method::get, "a", "2001:db8::2"), 0);
 }
 
-TEST(RateLimiter, FullTableLocksNoClientOut) {
+TEST(RateLimiter, FullTableStillLimitsAndLocksNoClientOut) {
   RateLimiter limiter({.rate = 1});
   Request request;
   const auto now = io::MonotonicTime() + std::chrono::hours(1);
@@ -47,7 +47,9 @@ TEST(RateLimiter, FullTableLocksNoClientOut) {
     ASSERT_TRUE(limiter.admit(request, now));
   }
   EXPECT_FALSE(limiter.admit(request, now));
-  EXPECT_EQ(passing(limiter, {}), 20);
+  EXPECT_EQ(passing(limiter, {}), 1);
+  EXPECT_EQ(passing(limiter, {}, Method::get, "b"), 0);
+  EXPECT_EQ(passing(limiter, {}, Method::get, "a", "192.0.2.2"), 1);
 }
 
 }  // namespace
