@@ -10,7 +10,7 @@ function Copies({ result }: { result: PurgeResult }) {
     tags.length > 0 ? tags.join(', ') : pullable ? 'pullable by digest' : 'kept by the history';
   const places = [
     ...result.blobs.map((blob) => `The blob ${shortDigest(blob)}, until it is deleted or collected`),
-    result.truncated && 'Further images',
+    result.truncated && 'Further images or tags',
     result.hiddenImages && 'Images that you may not see',
     ...result.caches.map((site) => `The cache nodes of ${site}`),
     ...result.targets.map((target) => `The replication target ${target}`),

@@ -16,7 +16,10 @@ function RestoreDialog({ namespace, onClose }: NamespaceDialogProps) {
   }
   return (
     <ConfirmDialog title={`Restore ${namespace.name}?`} verb="Restore" action={action} onClose={onClose}>
-      <p>It is {namespace.visibility} again, and its members and robots get their roles back. You can then restore its images under Activity.</p>
+      <p>
+        It is {namespace.visibility} again, and its members and robots get their roles back. You can then restore its
+        images under Activity.
+      </p>
     </ConfirmDialog>
   );
 }
@@ -40,11 +43,16 @@ export function DeletedNamespace({ namespace }: SectionProps) {
   return (
     <div class="card card-body actions spread">
       <p>
-        This namespace was deleted <Time time={namespace.deletedAt} />. It stays closed for the minimum time of the history, and is then removed.
+        This namespace was deleted <Time time={namespace.deletedAt} />. It stays closed for the minimum time of the
+        history, and is then removed.
       </p>
       <div class="actions">
-        <button class="button" onClick={() => open(RestoreDialog, { namespace })}>Restore the namespace</button>
-        <button class="button destructive" onClick={() => open(PurgeDialog, { namespace })}>Purge it now</button>
+        <button class="button" onClick={() => open(RestoreDialog, { namespace })}>
+          Restore the namespace
+        </button>
+        <button class="button destructive" onClick={() => open(PurgeDialog, { namespace })}>
+          Purge it now
+        </button>
       </div>
       {dialog}
     </div>

@@ -64,7 +64,9 @@ function NamespaceView({ namespace, section }: SectionProps & { section: Section
         </div>
       </div>
       {!deletedAt && tabs.length > 1 && <Tabs label="Namespace" tabs={tabs} />}
-      {deletedAt ? <DeletedNamespace namespace={namespace} /> : section.isShown(namespace) ? (
+      {deletedAt ? (
+        <DeletedNamespace namespace={namespace} />
+      ) : section.isShown(namespace) ? (
         <section.View namespace={namespace} />
       ) : (
         <EmptyState icon="lock" title="You may not see this">

@@ -80,8 +80,12 @@ function NamespaceTable({ namespaces }: NamespaceListing) {
           <th scope="col">Namespace</th>
           <th scope="col">Visibility</th>
           <th scope="col">Your role</th>
-<th scope="col" class="number">Images</th>
-<th scope="col" class="number wide-only">History</th>
+          <th scope="col" class="number">
+            Images
+          </th>
+          <th scope="col" class="number wide-only">
+            History
+          </th>
         </tr>
       </thead>
       <tbody>
@@ -95,8 +99,12 @@ function NamespaceTable({ namespaces }: NamespaceListing) {
               <VisibilityBadge visibility={visibility} deletedAt={deletedAt} />
             </td>
             <td>{role}</td>
-<td class="number">{space && <Amount used={space.bytes.tagged + space.bytes.untagged} limit={space.limits.quota?.limit} />}</td>
-<td class="number wide-only">{space && <Amount used={space.bytes.kept} limit={space.limits.history?.limit} />}</td>
+            <td class="number">
+              {space && <Amount used={space.bytes.tagged + space.bytes.untagged} limit={space.limits.quota?.limit} />}
+            </td>
+            <td class="number wide-only">
+              {space && <Amount used={space.bytes.kept} limit={space.limits.history?.limit} />}
+            </td>
           </tr>
         ))}
       </tbody>

@@ -49,7 +49,10 @@ function DeleteNamespaceDialog({ namespace, onClose }: NamespaceDialogProps) {
   }
   return (
     <ConfirmDialog title={`Delete ${namespace.name}?`} verb="Delete" action={action} onClose={onClose}>
-      <p>Its members and robots lose their access. An administrator can restore it within the minimum time of its history, if it has one. Then it is removed with its robots, descriptions and history.</p>
+      <p>
+        Its members and robots lose their access. An administrator can restore it within the minimum time of its
+        history, if it has one. Then it is removed with its robots, descriptions and history.
+      </p>
     </ConfirmDialog>
   );
 }
