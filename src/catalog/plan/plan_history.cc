@@ -248,6 +248,12 @@ class PurgedParts {
     return true;
   }
 
+  // Returns true. The answer of the purge names the part, so that the caller can purge it by its own digest.
+  bool spare_in_doubt(const oci::Digest& part) {
+    set_.spared.insert(part);
+    return true;
+  }
+
   // Also true if there are too many tags to tell, since a pusher can hide one among thousands.
   Result<bool> has_own_tag(const oci::Digest& part) {
     const auto is_own = [&](std::string_view tag) {
@@ -257,7 +263,7 @@ class PurgedParts {
     HANSA_TRY(const auto tags, view_.tags_of(name_, part, max_examined_tags));
     HANSA_TRY(const auto changes, History(view_).changes_keeping(name_, part, max_examined_tags));
     HANSA_CHECK(count_rows(tags.size() + changes.size()));
-    if (std::max(tags.size(), changes.size()) == max_examined_tags) return true;
+    if (std::max(tags.size(), changes.size()) == max_examined_tags) return spare_in_doubt(part);
     return std::ranges::any_of(tags, is_own, &oci::Tag::text) || std::ranges::any_of(changes, is_own, &ChangeRow::name);
   }
 
@@ -279,7 +285,7 @@ class PurgedParts {
     if (subject && !note_owner(*subject, part)) return true;
     HANSA_TRY(const auto users, History(view_).users_of(part, &name_, max_examined_owners));
     HANSA_CHECK(count_rows(users.size()));
-    if (users.size() == max_examined_owners) return true;
+    if (users.size() == max_examined_owners) return spare_in_doubt(part);
     for (const ParentName& user : users) {
       if (note_owner(user.digest, part)) continue;
       if (!is_needed_.contains(user.digest)) {

@@ -136,6 +136,7 @@ TEST_F(TagHistoryTest, FloodOfAttachmentTagsNeitherHidesATagFromAPurgeNorStopsIt
   put("app", "good", image({}), {"v1"});
   put("app", "bait", testing::index(children), {"v1"});
   EXPECT_FALSE(concerned("bait").parts.contains(digest("good")));
+  EXPECT_TRUE(concerned("bait").spared.contains(digest("good")));
 }
 
 TEST_F(TagHistoryTest, NewIndexDoesNotMakePurgedContentKeptAgain) {

@@ -74,6 +74,7 @@ class Remains {
       return {};
     }
     HANSA_TRY(const auto tags, view_.tags_of(image.repository, image.digest, max_named_tags));
+    if (tags.size() == max_named_tags) answer["truncated"] = true;
     answer["images"].push_back({{"repository", image.repository.text()},
                                 {"digest", image.digest.text()},
                                 {"tags", json_of(tags)},

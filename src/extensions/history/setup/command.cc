@@ -241,7 +241,7 @@ void print_remaining_copies(const Json& answer) {
     std::printf("  image %s@%s (%s), which has %s\n", json_string(image, "repository").c_str(),
                 json_string(image, "digest").c_str(), state.c_str(), short_digest(image, "shares").c_str());
   }
-  if (json_flag(answer, "truncated")) std::puts("  further images");
+  if (json_flag(answer, "truncated")) std::puts("  further images or tags");
   if (json_flag(answer, "hiddenImages")) std::puts("  images that you may not see; ask an administrator");
   for (const std::string& site : json_strings(answer, "caches")) std::printf("  the cache nodes of %s\n", site.c_str());
   for (const std::string& url : json_strings(answer, "targets"))
