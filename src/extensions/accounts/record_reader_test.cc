@@ -14,6 +14,7 @@
 #include "catalog/testing/unreliable_store.h"
 #include "extensions/accounts/accounts.h"
 #include "extensions/accounts/testing/one_peer.h"
+#include "extensions/accounts/stored.h"
 
 namespace hansa::accounts {
 namespace {
@@ -68,6 +69,25 @@ TEST_F(Outage, ALogoutThatAPeerReportedStillHoldsWhenThePeerIsGone) {
   const auto found = find(id);
   ASSERT_FALSE(found);
   EXPECT_EQ(found.error().code, ErrorCode::unavailable);
+}
+
+TEST_F(Outage, ALogoutStillHoldsAfterMoreDeletionsThanAreRemembered) {
+  ASSERT_TRUE(run(current.sessions().revoke(id, "")));
+  std::vector<std::string> others;
+  for (std::size_t i = 0; i < max_reported_deletions; ++i) others.push_back("other" + std::to_string(i));
+  const auto plan = [](const catalog::Planning& planning, std::span<const std::string> ids, std::size_t&) {
+    meta::Commit commit = empty_commit(planning);
+    for (const std::string& other : ids) {
+      commit.compares.push_back({.key = keys::session(other), .equals = 0});
+      put_record(commit, keys::session(other), SessionRecord{});
+    }
+    return plan_of(std::move(commit));
+  };
+  ASSERT_TRUE(run(add_in_batches<std::string>(*local.catalog, others, 100, plan)));
+  EXPECT_FALSE(find(id).value());
+  for (const std::string& other : others) ASSERT_FALSE(find(other).value());
+  peer.reachable = false;
+  EXPECT_FALSE(find(id).has_value());
 }
 
 TEST_F(Outage, AFailedBarrierIsNotOfferedToTheRestOfTheRequest) {
