@@ -1,8 +1,6 @@
 """Tests that access which has ended, or will end, stays so, and that the commands and the audit log say it."""
 import http.client
 import json
-import socket
-import struct
 import time
 
 import bucket_testing as bt
@@ -128,18 +126,14 @@ class SlowCommits(Case, bt.TestCase):
         proxy, audit = self.proxy(), self.directory / 'audit.log'
         url = self.start(self.store.config(proxy.url) | {'log': {'audit': str(audit)}, 'extensions': {'trust': {'cosign': True}}})
         nt.create_namespace(url, 'team')
-        for action, key, path, body in [('robot_created', b'account/robot/', ROBOTS, json.dumps({'name': 'ci', 'role': 'reader'})),
-                                        ('api_key_created', b'account/key/', '/zot/auth/apikey', '{}'),
-                                        ('trust_key_added', b'trust/key/', tt.COSIGN, tt.public_pem(tt.new_key()))]:
+        changes = {'robot_created': (ROBOTS, json.dumps({'name': 'ci', 'role': 'reader'})),
+                   'api_key_created': ('/zot/auth/apikey', '{}'), 'trust_key_added': (tt.COSIGN, tt.public_pem(tt.new_key()))}
+        for action, (path, body) in changes.items():
             connection = self.connect()
-
-            def leave_during_commit(handler, request):
-                if key in handler.body and connection.sock:
-                    connection.sock.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, struct.pack('ii', 1, 0))
-                    connection.close()
-                    time.sleep(1.5)  # This makes the commit slow.
-                store_proxy.Handler.relay(handler, request)
-            with proxy.failing(leave_during_commit):
+            with proxy.failing(store_proxy.only(lambda request: request.kind == 'PUT', store_proxy.hang)):
+                first = len(proxy.requests)
                 connection.request('POST', path, body, ROOT)
-                ht.wait_for(lambda: action in audit.read_text(), 30, f'the audit log has {action}')
-            self.assertIsNone(connection.sock)
+                ht.wait_for(lambda: any(request.kind == 'PUT' for request in proxy.requests[first:]), 60, 'the commit is sent')
+                connection.close()
+                time.sleep(3.5)  # The server cancels a request 1 s after its client has left.
+            ht.wait_for(lambda: action in audit.read_text(), 20, f'the audit log has {action}')
