@@ -13,8 +13,8 @@
 #include "catalog/testing/fixture.h"
 #include "catalog/testing/unreliable_store.h"
 #include "extensions/accounts/accounts.h"
-#include "extensions/accounts/testing/one_peer.h"
 #include "extensions/accounts/stored.h"
+#include "extensions/accounts/testing/one_peer.h"
 
 namespace hansa::accounts {
 namespace {
