@@ -63,7 +63,7 @@ class OfImages:
 
 
 class OfKeptContent(OfImages):
-    settings = Disk.settings | {'extensions': {'history': {'enable': True, 'keepContentFor': '336h'}}}
+    settings = Disk.settings | {'extensions': {'history': {'keepContentFor': '336h'}}}
 
     def fill(self):
         with contextlib.suppress(fr.Refused):
@@ -76,8 +76,9 @@ class OfKeptContent(OfImages):
 
 
 class OfOneUpload:
-    """The client of a layer that is larger than the disk gives up. Nobody has to do anything."""
+    """The client of a layer that is larger than the disk gives up. The operator need not act."""
     health_when_full, layer_size = 'healthy', 2 * sd.MIB
+    settings = {}  # A short gcDelay would let the upload expire.
 
     def fill(self):
         response = sd.upload_zeros(self.members[0].url, 'other/huge', self.mib)
