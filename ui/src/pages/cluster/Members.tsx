@@ -108,7 +108,13 @@ export function Members() {
           {status.cache_nodes && <CacheNodes nodes={status.cache_nodes} />}
           <Throughput status={status} />
           {!status.bucket && <Replication status={status} />}
-{status.space && (<Card title="Space" id="space"><div class="card-body"><SpaceFacts space={status.space} /></div></Card>)}
+          {status.space && (
+            <Card title="Space" id="space">
+              <div class="card-body">
+                <SpaceFacts space={status.space} />
+              </div>
+            </Card>
+          )}
           <Metadata status={status} />
         </div>
       )}

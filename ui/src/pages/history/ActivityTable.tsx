@@ -44,7 +44,9 @@ function Subject({ entry, change, withScope }: { entry: ActivityEntry; change?: 
   const hidden = change.tags.length - maxShownTags;
   return (
     <>
-      {change.tags.slice(0, maxShownTags).join(', ') || <span class="quiet">{change.subject ? `attachment of ${shortDigest(change.subject)}` : 'untagged image'}</span>}
+      {change.tags.slice(0, maxShownTags).join(', ') || (
+        <span class="quiet">{change.subject ? `attachment of ${shortDigest(change.subject)}` : 'untagged image'}</span>
+      )}
       {hidden > 0 && ` and ${hidden} more`}
       {withScope && (
         <Link class="detail" to={paths.history(entry.scope)}>

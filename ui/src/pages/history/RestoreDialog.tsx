@@ -60,10 +60,13 @@ function Outcomes({ result, tense }: { result: RestoreResult; tense: 'planned' |
               </span>
               {item.attachments?.map(({ digest, artifactType, restored }) => (
                 <span class="detail" key={digest}>
-                  {restored ? 'With the attachment' : 'Without the deleted attachment'} <code title={digest}>{shortDigest(digest)}</code> {artifactType}
+                  {restored ? 'With the attachment' : 'Without the deleted attachment'}{' '}
+                  <code title={digest}>{shortDigest(digest)}</code> {artifactType}
                 </span>
               ))}
-              {item.moreAttachments && <span class="detail">and {counted(item.moreAttachments, 'other attachment')}</span>}
+              {item.moreAttachments && (
+                <span class="detail">and {counted(item.moreAttachments, 'other attachment')}</span>
+              )}
             </li>
           ))}
           {rows.length > maxListedItems && <li class="quiet">and {counted(rows.length - maxListedItems, 'other')}</li>}

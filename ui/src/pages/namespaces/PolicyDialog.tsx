@@ -2,7 +2,15 @@ import { useRef, useState } from 'preact/hooks';
 import { changeNamespace, previewRetention, type RetentionPreview } from '../../api/namespaces';
 import { FormDialog } from '../../components/Form';
 import { Icon } from '../../components/Icon';
-import { edited, keepRulesOf, keepShape, placeOfNewPolicy, policyShape, replaced, type Entry } from '../../model/restrictions';
+import {
+  edited,
+  keepRulesOf,
+  keepShape,
+  placeOfNewPolicy,
+  policyShape,
+  replaced,
+  type Entry,
+} from '../../model/restrictions';
 import { fieldsOf, repositoriesHelp } from './entries';
 import type { NamespaceDialogProps } from './parts';
 import { Preview } from './Preview';
@@ -66,7 +74,9 @@ export function PolicyDialog({ namespace, index, onClose }: NamespaceDialogProps
       ...edited(policy, policyShape, fields, path),
       keepTags: keepTags.length > 0 ? keepTags : undefined,
     };
-    const retention = isNew ? [...policies.slice(0, place), entry, ...policies.slice(place)] : replaced(policies, index, entry);
+    const retention = isNew
+      ? [...policies.slice(0, place), entry, ...policies.slice(place)]
+      : replaced(policies, index, entry);
     // The form may have been edited while the preview was loading.
     const json = JSON.stringify(retention);
     if (shown?.json !== json) return setShown({ json, preview: await previewRetention(namespace.name, retention) });
