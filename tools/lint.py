@@ -8,6 +8,8 @@ import pathlib
 import re
 import sys
 
+import documented_limits
+
 ROOT = pathlib.Path(__file__).resolve().parent.parent
 MAX_FILE_LINES, MAX_FUNCTION_LINES = 500, 70  # Lines that hold only a comment do not count.
 MAX_LINE_WIDTH = 120
@@ -215,6 +217,7 @@ def all_problems():
     yield from unused_headers(sources)
     yield from undefined_tags(texts)
     yield from broken_links(texts)
+    yield from documented_limits.problems(texts[documented_limits.PAGE], sources)
 
 
 def main():

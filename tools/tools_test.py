@@ -4,6 +4,7 @@ import subprocess
 
 import pytest
 
+import documented_limits
 import fuzz
 import lint
 import seeds
@@ -27,6 +28,15 @@ def script(path, text):
 def test_fuzzing_fails_only_on_a_finding(tmp_path, status, passes):
     script(tmp_path / 'build/fuzz/one_fuzz', f'echo stat::number_of_executed_units: 1000; exit {status}')
     assert fuzz.fuzz(fuzz.Target(tmp_path, 'one', ['a/parser']), 2) == passes
+
+
+@pytest.mark.parametrize('text, name, passes', [
+    ('4 MiB', 'size', True), ('4 KiB', 'size', False), ('8 MiB', 'twice', True), ('2 minutes', 'wait', True),
+    ('10,000', 'count', True), ('10,001', 'count', False), ('1', 'renamed', False)])
+def test_a_documented_limit_must_equal_its_constant(text, name, passes):
+    sources = {'src/a.h': ['int size = 4 * MiB;', 'int twice = 2 * a::size;', "int count = 10'000;",
+                           'Duration wait = std::chrono::seconds(120);']}
+    assert any(documented_limits.problems([f'[{text}](../../src/a.h#{name})'], sources)) != passes
 
 
 def test_a_seed_that_crashes_the_simulator_is_reported_and_the_others_still_run(tmp_path, capsys):

@@ -17,8 +17,7 @@ PEOPLE = f'ou=people,{SUFFIX}'
 ROOT_DN, ROOT_PASSWORD = f'cn=root,{SUFFIX}', 'root-password'
 SEARCHER_DN, SEARCHER_PASSWORD = f'cn=searcher,{SUFFIX}', 'searcher-password'
 
-# bind_anon_dn makes a bind with a name and an empty password succeed, as it does in Active Directory. The option
-# range= lets a test store an attribute under the name that Active Directory gives to the start of a long list.
+# bind_anon_dn makes a bind with a name and an empty password succeed, as it does in Active Directory.
 CONFIGURATION = '''
 include /etc/ldap/schema/core.schema
 include /etc/ldap/schema/cosine.schema
@@ -27,7 +26,6 @@ modulepath /usr/lib/ldap
 moduleload back_mdb
 moduleload memberof
 allow bind_anon_dn
-attributeoptions range=
 threads 4
 TLSCertificateFile {tls.cert}
 TLSCertificateKeyFile {tls.key}

@@ -1,7 +1,12 @@
 """Tests what real directories, providers and token servers need, and the limits of keys and anonymous tokens."""
+import contextlib
 import datetime
 import json
+import select
 import signal
+import socket
+import socketserver
+import threading
 
 import bucket_testing as bt
 import hansa_testing as ht
@@ -21,6 +26,23 @@ def readable_by(*groups):
 
 def url_of(server):
     return f'http://localhost:{server.port}'
+
+
+@contextlib.contextmanager
+def rewriting_proxy(port, old, new):
+    """Yields the port of a proxy for `port` that replaces bytes within short messages."""
+    class Handler(socketserver.BaseRequestHandler):
+        def handle(self):
+            with socket.create_connection(('127.0.0.1', port)) as target:
+                other = {self.request: target, target: self.request}
+                while data := (ready := select.select(list(other), [], [])[0][0]).recv(65536):
+                    other[ready].sendall(data.replace(old, new))
+
+    with socketserver.ThreadingTCPServer(('127.0.0.1', 0), Handler) as proxy:
+        proxy.daemon_threads = True
+        threading.Thread(target=proxy.serve_forever, daemon=True).start()
+        yield proxy.server_address[1]
+        proxy.shutdown()
 
 
 class Directory(ht.TestCase):
@@ -52,8 +74,10 @@ class Directory(ht.TestCase):
         self.assertEqual(server.request('GET', TAGS, user='ann:word').status, 404)
 
     def test_a_list_of_groups_that_the_server_has_cut_is_refused(self):
-        self.ldap.modify(slapd.person('eve', 'word', extra='description;range=0-0: first'))
-        server = self.server(config={'http': {'auth': {'ldap': self.ldap.config(userGroupAttribute='description')}}})
+        self.ldap.modify(slapd.person('eve', 'word', extra='description;lang-part: first'))
+        # slapd cannot store the name that Active Directory gives to the start of a long list.
+        port = self.enterContext(rewriting_proxy(self.ldap.port, b';lang-part', b';range=0-0'))
+        server = self.server(config={'http': {'auth': {'ldap': self.ldap.config(port=port, userGroupAttribute='description')}}})
         self.assertEqual(server.request('GET', TAGS, user='eve:word').status, 503)
         self.assertIn('only some groups of eve; set groupBaseDN', server.complete_log())
         pt.reload(server, {'http': {'auth': {'ldap': {'groupBaseDN': GROUPS}}}})
