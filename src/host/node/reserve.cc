@@ -151,4 +151,8 @@ bool Reserve::is_needed() {
   return is_out_of_space(written);
 }
 
+std::unique_ptr<io::Disk> with_reserve(io::Disk& disk, Reserve& reserve, std::set<std::string> paths) {
+  return std::make_unique<DiskWithReserve>(disk, reserve, std::move(paths));
+}
+
 }  // namespace hansa::node
