@@ -389,6 +389,17 @@ class Faults(Case):
         away = pm.wait_status(self.east.config_file, lambda now: now['error'], 'away')
         self.assertEqual((away['replicated'], away['pending'], away['failed']), (0, 4, 0))
 
+    def test_the_tags_of_a_backlog_arrive_in_the_order_of_their_pushes(self):
+        self.start()
+        tags = [f'b{number}' for number in range(1, 13)]
+        with self.away():
+            for tag in tags:
+                push(self.east, 'app', tag, *[os.urandom(1000) for _ in range(6 if tag == 'b9' else 1)])
+                pm.wait_status(self.east.config_file, lambda status: status['error'])
+        self.arrive()
+        entries = json.loads(self.west.request('GET', '/v2/_hansa/activity').body)['entries']
+        self.assertEqual([entry['changes'][0]['tags'][0] for entry in entries], tags[::-1])
+
     def test_a_proxy_that_answers_404_to_everything_loses_no_delete(self):
         self.start(deletes=True)
         for tag in ('v1', 'v2'):
