@@ -11,6 +11,7 @@ import pytest
 import bucket_testing as bt
 import cluster_testing as ct
 import hansa_testing as ht
+import trust_testing as tt
 from rolling_client import Client
 
 CURRENT = ht.BINARY.resolve()
@@ -21,6 +22,10 @@ SETTINGS = {'cluster': {'stopDelay': '2s'}, 'extensions': {'search': {'enable': 
 
 def version_of(program):
     return ht.run(program, 'version').stdout.split()[1]
+
+
+def is_folded(cluster):
+    return not cluster.etcd_range(ct.PREFIX + b'pulls/')
 
 
 @pytest.mark.slow
@@ -91,6 +96,69 @@ class RollingUpgrade(ct.TestCase):
             reader.close()
         print(f'{sum(client.done for client in clients)} images, the slowest request took '
               f'{max(client.slowest for client in clients):.1f} s')
+
+
+@pytest.mark.slow
+@pytest.mark.skipif(PREVIOUS == CURRENT, reason='needs HANSA_PREVIOUS_BINARY')
+class PulledImages(ct.TestCase):
+    """Format 2 records only some of these pulls. The rule keeps just what was pulled in the last 70 minutes."""
+    used = sorted(f'used{number}' for number in range(2000))
+    settings = {'storage': {'gc': False, 'gcDelay': '16s',
+                            'retention': {'policies': [{'repositories': ['**'], 'keepTags': [{'pulledWithin': '1ms'}]}]}},
+                'extensions': {'search': {'enable': True}}}
+    replace = RollingUpgrade.replace
+
+    def test_none_is_removed_by_an_upgrade_a_roll_back_or_a_restore(self):
+        cluster = ct.DisposableCluster(self.directory / 'cluster', extra=self.settings)
+        self.addCleanup(cluster.stop)
+        cluster.tool.program = PREVIOUS
+        cluster.begin()
+        first = cluster.nodes[0]
+        client = cluster.clients(60.0)[0]
+        self.addCleanup(client.close)
+        self.push(client, self.used)
+        self.pull(client)
+        self.replace(cluster, first, PREVIOUS)  # It commits its pulls as it stops.
+        cluster.wait(lambda: is_folded(cluster), 300, 'the previous version folds the pulls', pause=1)
+        ht.run(PREVIOUS, 'backup', self.directory / 'backup', first.config)
+        for node, program in [(first, CURRENT), (first, PREVIOUS), *((node, CURRENT) for node in cluster.nodes)]:
+            self.replace(cluster, node, program)
+            client.close()
+            self.assertEqual(self.collect(client, node.config, program), self.used)
+        cluster.hansa('cluster', 'raise-format', first.config)
+        self.check_retention(client, first.config)
+        before = self.downloads(client)
+        self.pull(client)
+        cluster.wait(lambda: self.downloads(client) == before + len(self.used) and is_folded(cluster), 300,
+                     'every pull is folded', pause=1)
+        self.assertEqual(self.downloads(client), before + len(self.used))
+
+        restored = ht.Server(self.directory / 'restored', config=self.settings)
+        restored.config_file.write_text(json.dumps(restored.config))
+        bt.hansa(restored, 'restore', self.directory / 'backup')
+        with restored:
+            self.check_retention(restored, restored.config_file)
+
+    def push(self, client, tags):
+        client.push_blob('app', b'{}')
+        for tag in tags:
+            client.push_manifest('app', tag, ct.manifest_of(b'{}', [], annotations={'tag': tag}))
+
+    def pull(self, client):
+        for tag in self.used:
+            self.assertIsNotNone(client.tag('app', tag)[0])
+
+    def downloads(self, client):
+        return tt.query(client, 'Repository(name: "app") {DownloadCount}')['DownloadCount']
+
+    def collect(self, client, config, program=CURRENT):
+        ht.run(program, 'gc', config)
+        return json.loads(client.request('GET', '/v2/app/tags/list').body)['tags']
+
+    def check_retention(self, client, config):
+        self.push(client, ['idle'])
+        ht.wait_for(lambda: 'idle' not in self.collect(client, config), 120, 'the removal of a tag that was never pulled')
+        self.assertEqual(self.collect(client, config), self.used)
 
 
 class Formats(ht.TestCase):

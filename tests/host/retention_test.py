@@ -55,3 +55,21 @@ class Retention(ht.TestCase):
         server, _ = self.serving([])
         server.stop()
         self.assertIn('no server is running', self.gc(server, code=1))
+
+
+class Pulls(ht.TestCase):
+    def test_hundreds_of_images_that_were_just_pulled_stay_and_the_others_go(self):
+        policy = {'repositories': ['**'], 'keepTags': [{'pulledWithin': '1ms'}]}  # A pull counts for 70 minutes more.
+        server = self.server(config={'storage': {'gc': False, 'gcDelay': '4s', 'retention': {'policies': [policy]}}})
+        image = json.loads(server.request('GET', f'/v2/{NAME}/manifests/{server.push_image(NAME, "used")}').body)
+        used = [f'used{number}' for number in range(450)]
+        for tag in [*used, 'idle']:
+            server.push_manifest(NAME, tag, image | {'annotations': {'tag': tag}})
+        for tag in used:
+            self.assertEqual(server.request('GET', f'/v2/{NAME}/manifests/{tag}').status, 200)
+
+        def collect():
+            ht.run(ht.BINARY, 'gc', server.config_file)
+            return json.loads(server.request('GET', f'/v2/{NAME}/tags/list').body)['tags']
+        ht.wait_for(lambda: 'idle' not in collect(), 60, 'the removal of the tag that was never pulled')
+        self.assertEqual(collect(), sorted(['used', *used]))

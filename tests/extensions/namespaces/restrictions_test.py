@@ -190,6 +190,48 @@ class OneNode(ht.TestCase):
                          [201, 403, 201, 201])
         self.assertEqual(ok(self.url, 'POST', f'{NAMESPACES}/team/retention-preview', {})['kept'], 2)
 
+    def test_apply_refuses_the_hidden_rules_about_which_verify_warns(self):
+        self.start()
+        file, checked = self.directory / 'teams.json', self.directory / 'checked.json'
+
+        def tags(*patterns):
+            return [{'repositories': ['**'], 'keepTags': [{'patterns': [one] if one else [], 'pushedWithin': '5s'} for one in patterns]}]
+        for policies, field in [
+                (tags(None, '^prod-'), '[0].keepTags[1]'), (tags('v*', '^prod-'), '[0].keepTags[1]'),
+                (tags('^v', '^v1'), '[0].keepTags[1].patterns'), (tags('^v') + tags('^w'), '[1].repositories'),
+                ([{'repositories': ['a*']}, {'repositories': ['app']}], '[1].repositories'),
+                (tags('^v1', '^v', '^v?2', '^v3|x', '^[0-9]*$', None), None)]:
+            with self.subTest(str(policies)):
+                file.write_text(json.dumps({'namespaces': [{'name': 'team', 'retention': policies}]}))
+                storage = self.node.config['storage'] | {'retention': {'policies': policies}}
+                checked.write_text(json.dumps(self.node.config | {'storage': storage}))
+                applied = ht.run(ht.BINARY, 'apply', '-f', file, self.node.config_file, check=False)
+                self.assertEqual(applied.returncode != 0, bool(field), applied.stderr)
+                for ran in (applied, ht.run(ht.BINARY, 'verify', checked)):
+                    self.assertEqual('has no effect' in ran.stdout + ran.stderr, bool(field))
+                    self.assertIn(field or '', ran.stdout + ran.stderr)
+
+    def test_collision_detection_of_the_file_holds_in_a_namespace(self):
+        self.start(http={'accessControl': {'repositories': {'**': {'defaultPolicy': ['read', 'detectManifestCollision']}}}})
+        [digest] = {nt.push(self.url, 'team/app', tag) for tag in ('t1', 'prod')}
+        for credential in (OWNER, nt.create_robot(self.url, 'team', 'ci', 'maintainer')):
+            self.assertEqual(call(self.url, 'DELETE', f'/v2/team/app/manifests/{digest}', credential=credential).status, 409)
+
+    def test_attachments_go_with_their_image_and_a_repository_of_signatures_stays(self):
+        self.start(storage={'gcDelay': '4s', 'gcInterval': '1s'})
+        digest = nt.push(self.url, 'team/app', 'old')
+        signature = digest.replace(':', '-') + '.sig'
+        image = lt.request('GET', f'{self.url}/v2/team/app/manifests/old', ROOT).body
+        sbom = json.dumps(json.loads(image) | {'subject': ht.descriptor(ht.OCI_MANIFEST, image)}).encode()
+        for repository in ('team/signatures', 'team/app'):
+            nt.push(self.url, repository, signature, blob=b'signature')
+            self.node.push_blob(repository, b'{}', user='root:root-secret')
+            self.node.push_manifest(repository, ht.sha256(sbom), sbom, user='root:root-secret')
+        self.assertEqual(change(self.url, 'team', retention=KEEP_TWO).status, 200)
+        ht.wait_for(lambda: 'team/app' not in ok(self.url, 'GET', '/v2/_catalog')['repositories'], 60, 'an empty repository')
+        for reference in (signature, ht.sha256(sbom)):
+            ok(self.url, 'GET', f'/v2/team/signatures/manifests/{reference}')
+
     def test_a_signature_rule_is_met_by_signing_and_outlasts_the_configuration_of_trust(self):
         self.start(extensions={'trust': {'enable': True, 'cosign': True}})
         self.assertEqual(change(self.url, 'team', rules=[{'requireSignature': True}]).status, 200)
