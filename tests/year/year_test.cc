@@ -37,6 +37,7 @@ constexpr int days_per_week = 7;
 constexpr int days_per_month = 30;
 constexpr int day_of_the_mistake = 12;  // The first one hits build-8 to build-12, whose names sort in another order.
 constexpr int days_per_branch = 4;
+constexpr int bytes_per_checksum_byte = 1000;  // At least. A large blob has a file of checksums beside it.
 
 struct Team {
   std::string name;
@@ -105,8 +106,8 @@ class Year : public ::testing::Test {
     collect_at(20h);
     check_images();
     stored.push_back(bytes_in("/data/blobs"));
-    EXPECT_LE(stored.back(), model_.bytes_of([this](const Image& one) { return may_be_stored(one, day); }))
-        << "the stored bytes do not level off";
+    const std::uint64_t allowed = model_.bytes_of([this](const Image& one) { return may_be_stored(one, day); });
+    EXPECT_LE(stored.back(), allowed + allowed / bytes_per_checksum_byte) << "the stored bytes do not level off";
     wait_until(24h);
   }
 
