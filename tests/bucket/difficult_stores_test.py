@@ -11,6 +11,7 @@ import pytest
 import bucket_testing as bt
 import cluster_testing as ct
 import hansa_testing as ht
+import small_disks as sd
 import store_proxy
 import store_servers
 
@@ -77,6 +78,22 @@ class Throttling(bt.TestCase):
         with concurrent.futures.ThreadPoolExecutor() as pool:
             for upload in [pool.submit(self.upload_through, name, *step) for name, step in steps.items()]:
                 upload.result()
+
+
+class FullLocalDisk(bt.TestCase):
+    def test_every_start_serves_pulls_and_deletes(self):
+        disk = sd.tmpfs(self, self.directory / 'disk', 24)
+        server = self.server(root=disk / 'root', config=self.store.config())
+        images = [bt.client(server).push_image('app', f'v{number}') for number in range(2)]
+        for number, image in enumerate(images):
+            server.stop()
+            sd.take_blocks(disk)
+            sd.take_inodes(disk)
+            server.start()
+            bt.pull(bt.client(server), 'app', f'v{number}', image)
+            self.assertEqual(server.request('DELETE', f'/v2/app/manifests/{image[0]}').status, 202)
+        sd.give_back(disk)
+        bt.client(server).push_image('app', 'after')
 
 
 class StartDuringAnOutage(bt.TestCase):

@@ -85,6 +85,7 @@ io::Task<Result<std::vector<catalog::ReplicaReceipt>>> QuorumWriter::replicate(
   HANSA_CO_TRY(Quorum quorum, begin_quorum());
   if (quorum.is_complete()) co_return receipts;
   std::string failures;
+  bool only_full_disks = true;
   auto targets = selector_.write_targets(digest);
   quorum.keep_other_zones(targets);
   // With `replicas: R` the placement decides, because a replica elsewhere would have to be moved later.
@@ -114,8 +115,13 @@ io::Task<Result<std::vector<catalog::ReplicaReceipt>>> QuorumWriter::replicate(
     ports_.log.warn("failed to replicate a blob to a peer",
                     {{"node", member.id.value()}, {"digest", digest.text()}, {"error", error}});
     append_failure(failures, member.id, error);
+    only_full_disks = only_full_disks && !receipt && receipt.error().code == ErrorCode::out_of_space;
   }
   if (quorum.is_complete()) co_return receipts;
+  if (only_full_disks && !failures.empty()) {  // Trying again does not help, so the client needs the advice of a 507.
+    co_return make_error(ErrorCode::out_of_space, Subject::blob,
+                         "no other member has space for a replica of " + digest.text() + failures);
+  }
   const std::uint64_t stored = receipts.size() - 1;
   co_return make_error(
       ErrorCode::unavailable, Subject::blob,
