@@ -275,8 +275,8 @@ Result<void> draft_tag(const Planning& planning, const ManifestPut& put, const s
   if (put.from_history && !oci::subject_of(tag.text(), put.digest) && !mutant(Mutant::restored_tag_is_newest)) {
     HANSA_TRY(const PushOrder order, former_order(planning.view, put.repository, put.digest, tag));
     set_push_order(record, order);
-    set_history_restore_revision(record, planning.view.revision() + 1);
   }
+  if (put.from_history) set_history_restore_revision(record, planning.view.revision() + 1);
   const bool unchecked = (mutant(Mutant::tag_not_compared) && mod != 0) || mutant(Mutant::nemesis_control);
   if (!unchecked) draft.same(key, mod);
   draft.put(key, encode(record));

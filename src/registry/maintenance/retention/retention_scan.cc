@@ -14,6 +14,7 @@
 #include "base/oci/version.h"
 #include "catalog/records/backup_records.h"
 #include "catalog/records/mirror_records.h"
+#include "catalog/records/push_order.h"
 #include "registry/maintenance/retention/last_pulls.h"
 
 namespace hansa::maintenance {
@@ -43,7 +44,9 @@ Result<bool> has_lost_subject(catalog::Snapshot& view, const oci::RepositoryName
   if (!gone || (!gone->record.manifest.upstream.empty() && entry.record.upstream.empty())) return false;
   const catalog::Revision deleted = gone->record.deleted_at(gone->mod);
   HANSA_TRY(const std::int64_t age, view.measured_age(deleted));
-  return deleted > entry.mod && (gone->record.swept || std::chrono::milliseconds(age) >= grace);
+  // A restore to a time between the removals of an image and of its signature brings back only the signature.
+  const bool was_attached = deleted > entry.mod || catalog::history_restore_revision(entry.record) != 0;
+  return was_attached && (gone->record.swept || std::chrono::milliseconds(age) >= grace);
 }
 
 class TagScan {
