@@ -115,6 +115,7 @@ class ClusterFullOfOneUpload(OfOneUpload, ClusterDisks, ct.TestCase):
     pass
 
 
+@pytest.mark.slow
 class ClusterFilledByAnotherProgram(ClusterDisks, ct.TestCase):
     def take_all_space(self):
         for disk in self.disks:

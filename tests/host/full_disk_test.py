@@ -113,11 +113,11 @@ class FullDisk(DiskCase):
     def check_starts(self, take, cause, has_reserve):
         """Restarts a server several times, while another program takes whatever it frees."""
         features = {'search': {'enable': True}, 'ui': {'enable': True}, 'trust': {'enable': True, 'cosign': True}}
-        server, images = self.small_server(mib=64, config={'extensions': features}), {}
+        server, images = self.small_server(mib=128, config={'extensions': features}), {}
         for number in range(5):
             self.push(server, f'v{number}', 1000, images)
         reserve = server.root / 'reserve'
-        ht.wait_for(lambda: reserve.exists() and reserve.stat().st_size == MIB, 30, 'the reserve is complete')
+        ht.wait_for(lambda: reserve.exists() and reserve.stat().st_size == 2 * MIB, 30, 'the reserve is complete')
 
         def is_found():
             query = json.dumps({'query': '{ImageList(repo: "team/app") {Results {Tag}}}'})

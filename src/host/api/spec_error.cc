@@ -132,7 +132,7 @@ namespace {
 std::string description_of(const Error& error, int status) {
   if (status == 500) return "the server's log has the details of this error";
   if (error.code == ErrorCode::out_of_space && error.subject == Subject::file) {
-    return "the registry's disk is full, so pushes fail; pulls and deletes still work. Ask the administrator to free "
+    return "the registry's disk is full, so this write failed; pulls still work. Ask the administrator to free "
            "space; the server's log names the file (" +
            without_paths(error.message) + ")";
   }

@@ -50,6 +50,9 @@ std::string MemberHealth::peers_error() const {
 }
 
 std::string MemberHealth::first_wait(const cluster::Condition& own, io::Duration uptime) {
+  // A full disk may prevent the registration and the start of etcd for long. The comparison with the peers then decides,
+  // so that members whose disks are all full still get pulls.
+  if (own.lacks(cluster::Ability::write_view) && !ports_.on_filled) return {};
   if (!ports_.registered() && !own.lacks(cluster::Ability::read_metadata)) return "is registering with the cluster";
   if (ports_.voter) {
     const OwnVoter voter = ports_.voter();
