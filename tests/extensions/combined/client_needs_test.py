@@ -15,6 +15,13 @@ class Responses(ht.TestCase):
                                                     f'docker://{server.name}/app:v1')
         self.assertIn('maxRepoBytes', error)
 
+    def test_skopeo_prints_why_a_quota_ends_an_upload_that_it_is_still_sending(self):
+        server = self.server(config={'storage': {'maxRepoBytes': 1 << 20}})
+        ht.make_layout(self.directory / 'layout', layers=1, files=1, file_size=30 << 20)
+        error = tools.Tools(self.directory).refusal('skopeo', 'copy', '--dest-tls-verify=false', f'oci:{self.directory}/layout:v1',
+                                                    f'docker://{server.name}/app:v1')
+        self.assertIn('the blob is larger than the quota', error)
+
     def test_the_message_of_an_error_has_its_reason(self):
         server = self.server()
         for method, path, body in [('GET', 'manifests/missing', None), ('PUT', 'manifests/v1', b'{'), ('GET', 'blobs/md5:1', None)]:
