@@ -143,7 +143,8 @@ class Damage(bt.TestCase):
 class Providers(bt.TestCase):
     def check_two_nodes(self, config):
         """Pushes a small image and a blob of several parts to one node, and pulls them from the other."""
-        one, two = self.cluster(config, nodes=2).clients(120.0)
+        cluster = self.cluster(config, nodes=2)
+        one, two = cluster.clients(120.0)
         image = one.push_image('app', 'v1')
         large = os.urandom(11 * bt.MIB)
         path = bt.path_of(one.expect(202, 'PATCH', bt.begin_upload(one, 'app'), large, ht.OCTETS))
@@ -152,6 +153,7 @@ class Providers(bt.TestCase):
         part = two.expect(206, 'GET', f'/v2/app/blobs/{ht.sha256(large)}', None, {'Range': 'bytes=9000000-9000099'})
         self.assertEqual(part.body, large[9_000_000:9_000_100])
         two.blob('app', ht.sha256(large))
+        return cluster, image
 
     def test_gcs(self):
         self.enterContext(unittest.mock.patch.dict(os.environ, STORAGE_EMULATOR_HOST=bt.server_url('gcs')))
@@ -176,8 +178,17 @@ class Providers(bt.TestCase):
         self.addCleanup(etcd.wait)
         self.addCleanup(etcd.kill)
         ht.wait_for(lambda: ct.tool.get(f'{url}/health')[0] == 200, 60, 'etcd is healthy')
-        self.check_two_nodes(self.store.config() | {'cluster': {'metadata': {'etcd': {'endpoints': [url]}}}})
+        cluster, image = self.check_two_nodes(self.store.config() | {'cluster': {'metadata': {'etcd': {'endpoints': [url]}}}})
         self.assertEqual(self.store.own('log'), {})
         # An empty etcd must not make the content look unreferenced.
         other = {'cluster': {'metadata': {'etcd': {'endpoints': [url], 'prefix': 'other/'}}}}
         self.assertIn('etcd', self.refused_start(self.store.config() | other))
+
+        # A node cannot register with a full etcd, but it starts and serves pulls.
+        ct.Node(url).expect(200, 'POST', '/v3/maintenance/alarm', '{"action": "ACTIVATE", "alarm": "NOSPACE", "memberID": 1}')
+        for node in cluster.nodes:
+            cluster.kill(node.number)
+        client = ct.Node(cluster.start(1).url, 120.0)
+        bt.pull(client, 'app', 'v1', image)
+        ht.run('etcdctl', f'--endpoints={url}', 'alarm', 'disarm')
+        cluster.wait(lambda: client.push_image('app', 'v2'), 60, 'a push succeeds', 0.5)

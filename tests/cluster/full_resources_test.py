@@ -229,6 +229,18 @@ class ManagedEtcd(full_etcd.Row, ct.TestCase):
         advice.run('hansa gc')
 
 
+@pytest.mark.nightly
+class ManagedEtcdOfSmallImages(ManagedEtcd):
+    """Images alone fill etcd. Their records share its pages, so a compaction frees few of those."""
+    nodes, layers = 1, full_etcd.Row.layers[:8]
+    fill, while_full = fr.Row.fill, fr.Row.while_full
+
+    def push(self, client, number):
+        self.layers = [*self.layers[:8], b'build %d' % number]
+        client.push_blob(self.repository, self.layers[-1])
+        return super().push(client, number)
+
+
 @pytest.mark.slow
 class ManagedEtcdWithNothingToFree(full_etcd.Row, ct.TestCase):
     nodes, layers = 1, []
