@@ -6,6 +6,7 @@ five minutes plus the configured grace periods.
 """
 import contextlib
 import os
+import time
 
 import pytest
 
@@ -219,14 +220,25 @@ class ManagedEtcd(full_etcd.Row, ct.TestCase):
         self.assertEqual(self.cluster_status()['health'], 'down')
 
     def follow(self, advice):
-        self.credential = lt.start_session(self.members[0].url, nt.ROOT)
+        self.credential = self.patiently(lambda: lt.start_session(self.members[0].url, nt.ROOT))
         advice.says('delete images')
         self.delete(self.pushed[1:])
-        advice.run('hansa history purge', NAME='team')
+        self.patiently(lambda: advice.run('hansa history purge', NAME='team'))
 
     def while_waiting(self, advice):
         self.assertEqual(self.cluster_status()['metadata']['alarm'], '')
-        advice.run('hansa gc')
+        if '`hansa gc`' in advice.text:
+            self.patiently(lambda: advice.run('hansa gc'))
+
+    def patiently(self, step):
+        """Repeats a step while its error says to wait."""
+        for _ in range(60):
+            try:
+                return step()
+            except AssertionError as error:
+                self.assertRegex(str(error), 'wait a few minutes|try again|wait for it')
+            time.sleep(fr.RETRY_PAUSE)
+        self.fail('waiting does not help')
 
 
 @pytest.mark.nightly
@@ -254,7 +266,18 @@ class ManagedEtcdWithNothingToFree(full_etcd.Row, ct.TestCase):
             self.push(client, next(self.numbers))
 
     def while_full(self):
-        self.restart_all(lambda: None)
+        self.restart_all(self.exhaust_for_good)
+        self.problem().says('NOSPACE')
+
+    def exhaust_for_good(self):
+        """Also fills the space that a defragmentation frees."""
+        cluster = self.deployment
+        for _ in range(3):
+            for node in cluster.nodes:
+                node.etcd_call('/v3/maintenance/defragment', {}, timeout=60.0)
+            for alarm in cluster.etcd_any('/v3/maintenance/alarm', {}).get('alarms', []):
+                cluster.etcd_any('/v3/maintenance/alarm', alarm | {'action': 'DEACTIVATE'})
+            self.exhaust()
 
     def follow(self, advice):
         advice.says('raise cluster.metadata.managed.quota on all members and restart them in turn')
@@ -295,12 +318,12 @@ class ExternalEtcd(full_etcd.Row, ct.TestCase):
         self.with_compactions(lambda: advice.run('hansa history purge', NAME='team'))
 
     def with_compactions(self, removal):
-        """Repeats a removal that was refused, which must happen before etcd has used up its quota."""
+        """Repeats a removal that was refused. Deletes must be refused before they have used up the quota."""
         for _ in range(20):
             try:
                 return removal()
             except (fr.Refused, AssertionError) as error:
-                self.assertNotIn('NOSPACE', str(error))
+                self.assertFalse(isinstance(error, fr.Refused) and 'NOSPACE' in error.message, error)
                 self.compact(fr.Advice(str(error), self.members[0].config))
         self.fail('the compactions do not free enough')
 

@@ -6,6 +6,7 @@ import uuid
 import cluster_testing as ct
 import external_etcd
 import full_resources as fr
+import hansa_testing as ht
 import namespace_testing as nt
 
 QUOTA = 16 << 20  # the smallest that the configuration accepts
@@ -33,7 +34,7 @@ class ExternalCluster(external_etcd.ExternalEtcdCluster):
 
 
 class Row(fr.Row):
-    """Pushes images with large records into a namespace. To save time, keys outside Hansa's prefix use half the quota."""
+    """Pushes images with large records into a namespace. To save time, other keys use most of the quota."""
     kind, nodes = ct.DisposableCluster, 3
     credential, grace_seconds = nt.ROOT, 4
     layers = [b'layer %d' % number for number in range(100)]
@@ -62,11 +63,18 @@ class Row(fr.Row):
             self.occupy(200, key)
 
     def fill(self):
-        self.occupy(50)
+        self.occupy(62)
         try:
             super().fill()
         finally:
             self.occupy(4)  # A compaction alone must not be enough.
+
+    def delete(self, digests):
+        """Repeats a delete whose outcome is unknown, as it may be while a voter is defragmented."""
+        with self.client() as client:
+            for digest in digests:
+                path = f'/v2/{self.repository}/manifests/{digest}'
+                ht.wait_for(lambda: client.expect((202, 404, 503), 'DELETE', path).status != 503, 60, 'a delete')
 
     def problem(self):
         """Returns what the status says about etcd's space."""

@@ -103,9 +103,16 @@ io::Task<Result<void>> DiskNode::confirm_resumed_start() {
                        "the cluster does not know this data directory as it is; start the node again");
 }
 
-// Lets a node that has run before serve pulls although its full disk has refused the registration. Returns `refusal`
-// in any other case.
+// Lets a node that has run before serve pulls although a full disk or etcd has refused the registration. Returns
+// `refusal` in any other case.
 Result<void> DiskNode::defer_registration(Error refusal) {
+  // etcd may raise NOSPACE during the start, as it does while its quota is raised on one voter after another.
+  if (refusal.cause == ErrorCause::metadata_full && cluster_ && !check_files_ && !identity_.boot.empty() &&
+      !options_.restoring) {
+    observed_store_->hold_commits(true);
+    cluster_->release_lease();
+    return {};
+  }
   const bool can_serve = etcd_store_ ? is_full_disk(refusal) && !check_files_ : is_full_database(refusal);
   if (!can_serve || identity_.boot.empty() || options_.restoring) return refusal;
   if (etcd_store_) {

@@ -53,7 +53,9 @@ std::string MemberHealth::first_wait(const cluster::Condition& own, io::Duration
   // A full disk may prevent the registration and the start of etcd for long. The comparison with the peers then decides,
   // so that members whose disks are all full still get pulls.
   if (own.lacks(cluster::Ability::write_view) && !ports_.on_filled) return {};
-  if (!ports_.registered() && !own.lacks(cluster::Ability::read_metadata)) return "is registering with the cluster";
+  // If etcd is away or full, no member can register, and one that waited for it would not be sent the pulls.
+  const bool can_register = !own.lacks(cluster::Ability::read_metadata) && !own.lacks(cluster::Ability::commit);
+  if (!ports_.registered() && can_register) return "is registering with the cluster";
   if (ports_.voter) {
     const OwnVoter voter = ports_.voter();
     // Without a quorum no etcd votes, and the next member may have to restart before there is one again.

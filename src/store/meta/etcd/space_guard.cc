@@ -18,16 +18,15 @@ std::uint64_t growth_by(const Commit& commit) {
 
 io::Task<Result<void>> SpaceGuard::admit(const Commit& commit, std::size_t members) {
   const Purpose purpose = purpose_of(commit);
-  const bool is_removal = purpose == Purpose::deletion || purpose == Purpose::cleanup;
   const io::MonotonicTime began = clock_.monotonic();
   for (bool measured = false;; measured = true) {
     const SpaceState now = state();
     io::Duration delay{};
     if (has_space(now, purpose)) {
       if (charge(growth_by(commit), members)) co_return Result<void>{};
-    } else if (is_removal && now.managed && clock_.monotonic() - began < max_wait_for_space) {
+    } else if (is_removal(purpose) && now.managed && clock_.monotonic() - began < max_wait_for_space) {
       delay = space_check_interval;
-    } else if (measured || !is_removal) {  // A removal often follows the operator's compaction at once.
+    } else if (measured || !is_removal(purpose)) {  // A removal often follows the operator's compaction at once.
       co_return space_refusal(space_problem(now));
     }
     const auto call = [this, delay] { return measure(delay); };

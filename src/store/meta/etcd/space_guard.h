@@ -18,6 +18,10 @@ namespace hansa::meta::etcd {
 // How long a removal waits for the compaction of a managed etcd before it is refused.
 inline constexpr io::Duration max_wait_for_space = std::chrono::seconds(20);
 
+constexpr bool is_removal(Purpose purpose) {
+  return purpose == Purpose::deletion || purpose == Purpose::cleanup;
+}
+
 class SpaceGuard {
  public:
   using ReadStatus = std::function<io::Task<Result<StatusReply>>()>;

@@ -136,6 +136,7 @@ io::Task<Result<CommitOutcome>> EtcdStore::commit(Commit commit) {
 io::Task<Result<CommitOutcome>> EtcdStore::send(Commit commit) {
   const auto mod_of = [this](const std::string& name) { return mod_in_view(name); };
   const OwnWriter::State writer = writer_.state();
+  const bool may_wait = options_.managed && is_removal(purpose_of(commit));
   if (options_.writer_records) commit.puts.push_back({.key = writer.key, .value = "{}", .lease = 0});
   TxnRequest request = to_transaction(commit, options_.prefix, mod_of);
   if (options_.writer_records) require_last_commit(request, options_.prefix, writer);
@@ -161,7 +162,12 @@ io::Task<Result<CommitOutcome>> EtcdStore::send(Commit commit) {
     if (last.code == ErrorCode::not_found) {
       co_return make_error(ErrorCode::invalid, "the commit uses a lease that has expired");
     }
-    if (last.code == ErrorCode::out_of_space) co_return space_.record_refusal();
+    if (last.code == ErrorCode::out_of_space) {
+      last = space_.record_refusal();
+      // A compaction copies pages before it frees them, which can raise NOSPACE for a moment. etcd may have applied the
+      // removal anyway, and when the caller submits it again, it waits for space.
+      if (may_wait) co_return CommitOutcome{CommitStatus::unknown, 0};
+    }
     if (last.code != ErrorCode::unavailable) co_return last;
     endpoints_.fail_over(channel);
   }
