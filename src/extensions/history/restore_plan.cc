@@ -186,6 +186,8 @@ Result<std::optional<oci::Digest>> previous_value(Snapshot& view, const oci::Rep
 Result<Moment> moment_of_loss(Snapshot& view, const RestoreStep& step) {
   const oci::RepositoryName& name = step.repository;
   if (step.tag) {
+    HANSA_TRY(const auto current, view.tag(name, *step.tag));
+    if (current && current->manifest.digest == step.target) return Moment{};
     HANSA_TRY(const auto loss, History(view).last_loss(name, step.tag->text(), *step.target));
     if (!loss.empty()) return moment_of(view, loss.front());
   }

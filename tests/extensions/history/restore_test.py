@@ -188,3 +188,5 @@ class Signatures(Case):
         output = self.hansa('history', 'restore', 'app:v1')
         self.assertEqual([self.pull(one) for one in ('v1', withdrawn, other)], [403, 404, 200])
         self.assertRegex(output, f'with the attachment {other}.*\n.*without the attachment.* {withdrawn}')
+        self.delete(other)
+        self.assertEqual(self.restore(f'app:v1@{subject["digest"]}'), [])
