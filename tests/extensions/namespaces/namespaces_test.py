@@ -262,7 +262,7 @@ class Commands(OneNode):
         self.assertRegex(self.remote(gus, 'namespaces', 'repositories', 'team').stdout, 'team *\nteam/a +The first\nteam/b')
         page = ok(url, 'GET', f'{TEAM}/repositories?n=1&last=team')
         self.assertEqual(([one['name'] for one in page['repositories']], page['next']), (['team/a'], 'team/a'))
-        self.assertRegex(self.remote(gus, 'namespaces', 'list').stdout, 'team +private +reader +The team')
+        self.assertRegex(self.remote(gus, 'namespaces', 'list').stdout, 'team +private +reader +.* of 1.0 GiB .* The team')
         self.assertIn('quota: {"maxBytes":1073741824}', self.remote(gus, 'namespaces', 'show', 'team').stdout)
 
         key = lt.create_key(url, 'fay', fay, scopes=['repository:team/**:pull'])[1]
