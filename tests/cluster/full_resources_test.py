@@ -45,6 +45,11 @@ class ClusterDisks(Disk):
         cluster.tool.up()
         return cluster
 
+    def while_waiting(self, advice):
+        advice.says('`hansa gc` on every member')
+        for member in self.members:
+            fr.Advice(advice.text, member.config).run('hansa gc')
+
 
 class OfImages:
     def fill(self):

@@ -12,7 +12,10 @@ std::string advice_for_full_disk(Node& node, const auth::Access& who) {
   const auto name = oci::RepositoryName::parse(account->keeping_most);
   if (name && !who.may(auth::Action::read, *name)) account->keeping_most.clear();
   const std::string advice = space_advice(*account);
-  return account->total() == 0 ? advice : advice + "; the space of deleted content returns with `hansa gc`";
+  // Each member removes only its own files.
+  const Options& options = node.components().options;
+  const std::string where = options.cluster && !options.bucket ? " on every member" : "";
+  return account->total() == 0 ? advice : advice + "; the space of deleted content returns with `hansa gc`" + where;
 }
 
 std::vector<std::string> left_by_collection(Node& node) {
