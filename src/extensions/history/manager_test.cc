@@ -173,6 +173,16 @@ TEST_F(HistoryLimitsTest, OwnerPurgesNoPartOfAnImageWithinTheMinimum) {
   EXPECT_FALSE(is_kept("web/a", "index"));
 }
 
+TEST_F(HistoryLimitsTest, OwnerCannotPreventTheUndoOfACollection) {
+  start();
+  put("web/a", "pinned", image({}));
+  tick(catalog::ticks_per_grace + 4);
+  ASSERT_EQ(sweep("web/a"), 1U);
+  EXPECT_FALSE(purge_as_owner({.repository = name("web/a"), .digest = digest("pinned")}));
+  EXPECT_TRUE(purge_as_owner({.repository = name("web/a")}));
+  EXPECT_EQ(now().swept_manifests(name("web/a"), 1).value().size(), 1U);
+}
+
 TEST_F(HistoryLimitsTest, PurgeGoesOnBeyondOneCommit) {
   start();
   churn("web/a", catalog::max_entries_per_commit + 1);

@@ -118,10 +118,10 @@ class Selector {
   // Spares what the holds within `minimum` keep.
   Result<Selection> select(const PurgeRequest& request, io::Duration minimum) {
     selection_.seen = view_.revision();
-    HANSA_TRY(const catalog::Revision since, holds_.first_within(minimum));
+    HANSA_TRY(since_, holds_.first_within(minimum));
     HANSA_TRY(const auto all, holds_.of(name_));
     auto older = all.begin();
-    for (; older != all.end() && older->create >= since; ++older) {
+    for (; older != all.end() && older->create >= since_; ++older) {
       ++selection_.protected_holds;
       HANSA_CHECK(holds_.count_image(name_, older->digest, counted_));
     }
@@ -136,11 +136,22 @@ class Selector {
   }
 
  private:
+  // An image that never had a tag has no hold when retention removes it. A purge would prevent `hansa gc --undo`.
+  Result<bool> protects(const oci::Digest& digest) {
+    HANSA_TRY(const bool counted, holds_.is_counted(name_, digest, counted_));
+    if (counted) return true;
+    HANSA_TRY(const auto gone, view_.tombstone(name_, digest));
+    const bool can_be_undone = gone && gone->record.swept && gone->record.state == catalog::TombstoneState::recent;
+    if (!can_be_undone || gone->record.deleted_at(gone->mod) < since_) return false;
+    HANSA_TRY(const bool kept, catalog::History(view_).keeps_tombstone(name_, digest));
+    return !kept;
+  }
+
   Result<void> select_all(std::span<const catalog::Hold> older) {
     HANSA_TRY(const auto state, view_.repository_state(name_));
     HANSA_TRY(const auto tombstones, catalog::History(view_).unpurged_tombstones(name_, state ? state->tombstones : 0));
     for (const oci::Digest& digest : tombstones) {
-      HANSA_TRY(const bool is_protected, holds_.is_counted(name_, digest, counted_));
+      HANSA_TRY(const bool is_protected, protects(digest));
       if (!is_protected) selection_.set.images.insert(digest);
     }
     std::set<std::string> entries;
@@ -161,7 +172,7 @@ class Selector {
     }
     for (const auto* digests : {&selection_.set.images, &selection_.set.parts}) {
       for (const oci::Digest& digest : *digests) {
-        HANSA_TRY(const bool is_protected, holds_.is_counted(name_, digest, counted_));
+        HANSA_TRY(const bool is_protected, protects(digest));
         if (is_protected) return within_minimum(request);
         HANSA_TRY(const auto own, catalog::History(view_).changes_keeping(name_, digest, 1));
         HANSA_TRY(const bool inherits, catalog::History(view_).keeps_tombstone(name_, digest));
@@ -174,6 +185,7 @@ class Selector {
   catalog::Snapshot& view_;
   const oci::RepositoryName& name_;
   catalog::Holds holds_{view_};
+  catalog::Revision since_ = 0;  // The first revision within the minimum time.
   catalog::CountedContent counted_;
   Selection selection_;
 };

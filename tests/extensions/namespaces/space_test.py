@@ -136,6 +136,15 @@ class OneNode(AnyDeployment, ht.TestCase):
         self.assertEqual(json.loads(self.hansa(*prune, '--force'))['deleted'], 1)
         self.assertIsNotNone(client.tag('multi/app', index['manifests'][0]['digest'])[0])
 
+    def test_prune_spares_a_young_image_that_is_pulled_by_digest_after_it_was_replaced(self):
+        client = self.team('pinned')
+        digests = [client.push_image('pinned/app', 'latest', seed=number, layers=1, layer_size=100)[0] for number in range(3)]
+        client.expect(200, 'GET', f'/v2/pinned/app/manifests/{digests[0]}')
+        prune = ('space', 'prune', '--untagged', '--json', '--namespace', 'pinned')
+        ht.wait_for(lambda: json.loads(self.hansa(*prune, '--dry-run'))['spared'], 60, 'the pull is recorded')
+        done = json.loads(self.hansa(*prune))
+        self.assertEqual((done['deleted'], [item['digest'] for item in done['spared']]), (1, digests[:1]))
+
     def test_a_foreign_layer_counts_only_once_it_is_stored(self):
         client = self.team('windows')
         for repository in ('windows/app', 'limited/windows'):

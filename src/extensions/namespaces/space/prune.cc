@@ -5,6 +5,8 @@
 #include <utility>
 
 #include "catalog/internal_repository.h"
+#include "catalog/query/history.h"
+#include "catalog/query/pulls.h"
 #include "catalog/query/usage.h"
 #include "extensions/history/caller.h"
 #include "extensions/namespaces/space/report.h"
@@ -50,6 +52,20 @@ Error spared_because(std::string reason) {
   return make_error(ErrorCode::referenced, Subject::manifest, std::move(reason));
 }
 
+// A pull renews only a record of some age, so for a younger image the last pull decides. If the history keeps no loss
+// of a tag, any download counts. Platforms are omitted, because they follow their index.
+Result<bool> was_pulled_without_tag(catalog::Snapshot& view, const LooseItem& item) {
+  const auto& [name, digest] = item;
+  HANSA_TRY(const std::string tag, catalog::History(view).last_tag_of(name, digest));
+  HANSA_TRY(const auto loss, catalog::History(view).last_loss(name, tag, digest));
+  HANSA_TRY(const bool is_child, view.was_child(name, digest));
+  if (loss.empty() && is_child) return false;
+  HANSA_TRY(const auto pulls, catalog::committed_pulls(view, name));
+  const auto last = pulls.find(catalog::pull_id(digest.text()));
+  if (last == pulls.end()) return false;
+  return loss.empty() ? last->second.pulls > 0 : last->second.last_ms > loss.front().time_ms;
+}
+
 // Fails with ErrorCode::referenced if an untagged manifest shows signs of use. For example, the platforms of an image
 // have no tag until their index arrives, and a pull by digest renews the record.
 Result<void> require_unused(catalog::Snapshot& view, const LooseItem& item, io::Duration grace) {
@@ -63,7 +79,11 @@ Result<void> require_unused(catalog::Snapshot& view, const LooseItem& item, io::
   }
   HANSA_TRY(const std::int64_t age_ms, view.measured_age(stored->mod));
   const bool renewed = stored->record.pushed_mod != 0;
-  if ((left_over && !renewed) || age_ms > io::milliseconds_in(grace)) return {};
+  if (age_ms > io::milliseconds_in(grace)) return {};
+  if (left_over && !renewed) {
+    HANSA_TRY(const bool pulled, stored->record.subject ? false : was_pulled_without_tag(view, item));
+    if (!pulled) return {};
+  }
   return spared_because("it was pushed or pulled by its digest within the grace period");
 }
 
