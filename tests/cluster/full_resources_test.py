@@ -6,6 +6,7 @@ five minutes plus the configured grace periods.
 """
 import contextlib
 import os
+import re
 import time
 
 import pytest
@@ -228,7 +229,7 @@ class ManagedEtcd(full_etcd.Row, ct.TestCase):
         self.credential = self.patiently(lambda: lt.start_session(self.members[0].url, nt.ROOT))
         advice.says('delete images')
         self.delete(self.pushed[1:])
-        self.patiently(lambda: advice.run('hansa history purge', NAME='team'))
+        self.patiently(lambda: self.purge(advice))
 
     def while_waiting(self, advice):
         self.assertEqual(self.cluster_status()['metadata']['alarm'], '')
@@ -241,7 +242,7 @@ class ManagedEtcd(full_etcd.Row, ct.TestCase):
             try:
                 return step()
             except AssertionError as error:
-                self.assertRegex(str(error), 'wait a few minutes|try again|wait for it')
+                self.assertRegex(str(error), full_etcd.TRANSIENT)
             time.sleep(fr.RETRY_PAUSE)
         self.fail('waiting does not help')
 
@@ -320,7 +321,7 @@ class ExternalEtcd(full_etcd.Row, ct.TestCase):
         advice.says('delete images')
         for digest in self.pushed[1:]:
             self.with_compactions(lambda: self.delete([digest]))
-        self.with_compactions(lambda: advice.run('hansa history purge', NAME='team'))
+        self.with_compactions(lambda: self.purge(advice))
 
     def with_compactions(self, removal):
         """Repeats a removal that was refused. Deletes must be refused before they have used up the quota."""
@@ -328,8 +329,10 @@ class ExternalEtcd(full_etcd.Row, ct.TestCase):
             try:
                 return removal()
             except (fr.Refused, AssertionError) as error:
-                self.assertFalse(isinstance(error, fr.Refused) and 'NOSPACE' in error.message, error)
-                self.compact(fr.Advice(str(error), self.members[0].config))
+                self.assertFalse(isinstance(error, fr.Refused) and 'uses 100%' in error.message, error)
+                if not re.search(full_etcd.TRANSIENT, str(error)):
+                    self.compact(fr.Advice(str(error), self.members[0].config))
+            time.sleep(fr.RETRY_PAUSE)
         self.fail('the compactions do not free enough')
 
     def while_waiting(self, advice):

@@ -12,6 +12,7 @@ import namespace_testing as nt
 QUOTA = 16 << 20  # the smallest that the configuration accepts
 SETTINGS = {'storage': {'gcDelay': '4s'}, 'http': {'auth': {'localUsers': True}},
             'cluster': {'metadata': {'managed': {'quota': QUOTA}}}}
+TRANSIENT = 'wait a few minutes|wait for it|try again|unreachable|may or may not'  # what an error says if waiting helps
 CONFIG = b'{}'
 
 
@@ -37,6 +38,7 @@ class Row(fr.Row):
     """Pushes images with large records into a namespace. To save time, other keys use most of the quota."""
     kind, nodes = ct.DisposableCluster, 3
     credential, grace_seconds = nt.ROOT, 4
+    purges = 0
     layers = [b'layer %d' % number for number in range(100)]
 
     def start(self):
@@ -75,6 +77,15 @@ class Row(fr.Row):
             for digest in digests:
                 path = f'/v2/{self.repository}/manifests/{digest}'
                 ht.wait_for(lambda: client.expect((202, 404, 503), 'DELETE', path).status != 503, 60, 'a delete')
+
+    def purge(self, advice):
+        """An attempt that was refused half way may already have ended all holds."""
+        self.purges += 1
+        try:
+            advice.run('hansa history purge', NAME='team')
+        except AssertionError as error:
+            if self.purges == 1 or 'keeps nothing' not in str(error):
+                raise
 
     def problem(self):
         """Returns what the status says about etcd's space."""
