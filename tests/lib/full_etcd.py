@@ -12,7 +12,7 @@ import namespace_testing as nt
 QUOTA = 16 << 20  # the smallest that the configuration accepts
 SETTINGS = {'storage': {'gcDelay': '4s'}, 'http': {'auth': {'localUsers': True}},
             'cluster': {'metadata': {'managed': {'quota': QUOTA}}}}
-TRANSIENT = 'wait a few minutes|wait for it|try again|unreachable|may or may not'  # what an error says if waiting helps
+TRANSIENT = 'wait a few minutes|wait for it|try again|unreachable|did not confirm'  # what an error says if waiting helps
 CONFIG = b'{}'
 
 
