@@ -134,7 +134,7 @@ struct CountersFixture {
   std::uint64_t folded() {
     auto view = shared.snapshot().value();
     std::uint64_t pulls = 0;
-    for (const auto& entry : view->range("stats/", "", 10'000).value()) {
+    for (const auto& entry : view->range("stats/", "", 2 * max_counted).value()) {
       pulls += catalog::decode_stats(entry.value).value().pulls;
     }
     return pulls;
