@@ -2,6 +2,7 @@
 
 HANSA_PREVIOUS_BINARY: the version to upgrade from and to go back to. Without it, each node restarts once as it is.
 """
+import concurrent.futures
 import json
 import os
 import pathlib
@@ -109,14 +110,18 @@ class PulledImages(ct.TestCase):
     replace = RollingUpgrade.replace
 
     def test_none_is_removed_by_an_upgrade_a_roll_back_or_a_restore(self):
-        cluster = ct.DisposableCluster(self.directory / 'cluster', extra=self.settings)
+        cluster = ct.DisposableCluster(self.directory / 'cluster', extra=self.settings | {'cluster': {'stopDelay': '0s'}})
         self.addCleanup(cluster.stop)
         cluster.tool.program = PREVIOUS
         cluster.begin()
         first = cluster.nodes[0]
         client = cluster.clients(60.0)[0]
         self.addCleanup(client.close)
-        self.push(client, self.used)
+        pushers = [ct.Node(first.url, 60.0) for _ in range(8)]
+        with concurrent.futures.ThreadPoolExecutor(len(pushers)) as pool:
+            list(pool.map(self.push, pushers, [self.used[start::len(pushers)] for start in range(len(pushers))]))
+        for pusher in pushers:
+            pusher.close()
         self.pull(client)
         self.replace(cluster, first, PREVIOUS)  # It commits its pulls as it stops.
         cluster.wait(lambda: is_folded(cluster), 300, 'the previous version folds the pulls', pause=1)
