@@ -14,6 +14,7 @@
 #include "catalog/plan/plan_parts.h"
 #include "catalog/query/history.h"
 #include "catalog/query/image_parts.h"
+#include "catalog/query/usage.h"
 #include "catalog/records/push_order.h"
 
 namespace hansa::catalog {
@@ -29,6 +30,21 @@ constexpr std::size_t max_recorded_orders = max_tags_per_commit;
 Result<bool> is_present_or_kept(Snapshot& view, const oci::RepositoryName& name, const oci::Digest& digest) {
   HANSA_TRY(const auto present, view.manifest(name, digest));
   return present ? Result<bool>(true) : History(view).keeps_tombstone(name, digest);
+}
+
+// Returns true if the history must keep a manifest that garbage collection removes. Otherwise an owner could destroy
+// images that are deployed by digest, by dropping the rule that keeps them.
+//
+// A manifest that has just lost its tag, its index or its subject needs no hold, because that change has one. If that
+// hold has ended, a purge or a short time has said that the image may go.
+Result<bool> needs_own_hold(Snapshot& view, const oci::RepositoryName& name, const oci::Digest& digest) {
+  const SweepAge long_ago{.ticks = 0, .measured_ms = io::milliseconds_in(std::chrono::days(1))};
+  HANSA_TRY(const bool is_child, view.was_child(name, digest));
+  if (is_child) return false;
+  HANSA_TRY(const bool left_over, Usage(view).is_left_over({name, digest}));
+  if (!left_over) return true;
+  return view.sweepable(name, {SweepKind::manifest, digest, {}},
+                        {.age = long_ago, .manifest_age = long_ago, .referrers = SweepReferrers::all});
 }
 
 // Collects the changes of one commit, which all concern one repository.
@@ -51,6 +67,15 @@ class ChangeFinder {
     for (const meta::Put& put : commit.puts) {
       const KeyParts parts = split_key(put.key);
       if (parts.kind == KeyKind::manifest) HANSA_CHECK(add_arrived_manifest(parts, put.value));
+    }
+    return {};
+  }
+  // Does the same for a commit of retention or garbage collection, which removes only manifests without a tag.
+  Result<void> examine_collection(const meta::Commit& commit, const HistoryRules& rules) {
+    for (const std::string& key : commit.deletes) {
+      const KeyParts parts = split_key(key);
+      if (parts.kind == KeyKind::manifest) HANSA_CHECK(add_collected_manifest(parts, rules));
+      if (parts.kind == KeyKind::tag) HANSA_CHECK(add_tag(parts, std::nullopt));
     }
     return {};
   }
@@ -100,6 +125,19 @@ class ChangeFinder {
     }
     if (!complete_) record_.detail = "further tags were deleted too";
     record_.changes = {std::move(change)};
+    return follow_last_change(std::string(deleted_manifest_mark) + digest.text());
+  }
+
+  Result<void> add_collected_manifest(const KeyParts& parts, const HistoryRules& rules) {
+    HANSA_TRY(name_, oci::RepositoryName::parse(parts.repository));
+    HANSA_TRY(const bool keeps, rules.keeps_content(view_, name_));
+    if (!keeps) return {};
+    HANSA_TRY(const oci::Digest digest, oci::Digest::parse(parts.rest));
+    HANSA_TRY(const auto manifest, view_.manifest_record(name_, digest));
+    if (!manifest || !manifest->record.upstream.empty()) return {};
+    HANSA_TRY(const bool needed, needs_own_hold(view_, name_, digest));
+    if (!needed) return {};
+    record_.changes.push_back({.from = digest, .deletes_manifest = true, .subject = manifest->record.subject});
     return follow_last_change(std::string(deleted_manifest_mark) + digest.text());
   }
 
@@ -367,7 +405,8 @@ Result<std::optional<ActivityRecord>> add_tag_history(const Planning& planning, 
   ActivityRecord record;
   record.time_ms = wall_ms(planning);
   ChangeFinder finder(planning.view, record);
-  HANSA_CHECK(finder.examine(*plan.commit));
+  HANSA_CHECK(plan.cause == cause::retention ? finder.examine_collection(*plan.commit, rules)
+                                             : finder.examine(*plan.commit));
   const oci::RepositoryName& name = finder.repository();
   const bool replaces = std::ranges::any_of(record.changes, [](const TagChange& one) { return one.from && one.to; });
   const bool pushes = plan.cause == cause::push && (finder.adds_manifest() || !record.changes.empty());

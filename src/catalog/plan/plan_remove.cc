@@ -198,7 +198,7 @@ Result<Plan> plan_sweep(const Planning& planning, const oci::RepositoryName& nam
     taken.push_back(&item);
   }
   if (draft.writes() == guard_writes) return Plan{};
-  return std::move(draft).plan();
+  return std::move(draft).plan(cause::retention);
 }
 
 }  // namespace hansa::catalog

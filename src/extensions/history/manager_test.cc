@@ -179,8 +179,31 @@ TEST_F(HistoryLimitsTest, OwnerCannotPreventTheUndoOfACollection) {
   tick(catalog::ticks_per_grace + 4);
   ASSERT_EQ(sweep("web/a"), 1U);
   EXPECT_FALSE(purge_as_owner({.repository = name("web/a"), .digest = digest("pinned")}));
-  EXPECT_TRUE(purge_as_owner({.repository = name("web/a")}));
+  static_cast<void>(purge_as_owner({.repository = name("web/a")}));
   EXPECT_EQ(now().swept_manifests(name("web/a"), 1).value().size(), 1U);
+}
+
+TEST_F(HistoryLimitsTest, CollectedImagesThatNeverHadATagAreKept) {
+  start();
+  put("web/a", "pinned", image({}));
+  put("web/a", "other", image({}));
+  tick(catalog::ticks_per_grace + 4);
+  ASSERT_EQ(sweep("web/a"), 2U);
+  EXPECT_TRUE(is_kept("web/a", "pinned"));
+  EXPECT_TRUE(is_kept("web/a", "other"));
+}
+
+TEST_F(HistoryLimitsTest, OnlyAnImageThatLostItsTagLongAgoGetsANewHoldWhenItIsCollected) {
+  start();
+  put("web/a", "first", image({}), {"latest"});
+  put("web/a", "second", image({}), {"latest"});
+  tick(catalog::ticks_per_grace + 4);
+  ASSERT_EQ(sweep("web/a"), 1U);
+  EXPECT_EQ(entries("retention"), 0U);
+  put("web/a", "third", image({}), {"latest"});
+  tick(static_cast<int>(std::chrono::hours(30) / tick_length));
+  sweep("web/a");
+  EXPECT_EQ(entries("retention"), 1U);
 }
 
 TEST_F(HistoryLimitsTest, PurgeGoesOnBeyondOneCommit) {

@@ -41,7 +41,7 @@ Result<void> read_last_change(catalog::Snapshot& view, const RuleSettings& setti
     item.local->from_site = item.local->from_site || !author.relayed.empty();
     return {};
   }
-  // Garbage collection leaves no entry, so the last one of a referrer may be that of its push.
+  // Garbage collection may leave no entry, so the last one of a referrer may be that of its push.
   if (!entry.record.changes.empty() && entry.record.changes.front().to) return {};
   item.deleted_by_target = !settings.reverse_user.empty() && author.user == settings.reverse_user;
   // An entry that precedes the last known push describes an earlier value.

@@ -32,6 +32,7 @@ constexpr std::string_view routine_keys[] = {"account/session/", "account/user/"
 constexpr std::string_view accompanying_keys[] = {
     "activity/", "activity-dropped", "namespace-pending/", "in/", "tick", "horizon", "pulls/", "pulled/", "folded/",
     "stats/"};
+constexpr std::string_view tag_keys[] = {"tag/"};
 constexpr std::string_view visible_keys[] = {"tag/", "manifest/"};
 
 bool is_one_of(std::string_view key, std::span<const std::string_view> names) {
@@ -91,7 +92,10 @@ Purpose purpose_of(const Commit& commit) {
     }
   }
   if (added > commit.deletes.size()) return Purpose::addition;
-  if (logged && deletes(visible_keys)) return Purpose::deletion;
+  // Garbage collection, which a task's leader runs, may log a manifest in a commit that also frees tombstones.
+  const bool by_task =
+      std::ranges::any_of(commit.compares, [](const Compare& one) { return one.key.starts_with("task/"); });
+  if (logged && deletes(by_task ? std::span<const std::string_view>(tag_keys) : visible_keys)) return Purpose::deletion;
   if (routine) return Purpose::routine;
   if (membership) return Purpose::membership;
   return removes ? Purpose::cleanup : Purpose::update;
