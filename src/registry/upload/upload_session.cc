@@ -122,6 +122,10 @@ io::Task<Result<void>> UploadSession::check_growth(const AppendOptions& options,
   };
   auto allowed = co_await ask();
   if (allowed || !is_quota_refusal(allowed.error())) co_return allowed;
+  // Other uploads give way only if that would help. Otherwise one oversized upload would end them for nothing.
+  UploadGrowth alone{.repository = options.repository, .size = size, .digest = options.final_digest};
+  const auto fits_alone = co_await hook->before_growth(std::move(alone));
+  if (!fits_alone) co_return allowed;
   // Only its client can cancel an upload, so one that was abandoned must not use up the quota until it expires.
   std::string name_space(auth::namespace_of(options.repository));
   HANSA_CO_TRY(const std::size_t ended, co_await table_.discard_idle(idle_limit_when_short, {}, std::move(name_space)));

@@ -233,6 +233,8 @@ TEST_P(UploadsTest, AnAbandonedUploadGivesWayAtTheQuotaOfItsOwnNamespace) {
   fixture.run_for(std::chrono::seconds(61));
   EXPECT_TRUE(append(begin().value().session, "abc"));
   repository = name("team/app");
+  // This one would not fit alone either, so nothing gives way to it.
+  EXPECT_TRUE(fails_with(append(begin().value().session, "abcde"), ErrorCode::too_large));
   EXPECT_TRUE(status(unrelated));
 }
 
