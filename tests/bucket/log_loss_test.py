@@ -86,6 +86,7 @@ class LogInBucket(bt.TestCase):
         shutil.rmtree(self.first.root)
         restored = self.restore_elsewhere()
         self.assertEqual(restored.returncode, 0, restored.stderr)
+        self.assertEqual('cannot be listed' in restored.stdout, isinstance(self, LogInTable), restored.stdout)
         self.assert_new_node_has_all_tags()
 
 

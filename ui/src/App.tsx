@@ -3,6 +3,7 @@ import { Redirect } from 'wouter-preact';
 import { Footer } from './components/Footer';
 import { Header } from './components/Header';
 import { LateIndexNotice } from './components/LateIndexNotice';
+import { PartialAnswerNotice } from './components/PartialAnswerNotice';
 import { Async, EmptyState } from './components/states';
 import { Toasts } from './components/Toasts';
 import { paths } from './lib/paths';
@@ -42,6 +43,7 @@ export function App() {
       <Header />
       <main id="main" class="page" tabIndex={-1} ref={main}>
         <LateIndexNotice path={path} />
+        <PartialAnswerNotice path={path} />
         <Async query={viewer}>
           {({ caller }) =>
             caller || isOpenToAll(path) ? (

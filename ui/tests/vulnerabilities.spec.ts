@@ -119,6 +119,14 @@ test('the page of an image updates itself when its scan ends', async ({ page }) 
   await page.unrouteAll({ behavior: 'ignoreErrors' });
 });
 
+test('a partial answer says what is missing', async ({ page }) => {
+  const headers = { 'Hansa-Search-Partial': 'manifests, referrers' };
+  await page.route(searchApi, async (route) => route.fulfill({ body: await (await route.fetch()).text(), headers }));
+  await page.goto('image/team/app');
+  await expect(page.getByRole('main')).toContainText('Only the first referrers of an image are shown.');
+  await page.unrouteAll({ behavior: 'ignoreErrors' });
+});
+
 test('an answer from a late index is marked until it is loaded again', async ({ page }) => {
   await page.route(searchApi, async (route) =>
     route.fulfill({ body: await (await route.fetch()).text(), headers: { 'Hansa-Search-Index': 'late' } }),

@@ -43,6 +43,14 @@ Result<void> check_recipient(const jose::Claims& claims, const std::string& nonc
   return {};
 }
 
+// A provider may replace a long claim with a reference to it (OpenID Connect Core 1.0, section 5.6.2). Entra ID does so
+// for groups, or sends "hasgroups".
+bool omits_groups(const jose::Claims& claims, const std::string& groups_claim) {
+  const Json all = parse_json(claims.json);
+  return json_member(all, "_claim_names").contains(groups_claim) ||
+         (groups_claim == "groups" && all.contains("hasgroups"));
+}
+
 // RFC 6749 has one error for all invalid refresh tokens, so only the description tells a closed account from a logout.
 bool describes_closed_account(std::string description) {
   description = strings::lower(description);
@@ -167,6 +175,10 @@ class OidcProvider final : public Provider {
     }
     HANSA_CO_TRY(Profile profile, read_profile(claims.json, userinfo.body, settings().mapping));
     profile.subject = subject_of(settings().issuer, profile.subject);
+    if (profile.groups.empty() && omits_groups(claims, settings().mapping.groups)) {
+      log_.warn("the provider omitted a user's groups, so the user lacks their rights; let it send fewer groups",
+                {{"user", user_of(profile, settings().mapping).value_or(User{}).name}});
+    }
     profile.refresh = tokens.refresh;
     co_return profile;
   }

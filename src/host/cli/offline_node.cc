@@ -64,6 +64,14 @@ Result<std::vector<std::string>> copy_stopped_views(io::Disk& disk, const config
   return copies;
 }
 
+// In a log that cannot be listed, a restore takes a long gap for the end. Returns empty text for any other log.
+std::string unlisted_log_warning(io::Executor& executor, meta::log::CommitLog& log) {
+  const auto listed = server::wait_for_result(executor, log.list_entries(1, 1));
+  if (listed || listed.error().code != ErrorCode::unsupported) return {};
+  return "\nThis log cannot be listed, so entries behind a long run of missing ones would not have been noticed. If "
+         "items were deleted from the table, check that the latest pushes and revocations are present before step 3.";
+}
+
 }  // namespace
 
 OfflineNode::OfflineNode(const config::Config& config, Logger& log)
@@ -149,9 +157,10 @@ Result<std::vector<std::string>> OfflineNode::restore_log(const std::string& che
   std::filesystem::remove_all(view_copies_directory(config_), ignored);
   if (!report) return report.error();
   return std::vector<std::string>{
-      fmt::format("Restored {} records from the checkpoint {} and {} later log entries.{}", report->keys,
+      fmt::format("Restored {} records from the checkpoint {} and {} later log entries.{}{}", report->keys,
                   report->checkpoint, report->replayed,
-                  report->discarded.empty() ? "" : " Discarded " + report->discarded + "."),
+                  report->discarded.empty() ? "" : " Discarded " + report->discarded + ".",
+                  unlisted_log_warning(executor(), ports.commit_log)),
       "1. Start the nodes. A node that was still running stops by itself and must be started again.",
       "2. Run `hansa scrub` to find images whose blobs were deleted after the restored state.",
       "3. Run `hansa cluster clear-alarm`. Until then, garbage collection deletes no blobs."};

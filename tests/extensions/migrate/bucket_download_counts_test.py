@@ -62,6 +62,13 @@ class DownloadCounts(bt.TestCase):
         self.restart(server, name='redis', master_name='main', addr=[f'127.0.0.1:{ht.free_port()}', sentinel.address])
         self.assertEqual(imported(server), [(1, 5)])
 
+    def test_a_redis_reply_beyond_the_limit_is_refused(self):
+        # Redis returns a compactly encoded hash in one reply.
+        server, redis = self.registry_with_an_image(), Redis(self, 'hash-max-ziplist-entries 20000')
+        redis.call('EVAL', "for i = 1, 10000 do redis.call('HSET', 'zot:RepoMeta', i, '') end", 0)
+        self.restart(server, name='redis', url=f'redis://{redis.address}')
+        self.assertRegex(server.log(), FAILED + '.*exceeds the limit')
+
     def test_redis_cluster_redirects_to_the_owner_of_the_hash(self):
         server, bus = self.registry_with_an_image(), ht.free_port()
         owner = Redis(self, 'cluster-enabled yes', f'cluster-port {bus}')

@@ -34,6 +34,7 @@ PEOPLE = op.PEOPLE | {name: op.person(name, forged=change) for name, change in F
     'nameless': {},
     'admin': op.person('admin'),
     'audited': op.person('audited'),
+    'overage': op.person('overage', forged={'claims': {'_claim_names': {'groups': 'src1'}}}),
     'carol': op.person('carol', roles=['ops']),
 }
 POLICY = {'repositories': {'team/**': {'policies': [{'groups': ['developers', 'sso/ops', 'acme/infra'],
@@ -199,6 +200,10 @@ class LoginTest(ht.TestCase):
         self.assert_logs_in(self.callback('bob'), 'bob@example.org', may_read=False)
         self.assert_logs_in(self.callback('resigned'), 'resigned@example.org', may_read=True)
         self.assert_logs_in(self.callback('carol', 'gitlab'), 'sso/carol', may_read=True)
+
+    def test_groups_that_the_provider_omits_are_reported(self):
+        self.assert_logs_in(self.callback('overage'), 'overage@example.org', may_read=False)
+        ht.wait_for(lambda: "omitted a user's groups" in self.registry.log(), 30, 'the warning is logged')
 
     def test_an_api_key_lets_a_person_push(self):
         self.visitor.log_in(self.url, 'alice')

@@ -125,10 +125,15 @@ export const imageFields = `RepoName Tag Digest Kind ArtifactType Size DownloadC
 /** Is set when the node answers before its index has caught up. */
 export const indexWasLate = createStore(false);
 
+/** The words with which the node has marked answers as partial, such as "referrers". */
+export const omittedParts = createStore<string[]>([]);
+
 /** Runs a query whose only field has the alias `result`. */
 export async function graphql<T>(query: string, variables: object, signal: AbortSignal): Promise<T> {
   const response = await request('/v2/_zot/ext/search', { method: 'POST', body: { query, variables }, signal });
   if (response.headers.get('Hansa-Search-Index') === 'late') indexWasLate.set(true);
+  const omitted = response.headers.get('Hansa-Search-Partial');
+  if (omitted) omittedParts.set([...new Set([...omittedParts.get(), ...omitted.split(/,\s*/)])]);
   const body: { data: { result: T } | null } = await response.json();
   if (!body.data) throw errorIn(body, 200);
   return body.data.result;

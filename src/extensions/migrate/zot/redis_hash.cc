@@ -1,3 +1,4 @@
+#include <fmt/core.h>
 #include <hiredis/hiredis.h>
 
 #include <charconv>
@@ -5,6 +6,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/bytes.h"
 #include "base/io/wait.h"
 #include "extensions/migrate/zot/remote_tables.h"
 
@@ -13,12 +15,43 @@ namespace {
 
 constexpr int max_cluster_redirects = 4;
 constexpr std::string_view fields_per_scan = "100";
+constexpr std::size_t max_redis_reply_bytes = 256 * MiB;
+constexpr std::size_t max_redis_reply_values = 20'000;
 
 using RedisReply = std::unique_ptr<redisReply, decltype(&freeReplyObject)>;
 
 std::string text_of(const redisReply& reply) {
   return reply.str == nullptr ? std::string() : std::string(reply.str, reply.len);
 }
+
+// While it exists, `reader` fails before it allocates arrays with more than max_redis_reply_values elements in all.
+class ReplyValueLimit {
+ public:
+  explicit ReplyValueLimit(redisReader& reader) : reader_(reader), original_(reader.fn), counting_(*reader.fn) {
+    // The type of `count` depends on the version of hiredis.
+    counting_.createArray = [](const redisReadTask* task, auto count) -> void* {
+      auto& self = *static_cast<ReplyValueLimit*>(task->privdata);
+      self.values_ += static_cast<std::size_t>(count);
+      return self.exceeded() ? nullptr : self.original_->createArray(task, count);
+    };
+    reader_.fn = &counting_;
+    reader_.privdata = this;
+  }
+  ReplyValueLimit(const ReplyValueLimit&) = delete;
+  ReplyValueLimit& operator=(const ReplyValueLimit&) = delete;
+  ~ReplyValueLimit() {
+    reader_.fn = original_;
+    reader_.privdata = nullptr;
+  }
+
+  bool exceeded() const { return values_ > max_redis_reply_values; }
+
+ private:
+  redisReader& reader_;
+  redisReplyObjectFunctions* original_;
+  redisReplyObjectFunctions counting_;
+  std::size_t values_ = 0;
+};
 
 // A blocking connection to one server.
 class RedisConnection {
@@ -47,7 +80,7 @@ class RedisConnection {
     return connection;
   }
 
-  // Returns the reply, which may be an error reply.
+  // Returns the reply, which may be an error reply. The connection must not be used after a failure.
   Result<RedisReply> send(const std::vector<std::string>& arguments) {
     std::vector<const char*> pointers;
     std::vector<std::size_t> sizes;
@@ -55,9 +88,10 @@ class RedisConnection {
       pointers.push_back(argument.data());
       sizes.push_back(argument.size());
     }
-    void* reply = redisCommandArgv(context_.get(), static_cast<int>(pointers.size()), pointers.data(), sizes.data());
-    if (reply == nullptr) return failure(context_->errstr);
-    return RedisReply(static_cast<redisReply*>(reply), freeReplyObject);
+    int status = redisAppendCommandArgv(context_.get(), static_cast<int>(sizes.size()), pointers.data(), sizes.data());
+    for (int done = 0; status == REDIS_OK && done == 0;) status = redisBufferWrite(context_.get(), &done);
+    if (status != REDIS_OK) return failure(context_->errstr);
+    return receive();
   }
 
   // Like send(), but fails on an error reply.
@@ -73,6 +107,22 @@ class RedisConnection {
 
  private:
   explicit RedisConnection(std::string address) : address_(std::move(address)) {}
+
+  Result<RedisReply> receive() {
+    ReplyValueLimit values(*context_->reader);
+    for (std::size_t bytes = 0; bytes <= max_redis_reply_bytes;) {
+      const std::size_t buffered = context_->reader->len;
+      if (redisBufferRead(context_.get()) != REDIS_OK) return failure(context_->errstr);
+      bytes += context_->reader->len - buffered;
+      void* reply = nullptr;
+      const int status = redisGetReplyFromReader(context_.get(), &reply);
+      if (values.exceeded()) break;
+      if (status != REDIS_OK) return failure(context_->errstr);
+      if (reply != nullptr) return RedisReply(static_cast<redisReply*>(reply), freeReplyObject);
+    }
+    return failure(fmt::format("a reply exceeds the limit of {} MiB or {} values; check that this is zot's database",
+                               max_redis_reply_bytes / MiB, max_redis_reply_values));
+  }
 
   std::string address_;
   std::unique_ptr<redisContext, decltype(&redisFree)> context_{nullptr, redisFree};
