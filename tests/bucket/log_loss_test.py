@@ -168,6 +168,22 @@ class LastEntry(bt.TestCase):
 
 
 class LostRevocation(bt.TestCase):
+    def test_no_node_starts_until_an_unfinished_restore_is_repeated(self):
+        server = self.server(config=self.store.config())
+        bt.client(server).push_image('app', 'v1')
+        server.stop()
+        mistaken = ('restore', '--log', 'absent', '--credentials', 'suspend')
+        self.assertIn('no checkpoint', bt.hansa(server, *mistaken, check=False).stderr)
+        server.start()  # A refusal leaves no marker.
+        server.stop()
+        cluster = json.loads(self.store.get('_hansa/cluster.json'))['cluster']
+        self.store.put(f'_hansa/{cluster}/unfinished-restore', b'left by a killed restore')
+        self.assertIn('no checkpoint', bt.hansa(server, *mistaken, check=False).stderr)
+        self.assertIn('--credentials', bt.hansa(server, *RESTORE, check=False).stderr)
+        self.assertIn('run `hansa restore --log` again', self.refused_start(self.store.config()))
+        bt.hansa(server, *RESTORE, '--credentials', 'suspend')
+        server.start()
+
     def test_restore_can_suspend_the_key_that_it_brings_back(self):
         config = self.store.config() | {'http': {'auth': {'apikey': True}}}
         server = self.server(users={'ann': 'secret'}, config=config)

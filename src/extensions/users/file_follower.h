@@ -17,8 +17,12 @@ class FileFollower {
   void note(const auth::Htpasswd& file);
   // Applies them, and tries again during an outage, until the task is cancelled.
   io::Task<void> run();
+  // Makes one short attempt to apply them, and logs a failure. run() must not be running.
+  io::Task<void> flush();
 
  private:
+  io::Task<Result<void>> apply_pending();
+
   Management& management_;
   Logger& log_;
   PasswordHashes pending_;

@@ -191,6 +191,14 @@ Result<std::vector<std::string>> recover_cluster(const config::Config& config, C
   if (!consent.discard_newer || needs_choice) return recovery_needs_consent(view);
   // The etcd data may have a grant that the view lacks.
   const bool suspend = consent.suspend_credentials.value_or(true);
+  const auto cluster_id = [&] {
+    const auto directory = pki::read_cluster_directory(*tools.disk, config.storage.root);
+    return directory && *directory ? (*directory)->cluster : std::string();
+  };
+  const std::string old_cluster = cluster_id();
+  // A failure leaves the note of an earlier restore or recovery in place, and shows that there is one.
+  const auto leave_note = [](bool) -> Result<void> { return make_error(ErrorCode::exists, "the note is pending"); };
+  const bool was_noted = !server::end_logins_of_restore(*tools.disk, config.storage.root, leave_note);
   HANSA_CHECK(server::note_restored_logins(*tools.disk, config.storage.root, suspend));
   io::asio::EventLoops loops(1);
   Result<managed_etcd::NewCluster> made = make_error(ErrorCode::internal, "the recovery did not run");
@@ -207,6 +215,7 @@ Result<std::vector<std::string>> recover_cluster(const config::Config& config, C
   }
   loops.stop();
   if (!made) {
+    if (was_noted || cluster_id() != old_cluster) return std::move(made).error();
     // This member may return to the old cluster, whose access must stay as it is.
     HANSA_CHECK(server::end_logins_of_restore(*tools.disk, config.storage.root, [](bool) { return Result<void>{}; }));
     return std::move(made).error();

@@ -57,6 +57,16 @@ io::Task<void> join_existing_cluster(std::map<std::string, object_store::ObjectS
   if (co_await node::register_stores(**found, std::move(stores))) *joined = *std::move(found);
 }
 
+// `hansa restore --log` keeps this object in the bucket until it has ended the access that it brings back.
+io::Task<Result<void>> check_no_log_restore(object_store::ObjectStore& bucket, std::string cluster) {
+  const auto marker = co_await bucket.head(node::cluster_prefix(cluster) + "unfinished-restore");
+  if (!marker && marker.error().code == ErrorCode::not_found) co_return Result<void>{};
+  if (!marker) co_return marker.error();
+  co_return make_error(ErrorCode::precondition,
+                       "a restore of the commit log has not finished, so revoked access may be valid; wait for it, or "
+                       "run `hansa restore --log` again with the same arguments, including --credentials");
+}
+
 }  // namespace
 
 struct BucketConnection::ProviderStep {
@@ -189,6 +199,12 @@ io::Task<Result<void>> BucketConnection::connect(Purpose purpose) {
     ProviderStep mark{endpoint_setting(*config_.storage.bucket), provider_attempt_limit,
                       [this] { return node::register_stores(descriptor_, store_pointers()); }};
     HANSA_CO_CHECK(co_await with_provider_retries(std::move(mark)));
+  }
+  if (purpose == Purpose::serve && found_cluster_) {
+    ProviderStep check{
+        endpoint_setting(*config_.storage.bucket), provider_attempt_limit,
+        [this] { return check_no_log_restore(*stores_.at(std::string(node::default_store)), descriptor_.cluster); }};
+    HANSA_CO_CHECK(co_await with_provider_retries(std::move(check)));
   }
   using meta::dynamodb::MissingTable;
   co_return co_await open_log(purpose == Purpose::restore ? MissingTable::create : MissingTable::fail);

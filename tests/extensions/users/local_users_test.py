@@ -5,6 +5,7 @@ import hashlib
 import json
 import os
 import shutil
+import signal
 import uuid
 
 import pytest
@@ -179,6 +180,16 @@ class OneNode(ht.TestCase):
         self.assertTrue(call(url, 'GET', f'{USERS}/ann').json['inHtpasswd'])
         self.assertEqual(refusal(call(url, 'POST', USERS, {'name': 'dan', 'password': 'dan-secret'})), (409, 'name'))
         self.assertEqual(refusal(call(url, 'PATCH', f'{USERS}/ann', {'admin': True})), (409, 'admin'))
+
+    def test_a_lock_is_stored_before_the_node_serves(self):
+        self.start(users={'ann': 'ann-secret', 'bob': 'bob-secret'})
+        file = self.node.directory / 'htpasswd'
+        hansa_users('import', file, self.node.config_file)
+        for text in (file.read_text().replace('ann:', 'ann:!'), line_of('bob', 'bob-secret')):
+            self.node.stop(signal.SIGKILL)
+            file.write_text(text)
+            self.node.start()
+        self.assertEqual(reads(f'http://127.0.0.1:{self.node.port}', ANN, basic('bob', 'bob-secret')), [401, 403])
 
     def test_a_line_that_is_added_later_ends_the_credentials_and_the_role_of_a_local_user(self):
         url = self.start(users={'bob': 'bob-secret'})

@@ -1,5 +1,6 @@
 // `hansa restore` writes a generation of `hansa backup` into an empty registry of any kind. With an option it restores
 // only the metadata, from a snapshot of etcd or from a checkpoint of the commit log.
+#include <csignal>
 #include <cstdint>
 #include <cstdio>
 #include <filesystem>
@@ -221,6 +222,60 @@ Result<std::vector<std::string>> restore_snapshot(const RestoreArguments& argume
   return notes;
 }
 
+// An object in the bucket that makes server::BucketConnection refuse every node. It is not a record, because it must
+// exist before the log is usable again.
+class LogRestoreMarker {
+ public:
+  LogRestoreMarker(const config::Config& config, Logger& log) : config_(config), offline_(config, log) {}
+
+  // Returns whether an earlier restore has left the marker.
+  Result<bool> open() {
+    using server::BucketConnection;
+    std::signal(SIGPIPE, SIG_IGN);
+    node::Ports ports = offline_.ports();
+    const BucketConnection::Ports system{
+        .disk = ports.disk, .clock = ports.clock, .random = ports.random, .loops = offline_.loops(), .log = ports.log};
+    HANSA_TRY(connection_,
+              BucketConnection::open(system, config_, BucketConnection::Purpose::restore, [] { return false; }));
+    node::Options options;
+    connection_->configure(ports, options);
+    bucket_ = ports.stores.at(std::string(node::default_store));
+    key_ = node::cluster_prefix(options.cluster->cluster) + "unfinished-restore";
+    const auto found = server::wait_for_result(offline_.executor(), bucket_->head(key_));
+    if (!found && found.error().code != ErrorCode::not_found) return found.error();
+    return found.has_value();
+  }
+
+  Result<void> set() {
+    const auto body = io::share_bytes(std::string("hansa restore --log\n"));
+    return server::wait_for_result(offline_.executor(), bucket_->put(key_, body, object_store::ObjectKind::metadata));
+  }
+
+  Result<void> clear() { return server::wait_for_result(offline_.executor(), bucket_->remove(key_)); }
+
+ private:
+  const config::Config& config_;
+  OfflineNode offline_;
+  std::unique_ptr<server::BucketConnection> connection_;
+  object_store::ObjectStore* bucket_ = nullptr;
+  std::string key_;
+};
+
+// After such a refusal nodes must be able to start, because one of them may repair the log.
+bool left_log_unchanged(ErrorCode code) {
+  return code == ErrorCode::precondition || code == ErrorCode::not_found || code == ErrorCode::corrupt ||
+         code == ErrorCode::unsupported;
+}
+
+Result<void> end_restored_access(const RestoreArguments& arguments, const config::Config& config, Logger& log) {
+  OfflineNode offline(config, log);
+  HANSA_CHECK(offline.start());
+  if (suspends(arguments)) {
+    HANSA_CHECK(run_interruptible(offline.executor(), backup::suspend_grants(offline.node().catalog())));
+  }
+  return run_interruptible(offline.executor(), accounts::end_restored_logins(accounts::of(offline.node())));
+}
+
 Result<std::vector<std::string>> restore_commit_log(const RestoreArguments& arguments, const config::Config& config,
                                                     Logger& log) {
   if (!config.storage.bucket) {
@@ -232,25 +287,25 @@ Result<std::vector<std::string>> restore_commit_log(const RestoreArguments& argu
                       "the node of this configuration is running, and a restore would stop every node of the "
                       "cluster; stop all nodes first");
   }
-  if (arguments.discard_newer && arguments.credentials.empty()) {
+  LogRestoreMarker marker(config, log);
+  HANSA_TRY(const bool unfinished, marker.open());
+  if ((arguments.discard_newer || unfinished) && arguments.credentials.empty()) {
+    const std::string reason =
+        unfinished ? "an earlier restore has not finished" : "the discarded changes may include revocations";
     return make_error(ErrorCode::precondition,
-                      std::string("nothing was restored, because the discarded changes may include revocations.\n") +
-                          credentials_question);
+                      "nothing was restored, because " + reason + ".\n" + credentials_question);
   }
-  HANSA_TRY(auto notes, OfflineNode(config, log).restore_log(arguments.source, arguments.discard_newer));
-  if (arguments.credentials.empty()) return notes;
-  OfflineNode offline(config, log);
-  auto ended = offline.start();
-  if (ended && suspends(arguments)) {
-    ended = run_interruptible(offline.executor(), backup::suspend_grants(offline.node().catalog()));
+  if (arguments.credentials.empty()) return OfflineNode(config, log).restore_log(arguments.source, false);
+  HANSA_CHECK(marker.set());
+  auto notes = OfflineNode(config, log).restore_log(arguments.source, arguments.discard_newer);
+  if (!notes && !unfinished && left_log_unchanged(notes.error().code)) {
+    HANSA_CHECK(marker.clear());
+    return notes;
   }
-  if (ended) {
-    ended = run_interruptible(offline.executor(), accounts::end_restored_logins(accounts::of(offline.node())));
-  }
-  if (!ended)
-    return std::move(ended).error().with_context(
-        "failed to end the restored access; start no node, and run the command again");
-  notes.push_back(logins_note(arguments));
+  auto ended = notes ? end_restored_access(arguments, config, log) : Result<void>(notes.error());
+  if (ended) ended = marker.clear();
+  if (!ended) return std::move(ended).error().with_context("no node starts until you have run this command again");
+  notes->push_back(logins_note(arguments));
   return notes;
 }
 

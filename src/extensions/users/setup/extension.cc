@@ -82,15 +82,17 @@ class LocalUsers final : public Extension {
   void commit_logins() override {
     if (!next_file_) return;
     io::Executor& executor = host_.loops.executor(0);
-    call_and_wait(executor, [&] {
-      if (!scope_) scope_.emplace(executor).spawn("follow the htpasswd file", follower_.run());
-      follower_.note(*next_file_);
-    });
+    call_and_wait(executor, [&] { follower_.note(*next_file_); });
     next_file_.reset();
+    if (scope_) return;
+    io::asio::run_and_wait(executor, follower_.flush());
+    call_and_wait(executor, [&] { scope_.emplace(executor).spawn("follow the htpasswd file", follower_.run()); });
   }
 
   void stop() override {
-    if (scope_) close_and_wait(host_.loops.executor(0), *scope_);
+    if (!scope_) return;
+    close_and_wait(host_.loops.executor(0), *scope_);
+    io::asio::run_and_wait(host_.loops.executor(0), follower_.flush());
   }
 
   Result<void> start(const config::Config& config, Endpoints& endpoints) override {
