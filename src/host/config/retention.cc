@@ -19,6 +19,8 @@ class RetentionReader {
     out.repositories = compiled<oci::Glob>(value, "repositories", at);
     if (out.repositories.empty()) problems_.warn(at, "has no repositories, so it applies to none");
     out.delete_referrers = flag(value, "deleteReferrers", false);
+    // Options::retention_of() clears this for a repository outside a namespace.
+    out.referrers_follow_subject = value.find("deleteReferrers") == nullptr;
     out.delete_untagged = flag(value, "deleteUntagged", true);
     if (const Value* list = value.find("keepTags")) {
       limit(list->items.size(), max_keep_tags, at + ".keepTags");

@@ -157,7 +157,9 @@ void NodeBase::open_registry(const std::string& id, const std::string& boot,
                                    .log = ports_.log,
                                    .node = id,
                                    .boot = boot,
-                                   .early_reports = early_pull_reports(options_)});
+                                   .early_reports = early_pull_reports(options_),
+                                   .disk = options_.check_health ? &ports_.disk : nullptr,
+                                   .directory = options_.root});
   registry::RegistryOptions options;
   options.pulls = counters_.get();
   options.recent_pulls = &recent_pulls_;

@@ -32,7 +32,15 @@ Result<RepositoryRetention> Options::retention_of(const oci::RepositoryName& nam
   if (stored_retention) {
     HANSA_TRY(retention, stored_retention(name));
   }
-  if (!retention.policy) retention.policy = {std::shared_ptr<void>(), of(name).retention.policy_of(name)};
+  if (retention.policy) return retention;
+  retention.policy = {std::shared_ptr<void>(), of(name).retention.policy_of(name)};
+  // Outside a namespace, a policy that omits deleteReferrers keeps them, as in zot.
+  const bool in_namespace = retention.mod != 0;
+  if (!in_namespace && retention.policy && retention.policy->referrers_follow_subject) {
+    auto keeping = std::make_shared<RetentionPolicy>(*retention.policy);
+    keeping->referrers_follow_subject = false;
+    retention.policy = std::move(keeping);
+  }
   return retention;
 }
 

@@ -232,6 +232,17 @@ class OneNode(ht.TestCase):
         for reference in (signature, ht.sha256(sbom)):
             ok(self.url, 'GET', f'/v2/team/signatures/manifests/{reference}')
 
+    def test_a_policy_of_the_file_removes_attachments_with_their_image_only_in_a_namespace(self):
+        policies = [KEEP_TWO[0] | {'repositories': ['team/kept'], 'deleteReferrers': False},
+                    KEEP_TWO[0] | {'repositories': ['**']}]
+        self.start(storage={'gcDelay': '4s', 'gcInterval': '1s', 'retention': {'policies': policies}})
+        for repository in ('other/app', 'team/kept', 'team/last'):
+            signature = nt.push(self.url, repository, 'old').replace(':', '-') + '.sig'
+            nt.push(self.url, repository, signature, blob=b'signature')
+        ht.wait_for(lambda: 'team/last' not in ok(self.url, 'GET', '/v2/_catalog')['repositories'], 60, 'an empty repository')
+        for repository in ('other/app', 'team/kept'):
+            self.assertEqual(ok(self.url, 'GET', f'/v2/{repository}/tags/list')['tags'], [signature])
+
     def test_a_signature_rule_is_met_by_signing_and_outlasts_the_configuration_of_trust(self):
         self.start(extensions={'trust': {'enable': True, 'cosign': True}})
         self.assertEqual(change(self.url, 'team', rules=[{'requireSignature': True}]).status, 200)

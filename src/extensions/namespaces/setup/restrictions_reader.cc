@@ -177,10 +177,6 @@ Result<namespaces::Restrictions> read_restrictions(PolicyEvidence evidence, std:
     warn_about_idle_rule(entry);
   }
   if (!problems.errors.empty()) return restriction_error_of(problems.errors.front());
-  const auto written = file.object("storage.retention").objects("policies");
-  for (std::size_t i = 0; i < written.size(); ++i) {
-    restrictions.retention.policies[i].referrers_follow_subject = written[i].find("deleteReferrers") == nullptr;
-  }
   warn_about_hidden_rules(restrictions.retention, "retention", problems);
   if (!problems.warnings.empty()) restrictions.objection = restriction_error_of(problems.warnings.front());
   if (settings.max_namespace_bytes != 0 || !settings.rules.empty()) {

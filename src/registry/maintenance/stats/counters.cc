@@ -2,9 +2,11 @@
 
 #include <algorithm>
 #include <limits>
+#include <span>
 #include <utility>
 
 #include "base/io/every.h"
+#include "base/io/wait.h"
 #include "base/memory_limit.h"
 #include "catalog/records/pull_records.h"
 #include "cluster/membership/scaling.h"
@@ -25,6 +27,42 @@ std::size_t count_members(catalog::Catalog& catalog) {
 io::Duration pause_between_flushes(catalog::Catalog& catalog) {
   // max_report_delay allows for no more than this.
   return std::min(cluster::scaled_interval(flush_interval, count_members(catalog)), fold_interval / 2);
+}
+
+// The file has a repository name on each line. It is only appended to, so a failed write loses no earlier name.
+std::string saved_path(const std::string& directory) {
+  return directory + "/_pulled";
+}
+
+// Skips damaged lines.
+Result<std::set<std::string>> read_names(io::Disk& disk, const std::string& directory) {
+  constexpr std::size_t max_line = 4096;  // Longer than any name.
+  HANSA_TRY(const auto file, disk.open(saved_path(directory), io::OpenMode::read));
+  std::set<std::string> names;
+  std::string line;
+  std::array<char, max_line> buffer{};
+  for (std::uint64_t offset = 0;; offset += buffer.size()) {
+    HANSA_TRY(const std::size_t count, file->read(offset, std::as_writable_bytes(std::span(buffer))));
+    for (const char c : std::string_view(buffer.data(), count)) {
+      if (c == '\n') {
+        if (oci::RepositoryName::parse(line)) names.insert(line);
+        line.clear();
+      } else if (line.size() < max_line) {
+        line += c;
+      }
+    }
+    if (count < buffer.size()) return names;
+  }
+}
+
+Result<void> append_names(io::Disk& disk, const std::string& directory, const std::set<std::string>& names) {
+  std::string text = "\n";  // Ends a line that a failed write has left incomplete.
+  for (const std::string& name : names) text += name + "\n";
+  HANSA_TRY(const auto file, disk.open(saved_path(directory), io::OpenMode::create));
+  HANSA_TRY(const std::uint64_t size, file->size());
+  HANSA_CHECK(file->write(size, std::as_bytes(std::span(text))));
+  HANSA_CHECK(file->sync());
+  return disk.sync_directory(directory);
 }
 
 }  // namespace
@@ -112,13 +150,17 @@ void Counters::next_batch() {
 
 io::Task<Result<void>> Counters::flush() {
   if (!in_flight_ && pending_.empty()) gather(false);
-  co_return co_await put_gathered(max_flush_batches);
+  auto put = co_await put_gathered(max_flush_batches);
+  if (put || put.error().code != ErrorCode::cancelled) co_await update_saved(static_cast<bool>(put));
+  co_return put;
 }
 
 io::Task<Result<void>> Counters::last_flush() {
   // The deadline may end this early, and retention depends only on the pulls that are due.
   gather(false);
-  HANSA_CO_CHECK(co_await put_gathered(std::numeric_limits<std::size_t>::max()));
+  auto put = co_await put_gathered(std::numeric_limits<std::size_t>::max());
+  co_await update_saved(static_cast<bool>(put));
+  if (!put) co_return put;
   gather(true);
   co_return co_await put_gathered(std::numeric_limits<std::size_t>::max());
 }
@@ -136,6 +178,63 @@ io::Task<Result<void>> Counters::put_gathered(std::size_t batches) {
   }
   if (pending_.empty()) committed_until_ = gathered_at_;
   co_return Result<void>{};
+}
+
+std::set<std::string> Counters::unsaved_repositories() {
+  std::set<std::string> names;
+  const auto note = [&](const std::string& name) {
+    if (!saved_.contains(name)) names.insert(name);
+  };
+  for (const auto& [name, counts] : pending_) note(name);
+  if (in_flight_) {
+    for (const auto& [name, counts] : in_flight_->record.repositories) note(name);
+  }
+  for (Shard& shard : shards_) {
+    const MutexLock guard(shard.mutex);
+    for (const auto& [name, last_ms] : shard.overflow) note(name);
+    for (const auto& [key, entry] : shard.counts) {
+      if (entry.uses > 0) note(key.repository);
+    }
+  }
+  return names;
+}
+
+io::Task<Result<void>> Counters::load_saved() {
+  auto read = [this] { return read_names(*ports_.disk, ports_.directory); };
+  auto names = co_await io::blocking(io::Pool::disk, std::move(read));
+  if (!names && names.error().code != ErrorCode::not_found) co_return names.error();
+  loaded_ = true;
+  if (!names) co_return Result<void>{};
+  saved_ = *std::move(names);
+  saved_at_ = ports_.clock.monotonic();
+  const catalog::PullCount pull{.last_ms = io::unix_ms(ports_.clock.wall())};
+  for (const auto& name : saved_) catalog::add_pulls(pending_, name, std::string(catalog::any_reference), "", pull);
+  gather(false);
+  co_return co_await flush();  // At once, because another member may be about to apply retention.
+}
+
+io::Task<Result<void>> Counters::save_uncommitted() {
+  saved_at_ = ports_.clock.monotonic();
+  std::set<std::string> names = unsaved_repositories();
+  if (names.empty()) co_return Result<void>{};
+  auto append = [this, &names] { return append_names(*ports_.disk, ports_.directory, names); };
+  HANSA_CO_CHECK(co_await io::blocking(io::Pool::sync, std::move(append)));
+  saved_.merge(names);
+  co_return Result<void>{};
+}
+
+// It also works in a cancelled task, which last_flush() is after its deadline.
+io::Task<void> Counters::update_saved(bool flushed) {
+  if (ports_.disk == nullptr) co_return;
+  const io::OnFailure failure{ports_.log, LogLevel::warn, "failed to update the file of uncommitted pulls"};
+  if (!flushed) {
+    failure.report(co_await save_uncommitted());
+  } else if (loaded_ && saved_at_ && committed_until_.load() > *saved_at_) {
+    saved_.clear();
+    saved_at_.reset();
+    auto remove = [this] { return ports_.disk->remove(saved_path(ports_.directory)); };
+    failure.report(co_await io::blocking(io::Pool::disk, std::move(remove)));
+  }
 }
 
 bool Counters::has_committed(io::MonotonicTime time) const {
@@ -180,7 +279,13 @@ void Counters::run(io::TaskScope& scope) {
 
 io::Task<void> Counters::flush_loop() {
   const io::OnFailure failure{ports_.log, LogLevel::debug, "failed to commit pull counts; retrying"};
-  while (co_await io::sleep_for(pause_between_flushes(ports_.catalog))) failure.report(co_await flush());
+  const io::OnFailure load_failure{ports_.log, LogLevel::warn, "failed to commit the saved pulls; retrying"};
+  while (true) {
+    if (ports_.disk != nullptr && !loaded_) load_failure.report(co_await load_saved());
+    const auto slept = co_await io::sleep_for(pause_between_flushes(ports_.catalog));
+    if (!slept) co_return;
+    failure.report(co_await flush());
+  }
 }
 
 io::Task<void> Counters::fold_loop() {

@@ -1,6 +1,8 @@
 // Counters counts manifest pulls in memory and commits them in batches every `flush_interval`. The leader of the task
 // "pulls" folds the batches of all nodes into the records stats/<name> (see catalog/plan/counter_plan.h). Each batch is
 // counted exactly once, whatever the outcome of a commit. A crash loses at most the counts that were not committed yet.
+// While commits fail, the names of the pulled repositories are saved in a file. The next process commits a pull of
+// catalog::any_reference for each, so that retention keeps what may be in use.
 //
 // etcd must fit a day of history into its quota. Therefore only the first pull of a reference is committed at once.
 // Further pulls are committed at the start of the next hour, by all nodes together. A report takes about 100 bytes per
@@ -17,10 +19,12 @@
 #include <array>
 #include <atomic>
 #include <optional>
+#include <set>
 #include <string>
 #include <unordered_map>
 
 #include "base/io/clock.h"
+#include "base/io/disk.h"
 #include "base/io/scope.h"
 #include "base/log.h"
 #include "base/mutex.h"
@@ -56,6 +60,8 @@ class Counters final : public catalog::PullCounter {
     std::string node;
     std::string boot;               // The nonce of this process start, which makes batch ids unique.
     std::size_t early_reports = 0;  // How many references per hour may be committed before they are due.
+    io::Disk* disk = nullptr;       // Null means that nothing is saved while commits fail.
+    std::string directory = {};     // Of that file.
   };
   explicit Counters(Ports ports);
 
@@ -134,6 +140,10 @@ class Counters final : public catalog::PullCounter {
   bool take_early_report(const PullEntry& entry, const LastReport& now);
   void next_batch();
   io::Task<Result<void>> put_gathered(std::size_t batches);
+  std::set<std::string> unsaved_repositories();
+  io::Task<Result<void>> load_saved();
+  io::Task<Result<void>> save_uncommitted();
+  io::Task<void> update_saved(bool flushed);
   io::Task<void> flush_loop();
   io::Task<void> fold_loop();
 
@@ -148,7 +158,10 @@ class Counters final : public catalog::PullCounter {
   std::atomic<io::MonotonicTime> committed_until_ = io::MonotonicTime{io::Duration::max()};
   std::uint64_t last_batch_ = 0;
   std::int64_t early_hour_ = 0;
-  std::size_t early_reports_ = 0;  // In that hour.
+  std::size_t early_reports_ = 0;              // In that hour.
+  std::set<std::string> saved_;                // The repositories in the file.
+  std::optional<io::MonotonicTime> saved_at_;  // The file is needed until a later gather() is committed.
+  bool loaded_ = false;                        // The file of the previous process has been read, or there was none.
 };
 
 }  // namespace hansa::maintenance

@@ -64,7 +64,8 @@ class ReplicatedStore final : public meta::MetadataStore {
 
 // One process of a node.
 struct NodeProcess {
-  NodeProcess(sim::World& in, sim::SimMetaStore& shared, const std::string& node, int number, std::size_t early_reports)
+  NodeProcess(sim::World& in, sim::SimMetaStore& shared, const std::string& node, int number, std::size_t early_reports,
+              io::Disk* lasting_disk)
       : world(in),
         executor(in, node),
         clock(in, node),
@@ -84,7 +85,9 @@ struct NodeProcess {
                                                           .log = log,
                                                           .node = node,
                                                           .boot = "boot" + std::to_string(number),
-                                                          .early_reports = early_reports});
+                                                          .early_reports = early_reports,
+                                                          .disk = lasting_disk,
+                                                          .directory = "/data"});
     scope = std::make_unique<io::TaskScope>(executor);
     counters->run(*scope);
   }
@@ -140,14 +143,15 @@ struct CountersFixture {
     return pulls;
   }
   std::size_t waiting() { return shared.snapshot().value()->range("pulls/", "", 10'000).value().size(); }
-  NodeProcess& start(const std::string& node, std::size_t early_reports = 0) {
+  NodeProcess& start(const std::string& node, std::size_t early_reports = 0, io::Disk* lasting_disk = nullptr) {
     processes[node].reset();
-    processes[node] = std::make_unique<NodeProcess>(world, shared, node, ++started, early_reports);
+    processes[node] = std::make_unique<NodeProcess>(world, shared, node, ++started, early_reports, lasting_disk);
     return *processes[node];
   }
 
   sim::World world;
   sim::SimMetaStore shared{world, "etcd"};
+  sim::SimDisk disk{world, "lasting"};
   std::unique_ptr<meta::Subscription> audit;
   std::set<std::string> batches;
   std::uint64_t put = 0;  // The pulls in all batches that were ever committed.
@@ -308,6 +312,38 @@ TEST(Counters, PullsBeyondMemoryLimitMarkTheirRepository) {
   EXPECT_TRUE(marked.contains(std::string(catalog::any_reference)));
   process.pull("another", "m");
   EXPECT_EQ(process.counters->not_counted(), 10U) << "references that are no longer pulled are evicted";
+}
+
+TEST(Counters, PullsOfAnOutageSurviveACrashAFullDiskAndDamage) {
+  CountersFixture fixture(7);
+  ASSERT_TRUE(fixture.disk.make_directories("/data"));
+  const NodeProcess& first = fixture.start("n1", 0, &fixture.disk);
+  first.pull("before", "m");
+  fixture.world.run_for(std::chrono::minutes(5));
+  EXPECT_FALSE(fixture.disk.info("/data/_pulled"));
+
+  const std::string damage = "No Name\nNO END";
+  ASSERT_TRUE(
+      fixture.disk.open("/data/_pulled", io::OpenMode::create).value()->write(0, std::as_bytes(std::span(damage))));
+  fixture.shared.set_faults({.unavailable = 1000});
+  fixture.disk.set_capacity(damage.size());
+  first.pull("early", "m");
+  fixture.world.run_for(std::chrono::minutes(2));
+  fixture.disk.set_capacity(std::nullopt);
+  first.pull("late", "m");
+  fixture.world.run_for(std::chrono::minutes(2));
+  fixture.processes.clear();
+  fixture.disk.crash();
+
+  fixture.shared.set_faults({});
+  const NodeProcess& second = fixture.start("n1", 0, &fixture.disk);
+  fixture.world.run_for(std::chrono::minutes(5));
+  auto view = second.catalog->snapshot().value();
+  for (const std::string repository : {"before", "early", "late"}) {
+    const auto pulls = catalog::committed_pulls(view, name(repository)).value();
+    EXPECT_EQ(pulls.contains(std::string(catalog::any_reference)), repository != "before") << repository;
+  }
+  EXPECT_FALSE(fixture.disk.info("/data/_pulled"));
 }
 
 TEST(Counters, ConcurrentPullsAreAllCounted) {
