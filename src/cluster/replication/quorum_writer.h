@@ -25,7 +25,7 @@ class QuorumWriter {
   // Returns the local receipt `own` and as many receipts of peers as the quorum needs. Sends the blob from the local
   // store to peers that lack it, and moves on to the next peer if one fails or stalls. `relayed` is the receipt of a
   // peer that already received the blob through a relay (relay.h). Contacts no peer if the local replica is a quorum.
-  // Fails with ErrorCode::unavailable if too few peers store the blob.
+  // Fails with ErrorCode::unavailable if too few peers store the blob, or with out_of_space if they are all full.
   io::Task<Result<std::vector<catalog::ReplicaReceipt>>> replicate(
       oci::Digest digest, std::uint64_t size, blob::DurabilityReceipt own,
       std::optional<catalog::ReplicaReceipt> relayed = std::nullopt);

@@ -274,15 +274,23 @@ io::Task<Result<void>> Management::follow_file(const PasswordHashes& hashes) {
   const accounts::Actor actor{.identity = {}, .address = "htpasswd file"};
   auto read = [&](catalog::Snapshot& view) { return edits_for_file(view, hashes); };
   HANSA_CO_TRY(std::vector<Edit> edits, co_await read_current(ports_.catalog, std::move(read)));
+  Result<void> outcome;
   for (Edit& edit : edits) {
     edit.stamp = ports_.random.hex(stamp_bytes);
-    HANSA_CO_CHECK(co_await apply(edit, actor));
+    // A user who cannot be changed must not keep the later ones from being locked.
+    if (const auto applied = co_await apply(edit, actor); !applied) {
+      const ErrorCode code = applied.error().code;
+      if (code == ErrorCode::unavailable || code == ErrorCode::ambiguous || code == ErrorCode::cancelled)
+        co_return applied.error();
+      outcome = applied.error();
+      continue;
+    }
     ports_.log.info(edit.change.disabled ? "disabled a local user whose htpasswd line is locked or cannot be imported"
                                          : "gave an imported user the new password of the htpasswd file",
                     {{"user", edit.name}});
     if ((co_await io::current_context()).cancelled()) co_return make_error(ErrorCode::cancelled, "the server stops");
   }
-  co_return Result<void>{};
+  co_return outcome;
 }
 
 io::Task<Result<Json>> Management::import_hashes(PasswordHashes hashes, accounts::Actor actor) {
