@@ -70,6 +70,7 @@ TEST_F(LargeUploads, EndWhenTheyHaveFilledTheDisk) {
 TEST_F(LargeUploads, GiveWayOnlyWhenIdleAndSpaceIsShort) {
   auto& service = dynamic_cast<registry::RegistryService&>(fixture.registry());
   const auto bytes_after = [&](io::Duration wait, bool is_short) {
+    fixture.executor.pause(wait);  // The GC clock stops, as on a full disk, so the upload does not just expire.
     fixture.world.run_for(wait);
     EXPECT_TRUE(fixture.run(service.reclaim_uploads(is_short)));
     return service.upload_bytes().total;

@@ -94,6 +94,10 @@ struct Features final : node::Part, trust::Verifier {
     if (signature) verdict.signatures.push_back({.status = trust::Status::trusted});
     co_return verdict;
   }
+  io::Task<Result<trust::Verdict>> find_signature(oci::RepositoryName repository, oci::Digest subject,
+                                                  std::vector<std::string>) override {
+    return verify(std::move(repository), std::move(subject));
+  }
 
   node::Node& host;
   const policy::CurrentSettings& settings;

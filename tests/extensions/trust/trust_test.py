@@ -265,7 +265,7 @@ class Keys(TestCase):
         hansa('add', '--notation', self.directory / 'root.crt', '--name', 'company')
         hansa('add', '--notation', self.directory / 'root.crt', '--store', 'tsa')
         hansa('add', '--cosign', self.directory / 'key.pub', '--name', 'release')
-        self.assertRegex(hansa('list'), rf'{identifier[:12]} +company +ca +ECDSA P-256 .* CN=root,O=Example\n.* release +cosign +Ed25519')
+        self.assertRegex(hansa('list'), rf'{identifier[:12]} +company +ca +ECDSA P-256 .* CN=root,O=Example +-\n.* release +cosign +Ed25519')
         hansa('remove', '--id', identifier[:12], '--store', 'ca')
         server.stop()
         server.start()
