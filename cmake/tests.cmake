@@ -11,6 +11,8 @@ target_link_libraries(hansa_testing INTERFACE GTest::gtest_main GTest::gmock)
 hansa_add_precompiled_header(hansa_test_headers ${HANSA_CATALOG_HEADERS} <gmock/gmock.h> <gtest/gtest.h> <fstream> <future>)
 target_link_libraries(hansa_test_headers PRIVATE hansa_testing)
 
+set(test_timeout 300)  # Seconds.
+
 # Every test program may use both the simulated ports and the real ones.
 function(hansa_add_test_program name files)
   string(REPLACE "/" "_" target "${name}_test")
@@ -18,7 +20,7 @@ function(hansa_add_test_program name files)
   target_link_libraries(${target} PRIVATE ${ARGN} hansa_sim_ports hansa_base_io_asio hansa_testing)
   target_precompile_headers(${target} REUSE_FROM hansa_test_headers)
   gtest_discover_tests(${target} TEST_PREFIX "${name}: " DISCOVERY_MODE PRE_TEST DISCOVERY_TIMEOUT 60
-                       PROPERTIES TIMEOUT 300 LABELS fast)
+                       PROPERTIES TIMEOUT ${test_timeout} LABELS fast)
 endfunction()
 
 # Unit tests are stored beside the code, and those of one module form one program.
@@ -51,6 +53,7 @@ hansa_add_test_program(inprocess "${files}" hansa_host_node)
 file(GLOB files CONFIGURE_DEPENDS ${CMAKE_SOURCE_DIR}/tests/extensions/combined/*_test.cc)
 hansa_add_test_program(combined_features "${files}"
                        hansa_host_node hansa_extensions_history hansa_extensions_mirror_periodic hansa_extensions_policy)
+set(test_timeout 3600)  # The full year takes a quarter of an hour.
 hansa_add_test_program(year ${CMAKE_SOURCE_DIR}/tests/year/year_test.cc hansa_app hansa_extensions)
 
 function(hansa_add_simulation name labels)

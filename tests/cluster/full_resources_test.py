@@ -259,7 +259,7 @@ class ManagedEtcdOfSmallImages(ManagedEtcd):
         return super().push(client, number)
 
 
-@pytest.mark.slow
+@pytest.mark.nightly
 class ManagedEtcdWithNothingToFree(full_etcd.Row, ct.TestCase):
     nodes, layers = 1, []
 
