@@ -104,7 +104,7 @@ io::Task<void> work_in_every_pool(io::Executor& executor, Ints* results) {
 TYPED_TEST(ExecutorContract, BlockingWorkRunsOffTheThreadAndItsResultComesBack) {
   Ints results;
   this->harness.run(work_in_every_pool(this->harness.executor(), &results));
-  EXPECT_EQ(results, (Ints{0, 1, 2, 3, 4, 5, 6}));
+  EXPECT_EQ(results, (Ints{0, 1, 2, 3, 4, 5, 6, 7, 8}));
   EXPECT_FALSE(this->harness.executor().on_this_thread());
 }
 

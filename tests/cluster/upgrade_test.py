@@ -100,9 +100,9 @@ class RollingUpgrade(ct.TestCase):
 
 
 @pytest.mark.slow
-@pytest.mark.skipif(PREVIOUS == CURRENT, reason='needs HANSA_PREVIOUS_BINARY')
 class PulledImages(ct.TestCase):
     """Format 2 records only some of these pulls. The rule keeps just what was pulled in the last 70 minutes."""
+    __test__ = PREVIOUS != CURRENT  # Only ./dev upgrade-test has an earlier version.
     used = sorted(f'used{number}' for number in range(2000))
     settings = {'storage': {'gc': False, 'gcDelay': '16s',
                             'retention': {'policies': [{'repositories': ['**'], 'keepTags': [{'pulledWithin': '1ms'}]}]}},
