@@ -470,7 +470,8 @@ class StolenKey(ht.TestCase):
         self.check('bucket')
 
     def check(self, kind):
-        """A key overwrites or deletes 1,000 tags and their signatures. After a collection, one command undoes it."""
+        """A key overwrites or deletes many tags and their signatures. After a collection, one command undoes it."""
+        tags_per_image = 100 if ht.FULL else 24  # Either way, each repository takes several requests.
         ht.htpasswd(self.directory / 'users', USERS)
         settings = config(kt.FAST_GC, keepContentFor='336h')
         settings['http']['auth']['htpasswd'] = {'path': str(self.directory / 'users')}
@@ -480,7 +481,7 @@ class StolenKey(ht.TestCase):
         cosign = signers.Cosign(self.directory / 'cosign', 'dev:secret')
         images = []
         for number in range(10):
-            repository, tags = f'team/app{number % 2}', [f'v{number}-{i}' for i in range(100)]
+            repository, tags = f'team/app{number % 2}', [f'v{number}-{i}' for i in range(tags_per_image)]
             digest, blobs = dev.push_image(repository, tags[0])
             dev.set_tags(repository, digest, tags)
             images.append((repository, digest, blobs, tags))
@@ -493,7 +494,7 @@ class StolenKey(ht.TestCase):
         thief = Client(cluster.urls[1], f'ci:{key["apiKey"]}')
         for repository, digest, blobs, tags in images:
             junk, _ = thief.push_image(repository, 'junk', seed=digest)
-            thief.set_tags(repository, junk, tags[:50])
+            thief.set_tags(repository, junk, tags[:tags_per_image // 2])
             for referrer in json.loads(thief.expect(200, 'GET', f'/v2/{repository}/referrers/{digest}').body)['manifests']:
                 thief.delete(repository, referrer['digest'])
             if signature := thief.tag(repository, digest.replace(':', '-') + '.sig')[0]:
@@ -511,7 +512,7 @@ class StolenKey(ht.TestCase):
         (docker / 'config.json').write_text(json.dumps({'auths': {hosts[2]: {'auth': base64.b64encode(b'dev:secret').decode()}}}))
         done = ht.run(ht.BINARY, 'history', 'restore', 'team', '--namespace', '--to', before, '--remove-newer',
                       '--registry', cluster.urls[2], env=os.environ | {'DOCKER_CONFIG': str(docker)})
-        self.assertIn('1001 restored, 2 removed, 0 newer left in place, 0 failed', done.stdout)
+        self.assertIn(f'{10 * tags_per_image + 1} restored, 2 removed, 0 newer left in place, 0 failed', done.stdout)
         for repository, digest, blobs, tags in images:
             with concurrent.futures.ThreadPoolExecutor(3) as pool:
                 found = pool.map(lambda tag: Client(cluster.urls[1]).tag(repository, tag)[0], tags)
