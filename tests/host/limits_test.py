@@ -153,9 +153,9 @@ class PerClientLimits(ht.TestCase):
         server = self.limited_server('server', users={'alice': 'secret', 'bob': 'secret'}, uploadBytes=1000)
         locations = {session: self.start_upload(server, GREEDY, session.split()[0]).headers['Location']
                      for session in ('alice 1', 'alice 2', 'bob')}
-        # An upload that exceeds the client's quota by itself gets 413. One that could fit later gets 429.
-        for session, size, status in (('alice 1', 700, 202), ('alice 1', 100, 413), ('alice 2', 100, 429),
-                                      ('bob', 250, 202), ('bob', 100, 429)):
+        # An upload that exceeds the client's quota by itself gets 413 and ends. One that could fit later gets 429.
+        for session, size, status in (('alice 1', 700, 202), ('alice 2', 100, 429), ('bob', 250, 202),
+                                      ('bob', 100, 429), ('alice 1', 100, 413), ('bob', 100, 202)):
             user = session.split()[0]
             credentials = base64.b64encode(f'{user}:secret'.encode()).decode()
             connection = http.client.HTTPConnection('127.0.0.1', server.port, timeout=TIMEOUT)

@@ -22,7 +22,7 @@ DASHBOARD = json.loads((ht.ROOT / 'deploy/monitoring/dashboard.json').read_text(
 PANELS = {panel['title']: panel for top in DASHBOARD['panels'] for panel in (top, *top.get('panels', []))
           if panel['type'] != 'row'}
 QUERIES = [target['expr'] for panel in PANELS.values() for target in panel['targets']]
-METRIC = r'\b(?:hansa|zot|process)_\w+'
+METRIC = r'\b(?!hansa_namespace\b)(?:hansa|zot|process)_\w+'  # The exception is a label.
 
 
 class Dashboard(ht.TestCase):

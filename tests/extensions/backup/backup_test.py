@@ -162,7 +162,7 @@ class Generations(Case):
         before = scan_testing.wait_scanned(server, 'app', 'v1')
         bt.hansa(server, 'backup', self.backup)
 
-        restored = self.restored(config=config)
+        restored = self.restored('--credentials', 'keep', config=config)
         self.assertEqual(scan_testing.wait_scanned(restored, 'app', 'v1'), before)  # Including the time of the scan.
         self.assertIn('release', bt.hansa(restored, 'trust', 'list').stdout)
 

@@ -102,8 +102,9 @@ class Logins(OneNode):
         self.assertEqual([self.node.request('GET', '/v2/team/app/tags/list', certificate=one).status for one in (ops, guest)],
                          [404, 403])
         remote = ['--registry', self.node.name, '--ca-file', tls.ca, '--cert-file', ops[0], '--key-file', ops[1]]
-        robot = json.loads(ht.run(ht.BINARY, 'robots', 'create', 'team/ci', '--role', 'reader', '--json', *remote).stdout)
-        self.assertEqual(self.node.request('GET', '/v2/team/app/tags/list', None, nt.login_of(robot)).status, 404)
+        ht.run(ht.BINARY, 'robots', 'list', 'team', *remote)
+        lasting = ht.run(ht.BINARY, 'robots', 'create', 'team/ci', '--role', 'reader', *remote, check=False)
+        self.assertIn('the robot would outlive', lasting.stderr)
 
     def test_without_access_control_robots_and_anonymous_callers_get_nothing_outside_and_without_logins_nothing_inside(self):
         url = self.start(users={'fay': 'fay-secret'})
