@@ -50,7 +50,7 @@ std::string MemberHealth::peers_error() const {
 }
 
 std::string MemberHealth::first_wait(const cluster::Condition& own, io::Duration uptime) {
-  // A full disk may prevent the registration and the start of etcd for long. The comparison with the peers then decides,
+  // A full disk may prevent the registration and the start of etcd for long. A comparison with the peers then decides,
   // so that members whose disks are all full still get pulls.
   if (own.lacks(cluster::Ability::write_view) && !ports_.on_filled) return {};
   // If etcd is away or full, no member can register, and one that waited for it would not be sent the pulls.

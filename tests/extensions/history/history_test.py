@@ -98,7 +98,7 @@ class OnOneNode(ht.TestCase):
         """Waits until an image that is deleted now, and that nothing keeps, has left the disk."""
         for _ in range(2):  # A tick can begin between two repositories, so the first image may be one cycle ahead.
             digest, blob = client.push_untagged('team/marker', os.urandom(8).hex().encode())
-            ht.wait_for(lambda: 'retention' in self.history('log', 'team/marker', '--digest', digest).stdout, SECONDS, 'its hold')
+            ht.wait_for(lambda: digest in str(client.changes(action='retention')), SECONDS, 'the history keeps the image')
             self.history('purge', 'team/marker', '--all')
             ht.wait_for(lambda: not has_file(self.node, blob) and not has_file(self.node, digest), SECONDS, 'a collection')
 

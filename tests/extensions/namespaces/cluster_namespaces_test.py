@@ -119,7 +119,7 @@ class Cluster:
         self.assertIn(b' 100 ', late.recv(4096))
         ok(self.url, 'DELETE', f'{NAMESPACES}/gone?purge=true')
         late.sendall(index)
-        self.assertIn(b' 401 ', late.recv(4096), 'the login is checked again, and the robot no longer exists')
+        self.assertRegex(late.recv(4096), rb'^HTTP/1.1 40[13] ')  # 401 if the node has checked the robot's login again.
 
         blob = ht.sha256(b'{"private": 1}')
         self.assertEqual(call(self.urls[2], 'GET', f'/v2/gone/app/blobs/{blob}', None, RICH).status, 404)

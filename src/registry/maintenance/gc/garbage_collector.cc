@@ -5,6 +5,7 @@
 
 #include "base/io/wait.h"
 #include "catalog/plan/counter_plan.h"
+#include "catalog/records/pull_records.h"
 #include "catalog/records/route.h"
 
 namespace hansa::maintenance {
@@ -223,7 +224,16 @@ io::Task<Result<void>> GarbageCollector::sweep_repository(oci::RepositoryName na
     }
   }
   // An unchanged repository has no obsolete pulls. Those that an interrupted cycle leaves go with the next removal.
-  if (swept_records_ == swept_earlier) co_return Result<void>{};
+  // An empty repository has no next removal, so its pages are always examined.
+  if (swept_records_ == swept_earlier) {
+    HANSA_CO_TRY(auto view, deps_.catalog.snapshot());
+    HANSA_CO_TRY(const auto pages, view.range(catalog::pull_pages_of(name), "", 1));
+    if (pages.empty()) co_return Result<void>{};
+    for (const char* kind : {"manifest/", "grave/"}) {  // Stored names.
+      HANSA_CO_TRY(const auto rows, view.range(kind + name.text() + "@", "", 1));
+      if (!rows.empty()) co_return Result<void>{};
+    }
+  }
   co_return co_await sweep_last_pulls(std::move(name));
 }
 
