@@ -219,7 +219,7 @@ class OneNode(OnOneNode):
                 client.blob('team/web', digest)
             client.expect(404, 'GET', f'/v2/team/web/manifests/{withdrawn}')
             self.assertEqual(client.changes(action='restore', tag='prod'), [('restore', 'dev', ['prod'], None, index)])
-        self.assertEqual(admin.call('activity', action='purge')['entries'][0]['object'], leaked)
+        self.assertEqual(admin.call('activity', action='purge')['entries'][-1]['object'], leaked)
 
     def test_limits_refuse_changes_rather_than_drop_kept_content(self):
         settings = config({'gcInterval': '1s'}, keepContentFor='1h', maxChanges=2, maxKeptChanges=150)
