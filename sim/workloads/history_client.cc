@@ -16,7 +16,6 @@ constexpr io::Duration longest_history_grace = std::chrono::seconds(4);
 constexpr int graces_until_collected = 4;  // A manifest, its tombstone and its files, and a reserve.
 constexpr int deletion_attempts = 3;
 constexpr std::size_t history_rounds = 2;
-constexpr std::uint64_t few_changes = 20;  // So that old entries are dropped during a run.
 
 oci::RepositoryName kept_repository() {
   return *oci::RepositoryName::parse("kept/app");

@@ -19,6 +19,9 @@
 
 namespace hansa::sim {
 
+// The history of a simulated node has at most this many changes that keep nothing.
+inline constexpr std::uint64_t few_changes = 20;
+
 // Makes a node record the history of all repositories, and keep the content of that of HistoryClient.
 void add_history(node::Options& options);
 // Drops all but the last few entries that keep nothing, as a server does periodically.

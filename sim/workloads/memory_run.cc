@@ -238,7 +238,12 @@ void MemoryRun::run_all() {
     cluster_.etcd().compact(cluster_.etcd().state().revision);
     world_.run_for(grace_);
     in_use_.push_back(heap_in_use());
-    keys_.push_back(cluster_.etcd().state().keys.size());
+    // An entry of the activity log has one change or several, so their number varies below the limit of changes.
+    const auto& keys = cluster_.etcd().state().keys;
+    const auto entries = static_cast<std::size_t>(
+        std::ranges::count_if(keys, [](const auto& one) { return one.first.contains("/activity/"); }));
+    if (entries > few_changes) violation("P11 violated: the activity log has " + std::to_string(entries) + " entries");
+    keys_.push_back(keys.size() - entries);
     cluster_.log(0).info("finished an epoch", {{"bytes", in_use_.back()}, {"keys", keys_.back()}});
   }
   check();
