@@ -11,7 +11,7 @@ SYSTEM_HEADER = re.compile(r'(sys|arpa|netinet|linux|sanitizer)/|(ifaddrs|netdb|
                            r'immintrin|nmmintrin|cpuid|pthread|sched|pwd|spawn|dirent|stdlib|string|stdio|stdint|'
                            r'errno|termios|time)\.h|absl/(strings|time)/|fmt/core\.h')
 SETUP = re.compile(r'extensions/\w+/setup/')
-LAYERS = ['base', 'net', 'store', 'catalog', 'cluster', 'registry', 'host', 'extensions', 'app', 'sim']
+LAYERS = ['base', 'net', 'store', 'catalog', 'bucket', 'cluster', 'registry', 'host', 'extensions', 'app', 'sim']
 TEST_FILE = re.compile(r'_(test|fuzz)\.cc$|/testing/')
 
 

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "catalog/bucket/object.h"
+#include "bucket/object.h"
 #include "catalog/query/objects.h"
 #include "sim/workloads/fault_loop.h"
 

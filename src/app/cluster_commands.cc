@@ -1,7 +1,7 @@
 #include "app/cluster_commands.h"
 
 #include <fmt/core.h>
-#include "host/server/cluster_discovery.h"
+#include "host/bootstrap/cluster_discovery.h"
 
 #include <CLI/CLI.hpp>
 #include <algorithm>
@@ -303,7 +303,7 @@ int show_may_stop(const ClusterArguments& arguments, const config::Config& confi
 
 int check_update(const config::Config& config) {
   if (!config.cluster.discovery) return fail(make_error(ErrorCode::invalid, "check-update needs cluster.discovery"));
-  const auto note = server::check_cluster_update(config);
+  const auto note = bootstrap::check_cluster_update(config);
   if (!note) return fail(note.error());
   std::printf("%s\n", note->c_str());
   return 0;

@@ -6,18 +6,18 @@
 
 #include "base/io/asio/event_loops.h"
 #include "base/io/asio/posix_disk.h"
+#include "cluster/join/join_token.h"
 #include "cluster/managed_etcd/backup.h"
 #include "cluster/managed_etcd/process.h"
+#include "host/bootstrap/cluster_bootstrap.h"
+#include "host/bootstrap/cluster_creation.h"
+#include "host/bootstrap/metadata_restore.h"
 #include "host/cli/command_parts.h"
-#include "host/server/cluster_bootstrap.h"
-#include "host/server/cluster_creation.h"
 #include "host/server/data_directory.h"
 #include "host/server/main_thread.h"
-#include "host/server/metadata_restore.h"
 #include "net/cloud/timestamp.h"
 #include "net/pki/authority.h"
 #include "net/pki/files.h"
-#include "net/pki/join_token.h"
 
 namespace hansa::cli {
 namespace {
@@ -58,15 +58,15 @@ Result<InitResult> init_cluster(const config::Config& config) {
                                              "/cluster); hansa cluster token prints a join URL");
   }
   HANSA_TRY(const auto identity, node::prepare_identity(*tools.disk, *tools.random, root));
-  const server::CreationPorts ports{*tools.disk, *tools.clock, *tools.random, *tools.log};
-  HANSA_TRY(const auto created, server::create_cluster(ports, config, identity));
+  const bootstrap::CreationPorts ports{*tools.disk, *tools.clock, *tools.random, *tools.log};
+  HANSA_TRY(const auto created, bootstrap::create_cluster(ports, config, identity));
   InitResult out{.join_url = {}, .records = created.records};
   const auto paths = pki::cluster_paths(root);
   HANSA_TRY(const auto ca, pki::read_file(*tools.disk, paths.ca));
   HANSA_TRY(const auto fingerprint, pki::ca_fingerprint(ca));
-  out.join_url = pki::join_url(config.cluster.peer,
-                               pki::make_join_token(created.directory.secret, fingerprint, server::token_generation,
-                                                    tools.clock->wall() + pki::join_token_lifetime));
+  out.join_url = cluster::join_url(
+      config.cluster.peer, cluster::make_join_token(created.directory.secret, fingerprint, bootstrap::token_generation,
+                                                    tools.clock->wall() + cluster::join_token_lifetime));
   return out;
 }
 
@@ -81,8 +81,8 @@ struct Place {
 
 void take_identity(Place& out, const config::Config& config, node::Identity identity) {
   out.place = {
-      .root = config.storage.root, .node = identity.node, .disk = identity.disk, .hosts = server::hosts_of(config)};
-  out.etcd = server::etcd_settings(config, identity.node);
+      .root = config.storage.root, .node = identity.node, .disk = identity.disk, .hosts = bootstrap::hosts_of(config)};
+  out.etcd = bootstrap::etcd_settings(config, identity.node);
   out.identity = std::move(identity);
 }
 
@@ -108,12 +108,14 @@ node::Identity new_member(io::Random& random) {
 }
 
 // The command goes on without the summary, because a damaged view must not prevent a recovery.
-std::optional<server::ViewSummary> view_of(Tools& tools, const config::Config& config, std::uint64_t since_revision) {
-  return server::summarize_view(*tools.disk, *tools.clock, *tools.log, config.storage.root, since_revision)
+std::optional<bootstrap::ViewSummary> view_of(Tools& tools, const config::Config& config,
+                                              std::uint64_t since_revision) {
+  return bootstrap::summarize_view(*tools.disk, *tools.clock, *tools.log, config.storage.root, since_revision)
       .value_or(std::nullopt);
 }
 
-Error snapshot_needs_consent(const managed_etcd::BackupInfo& snapshot, const std::optional<server::ViewSummary>& view) {
+Error snapshot_needs_consent(const managed_etcd::BackupInfo& snapshot,
+                             const std::optional<bootstrap::ViewSummary>& view) {
   std::string text = fmt::format(
       "nothing was changed. The snapshot is from {} (revision {}). Everything that was acknowledged later would be "
       "lost",
@@ -128,7 +130,7 @@ Error snapshot_needs_consent(const managed_etcd::BackupInfo& snapshot, const std
                         credentials_question);
 }
 
-Error recovery_needs_consent(const std::optional<server::ViewSummary>& view) {
+Error recovery_needs_consent(const std::optional<bootstrap::ViewSummary>& view) {
   std::string text = "nothing was changed. Whatever the other voters acknowledged without this one would be lost";
   if (view) text += fmt::format(". This member has seen the metadata up to revision {}", view->revision);
   if (view && view->last_push_ms != 0)
@@ -158,7 +160,7 @@ Result<std::vector<std::string>> restore_cluster(const config::Config& config, c
   const node::Identity fresh = new_member(*tools.random);
   take_identity(place, config, fresh);
   const auto begin = [&]() -> Result<void> {
-    HANSA_CHECK(server::note_restored_logins(*tools.disk, config.storage.root, *consent.suspend_credentials));
+    HANSA_CHECK(bootstrap::note_restored_logins(*tools.disk, config.storage.root, *consent.suspend_credentials));
     return node::write_identity(*tools.disk, config.storage.root, fresh);
   };
   // The restore tool is next to the etcd binary. It is etcdutl since etcd 3.5 and etcdctl before.
@@ -198,8 +200,8 @@ Result<std::vector<std::string>> recover_cluster(const config::Config& config, C
   const std::string old_cluster = cluster_id();
   // A failure leaves the note of an earlier restore or recovery in place, and shows that there is one.
   const auto leave_note = [](bool) -> Result<void> { return make_error(ErrorCode::exists, "the note is pending"); };
-  const bool was_noted = !server::end_logins_of_restore(*tools.disk, config.storage.root, leave_note);
-  HANSA_CHECK(server::note_restored_logins(*tools.disk, config.storage.root, suspend));
+  const bool was_noted = !bootstrap::end_logins_of_restore(*tools.disk, config.storage.root, leave_note);
+  HANSA_CHECK(bootstrap::note_restored_logins(*tools.disk, config.storage.root, suspend));
   io::asio::EventLoops loops(1);
   Result<managed_etcd::NewCluster> made = make_error(ErrorCode::internal, "the recovery did not run");
   {
@@ -217,7 +219,8 @@ Result<std::vector<std::string>> recover_cluster(const config::Config& config, C
   if (!made) {
     if (was_noted || cluster_id() != old_cluster) return std::move(made).error();
     // This member may return to the old cluster, whose access must stay as it is.
-    HANSA_CHECK(server::end_logins_of_restore(*tools.disk, config.storage.root, [](bool) { return Result<void>{}; }));
+    HANSA_CHECK(
+        bootstrap::end_logins_of_restore(*tools.disk, config.storage.root, [](bool) { return Result<void>{}; }));
     return std::move(made).error();
   }
   if (consent.suspend_credentials) made->notes.push_back(restored_access_note(suspend));

@@ -88,7 +88,7 @@ OfflineNode::~OfflineNode() {
   loops_.stop();
 }
 
-Result<void> OfflineNode::prepare(server::BucketConnection::Purpose purpose) {
+Result<void> OfflineNode::prepare(bootstrap::BucketConnection::Purpose purpose) {
   HANSA_CHECK(server::check_not_root(config_.storage.root));
   HANSA_CHECK(server::check_data_directory(config_));
   HANSA_TRY(options_, server::node_options(config_, nullptr));
@@ -97,9 +97,9 @@ Result<void> OfflineNode::prepare(server::BucketConnection::Purpose purpose) {
   options_.scrub_interval = {};
   if (!config_.storage.bucket) return check_not_member(*disk_, config_);
   std::signal(SIGPIPE, SIG_IGN);
-  const server::BucketConnection::Ports ports{
+  const bootstrap::BucketConnection::Ports ports{
       .disk = *disk_, .clock = *clock_, .random = *random_, .loops = loops_, .log = ports_.log};
-  HANSA_TRY(bucket_, server::BucketConnection::open(ports, config_, purpose, [] { return false; }));
+  HANSA_TRY(bucket_, bootstrap::BucketConnection::open(ports, config_, purpose, [] { return false; }));
   bucket_->configure(ports_, options_);
   options_.root = server::command_directory(config_);
   options_.bucket->member = false;
@@ -107,18 +107,18 @@ Result<void> OfflineNode::prepare(server::BucketConnection::Purpose purpose) {
   return {};
 }
 
-Result<void> OfflineNode::start_for(server::BucketConnection::Purpose purpose) {
+Result<void> OfflineNode::start_for(bootstrap::BucketConnection::Purpose purpose) {
   HANSA_CHECK(prepare(purpose));
   HANSA_TRY(node_, server::wait_for_result(executor(), node::Node::start(ports_, options_)));
   return {};
 }
 
 Result<void> OfflineNode::start() {
-  return start_for(server::BucketConnection::Purpose::use);
+  return start_for(bootstrap::BucketConnection::Purpose::use);
 }
 
 Result<void> OfflineNode::start_existing() {
-  return start_for(server::BucketConnection::Purpose::read);
+  return start_for(bootstrap::BucketConnection::Purpose::read);
 }
 
 Result<void> OfflineNode::start_for_restore() {
@@ -131,7 +131,7 @@ Result<std::vector<std::string>> OfflineNode::restore_log(const std::string& che
     return make_error(ErrorCode::unsupported,
                       "this cluster keeps its metadata in an external etcd; restore that with etcd's own tools");
   }
-  HANSA_CHECK(prepare(server::BucketConnection::Purpose::restore));
+  HANSA_CHECK(prepare(bootstrap::BucketConnection::Purpose::restore));
   HANSA_CHECK(disk_->make_directories(options_.root));
   HANSA_TRY(const auto lock, disk_->lock(options_.root));
   meta::log::StoreOptions options;

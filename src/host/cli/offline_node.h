@@ -9,9 +9,9 @@
 #include <vector>
 
 #include "base/io/asio/event_loops.h"
+#include "host/bootstrap/bucket_connection.h"
 #include "host/config/config.h"
 #include "host/node/node.h"
-#include "host/server/bucket_connection.h"
 #include "host/server/main_thread.h"
 
 namespace hansa::cli {
@@ -40,8 +40,8 @@ class OfflineNode {
   Result<std::vector<std::string>> restore_log(const std::string& checkpoint, bool discard_newer);
 
  private:
-  Result<void> prepare(server::BucketConnection::Purpose purpose);
-  Result<void> start_for(server::BucketConnection::Purpose purpose);
+  Result<void> prepare(bootstrap::BucketConnection::Purpose purpose);
+  Result<void> start_for(bootstrap::BucketConnection::Purpose purpose);
 
   const config::Config& config_;
   std::unique_ptr<io::Clock> clock_;
@@ -51,7 +51,7 @@ class OfflineNode {
   node::Ports ports_;
   node::Options options_;
   bool restoring_ = false;
-  std::unique_ptr<server::BucketConnection> bucket_;
+  std::unique_ptr<bootstrap::BucketConnection> bucket_;
   std::unique_ptr<node::Node> node_;
 };
 

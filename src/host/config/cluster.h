@@ -46,7 +46,7 @@ struct ClusterManaged {
   bool operator==(const ClusterManaged&) const = default;
 };
 
-// The nodes that form a cluster by themselves (net/pki/discovery.h).
+// The nodes that form a cluster by themselves (cluster/join/discovery.h).
 struct ClusterDiscovery {
   std::vector<std::string> nodes;  // At least two distinct peer addresses, each spelled as in that node's `peer`.
   KeyRing secret;

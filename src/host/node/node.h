@@ -27,7 +27,7 @@
 #include "base/mutex.h"
 #include "base/per_client_quota.h"
 #include "base/result.h"
-#include "catalog/bucket/storage.h"
+#include "bucket/storage.h"
 #include "catalog/catalog.h"
 #include "cluster/read_lease/settings.h"
 #include "cluster/remote/extra_copy_settings.h"

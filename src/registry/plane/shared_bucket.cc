@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "catalog/bucket/records.h"
+#include "bucket/records.h"
 #include "catalog/object_use.h"
 #include "catalog/records/route.h"
 #include "cluster/routing/client_url.h"

@@ -13,7 +13,7 @@
 #include "base/io/rate_limiter.h"
 #include "base/log.h"
 #include "base/mutex.h"
-#include "catalog/bucket/storage.h"
+#include "bucket/storage.h"
 #include "catalog/query/objects.h"
 #include "registry/plane/blob_plane.h"
 

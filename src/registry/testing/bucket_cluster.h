@@ -12,7 +12,7 @@
 #include <string_view>
 #include <utility>
 
-#include "catalog/bucket/records.h"
+#include "bucket/records.h"
 #include "registry/plane/shared_bucket.h"
 #include "registry/testing/test_cluster.h"
 #include "store/object_store/testing/memory_store.h"

@@ -7,8 +7,8 @@
 #include "extensions/accounts/setup/config.h"
 #include "extensions/accounts/suspension.h"
 #include "extensions/backup/access/review.h"
+#include "host/bootstrap/metadata_restore.h"
 #include "host/server/extension.h"
-#include "host/server/metadata_restore.h"
 
 namespace hansa::server {
 namespace {

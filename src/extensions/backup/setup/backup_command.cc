@@ -11,10 +11,10 @@
 #include "extensions/backup/prune.h"
 #include "extensions/backup/setup/backup_parts.h"
 #include "extensions/backup/setup/commands.h"
+#include "host/bootstrap/etcd_snapshot.h"
 #include "host/cli/command_parts.h"
 #include "host/cli/commands.h"
 #include "host/server/data_directory.h"
-#include "host/server/etcd_snapshot.h"
 
 namespace hansa::cli {
 namespace {
@@ -116,7 +116,7 @@ Result<void> save_snapshot(const BackupArguments& arguments, Logger& log) {
   OfflineNode offline(config, log);
   Result<std::string> answer = std::string();
   with_stop_signals([&](const auto& stop) {
-    answer = server::save_etcd_snapshot(offline.ports(), config, absolute_path(arguments.destination), stop);
+    answer = bootstrap::save_etcd_snapshot(offline.ports(), config, absolute_path(arguments.destination), stop);
   });
   if (!answer) return answer.error();
   std::printf("%s\n", answer->c_str());

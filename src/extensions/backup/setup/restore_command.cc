@@ -18,11 +18,11 @@
 #include "extensions/backup/setup/backup_parts.h"
 #include "extensions/backup/setup/commands.h"
 #include "host/admin/admin_socket.h"
+#include "host/bootstrap/cluster_creation.h"
+#include "host/bootstrap/cluster_settings.h"
 #include "host/cli/cluster_init.h"
 #include "host/cli/command_parts.h"
 #include "host/cli/commands.h"
-#include "host/server/cluster_creation.h"
-#include "host/server/cluster_settings.h"
 #include "host/server/data_directory.h"
 #include "net/pki/cluster_directory.h"
 #include "store/meta/etcd/grpc_channel.h"
@@ -97,7 +97,7 @@ class ExternalEtcd {
   // Uses the first endpoint that responds, and fails if it has another registry.
   Result<void> open() {
     Result<void> usable = make_error(ErrorCode::invalid, Subject::config, "cluster.metadata.etcd has no endpoints");
-    for (const auto& endpoint : server::external_endpoints(settings_, 0)) {
+    for (const auto& endpoint : bootstrap::external_endpoints(settings_, 0)) {
       HANSA_TRY(channel_, runtime_.channels()(endpoint));
       usable = run_interruptible(executor_, managed_etcd::check_copy_target(*channel_, settings_.prefix));
       if (usable || usable.error().code == ErrorCode::exists || usable.error().code == ErrorCode::cancelled) break;
@@ -196,7 +196,7 @@ Result<std::string> finish_deployment(const config::Config& config) {
   if (!config.cluster.configured) return "Start the registry with: hansa serve CONFIG";
   const std::string first = "Start this member with: hansa serve CONFIG\nThen ";
   if (config.cluster.etcd) {
-    HANSA_CHECK(server::rename_database(*io::asio::posix_disk(), config.storage.root));
+    HANSA_CHECK(bootstrap::rename_database(*io::asio::posix_disk(), config.storage.root));
     return first + "start the others in the same way, with empty data directories.";
   }
   auto created = init_cluster(config);
@@ -222,7 +222,7 @@ Result<std::vector<std::string>> restore_snapshot(const RestoreArguments& argume
   return notes;
 }
 
-// An object in the bucket that makes server::BucketConnection refuse every node. It is not a record, because it must
+// An object in the bucket that makes bootstrap::BucketConnection refuse every node. It is not a record, because it must
 // exist before the log is usable again.
 class LogRestoreMarker {
  public:
@@ -230,7 +230,7 @@ class LogRestoreMarker {
 
   // Returns whether an earlier restore has left the marker.
   Result<bool> open() {
-    using server::BucketConnection;
+    using bootstrap::BucketConnection;
     std::signal(SIGPIPE, SIG_IGN);
     node::Ports ports = offline_.ports();
     const BucketConnection::Ports system{
@@ -256,7 +256,7 @@ class LogRestoreMarker {
  private:
   const config::Config& config_;
   OfflineNode offline_;
-  std::unique_ptr<server::BucketConnection> connection_;
+  std::unique_ptr<bootstrap::BucketConnection> connection_;
   object_store::ObjectStore* bucket_ = nullptr;
   std::string key_;
 };

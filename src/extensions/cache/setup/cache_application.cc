@@ -7,11 +7,11 @@
 #include <utility>
 
 #include "base/io/asio/posix_disk.h"
+#include "host/bootstrap/own_address.h"
 #include "host/server/heap_trimmer.h"
 #include "host/server/main_thread.h"
 #include "host/server/node_options.h"
 #include "host/server/open_files.h"
-#include "host/server/own_address.h"
 #include "host/server/service_manager.h"
 
 namespace hansa::server {

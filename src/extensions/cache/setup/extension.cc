@@ -16,9 +16,9 @@
 #include "extensions/cache/setup/cache_application.h"
 #include "extensions/cache/setup/commands.h"
 #include "extensions/cache/setup/config.h"
+#include "host/bootstrap/own_address.h"
 #include "host/node/components.h"
 #include "host/server/extension.h"
-#include "host/server/own_address.h"
 #include "registry/auth/audit.h"
 
 namespace hansa::server {

@@ -9,7 +9,7 @@
 #include <vector>
 
 #include "base/io/wait.h"
-#include "catalog/bucket/verify.h"
+#include "bucket/verify.h"
 #include "catalog/jobs/parallel.h"
 #include "catalog/plan/plan_adoption.h"
 #include "extensions/migrate/adoption/store_adoption.h"

@@ -5,8 +5,8 @@
 
 #include "base/crypto/mac.h"
 #include "base/io/wait.h"
-#include "catalog/bucket/object.h"
-#include "catalog/bucket/records.h"
+#include "bucket/object.h"
+#include "bucket/records.h"
 #include "catalog/catalog.h"
 #include "catalog/plan/stateless_plan.h"
 #include "catalog/records/member_records.h"

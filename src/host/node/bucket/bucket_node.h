@@ -10,7 +10,7 @@
 #include <utility>
 #include <vector>
 
-#include "catalog/bucket/storage.h"
+#include "bucket/storage.h"
 #include "host/node/bucket/peer_group.h"
 #include "host/node/bucket/retrying_store.h"
 #include "host/node/node_base.h"

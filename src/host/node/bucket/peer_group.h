@@ -14,7 +14,7 @@
 #include <string>
 #include <vector>
 
-#include "catalog/bucket/storage.h"
+#include "bucket/storage.h"
 #include "cluster/membership/member_watch.h"
 #include "cluster/membership/members.h"
 #include "cluster/membership/stateless_member.h"

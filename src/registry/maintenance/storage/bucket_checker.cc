@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "base/io/wait.h"
-#include "catalog/bucket/verify.h"
+#include "bucket/verify.h"
 #include "catalog/plan/plan_objects.h"
 #include "catalog/plan/plan_parts.h"
 

@@ -7,7 +7,7 @@
 #include <utility>
 
 #include "base/io/wait.h"
-#include "catalog/bucket/object.h"
+#include "bucket/object.h"
 #include "catalog/plan/plan_adoption.h"
 
 namespace hansa::maintenance {

@@ -5,7 +5,7 @@
 #include <span>
 
 #include "base/io/wait.h"
-#include "catalog/bucket/object.h"
+#include "bucket/object.h"
 #include "catalog/jobs/parallel.h"
 #include "catalog/plan/plan_adoption.h"
 

@@ -1,7 +1,7 @@
 // Tests garbage collection and scrubs on buckets, with a GC tick of 7 minutes and a grace period of 8 ticks.
 #include <gmock/gmock.h>
 
-#include "catalog/bucket/object.h"
+#include "bucket/object.h"
 #include "catalog/plan/plan_adoption.h"
 #include "catalog/testing/fixture.h"
 #include "registry/maintenance/maintenance.h"

@@ -1,0 +1,243 @@
+#include "bucket/fill.h"
+
+#include <algorithm>
+#include <chrono>
+#include <utility>
+
+#include "bucket/checksums.h"
+#include "bucket/read_plan.h"
+#include "store/blob/crc32c.h"
+#include "store/blob/fetch/transfer.h"
+
+namespace hansa::bucket {
+namespace {
+
+// These waits end when other transfers do, which have their own time limits.
+constexpr io::Duration fill_queue_timeout = std::chrono::hours(24);
+
+blob::FetchKey fill_key(const Object& object) {
+  return {.digest = object.digest, .domain = object.store};
+}
+
+}  // namespace
+
+Fill::Fill(blob::Cache& cache, std::shared_ptr<Origin> origin)
+    : StreamingReader(origin->object().size),
+      cache_(cache),
+      origin_(std::move(origin)),
+      file_(cache),
+      segments_((size() + segment_size - 1) / segment_size) {}
+
+// ---- Reading ----------------------------------------------------------------------------------------------------
+
+void Fill::prefer(const std::vector<Span>& spans) {
+  const MutexLock guard(mutex_);
+  for (const Span span : spans) {
+    for (std::size_t index = span.offset / segment_size; index * segment_size < std::min(span.end, size()); ++index) {
+      if (!std::exchange(segments_[index].preferred, true)) preferred_.push_back(index);
+    }
+  }
+}
+
+std::uint64_t Fill::available(std::uint64_t offset) const {
+  const std::uint64_t written = segments_[offset / segment_size].written;
+  return written - std::min(written, offset % segment_size);
+}
+
+io::Task<Result<std::size_t>> Fill::read(std::uint64_t offset, Bytes out) {
+  if (offset >= size() || out.empty()) co_return std::size_t{0};
+  {
+    const MutexLock guard(mutex_);
+    if (!outcome_ && !segments_[offset / segment_size].claimed) awaited_.push_back(offset / segment_size);
+  }
+  co_return co_await read_when_written(offset, out);
+}
+
+io::Task<Result<std::size_t>> Fill::read_when_written(std::uint64_t offset, Bytes out) {
+  HANSA_CO_CHECK(co_await progressed_.wait([this, offset] {
+    mutex_.assume_held();
+    return outcome_ || available(offset) > 0;
+  }));
+  {
+    const MutexLock guard(mutex_);
+    if (outcome_) HANSA_CO_CHECK(*outcome_);
+    out = out.first(std::min<std::uint64_t>(out.size(), available(offset)));
+  }
+  auto work = [this, offset, out] { return readable_->read(offset, out); };
+  const auto count = co_await io::blocking(io::Pool::disk, std::move(work));
+  if (count && *count == out.size()) co_return count;
+  const Error error = make_error(ErrorCode::io, count ? "a file of the cache has shrunk" : count.error().message);
+  cache_.pause(error);
+  co_return error;
+}
+
+io::Task<Result<void>> Fill::await_end() {
+  HANSA_CO_CHECK(co_await progressed_.wait([this] {
+    mutex_.assume_held();
+    return outcome_.has_value();
+  }));
+  const MutexLock guard(mutex_);
+  co_return *outcome_;
+}
+
+// ---- Fetching ---------------------------------------------------------------------------------------------------
+
+io::Task<void> Fill::run(io::Semaphore& shared_streams) {
+  io::TaskScope streams((co_await io::current_context()).executor());
+  for (std::size_t count = 0; count < max_streams_per_fill && count * segment_size < size(); ++count) {
+    streams.spawn("fetch segments of a blob", fetch_segments(count == 0 ? nullptr : &shared_streams));
+  }
+  auto outcome = co_await verify_and_install();
+  co_await end(std::move(outcome));
+  co_await streams.close();
+  if (file_.is_open()) co_await io::blocking(io::Pool::disk, [this] { file_.remove(); });
+}
+
+// Only the first outcome counts. The fill reports damage itself, because its readers may have left.
+io::Task<void> Fill::end(Result<void> outcome) {
+  if (std::exchange(ending_, true)) co_return;
+  std::optional<Result<Object>> replacement;
+  if (!outcome && is_damage(outcome.error()) && !origin_->used_peer()) {
+    replacement = co_await origin_->report_damage(outcome.error());
+  }
+  const MutexLock guard(mutex_);
+  replacement_ = std::move(replacement);
+  outcome_ = std::move(outcome);
+  progressed_.notify();
+}
+
+std::optional<Result<Object>> Fill::replacement() const {
+  const MutexLock guard(mutex_);
+  return replacement_;
+}
+
+bool Fill::has_failed() const {
+  const MutexLock guard(mutex_);
+  return outcome_ && !*outcome_;
+}
+
+std::optional<std::size_t> Fill::claim() {
+  const MutexLock guard(mutex_);
+  while (!outcome_ && next_in_order_ < segments_.size()) {
+    std::deque<std::size_t>& queue = awaited_.empty() ? preferred_ : awaited_;
+    const std::size_t index = queue.empty() ? next_in_order_++ : queue.front();
+    if (!queue.empty()) queue.pop_front();
+    if (!std::exchange(segments_[index].claimed, true)) return index;
+  }
+  return std::nullopt;
+}
+
+// A shared stream is given back after each segment, so that fills take turns.
+io::Task<void> Fill::fetch_segments(io::Semaphore* shared_streams) {
+  while (true) {
+    std::optional<io::Semaphore::Permit> permit;
+    if (shared_streams != nullptr) {
+      auto taken = co_await shared_streams->take(fill_queue_timeout);
+      if (!taken) co_return;
+      permit.emplace(*std::move(taken));
+    }
+    const auto index = claim();
+    if (!index) co_return;
+    if (auto fetched = co_await fetch_segment(*index); !fetched) co_return co_await end(std::move(fetched));
+  }
+}
+
+io::Task<Result<void>> Fill::fetch_segment(std::size_t index) {
+  const Span span{.offset = index * segment_size, .end = std::min(size(), (index + 1) * segment_size)};
+  const auto source = origin_->open(span);
+  const std::size_t buffer_size = std::min<std::uint64_t>(blob::transfer_buffer_size, span.length());
+  const Memory memory = make_memory(buffer_size);
+  std::uint32_t sum = 0;
+  for (std::uint64_t at = span.offset; at < span.end;) {
+    HANSA_CO_TRY(const std::size_t count, co_await source->read(Bytes(memory.get(), buffer_size)));
+    // The origin must answer before the cache makes space. Otherwise misses during an outage would empty the cache.
+    if (at == span.offset) HANSA_CO_CHECK(co_await create_file());
+    auto work = [this, at, &sum, data = ConstBytes(memory.get(), count)] {
+      sum = blob::crc32c(data, sum);
+      return file_.write(at, data);
+    };
+    HANSA_CO_CHECK(co_await io::blocking(io::Pool::disk, std::move(work)));
+    at += count;
+    const MutexLock guard(mutex_);
+    segments_[index].written = static_cast<std::uint32_t>(at - span.offset);
+    segments_[index].sum = sum;
+    progressed_.notify();
+  }
+  co_return Result<void>{};
+}
+
+io::Task<Result<void>> Fill::create_file() {
+  HANSA_CO_TRY(const auto permit, co_await creating_.take(fill_queue_timeout));
+  if (created_) co_return *created_;
+  auto work = [this]() -> Result<void> {
+    HANSA_CHECK(file_.reserve(size()));
+    HANSA_TRY(readable_, file_.open_for_reading());
+    return {};
+  };
+  created_ = co_await io::blocking(io::Pool::disk, std::move(work));
+  co_return *created_;
+}
+
+// Compares the segment before `end` with what was written, so that a fault of this disk is not blamed on the bucket.
+Result<void> Fill::check_read_back(std::uint64_t end, std::uint32_t sum) {
+  const MutexLock guard(mutex_);
+  if (segments_[(end - 1) / segment_size].sum == sum) return {};
+  const Error error = make_error(ErrorCode::io, "a file of the cache has changed while it was written");
+  cache_.pause(error);
+  return error;
+}
+
+// Hashes the file while it is written, so that little is left to do when the last segment arrives.
+io::Task<Result<void>> Fill::verify_and_install() {
+  const oci::Digest& digest = origin_->object().digest;
+  ContentHasher hasher(digest.algorithm());
+  const std::size_t buffer_size = std::min<std::uint64_t>(blob::transfer_buffer_size, size());
+  const Memory memory = make_memory(buffer_size);
+  for (std::uint32_t sum = 0; hasher.size() < size();) {
+    HANSA_CO_TRY(const std::size_t count, co_await read_when_written(hasher.size(), Bytes(memory.get(), buffer_size)));
+    auto hash = [&hasher, &sum, data = ConstBytes(memory.get(), count)] {
+      hasher.update_now(data);
+      sum = blob::crc32c(data, sum);
+    };
+    co_await io::blocking(io::Pool::disk, std::move(hash));
+    if (hasher.size() % segment_size == 0 || hasher.size() == size()) {
+      HANSA_CO_CHECK(check_read_back(hasher.size(), std::exchange(sum, 0)));
+    }
+  }
+  HANSA_CO_CHECK(hasher.check(digest));
+  auto work = [&] { return file_.install(digest, hasher.sums()); };
+  co_return co_await io::blocking(io::Pool::disk, std::move(work));
+}
+
+// ---- The table --------------------------------------------------------------------------------------------------
+
+std::shared_ptr<Fill> Fills::find(const Object& object) const {
+  const MutexLock guard(mutex_);
+  const auto found = running_.find(fill_key(object));
+  return found == running_.end() || found->second->has_failed() ? nullptr : found->second;
+}
+
+std::shared_ptr<Fill> Fills::start(std::shared_ptr<Origin> origin, const std::vector<Span>& first) {
+  const Object object = origin->object();
+  auto place = places_.reserve(1, object.size > max_small_size ? max_small_fills : 0);
+  if (!place) return find(object);
+  const auto fill = std::make_shared<Fill>(cache_, std::move(origin));
+  fill->prefer(first);
+  {
+    const MutexLock guard(mutex_);
+    std::shared_ptr<Fill>& entry = running_[fill_key(object)];
+    if (entry != nullptr && !entry->has_failed()) return entry;
+    entry = fill;
+  }
+  environment_.spawn("fill the cache", run(fill, *std::move(place)));
+  return fill;
+}
+
+io::Task<void> Fills::run(std::shared_ptr<Fill> fill, ResourceBudget::Handle) {
+  co_await fill->run(shared_streams_);
+  const MutexLock guard(mutex_);
+  const auto found = running_.find(fill_key(fill->origin()->object()));
+  if (found != running_.end() && found->second == fill) running_.erase(found);
+}
+
+}  // namespace hansa::bucket

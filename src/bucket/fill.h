@@ -1,0 +1,106 @@
+// A Fill copies one blob into the cache by parallel requests, and lets any number of readers follow it. It fetches the
+// segments that readers wait for first, and the rest in order. It continues when its readers are gone. Fills is the
+// table of the running ones. Private to this module. Thread-safe.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <deque>
+#include <map>
+#include <memory>
+#include <optional>
+#include <vector>
+
+#include "base/io/semaphore.h"
+#include "base/io/wakeup.h"
+#include "base/resource_budget.h"
+#include "bucket/origin.h"
+#include "store/blob/cache/cache.h"
+
+namespace hansa::bucket {
+
+// Small blobs have their own share of the fills, so that layers cannot keep manifests out of the cache (T8).
+inline constexpr std::size_t max_large_fills = 64;
+inline constexpr std::size_t max_small_fills = 64;
+inline constexpr std::size_t max_streams_per_fill = 16;
+// Each fill has one stream of its own, and all fills share these. A stream needs about 0.6 MiB of memory.
+inline constexpr std::size_t max_shared_streams = 64;
+
+// The methods fail like ObjectSource, with ErrorCode::invalid if the content does not match the digest, and with
+// ErrorCode::out_of_space or io if the cache fails.
+class Fill final : public StreamingReader {
+ public:
+  Fill(blob::Cache& cache, std::shared_ptr<Origin> origin);
+
+  const std::shared_ptr<Origin>& origin() const { return origin_; }
+  // Has `spans` fetched before the rest of the blob.
+  void prefer(const std::vector<Span>& spans);
+  // Waits for the byte at `offset`, and returns it with those after it that have arrived. They are NOT verified.
+  io::Task<Result<std::size_t>> read(std::uint64_t offset, Bytes out) override;
+  // Waits until the blob has matched its digest and is in the cache.
+  io::Task<Result<void>> await_end();
+  bool has_failed() const;
+  // Returns the result of Origin::report_damage(), if the fill has failed because the bucket's object is damaged.
+  std::optional<Result<Object>> replacement() const;
+
+  // Performs the fill. Call it once. `shared_streams` has max_shared_streams permits.
+  io::Task<void> run(io::Semaphore& shared_streams);
+
+ private:
+  struct Segment {
+    std::uint32_t written = 0;  // Bytes from its start.
+    std::uint32_t sum = 0;      // Their CRC32C.
+    bool preferred = false;
+    bool claimed = false;
+  };
+
+  std::optional<std::size_t> claim();
+  std::uint64_t available(std::uint64_t offset) const HANSA_REQUIRES(mutex_);
+  io::Task<void> end(Result<void> outcome);
+  Result<void> check_read_back(std::uint64_t end, std::uint32_t sum);
+  io::Task<void> fetch_segments(io::Semaphore* shared_streams);
+  io::Task<Result<void>> fetch_segment(std::size_t index);
+  io::Task<Result<void>> create_file();
+  io::Task<Result<std::size_t>> read_when_written(std::uint64_t offset, Bytes out);
+  io::Task<Result<void>> verify_and_install();
+
+  blob::Cache& cache_;
+  const std::shared_ptr<Origin> origin_;
+  blob::Cache::NewFile file_;
+  io::Semaphore creating_{"creating a file in the cache", 1};
+  bool ending_ = false;
+  std::optional<Result<void>> created_;
+  std::unique_ptr<io::File> readable_;  // Set before any segment has a byte.
+
+  mutable Mutex mutex_;
+  std::vector<Segment> segments_ HANSA_GUARDED_BY(mutex_);
+  // The segments that readers wait for, and those that they will need. Some may be claimed already.
+  std::deque<std::size_t> awaited_ HANSA_GUARDED_BY(mutex_);
+  std::deque<std::size_t> preferred_ HANSA_GUARDED_BY(mutex_);
+  std::size_t next_in_order_ HANSA_GUARDED_BY(mutex_) = 0;
+  std::optional<Result<void>> outcome_ HANSA_GUARDED_BY(mutex_);
+  std::optional<Result<Object>> replacement_ HANSA_GUARDED_BY(mutex_);
+  io::Condition progressed_{mutex_, "more bytes of a blob"};
+};
+
+class Fills {
+ public:
+  Fills(Environment& environment, blob::Cache& cache) : environment_(environment), cache_(cache) {}
+
+  std::shared_ptr<Fill> find(const Object& object) const;  // Returns null if the blob is not being filled.
+  // Starts a fill that fetches `first` before the rest, or returns the one that runs for this blob. Returns null if too
+  // many run.
+  std::shared_ptr<Fill> start(std::shared_ptr<Origin> origin, const std::vector<Span>& first);
+
+ private:
+  io::Task<void> run(std::shared_ptr<Fill> fill, ResourceBudget::Handle place);
+
+  Environment& environment_;
+  blob::Cache& cache_;
+  ResourceBudget places_{"fills of the cache", max_large_fills + max_small_fills};
+  io::Semaphore shared_streams_{"parallel requests to the bucket", max_shared_streams};
+  mutable Mutex mutex_;
+  std::map<blob::FetchKey, std::shared_ptr<Fill>> running_ HANSA_GUARDED_BY(mutex_);
+};
+
+}  // namespace hansa::bucket

@@ -1,0 +1,65 @@
+// Finds the node whose cache should supply a blob, and reads from it. peer_server.h has the other side. Private to this
+// module. The functions may be called from any executor.
+#pragma once
+
+#include <chrono>
+#include <cstddef>
+#include <memory>
+#include <optional>
+#include <string>
+
+#include "base/io/peer_network.h"
+#include "base/json_fields.h"
+#include "bucket/storage.h"
+
+namespace hansa::bucket {
+
+// In a larger cluster, only the nodes that rank highest for the digest are asked.
+inline constexpr std::size_t max_asked_peers = 8;
+inline constexpr io::Duration peer_find_timeout = std::chrono::milliseconds(500);
+// The bucket takes over from a peer that sends nothing for this long.
+inline constexpr io::Duration peer_stall_timeout = std::chrono::seconds(5);
+
+struct FindArguments {
+  oci::Digest digest;
+};
+void for_fields(Is<FindArguments> auto& arguments, auto field) {
+  field("digest", arguments.digest);
+}
+
+struct FindResult {
+  bool cached = false;
+};
+void for_fields(Is<FindResult> auto& result, auto field) {
+  field("cached", result.cached);
+}
+
+struct GetArguments {
+  Object object;  // Without its checksums.
+  Span span;
+  bool fill = false;  // The peer should fetch the blob from the bucket if it lacks it.
+};
+void for_fields(Is<GetArguments> auto& arguments, auto field) {
+  field("store", arguments.object.store);
+  field("key", arguments.object.key);
+  field("digest", arguments.object.digest);
+  field("size", arguments.object.size);
+  field("offset", arguments.span.offset);
+  field("end", arguments.span.end);
+  field("fill", arguments.fill);
+}
+
+struct ChosenPeer {
+  io::NodeId id;
+  bool fills = false;  // It does not have the blob yet, and reads it from the bucket for all nodes.
+};
+
+// Returns a node that has the blob cached. If none has and `may_fill` is set, returns the node that the digest selects,
+// unless that is this one or does not answer.
+io::Task<std::optional<ChosenPeer>> choose_peer(const Peers& peers, oci::Digest digest, bool may_fill);
+
+// Returns the bytes of `span`, which the caller must verify. Fails after peer_stall_timeout.
+io::Task<Result<std::shared_ptr<io::ByteSource>>> get_from_peer(const Peers& peers, ChosenPeer peer, Object object,
+                                                                Span span);
+
+}  // namespace hansa::bucket

@@ -1,0 +1,133 @@
+#include "bucket/storage.h"
+
+#include <algorithm>
+#include <span>
+#include <utility>
+#include <vector>
+
+#include "base/io/wait.h"
+#include "bucket/downloader.h"
+#include "bucket/environment.h"
+#include "bucket/fill.h"
+#include "bucket/object_upload.h"
+#include "bucket/part_memory.h"
+#include "bucket/peer_server.h"
+#include "store/blob/cache/cache.h"
+
+namespace hansa::bucket {
+
+struct Storage::Parts {
+  Parts(StoragePorts ports, StorageOptions options)
+      : environment{.ports = std::move(ports), .options = std::move(options)},
+        cache({environment.ports.disk, environment.ports.clock, environment.ports.random, environment.ports.log},
+              environment.options.directory, environment.options.cache),
+        fills(environment, cache),
+        downloader(environment, cache, fills),
+        memory(environment.options.upload),
+        upload_copies("copies of uploads in the cache", environment.options.cache.max_bytes / upload_copies_divisor) {}
+
+  Result<UploadTarget> target(const std::string& name) {
+    HANSA_TRY(auto* const store, environment.find_store(name));
+    return UploadTarget{
+        .environment = environment, .cache = cache, .copies = upload_copies, .store_name = name, .store = *store};
+  }
+
+  Environment environment;
+  blob::Cache cache;
+  Fills fills;
+  Downloader downloader;
+  PartMemory memory;
+  ResourceBudget upload_copies;
+};
+
+Storage::Storage(StoragePorts ports, StorageOptions options)
+    : parts_(std::make_unique<Parts>(std::move(ports), std::move(options))) {}
+
+Storage::~Storage() = default;
+
+io::Task<void> Storage::start(io::TaskScope& scope) {
+  parts_->environment.scope = &scope;
+  parts_->downloader.run(scope);
+  co_await parts_->cache.load();
+}
+
+Result<std::shared_ptr<Upload>> Storage::begin_upload(const std::string& store, oci::Algorithm algorithm) {
+  HANSA_TRY(auto target, parts_->target(store));
+  return std::shared_ptr<Upload>(std::make_shared<ObjectUpload>(std::move(target), parts_->memory, algorithm));
+}
+
+io::Task<Result<Object>> Storage::put(std::string store, oci::Digest digest, std::string content) {
+  HANSA_CO_TRY(auto target, parts_->target(store));
+  ContentHasher hasher(digest.algorithm());
+  co_await hasher.update(as_bytes(content));
+  HANSA_CO_CHECK(hasher.check(digest));
+  co_return co_await put_object(std::move(target), io::share_bytes(std::move(content)), hasher);
+}
+
+io::Task<void> Storage::discard(Object object) {
+  const auto store = parts_->environment.find_store(object.store);
+  if (!store) co_return;
+  std::vector<std::string> keys = {object.key};
+  if (has_checksums_object(object.checksums)) keys.push_back(checksums_key(object.key));
+  for (const std::string& key : keys) {
+    const auto removed = co_await io::with_deadline(cleanup_timeout, (*store)->remove(key));
+    if (removed) continue;
+    parts_->environment.ports.log.warn("failed to remove an unused object from the bucket",
+                                       {{"error", removed.error().message}});
+    co_return;
+  }
+}
+
+io::Task<Result<std::shared_ptr<blob::BlobReader>>> Storage::open(Object object, std::uint64_t offset,
+                                                                  std::uint64_t length, std::vector<Span> further) {
+  offset = std::min(offset, object.size);
+  further.insert(further.begin(), {.offset = offset, .end = offset + std::min(length, object.size - offset)});
+  return parts_->downloader.open(std::move(object), std::move(further));
+}
+
+io::Task<Result<io::PeerResponse>> Storage::handle_peer(io::PeerRequest request) {
+  return serve_peer(parts_->environment, parts_->cache, parts_->fills, std::move(request));
+}
+
+io::Task<Result<std::string>> Storage::read(Object object) {
+  HANSA_CO_TRY(const auto reader, co_await open(std::move(object)));
+  std::string content(reader->size(), '\0');
+  for (std::size_t at = 0; at < content.size();) {
+    HANSA_CO_TRY(const std::size_t count,
+                 co_await reader->read(at, std::as_writable_bytes(std::span(content)).subspan(at)));
+    at += count;
+  }
+  co_return content;
+}
+
+blob::FetchStore& Storage::cache() {
+  return parts_->cache;
+}
+
+bool Storage::is_cached(const oci::Digest& digest) const {
+  return parts_->cache.index().contains(digest);
+}
+
+io::Task<Result<std::string>> Storage::presign(Object object) {
+  HANSA_CO_TRY(auto* const store, parts_->environment.find_store(object.store));
+  auto url = co_await store->presign_get(object.key, presigned_url_lifetime);
+  if (url || url.error().code == ErrorCode::unsupported) co_return url;
+  co_return object_store::as_outage(std::move(url).error());
+}
+
+StorageStats Storage::stats() const {
+  const Environment& environment = parts_->environment;
+  return {.cache_hits = environment.cache_hits,
+          .cache_misses = environment.cache_misses,
+          .cache_evictions = parts_->cache.evictions(),
+          .cache_errors = parts_->cache.errors(),
+          .cache_bytes = parts_->cache.index().bytes(),
+          .cache_files = parts_->cache.index().files(),
+          .downloaded_bytes = environment.downloaded_bytes,
+          .peer_bytes = environment.peer_bytes,
+          .uploaded_bytes = environment.uploaded_bytes,
+          .spilled_bytes = environment.spilled_bytes,
+          .damaged_objects = environment.damaged_objects};
+}
+
+}  // namespace hansa::bucket

@@ -1,0 +1,67 @@
+#include "host/bootstrap/metadata_restore.h"
+
+#include <algorithm>
+#include <string_view>
+#include <utility>
+
+#include "base/io/asio/event_loops.h"
+#include "catalog/records/record_kinds.h"
+#include "catalog/records/records.h"
+#include "net/pki/cluster_directory.h"
+#include "net/pki/files.h"
+#include "store/meta/sqlite/replica.h"
+
+namespace hansa::bootstrap {
+namespace {
+
+constexpr std::size_t summary_page = 1000;  // Tags that are read at a time.
+constexpr std::string_view keep_credentials = "keep\n";
+constexpr std::string_view suspend_credentials = "suspend\n";
+
+std::string restored_logins_file(const std::string& root) {
+  return pki::cluster_paths(root).directory + "/restored-logins";
+}
+
+}  // namespace
+
+Result<std::optional<ViewSummary>> summarize_view(io::Disk& disk, io::Clock& clock, Logger& log,
+                                                  const std::string& root, std::uint64_t since_revision) {
+  const meta::sqlite::DatabaseOptions options{.path = root + "/view.db"};
+  if (!disk.info(options.path)) return std::optional<ViewSummary>();
+  HANSA_TRY(const auto replica, meta::sqlite::Replica::open(disk, clock, log, options, {}));
+  ViewSummary summary{.revision = replica->position().revision};
+  HANSA_TRY(const auto view, replica->read());
+  for (const std::string_view prefix : catalog::credential_prefixes()) {
+    HANSA_TRY(const auto first, view->range(prefix, "", 1));
+    summary.grants_access = summary.grants_access || !first.empty();
+  }
+  for (std::string after;;) {
+    HANSA_TRY(const auto page, view->range("tag/", after, summary_page));
+    if (page.empty()) return std::optional(summary);
+    for (const meta::KeyValue& record : page) {
+      HANSA_TRY(const auto tag, catalog::decode_tag(record.value));
+      if (record.mod > since_revision) ++summary.newer_tags;
+      summary.last_push_ms = std::max(summary.last_push_ms, tag.pushed_ms);
+    }
+    after = page.back().key;
+  }
+}
+
+Result<void> note_restored_logins(io::Disk& disk, const std::string& root, bool suspend) {
+  HANSA_CHECK(disk.make_directories(pki::cluster_paths(root).directory));
+  return pki::replace_file(disk, restored_logins_file(root), suspend ? suspend_credentials : keep_credentials,
+                           io::OpenMode::create);
+}
+
+Result<void> end_logins_of_restore(io::Disk& disk, const std::string& root,
+                                   const std::function<Result<void>(bool suspend)>& end) {
+  const auto choice = pki::read_file(disk, restored_logins_file(root));
+  if (!choice && choice.error().code == ErrorCode::not_found) return {};
+  if (!choice) return choice.error();
+  auto ended = end(*choice != keep_credentials);
+  if (!ended) return std::move(ended).error().with_context("failed to end the sessions of the restored snapshot");
+  HANSA_CHECK(disk.remove(restored_logins_file(root)));
+  return disk.sync_directory(pki::cluster_paths(root).directory);
+}
+
+}  // namespace hansa::bootstrap
