@@ -91,7 +91,7 @@ Result<meta::log::RestoreReport> BucketCluster::restore_log(meta::log::RestoreRe
   options.cluster_id = sim_cluster_id;
   options.prefix = prefix();
   options.view.path = std::string(data_root) + "/command.db";
-  HANSA_CHECK(machine.disk.make_directories(std::string(data_root)));
+  HANSA_RETURN_IF_ERROR(machine.disk.make_directories(std::string(data_root)));
   const meta::log::StorePorts ports{.commit_log = *connections.log,
                                     .bucket = connections.clients.front(),
                                     .disk = machine.disk,

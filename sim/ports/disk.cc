@@ -136,7 +136,7 @@ Result<void> SimDisk::check_alive(std::uint64_t incarnation, const std::string& 
 
 Result<std::unique_ptr<io::File>> SimDisk::open(const std::string& path, io::OpenMode mode) {
   const MutexLock lock(mutex_);
-  HANSA_CHECK(begin(Call::open, path));
+  HANSA_RETURN_IF_ERROR(begin(Call::open, path));
   HANSA_TRY(const auto place, tree_->place(path));
   auto inode = place.target();
   const bool may_make = mode != io::OpenMode::read && mode != io::OpenMode::write;
@@ -152,7 +152,7 @@ Result<std::unique_ptr<io::File>> SimDisk::open(const std::string& path, io::Ope
 
 Result<void> SimDisk::rename(const std::string& from, const std::string& to) {
   const MutexLock lock(mutex_);
-  HANSA_CHECK(begin(Call::rename, from));
+  HANSA_RETURN_IF_ERROR(begin(Call::rename, from));
   const std::string what = "rename " + from + " to " + to;
   HANSA_TRY(const auto source, tree_->place(from));
   HANSA_TRY(const auto place, tree_->place(to));
@@ -173,7 +173,7 @@ Result<void> SimDisk::rename(const std::string& from, const std::string& to) {
 
 Result<void> SimDisk::link(const std::string& from, const std::string& to) {
   const MutexLock lock(mutex_);
-  HANSA_CHECK(begin(Call::link, from));
+  HANSA_RETURN_IF_ERROR(begin(Call::link, from));
   const std::string what = "link " + from + " to " + to;
   HANSA_TRY(const auto inode, tree_->find(from, "link"));
   HANSA_TRY(const auto place, tree_->place(to));
@@ -185,7 +185,7 @@ Result<void> SimDisk::link(const std::string& from, const std::string& to) {
 
 Result<void> SimDisk::remove(const std::string& path) {
   const MutexLock lock(mutex_);
-  HANSA_CHECK(begin(Call::remove, path));
+  HANSA_RETURN_IF_ERROR(begin(Call::remove, path));
   HANSA_TRY(const auto place, tree_->place(path));
   const auto inode = place.target();
   if (!inode) return errno_error(ENOENT, "remove " + path);
@@ -198,7 +198,7 @@ Result<void> SimDisk::remove(const std::string& path) {
 
 Result<void> SimDisk::make_directories(const std::string& path) {
   const MutexLock lock(mutex_);
-  HANSA_CHECK(begin(Call::make_directories, path));
+  HANSA_RETURN_IF_ERROR(begin(Call::make_directories, path));
   for (std::size_t slash = 0; slash != std::string::npos;) {
     slash = path.find('/', slash + 1);
     const std::string directory = path.substr(0, slash);
@@ -214,7 +214,7 @@ Result<void> SimDisk::make_directories(const std::string& path) {
 
 Result<void> SimDisk::sync_directory(const std::string& path) {
   const MutexLock lock(mutex_);
-  HANSA_CHECK(begin(Call::sync_directory, path));
+  HANSA_RETURN_IF_ERROR(begin(Call::sync_directory, path));
   HANSA_TRY(const auto inode, tree_->find(path, "sync directory"));
   if (!inode->directory) return errno_error(ENOTDIR, "sync directory " + path);
   tree_->sync_names(*inode);
@@ -223,7 +223,7 @@ Result<void> SimDisk::sync_directory(const std::string& path) {
 
 Result<std::vector<io::DirectoryEntry>> SimDisk::list(const std::string& path) {
   const MutexLock lock(mutex_);
-  HANSA_CHECK(begin(Call::list, path));
+  HANSA_RETURN_IF_ERROR(begin(Call::list, path));
   HANSA_TRY(const auto inode, tree_->find(path, "list"));
   if (!inode->directory) return errno_error(ENOTDIR, "list " + path);
   std::vector<io::DirectoryEntry> entries;
@@ -233,14 +233,14 @@ Result<std::vector<io::DirectoryEntry>> SimDisk::list(const std::string& path) {
 
 Result<io::FileInfo> SimDisk::info(const std::string& path) {
   const MutexLock lock(mutex_);
-  HANSA_CHECK(begin(Call::info, path));
+  HANSA_RETURN_IF_ERROR(begin(Call::info, path));
   HANSA_TRY(const auto inode, tree_->find(path, "stat"));
   return io::FileInfo{.directory = inode->directory, .size = inode->data.size(), .links = inode->links};
 }
 
 Result<io::DiskSpace> SimDisk::space(const std::string& path) {
   const MutexLock lock(mutex_);
-  HANSA_CHECK(begin(Call::space, path));
+  HANSA_RETURN_IF_ERROR(begin(Call::space, path));
   HANSA_TRY(const auto inode, tree_->find(path, "statvfs"));
   const std::uint64_t total = capacity_.value_or(kTotalWithoutLimit);
   return io::DiskSpace{.total = total, .available = total - std::min(total, tree_->used_bytes())};
@@ -248,7 +248,7 @@ Result<io::DiskSpace> SimDisk::space(const std::string& path) {
 
 Result<std::unique_ptr<io::DirectoryLock>> SimDisk::lock(const std::string& directory) {
   const MutexLock guard(mutex_);
-  HANSA_CHECK(begin(Call::lock, directory));
+  HANSA_RETURN_IF_ERROR(begin(Call::lock, directory));
   HANSA_TRY(const auto inode, tree_->find(directory, "lock"));
   if (!inode->directory) return errno_error(ENOTDIR, "lock " + directory);
   if (!locked_.insert(inode.get()).second) {

@@ -80,8 +80,8 @@ void SimFile::put(std::uint64_t offset, ConstBytes data) {
 
 Result<std::size_t> SimFile::read(std::uint64_t offset, Bytes out) {
   const MutexLock lock(disk_.mutex_);
-  HANSA_CHECK(disk_.check_alive(incarnation_, path_));
-  HANSA_CHECK(disk_.begin(Call::read, path_));
+  HANSA_RETURN_IF_ERROR(disk_.check_alive(incarnation_, path_));
+  HANSA_RETURN_IF_ERROR(disk_.begin(Call::read, path_));
   if (offset >= inode_->data.size()) return std::size_t{0};
   const std::size_t count = std::min<std::size_t>(out.size(), inode_->data.size() - offset);
   std::copy_n(inode_->data.begin() + static_cast<std::ptrdiff_t>(offset), count, out.begin());
@@ -90,8 +90,8 @@ Result<std::size_t> SimFile::read(std::uint64_t offset, Bytes out) {
 
 Result<void> SimFile::write(std::uint64_t offset, ConstBytes data) {
   const MutexLock lock(disk_.mutex_);
-  HANSA_CHECK(disk_.check_alive(incarnation_, path_));
-  HANSA_CHECK(check_writable());
+  HANSA_RETURN_IF_ERROR(disk_.check_alive(incarnation_, path_));
+  HANSA_RETURN_IF_ERROR(check_writable());
   const auto begun = disk_.begin(Call::write, path_);
   if (!begun) {
     put(offset, data.first(disk_.random_.between(0, data.size())));
@@ -111,7 +111,7 @@ Result<void> SimFile::write(std::uint64_t offset, ConstBytes data) {
 
 Result<void> SimFile::sync() {
   const MutexLock lock(disk_.mutex_);
-  HANSA_CHECK(disk_.check_alive(incarnation_, path_));
+  HANSA_RETURN_IF_ERROR(disk_.check_alive(incarnation_, path_));
   const auto begun = disk_.begin(Call::sync, path_);
   if (begun) {
     write_back(*inode_);
@@ -123,9 +123,9 @@ Result<void> SimFile::sync() {
 
 Result<void> SimFile::truncate(std::uint64_t length) {
   const MutexLock lock(disk_.mutex_);
-  HANSA_CHECK(disk_.check_alive(incarnation_, path_));
-  HANSA_CHECK(check_writable());
-  HANSA_CHECK(disk_.begin(Call::truncate, path_));
+  HANSA_RETURN_IF_ERROR(disk_.check_alive(incarnation_, path_));
+  HANSA_RETURN_IF_ERROR(check_writable());
+  HANSA_RETURN_IF_ERROR(disk_.begin(Call::truncate, path_));
   if (length > inode_->data.size() && length - inode_->data.size() > free_space()) {
     return errno_error(ENOSPC, "truncate " + path_);
   }
@@ -135,14 +135,14 @@ Result<void> SimFile::truncate(std::uint64_t length) {
 
 Result<std::uint64_t> SimFile::size() {
   const MutexLock lock(disk_.mutex_);
-  HANSA_CHECK(disk_.check_alive(incarnation_, path_));
-  HANSA_CHECK(disk_.begin(Call::size, path_));
+  HANSA_RETURN_IF_ERROR(disk_.check_alive(incarnation_, path_));
+  HANSA_RETURN_IF_ERROR(disk_.begin(Call::size, path_));
   return std::uint64_t{inode_->data.size()};
 }
 
 Result<std::uint64_t> SimFile::links() {
   const MutexLock lock(disk_.mutex_);
-  HANSA_CHECK(disk_.check_alive(incarnation_, path_));
+  HANSA_RETURN_IF_ERROR(disk_.check_alive(incarnation_, path_));
   return inode_->links;
 }
 

@@ -51,7 +51,7 @@ class EtcdModel::ModelChannel final : public meta::etcd::Channel {
         route_, deadline, [etcd = &etcd_, request = std::move(request)] { return etcd->apply_txn(request); }, fate);
   }
   io::Task<Result<std::unique_ptr<meta::etcd::Watch>>> watch(std::string key, std::string end, Revision from) override {
-    HANSA_CO_CHECK(co_await etcd_.call<bool>(route_, open_deadline, [] { return Result<bool>(true); }));
+    HANSA_CO_RETURN_IF_ERROR(co_await etcd_.call<bool>(route_, open_deadline, [] { return Result<bool>(true); }));
     co_return etcd_.open_stream(route_, std::move(key), std::move(end), from);
   }
   io::Task<Result<LeaseId>> lease_grant(io::Duration ttl, io::Duration deadline) override {
@@ -65,8 +65,8 @@ class EtcdModel::ModelChannel final : public meta::etcd::Channel {
       etcd->end_lease(lease);
       return Result<bool>(true);
     };
-    HANSA_CO_CHECK(co_await etcd_.call<bool>(route_, deadline, revoke));
-    co_return Result<void>{};
+    HANSA_CO_RETURN_IF_ERROR(co_await etcd_.call<bool>(route_, deadline, revoke));
+    co_return {};
   }
   io::Task<Result<meta::etcd::StatusReply>> status(io::Duration deadline) override {
     const auto read_status = [etcd = &etcd_, endpoint = route_.endpoint] {

@@ -67,10 +67,10 @@ Result<std::unique_ptr<meta::Snapshot>> SimMetaStore::snapshot() {
 }
 
 io::Task<Result<meta::BarrierResult>> SimMetaStore::barrier() {
-  HANSA_CO_CHECK(co_await io::sleep_for(delay()));
+  HANSA_CO_RETURN_IF_ERROR(co_await io::sleep_for(delay()));
   if (!available_) co_return down();
   const Revision reached = revision_;
-  HANSA_CO_CHECK(co_await io::sleep_for(delay()));
+  HANSA_CO_RETURN_IF_ERROR(co_await io::sleep_for(delay()));
   // Barriers that return the same revision get the same round, because later snapshots include at least that revision.
   co_return meta::BarrierResult{.revision = reached, .round = static_cast<std::uint64_t>(reached) + 1};
 }
@@ -104,7 +104,7 @@ Fate SimMetaStore::draw_fate() {
 
 // The request and the response are each delayed. Cancelling the caller does not withdraw the request.
 io::Task<Result<CommitOutcome>> SimMetaStore::commit(Commit commit) {
-  HANSA_CO_CHECK(meta::check_limits(commit));
+  HANSA_CO_RETURN_IF_ERROR(meta::check_limits(commit));
   using Completion = io::Completion<Result<CommitOutcome>>;
   auto wait = io::wait_for<Result<CommitOutcome>>([this, &commit](Completion completion) -> io::Work {
     executor_.start_timer(delay(), [this, commit = std::move(commit), completion] {
@@ -277,7 +277,7 @@ void SimMetaStore::expire(LeaseId lease) {
 }
 
 io::Task<Result<std::unique_ptr<meta::Lease>>> SimMetaStore::lease(io::Duration ttl) {
-  HANSA_CO_CHECK(co_await io::sleep_for(delay()));
+  HANSA_CO_RETURN_IF_ERROR(co_await io::sleep_for(delay()));
   if (!available_) co_return down();
   const LeaseId id = ++last_lease_;
   leases_.insert(id);

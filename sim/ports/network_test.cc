@@ -39,7 +39,7 @@ class NetworkTest : public testing::Test {
     if (request.body) {
       HANSA_CO_TRY(body, co_await read_all(request.body));
     }
-    if (request.verb == "slow") HANSA_CO_CHECK(co_await io::sleep_for(1s));
+    if (request.verb == "slow") HANSA_CO_RETURN_IF_ERROR(co_await io::sleep_for(1s));
     io::PeerResponse response{from.value() + " said " + request.arguments, nullptr};
     response.body = std::make_shared<StringSource>(body);
     co_return response;

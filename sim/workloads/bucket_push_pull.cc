@@ -19,7 +19,7 @@ constexpr io::Duration short_grace = std::chrono::seconds(4);
 io::Task<Result<Problems>> audit_objects(catalog::Catalog& catalog, Stores stores, std::set<std::string> contents) {
   std::map<std::string, std::uint64_t> deletions;
   for (const auto& [name, store] : stores) deletions[name] = store->deletions();
-  HANSA_CO_CHECK(co_await catalog.barrier());
+  HANSA_CO_RETURN_IF_ERROR(co_await catalog.barrier());
   HANSA_CO_TRY(auto view, catalog.snapshot());
   Problems problems;
   for (const std::string& content : contents) {

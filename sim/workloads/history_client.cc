@@ -44,34 +44,34 @@ io::Task<Result<void>> push_with_blobs(node::Node& node, const Image& image, oci
   for (const auto& [digest, content] : image.blobs) {
     if (!image.children.empty()) break;
     io::MemorySource bytes(as_bytes(content));
-    HANSA_CO_CHECK(co_await node.registry().push_blob(client(), kept_repository(), digest, bytes));
+    HANSA_CO_RETURN_IF_ERROR(co_await node.registry().push_blob(client(), kept_repository(), digest, bytes));
   }
   registry::ManifestPush push;
   push.reference = std::move(reference);
   push.media_type = image.type;
   push.body = image.body;
-  HANSA_CO_CHECK(co_await node.registry().put_manifest(client(), kept_repository(), std::move(push)));
-  co_return Result<void>{};
+  HANSA_CO_RETURN_IF_ERROR(co_await node.registry().put_manifest(client(), kept_repository(), std::move(push)));
+  co_return {};
 }
 
 // A stale view proves nothing, so a barrier comes first.
 io::Task<Result<void>> read_whole_image(node::Node& node, const Image& image, oci::Reference reference) {
-  HANSA_CO_CHECK(co_await node.catalog().barrier());
+  HANSA_CO_RETURN_IF_ERROR(co_await node.catalog().barrier());
   HANSA_CO_TRY(const auto manifest, co_await node.registry().get_manifest(client(), kept_repository(), reference));
   if (*manifest.body != image.body) co_return make_error(ErrorCode::not_found, "the tag has another image");
   for (const auto& [digest, content] : image.blobs) {
     HANSA_CO_TRY(const std::string bytes, co_await read_blob(node.registry(), client(), kept_repository(), digest));
     if (bytes != content) co_return make_error(ErrorCode::not_found, digest.text() + " has other content");
   }
-  co_return Result<void>{};
+  co_return {};
 }
 
 // Fails with ErrorCode::exists if the blob can be read after its deletion.
 io::Task<Result<void>> delete_and_read_blob(node::Node& node, oci::Digest digest) {
-  HANSA_CO_CHECK(co_await node.registry().delete_blob(client(), kept_repository(), digest));
+  HANSA_CO_RETURN_IF_ERROR(co_await node.registry().delete_blob(client(), kept_repository(), digest));
   const auto head = co_await node.registry().head_blob(client(), kept_repository(), digest);
   if (head && !head->stale) co_return make_error(ErrorCode::exists, digest.text());
-  co_return Result<void>{};
+  co_return {};
 }
 
 // Fails with ErrorCode::unavailable if a step has failed.
@@ -83,19 +83,19 @@ io::Task<Result<void>> restore_on(node::Node& node, history::RestoreRequest requ
   for (const Json& item : json_member(answer, "items")) {
     if (item.contains("reason")) co_return make_error(ErrorCode::unavailable, json_string(item, "reason"));
   }
-  co_return Result<void>{};
+  co_return {};
 }
 
 io::Task<Result<void>> restore_all_on(node::Node& node, std::vector<history::RestoreRequest> requests) {
-  for (const history::RestoreRequest& request : requests) HANSA_CO_CHECK(co_await restore_on(node, request));
-  co_return Result<void>{};
+  for (const history::RestoreRequest& request : requests) HANSA_CO_RETURN_IF_ERROR(co_await restore_on(node, request));
+  co_return {};
 }
 
 io::Task<Result<void>> purge_on(node::Node& node, std::optional<oci::Digest> digest) {
   const history::Caller caller = history::local_caller();
   const history::PurgeRequest request{.repository = kept_repository(), .digest = std::move(digest)};
-  HANSA_CO_CHECK(co_await history::purge(manager_of(node), caller, request));
-  co_return Result<void>{};
+  HANSA_CO_RETURN_IF_ERROR(co_await history::purge(manager_of(node), caller, request));
+  co_return {};
 }
 
 oci::Tag signature_tag_of(const Image& image) {
@@ -156,7 +156,7 @@ io::Task<Answer<void>> HistoryClient::read_all(const SignedIndex& one) {
     Answer<void> answer = co_await send(std::move(action));
     if (!succeeded(answer)) co_return answer;
   }
-  co_return Result<void>{};
+  co_return {};
 }
 
 io::Task<void> HistoryClient::remove(SignedIndex& one, oci::Reference reference) {

@@ -40,7 +40,7 @@ class ReadinessProber final : public cluster::UrlProber {
  public:
   io::Task<Result<cluster::ProbeAnswer>> probe(std::string url, cluster::ProbeConnection) override {
     constexpr int ok = 200;
-    HANSA_CO_CHECK(co_await io::sleep_for(std::chrono::milliseconds(2)));
+    HANSA_CO_RETURN_IF_ERROR(co_await io::sleep_for(std::chrono::milliseconds(2)));
     co_return cluster::ProbeAnswer{.status = ok, .node = ids[url]};
   }
   std::map<std::string, std::string> ids;  // By client URL.

@@ -85,15 +85,16 @@ Result<void> Application::start() {
   disk_ = io::asio::posix_disk();
   const auto member = is_member(*disk_, config_, join_);
   limits_ = find_limits(config_.http.limits, config_.storage.bucket || (member && *member), log_);
-  if (const auto& path = config_.http.auth.htpasswd; !path.empty()) HANSA_CHECK(read_htpasswd(path));  // Fail early.
+  if (const auto& path = config_.http.auth.htpasswd; !path.empty())
+    HANSA_RETURN_IF_ERROR(read_htpasswd(path));  // Fail early.
   loops_ = std::make_unique<io::asio::EventLoops>();
   const SystemPorts ports{*disk_, clock_, *random_, *loops_, log_};
   HANSA_TRY(node_options_, node_options(config_, &ports));
-  HANSA_CHECK(check_data_directory(config_));
-  HANSA_CHECK(answer_during_startup());
-  HANSA_CHECK(start_node());
-  HANSA_CHECK(start_extensions());
-  HANSA_CHECK(open_admin_socket());
+  HANSA_RETURN_IF_ERROR(check_data_directory(config_));
+  HANSA_RETURN_IF_ERROR(answer_during_startup());
+  HANSA_RETURN_IF_ERROR(start_node());
+  HANSA_RETURN_IF_ERROR(start_extensions());
+  HANSA_RETURN_IF_ERROR(open_admin_socket());
   serve_api();
   return {};
 }
@@ -106,14 +107,14 @@ Result<void> Application::start_extensions() {
   for (const ExtensionType* type : extension_types()) {
     if (type->make != nullptr) extensions_.emplace_back(type, type->make(*host_));
   }
-  HANSA_CHECK(configure_logins());
+  HANSA_RETURN_IF_ERROR(configure_logins());
   metrics_ = std::make_unique<metrics::ServerMetrics>(metrics::BuildInfo{
       .version = std::string(program_version), .spec_version = std::string(config::spec_version), .commit = ""});
   metrics_->set_source([this] { return numbers(); });
   add_process_metrics(metrics_->registry());
   endpoints_.emplace(metrics_->registry(), &node_->registry(),
                      std::bind_front(&node::Node::cluster_status, node_.get()), api::distribution::routes());
-  for (const auto& [type, extension] : extensions_) HANSA_CHECK(extension->start(config_, *endpoints_));
+  for (const auto& [type, extension] : extensions_) HANSA_RETURN_IF_ERROR(extension->start(config_, *endpoints_));
   return {};
 }
 
@@ -125,7 +126,7 @@ Result<void> Application::answer_during_startup() {
   const auto made = disk_->make_directories(root);
   const auto lock = disk_->lock(root);
   if (!lock && lock.error().code == ErrorCode::conflict) return explain_start(lock.error(), root);
-  HANSA_CHECK(listen());
+  HANSA_RETURN_IF_ERROR(listen());
   if (!made || !lock) return {};
   auto socket = admin::AdminSocket::open(root);
   if (!socket) return {};  // open_admin_socket() tries again and logs the error.
@@ -203,7 +204,7 @@ Result<void> Application::start_node() {
   options.max_upload_bytes = limits_.limits.upload_bytes;
   options.max_upload_bytes_per_client = limits_.limits.upload_bytes_per_client;
   const auto stop = [this] { return should_abort_start(); };
-  HANSA_CHECK(config_.storage.bucket ? open_bucket() : open_cluster());
+  HANSA_RETURN_IF_ERROR(config_.storage.bucket ? open_bucket() : open_cluster());
   if (cluster_) cluster_->configure(ports, options);
   if (cluster_)
     options.cluster->on_refusal =

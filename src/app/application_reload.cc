@@ -65,7 +65,7 @@ std::vector<std::string_view> reloaded_sections(const config::Feature& feature) 
 // Reads the files that the settings name. After an error, the previous logins stay in force.
 Result<void> Application::configure_logins() {
   HANSA_TRY(auth::AuthSettings settings, core_settings(config_.http, log_));
-  for (const auto& [type, extension] : extensions_) HANSA_CHECK(extension->prepare_logins(config_, settings));
+  for (const auto& [type, extension] : extensions_) HANSA_RETURN_IF_ERROR(extension->prepare_logins(config_, settings));
   if (config_.http.has_login() && !settings.has_methods()) {
     return make_error(ErrorCode::internal, "authentication is configured, but no method was built");
   }

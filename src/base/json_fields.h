@@ -191,7 +191,7 @@ std::string encode_fields(const Struct& value) {
 template <class Struct>
 Result<Struct> decode_fields(std::string_view text, Strictness strictness) {
   Struct value;
-  HANSA_CHECK(read_fields(parse_json(text), value, strictness));
+  HANSA_RETURN_IF_ERROR(read_fields(parse_json(text), value, strictness));
   return value;
 }
 

@@ -26,7 +26,7 @@ Result<void> ResourceBudget::Reservation::grow_to(std::uint64_t amount, std::uin
 
 Result<ResourceBudget::Handle> ResourceBudget::reserve(std::uint64_t amount, std::uint64_t spare, std::string client) {
   auto reservation = std::make_shared<Reservation>(*this, std::move(client));
-  HANSA_CHECK(reservation->grow_to(amount, spare));
+  HANSA_RETURN_IF_ERROR(reservation->grow_to(amount, spare));
   return Handle(std::move(reservation));
 }
 

@@ -1,8 +1,10 @@
 // Result<T> holds a value or an Error. It is std::expected with [[nodiscard]].
 //
-//   HANSA_TRY(auto size, file.size());        // returns the error from a plain function
-//   HANSA_CO_TRY(auto info, co_await stat());  // the same inside a coroutine
-//   HANSA_CHECK(disk.sync_directory(path));    // for Result<void>; HANSA_CO_CHECK in coroutines
+// These macros return a failed result's error from the calling function. A coroutine uses HANSA_CO_TRY and
+// HANSA_CO_RETURN_IF_ERROR instead.
+//
+//   HANSA_TRY(auto size, file.size());                 // Assigns the value.
+//   HANSA_RETURN_IF_ERROR(disk.sync_directory(path));  // Discards the value, if there is one.
 #pragma once
 
 #include <expected>
@@ -29,10 +31,10 @@ class [[nodiscard]] Result : public std::expected<T, Error> {
   lhs = std::move(*tmp)
 #define HANSA_TRY(lhs, ...) HANSA_TRY_(HANSA_CAT(try_, __COUNTER__), return, lhs, __VA_ARGS__)
 #define HANSA_CO_TRY(lhs, ...) HANSA_TRY_(HANSA_CAT(try_, __COUNTER__), co_return, lhs, __VA_ARGS__)
-#define HANSA_CHECK_(tmp, ret, ...)       \
-  do {                                    \
-    auto tmp = (__VA_ARGS__);             \
-    if (!tmp) ret std::move(tmp).error(); \
+#define HANSA_RETURN_IF_ERROR_(tmp, ret, ...) \
+  do {                                        \
+    auto tmp = (__VA_ARGS__);                 \
+    if (!tmp) ret std::move(tmp).error();     \
   } while (false)
-#define HANSA_CHECK(...) HANSA_CHECK_(HANSA_CAT(check_, __COUNTER__), return, __VA_ARGS__)
-#define HANSA_CO_CHECK(...) HANSA_CHECK_(HANSA_CAT(check_, __COUNTER__), co_return, __VA_ARGS__)
+#define HANSA_RETURN_IF_ERROR(...) HANSA_RETURN_IF_ERROR_(HANSA_CAT(check_, __COUNTER__), return, __VA_ARGS__)
+#define HANSA_CO_RETURN_IF_ERROR(...) HANSA_RETURN_IF_ERROR_(HANSA_CAT(check_, __COUNTER__), co_return, __VA_ARGS__)

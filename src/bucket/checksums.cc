@@ -38,10 +38,10 @@ class HashedBlob final : public blob::StagedBlob {
   std::uint64_t size() const override { return hasher.size(); }
   oci::Algorithm algorithm() const override { return hasher.algorithm(); }
   bool usable() const override { return true; }
-  io::Task<Result<void>> check_space(std::uint64_t) override { co_return Result<void>{}; }
+  io::Task<Result<void>> check_space(std::uint64_t) override { co_return {}; }
   io::Task<Result<void>> append(ConstBytes data) override {
     co_await hasher.update(data);
-    co_return Result<void>{};
+    co_return {};
   }
 
   ContentHasher hasher;
@@ -60,7 +60,7 @@ std::string describe_checksums(std::uint64_t size, const ChunkSums& sums) {
 }
 
 io::Task<Result<void>> write_checksums(object_store::ObjectStore& store, Object object, ChunkSums sums) {
-  if (!has_checksums_object(object.checksums)) co_return Result<void>{};
+  if (!has_checksums_object(object.checksums)) co_return {};
   auto body = io::share_bytes(blob::disk::encode_sidecar(object.digest, object.size, sums));
   auto written = co_await store.put(checksums_key(object.key), std::move(body), object_store::ObjectKind::content);
   if (!written) co_return object_store::as_outage(std::move(written).error());
@@ -90,9 +90,9 @@ io::Task<Result<std::shared_ptr<blob::StagedBlob>>> ChecksumCache::create_staged
 
 io::Task<Result<void>> ChecksumCache::finish(std::shared_ptr<blob::StagedBlob> staged, oci::Digest digest) {
   const ContentHasher& hasher = static_cast<HashedBlob&>(*staged).hasher;
-  HANSA_CO_CHECK(hasher.check(digest));
+  HANSA_CO_RETURN_IF_ERROR(hasher.check(digest));
   insert(digest, hasher.sums());
-  co_return Result<void>{};
+  co_return {};
 }
 
 io::Task<Result<std::shared_ptr<blob::BlobReader>>> ChecksumCache::open(oci::Digest) {

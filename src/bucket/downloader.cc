@@ -29,8 +29,8 @@ constexpr std::uint64_t small_blob_memory = 8 * MiB;
 // Returns when the first byte has arrived, so that a missing object or an outage leads to an error response.
 io::Task<Result<void>> await_first_byte(blob::BlobReader& reader) {
   std::byte first{};
-  HANSA_CO_CHECK(co_await reader.read(0, Bytes(&first, 1)));
-  co_return Result<void>{};
+  HANSA_CO_RETURN_IF_ERROR(co_await reader.read(0, Bytes(&first, 1)));
+  co_return {};
 }
 
 }  // namespace
@@ -72,7 +72,7 @@ class Downloader::Reader final : public StreamingReader {
     if (read_.reader == nullptr || (read_.sequential && offset != position_)) {
       read_.spans = {{.offset = offset, .end = std::min(size(), offset + out.size())}};
       read_.whole = false;
-      HANSA_CO_CHECK(co_await owner_.connect(read_));
+      HANSA_CO_RETURN_IF_ERROR(co_await owner_.connect(read_));
     }
     while (true) {
       auto count = co_await read_.reader->read(offset, out);
@@ -92,9 +92,9 @@ class Downloader::Reader final : public StreamingReader {
     if (!read_.whole) drop_spans_before(offset);
     while (true) {
       read_.reader = nullptr;
-      HANSA_CO_CHECK(co_await owner_.recover(read_, std::move(error)));
-      HANSA_CO_CHECK(co_await owner_.connect(read_));
-      if (!read_.whole) co_return Result<void>{};
+      HANSA_CO_RETURN_IF_ERROR(co_await owner_.recover(read_, std::move(error)));
+      HANSA_CO_RETURN_IF_ERROR(co_await owner_.connect(read_));
+      if (!read_.whole) co_return {};
       auto replayed = co_await replay(*read_.reader);
       if (replayed) co_return replayed;
       error = std::move(replayed).error();
@@ -118,7 +118,7 @@ class Downloader::Reader final : public StreamingReader {
       sum = blob::crc32c(piece.first(count), sum);
       at += count;
     }
-    if (sum == returned_sum_) co_return Result<void>{};
+    if (sum == returned_sum_) co_return {};
     co_return make_error(
         ErrorCode::unavailable, Subject::blob,
         "the bytes of blob " + read_.object.digest.text() + " that were sent so far are wrong; try again");
@@ -151,7 +151,7 @@ io::Task<Result<std::shared_ptr<blob::BlobReader>>> Downloader::open(Object obje
     read.reader = *std::move(cached);
   } else if (first.length() > 0) {
     // For an empty span, the first read() does this, so that a response without a body needs no request.
-    HANSA_CO_CHECK(co_await connect(read));
+    HANSA_CO_RETURN_IF_ERROR(co_await connect(read));
   }
   co_return ReaderPointer(std::make_shared<Reader>(*this, std::move(read)));
 }
@@ -161,7 +161,7 @@ io::Task<Result<void>> Downloader::connect(Read& read) {
     auto connected = co_await try_connect(read);
     if (connected) co_return connected;
     read.reader = nullptr;
-    HANSA_CO_CHECK(co_await recover(read, std::move(connected).error()));
+    HANSA_CO_RETURN_IF_ERROR(co_await recover(read, std::move(connected).error()));
   }
 }
 
@@ -174,7 +174,7 @@ io::Task<Result<void>> Downloader::recover(Read& read, Error error) {
     co_return object_store::as_outage(std::move(error));
   }
   read.may_use_cache = false;
-  if (cache_failed) co_return Result<void>{};
+  if (cache_failed) co_return {};
   if (read.origin->used_peer()) {
     history_of(read.object.digest)->avoids_peers = true;
   } else if (read.from == Read::From::origin) {
@@ -182,7 +182,7 @@ io::Task<Result<void>> Downloader::recover(Read& read, Error error) {
   } else if (auto replacement = read.fill->replacement(); replacement && read.origin->object() == read.object) {
     HANSA_CO_TRY(read.object, *std::move(replacement));
   }
-  co_return Result<void>{};
+  co_return {};
 }
 
 std::shared_ptr<Downloader::History> Downloader::history_of(const oci::Digest& digest) {
@@ -212,7 +212,7 @@ io::Task<Result<void>> Downloader::try_connect(Read& read) {
   if (auto cached = co_await cache_.open(digest); cached && read.may_use_cache) {
     read.from = Read::From::cache;
     read.reader = *std::move(cached);
-    co_return Result<void>{};
+    co_return {};
   }
   HANSA_CO_TRY(auto* const store, environment_.find_store(read.object.store));
   read.origin = std::make_shared<Origin>(environment_, *store, read.object, std::move(peer));
@@ -242,10 +242,10 @@ io::Task<Result<void>> Downloader::connect_to_fill(Read& read, std::shared_ptr<F
     co_return co_await reader->load(read.spans.front().offset);
   }
   // The checksums are also unavailable during an outage of the bucket, which a fill from a peer survives.
-  HANSA_CO_CHECK(co_await fill->await_end());
+  HANSA_CO_RETURN_IF_ERROR(co_await fill->await_end());
   read.from = Read::From::cache;
   HANSA_CO_TRY(read.reader, co_await cache_.open(read.object.digest));
-  co_return Result<void>{};
+  co_return {};
 }
 
 io::Task<Result<void>> Downloader::connect_to_origin(Read& read) {
@@ -272,7 +272,7 @@ io::Task<Result<void>> Downloader::connect_to_origin(Read& read) {
                                                           bucket_stall_timeout, memory);
   if (small) {
     HANSA_CO_TRY(read.reader, co_await blob::read_whole(std::move(stream), std::move(memory)));
-    co_return Result<void>{};
+    co_return {};
   }
   read.sequential = true;
   read.reader = stream;
@@ -289,7 +289,7 @@ io::Task<Result<ChecksumCache::Sums>> Downloader::find_checksums(const Object& o
 io::Task<Result<ChecksumCache::Sums>> Downloader::compute_checksums(const Object& object) {
   blob::FetchRequest request{.key = {.digest = object.digest, .domain = object.store + " " + object.key},
                              .make_origin = [this, object] { return std::make_unique<HashOrigin>(*this, object); }};
-  HANSA_CO_CHECK(co_await hashes_.join(std::move(request), blob::WaitUntil::finished));
+  HANSA_CO_RETURN_IF_ERROR(co_await hashes_.join(std::move(request), blob::WaitUntil::finished));
   if (auto sums = checksums_.find(object.digest)) co_return sums;
   co_return make_error(ErrorCode::too_many, "limit reached: checksums of blobs held in memory; try again later");
 }

@@ -54,13 +54,13 @@ io::Task<Result<std::size_t>> Fill::read(std::uint64_t offset, Bytes out) {
 }
 
 io::Task<Result<std::size_t>> Fill::read_when_written(std::uint64_t offset, Bytes out) {
-  HANSA_CO_CHECK(co_await progressed_.wait([this, offset] {
+  HANSA_CO_RETURN_IF_ERROR(co_await progressed_.wait([this, offset] {
     mutex_.assume_held();
     return outcome_ || available(offset) > 0;
   }));
   {
     const MutexLock guard(mutex_);
-    if (outcome_) HANSA_CO_CHECK(*outcome_);
+    if (outcome_) HANSA_CO_RETURN_IF_ERROR(*outcome_);
     out = out.first(std::min<std::uint64_t>(out.size(), available(offset)));
   }
   auto work = [this, offset, out] { return readable_->read(offset, out); };
@@ -72,7 +72,7 @@ io::Task<Result<std::size_t>> Fill::read_when_written(std::uint64_t offset, Byte
 }
 
 io::Task<Result<void>> Fill::await_end() {
-  HANSA_CO_CHECK(co_await progressed_.wait([this] {
+  HANSA_CO_RETURN_IF_ERROR(co_await progressed_.wait([this] {
     mutex_.assume_held();
     return outcome_.has_value();
   }));
@@ -151,26 +151,26 @@ io::Task<Result<void>> Fill::fetch_segment(std::size_t index) {
   for (std::uint64_t at = span.offset; at < span.end;) {
     HANSA_CO_TRY(const std::size_t count, co_await source->read(Bytes(memory.get(), buffer_size)));
     // The origin must answer before the cache makes space. Otherwise misses during an outage would empty the cache.
-    if (at == span.offset) HANSA_CO_CHECK(co_await create_file());
+    if (at == span.offset) HANSA_CO_RETURN_IF_ERROR(co_await create_file());
     auto work = [this, at, &sum, data = ConstBytes(memory.get(), count)] {
       sum = blob::crc32c(data, sum);
       return file_.write(at, data);
     };
-    HANSA_CO_CHECK(co_await io::blocking(io::Pool::disk, std::move(work)));
+    HANSA_CO_RETURN_IF_ERROR(co_await io::blocking(io::Pool::disk, std::move(work)));
     at += count;
     const MutexLock guard(mutex_);
     segments_[index].written = static_cast<std::uint32_t>(at - span.offset);
     segments_[index].sum = sum;
     progressed_.notify();
   }
-  co_return Result<void>{};
+  co_return {};
 }
 
 io::Task<Result<void>> Fill::create_file() {
   HANSA_CO_TRY(const auto permit, co_await creating_.take(fill_queue_timeout));
   if (created_) co_return *created_;
   auto work = [this]() -> Result<void> {
-    HANSA_CHECK(file_.reserve(size()));
+    HANSA_RETURN_IF_ERROR(file_.reserve(size()));
     HANSA_TRY(readable_, file_.open_for_reading());
     return {};
   };
@@ -201,10 +201,10 @@ io::Task<Result<void>> Fill::verify_and_install() {
     };
     co_await io::blocking(io::Pool::disk, std::move(hash));
     if (hasher.size() % segment_size == 0 || hasher.size() == size()) {
-      HANSA_CO_CHECK(check_read_back(hasher.size(), std::exchange(sum, 0)));
+      HANSA_CO_RETURN_IF_ERROR(check_read_back(hasher.size(), std::exchange(sum, 0)));
     }
   }
-  HANSA_CO_CHECK(hasher.check(digest));
+  HANSA_CO_RETURN_IF_ERROR(hasher.check(digest));
   auto work = [&] { return file_.install(digest, hasher.sums()); };
   co_return co_await io::blocking(io::Pool::disk, std::move(work));
 }

@@ -21,7 +21,7 @@ ObjectSource::ObjectSource(object_store::ObjectStore& store, Object object, std:
 io::Task<Result<void>> ObjectSource::connect() {
   std::optional<object_store::ByteRange> range;
   if (offset_ > 0 || end_ < object_.size) {
-    if (remaining() == 0) co_return Result<void>{};
+    if (remaining() == 0) co_return {};
     range = {.offset = offset_, .length = remaining()};
   }
   auto body = co_await store_.get(object_.key, range);
@@ -35,14 +35,14 @@ io::Task<Result<void>> ObjectSource::connect() {
     co_return damaged_object(store_, object_, fmt::format("has {} bytes, not {}", body->object_size, object_.size));
   }
   body_ = std::move(body->bytes);
-  co_return Result<void>{};
+  co_return {};
 }
 
 io::Task<Result<std::size_t>> ObjectSource::read(Bytes out) {
   if (remaining() == 0 || out.empty()) co_return std::size_t{0};
   out = out.first(std::min<std::uint64_t>(out.size(), remaining()));
   for (int resumes = 0;; ++resumes) {
-    if (body_ == nullptr) HANSA_CO_CHECK(co_await connect());
+    if (body_ == nullptr) HANSA_CO_RETURN_IF_ERROR(co_await connect());
     auto count = co_await body_->read(out);
     if (count && *count > 0) {
       offset_ += *count;
@@ -70,7 +70,7 @@ io::Task<Result<void>> ObjectSource::read_exactly(Bytes out) {
     HANSA_CO_TRY(const std::size_t count, co_await read(out));
     out = out.subspan(count);
   }
-  co_return Result<void>{};
+  co_return {};
 }
 
 }  // namespace hansa::bucket

@@ -39,7 +39,7 @@ io::Task<Result<Object>> put_object(UploadTarget target, io::SharedBytes content
   co_await caching.join();
   if (!stored) co_return object_store::as_outage(std::move(stored).error());
   target.environment.uploaded_bytes += object.size;
-  HANSA_CO_CHECK(co_await write_checksums(target.store, object, sums));
+  HANSA_CO_RETURN_IF_ERROR(co_await write_checksums(target.store, object, sums));
   co_return object;
 }
 
@@ -92,7 +92,7 @@ io::Task<Result<void>> ObjectUpload::receive(io::ByteSource& body, io::TaskScope
   while (usable()) {
     if (const Bytes space = pending_.space(); !space.empty()) {
       HANSA_CO_TRY(const std::size_t count, co_await body.read(space));
-      if (count == 0) co_return Result<void>{};
+      if (count == 0) co_return {};
       pending_.advance(count);
       continue;
     }
@@ -101,7 +101,7 @@ io::Task<Result<void>> ObjectUpload::receive(io::ByteSource& body, io::TaskScope
     const std::uint64_t limit = free > 0 ? free : target_.environment.options.upload.part_size;
     const Bytes buffer(memory.get(), std::min<std::uint64_t>(receive_buffer_size, limit));
     HANSA_CO_TRY(const std::size_t count, co_await body.read(buffer));
-    if (count == 0) co_return Result<void>{};
+    if (count == 0) co_return {};
     if (sealed_) {
       co_return make_error(ErrorCode::range, Subject::upload, "this upload is complete and accepts no more bytes");
     }
@@ -109,8 +109,8 @@ io::Task<Result<void>> ObjectUpload::receive(io::ByteSource& body, io::TaskScope
       co_return make_error(ErrorCode::too_large, Subject::blob,
                            fmt::format("a blob in a bucket can have at most {} bytes", size()));
     }
-    if (free == 0) HANSA_CO_CHECK(co_await send_pending(hashing));
-    HANSA_CO_CHECK(co_await keep(buffer.first(count), hashing));
+    if (free == 0) HANSA_CO_RETURN_IF_ERROR(co_await send_pending(hashing));
+    HANSA_CO_RETURN_IF_ERROR(co_await keep(buffer.first(count), hashing));
   }
   co_return *failure();
 }
@@ -140,17 +140,18 @@ io::Task<Result<std::shared_ptr<PartBuffer>>> ObjectUpload::load_pending() {
 
 // REQUIRES: no part is being hashed.
 io::Task<Result<void>> ObjectUpload::hash_pending() {
-  if (hasher_.size() == size()) co_return Result<void>{};
+  if (hasher_.size() == size()) co_return {};
   HANSA_CO_TRY(const auto part, co_await load_pending());
   co_await hasher_.update(part->content().subspan(hasher_.size() - sent_size_));
-  co_return Result<void>{};
+  co_return {};
 }
 
 // ---- Sending parts ----------------------------------------------------------------------------------------------
 
 // Hands the pending bytes to the sender. They stay pending if this fails.
 io::Task<Result<void>> ObjectUpload::send_pending(io::TaskScope& hashing) {
-  if (sender_) HANSA_CO_CHECK(co_await sender_->await_at_most(target_.environment.options.upload.parts_in_flight - 1));
+  if (sender_)
+    HANSA_CO_RETURN_IF_ERROR(co_await sender_->await_at_most(target_.environment.options.upload.parts_in_flight - 1));
   co_await hashing.join();
   HANSA_CO_TRY(auto part, co_await load_pending());
   if (!sender_) {
@@ -164,18 +165,18 @@ io::Task<Result<void>> ObjectUpload::send_pending(io::TaskScope& hashing) {
   sent_size_ += part->size();
   pending_.clear();
   sender_->send(std::move(part));
-  co_return Result<void>{};
+  co_return {};
 }
 
 // Sends the rest alongside the parts in flight. Wrong content is not sent, so that the client can still append to it.
 io::Task<Result<void>> ObjectUpload::send_last_part(oci::Digest expected, io::TaskScope& hashing) {
-  if (sealed_) co_return Result<void>{};
+  if (sealed_) co_return {};
   co_await hashing.join();
-  HANSA_CO_CHECK(co_await hash_pending());
-  if (hasher_.algorithm() == expected.algorithm() && hasher_.digest() != expected) co_return Result<void>{};
-  if (pending_.size() > 0) HANSA_CO_CHECK(co_await send_pending(hashing));
+  HANSA_CO_RETURN_IF_ERROR(co_await hash_pending());
+  if (hasher_.algorithm() == expected.algorithm() && hasher_.digest() != expected) co_return {};
+  if (pending_.size() > 0) HANSA_CO_RETURN_IF_ERROR(co_await send_pending(hashing));
   sealed_ = true;
-  co_return Result<void>{};
+  co_return {};
 }
 
 io::Task<void> ObjectUpload::hash_and_copy(std::shared_ptr<PartBuffer> part, std::size_t skip) {
@@ -223,21 +224,21 @@ io::Task<Result<Object>> ObjectUpload::create_object(oci::Digest expected) {
   io::TaskScope hashing((co_await io::current_context()).executor());
   auto sent = co_await send_last_part(expected, hashing);
   co_await hashing.join();
-  HANSA_CO_CHECK(sent);
-  HANSA_CO_CHECK(co_await sender_->await_at_most(0));
-  HANSA_CO_CHECK(co_await complete());
+  HANSA_CO_RETURN_IF_ERROR(sent);
+  HANSA_CO_RETURN_IF_ERROR(co_await sender_->await_at_most(0));
+  HANSA_CO_RETURN_IF_ERROR(co_await complete());
   Object object{
       .store = target_.store_name, .digest = expected, .key = sender_->upload().key, .size = size(), .checksums = {}};
-  if (!verified) HANSA_CO_CHECK(co_await read_back(object));
+  if (!verified) HANSA_CO_RETURN_IF_ERROR(co_await read_back(object));
   co_await (verified ? copy_.install(hasher_) : copy_.discard());
   ChunkSums sums = hasher_.sums();
   object.checksums = describe_checksums(object.size, sums);
-  HANSA_CO_CHECK(co_await write_checksums(target_.store, object, std::move(sums)));
+  HANSA_CO_RETURN_IF_ERROR(co_await write_checksums(target_.store, object, std::move(sums)));
   co_return object;
 }
 
 io::Task<Result<void>> ObjectUpload::complete() {
-  if (completed_) co_return Result<void>{};
+  if (completed_) co_return {};
   auto result = co_await target_.store.complete_upload(sender_->upload(), sender_->parts());
   if (!result && result.error().code == ErrorCode::not_found) {
     // Either an earlier attempt succeeded and its response was lost, or the parts have expired.
@@ -248,7 +249,7 @@ io::Task<Result<void>> ObjectUpload::complete() {
     co_return object_store::as_outage(std::move(result).error());
   }
   completed_ = true;
-  co_return Result<void>{};
+  co_return {};
 }
 
 // Parts cannot be read before they form an object. No record names that yet, so wrong content does no harm.

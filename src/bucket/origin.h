@@ -54,7 +54,7 @@ class StreamingReader : public blob::BlobReader {
   explicit StreamingReader(std::uint64_t size) : size_(size) {}
 
   std::uint64_t size() const final { return size_; }
-  io::Task<Result<void>> verify(std::uint64_t, std::uint64_t) final { co_return Result<void>{}; }
+  io::Task<Result<void>> verify(std::uint64_t, std::uint64_t) final { co_return {}; }
   bool is_verified(std::uint64_t, std::uint64_t) const final { return false; }
   int descriptor() const final { return -1; }
 

@@ -65,12 +65,12 @@ io::Task<void> PartSender::put(io::SharedBytes body, std::size_t index, bool& en
 }
 
 io::Task<Result<void>> PartSender::await_at_most(std::size_t limit) {
-  HANSA_CO_CHECK(co_await changed_.wait([this, limit] {
+  HANSA_CO_RETURN_IF_ERROR(co_await changed_.wait([this, limit] {
     mutex_.assume_held();
     return in_flight_ <= limit;
   }));
   if (auto lost = failure()) co_return *std::move(lost);
-  co_return Result<void>{};
+  co_return {};
 }
 
 io::Task<void> PartSender::stop() {

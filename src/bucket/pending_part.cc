@@ -20,7 +20,7 @@ bool PendingPart::try_grow(std::size_t capacity) {
 io::Task<Result<void>> PendingPart::append(ConstBytes data) {
   if (data.size() > space().size()) co_return co_await spill(data);
   buffer_->append(data);
-  co_return Result<void>{};
+  co_return {};
 }
 
 io::Task<void> PendingPart::park() {
@@ -44,9 +44,9 @@ Result<void> PendingPart::spill_now(ConstBytes more) {
   if (file_ == nullptr) {
     const std::string name = environment_.temporary.new_name();
     HANSA_TRY(auto file, environment_.temporary.create(name));
-    HANSA_CHECK(environment_.ports.disk.remove(environment_.temporary.path(name)));
+    HANSA_RETURN_IF_ERROR(environment_.ports.disk.remove(environment_.temporary.path(name)));
     const ConstBytes content = buffer_ ? buffer_->content() : ConstBytes();
-    if (!content.empty()) HANSA_CHECK(file->write(0, content));
+    if (!content.empty()) HANSA_RETURN_IF_ERROR(file->write(0, content));
     file_ = std::move(file);
     file_size_ = content.size();
     file_sum_ = blob::crc32c(content);
@@ -54,7 +54,7 @@ Result<void> PendingPart::spill_now(ConstBytes more) {
     idle_.reset();
   }
   if (more.empty()) return {};
-  HANSA_CHECK(file_->write(file_size_, more));
+  HANSA_RETURN_IF_ERROR(file_->write(file_size_, more));
   file_size_ += more.size();
   file_sum_ = blob::crc32c(more, file_sum_);
   return {};

@@ -10,10 +10,10 @@ namespace {
 
 io::Task<Result<std::optional<Object>>> handle_damage(catalog::Catalog& catalog, Object object) {
   // The view may be so old that the key has been replaced and deleted since. The plan is then empty.
-  HANSA_CO_CHECK(co_await catalog.barrier());
+  HANSA_CO_RETURN_IF_ERROR(co_await catalog.barrier());
   const catalog::ObjectId id{.store = object.store, .digest = object.digest, .key = object.key};
   catalog::Planner planner = [id](const catalog::Planning& now) { return catalog::plan_mark_damaged(now, id); };
-  HANSA_CO_CHECK(co_await catalog.submit(std::move(planner)));
+  HANSA_CO_RETURN_IF_ERROR(co_await catalog.submit(std::move(planner)));
   HANSA_CO_TRY(auto view, catalog.snapshot());
   HANSA_CO_TRY(const auto entry, catalog::find_object(view, object.store, object.digest));
   if (!entry || entry->record.damaged) co_return std::optional<Object>();

@@ -60,7 +60,7 @@ io::Task<Result<Object>> Storage::put(std::string store, oci::Digest digest, std
   HANSA_CO_TRY(auto target, parts_->target(store));
   ContentHasher hasher(digest.algorithm());
   co_await hasher.update(as_bytes(content));
-  HANSA_CO_CHECK(hasher.check(digest));
+  HANSA_CO_RETURN_IF_ERROR(hasher.check(digest));
   co_return co_await put_object(std::move(target), io::share_bytes(std::move(content)), hasher);
 }
 

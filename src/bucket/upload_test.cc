@@ -18,7 +18,7 @@ class BucketUpload : public Fixture {
   }
   // Makes parts slow, and records how many are in flight at most.
   io::Task<Result<void>> slow_parts(std::string operation) {
-    if (operation != "put_part") co_return Result<void>{};
+    if (operation != "put_part") co_return {};
     most_in_flight = std::max(most_in_flight, ++in_flight);
     auto slept = co_await io::sleep_for(std::chrono::milliseconds(50 + random.below(50)));
     --in_flight;
@@ -92,7 +92,7 @@ TEST_F(BucketUpload, PartsStayInFlightBetweenRequests) {
 
 TEST_F(BucketUpload, PartThatIsLostBetweenRequestsFailsTheNextOne) {
   store.before = [](std::string operation, std::string) -> io::Task<Result<void>> {
-    if (operation == "put_part") HANSA_CO_CHECK(co_await io::sleep_for(std::chrono::seconds(1)));
+    if (operation == "put_part") HANSA_CO_RETURN_IF_ERROR(co_await io::sleep_for(std::chrono::seconds(1)));
     co_return co_await outcome(operation == "put_part");
   };
   const std::string text = content(2 * part);

@@ -13,16 +13,16 @@ namespace hansa::bucket {
 namespace {
 
 io::Task<Result<void>> hash_object(ObjectSource& source, ContentHasher& hasher, const Pace& pace) {
-  HANSA_CO_CHECK(co_await source.connect());
+  HANSA_CO_RETURN_IF_ERROR(co_await source.connect());
   const Memory memory = make_memory(blob::transfer_buffer_size);
   while (source.remaining() > 0) {
     const Bytes piece(memory.get(), std::min<std::uint64_t>(blob::transfer_buffer_size, source.remaining()));
-    HANSA_CO_CHECK(co_await source.read_exactly(piece));
+    HANSA_CO_RETURN_IF_ERROR(co_await source.read_exactly(piece));
     co_await hasher.update(piece);
     const io::Duration delay = pace ? pace(piece.size()) : io::Duration::zero();
-    if (delay > io::Duration::zero()) HANSA_CO_CHECK(co_await io::sleep_for(delay));
+    if (delay > io::Duration::zero()) HANSA_CO_RETURN_IF_ERROR(co_await io::sleep_for(delay));
   }
-  co_return Result<void>{};
+  co_return {};
 }
 
 }  // namespace
@@ -36,9 +36,9 @@ io::Task<Result<void>> verify_object(object_store::ObjectStore& store, Object ob
     co_return hashed;
   }
   if (hasher.digest() != object.digest) co_return damaged_object(store, object, "does not match the digest");
-  if (!has_checksums_object(object.checksums)) co_return Result<void>{};
+  if (!has_checksums_object(object.checksums)) co_return {};
   HANSA_CO_TRY(const auto stored, co_await read_checksums(store, object));
-  if (stored == hasher.sums()) co_return Result<void>{};
+  if (stored == hasher.sums()) co_return {};
   co_return co_await write_checksums(store, std::move(object), hasher.sums());
 }
 

@@ -33,12 +33,12 @@ io::Task<Result<void>> RangeReader::load(std::uint64_t offset) {
                              fmt::format("does not match its checksum at offset {}", start + at));
   }
   buffered_ = {.offset = start, .end = start + loaded};
-  co_return Result<void>{};
+  co_return {};
 }
 
 io::Task<Result<std::size_t>> RangeReader::read(std::uint64_t offset, Bytes out) {
   if (offset >= size() || out.empty()) co_return std::size_t{0};
-  if (!buffered_.contains(offset)) HANSA_CO_CHECK(co_await load(offset));
+  if (!buffered_.contains(offset)) HANSA_CO_RETURN_IF_ERROR(co_await load(offset));
   const std::size_t count = std::min<std::uint64_t>(out.size(), buffered_.end - offset);
   std::ranges::copy(ConstBytes(buffer_).subspan(offset - buffered_.offset, count), out.begin());
   co_return count;
@@ -48,7 +48,7 @@ io::Task<Result<std::size_t>> WholeFillReader::read(std::uint64_t offset, Bytes 
   const std::uint64_t tail = size() - std::min(size(), blob::withheld_tail);
   if (offset < tail)
     co_return co_await fill_->read(offset, out.first(std::min<std::uint64_t>(out.size(), tail - offset)));
-  HANSA_CO_CHECK(co_await fill_->await_end());
+  HANSA_CO_RETURN_IF_ERROR(co_await fill_->await_end());
   co_return co_await fill_->read(offset, out);
 }
 

@@ -86,7 +86,7 @@ Result<std::unique_ptr<Catalog>> Catalog::open(meta::sqlite::Store& store, View&
 Result<std::unique_ptr<Catalog>> Catalog::open(meta::MetadataStore& store, Read read, View& view, io::Clock& clock,
                                                io::Random& random, Logger& log) {
   std::unique_ptr<Catalog> catalog(new Catalog(store, std::move(read), view, clock, random, log));
-  HANSA_CHECK(catalog->start());
+  HANSA_RETURN_IF_ERROR(catalog->start());
   return catalog;
 }
 
@@ -140,12 +140,12 @@ io::Task<Result<meta::BarrierResult>> Catalog::barrier() {
 }
 
 io::Task<Result<void>> Catalog::await_stable(std::string_view scope, Revision revision) {
-  if (is_stable(scope, revision)) co_return Result<void>{};
+  if (is_stable(scope, revision)) co_return {};
   co_return co_await leases_.load()->await_stable(scope, revision);
 }
 
 io::Task<Result<void>> Catalog::await_stable(std::string_view scope) {
-  if (leases_ == nullptr) co_return Result<void>{};
+  if (leases_ == nullptr) co_return {};
   Revision revision = 0;
   {
     HANSA_CO_TRY(const Snapshot now, snapshot());
@@ -198,16 +198,16 @@ io::Task<Result<Submitted>> Catalog::submit(Planner planner, Weight weight, std:
       return {};
     };
     if (weight == Weight::heavy) {
-      HANSA_CO_CHECK(co_await io::blocking(io::Pool::commit, std::move(run_planner)));
+      HANSA_CO_RETURN_IF_ERROR(co_await io::blocking(io::Pool::commit, std::move(run_planner)));
     } else {
-      HANSA_CO_CHECK(run_planner());
+      HANSA_CO_RETURN_IF_ERROR(run_planner());
     }
     if (!plan && !barrier_passed && !mutant(Mutant::rejection_without_barrier)) {
-      HANSA_CO_CHECK(co_await barrier());
+      HANSA_CO_RETURN_IF_ERROR(co_await barrier());
       barrier_passed = true;
       continue;
     }
-    if (!plan || !plan->commit) HANSA_CO_CHECK(co_await await_stable(scope, planned_at));
+    if (!plan || !plan->commit) HANSA_CO_RETURN_IF_ERROR(co_await await_stable(scope, planned_at));
     if (!plan) co_return std::move(plan).error();
     if (!plan->commit) co_return Submitted{planned_at, false, operation};
     ReadLeases* const leases = leases_;
@@ -221,15 +221,15 @@ io::Task<Result<Submitted>> Catalog::submit(Planner planner, Weight weight, std:
     if (outcome.status == meta::CommitStatus::unknown) co_return ambiguous();
     // The next commit compares again. A commit log decides conflicts in the view, so the view already shows the cause.
     if (attempt++ == 0 && changes_ == nullptr && has_advanced(*this, planned_at)) continue;
-    HANSA_CO_CHECK(co_await backoff(attempt - 1));
-    HANSA_CO_CHECK(co_await barrier());
+    HANSA_CO_RETURN_IF_ERROR(co_await backoff(attempt - 1));
+    HANSA_CO_RETURN_IF_ERROR(co_await barrier());
     barrier_passed = true;
   }
   co_return make_error(ErrorCode::unavailable, "too many concurrent changes to the same records; try again later");
 }
 
 io::Task<Result<meta::CommitOutcome>> Catalog::commit(Plan plan, Revision planned_at) {
-  HANSA_CO_CHECK(check_record_kinds(*plan.commit));
+  HANSA_CO_RETURN_IF_ERROR(check_record_kinds(*plan.commit));
   View::Supply supply;
   if (plan.supply) supply = view_.supply(plan.supply->repository, plan.supply->digest, plan.supply->manifest);
   const auto outcome = co_await store_.commit(*plan.commit);
@@ -256,7 +256,7 @@ io::Task<Result<meta::CommitOutcome>> Catalog::after_refusal(meta::Commit commit
 io::Task<Result<meta::CommitOutcome>> Catalog::settle(meta::Commit commit, Revision planned_at, bool repeatable) {
   const io::MonotonicTime began = clock_.monotonic();
   for (int attempt = 0; clock_.monotonic() - began < settle_within; ++attempt) {
-    HANSA_CO_CHECK(co_await backoff(attempt));
+    HANSA_CO_RETURN_IF_ERROR(co_await backoff(attempt));
     const auto again = co_await store_.commit(commit);
     // An error means only that this attempt had no effect. The first submission is still undecided.
     if (!again || again->status == meta::CommitStatus::unknown) continue;

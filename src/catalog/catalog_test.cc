@@ -38,7 +38,7 @@ class FaultyStore final : public meta::MetadataStore {
     if (!interleaved.empty()) {
       meta::Commit other = std::move(interleaved.front());
       interleaved.pop_front();
-      if (!other.operation.empty()) HANSA_CO_CHECK(co_await fixture_.store->commit(std::move(other)));
+      if (!other.operation.empty()) HANSA_CO_RETURN_IF_ERROR(co_await fixture_.store->commit(std::move(other)));
     }
     if (act == Act::lose_commit) co_return CommitOutcome{};
     const Error full = make_error(ErrorCode::out_of_space, "the store is full");

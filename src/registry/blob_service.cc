@@ -73,18 +73,19 @@ std::shared_ptr<blob::BlobReader> attach_handle(std::shared_ptr<blob::BlobReader
 }  // namespace
 
 io::Task<Result<BlobHead>> BlobService::head(auth::Access who, oci::RepositoryName repository, oci::Digest digest) {
-  HANSA_CO_CHECK(require(who, auth::Action::read, repository));
+  HANSA_CO_RETURN_IF_ERROR(require(who, auth::Action::read, repository));
   const bool may_push = who.may_push(repository);
   // A push to a bucket asks for each new blob, and a lease may prove that it is absent.
   if (may_push && is_on_bucket() && view_lacks_blob(deps_.catalog, repository, digest)) {
-    HANSA_CO_CHECK(co_await find_blob(deps_.reader, who, repository, digest, Freshness::lease));
+    HANSA_CO_RETURN_IF_ERROR(co_await find_blob(deps_.reader, who, repository, digest, Freshness::lease));
   }
   // A renewal depends on the GC clock, which a lease does not keep current.
   const Freshness freshness = may_push ? Freshness::barrier_or_stale : Freshness::lease;
   HANSA_CO_TRY(const FoundBlob found, co_await find_blob(deps_.reader, who, repository, digest, freshness));
   const bool stale = found.stale;
   if (PullHook* hook = pull_hook(repository, found.state); hook != nullptr && !may_push) {
-    HANSA_CO_CHECK(co_await check_pull(*hook, {.who = who, .repository = repository, .digest = digest}, found.state));
+    HANSA_CO_RETURN_IF_ERROR(
+        co_await check_pull(*hook, {.who = who, .repository = repository, .digest = digest}, found.state));
   }
   // A pushing client skips the upload after a 200. The data must therefore exist, and the blob needs a new grace period
   // (H6). An anonymous client may be pushing too, because some clients send credentials only when challenged. The check
@@ -130,12 +131,12 @@ BlobRedirect BlobService::to_client(PlaneRedirect redirect, const oci::Repositor
 io::Task<Result<BlobContent>> BlobService::get(auth::Access who, oci::RepositoryName repository, oci::Digest digest,
                                                BlobPull pull) {
   if (pull.ticket.empty()) {
-    HANSA_CO_CHECK(require(who, auth::Action::read, repository));
+    HANSA_CO_RETURN_IF_ERROR(require(who, auth::Action::read, repository));
   } else {
     const auto check_with = [&](const std::string& secret) {
       return check_ticket(secret, pull.ticket, repository, digest, deps_.catalog.wall_time());
     };
-    HANSA_CO_CHECK(secret_.verify(check_with));
+    HANSA_CO_RETURN_IF_ERROR(secret_.verify(check_with));
   }
   std::shared_ptr<const catalog::BlobState> state;
   bool stale = false;
@@ -165,7 +166,7 @@ io::Task<Result<BlobContent>> BlobService::get(auth::Access who, oci::Repository
   }
   // Such a blob is never redirected, so a ticket for it is from before the rule.
   if (PullHook* hook = pull_hook(repository, *state)) {
-    HANSA_CO_CHECK(
+    HANSA_CO_RETURN_IF_ERROR(
         co_await check_pull(*hook, {.who = std::move(who), .repository = repository, .digest = digest}, *state));
   }
   if (pull.check_only && !state->manifest) {
@@ -191,26 +192,26 @@ io::Task<Result<BlobContent>> BlobService::get(auth::Access who, oci::Repository
 }
 
 io::Task<Result<void>> BlobService::remove(auth::Access who, oci::RepositoryName repository, oci::Digest digest) {
-  HANSA_CO_CHECK(require(who, auth::Action::remove, repository));
+  HANSA_CO_RETURN_IF_ERROR(require(who, auth::Action::remove, repository));
   catalog::Planner plan = [repository, digest](const catalog::Planning& planning) {
     return plan_delete_blob(planning, repository, digest);
   };
   auto done = co_await deps_.deleter.submit(repository, std::move(plan));
-  if (done) co_return Result<void>{};
+  if (done) co_return {};
   if (done.error().code != ErrorCode::not_found) co_return done.error();
   co_return co_await deps_.reader.fresh_not_found_error(repository, no_blob(repository, digest));
 }
 
 io::Task<Result<bool>> BlobService::mount(auth::Access who, oci::RepositoryName repository, oci::Digest digest,
                                           std::optional<oci::RepositoryName> from) {
-  HANSA_CO_CHECK(require(who, auth::Action::create, repository));
+  HANSA_CO_RETURN_IF_ERROR(require(who, auth::Action::create, repository));
   const std::string_view scope = from ? std::string_view(from->text()) : catalog::all_records;
   // The commit compares the source, so a stale view cannot mount what was deleted. Only a refusal needs a barrier (H9).
   if (is_on_bucket()) {
     Result<std::vector<oci::RepositoryName>> known;
     if (auto view = deps_.catalog.snapshot()) known = mount_sources(*view, digest, from);
     if (known && !known->empty()) {
-      HANSA_CO_CHECK(co_await deps_.catalog.await_stable(scope));
+      HANSA_CO_RETURN_IF_ERROR(co_await deps_.catalog.await_stable(scope));
       HANSA_CO_TRY(const bool mounted, co_await mount_from(who, repository, digest, *std::move(known)));
       // The view has caught up with the commit, and may now show that the data is lost.
       if (mounted) co_return co_await deps_.plane.is_available(repository, digest);
@@ -235,7 +236,7 @@ io::Task<Result<bool>> BlobService::mount_from(const auth::Access& who, const oc
     if (UploadHook* const hook = deps_.hooks != nullptr ? deps_.hooks->upload_hook() : nullptr) {
       HANSA_CO_TRY(const std::uint64_t size, size_in(deps_.catalog, source, digest));
       const UploadGrowth growth{.repository = repository, .size = size, .digest = digest};
-      HANSA_CO_CHECK(co_await hook->before_growth(growth));
+      HANSA_CO_RETURN_IF_ERROR(co_await hook->before_growth(growth));
     }
     catalog::Mount change{.repository = repository, .from = source, .digest = digest};
     catalog::Planner plan = [change](const catalog::Planning& planning) { return plan_mount(planning, change); };
@@ -248,7 +249,7 @@ io::Task<Result<bool>> BlobService::mount_from(const auth::Access& who, const oc
 
 io::Task<Result<void>> BlobService::adopt(auth::Access who, oci::RepositoryName repository, oci::Digest digest,
                                           std::string file) {
-  HANSA_CO_CHECK(require(who, auth::Action::create, repository));
+  HANSA_CO_RETURN_IF_ERROR(require(who, auth::Action::create, repository));
   const std::string id = "adopt-" + deps_.random.hex(16);
   auto staged = co_await deps_.plane.stage_file(id, std::move(file), digest.algorithm());
   if (!staged) co_return std::move(staged).error();

@@ -18,7 +18,7 @@ Result<ReadView> ConsistentReader::view_after(const Result<meta::BarrierResult>&
 
 io::Task<Result<void>> ConsistentReader::once_stable(io::Task<Result<void>> check) {
   auto verdict = co_await std::move(check);
-  HANSA_CO_CHECK(co_await catalog_.await_stable());
+  HANSA_CO_RETURN_IF_ERROR(co_await catalog_.await_stable());
   co_return verdict;
 }
 

@@ -67,7 +67,8 @@ class ConsistentReader {
         freshness = Freshness::barrier_or_stale;
         continue;
       }
-      if (!catalog_.is_stable(scope, revision)) HANSA_CO_CHECK(co_await catalog_.await_stable(scope, revision));
+      if (!catalog_.is_stable(scope, revision))
+        HANSA_CO_RETURN_IF_ERROR(co_await catalog_.await_stable(scope, revision));
       co_return *std::move(result);
     }
   }

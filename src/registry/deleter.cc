@@ -11,7 +11,7 @@ io::Task<Result<void>> Deleter::submit(oci::RepositoryName repository, catalog::
     if (loaded) done = co_await catalog_.submit(std::move(plan));
   }
   if (!done) co_return std::move(done).error();
-  co_return Result<void>{};
+  co_return {};
 }
 
 io::Task<Result<bool>> Deleter::load_missing_references(oci::RepositoryName repository) {
@@ -43,8 +43,8 @@ io::Task<Result<void>> Deleter::load_references(catalog::Snapshot::Unloaded entr
                            manifest](const catalog::Planning& planning) {
     return plan_load_references(planning, name, digest, manifest);
   };
-  HANSA_CO_CHECK(co_await catalog_.submit(std::move(plan), planning_weight(*manifest)));
-  co_return Result<void>{};
+  HANSA_CO_RETURN_IF_ERROR(co_await catalog_.submit(std::move(plan), planning_weight(*manifest)));
+  co_return {};
 }
 
 }  // namespace hansa::registry

@@ -54,7 +54,7 @@ catalog::Planner amended(catalog::Planner planner, Amendment amendment) {
   return [planner = std::move(planner),
           amendment = std::move(amendment)](const catalog::Planning& planning) -> Result<catalog::Plan> {
     HANSA_TRY(catalog::Plan plan, planner(planning));
-    HANSA_CHECK(amendment(planning, plan));
+    HANSA_RETURN_IF_ERROR(amendment(planning, plan));
     return plan;
   };
 }

@@ -17,7 +17,7 @@ std::size_t name_limit(const Page& page) {
 }  // namespace
 
 io::Task<Result<NameList>> ListService::tags(auth::Access who, oci::RepositoryName repository, Page page) {
-  HANSA_CO_CHECK(require(who, auth::Action::read, repository));
+  HANSA_CO_RETURN_IF_ERROR(require(who, auth::Action::read, repository));
   const PageKey key{.after = page.after, .limit = name_limit(page)};
   const bool cacheable = cache_tag_pages_ && key.limit <= max_page;
   if (cacheable) {
@@ -86,7 +86,7 @@ io::Task<Result<NameList>> ListService::repositories(auth::Access who, Page page
 
 io::Task<Result<ReferrerList>> ListService::referrers(auth::Access who, oci::RepositoryName repository,
                                                       oci::Digest subject, std::vector<std::string> types, Page page) {
-  HANSA_CO_CHECK(require(who, auth::Action::read, repository));
+  HANSA_CO_RETURN_IF_ERROR(require(who, auth::Action::read, repository));
   std::optional<oci::Digest> after;
   if (!page.after.empty()) {
     HANSA_CO_TRY(after, oci::Digest::parse(page.after));

@@ -77,7 +77,7 @@ void set_permission_checks(catalog::ManifestPut& put, const auth::Access& who) {
 
 io::Task<Result<ManifestService::FoundManifest>> ManifestService::find(auth::Access who, oci::RepositoryName repository,
                                                                        oci::Reference reference, Freshness freshness) {
-  HANSA_CO_CHECK(require(who, auth::Action::read, repository));
+  HANSA_CO_RETURN_IF_ERROR(require(who, auth::Action::read, repository));
   Result<meta::BarrierResult> begun = meta::BarrierResult{};
   if (const auto& passed = who.barrier()) {
     begun = meta::BarrierResult{.revision = passed->revision, .round = passed->round};
@@ -101,7 +101,7 @@ io::Task<Result<ManifestService::FoundManifest>> ManifestService::find(auth::Acc
   if (!state && needs_barrier(*begun, state.error())) {
     co_return co_await find(std::move(who), std::move(repository), std::move(reference), Freshness::barrier_or_stale);
   }
-  HANSA_CO_CHECK(co_await deps_.catalog.await_stable(repository.text(), revision));
+  HANSA_CO_RETURN_IF_ERROR(co_await deps_.catalog.await_stable(repository.text(), revision));
   if (!state) co_return std::move(state).error();
   FoundManifest found{.state = share_state(*std::move(state))};
   lookups_.put(*begun, revision, repository, reference, found.state);
@@ -121,7 +121,7 @@ io::Task<Result<ManifestService::FoundManifest>> ManifestService::find_during_ou
 
 io::Task<Result<Amendment>> ManifestService::stable_refusal(io::Task<Result<Amendment>> hook) {
   auto amendment = co_await std::move(hook);
-  if (!amendment) HANSA_CO_CHECK(co_await deps_.catalog.await_stable());
+  if (!amendment) HANSA_CO_RETURN_IF_ERROR(co_await deps_.catalog.await_stable());
   co_return amendment;
 }
 
@@ -140,7 +140,7 @@ io::Task<Result<ManifestHead>> ManifestService::head(auth::Access who, oci::Repo
   // A host that has the content from another repository would otherwise run it (RFC 9110, section 9.3.2).
   if (PullHook* hook = pull_hook(repository); hook != nullptr && !who.may_push(repository)) {
     ManifestRead read{.who = who, .repository = repository, .digest = found.state->digest};
-    HANSA_CO_CHECK(co_await deps_.reader.once_stable(hook->check(std::move(read))));
+    HANSA_CO_RETURN_IF_ERROR(co_await deps_.reader.once_stable(hook->check(std::move(read))));
   }
   // Another registry's periodic sync asks for all tags, which would make them look equally popular.
   if (deps_.pulls != nullptr && !renews && who.mirror_hints().via.empty()) {
@@ -169,7 +169,7 @@ io::Task<Result<ManifestContent>> ManifestService::get(auth::Access who, oci::Re
   HANSA_CO_TRY(const auto found, co_await find(who, repository, reference, Freshness::lease));
   if (hook != nullptr) {
     ManifestRead read{.who = std::move(who), .repository = repository, .digest = found.state->digest};
-    HANSA_CO_CHECK(co_await deps_.reader.once_stable(hook->check(std::move(read))));
+    HANSA_CO_RETURN_IF_ERROR(co_await deps_.reader.once_stable(hook->check(std::move(read))));
   }
   if (deps_.recent_pulls != nullptr && std::holds_alternative<oci::Digest>(reference)) {
     deps_.recent_pulls->note(repository, found.state->digest);
@@ -184,7 +184,7 @@ io::Task<Result<ManifestContent>> ManifestService::get(auth::Access who, oci::Re
 
 io::Task<Result<ManifestPushed>> ManifestService::put(auth::Access who, oci::RepositoryName repository,
                                                       ManifestPush push) {
-  HANSA_CO_CHECK(require_push(who, repository));
+  HANSA_CO_RETURN_IF_ERROR(require_push(who, repository));
   auto tags = distinct_tags(push);
   if (tags.size() > max_tags_per_push) {
     co_return make_error(ErrorCode::too_many, Subject::tag,
@@ -236,7 +236,7 @@ io::Task<Result<ManifestPushed>> ManifestService::put(auth::Access who, oci::Rep
   };
   // An amendment may read the whole repository, as a quota does.
   const catalog::Weight weight = amendment ? catalog::Weight::heavy : planning_weight(*manifest);
-  HANSA_CO_CHECK(co_await deps_.plane.commit(std::move(stored), std::move(make_planner), weight));
+  HANSA_CO_RETURN_IF_ERROR(co_await deps_.plane.commit(std::move(stored), std::move(make_planner), weight));
   deps_.loader.cache(digest, std::move(body));
   ManifestPushed pushed{.digest = digest, .subject = std::nullopt, .tags = std::move(tags)};
   if (manifest->subject) pushed.subject = manifest->subject->digest;
@@ -245,7 +245,7 @@ io::Task<Result<ManifestPushed>> ManifestService::put(auth::Access who, oci::Rep
 
 io::Task<Result<void>> ManifestService::remove(auth::Access who, oci::RepositoryName repository,
                                                oci::Reference reference) {
-  HANSA_CO_CHECK(require(who, auth::Action::remove, repository));
+  HANSA_CO_RETURN_IF_ERROR(require(who, auth::Action::remove, repository));
   const bool detect = who.detects_collisions(repository);
   catalog::Planner plan = [repository, reference, detect, author = author_of_request(who)](
                               const catalog::Planning& planning) -> Result<catalog::Plan> {
@@ -253,7 +253,7 @@ io::Task<Result<void>> ManifestService::remove(auth::Access who, oci::Repository
       return made_by(author, plan_delete_tag(planning, repository, *tag));
     }
     const auto& digest = std::get<oci::Digest>(reference);
-    if (detect) HANSA_CHECK(require_no_tag_collision(planning, repository, digest));
+    if (detect) HANSA_RETURN_IF_ERROR(require_no_tag_collision(planning, repository, digest));
     return made_by(author, plan_delete_manifest(planning, repository, digest));
   };
   if (deps_.hooks != nullptr) {
@@ -262,7 +262,7 @@ io::Task<Result<void>> ManifestService::remove(auth::Access who, oci::Repository
     plan = amended(std::move(plan), std::move(amendment));
   }
   auto done = co_await deps_.deleter.submit(repository, std::move(plan));
-  if (done) co_return Result<void>{};
+  if (done) co_return {};
   if (done.error().code != ErrorCode::not_found) co_return done.error();
   co_return co_await deps_.reader.fresh_not_found_error(repository, no_manifest(repository, reference));
 }

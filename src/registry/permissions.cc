@@ -49,7 +49,7 @@ catalog::Planner fenced(catalog::Planner planner, const oci::RepositoryName& rep
   return [planner = std::move(planner), name = std::string(auth::namespace_of(repository))](
              const catalog::Planning& planning) -> Result<catalog::Plan> {
     HANSA_TRY(catalog::Plan plan, planner(planning));
-    if (plan.commit) HANSA_CHECK(catalog::require_open(planning.view, name, *plan.commit));
+    if (plan.commit) HANSA_RETURN_IF_ERROR(catalog::require_open(planning.view, name, *plan.commit));
     return plan;
   };
 }

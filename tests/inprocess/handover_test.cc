@@ -19,7 +19,7 @@ class UnansweredHandover : public ClusterTakeover {
   io::Task<Result<io::PeerResponse>> answer(io::NodeId from, io::PeerRequest request) {
     const bool withheld = request.verb == "upload.adopt" && !answers_;
     auto response = co_await fixture[peer_].dispatch.handle(std::move(from), std::move(request));
-    if (withheld) HANSA_CO_CHECK(co_await io::sleep_for(10s));
+    if (withheld) HANSA_CO_RETURN_IF_ERROR(co_await io::sleep_for(10s));
     co_return response;
   }
   std::set<std::string> hand_over() { return fixture["n1"].run(fixture["n1"].registry->hand_over_uploads()); }

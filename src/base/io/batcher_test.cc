@@ -21,7 +21,7 @@ class BatcherTest : public ::testing::Test {
   // Answers each item with its negative.
   Task<Result<std::vector<int>>> send(std::vector<int> batch) {
     batches.push_back(batch);
-    HANSA_CO_CHECK(co_await sleep_for(request_time));
+    HANSA_CO_RETURN_IF_ERROR(co_await sleep_for(request_time));
     for (int& item : batch) item = -item;
     co_return batch;
   }

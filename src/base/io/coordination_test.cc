@@ -27,7 +27,7 @@ class Coordination : public ::testing::Test {
   // Takes a second, and returns the number of the call.
   Task<Result<int>> slow_call() {
     const int number = ++calls;
-    HANSA_CO_CHECK(co_await sleep_for(1s));
+    HANSA_CO_RETURN_IF_ERROR(co_await sleep_for(1s));
     co_return number;
   }
 

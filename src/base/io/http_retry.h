@@ -39,7 +39,7 @@ auto with_retries(RetryPolicy policy, Random& random, Attempt attempt) -> declty
     auto result = co_await attempt();
     if (result || !is_transient(result.error().code) || attempts >= policy.attempts) co_return result;
     if (result.error().code == ErrorCode::timeout && ++timeouts >= policy.timeouts) co_return result;
-    HANSA_CO_CHECK(co_await sleep_for(backoff_delay(policy, attempts, random)));
+    HANSA_CO_RETURN_IF_ERROR(co_await sleep_for(backoff_delay(policy, attempts, random)));
   }
 }
 

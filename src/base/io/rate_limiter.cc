@@ -16,7 +16,7 @@ Duration RateLimiter::take(std::uint64_t bytes, MonotonicTime now) {
 }
 
 Task<Result<std::size_t>> RateLimitedSource::read(Bytes out) {
-  if (wait_ > Duration::zero()) HANSA_CO_CHECK(co_await sleep_for(wait_));
+  if (wait_ > Duration::zero()) HANSA_CO_RETURN_IF_ERROR(co_await sleep_for(wait_));
   HANSA_CO_TRY(const std::size_t got, co_await source_->read(out));
   wait_ = delay_(got);
   co_return got;

@@ -107,13 +107,13 @@ class RefreshedValue {
   Task<Result<void>> fetch_once(const Plan& plan) {
     const Duration deadline = now() + plan.timeout;
     HANSA_CO_TRY(const auto permit, co_await fetching_.take(plan.timeout));
-    if (has_result_since(plan)) co_return Result<void>{};
+    if (has_result_since(plan)) co_return {};
     Result<Fetched<T>> fetched = co_await with_deadline(deadline - now(), fetch_());
     // A cancellation concerns only this caller. The next waiter fetches in its place.
     if (!fetched && fetched.error().code == ErrorCode::cancelled) co_return std::move(fetched).error();
     const bool valid = record(fetched);
     if (!fetched) report_(fetched.error(), valid);
-    co_return Result<void>{};
+    co_return {};
   }
 
   bool has_result_since(const Plan& plan) {

@@ -42,7 +42,7 @@ Task<Result<void>> Semaphore::wait() {
   auto turn = wait_for<bool>([this](Completion<bool> completion) { return queue(std::move(completion)); });
   const bool acquired = co_await turn;
   if (!acquired) co_return make_error(ErrorCode::cancelled, "cancelled while waiting for a permit");
-  co_return Result<void>{};
+  co_return {};
 }
 
 Task<Result<Semaphore::Permit>> Semaphore::take(Duration timeout) {

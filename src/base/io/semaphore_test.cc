@@ -72,10 +72,10 @@ TEST_F(SemaphoreTest, StallTimeoutAllowsSlowTransferAndCancelsStalledOne) {
   std::uint64_t moved = 0;
   auto task = [&](int steps, Duration stop) -> Task<Result<int>> {
     for (int i = 0; i < steps; ++i) {
-      HANSA_CO_CHECK(co_await sleep_for(std::chrono::milliseconds(900)));
+      HANSA_CO_RETURN_IF_ERROR(co_await sleep_for(std::chrono::milliseconds(900)));
       ++moved;
     }
-    HANSA_CO_CHECK(co_await sleep_for(stop));
+    HANSA_CO_RETURN_IF_ERROR(co_await sleep_for(stop));
     co_return 1;
   };
   const auto limited = [&](int steps, Duration stop) {

@@ -38,7 +38,7 @@ class SingleFlight {
         co_return *flight->result;
       }
       if (first) spawn([this, key, call, flight] { return lead(key, call, flight); });
-      HANSA_CO_CHECK(co_await flight->ended.wait([&flight] { return flight->result.has_value(); }));
+      HANSA_CO_RETURN_IF_ERROR(co_await flight->ended.wait([&flight] { return flight->result.has_value(); }));
       const Result<T>& result = *flight->result;
       if (result || result.error().code != ErrorCode::cancelled || spawn || context.cancelled()) co_return result;
     }
@@ -56,7 +56,7 @@ class SingleFlight {
     const MutexLock guard(mutex_);
     auto flight = flights_.find(key);
     first = flight == flights_.end();
-    if (admit) HANSA_CHECK(admit(first ? 0 : flight->second->callers));
+    if (admit) HANSA_RETURN_IF_ERROR(admit(first ? 0 : flight->second->callers));
     if (first) flight = flights_.emplace(key, std::make_shared<Flight>(mutex_)).first;
     ++flight->second->callers;
     return flight->second;

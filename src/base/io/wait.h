@@ -119,7 +119,7 @@ Task<Result<void>> until_done(Pool pool, Step step) {
   while (!context.cancelled()) {
     auto one = [&step] { return step(); };
     HANSA_CO_TRY(const bool done, co_await blocking(pool, std::move(one)));
-    if (done) co_return Result<void>{};
+    if (done) co_return {};
   }
   co_return make_error(ErrorCode::cancelled, "cancelled during blocking work");
 }

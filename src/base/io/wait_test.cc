@@ -111,7 +111,7 @@ TEST_F(WaitTest, YieldLetsOthersRun) {
 }
 
 Task<Result<int>> number_after(Duration duration, int number) {
-  HANSA_CO_CHECK(co_await sleep_for(duration));
+  HANSA_CO_RETURN_IF_ERROR(co_await sleep_for(duration));
   co_return number;
 }
 

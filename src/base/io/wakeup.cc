@@ -13,8 +13,8 @@ void Condition::notify() {
 }
 
 Task<Result<void>> Condition::wait(Ready ready) {
-  HANSA_CO_CHECK(co_await wait(std::move(ready), std::nullopt));
-  co_return Result<void>{};
+  HANSA_CO_RETURN_IF_ERROR(co_await wait(std::move(ready), std::nullopt));
+  co_return {};
 }
 
 Task<Result<bool>> Condition::wait(Ready ready, std::optional<Duration> limit) {

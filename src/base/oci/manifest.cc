@@ -49,7 +49,7 @@ Result<void> check_structure(const element& value, std::size_t depth) {
     return invalid_manifest(fmt::format("it is nested deeper than {} levels", max_json_depth));
   }
   if (value.is_array()) {
-    for (const element item : array(value)) HANSA_CHECK(check_structure(item, depth + 1));
+    for (const element item : array(value)) HANSA_RETURN_IF_ERROR(check_structure(item, depth + 1));
     return {};
   }
   if (!value.is_object()) return {};
@@ -57,7 +57,7 @@ Result<void> check_structure(const element& value, std::size_t depth) {
   std::vector<std::string_view> keys;
   for (const auto& member : members) {
     keys.push_back(member.key);
-    HANSA_CHECK(check_structure(member.value, depth + 1));
+    HANSA_RETURN_IF_ERROR(check_structure(member.value, depth + 1));
   }
   std::ranges::sort(keys);
   const auto duplicate = std::ranges::adjacent_find(keys);
@@ -146,7 +146,7 @@ enum class TypeRule : std::uint8_t { required, optional };
 Result<Descriptor> descriptor_of(const element& value, const std::string& where, TypeRule rule = TypeRule::optional) {
   object members;
   if (value.get(members) != simdjson::SUCCESS) return invalid_manifest(where + " must be an object (a descriptor)");
-  HANSA_CHECK(check_spelling(members, {"mediaType", "digest", "size"}, where));
+  HANSA_RETURN_IF_ERROR(check_spelling(members, {"mediaType", "digest", "size"}, where));
   Descriptor descriptor;
   HANSA_TRY(descriptor.media_type, text_of(members, "mediaType", where + "."));
   if (!is_media_type(descriptor.media_type)) {
@@ -234,7 +234,7 @@ Result<void> parse_index(const object& body, Manifest& manifest) {
 }
 
 Result<void> check_top_level(const object& body, std::string_view type) {
-  HANSA_CHECK(check_spelling(body, {"mediaType", "config", "layers", "manifests", "subject"}, "it"));
+  HANSA_RETURN_IF_ERROR(check_spelling(body, {"mediaType", "config", "layers", "manifests", "subject"}, "it"));
   const auto version = find_member(body, "schemaVersion");
   if (!version) return invalid_manifest("schemaVersion is missing; it must be 2");
   std::uint64_t number = 0;
@@ -249,7 +249,7 @@ Result<void> check_top_level(const object& body, std::string_view type) {
 }
 
 Result<Manifest> parse_fields(ManifestKind kind, std::string_view type, const object& body) {
-  HANSA_CHECK(check_top_level(body, type));
+  HANSA_RETURN_IF_ERROR(check_top_level(body, type));
   Manifest manifest;
   manifest.kind = kind;
   manifest.media_type = type;
@@ -266,9 +266,9 @@ Result<Manifest> parse_fields(ManifestKind kind, std::string_view type, const ob
     HANSA_TRY(manifest.annotations, annotations_of(body));
   }
   if (kind == ManifestKind::image) {
-    HANSA_CHECK(parse_image(body, manifest));
+    HANSA_RETURN_IF_ERROR(parse_image(body, manifest));
   } else {
-    HANSA_CHECK(parse_index(body, manifest));
+    HANSA_RETURN_IF_ERROR(parse_index(body, manifest));
   }
   return manifest;
 }
@@ -303,7 +303,7 @@ Result<Manifest> parse_manifest(std::string_view type, ConstBytes body) {
     return invalid_manifest("it is not JSON: " + std::string(simdjson::error_message(error)));
   }
   if (!root.is_object()) return invalid_manifest("it must be a JSON object");
-  HANSA_CHECK(check_structure(root, 1));
+  HANSA_RETURN_IF_ERROR(check_structure(root, 1));
   HANSA_TRY(Manifest manifest, parse_fields(kind, type, object(root)));
   manifest.size = body.size();
   return manifest;

@@ -110,7 +110,7 @@ Reader::~Reader() = default;
 
 Result<std::optional<Entry>> Reader::next() {
   State& state = *state_;
-  if (!state.parser) HANSA_CHECK(state.open());
+  if (!state.parser) HANSA_RETURN_IF_ERROR(state.open());
   state.left_in_entry = 0;
   ::archive_entry* header = nullptr;
   const int status = ::archive_read_next_header(state.parser.get(), &header);

@@ -39,7 +39,7 @@ class SlowSource final : public io::ByteSource {
   explicit SlowSource(std::shared_ptr<io::ByteSource> inner, std::uint64_t limit = to_end)
       : inner_(std::move(inner)), limit_(limit) {}
   io::Task<Result<std::size_t>> read(Bytes out) override {
-    HANSA_CO_CHECK(co_await io::sleep_for(std::chrono::milliseconds(1)));
+    HANSA_CO_RETURN_IF_ERROR(co_await io::sleep_for(std::chrono::milliseconds(1)));
     if (limit_ == 0) co_return make_error(ErrorCode::disconnected, "the connection broke");
     auto count = co_await inner_->read(out.first(std::min<std::uint64_t>({out.size(), limit_, 100'000})));
     limit_ -= count.value_or(0);
@@ -100,7 +100,7 @@ class Fixture : public ::testing::Test {
   }
   static io::Task<Result<void>> outcome(bool fails) {
     if (fails) co_return make_error(ErrorCode::denied, "the bucket refuses");
-    co_return Result<void>{};
+    co_return {};
   }
 
   std::shared_ptr<Upload> begin() { return storage->begin_upload("default", oci::Algorithm::sha256).value(); }
@@ -114,7 +114,7 @@ class Fixture : public ::testing::Test {
   static io::Task<Result<Object>> push_to(Storage& node, std::string text) {
     const auto upload = node.begin_upload("default", oci::Algorithm::sha256).value();
     const oci::Digest digest = digest_of(text);
-    HANSA_CO_CHECK(co_await append(upload, std::move(text), digest));
+    HANSA_CO_RETURN_IF_ERROR(co_await append(upload, std::move(text), digest));
     co_return co_await upload->finish(digest);
   }
   // Stores a blob through a node that has no cache.

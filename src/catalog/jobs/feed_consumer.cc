@@ -25,7 +25,7 @@ Result<void> FeedConsumer::start(const std::optional<FeedCursor>& stored) {
     // The history begins right after the cursor, as it does when the store and the job were closed together.
     if (follow(stored->revision, *stored, false)) return {};
   }
-  HANSA_CHECK(follow(now, newest, false));
+  HANSA_RETURN_IF_ERROR(follow(now, newest, false));
   const MutexLock lock(mutex_);
   request_rescan();
   return {};
@@ -108,8 +108,8 @@ io::Task<Result<void>> FeedConsumer::wait(io::Duration limit) {
     mutex_.assume_held();
     return !queue_.empty();
   };
-  HANSA_CO_CHECK(co_await queued_.wait(has_items, limit));
-  co_return Result<void>{};
+  HANSA_CO_RETURN_IF_ERROR(co_await queued_.wait(has_items, limit));
+  co_return {};
 }
 
 }  // namespace hansa::jobs

@@ -31,7 +31,7 @@ io::Task<Result<std::optional<catalog::TaskLeadership>>> TaskLeader::hold() {
     if (view_confirms_hold()) co_return held_;
     // The view may be behind, so check again after a barrier. A restored store may lack the record even though the
     // lease is alive.
-    HANSA_CO_CHECK(co_await catalog_.barrier());
+    HANSA_CO_RETURN_IF_ERROR(co_await catalog_.barrier());
     if (view_confirms_hold()) co_return held_;
   }
   release();

@@ -46,12 +46,12 @@ class Fold {
       return false;
     }
     draft_.remove(key);
-    HANSA_CHECK(note_folded(batch));
+    HANSA_RETURN_IF_ERROR(note_folded(batch));
     return true;
   }
 
   Result<Plan> plan() && {
-    for (auto& [name, editor] : editors_) HANSA_CHECK(std::move(editor).finish(draft_));
+    for (auto& [name, editor] : editors_) HANSA_RETURN_IF_ERROR(std::move(editor).finish(draft_));
     for (auto& [node, entry] : folded_) {
       entry.record.operation = planning_.operation;
       draft_.same(keys::folded(node), entry.mod).put(keys::folded(node), encode(entry.record));
@@ -82,7 +82,7 @@ class Fold {
     PullEditor& editor = editors_.at(name);
     for (; !counts.empty(); counts.erase(counts.begin())) {
       if (editor.has_pages() && is_full()) return false;
-      HANSA_CHECK(editor.add(counts.begin()->first, counts.begin()->second));
+      HANSA_RETURN_IF_ERROR(editor.add(counts.begin()->first, counts.begin()->second));
     }
     return true;
   }
@@ -177,7 +177,7 @@ Result<Plan> plan_sweep_pulls(const Planning& planning, const oci::RepositoryNam
   }
   if (editor.writes() == 1) return Plan{};
   Draft draft(planning.operation);
-  HANSA_CHECK(std::move(editor).finish(draft));
+  HANSA_RETURN_IF_ERROR(std::move(editor).finish(draft));
   return std::move(draft).plan();
 }
 
@@ -195,12 +195,12 @@ Result<Plan> plan_import_pulls(const Planning& planning, const oci::RepositoryNa
     if (!reference.starts_with(':')) total += std::max(known.pulls, count.pulls);
     if (count.pulls <= known.pulls) continue;
     const PullCount missing{count.pulls - known.pulls, count.last_ms, known.measured_ms == 0 ? measured : 0};
-    HANSA_CHECK(editor.add(reference, missing));
+    HANSA_RETURN_IF_ERROR(editor.add(reference, missing));
   }
   // Without pages, entries may have been evicted, so only the total shows that they were imported.
   if (editor.has_pages() ? editor.writes() == 1 : total <= total_before) return Plan{};
   Draft draft(planning.operation);
-  HANSA_CHECK(std::move(editor).finish(draft));
+  HANSA_RETURN_IF_ERROR(std::move(editor).finish(draft));
   return std::move(draft).plan();
 }
 

@@ -31,7 +31,7 @@ Result<std::uint32_t> format_of(Snapshot& view) {
 
 Result<void> require_format(const Planning& planning, const NodeRecord& node, Draft& draft) {
   HANSA_TRY(const std::uint32_t format, format_of(planning.view));
-  HANSA_CHECK(check_format("the metadata", format, node.format));
+  HANSA_RETURN_IF_ERROR(check_format("the metadata", format, node.format));
   HANSA_TRY(const Revision mod, planning.view.mod_of(format_key));
   draft.same(std::string(format_key), mod);
   return {};

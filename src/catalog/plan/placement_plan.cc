@@ -39,10 +39,10 @@ Result<void> check_replicas(std::uint64_t replicas) {
 }
 
 Result<Plan> plan_set_replicas(const Planning& planning, std::uint64_t replicas, TooFewMembers too_few) {
-  HANSA_CHECK(check_replicas(replicas));
+  HANSA_RETURN_IF_ERROR(check_replicas(replicas));
   HANSA_TRY(const auto layout, require_layout(planning));
   if (layout.record.replicas == replicas) return Plan{};
-  if (too_few == TooFewMembers::refuse) HANSA_CHECK(check_enough_members(planning, layout.record, replicas));
+  if (too_few == TooFewMembers::refuse) HANSA_RETURN_IF_ERROR(check_enough_members(planning, layout.record, replicas));
   HANSA_TRY(const ClusterLayout next, next_layout(planning, layout.record, layout.record.members, replicas));
   Draft draft(planning.operation);
   draft.same(std::string(keys::layout), layout.mod).put(std::string(keys::layout), encode(next));

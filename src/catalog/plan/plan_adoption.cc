@@ -79,7 +79,7 @@ Result<Plan> plan_adopt_blobs(const Planning& planning, std::string_view store, 
     HANSA_TRY(const auto entry, object_in(planning.view, store, blob.digest));
     const bool usable = entry && !entry->record.damaged;
     if (usable && link && !link->record.gone) continue;
-    HANSA_CHECK(guard_object(planning, name, blob.digest, {std::string(store), blob.object}, draft));
+    HANSA_RETURN_IF_ERROR(guard_object(planning, name, blob.digest, {std::string(store), blob.object}, draft));
     LinkRecord record;
     record.operation = planning.operation;
     record.size = usable ? entry->record.object.size : blob.object.size;
@@ -87,8 +87,8 @@ Result<Plan> plan_adopt_blobs(const Planning& planning, std::string_view store, 
     draft.same(key, link ? link->mod : 0).put(key, encode(record));
   }
   if (draft.writes() == 0) return Plan{};
-  HANSA_CHECK(compare_tick(planning, draft));
-  HANSA_CHECK(create_repository_if_absent(planning, name, draft));
+  HANSA_RETURN_IF_ERROR(compare_tick(planning, draft));
+  HANSA_RETURN_IF_ERROR(create_repository_if_absent(planning, name, draft));
   return led_by(planning, task, std::move(draft).plan());
 }
 

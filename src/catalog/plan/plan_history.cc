@@ -56,17 +56,17 @@ class ChangeFinder {
     for (const std::string& key : commit.deletes) {
       const KeyParts parts = split_key(key);
       if (parts.kind == KeyKind::manifest) return add_deleted_manifest(parts);
-      if (parts.kind == KeyKind::tag) HANSA_CHECK(add_tag(parts, std::nullopt));
+      if (parts.kind == KeyKind::tag) HANSA_RETURN_IF_ERROR(add_tag(parts, std::nullopt));
     }
     for (const meta::Put& put : commit.puts) {
       const KeyParts parts = split_key(put.key);
       if (parts.kind != KeyKind::tag) continue;
       HANSA_TRY(const TagRecord tag, decode_tag(put.value));
-      HANSA_CHECK(add_tag(parts, tag.digest));
+      HANSA_RETURN_IF_ERROR(add_tag(parts, tag.digest));
     }
     for (const meta::Put& put : commit.puts) {
       const KeyParts parts = split_key(put.key);
-      if (parts.kind == KeyKind::manifest) HANSA_CHECK(add_arrived_manifest(parts, put.value));
+      if (parts.kind == KeyKind::manifest) HANSA_RETURN_IF_ERROR(add_arrived_manifest(parts, put.value));
     }
     return {};
   }
@@ -74,8 +74,8 @@ class ChangeFinder {
   Result<void> examine_collection(const meta::Commit& commit, const HistoryRules& rules) {
     for (const std::string& key : commit.deletes) {
       const KeyParts parts = split_key(key);
-      if (parts.kind == KeyKind::manifest) HANSA_CHECK(add_collected_manifest(parts, rules));
-      if (parts.kind == KeyKind::tag) HANSA_CHECK(add_tag(parts, std::nullopt));
+      if (parts.kind == KeyKind::manifest) HANSA_RETURN_IF_ERROR(add_collected_manifest(parts, rules));
+      if (parts.kind == KeyKind::tag) HANSA_RETURN_IF_ERROR(add_tag(parts, std::nullopt));
     }
     return {};
   }
@@ -91,7 +91,7 @@ class ChangeFinder {
     HANSA_TRY(const auto current, view_.tag(name_, tag));
     const auto from = current ? std::optional(current->manifest.digest) : std::nullopt;
     if (from == to) return {};
-    HANSA_CHECK(follow_last_change(tag.text()));
+    HANSA_RETURN_IF_ERROR(follow_last_change(tag.text()));
     auto same = std::ranges::find_if(record_.changes, [&](const TagChange& c) { return c.from == from && c.to == to; });
     if (same == record_.changes.end()) same = record_.changes.insert(same, {.from = from, .to = to});
     append_tag(std::move(tag), *same);
@@ -120,7 +120,7 @@ class ChangeFinder {
       bytes += tag.text().size() + json_bytes_per_tag;
       complete_ = bytes <= max_history_tag_bytes;
       if (!complete_) break;
-      HANSA_CHECK(follow_last_change(tag.text()));
+      HANSA_RETURN_IF_ERROR(follow_last_change(tag.text()));
       append_tag(std::move(tag), change);
     }
     if (!complete_) record_.detail = "further tags were deleted too";
@@ -274,7 +274,7 @@ class PurgedParts {
         if (change.from && change.from != digest) parts.push_back(*change.from);
       }
     }
-    HANSA_CHECK(count_rows(parts.size()));
+    HANSA_RETURN_IF_ERROR(count_rows(parts.size()));
     return parts;
   }
 
@@ -300,7 +300,7 @@ class PurgedParts {
     };
     HANSA_TRY(const auto tags, view_.tags_of(name_, part, max_examined_tags));
     HANSA_TRY(const auto changes, History(view_).changes_keeping(name_, part, max_examined_tags));
-    HANSA_CHECK(count_rows(tags.size() + changes.size()));
+    HANSA_RETURN_IF_ERROR(count_rows(tags.size() + changes.size()));
     if (std::max(tags.size(), changes.size()) == max_examined_tags) return spare_in_doubt(part);
     return std::ranges::any_of(tags, is_own, &oci::Tag::text) || std::ranges::any_of(changes, is_own, &ChangeRow::name);
   }
@@ -322,12 +322,12 @@ class PurgedParts {
     const auto& subject = present ? present->record.subject : deleted->record.manifest.subject;
     if (subject && !note_owner(*subject, part)) return true;
     HANSA_TRY(const auto users, History(view_).users_of(part, &name_, max_examined_owners));
-    HANSA_CHECK(count_rows(users.size()));
+    HANSA_RETURN_IF_ERROR(count_rows(users.size()));
     if (users.size() == max_examined_owners) return spare_in_doubt(part);
     for (const ParentName& user : users) {
       if (note_owner(user.digest, part)) continue;
       if (!is_needed_.contains(user.digest)) {
-        HANSA_CHECK(count_rows(max_examined_owners));
+        HANSA_RETURN_IF_ERROR(count_rows(max_examined_owners));
         HANSA_TRY(is_needed_[user.digest], is_present_or_kept(view_, name_, user.digest));
       }
       if (is_needed_[user.digest]) return true;
@@ -380,7 +380,7 @@ Result<void> draft_purged_tombstones(const Planning& planning, const oci::Reposi
   const auto mark = [&](const auto& digests) -> Result<void> {
     for (const oci::Digest& digest : digests) {
       if (is_full_of_entries(draft)) break;
-      HANSA_CHECK(draft_purged_tombstone(planning, name, digest, until, draft));
+      HANSA_RETURN_IF_ERROR(draft_purged_tombstone(planning, name, digest, until, draft));
     }
     return {};
   };
@@ -388,7 +388,7 @@ Result<void> draft_purged_tombstones(const Planning& planning, const oci::Reposi
     HANSA_TRY(const auto all, History(planning.view).unpurged_tombstones(name, max_entries_per_commit));
     return mark(all);
   }
-  HANSA_CHECK(mark(what->parts));
+  HANSA_RETURN_IF_ERROR(mark(what->parts));
   return mark(what->images);
 }
 
@@ -400,18 +400,18 @@ Result<std::optional<ActivityRecord>> add_tag_history(const Planning& planning, 
   for (const meta::Put& put : plan.commit->puts) {
     const KeyParts parts = split_key(put.key);
     if (plan.cause != cause::deletion || parts.kind != KeyKind::link) continue;
-    HANSA_CHECK(check_blob_deletion(planning.view, rules, parts));
+    HANSA_RETURN_IF_ERROR(check_blob_deletion(planning.view, rules, parts));
   }
   ActivityRecord record;
   record.time_ms = wall_ms(planning);
   ChangeFinder finder(planning.view, record);
-  HANSA_CHECK(plan.cause == cause::retention ? finder.examine_collection(*plan.commit, rules)
-                                             : finder.examine(*plan.commit));
+  HANSA_RETURN_IF_ERROR(plan.cause == cause::retention ? finder.examine_collection(*plan.commit, rules)
+                                                       : finder.examine(*plan.commit));
   const oci::RepositoryName& name = finder.repository();
   const bool replaces = std::ranges::any_of(record.changes, [](const TagChange& one) { return one.from && one.to; });
   const bool pushes = plan.cause == cause::push && (finder.adds_manifest() || !record.changes.empty());
   if (rules.admit && (pushes || (replaces && plan.cause != cause::restore)) && !is_internal(name)) {
-    HANSA_CHECK(rules.admit(planning.view, name, pushes && finder.adds_manifest()));
+    HANSA_RETURN_IF_ERROR(rules.admit(planning.view, name, pushes && finder.adds_manifest()));
   }
   if (record.changes.empty() || is_internal(name)) return none;
   const bool loses = std::ranges::any_of(record.changes, [](const TagChange& one) { return one.from.has_value(); });
@@ -435,7 +435,8 @@ Result<Plan> plan_release_entries(const Planning& planning, std::span<const std:
   Draft draft(planning.operation);
   for (const std::string& key : keys) {
     if (is_full_of_entries(draft)) break;
-    HANSA_CHECK(draft_release(planning, key, [](const TagChange&) { return true; }, after_all_revisions, draft));
+    HANSA_RETURN_IF_ERROR(
+        draft_release(planning, key, [](const TagChange&) { return true; }, after_all_revisions, draft));
   }
   return history_plan(std::move(draft));
 }
@@ -463,7 +464,7 @@ Result<Plan> plan_drop_entries(const Planning& planning, std::span<const std::st
 Result<PurgeSet> purge_set(Snapshot& view, const oci::RepositoryName& name, const oci::Digest& digest) {
   // A tombstone whose body is lost never loads. It must be possible to purge that one.
   HANSA_TRY(const bool loaded, view.is_loaded(name, digest));
-  if (loaded) HANSA_CHECK(require_loaded({.view = view, .operation = {}}, name));
+  if (loaded) HANSA_RETURN_IF_ERROR(require_loaded({.view = view, .operation = {}}, name));
   PurgeSet set;
   for (std::vector<oci::Digest> open{digest}; !open.empty();) {
     HANSA_TRY(const auto users, History(view).users_of(open.back(), &name, max_purged_manifests));
@@ -473,7 +474,7 @@ Result<PurgeSet> purge_set(Snapshot& view, const oci::RepositoryName& name, cons
     }
     if (set.images.size() >= max_purged_manifests) return too_large_to_purge(name);
   }
-  HANSA_CHECK(PurgedParts(view, name, set).find());
+  HANSA_RETURN_IF_ERROR(PurgedParts(view, name, set).find());
   return set;
 }
 
@@ -485,10 +486,10 @@ Result<Plan> plan_purge(const Planning& planning, const oci::RepositoryName& nam
   };
   HANSA_TRY(const auto keys, entries_to_purge(planning.view, name, what));
   for (const std::string& key : keys) {
-    if (!is_full_of_entries(draft)) HANSA_CHECK(draft_release(planning, key, ends, until, draft));
+    if (!is_full_of_entries(draft)) HANSA_RETURN_IF_ERROR(draft_release(planning, key, ends, until, draft));
   }
-  HANSA_CHECK(draft_purged_tombstones(planning, name, what, until, draft));
-  if (draft.writes() > 0) HANSA_CHECK(add_delete_guards(planning, name, draft));
+  HANSA_RETURN_IF_ERROR(draft_purged_tombstones(planning, name, what, until, draft));
+  if (draft.writes() > 0) HANSA_RETURN_IF_ERROR(add_delete_guards(planning, name, draft));
   return history_plan(std::move(draft));
 }
 

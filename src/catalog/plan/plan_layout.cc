@@ -197,7 +197,7 @@ Result<Plan> plan_leave(const Planning& planning, std::string_view id, const Tas
     }
     watermarks.emplace_back(member, std::move(other->record), std::move(watermark->record));
   }
-  HANSA_CHECK(check_exceptions(planning, id, layout.record, watermarks));
+  HANSA_RETURN_IF_ERROR(check_exceptions(planning, id, layout.record, watermarks));
   node.record.state = NodeState::gone;
   node.record.drained = true;
   node.record.operation = planning.operation;

@@ -30,7 +30,8 @@ Result<void> claim_addresses(const Planning& planning, std::string_view id, cons
   HANSA_TRY(const auto nodes, planning.view.nodes());
   for (const Member& other : nodes) {
     HANSA_TRY(const Revision alive, planning.view.mod_of(keys::alive(other.id)));
-    if (other.id != id && alive != 0) HANSA_CHECK(check_distinct(addresses, other.id, other.record.addresses));
+    if (other.id != id && alive != 0)
+      HANSA_RETURN_IF_ERROR(check_distinct(addresses, other.id, other.record.addresses));
   }
   const std::string guard(address_guard);
   HANSA_TRY(const Revision mod, planning.view.mod_of(guard));
@@ -47,7 +48,7 @@ Result<Plan> plan_bootstrap(const Planning& planning, std::string_view id, const
   HANSA_TRY(const auto self, planning.view.node(id));
   if (tick || layout || self)
     return make_error(ErrorCode::exists, "the catalog is already bootstrapped; join the cluster instead");
-  HANSA_CHECK(check_replicas(replicas));
+  HANSA_RETURN_IF_ERROR(check_replicas(replicas));
   TickRecord first;
   first.operation = planning.operation;
   first.number = 1;
@@ -79,7 +80,7 @@ Result<Plan> plan_node_start(const Planning& planning, std::string_view id, cons
   HANSA_TRY(const auto before, planning.view.node(id));
   if (!before) {
     HANSA_TRY(const auto nodes, planning.view.nodes());
-    HANSA_CHECK(check_node_limit(nodes.size()));
+    HANSA_RETURN_IF_ERROR(check_node_limit(nodes.size()));
   }
   if (before && before->record.drained && before->record.disk == node.disk) {
     return make_error(ErrorCode::denied,
@@ -93,9 +94,9 @@ Result<Plan> plan_node_start(const Planning& planning, std::string_view id, cons
   // A restart does not end a drain.
   if (before && before->record.state == NodeState::draining) record.state = before->record.state;
   Draft draft(planning.operation);
-  HANSA_CHECK(require_format(planning, node, draft));
+  HANSA_RETURN_IF_ERROR(require_format(planning, node, draft));
   draft.same(keys::node(id), before ? before->mod : 0).put(keys::node(id), encode(record));
-  HANSA_CHECK(claim_addresses(planning, id, node.addresses, draft));
+  HANSA_RETURN_IF_ERROR(claim_addresses(planning, id, node.addresses, draft));
   AliveRecord first;
   first.operation = planning.operation;
   first.boot = node.boot;

@@ -102,7 +102,7 @@ Result<void> draft_pending_tag(const Planning& planning, const MirrorChange& cha
   const oci::RepositoryName& name = change.repository;
   HANSA_TRY(const MirrorTag state, check_claim(planning, change));
   if (is_as_claimed(state, change)) return {};
-  HANSA_CHECK(require_fewer(planning, name, keys::pending_tags_of(name), max_pending_tags));
+  HANSA_RETURN_IF_ERROR(require_fewer(planning, name, keys::pending_tags_of(name), max_pending_tags));
   HANSA_TRY(const auto others, pending_tags_for(planning.view, name, change.digest));
   if (others.size() >= max_tags_per_incomplete) return mirror_limit(name);
   PendingTag record;
@@ -134,9 +134,10 @@ Result<Plan> plan_add_incomplete(const Planning& planning, const MirrorChange& c
   if (body.size() > max_incomplete_body) return mirror_limit(name);
   const std::string key = keys::incomplete(name, change.digest);
   HANSA_TRY(const Revision mod, planning.view.mod_of(key));
-  if (mod == 0) HANSA_CHECK(require_fewer(planning, name, keys::incomplete_of(name), max_incomplete_manifests));
+  if (mod == 0)
+    HANSA_RETURN_IF_ERROR(require_fewer(planning, name, keys::incomplete_of(name), max_incomplete_manifests));
   Draft draft(planning.operation);
-  if (change.claim) HANSA_CHECK(draft_pending_tag(planning, change, draft));
+  if (change.claim) HANSA_RETURN_IF_ERROR(draft_pending_tag(planning, change, draft));
   if (mod != 0 && draft.writes() == 0) return Plan{};
   IncompleteManifest record;
   record.operation = planning.operation;
@@ -144,7 +145,8 @@ Result<Plan> plan_add_incomplete(const Planning& planning, const MirrorChange& c
   record.media_type = media_type;
   record.body = body;
   draft.same(keys::manifest(name, change.digest), 0).same(key, mod).put(key, encode(record));
-  HANSA_CHECK(add_push_guards(planning, name, draft));  // A concurrent sweep must see which links are protected.
+  HANSA_RETURN_IF_ERROR(
+      add_push_guards(planning, name, draft));  // A concurrent sweep must see which links are protected.
   return mirror_plan(std::move(draft));
 }
 
@@ -152,7 +154,7 @@ Result<Plan> plan_mirror_manifest(const Planning& planning, const MirrorChange& 
   HANSA_TRY(const auto existing, planning.view.manifest(change.repository, change.digest));
   if (existing) return plan_mirror_tag(planning, change);
   Draft draft(planning.operation);
-  HANSA_CHECK(draft_completion(planning, change, put.manifest->media_type, draft));
+  HANSA_RETURN_IF_ERROR(draft_completion(planning, change, put.manifest->media_type, draft));
   put.upstream = change.upstream;
   HANSA_TRY(Plan plan, plan_put_manifest(planning, put));
   plan.cause = cause::mirror;
@@ -170,10 +172,10 @@ Result<Plan> plan_mirror_tag(const Planning& planning, const MirrorChange& chang
                       "manifest " + change.digest.text() + " is not in repository " + change.repository.text());
   }
   Draft draft(planning.operation);
-  HANSA_CHECK(draft_completion(planning, change, manifest->media_type, draft));
+  HANSA_RETURN_IF_ERROR(draft_completion(planning, change, manifest->media_type, draft));
   if (draft.writes() == 0) return Plan{};
   draft.same(keys::manifest(change.repository, change.digest), manifest->mod);
-  HANSA_CHECK(add_push_guards(planning, change.repository, draft));
+  HANSA_RETURN_IF_ERROR(add_push_guards(planning, change.repository, draft));
   return mirror_plan(std::move(draft));
 }
 
@@ -227,7 +229,7 @@ Result<Plan> plan_note_blob_use(const Planning& planning, const oci::RepositoryN
   HANSA_TRY(const auto awaited, find_awaited_blob(planning.view, name, digest));
   if (awaited) return Plan{};
   Draft draft(planning.operation);
-  HANSA_CHECK(compare_tick(planning, draft));
+  HANSA_RETURN_IF_ERROR(compare_tick(planning, draft));
   link->record.operation = planning.operation;
   const std::string key = keys::link(name, digest);
   draft.same(key, link->mod).put(key, encode(link->record));

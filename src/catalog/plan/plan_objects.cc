@@ -118,13 +118,13 @@ Result<void> guard_object(const Planning& planning, const oci::RepositoryName& n
     if (keep) return keep_object(planning, name, *std::move(current), draft);
   }
   if (!source.uploaded) return upload_again(digest, "is no longer in the bucket");
-  HANSA_CHECK(require_undeleted(planning, digest, source, draft));
+  HANSA_RETURN_IF_ERROR(require_undeleted(planning, digest, source, draft));
   ObjectEntry entry{source.store, digest, {}, current ? current->mod : 0};
   entry.record.object = *source.uploaded;
   // Without checksums the object is still readable, like an adopted one.
   if (entry.record.object.checksums.size() > max_object_checksum_bytes) entry.record.object.checksums.clear();
   draft_object(planning, std::move(entry), draft);
-  if (current) HANSA_CHECK(draft_trash(planning, *current, draft));
+  if (current) HANSA_RETURN_IF_ERROR(draft_trash(planning, *current, draft));
   return {};
 }
 
@@ -161,7 +161,7 @@ Result<Plan> plan_trash_objects(const Planning& planning, const std::vector<Obje
     if (!entry || referenced) continue;
     const std::string key = keys::object(id.store, id.digest);
     draft.same(key, entry->mod).remove(key);
-    HANSA_CHECK(draft_trash(planning, *entry, draft));
+    HANSA_RETURN_IF_ERROR(draft_trash(planning, *entry, draft));
   }
   return finish_object_plan(std::move(draft), task);
 }

@@ -76,7 +76,7 @@ Result<std::vector<std::string>> count_receipts(const Planning& planning, const 
     on.push_back(receipt.node + "#" + receipt.disk);
   }
   if (counted.size() >= layout.record.write_copies) {
-    HANSA_CHECK(check_zones(planning, layout.record, counted));
+    HANSA_RETURN_IF_ERROR(check_zones(planning, layout.record, counted));
     return on;
   }
   if (mutant(Mutant::one_receipt_too_few) && !on.empty() && on.size() + 1 >= layout.record.write_copies) return on;
@@ -104,13 +104,13 @@ Result<bool> compare_or_create_repository(const Planning& planning, const oci::R
 Result<void> create_repository_if_absent(const Planning& planning, const oci::RepositoryName& name, Draft& draft) {
   HANSA_TRY(const Revision mod, planning.view.mod_of(keys::delete_guard(name)));
   if (mod != 0) return {};  // Links do not use the conflict keys, so no compare is needed.
-  HANSA_CHECK(compare_or_create_repository(planning, name, draft));
+  HANSA_RETURN_IF_ERROR(compare_or_create_repository(planning, name, draft));
   return {};
 }
 
 Result<void> add_push_guards(const Planning& planning, const oci::RepositoryName& name, Draft& draft) {
   if (mutant(Mutant::nemesis_control)) return create_repository_if_absent(planning, name, draft);
-  HANSA_CHECK(compare_or_create_repository(planning, name, draft));
+  HANSA_RETURN_IF_ERROR(compare_or_create_repository(planning, name, draft));
   if (!mutant(Mutant::push_guard_not_written))
     draft.put(keys::push_guard(name), encode_operation_id(planning.operation));
   return {};

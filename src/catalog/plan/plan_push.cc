@@ -31,8 +31,8 @@ Result<Plan> plan_link(const Planning& planning, const LinkUpload& upload) {
   record.size = upload.size;
   HANSA_TRY(record.upstream, link_upstream(planning, upload.repository, upload.digest, upload.upstream));
   if (upload.object) {
-    HANSA_CHECK(compare_tick(planning, draft));
-    HANSA_CHECK(guard_object(planning, upload.repository, upload.digest, *upload.object, draft));
+    HANSA_RETURN_IF_ERROR(compare_tick(planning, draft));
+    HANSA_RETURN_IF_ERROR(guard_object(planning, upload.repository, upload.digest, *upload.object, draft));
   } else {
     HANSA_TRY(record.on, count_receipts(planning, upload.receipts, draft));
   }
@@ -44,7 +44,7 @@ Result<Plan> plan_link(const Planning& planning, const LinkUpload& upload) {
     if (existing && !existing->record.gone) return Plan{};
   }
   draft.same(key, mod).put(key, encode(record));
-  HANSA_CHECK(create_repository_if_absent(planning, upload.repository, draft));
+  HANSA_RETURN_IF_ERROR(create_repository_if_absent(planning, upload.repository, draft));
   return std::move(draft).plan();
 }
 
@@ -70,7 +70,7 @@ Result<Plan> plan_mount(const Planning& planning, const Mount& mount) {
   HANSA_TRY(const auto source, planning.view.blob(mount.from, mount.digest));
   if (!source) return no_blob(mount.from, mount.digest);
   Draft draft(planning.operation);
-  HANSA_CHECK(compare_tick(planning, draft));
+  HANSA_RETURN_IF_ERROR(compare_tick(planning, draft));
   const std::string key = keys::link(mount.repository, mount.digest);
   // The link or manifest that makes the blob present in the source must be unchanged at commit time.
   if (source->linked) {
@@ -90,7 +90,7 @@ Result<Plan> plan_mount(const Planning& planning, const Mount& mount) {
   HANSA_TRY(record.upstream, link_upstream(planning, mount.repository, mount.digest, mount.upstream));
   HANSA_TRY(const Revision mod, planning.view.mod_of(key));
   draft.same(key, mod).put(key, encode(record));
-  HANSA_CHECK(create_repository_if_absent(planning, mount.repository, draft));
+  HANSA_RETURN_IF_ERROR(create_repository_if_absent(planning, mount.repository, draft));
   return std::move(draft).plan();
 }
 
@@ -110,7 +110,7 @@ Result<Plan> plan_renew_blob(const Planning& planning, const oci::RepositoryName
   HANSA_TRY(const std::uint64_t age, planning.view.age(link->mod));
   if (age < renew_age) return Plan{};
   Draft draft(planning.operation);
-  HANSA_CHECK(compare_tick(planning, draft));
+  HANSA_RETURN_IF_ERROR(compare_tick(planning, draft));
   link->record.operation = planning.operation;
   const std::string key = keys::link(name, digest);
   draft.same(key, link->mod).put(key, encode(link->record));
@@ -128,7 +128,7 @@ Result<Plan> plan_renew_manifest(const Planning& planning, const oci::Repository
   HANSA_TRY(const std::uint64_t age, planning.view.age(manifest->mod));
   if (age < renew_age) return Plan{};
   Draft draft(planning.operation);
-  HANSA_CHECK(compare_tick(planning, draft));
+  HANSA_RETURN_IF_ERROR(compare_tick(planning, draft));
   manifest->record.operation = planning.operation;
   HANSA_TRY(const bool retained, planning.view.is_manifest_retained(name, digest));
   if (manifest->record.alone && !retained) {
@@ -262,7 +262,7 @@ Result<void> draft_tag(const Planning& planning, const ManifestPut& put, const s
   if (put.if_match && (digest == nullptr || *digest != *put.if_match)) {
     return not_as_expected("tag " + tag.text() + " does not point to " + put.if_match->text());
   }
-  if (put.may_put_tag) HANSA_CHECK(put.may_put_tag(tag, digest));
+  if (put.may_put_tag) HANSA_RETURN_IF_ERROR(put.may_put_tag(tag, digest));
   const std::string key = keys::tag(put.repository, tag);
   HANSA_TRY(const Revision mod, planning.view.mod_of(key));  // An invisible tag also has a record.
   TagRecord record;
@@ -296,24 +296,24 @@ Result<Plan> plan_put_manifest(const Planning& planning, const ManifestPut& put)
   }
   const std::string key = keys::manifest(put.repository, put.digest);
   HANSA_TRY(const Revision mod, planning.view.mod_of(key));
-  if (put.may_put_manifest) HANSA_CHECK(put.may_put_manifest(mod != 0));
+  if (put.may_put_manifest) HANSA_RETURN_IF_ERROR(put.may_put_manifest(mod != 0));
   if (tags.empty() && put.if_none_match && mod != 0) return not_as_expected("the manifest exists already");
   if (tags.empty() && put.if_match && (mod == 0 || *put.if_match != put.digest)) {
     return not_as_expected("the manifest is not " + put.if_match->text());
   }
-  HANSA_CHECK(put.from_history && mod == 0 ? require_kept(planning, put) : check_references(planning, put));
-  if (mod == 0) HANSA_CHECK(check_kept_media_type(planning, put));
+  HANSA_RETURN_IF_ERROR(put.from_history && mod == 0 ? require_kept(planning, put) : check_references(planning, put));
+  if (mod == 0) HANSA_RETURN_IF_ERROR(check_kept_media_type(planning, put));
   // A manifest that was imported with wrong sizes can still get more tags.
-  if (put.check_sizes && mod == 0) HANSA_CHECK(check_sizes(planning, put));
+  if (put.check_sizes && mod == 0) HANSA_RETURN_IF_ERROR(check_sizes(planning, put));
 
   Draft draft(planning.operation);
   if (put.object) {
-    HANSA_CHECK(compare_tick(planning, draft));
-    HANSA_CHECK(guard_object(planning, put.repository, put.digest, *put.object, draft));
+    HANSA_RETURN_IF_ERROR(compare_tick(planning, draft));
+    HANSA_RETURN_IF_ERROR(guard_object(planning, put.repository, put.digest, *put.object, draft));
   } else {
-    HANSA_CHECK(count_receipts(planning, put.receipts, draft));
+    HANSA_RETURN_IF_ERROR(count_receipts(planning, put.receipts, draft));
   }
-  HANSA_CHECK(add_push_guards(planning, put.repository, draft));
+  HANSA_RETURN_IF_ERROR(add_push_guards(planning, put.repository, draft));
   ManifestRecord record = record_for_push(planning, put);
   record.operation = planning.operation;
   if (record.subject) {
@@ -332,9 +332,9 @@ Result<Plan> plan_put_manifest(const Planning& planning, const ManifestPut& put)
   record.pushed_ms = wall_ms(planning);
   record.pushed_by = put.user;
   record.upstream = put.upstream;
-  if (put.from_history && !record.subject) HANSA_CHECK(keep_former_push(planning.view, put, record));
+  if (put.from_history && !record.subject) HANSA_RETURN_IF_ERROR(keep_former_push(planning.view, put, record));
   draft.same(key, mod).put(key, encode(record));
-  for (const oci::Tag& tag : tags) HANSA_CHECK(draft_tag(planning, put, record.media_type, tag, draft));
+  for (const oci::Tag& tag : tags) HANSA_RETURN_IF_ERROR(draft_tag(planning, put, record.media_type, tag, draft));
 
   Plan plan = std::move(draft).plan(put.from_history ? cause::restore : cause::push);
   plan.author.user = put.user;

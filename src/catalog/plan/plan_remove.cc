@@ -66,7 +66,7 @@ Result<Plan> plan_delete_tag(const Planning& planning, const oci::RepositoryName
                       "tag " + tag.text() + " does not point to " + if_match->text());
   }
   Draft draft(planning.operation);
-  HANSA_CHECK(draft_tag_removal(planning, name, tag, current->mod, draft));
+  HANSA_RETURN_IF_ERROR(draft_tag_removal(planning, name, tag, current->mod, draft));
   return std::move(draft).plan(cause::deletion);
 }
 
@@ -77,7 +77,7 @@ Result<Plan> plan_delete_manifest(const Planning& planning, const oci::Repositor
     return make_error(ErrorCode::not_found, Subject::manifest,
                       "manifest " + digest.text() + " is not in repository " + name.text());
   }
-  HANSA_CHECK(require_parents_loaded(planning, name, digest, true));
+  HANSA_RETURN_IF_ERROR(require_parents_loaded(planning, name, digest, true));
   HANSA_TRY(const bool child, planning.view.is_child(name, digest));
   if (child) {
     return make_error(
@@ -85,14 +85,14 @@ Result<Plan> plan_delete_manifest(const Planning& planning, const oci::Repositor
         "manifest " + digest.text() + " is part of an index in repository " + name.text() + "; delete the index first");
   }
   Draft draft(planning.operation);
-  HANSA_CHECK(add_delete_guards(planning, name, draft));
-  HANSA_CHECK(draft_tombstone(planning, name, digest, *std::move(manifest), false, draft));
+  HANSA_RETURN_IF_ERROR(add_delete_guards(planning, name, draft));
+  HANSA_RETURN_IF_ERROR(draft_tombstone(planning, name, digest, *std::move(manifest), false, draft));
   HANSA_TRY(const auto tags, planning.view.tags_of(name, digest, max_tags_per_commit));
   for (const oci::Tag& tag : tags) {
     // The remaining tags become invisible now and are swept later.
     if (draft.writes() + writes_per_tag > most_removals) break;
     HANSA_TRY(const Revision mod, planning.view.mod_of(keys::tag(name, tag)));
-    HANSA_CHECK(draft_tag_removal(planning, name, tag, mod, draft));
+    HANSA_RETURN_IF_ERROR(draft_tag_removal(planning, name, tag, mod, draft));
   }
   return std::move(draft).plan(cause::deletion);
 }
@@ -103,7 +103,7 @@ Result<Plan> plan_delete_blob(const Planning& planning, const oci::RepositoryNam
     return make_error(ErrorCode::not_found, Subject::blob,
                       "blob " + digest.text() + " is not in repository " + name.text());
   }
-  HANSA_CHECK(require_parents_loaded(planning, name, digest, false));
+  HANSA_RETURN_IF_ERROR(require_parents_loaded(planning, name, digest, false));
   if (blob->referenced || blob->manifest) {
     return make_error(ErrorCode::referenced, Subject::blob,
                       "blob " + digest.text() + " is needed by a manifest in repository " + name.text() +
@@ -111,7 +111,7 @@ Result<Plan> plan_delete_blob(const Planning& planning, const oci::RepositoryNam
   }
   HANSA_TRY(const auto link, planning.view.link(name, digest));
   Draft draft(planning.operation);
-  if (!mutant(Mutant::blob_delete_unguarded)) HANSA_CHECK(add_delete_guards(planning, name, draft));
+  if (!mutant(Mutant::blob_delete_unguarded)) HANSA_RETURN_IF_ERROR(add_delete_guards(planning, name, draft));
   LinkRecord record;
   if (link) record = link->record;
   record.operation = planning.operation;
@@ -171,7 +171,7 @@ Result<Plan> plan_sweep(const Planning& planning, const oci::RepositoryName& nam
                         const SweepRules& rules, const std::optional<TaskLeadership>& task) {
   Draft draft(planning.operation);
   if (task) draft.same_create(task->key, task->create);
-  HANSA_CHECK(add_delete_guards(planning, name, draft));
+  HANSA_RETURN_IF_ERROR(add_delete_guards(planning, name, draft));
   const std::size_t guard_writes = draft.writes();
   std::vector<const SweepItem*> taken;
   for (const SweepItem& item : items) {
@@ -190,7 +190,7 @@ Result<Plan> plan_sweep(const Planning& planning, const oci::RepositoryName& nam
     // retry.
     std::optional<Draft> without;
     if (draft.bytes() > sweep_bytes / 2) without = draft;
-    HANSA_CHECK(draft_sweep(planning, name, item, draft));
+    HANSA_RETURN_IF_ERROR(draft_sweep(planning, name, item, draft));
     if (without && draft.bytes() > sweep_bytes) {
       draft = *std::move(without);
       break;

@@ -49,7 +49,7 @@ Result<Plan> plan_expire(const Planning& planning, const oci::RepositoryName& na
   if (task) draft.same_create(task->key, task->create);
   // Each tag takes two writes.
   for (std::size_t i = 0; i < tags.size() && i < max_sweep_records / 2; ++i) {
-    HANSA_CHECK(draft_expiry(planning, name, tags[i], draft));
+    HANSA_RETURN_IF_ERROR(draft_expiry(planning, name, tags[i], draft));
   }
   if (draft.writes() == 0) return Plan{};
   return std::move(draft).plan(cause::retention);
@@ -66,11 +66,11 @@ Result<Plan> plan_restore_manifest(const Planning& planning, const oci::Reposito
                       "manifest " + digest.text() + " was not garbage collected from repository " + name.text() +
                           " recently enough to be restored");
   }
-  HANSA_CHECK(require_loaded(planning, name));
+  HANSA_RETURN_IF_ERROR(require_loaded(planning, name));
   HANSA_TRY(const auto lacking, planning.view.first_missing_reference(name, digest));
   if (lacking) return missing(name, "manifest " + digest.text(), *lacking);
   Draft draft(planning.operation);
-  HANSA_CHECK(add_push_guards(planning, name, draft));
+  HANSA_RETURN_IF_ERROR(add_push_guards(planning, name, draft));
   ManifestRecord record = std::move(tombstone->record.manifest);
   record.operation = planning.operation;
   // Keep the tombstone. It protects the blobs until this commit applies, and is swept by age later.
@@ -95,7 +95,7 @@ Result<Plan> plan_restore_tag(const Planning& planning, const oci::RepositoryNam
   }
   record.operation = planning.operation;
   Draft draft(planning.operation);
-  HANSA_CHECK(add_push_guards(planning, name, draft));
+  HANSA_RETURN_IF_ERROR(add_push_guards(planning, name, draft));
   const std::string key = keys::tag(name, tag);
   const std::string expired_key = keys::expired(name, tag);
   HANSA_TRY(const Revision mod, planning.view.mod_of(key));

@@ -75,7 +75,7 @@ Result<PullEditor> PullEditor::open(const Planning& planning, const oci::Reposit
   editor.has_pages_ = format >= pull_pages_format;
   if (editor.has_pages_) {
     for (const auto& [reference, count] : std::exchange(editor.stats_.record.entries, {})) {
-      HANSA_CHECK(editor.add_to_page(pull_id(reference), count));
+      HANSA_RETURN_IF_ERROR(editor.add_to_page(pull_id(reference), count));
     }
   }
   editor.bytes_ += bytes_of_pulls(editor.stats_.record.entries);
@@ -172,7 +172,7 @@ Result<void> PullEditor::finish(Draft& draft) && {
       put_split(key, std::move(page.record), draft);
     }
   }
-  HANSA_CHECK(trim_statistics(planning_.view, name_, stats_.record));
+  HANSA_RETURN_IF_ERROR(trim_statistics(planning_.view, name_, stats_.record));
   stats_.record.operation = planning_.operation;
   draft.same(keys::stats(name_), stats_.mod).put(keys::stats(name_), encode(stats_.record));
   return {};

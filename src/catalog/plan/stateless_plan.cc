@@ -67,9 +67,9 @@ Result<Plan> plan_bucket_bootstrap(const Planning& planning, BucketClusterRecord
 Result<Plan> plan_register(const Planning& planning, std::string_view id, NodeRecord node, meta::LeaseId lease,
                            SameAddress same_address) {
   Draft draft(planning.operation);
-  HANSA_CHECK(require_format(planning, node, draft));
+  HANSA_RETURN_IF_ERROR(require_format(planning, node, draft));
   HANSA_TRY(const auto members, planning.view.nodes());
-  HANSA_CHECK(check_node_limit(members.size()));
+  HANSA_RETURN_IF_ERROR(check_node_limit(members.size()));
   std::size_t replaced = 0;
   for (const Member& other : members) {
     if (other.id == id) continue;
@@ -79,7 +79,7 @@ Result<Plan> plan_register(const Planning& planning, std::string_view id, NodeRe
       remove_registration(draft, other.id, other.mod);
       ++replaced;
     } else {
-      HANSA_CHECK(check_same_secret_file(node, other));
+      HANSA_RETURN_IF_ERROR(check_same_secret_file(node, other));
     }
   }
   // The guard orders concurrent registrations, so that each one is checked against the others.

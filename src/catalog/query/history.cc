@@ -78,7 +78,7 @@ Result<bool> History::keeps_tombstone(std::int64_t repo, std::int64_t digest) {
                                             digest, repo));
   if (possible == 0) return false;
   HANSA_TRY(auto find, view_.read_->connection().prepare("SELECT name, unloaded FROM catalog_repo WHERE id=?1"));
-  HANSA_CHECK(find.bind(1, repo).step());
+  HANSA_RETURN_IF_ERROR(find.bind(1, repo).step());
   HANSA_TRY(const auto name, oci::RepositoryName::parse(find.column_text(0)));
   std::vector<Id> reached{digest};
   for (std::size_t i = 0; i < reached.size(); ++i) {

@@ -94,7 +94,7 @@ Result<void> Holds::count_manifest(const oci::RepositoryName& name, const oci::D
                                    CountedContent& counted) {
   HANSA_TRY(const Id repo, view_.repo_id(name));
   HANSA_TRY(const Id id, view_.digest_id(digest));
-  HANSA_CHECK(count_once(repo, id, counted));
+  HANSA_RETURN_IF_ERROR(count_once(repo, id, counted));
   return {};
 }
 

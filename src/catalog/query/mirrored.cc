@@ -57,8 +57,8 @@ Result<MirroredPage> list_mirrored(Snapshot& view, const oci::RepositoryName& na
     manifest.stored_ms = record.pushed_ms;
     manifest.mod = row.mod;
     manifest.subject = record.subject;
-    HANSA_CHECK(add_tags(view, name, manifest));
-    HANSA_CHECK(add_references(view, name, record, manifest));
+    HANSA_RETURN_IF_ERROR(add_tags(view, name, manifest));
+    HANSA_RETURN_IF_ERROR(add_references(view, name, record, manifest));
     page.manifests.push_back(std::move(manifest));
   }
   return page;
@@ -90,7 +90,7 @@ Result<MirroredLinks::Page> MirroredLinks::unattached(const oci::RepositoryName&
 Result<bool> has_pushed_tag(Snapshot& view, const oci::RepositoryName& name, const oci::Digest& digest) {
   MirroredManifest manifest;
   manifest.digest = digest;
-  HANSA_CHECK(add_tags(view, name, manifest));
+  HANSA_RETURN_IF_ERROR(add_tags(view, name, manifest));
   return manifest.has_pushed_tag;
 }
 

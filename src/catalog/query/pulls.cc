@@ -11,7 +11,7 @@ Result<void> for_each_pull_record(Snapshot& view, std::string_view prefix,
   constexpr std::size_t rows_per_read = 64;
   for (std::string after;;) {
     HANSA_TRY(const auto rows, view.range(prefix, after, rows_per_read));
-    for (const meta::KeyValue& row : rows) HANSA_CHECK(visit(row.value));
+    for (const meta::KeyValue& row : rows) HANSA_RETURN_IF_ERROR(visit(row.value));
     if (rows.size() < rows_per_read) return {};
     after = rows.back().key;
   }
@@ -28,7 +28,7 @@ Result<PullCounts> folded_pulls(Snapshot& view, const oci::RepositoryName& name)
     merge_pulls(pulls, page.entries);
     return {};
   };
-  HANSA_CHECK(for_each_pull_record(view, pull_pages_of(name), add_page));
+  HANSA_RETURN_IF_ERROR(for_each_pull_record(view, pull_pages_of(name), add_page));
   return pulls;
 }
 
@@ -42,7 +42,7 @@ Result<PullCounts> committed_pulls(Snapshot& view, const oci::RepositoryName& na
     if (found != batch.repositories.end()) merge_pulls(pulls, found->second);
     return {};
   };
-  HANSA_CHECK(for_each_pull_record(view, "pulls/", add_batch));
+  HANSA_RETURN_IF_ERROR(for_each_pull_record(view, "pulls/", add_batch));
   return pulls;
 }
 

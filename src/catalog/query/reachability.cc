@@ -42,7 +42,7 @@ class Reachability::SizeWalk {
       : view_(view), name_(name), repo_(repo), push_(push) {}
 
   Result<std::uint64_t> run(const TagFilter& counts) {
-    HANSA_CHECK(reach_tags(counts));
+    HANSA_RETURN_IF_ERROR(reach_tags(counts));
     Id pushed = 0;
     if (push_ != nullptr) {
       HANSA_TRY(pushed, id_of(push_->digest));
@@ -51,7 +51,7 @@ class Reachability::SizeWalk {
     while (!pending_.empty()) {
       const Id manifest = pending_.back();
       pending_.pop_back();
-      HANSA_CHECK(manifest == pushed ? visit_pushed(manifest) : visit_stored(manifest));
+      HANSA_RETURN_IF_ERROR(manifest == pushed ? visit_pushed(manifest) : visit_stored(manifest));
     }
     // An imported manifest can declare any size.
     std::uint64_t total = 0;
@@ -110,7 +110,7 @@ class Reachability::SizeWalk {
     add_size(manifest, push_->manifest.size);
     for (const ReferenceItem& item : references_of(push_->manifest)) {
       HANSA_TRY(const Id digest, id_of(item.descriptor.digest));
-      HANSA_CHECK(add_reference(digest, item.kind, item.descriptor.size));
+      HANSA_RETURN_IF_ERROR(add_reference(digest, item.kind, item.descriptor.size));
     }
     return {};
   }
@@ -133,8 +133,9 @@ class Reachability::SizeWalk {
     while (true) {
       HANSA_TRY(const bool row, references.step());
       if (!row) return {};
-      HANSA_CHECK(add_reference(references.column_int(0), static_cast<ReferenceKind>(references.column_int(1)),
-                                unsigned_of(references.column_int(2))));
+      HANSA_RETURN_IF_ERROR(add_reference(references.column_int(0),
+                                          static_cast<ReferenceKind>(references.column_int(1)),
+                                          unsigned_of(references.column_int(2))));
     }
   }
 
@@ -245,7 +246,7 @@ Result<std::uint64_t> Reachability::repositories_with_manifests() {
   HANSA_TRY(auto count, view_.read_->connection().prepare(
                             "SELECT count(*) FROM catalog_repo WHERE manifests>mirrored AND name<>?1"));
   count.bind(1, internal_repository_name);
-  HANSA_CHECK(count.step());
+  HANSA_RETURN_IF_ERROR(count.step());
   return unsigned_of(count.column_int(0));
 }
 

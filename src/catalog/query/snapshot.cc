@@ -73,7 +73,7 @@ Result<std::optional<Stored<LinkRecord>>> Snapshot::link(const oci::RepositoryNa
 
 // Returns a pointer because sweeps call this for every row and the tick history is expensive to copy.
 Result<const Stored<TickRecord>*> Snapshot::gc_clock() {
-  if (!tick_) HANSA_CHECK(tick());
+  if (!tick_) HANSA_RETURN_IF_ERROR(tick());
   if (!tick_)
     return make_error(ErrorCode::unavailable, "the catalog has no GC clock yet because bootstrap has not finished");
   return &*tick_;

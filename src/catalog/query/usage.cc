@@ -69,7 +69,7 @@ Result<std::uint64_t> Usage::database_bytes() {
   std::uint64_t bytes = 1;
   for (const std::string_view sql : {"PRAGMA page_count", "PRAGMA page_size"}) {
     HANSA_TRY(auto read, view_.read_->connection().prepare(sql));
-    HANSA_CHECK(read.step());
+    HANSA_RETURN_IF_ERROR(read.step());
     bytes *= unsigned_of(read.column_int(0));
   }
   return bytes;
@@ -99,9 +99,10 @@ Result<std::uint64_t> Usage::added_by(std::string_view name, const oci::Digest& 
     if ((is_stored || uses.stored > 0) && !uses.is_in_image() && counted.emplace(blob, size).second) added += size;
     return {};
   };
-  HANSA_CHECK(add(digest, manifest.size, true));
+  HANSA_RETURN_IF_ERROR(add(digest, manifest.size, true));
   for (const ReferenceItem& item : references_of(manifest)) {
-    HANSA_CHECK(add(item.descriptor.digest, std::min(item.descriptor.size, max_counted_size), is_required(item.kind)));
+    HANSA_RETURN_IF_ERROR(
+        add(item.descriptor.digest, std::min(item.descriptor.size, max_counted_size), is_required(item.kind)));
   }
   return added;
 }

@@ -33,7 +33,7 @@ static_assert(std::to_underlying(EntryKind::keeping) == 2);
 Result<void> count_kept(meta::sqlite::Connection& connection, std::string_view scope, std::int64_t weight) {
   HANSA_TRY(auto add, connection.prepare("INSERT INTO catalog_kept VALUES(?1, ?2), ('', ?2), ('/'||?3||'/', ?2) "
                                          "ON CONFLICT(name) DO UPDATE SET weight=weight+?2"));
-  HANSA_CHECK(add.bind(1, history_group_of(scope)).bind(2, weight).bind(3, scope).run());
+  HANSA_RETURN_IF_ERROR(add.bind(1, history_group_of(scope)).bind(2, weight).bind(3, scope).run());
   if (weight > 0) return {};
   HANSA_TRY(auto remove,
             connection.prepare("DELETE FROM catalog_kept WHERE name IN (?1, '', '/'||?2||'/') AND weight=0"));
@@ -52,10 +52,10 @@ Result<void> remove_entry_rows(meta::sqlite::Connection& connection, std::string
     kept = find.column_int(1);
     names = find.column_text(2);
   }
-  if (kept != 0) HANSA_CHECK(count_kept(connection, scope, -kept));
+  if (kept != 0) HANSA_RETURN_IF_ERROR(count_kept(connection, scope, -kept));
   for (const auto name : std::views::split(names, ' ')) {
     HANSA_TRY(auto remove, connection.prepare("DELETE FROM catalog_change WHERE scope=?1 AND name=?2 AND key=?3"));
-    HANSA_CHECK(remove.bind(1, scope).bind(2, std::string_view(name)).bind(3, key).run());
+    HANSA_RETURN_IF_ERROR(remove.bind(1, scope).bind(2, std::string_view(name)).bind(3, key).run());
   }
   HANSA_TRY(auto remove, connection.prepare("DELETE FROM catalog_activity WHERE key=?1"));
   return remove.bind(1, key).run();
@@ -71,10 +71,10 @@ Result<std::int64_t> insert_change_rows(meta::sqlite::Connection& connection, st
     row.bind(1, record.scope).bind(2, name).bind(3, key).bind(4, from);
     return row.bind(5, std::int64_t{change.keeps}).bind(6, record.time_ms).run();
   };
-  for (const oci::Tag& tag : change.tags) HANSA_CHECK(insert(tag.text()));
+  for (const oci::Tag& tag : change.tags) HANSA_RETURN_IF_ERROR(insert(tag.text()));
   if (!change.deletes_manifest && !change.tags.empty()) return std::ssize(change.tags);
   const std::string to = change.to ? change.to->text() : "";
-  HANSA_CHECK(insert(std::string(deleted_manifest_mark) + (change.deletes_manifest ? from : to)));
+  HANSA_RETURN_IF_ERROR(insert(std::string(deleted_manifest_mark) + (change.deletes_manifest ? from : to)));
   return std::ssize(change.tags) + 1;
 }
 
@@ -86,7 +86,7 @@ Result<void> create_activity_tables(meta::sqlite::Connection& connection) {
 
 Result<void> apply_activity(meta::sqlite::Connection& connection, const meta::Change& change) {
   const std::string& key = change.now.key;
-  HANSA_CHECK(remove_entry_rows(connection, key));
+  HANSA_RETURN_IF_ERROR(remove_entry_rows(connection, key));
   if (change.deleted) return {};
   // An unreadable entry still gets a row, so that it is dropped when it is old.
   const ActivityRecord record = decode_activity(change.now.value).value_or(ActivityRecord{});
@@ -103,7 +103,7 @@ Result<void> apply_activity(meta::sqlite::Connection& connection, const meta::Ch
   const EntryKind kind = keeps                    ? EntryKind::keeping
                          : record.changes.empty() ? EntryKind::administrative
                                                   : EntryKind::tags;
-  if (keeps) HANSA_CHECK(count_kept(connection, record.scope, weight));
+  if (keeps) HANSA_RETURN_IF_ERROR(count_kept(connection, record.scope, weight));
   HANSA_TRY(auto insert,
             connection.prepare("INSERT INTO catalog_activity VALUES(?1, ?2, ?3, ?4, ?5, ?6, ?7, ?8, ?9, ?10)"));
   insert.bind(1, key).bind(2, record.scope).bind(3, std::int64_t{std::to_underlying(kind)});

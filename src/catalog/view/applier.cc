@@ -47,8 +47,8 @@ Result<void> Applier::skip_unreadable(std::int64_t repository) {
 
 Result<void> Applier::change(const meta::Change& change) {
   if (change.now.key.starts_with(activity_prefix)) {
-    HANSA_CHECK(usage_.note_holds(change.now.key));
-    HANSA_CHECK(apply_activity(connection_, change));
+    HANSA_RETURN_IF_ERROR(usage_.note_holds(change.now.key));
+    HANSA_RETURN_IF_ERROR(apply_activity(connection_, change));
     return usage_.note_holds(change.now.key);
   }
   const KeyParts parts = split_key(change.now.key);
@@ -73,9 +73,9 @@ Result<void> Applier::change(const meta::Change& change) {
 }
 
 Result<void> Applier::finish() {
-  HANSA_CHECK(usage_.finish());
-  for (const auto& [repository, delta] : deltas_) HANSA_CHECK(flush(repository, delta));
-  for (const std::int64_t digest : maybe_free_) HANSA_CHECK(release(digest));
+  HANSA_RETURN_IF_ERROR(usage_.finish());
+  for (const auto& [repository, delta] : deltas_) HANSA_RETURN_IF_ERROR(flush(repository, delta));
+  for (const std::int64_t digest : maybe_free_) HANSA_RETURN_IF_ERROR(release(digest));
   return {};
 }
 
@@ -94,7 +94,7 @@ Result<void> Applier::manifest(const meta::Change& change, std::int64_t reposito
   const Origin origin = !record.upstream.empty()            ? Origin::mirrored
                         : record.pushed_by == adoption_user ? Origin::imported
                                                             : Origin::pushed;
-  HANSA_CHECK(update.bind(6, static_cast<std::int64_t>(origin)).run());
+  HANSA_RETURN_IF_ERROR(update.bind(6, static_cast<std::int64_t>(origin)).run());
   usage_.note_parent(parent.id);
   deltas_[repository].count(origin, 1);
   if (parent.manifest_create != 0) deltas_[repository].count(parent.origin, -1);
@@ -108,7 +108,7 @@ Result<void> Applier::manifest_removed(std::int64_t repository, const oci::Diges
   if (parent.id == 0 || parent.manifest_create == 0) return {};
   deltas_[repository].count(parent.origin, -1);
   parent.manifest_create = 0;
-  if (parent.subject != 0) HANSA_CHECK(drop_referrer(repository, parent.subject, digest));
+  if (parent.subject != 0) HANSA_RETURN_IF_ERROR(drop_referrer(repository, parent.subject, digest));
   // The tombstone's key sorts first and was already applied, so this never drops references that are still needed.
   if (parent.tombstone_mod == 0) return drop_parent(repository, id, parent);
   usage_.note_parent(parent.id);
@@ -140,7 +140,7 @@ Result<void> Applier::tombstone(const meta::Change& change, std::int64_t reposit
     state = record.state;
     if (parent.manifest_create == 0 && !record.manifest.upstream.empty()) {  // This view may never have seen it.
       HANSA_TRY(auto origin, connection_.prepare("UPDATE catalog_holder SET origin=?2 WHERE id=?1"));
-      HANSA_CHECK(origin.bind(1, parent.id).bind(2, static_cast<std::int64_t>(Origin::mirrored)).run());
+      HANSA_RETURN_IF_ERROR(origin.bind(1, parent.id).bind(2, static_cast<std::int64_t>(Origin::mirrored)).run());
     }
     released = deleted_revision = record.deleted_at(change.now.mod);
     if (record.swept && parent.manifest_create != 0) {
@@ -177,7 +177,7 @@ Result<Applier::ParentRow> Applier::ensure_parent(std::int64_t repository, const
                                                   const std::string& manifest_key, const ManifestRecord& record) {
   HANSA_TRY(const std::int64_t id, intern_digest(digest));
   HANSA_TRY(ParentRow parent, find_parent(repository, id));
-  if (parent.id != 0) HANSA_CHECK(follow_type(repository, digest, record, parent));
+  if (parent.id != 0) HANSA_RETURN_IF_ERROR(follow_type(repository, digest, record, parent));
   if (parent.id != 0 && parent.loaded) return parent;  // The same digest has the same references.
   if (parent.id == 0) {
     if (record.subject) {
@@ -191,7 +191,7 @@ Result<Applier::ParentRow> Applier::ensure_parent(std::int64_t repository, const
     insert.bind(1, repository).bind(2, id).bind(3, parent.subject);
     insert.bind(4, std::int64_t{record.kind == oci::ManifestKind::index}).bind(5, media);
     insert.bind(6, signed_of(record.size));
-    HANSA_CHECK(insert.run());
+    HANSA_RETURN_IF_ERROR(insert.run());
     parent.id = connection_.last_insert_id();
     parent.loaded = false;
     deltas_[repository].unloaded += 1;
@@ -212,9 +212,9 @@ Result<void> Applier::follow_type(std::int64_t repository, const oci::Digest& di
   const bool listed = parent.manifest_create != 0;
   if (parent.subject != 0) {
     maybe_free_.insert(parent.subject);
-    if (listed) HANSA_CHECK(drop_referrer(repository, parent.subject, digest));
+    if (listed) HANSA_RETURN_IF_ERROR(drop_referrer(repository, parent.subject, digest));
   }
-  if (listed && subject != 0) HANSA_CHECK(put_referrer(repository, subject, digest, record.artifact_type));
+  if (listed && subject != 0) HANSA_RETURN_IF_ERROR(put_referrer(repository, subject, digest, record.artifact_type));
   parent.media = media;
   parent.subject = subject;
   HANSA_TRY(auto update,
@@ -233,13 +233,13 @@ Result<bool> Applier::load(std::int64_t repository, std::int64_t parent, const s
     from_body = references_of(*manifest);
   }
   for (const ReferenceItem& item : record.details_in_body ? from_body : record.references) {
-    HANSA_CHECK(insert_reference(repository, parent, item));
+    HANSA_RETURN_IF_ERROR(insert_reference(repository, parent, item));
   }
   HANSA_TRY(auto update, connection_.prepare("UPDATE catalog_holder SET loaded=1 WHERE id=?1"));
   update.bind(1, parent);
-  HANSA_CHECK(update.run());
+  HANSA_RETURN_IF_ERROR(update.run());
   deltas_[repository].unloaded -= 1;
-  if (record.details_in_body) HANSA_CHECK(usage_.note_dependents(parent));  // It may have marks already.
+  if (record.details_in_body) HANSA_RETURN_IF_ERROR(usage_.note_dependents(parent));  // It may have marks already.
   return true;
 }
 
@@ -255,7 +255,7 @@ Result<void> Applier::insert_reference(std::int64_t repository, std::int64_t par
 }
 
 Result<void> Applier::drop_parent(std::int64_t repository, std::int64_t digest, const ParentRow& parent) {
-  HANSA_CHECK(usage_.remove_parent(parent.id));
+  HANSA_RETURN_IF_ERROR(usage_.remove_parent(parent.id));
   {
     HANSA_TRY(auto referenced, connection_.prepare("SELECT digest FROM catalog_ref WHERE holder=?1"));
     referenced.bind(1, parent.id);
@@ -270,7 +270,7 @@ Result<void> Applier::drop_parent(std::int64_t repository, std::int64_t digest, 
   if (!parent.loaded) deltas_[repository].unloaded -= 1;
   HANSA_TRY(auto references, connection_.prepare("DELETE FROM catalog_ref WHERE holder=?1"));
   references.bind(1, parent.id);
-  HANSA_CHECK(references.run());
+  HANSA_RETURN_IF_ERROR(references.run());
   HANSA_TRY(auto row, connection_.prepare("DELETE FROM catalog_holder WHERE id=?1"));
   row.bind(1, parent.id);
   return row.run();
@@ -311,7 +311,7 @@ Result<void> Applier::tag(const meta::Change& change, std::int64_t repository, s
     deltas_[repository].tags -= 1;
     HANSA_TRY(auto remove, connection_.prepare("DELETE FROM catalog_tag WHERE repo=?1 AND name=?2"));
     remove.bind(1, repository).bind(2, name);
-    HANSA_CHECK(remove.run());
+    HANSA_RETURN_IF_ERROR(remove.run());
     return tag_lost(repository, old_digest, old_mod);
   }
   const auto record = decode_tag(change.now.value);
@@ -321,15 +321,15 @@ Result<void> Applier::tag(const meta::Change& change, std::int64_t repository, s
   HANSA_TRY(auto put, connection_.prepare("INSERT OR REPLACE INTO catalog_tag(repo, name, digest, mod) "
                                           "VALUES(?1, ?2, ?3, ?4)"));
   put.bind(1, repository).bind(2, name).bind(3, digest).bind(4, signed_of(change.now.mod));
-  HANSA_CHECK(put.run());
-  HANSA_CHECK(usage_.note_parent(repository, digest));
+  HANSA_RETURN_IF_ERROR(put.run());
+  HANSA_RETURN_IF_ERROR(usage_.note_parent(repository, digest));
   if (old_digest == 0 || old_digest == digest) return {};
   return tag_lost(repository, old_digest, old_mod);
 }
 
 // Restarts the manifest's age if the tag that it lost was visible (H6).
 Result<void> Applier::tag_lost(std::int64_t repository, std::int64_t digest, Revision tag_mod) {
-  HANSA_CHECK(usage_.note_parent(repository, digest));
+  HANSA_RETURN_IF_ERROR(usage_.note_parent(repository, digest));
   maybe_free_.insert(digest);
   HANSA_TRY(auto update, connection_.prepare("UPDATE catalog_holder SET lost=?4 WHERE digest=?1 AND repo=?2 AND "
                                              "manifest_create>0 AND manifest_create<=?3"));
@@ -344,7 +344,7 @@ Result<void> Applier::link(const meta::Change& change, std::int64_t repository, 
     HANSA_TRY(auto find, connection_.prepare("SELECT gone FROM catalog_link WHERE digest=?1 AND repo=?2"));
     find.bind(1, id).bind(2, repository);
     HANSA_TRY(const bool found, find.step());
-    if (found) HANSA_CHECK(usage_.count_link(repository, id, -1));
+    if (found) HANSA_RETURN_IF_ERROR(usage_.count_link(repository, id, -1));
     counted = found && find.column_int(0) == 0;
   }
   if (counted) deltas_[repository].links -= 1;
@@ -361,7 +361,7 @@ Result<void> Applier::link(const meta::Change& change, std::int64_t repository, 
             connection_.prepare("INSERT OR REPLACE INTO catalog_link(digest, repo, mod, size, gone, mirrored) "
                                 "VALUES(?1, ?2, ?3, ?4, ?5, ?6)"));
   put.bind(1, id).bind(2, repository).bind(3, signed_of(change.now.mod)).bind(4, signed_of(record.size));
-  HANSA_CHECK(put.bind(5, std::int64_t{record.gone}).bind(6, std::int64_t{!record.upstream.empty()}).run());
+  HANSA_RETURN_IF_ERROR(put.bind(5, std::int64_t{record.gone}).bind(6, std::int64_t{!record.upstream.empty()}).run());
   return usage_.count_link(repository, id, 1);
 }
 
@@ -381,7 +381,7 @@ Result<std::int64_t> Applier::intern_repo(std::string_view name) {
               connection_.prepare("INSERT INTO catalog_repo(name, manifests, tags, links, graves, unloaded, "
                                   "touched) VALUES(?1, 0, 0, 0, 0, 0, 0)"));
     insert.bind(1, name);
-    HANSA_CHECK(insert.run());
+    HANSA_RETURN_IF_ERROR(insert.run());
     id = connection_.last_insert_id();
   }
   last_repo_ = name;
@@ -403,7 +403,7 @@ Result<std::int64_t> Applier::intern_digest(const oci::Digest& digest) {
   const std::string blob = digest_blob(digest);
   HANSA_TRY(auto insert, connection_.prepare("INSERT INTO catalog_digest(name) VALUES(?1)"));
   insert.bind(1, as_bytes(blob));
-  HANSA_CHECK(insert.run());
+  HANSA_RETURN_IF_ERROR(insert.run());
   return connection_.last_insert_id();
 }
 
@@ -416,7 +416,7 @@ Result<std::int64_t> Applier::intern_media(std::string_view name) {
   }
   HANSA_TRY(auto insert, connection_.prepare("INSERT INTO catalog_media(name) VALUES(?1)"));
   insert.bind(1, name);
-  HANSA_CHECK(insert.run());
+  HANSA_RETURN_IF_ERROR(insert.run());
   return connection_.last_insert_id();
 }
 
@@ -436,7 +436,7 @@ Result<void> Applier::flush(std::int64_t repository, const Delta& delta) {
   update.bind(1, repository).bind(2, delta.manifests).bind(3, delta.tags).bind(4, delta.links);
   update.bind(5, delta.tombstones).bind(6, delta.unloaded).bind(7, signed_of(revision_));
   update.bind(8, delta.mirrored).bind(9, delta.imported);
-  HANSA_CHECK(update.run());
+  HANSA_RETURN_IF_ERROR(update.run());
   HANSA_TRY(auto total, connection_.prepare("UPDATE catalog_total SET repositories=repositories+?1, "
                                             "manifests=manifests+?2, tags=tags+?3, links=links+?4"));
   total.bind(1, std::int64_t{after > 0} - std::int64_t{before > 0}).bind(2, delta.manifests);

@@ -52,8 +52,8 @@ class MarkUpdate {
       : connection_(connection), sql_(sql), visited_(visited) {}
 
   Result<void> run() {
-    for (open_.assign(visited_.begin(), visited_.end()); !open_.empty();) HANSA_CHECK(retract(take()));
-    for (open_.assign(visited_.begin(), visited_.end()); !open_.empty();) HANSA_CHECK(derive(take()));
+    for (open_.assign(visited_.begin(), visited_.end()); !open_.empty();) HANSA_RETURN_IF_ERROR(retract(take()));
+    for (open_.assign(visited_.begin(), visited_.end()); !open_.empty();) HANSA_RETURN_IF_ERROR(derive(take()));
     return {};
   }
 
@@ -119,7 +119,7 @@ Result<std::vector<std::int64_t>> dependents_of(meta::sqlite::Connection& connec
 }
 
 Result<void> update_marks(meta::sqlite::Connection& connection, std::set<std::int64_t>& parents) {
-  HANSA_CHECK(MarkUpdate(connection, tagged_mark, parents).run());
+  HANSA_RETURN_IF_ERROR(MarkUpdate(connection, tagged_mark, parents).run());
   return MarkUpdate(connection, held_mark, parents).run();
 }
 

@@ -67,13 +67,13 @@ Result<void> UsageCounter::note_holds(std::string_view entry_key) {
     const std::string name = digest_blob(*digest);
     HANSA_TRY(auto find, connection_.prepare("SELECT id FROM catalog_digest WHERE name=?1"));
     HANSA_TRY(const bool known, find.bind(1, as_bytes(name)).step());
-    if (known) HANSA_CHECK(note_parent(entry.column_int(0), find.column_int(0)));
+    if (known) HANSA_RETURN_IF_ERROR(note_parent(entry.column_int(0), find.column_int(0)));
   }
   return {};
 }
 
 Result<void> UsageCounter::remove_parent(std::int64_t parent) {
-  HANSA_CHECK(note_dependents(parent));
+  HANSA_RETURN_IF_ERROR(note_dependents(parent));
   return recount(parent, true);
 }
 
@@ -91,12 +91,12 @@ Result<void> UsageCounter::count_link(std::int64_t repo, std::int64_t digest, st
 }
 
 Result<void> UsageCounter::finish() {
-  HANSA_CHECK(update_marks(connection_, parents_));
+  HANSA_RETURN_IF_ERROR(update_marks(connection_, parents_));
   for (const std::int64_t parent : parents_) {
-    HANSA_CHECK(recount(parent, false));
-    if (uses_.size() > max_unwritten_uses) HANSA_CHECK(write_blobs());
+    HANSA_RETURN_IF_ERROR(recount(parent, false));
+    if (uses_.size() > max_unwritten_uses) HANSA_RETURN_IF_ERROR(write_blobs());
   }
-  HANSA_CHECK(write_blobs());
+  HANSA_RETURN_IF_ERROR(write_blobs());
   for (const auto& [usage, change] : spaces_) {
     if (change == SpaceChange{}) continue;
     HANSA_TRY(auto add, connection_.prepare("UPDATE catalog_usage SET unloaded=unloaded+?2, tagged=tagged+?3, "
@@ -104,7 +104,7 @@ Result<void> UsageCounter::finish() {
                                             "waiting=waiting+?7, unattached=unattached+?8 WHERE id=?1"));
     add.bind(1, usage).bind(2, change.unloaded);
     for (int parameter = 3; const std::int64_t bytes : change.bytes) add.bind(parameter++, bytes);
-    HANSA_CHECK(add.run());
+    HANSA_RETURN_IF_ERROR(add.run());
   }
   return {};
 }
@@ -112,13 +112,13 @@ Result<void> UsageCounter::finish() {
 Result<std::int64_t> UsageCounter::usage_of(std::int64_t repo) {
   if (const auto known = usage_of_repo_.find(repo); known != usage_of_repo_.end()) return known->second;
   HANSA_TRY(auto repository, connection_.prepare("SELECT name FROM catalog_repo WHERE id=?1"));
-  HANSA_CHECK(repository.bind(1, repo).step());
+  HANSA_RETURN_IF_ERROR(repository.bind(1, repo).step());
   const std::string name(namespace_of(repository.column_text(0)));
   HANSA_TRY(auto find, connection_.prepare("SELECT id FROM catalog_usage WHERE name=?1"));
   HANSA_TRY(const bool found, find.bind(1, name).step());
   if (found) return usage_of_repo_[repo] = find.column_int(0);
   HANSA_TRY(auto insert, connection_.prepare("INSERT INTO catalog_usage(name) VALUES(?1)"));
-  HANSA_CHECK(insert.bind(1, name).run());
+  HANSA_RETURN_IF_ERROR(insert.bind(1, name).run());
   return usage_of_repo_[repo] = connection_.last_insert_id();
 }
 
@@ -140,8 +140,8 @@ Result<void> UsageCounter::recount(std::int64_t id, bool is_removed) {
                       .size = find.column_int(2),
                       .changes_links = std::min(before, after) < counted_with_references};
   find.reset();
-  HANSA_CHECK(count_parent(parent, before, -1));
-  HANSA_CHECK(count_parent(parent, after, 1));
+  HANSA_RETURN_IF_ERROR(count_parent(parent, before, -1));
+  HANSA_RETURN_IF_ERROR(count_parent(parent, after, 1));
   HANSA_TRY(auto mark, connection_.prepare("UPDATE catalog_holder SET counted=?2 WHERE id=?1"));
   return mark.bind(1, id).bind(2, after).run();
 }
@@ -178,8 +178,8 @@ void UsageCounter::count_use(UsageKey key, BlobUse use, bool proves, std::int64_
 }
 
 Result<void> UsageCounter::write_blobs() {
-  for (const auto& [key, change] : std::exchange(uses_, {})) HANSA_CHECK(write_uses(key, change));
-  for (const auto& [repo, digest] : std::exchange(links_, {})) HANSA_CHECK(write_unattached(repo, digest));
+  for (const auto& [key, change] : std::exchange(uses_, {})) HANSA_RETURN_IF_ERROR(write_uses(key, change));
+  for (const auto& [repo, digest] : std::exchange(links_, {})) HANSA_RETURN_IF_ERROR(write_unattached(repo, digest));
   return {};
 }
 
@@ -210,7 +210,7 @@ Result<void> UsageCounter::write_unattached(std::int64_t repo, std::int64_t dige
                 "(SELECT size FROM catalog_link l WHERE digest=?2 AND repo=?1 AND gone=0 AND mirrored=0 "
                 "AND NOT EXISTS(SELECT 1 FROM catalog_ref r WHERE r.digest=?2 AND r.repo=?1 AND (r.kind<2 OR "
                 "r.size=l.size)) AND NOT EXISTS(SELECT 1 FROM catalog_holder h WHERE h.digest=?2 AND h.repo=?1))"));
-  HANSA_CHECK(sizes.bind(1, repo).bind(2, digest).step());
+  HANSA_RETURN_IF_ERROR(sizes.bind(1, repo).bind(2, digest).step());
   const std::int64_t before = sizes.column_int(0);  // Null reads as 0, so an empty blob has no row.
   const std::int64_t after = sizes.column_int(1);
   sizes.reset();
@@ -218,7 +218,7 @@ Result<void> UsageCounter::write_unattached(std::int64_t repo, std::int64_t dige
   HANSA_TRY(auto row, connection_.prepare(after == 0 ? "DELETE FROM catalog_unattached WHERE repo=?1 AND digest=?2"
                                                      : "INSERT OR REPLACE INTO catalog_unattached VALUES(?1, ?2, ?3)"));
   if (after != 0) row.bind(3, after);
-  HANSA_CHECK(row.bind(1, repo).bind(2, digest).run());
+  HANSA_RETURN_IF_ERROR(row.bind(1, repo).bind(2, digest).run());
   HANSA_TRY(auto sum, connection_.prepare("UPDATE catalog_repo SET unattached=unattached+?2 WHERE id=?1"));
   return sum.bind(1, repo).bind(2, after - before).run();
 }

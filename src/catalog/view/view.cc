@@ -57,8 +57,8 @@ INSERT INTO catalog_total VALUES(0, 0, 0, 0);
 }  // namespace
 
 Result<void> View::create(meta::sqlite::Connection& connection) {
-  HANSA_CHECK(connection.execute(schema));
-  HANSA_CHECK(create_activity_tables(connection));
+  HANSA_RETURN_IF_ERROR(connection.execute(schema));
+  HANSA_RETURN_IF_ERROR(create_activity_tables(connection));
   return connection.execute(usage_schema);
 }
 
@@ -68,7 +68,7 @@ Result<void> View::apply(meta::sqlite::Connection& connection, const meta::Chang
     if (!repository.empty()) changes_.record(repository, changes.revision);
   }
   Applier applier(connection, changes.revision, [this](const std::string& key) { return supplied(key); });
-  for (const meta::Change& change : changes.changes) HANSA_CHECK(applier.change(change));
+  for (const meta::Change& change : changes.changes) HANSA_RETURN_IF_ERROR(applier.change(change));
   return applier.finish();
 }
 

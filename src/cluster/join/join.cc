@@ -74,7 +74,7 @@ Result<JoinResponse> handle_join(const JoinContext& terms, const JoinRequest& re
   };
   const bool discovered =
       !terms.discovery_secret.current.empty() && terms.discovery_secret.verify(check_with).has_value();
-  if (!discovered) HANSA_CHECK(check_with(terms.directory.secret));
+  if (!discovered) HANSA_RETURN_IF_ERROR(check_with(terms.directory.secret));
   if (!is_node_id(request.node)) {
     return make_error(ErrorCode::invalid, Subject::request,
                       "a node id must have 1 to 64 characters from a-z, 0-9 and '-'");
@@ -95,11 +95,11 @@ Result<void> save_join_response(io::Disk& disk, const std::string& root, const J
                           " shows that this machine is in another cluster; move the directory away to join this one");
   }
   const pki::ClusterPaths paths = pki::cluster_paths(root);
-  HANSA_CHECK(disk.make_directories(paths.directory));
-  HANSA_CHECK(pki::replace_file(disk, paths.ca, answer.authority.certificate, io::OpenMode::create));
-  HANSA_CHECK(pki::replace_file(disk, paths.ca_key, answer.authority.key, io::OpenMode::create_private));
-  HANSA_CHECK(pki::replace_file(disk, paths.key, key, io::OpenMode::create_private));
-  HANSA_CHECK(pki::replace_file(disk, paths.certificate, answer.certificate, io::OpenMode::create));
+  HANSA_RETURN_IF_ERROR(disk.make_directories(paths.directory));
+  HANSA_RETURN_IF_ERROR(pki::replace_file(disk, paths.ca, answer.authority.certificate, io::OpenMode::create));
+  HANSA_RETURN_IF_ERROR(pki::replace_file(disk, paths.ca_key, answer.authority.key, io::OpenMode::create_private));
+  HANSA_RETURN_IF_ERROR(pki::replace_file(disk, paths.key, key, io::OpenMode::create_private));
+  HANSA_RETURN_IF_ERROR(pki::replace_file(disk, paths.certificate, answer.certificate, io::OpenMode::create));
   return pki::write_cluster_directory(disk, root, answer.directory);
 }
 

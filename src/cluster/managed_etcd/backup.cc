@@ -144,26 +144,26 @@ io::Task<Result<BackupInfo>> take_backup(io::Disk& disk, io::Clock& clock, Backu
   HANSA_CO_TRY(const auto status, co_await source.maintenance->status(backup_call_deadline));
   info.version = status.version;
   HANSA_CO_TRY(auto opened, disk.open(temporary, io::OpenMode::create_private));
-  HANSA_CO_CHECK(opened->truncate(0));
+  HANSA_CO_RETURN_IF_ERROR(opened->truncate(0));
   const std::shared_ptr<io::File> out = std::move(opened);
   const auto written = std::make_shared<std::uint64_t>(0);
   const auto append = [out, written](std::string_view chunk) -> Result<void> {
-    HANSA_CHECK(out->write(*written, as_bytes(chunk)));
+    HANSA_RETURN_IF_ERROR(out->write(*written, as_bytes(chunk)));
     *written += chunk.size();
     return {};
   };
-  HANSA_CO_CHECK(
+  HANSA_CO_RETURN_IF_ERROR(
       co_await source.maintenance->snapshot(append, snapshot_deadline + std::chrono::seconds(status.db_size / MiB)));
   info.size = *written;
   info.wall_ms = io::unix_ms(clock.wall());
   const auto finalize = [&]() -> Result<void> {
-    HANSA_CHECK(out->sync());
-    HANSA_CHECK(check_snapshot(disk, temporary));
-    HANSA_CHECK(disk.rename(temporary, file));
-    HANSA_CHECK(disk.sync_directory(directory_of(file)));
+    HANSA_RETURN_IF_ERROR(out->sync());
+    HANSA_RETURN_IF_ERROR(check_snapshot(disk, temporary));
+    HANSA_RETURN_IF_ERROR(disk.rename(temporary, file));
+    HANSA_RETURN_IF_ERROR(disk.sync_directory(directory_of(file)));
     return pki::replace_file(disk, file + ".json", encode(info), io::OpenMode::create);
   };
-  HANSA_CO_CHECK(co_await io::blocking(io::Pool::sync, finalize));
+  HANSA_CO_RETURN_IF_ERROR(co_await io::blocking(io::Pool::sync, finalize));
   co_return info;
 }
 
@@ -193,7 +193,7 @@ Result<BackupInfo> check_restore(io::Disk& disk, io::Clock& clock, const std::st
   }
   HANSA_TRY(const std::string text, pki::read_file(disk, file + ".json"));
   HANSA_TRY(BackupInfo info, decode_backup(text));
-  HANSA_CHECK(check_snapshot(disk, file));
+  HANSA_RETURN_IF_ERROR(check_snapshot(disk, file));
   return info;
 }
 
@@ -204,7 +204,7 @@ Result<NewCluster> restore(io::Disk& disk, io::Clock& clock, io::Random& random,
   const std::string nonce = random.hex(nonce_bytes);
   // Leftovers of an interrupted restore are ignored.
   const std::string temporary = settings.data_dir + "/restoring-" + nonce;
-  HANSA_CHECK(disk.make_directories(settings.data_dir));
+  HANSA_RETURN_IF_ERROR(disk.make_directories(settings.data_dir));
   std::vector<std::string> arguments{tool,
                                      "snapshot",
                                      "restore",
@@ -217,15 +217,15 @@ Result<NewCluster> restore(io::Disk& disk, io::Clock& clock, io::Random& random,
   if (tool.ends_with("etcdutl")) {
     arguments.insert(arguments.end(), {"--bump-revision", revision_bump, "--mark-compacted"});
   }
-  HANSA_CHECK(run_program(std::move(arguments)));
-  if (begin) HANSA_CHECK(begin());
+  HANSA_RETURN_IF_ERROR(run_program(std::move(arguments)));
+  if (begin) HANSA_RETURN_IF_ERROR(begin());
   // This directory may be left over from an etcd that tried to join and never did.
   const std::string member = settings.data_dir + "/member";
-  if (disk.info(member)) HANSA_CHECK(disk.rename(member, member + ".before-" + nonce));
-  HANSA_CHECK(write_marker(disk, settings.data_dir, {.member = {}, .disk = place.disk, .cluster = nonce}));
-  HANSA_CHECK(write_new_cluster(disk, clock, random, place, settings, nonce));
-  HANSA_CHECK(disk.rename(temporary, member));
-  HANSA_CHECK(disk.sync_directory(settings.data_dir));
+  if (disk.info(member)) HANSA_RETURN_IF_ERROR(disk.rename(member, member + ".before-" + nonce));
+  HANSA_RETURN_IF_ERROR(write_marker(disk, settings.data_dir, {.member = {}, .disk = place.disk, .cluster = nonce}));
+  HANSA_RETURN_IF_ERROR(write_new_cluster(disk, clock, random, place, settings, nonce));
+  HANSA_RETURN_IF_ERROR(disk.rename(temporary, member));
+  HANSA_RETURN_IF_ERROR(disk.sync_directory(settings.data_dir));
   return NewCluster{
       .cluster = nonce,
       .notes = {
@@ -251,11 +251,11 @@ Result<void> write_new_cluster(io::Disk& disk, io::Clock& clock, io::Random& ran
   subject.hosts.push_back(settings.host);
   HANSA_TRY(const auto certificate, pki::issue_certificate(ca, subject, public_key, now));
   const auto paths = pki::cluster_paths(place.root);
-  HANSA_CHECK(disk.make_directories(paths.directory));
-  HANSA_CHECK(pki::replace_file(disk, paths.ca, ca.certificate, io::OpenMode::create));
-  HANSA_CHECK(pki::replace_file(disk, paths.ca_key, ca.key, io::OpenMode::create_private));
-  HANSA_CHECK(pki::replace_file(disk, paths.key, key, io::OpenMode::create_private));
-  HANSA_CHECK(pki::replace_file(disk, paths.certificate, certificate, io::OpenMode::create));
+  HANSA_RETURN_IF_ERROR(disk.make_directories(paths.directory));
+  HANSA_RETURN_IF_ERROR(pki::replace_file(disk, paths.ca, ca.certificate, io::OpenMode::create));
+  HANSA_RETURN_IF_ERROR(pki::replace_file(disk, paths.ca_key, ca.key, io::OpenMode::create_private));
+  HANSA_RETURN_IF_ERROR(pki::replace_file(disk, paths.key, key, io::OpenMode::create_private));
+  HANSA_RETURN_IF_ERROR(pki::replace_file(disk, paths.certificate, certificate, io::OpenMode::create));
   return pki::write_cluster_directory(disk, place.root,
                                       {.cluster = nonce,
                                        .secret = random.hex(secret_bytes),

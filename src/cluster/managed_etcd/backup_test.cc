@@ -97,11 +97,11 @@ class BackupTest : public testing::TestWithParam<EtcdRelease> {
     const auto body = [](std::shared_ptr<meta::etcd::Channel> connection,
                          std::string put) -> io::Task<Result<std::string>> {
       for (int tries = 0; !(co_await connection->status(1s)) && tries < 100; ++tries) {
-        HANSA_CO_CHECK(co_await io::sleep_for(50ms));
+        HANSA_CO_RETURN_IF_ERROR(co_await io::sleep_for(50ms));
       }
       meta::etcd::TxnRequest txn;
       txn.success.push_back({.key = "hansa/head", .value = put});
-      if (!put.empty()) HANSA_CO_CHECK(co_await connection->txn(txn, 3s));
+      if (!put.empty()) HANSA_CO_RETURN_IF_ERROR(co_await connection->txn(txn, 3s));
       meta::etcd::RangeRequest request;
       request.key = "hansa/head";
       HANSA_CO_TRY(const auto got, co_await connection->range(request, 3s));

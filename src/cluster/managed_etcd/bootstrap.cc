@@ -77,12 +77,12 @@ io::Task<Result<meta::Revision>> RecordCopier::commit(meta::Commit batch) {
 }
 
 io::Task<Result<void>> RecordCopier::put(std::vector<meta::Put> records) {
-  if (records.empty()) co_return Result<void>{};
+  if (records.empty()) co_return {};
   meta::Commit batch;
   copied_ += records.size();
   batch.puts = std::move(records);
-  HANSA_CO_CHECK(co_await commit(std::move(batch)));
-  co_return Result<void>{};
+  HANSA_CO_RETURN_IF_ERROR(co_await commit(std::move(batch)));
+  co_return {};
 }
 
 io::Task<Result<void>> RecordCopier::begin_restore(std::string record) {
@@ -100,16 +100,16 @@ io::Task<Result<void>> RecordCopier::begin_restore(std::string record) {
       removal.compares.push_back({.key = key, .equals = found.mod});
       removal.deletes.push_back(key);
     }
-    if (removal.deletes.empty()) co_return Result<void>{};
-    HANSA_CO_CHECK(co_await commit(std::move(removal)));
+    if (removal.deletes.empty()) co_return {};
+    HANSA_CO_RETURN_IF_ERROR(co_await commit(std::move(removal)));
   }
 }
 
 io::Task<Result<void>> RecordCopier::end_restore() {
   meta::Commit last;
   last.deletes.emplace_back(catalog::restore_key);
-  HANSA_CO_CHECK(co_await commit(std::move(last)));
-  co_return Result<void>{};
+  HANSA_CO_RETURN_IF_ERROR(co_await commit(std::move(last)));
+  co_return {};
 }
 
 io::Task<Result<void>> RecordCopier::copy_all_except_tags() {
@@ -120,7 +120,7 @@ io::Task<Result<void>> RecordCopier::copy_all_except_tags() {
       HANSA_CO_TRY(const auto view, from_.snapshot());
       HANSA_CO_TRY(page, view->range("", after, batch_records));
     }
-    if (page.empty()) co_return Result<void>{};
+    if (page.empty()) co_return {};
     std::vector<meta::Put> batch;
     std::size_t bytes = 0;
     for (const auto& record : page) {
@@ -133,7 +133,7 @@ io::Task<Result<void>> RecordCopier::copy_all_except_tags() {
       bytes += record.key.size() + value.size();
       batch.push_back({.key = record.key, .value = std::move(value), .lease = 0});
     }
-    HANSA_CO_CHECK(co_await put(std::move(batch)));
+    HANSA_CO_RETURN_IF_ERROR(co_await put(std::move(batch)));
   }
 }
 
@@ -151,7 +151,7 @@ io::Task<Result<void>> RecordCopier::find_rank_base() {
     co_await io::yield();
     HANSA_CO_TRY(const auto view, from_.snapshot());
     HANSA_CO_TRY(const auto page, view->range("", after, batch_records));
-    if (page.empty()) co_return Result<void>{};
+    if (page.empty()) co_return {};
     after = page.back().key;
     for (const auto& record : page) {
       HANSA_CO_TRY(const auto ranked, catalog::with_ranks(record.key, record.value, record.mod, 0));
@@ -166,7 +166,7 @@ io::Task<Result<void>> RecordCopier::tags() {
     {
       HANSA_CO_TRY(const auto view, from_.snapshot());
       HANSA_CO_TRY(const auto page, view->range(tag_prefix, after, batch_records));
-      if (page.empty()) co_return Result<void>{};
+      if (page.empty()) co_return {};
       after = page.back().key;
       for (const auto& record : page) {
         HANSA_CO_TRY(const auto tag, catalog::decode_tag(record.value));
@@ -175,7 +175,7 @@ io::Task<Result<void>> RecordCopier::tags() {
         if (visible) batch.push_back({.key = record.key, .value = std::move(value), .lease = 0});
       }
     }
-    HANSA_CO_CHECK(co_await put(std::move(batch)));
+    HANSA_CO_RETURN_IF_ERROR(co_await put(std::move(batch)));
   }
 }
 
@@ -194,22 +194,22 @@ Result<std::unique_ptr<meta::KeyValue>> complete_restore_of(meta::MetadataStore&
 io::Task<Result<void>> check_copy_target(meta::etcd::Channel& to, std::string prefix) {
   const meta::etcd::RangeRequest any{.key = prefix, .end = meta::etcd::prefix_end(prefix), .limit = 1};
   HANSA_CO_TRY(const auto existing, co_await to.range(any, batch_deadline));
-  if (existing.count == 0) co_return Result<void>{};
+  if (existing.count == 0) co_return {};
   const meta::etcd::RangeRequest restore{.key = prefix + std::string(catalog::restore_key), .end = {}};
   HANSA_CO_TRY(const auto unfinished, co_await to.range(restore, batch_deadline));
-  if (unfinished.count > 0) co_return Result<void>{};
+  if (unfinished.count > 0) co_return {};
   co_return make_error(ErrorCode::exists, "etcd already holds another registry's records under " + prefix);
 }
 
 io::Task<Result<std::uint64_t>> copy_records(meta::MetadataStore& from, meta::etcd::Channel& to, std::string prefix) {
   HANSA_CO_TRY(const auto restore, complete_restore_of(from));
-  HANSA_CO_CHECK(co_await check_copy_target(to, prefix));
+  HANSA_CO_RETURN_IF_ERROR(co_await check_copy_target(to, prefix));
   RecordCopier copy(from, to, std::move(prefix));
-  if (restore) HANSA_CO_CHECK(co_await copy.begin_restore(restore->value));
-  HANSA_CO_CHECK(co_await copy.find_rank_base());
-  HANSA_CO_CHECK(co_await copy.copy_all_except_tags());
-  HANSA_CO_CHECK(co_await copy.tags());
-  if (restore) HANSA_CO_CHECK(co_await copy.end_restore());
+  if (restore) HANSA_CO_RETURN_IF_ERROR(co_await copy.begin_restore(restore->value));
+  HANSA_CO_RETURN_IF_ERROR(co_await copy.find_rank_base());
+  HANSA_CO_RETURN_IF_ERROR(co_await copy.copy_all_except_tags());
+  HANSA_CO_RETURN_IF_ERROR(co_await copy.tags());
+  if (restore) HANSA_CO_RETURN_IF_ERROR(co_await copy.end_restore());
   co_return copy.copied();
 }
 

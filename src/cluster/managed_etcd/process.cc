@@ -318,7 +318,7 @@ Result<bool> EtcdProcess::has_data() {
 
 Result<void> EtcdProcess::start(EtcdStart start, const std::string& members) {
   if (running()) return make_error(ErrorCode::exists, "etcd is already running in " + settings_.data_dir);
-  HANSA_CHECK(disk_.make_directories(settings_.data_dir));
+  HANSA_RETURN_IF_ERROR(disk_.make_directories(settings_.data_dir));
   HANSA_TRY(const std::string known, version());
   constexpr std::string_view three = "3.";
   unsigned minor = 0;
@@ -387,22 +387,22 @@ Result<std::uint64_t> size_of_directory(io::Disk& disk, const std::string& direc
 Result<void> copy_file(io::Disk& disk, const std::string& from, const std::string& to) {
   HANSA_TRY(const auto source, disk.open(from, io::OpenMode::read));
   HANSA_TRY(const auto copy, disk.open(to, io::OpenMode::create));
-  HANSA_CHECK(copy->truncate(0));
+  HANSA_RETURN_IF_ERROR(copy->truncate(0));
   std::vector<std::byte> piece(MiB);
   for (std::uint64_t at = 0;;) {
     HANSA_TRY(const std::size_t bytes, source->read(at, piece));
     if (bytes == 0) return copy->sync();
-    HANSA_CHECK(copy->write(at, ConstBytes(piece).first(bytes)));
+    HANSA_RETURN_IF_ERROR(copy->write(at, ConstBytes(piece).first(bytes)));
     at += bytes;
   }
 }
 
 Result<void> copy_directory(io::Disk& disk, const std::string& from, const std::string& to) {
-  HANSA_CHECK(disk.make_directories(to));
+  HANSA_RETURN_IF_ERROR(disk.make_directories(to));
   HANSA_TRY(const auto entries, disk.list(from));
   for (const auto& entry : entries) {
     const auto copy = entry.directory ? copy_directory : copy_file;
-    HANSA_CHECK(copy(disk, from + "/" + entry.name, to + "/" + entry.name));
+    HANSA_RETURN_IF_ERROR(copy(disk, from + "/" + entry.name, to + "/" + entry.name));
   }
   return disk.sync_directory(to);
 }
@@ -423,8 +423,8 @@ Result<std::string> EtcdProcess::copy_data() {
     if (disk_.info(copy) || disk_.info(copy + ".part")) continue;
     auto copied = copy_directory(disk_, path("member"), copy + ".part");
     if (!copied) return std::move(copied).error().with_context("failed to copy etcd's data; remove " + copy + ".part");
-    HANSA_CHECK(disk_.rename(copy + ".part", copy));
-    HANSA_CHECK(disk_.sync_directory(settings_.data_dir));
+    HANSA_RETURN_IF_ERROR(disk_.rename(copy + ".part", copy));
+    HANSA_RETURN_IF_ERROR(disk_.sync_directory(settings_.data_dir));
     return copy;
   }
 }
@@ -439,7 +439,7 @@ Result<void> EtcdProcess::archive_data() {
     // Move the log with the data. Otherwise a panic in it would be attributed to the next data.
     auto log = disk_.rename(path("etcd.log"), archive + ".log");
     if (!log && log.error().code != ErrorCode::not_found) return log;
-    HANSA_CHECK(disk_.rename(path("member"), archive));
+    HANSA_RETURN_IF_ERROR(disk_.rename(path("member"), archive));
     return disk_.sync_directory(settings_.data_dir);
   }
 }
@@ -473,19 +473,19 @@ bool EtcdProcess::lost_raft_entries() {
 }
 
 Result<io::Duration> EtcdProcess::probe_disk() {
-  HANSA_CHECK(disk_.make_directories(settings_.data_dir));
+  HANSA_RETURN_IF_ERROR(disk_.make_directories(settings_.data_dir));
   const std::string name = path("probe");
   HANSA_TRY(auto file, disk_.open(name, io::OpenMode::create));
   std::vector<io::Duration> times;
   const std::string block(2 * KiB, 'x');
   for (int i = 0; i < probe_writes; ++i) {
     const io::MonotonicTime began = clock_.monotonic();
-    HANSA_CHECK(file->write(static_cast<std::uint64_t>(i) * block.size(), as_bytes(block)));
-    HANSA_CHECK(file->sync());
+    HANSA_RETURN_IF_ERROR(file->write(static_cast<std::uint64_t>(i) * block.size(), as_bytes(block)));
+    HANSA_RETURN_IF_ERROR(file->sync());
     times.push_back(clock_.monotonic() - began);
   }
   file.reset();
-  HANSA_CHECK(disk_.remove(name));
+  HANSA_RETURN_IF_ERROR(disk_.remove(name));
   std::ranges::sort(times);
   return times.back();  // The maximum of 50 samples approximates the 99th percentile.
 }

@@ -60,7 +60,8 @@ Result<RecoveryIntent> begin_recovery(io::Disk& disk, io::Random& random, const 
   if (intent.to.empty()) {
     if (marker->cluster != directory->cluster) return refuse("its etcd data belongs to another cluster");
     intent = {.from = directory->cluster, .to = random.hex(nonce_bytes), .changed = false};
-    HANSA_CHECK(pki::replace_file(disk, intent_path(settings), encode_fields(intent) + "\n", io::OpenMode::create));
+    HANSA_RETURN_IF_ERROR(
+        pki::replace_file(disk, intent_path(settings), encode_fields(intent) + "\n", io::OpenMode::create));
   }
   for (const auto& nonce : {marker->cluster, directory->cluster}) {
     if (nonce != intent.from && nonce != intent.to) return refuse("its etcd data belongs to another cluster");
@@ -86,7 +87,7 @@ io::Task<Result<meta::etcd::Member>> wait_until_single_member(EtcdProcess& proce
       if (members.members.size() == 1) co_return members.members.front();
       last_error = "it still has other members";
     }
-    HANSA_CO_CHECK(co_await io::sleep_for(recover_poll_interval));
+    HANSA_CO_RETURN_IF_ERROR(co_await io::sleep_for(recover_poll_interval));
   }
   co_return make_error(ErrorCode::unavailable, "etcd did not come up as a single-member cluster (" + last_error +
                                                    "); check its log and try again");
@@ -98,7 +99,8 @@ io::Task<Result<NewCluster>> recover(RecoverPorts ports, ClusterPlace place, Etc
   EtcdProcess process(ports.disk, ports.clock, settings);
   HANSA_CO_TRY(const RecoveryIntent intent, begin_recovery(ports.disk, ports.random, place, process));
   ports.progress("Stopping etcd. Its data is not changed.");
-  HANSA_CO_CHECK(co_await io::blocking(io::Pool::sync, [&process] { return process.stop(recover_stop_timeout); }));
+  HANSA_CO_RETURN_IF_ERROR(
+      co_await io::blocking(io::Pool::sync, [&process] { return process.stop(recover_stop_timeout); }));
   std::string copy = "a directory member.copy-N";  // An earlier attempt may have made the copy.
   if (!intent.changed) {
     ports.progress(
@@ -110,10 +112,11 @@ io::Task<Result<NewCluster>> recover(RecoverPorts ports, ClusterPlace place, Etc
   const auto renew = [&]() -> Result<void> {
     return write_new_cluster(ports.disk, ports.clock, ports.random, place, settings, intent.to);
   };
-  HANSA_CO_CHECK(co_await io::blocking(io::Pool::sync, renew));
+  HANSA_CO_RETURN_IF_ERROR(co_await io::blocking(io::Pool::sync, renew));
   ports.progress("Starting etcd as the only member, with the data of this machine.");
   const auto start = [&process](EtcdStart mode) { return process.start(mode, {}); };
-  HANSA_CO_CHECK(co_await io::blocking(io::Pool::sync, [&start] { return start(EtcdStart::force_new_cluster); }));
+  HANSA_CO_RETURN_IF_ERROR(
+      co_await io::blocking(io::Pool::sync, [&start] { return start(EtcdStart::force_new_cluster); }));
   const auto paths = pki::cluster_paths(place.root);
   const meta::etcd::ChannelSettings self{
       .endpoint = client_url(settings),
@@ -123,15 +126,16 @@ io::Task<Result<NewCluster>> recover(RecoverPorts ports, ClusterPlace place, Etc
   HANSA_CO_TRY(const auto member, co_await wait_until_single_member(process, ports.clock, ports.channels, self));
   // With --force-new-cluster still set, etcd would drop newly joined members at its next start.
   ports.progress("Restarting etcd as an ordinary member.");
-  HANSA_CO_CHECK(co_await io::blocking(io::Pool::sync, [&process] { return process.stop(recover_stop_timeout); }));
-  HANSA_CO_CHECK(co_await io::blocking(io::Pool::sync, [&start] { return start(EtcdStart::restart); }));
-  HANSA_CO_CHECK(co_await wait_until_single_member(process, ports.clock, ports.channels, self));
+  HANSA_CO_RETURN_IF_ERROR(
+      co_await io::blocking(io::Pool::sync, [&process] { return process.stop(recover_stop_timeout); }));
+  HANSA_CO_RETURN_IF_ERROR(co_await io::blocking(io::Pool::sync, [&start] { return start(EtcdStart::restart); }));
+  HANSA_CO_RETURN_IF_ERROR(co_await wait_until_single_member(process, ports.clock, ports.channels, self));
   std::array<char, 17> id{};
   const auto end = std::to_chars(id.data(), id.data() + id.size(), member.id, 16).ptr;
   const EtcdMarker marker{.member = std::string(id.data(), end), .disk = place.disk, .cluster = intent.to};
-  HANSA_CO_CHECK(write_marker(ports.disk, settings.data_dir, marker));
-  HANSA_CO_CHECK(ports.disk.remove(intent_path(settings)));
-  HANSA_CO_CHECK(ports.disk.sync_directory(settings.data_dir));
+  HANSA_CO_RETURN_IF_ERROR(write_marker(ports.disk, settings.data_dir, marker));
+  HANSA_CO_RETURN_IF_ERROR(ports.disk.remove(intent_path(settings)));
+  HANSA_CO_RETURN_IF_ERROR(ports.disk.sync_directory(settings.data_dir));
   co_return NewCluster{
       .cluster = intent.to,
       .notes = {"The cluster now has one voter, with the data of this machine. Changes that only the lost voters had "

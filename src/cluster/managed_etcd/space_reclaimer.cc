@@ -70,7 +70,7 @@ io::Task<Result<io::Duration>> SpaceReclaimer::round() {
   const bool due = is_compaction_due(size_, quota_, *last_);
   if (due) {
     last_->used = 0;  // A run that fails is due again.
-    HANSA_CO_CHECK(co_await compact());
+    HANSA_CO_RETURN_IF_ERROR(co_await compact());
   }
   if (due || to_defragment_.empty()) to_defragment_ = voters_to_defragment(voters_, quota_, due);
   const auto defragmented = co_await defragment();
@@ -78,9 +78,9 @@ io::Task<Result<io::Duration>> SpaceReclaimer::round() {
     last_ended_ = ports_.clock.monotonic();
     last_ = {.used = size_.used, .freed = before - std::min(before, size_.used), .took = last_ended_ - began};
   }
-  HANSA_CO_CHECK(defragmented);
+  HANSA_CO_RETURN_IF_ERROR(defragmented);
   if (!may_disarm(size_, quota_)) co_return busy_space_interval;
-  HANSA_CO_CHECK(co_await disarm());
+  HANSA_CO_RETURN_IF_ERROR(co_await disarm());
   co_return idle_space_interval;  // A voter that still has a lower quota raises the alarm again.
 }
 
@@ -115,7 +115,7 @@ io::Task<Result<bool>> SpaceReclaimer::has_turn() {
     const auto held = co_await task_->hold();
     if (!held && !size_.no_space) co_return held.error();
     leading_ = held && held->has_value();
-    if (leading_ && !subscription_) HANSA_CO_CHECK(follow_removals());
+    if (leading_ && !subscription_) HANSA_CO_RETURN_IF_ERROR(follow_removals());
     if (held) co_return leading_;
   }
   if (!size_.no_space) co_return false;
@@ -138,13 +138,14 @@ io::Task<Result<void>> SpaceReclaimer::compact() {
   removals_ = false;
   co_await poll();  // The revision must cover every removal that was just forgotten.
   const meta::Revision revision = size_.revision;
-  HANSA_CO_CHECK(co_await io::sleep_for(catch_up_time));
+  HANSA_CO_RETURN_IF_ERROR(co_await io::sleep_for(catch_up_time));
   ports_.log.info("compacting etcd because space is short", {{"revision", revision}, {"bytes", size_.used}});
   for (const VoterSize& voter : std::vector(voters_)) {
-    if (voter.responding) HANSA_CO_CHECK(co_await channels_.at(voter.endpoint)->compact(revision, reclaim_deadline));
+    if (voter.responding)
+      HANSA_CO_RETURN_IF_ERROR(co_await channels_.at(voter.endpoint)->compact(revision, reclaim_deadline));
   }
   co_await poll();
-  co_return Result<void>{};
+  co_return {};
 }
 
 // Voters that must wait stay in the list for a later round.
@@ -155,22 +156,22 @@ io::Task<Result<void>> SpaceReclaimer::defragment() {
     if (voter != voters_.end() && voter->responding) {
       ports_.log.info("defragmenting the database of an etcd voter",
                       {{"endpoint", endpoint}, {"bytes", voter->size.file}, {"used_bytes", voter->size.used}});
-      HANSA_CO_CHECK(co_await channels_.at(endpoint)->defragment(reclaim_deadline));
+      HANSA_CO_RETURN_IF_ERROR(co_await channels_.at(endpoint)->defragment(reclaim_deadline));
       co_await poll();
     }
     std::erase(to_defragment_, endpoint);
   }
-  co_return Result<void>{};
+  co_return {};
 }
 
 io::Task<Result<void>> SpaceReclaimer::disarm() {
   const auto channel = channels_.at(std::ranges::find(voters_, true, &VoterSize::responding)->endpoint);
   HANSA_CO_TRY(const auto alarms, co_await channel->alarms(size_deadline));
   for (const auto& alarm : alarms) {
-    if (alarm.kind == "NOSPACE") HANSA_CO_CHECK(co_await channel->disarm(alarm, size_deadline));
+    if (alarm.kind == "NOSPACE") HANSA_CO_RETURN_IF_ERROR(co_await channel->disarm(alarm, size_deadline));
   }
   ports_.log.info("cleared etcd's NOSPACE alarm because space is available again", {{"bytes", size_.file}});
-  co_return Result<void>{};
+  co_return {};
 }
 
 }  // namespace hansa::managed_etcd

@@ -74,7 +74,7 @@ io::Task<Result<DataVerdict>> check_with_voters(Channels others, std::string pre
   for (io::Duration waited{};; waited += recheck_interval) {
     HANSA_CO_TRY(const DataVerdict verdict, co_await check_once(others, prefix, own));
     if (verdict != DataVerdict::in_use || waited >= lease_expiry_timeout) co_return verdict;
-    HANSA_CO_CHECK(co_await io::sleep_for(recheck_interval));
+    HANSA_CO_RETURN_IF_ERROR(co_await io::sleep_for(recheck_interval));
   }
 }
 

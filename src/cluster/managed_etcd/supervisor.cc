@@ -17,7 +17,7 @@ io::Task<Result<void>> archive_stuck_voter(EtcdProcess& process, Logger& log) {
       "the local etcd has stalled or diverged, probably because the other voters have lost entries of its log; "
       "archiving its data and registering as a new voter");
   auto archive = [&process]() -> Result<void> {
-    HANSA_CHECK(process.stop(std::chrono::seconds(5)));
+    HANSA_RETURN_IF_ERROR(process.stop(std::chrono::seconds(5)));
     return process.archive_data();
   };
   co_return co_await io::blocking(io::Pool::programs, std::move(archive));
@@ -56,7 +56,7 @@ Result<bool> ManagedEtcd::adopt_data_if_only_voter() {
   HANSA_TRY(auto marker, read_marker(ports_.disk, options_.etcd.data_dir));
   if (!marker || marker->cluster != options_.cluster) return false;
   marker->disk = options_.disk;
-  HANSA_CHECK(write_marker(ports_.disk, options_.etcd.data_dir, *marker));
+  HANSA_RETURN_IF_ERROR(write_marker(ports_.disk, options_.etcd.data_dir, *marker));
   ports_.log.warn(
       "the disk id changed after its etcd data was created; keeping the data because this node is the only voter");
   return true;
@@ -86,7 +86,7 @@ io::Task<Result<void>> ManagedEtcd::check_stale_data(LocalIdentity own, std::str
   if (old_copy_)
     ports_.log.warn(
         "not starting etcd because this data directory is an old copy; the node will register as a new voter");
-  co_return Result<void>{};
+  co_return {};
 }
 
 Result<void> ManagedEtcd::open() {
@@ -114,7 +114,7 @@ Result<void> ManagedEtcd::open() {
           "voter",
           {{"pid", *pid}});
     }
-    HANSA_CHECK(process_.stop(std::chrono::seconds(5)));
+    HANSA_RETURN_IF_ERROR(process_.stop(std::chrono::seconds(5)));
   }
   if (!ours || old_copy_) return {};
   auto started = probe_and_start();
@@ -230,7 +230,8 @@ io::Task<Result<void>> ManagedEtcd::reconcile_local_voter() {
   // Do this before reading the catalog, which may be loading its view and waiting for this etcd.
   if (state.ours && !state.running) co_return co_await restart_or_archive(*state.marker);
   if (state.ours && stuck_member_) {
-    HANSA_CO_CHECK(co_await poll_voters());  // The other voters must have a quorum now, not only at the last poll.
+    HANSA_CO_RETURN_IF_ERROR(
+        co_await poll_voters());  // The other voters must have a quorum now, not only at the last poll.
     // The first voter's marker has no member id.
     const std::string& member = state.marker->member;
     if (stuck_member_ && (member.empty() || member == member_text(*stuck_member_))) {
@@ -245,23 +246,23 @@ io::Task<Result<void>> ManagedEtcd::reconcile_local_voter() {
   const bool granted = registration && registration->record.state == RegistrationState::granted &&
                        registration->record.disk == options_.disk;
   const bool same = granted && state.marker && registration->record.member == state.marker->member;
-  if (state.joining && same) co_return Result<void>{};
+  if (state.joining && same) co_return {};
   if (state.ours) {
     // Record that the granted member has started. The leader promotes it only after that.
     if (same) {
       VoterRegistration started = registration->record;
       started.state = RegistrationState::started;
-      HANSA_CO_CHECK(co_await put_registration(options_.node, std::move(started), registration->mod));
-      co_return Result<void>{};
+      HANSA_CO_RETURN_IF_ERROR(co_await put_registration(options_.node, std::move(started), registration->mod));
+      co_return {};
     }
     co_return co_await update_peer_url(*state.marker, std::move(registration));
   }
   if (state.running) {
     HANSA_CO_TRY(const bool stays, co_await stays_only_voter());
-    if (stays) co_return Result<void>{};
+    if (stays) co_return {};
     // The data was removed while etcd was running, and etcd must not vote from memory.
     auto stop = [this] { return process_.stop(std::chrono::seconds(5)); };
-    HANSA_CO_CHECK(co_await io::blocking(io::Pool::programs, std::move(stop)));
+    HANSA_CO_RETURN_IF_ERROR(co_await io::blocking(io::Pool::programs, std::move(stop)));
   }
   // A corrected address needs a new registration. etcd would otherwise spend 30 s trying to resolve the wrong one.
   if (granted && registration->record.peer_url == peer_url(options_.etcd)) {
@@ -294,7 +295,7 @@ io::Task<Result<void>> ManagedEtcd::restart_or_archive(EtcdMarker marker) {
 // respond.
 io::Task<Result<bool>> ManagedEtcd::stays_only_voter() {
   if (!knows_only_itself()) co_return false;
-  HANSA_CO_CHECK(co_await members());
+  HANSA_CO_RETURN_IF_ERROR(co_await members());
   auto keep = [this] { return adopt_data_if_only_voter(); };
   co_return co_await io::blocking(io::Pool::programs, std::move(keep));
 }
@@ -314,7 +315,7 @@ io::Task<Result<bool>> ManagedEtcd::was_removed(EtcdMarker marker) {
 // Updates this voter's peer URL once per start, because the address may have changed. etcd publishes the client URL
 // itself.
 io::Task<Result<void>> ManagedEtcd::update_peer_url(EtcdMarker marker, std::optional<RegistrationEntry> registration) {
-  if (peer_url_checked_) co_return Result<void>{};
+  if (peer_url_checked_) co_return {};
   HANSA_CO_TRY(const auto reply, co_await members());
   const std::string url = peer_url(options_.etcd);
   for (const auto& member : reply.members) {
@@ -323,24 +324,24 @@ io::Task<Result<void>> ManagedEtcd::update_peer_url(EtcdMarker marker, std::opti
       // In etcd 3.4, an update makes a learner appear as a voter although Raft has not promoted it. The learner is
       // replaced instead, and its etcd exits when the leader removes it.
       if (member.learner) {
-        if (!registration || registration->record.member != member_text(member.id)) co_return Result<void>{};
+        if (!registration || registration->record.member != member_text(member.id)) co_return {};
         co_return co_await request_registration(registration);
       }
       ports_.log.info("updating the peer address of the local etcd voter", {{"url", url}});
       const auto channel = last_responder_;
       if (!channel) co_return make_error(ErrorCode::unavailable, "no etcd voter is responding");
-      HANSA_CO_CHECK(co_await channel->member_update(member.id, url, change_deadline));
+      HANSA_CO_RETURN_IF_ERROR(co_await channel->member_update(member.id, url, change_deadline));
     }
     peer_url_checked_ = true;
   }
-  co_return Result<void>{};
+  co_return {};
 }
 
 io::Task<Result<void>> ManagedEtcd::request_registration(const std::optional<RegistrationEntry>& registration) {
   const std::optional<RegistrationEntry> before = registration;
   if (before && before->record.state == RegistrationState::requested && before->record.disk == options_.disk &&
       before->record.peer_url == peer_url(options_.etcd)) {
-    co_return Result<void>{};
+    co_return {};
   }
   VoterRegistration record;
   record.state = RegistrationState::requested;
@@ -376,9 +377,9 @@ io::Task<Result<void>> ManagedEtcd::join_as_learner(RegistrationEntry registrati
     co_return co_await request_registration(registration);
   }
   auto start = [this, &registration]() -> Result<void> {
-    HANSA_CHECK(ports_.disk.make_directories(options_.etcd.data_dir));
-    HANSA_CHECK(process_.archive_data());
-    HANSA_CHECK(
+    HANSA_RETURN_IF_ERROR(ports_.disk.make_directories(options_.etcd.data_dir));
+    HANSA_RETURN_IF_ERROR(process_.archive_data());
+    HANSA_RETURN_IF_ERROR(
         write_marker(ports_.disk, options_.etcd.data_dir,
                      {.member = registration.record.member, .disk = options_.disk, .cluster = options_.cluster}));
     return process_.start(EtcdStart::join, registration.record.initial);
@@ -393,8 +394,8 @@ io::Task<Result<void>> ManagedEtcd::put_registration(std::string node, VoterRegi
   catalog::Planner plan = [node, record, mod](const catalog::Planning& planning) {
     return plan_registration(planning, node, record, mod);
   };
-  HANSA_CO_CHECK(co_await catalog_->submit(std::move(plan)));
-  co_return Result<void>{};
+  HANSA_CO_RETURN_IF_ERROR(co_await catalog_->submit(std::move(plan)));
+  co_return {};
 }
 
 }  // namespace hansa::managed_etcd

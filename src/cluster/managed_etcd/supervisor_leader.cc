@@ -71,14 +71,14 @@ io::Task<void> ManagedEtcd::lead_loop() {
 
 // Returns true if a step was due and this node executed it.
 io::Task<Result<bool>> ManagedEtcd::lead_once() {
-  HANSA_CO_CHECK(co_await poll_voters());
+  HANSA_CO_RETURN_IF_ERROR(co_await poll_voters());
   if (due_step().kind == VoterStep::Kind::none) co_return false;
   HANSA_CO_TRY(const auto leader, co_await task_->hold());
   if (!leader) co_return false;
   // Poll again, because the first poll may predate the previous leader's last step. A learner that it added would then
   // appear to have no node.
-  HANSA_CO_CHECK(co_await catalog_->barrier());
-  HANSA_CO_CHECK(co_await poll_voters());
+  HANSA_CO_RETURN_IF_ERROR(co_await catalog_->barrier());
+  HANSA_CO_RETURN_IF_ERROR(co_await poll_voters());
   const VoterStep step = due_step();
   if (step.kind == VoterStep::Kind::none) co_return false;
   auto done = co_await execute(step);
@@ -208,7 +208,7 @@ io::Task<Result<void>> ManagedEtcd::poll_voters() {
   const MutexLock guard(mutex_);
   cluster_ = std::move(cluster);
   polled_ = true;
-  co_return Result<void>{};
+  co_return {};
 }
 
 io::Task<Result<void>> ManagedEtcd::execute(VoterStep step) {
@@ -239,7 +239,7 @@ io::Task<Result<void>> ManagedEtcd::execute(VoterStep step) {
     co_return co_await channel->member_promote(step.member, change_deadline);
   }
   const auto registration = std::ranges::find(cluster.registrations, step.node, &RegistrationEntry::node);
-  if (registration == cluster.registrations.end()) co_return Result<void>{};
+  if (registration == cluster.registrations.end()) co_return {};
   HANSA_CO_TRY(const auto added, co_await channel->member_add(registration->record.peer_url, true, change_deadline));
   ports_.log.info("added an etcd learner", {{"node", step.node}});
   VoterRegistration granted = registration->record;
@@ -302,15 +302,16 @@ io::Task<Result<void>> ManagedEtcd::snapshot_once() {
   }
   // Remove the unfinished snapshots of earlier processes, which would otherwise stay forever.
   auto prepare = [this, &directory, largest]() -> Result<void> {
-    HANSA_CHECK(ports_.disk.make_directories(directory));
+    HANSA_RETURN_IF_ERROR(ports_.disk.make_directories(directory));
     HANSA_TRY(const auto entries, ports_.disk.list(directory));
     for (const auto& entry : entries) {
-      if (entry.name.ends_with(unfinished_suffix)) HANSA_CHECK(ports_.disk.remove(directory + "/" + entry.name));
+      if (entry.name.ends_with(unfinished_suffix))
+        HANSA_RETURN_IF_ERROR(ports_.disk.remove(directory + "/" + entry.name));
     }
     // A snapshot that fills the disk would crash the local etcd.
     return options_.check_space ? options_.check_space(largest) : Result<void>{};
   };
-  HANSA_CO_CHECK(co_await io::blocking(io::Pool::maintenance, std::move(prepare)));
+  HANSA_CO_RETURN_IF_ERROR(co_await io::blocking(io::Pool::maintenance, std::move(prepare)));
   const std::string file = fmt::format("{}/{}{}{}", directory, snapshot_prefix, stamp, snapshot_suffix);
   Result<BackupInfo> taken = make_error(ErrorCode::unavailable, "no etcd endpoint is known");
   for (const auto& settings : endpoints()) {
@@ -330,7 +331,7 @@ io::Task<Result<void>> ManagedEtcd::snapshot_once() {
       if (entry.name.ends_with(snapshot_suffix)) kept.push_back(entry.name);
     }
     for (std::size_t i = 0; i + options_.snapshots_kept < kept.size(); ++i) {
-      HANSA_CHECK(ports_.disk.remove(directory + "/" + kept[i]));
+      HANSA_RETURN_IF_ERROR(ports_.disk.remove(directory + "/" + kept[i]));
       const auto described = ports_.disk.remove(directory + "/" + kept[i] + ".json");
       if (!described && described.error().code != ErrorCode::not_found) return described;
     }

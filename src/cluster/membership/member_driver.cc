@@ -84,7 +84,7 @@ io::Task<Result<void>> MemberDriver::start(catalog::NodeRecord record) {
     if (waited == io::Duration::zero()) {
       log_.info("waiting to register this node with the cluster", {{"error", started.error().message}});
     }
-    HANSA_CO_CHECK(co_await io::sleep_for(registration_retry_delay));
+    HANSA_CO_RETURN_IF_ERROR(co_await io::sleep_for(registration_retry_delay));
     waited += registration_retry_delay;
   }
 }
@@ -97,7 +97,7 @@ io::Task<Result<void>> MemberDriver::try_start() {
   auto started = co_await catalog_.submit(std::move(plan));
   if (!started) co_return std::move(started).error();
   started_at_ = started->revision;
-  co_return Result<void>{};
+  co_return {};
 }
 
 // Returns true if the store was rolled back to before this run registered. Without a rollback, the node record never
@@ -182,7 +182,7 @@ io::Task<Result<void>> MemberDriver::publish_liveness(bool force) {
   load.boot = record_.get().boot;
   since_published_ += alive_interval;
   const bool due = since_published_ >= figures_interval() || is_urgent_change(published_, load);
-  if (!force && !(due && is_significant_change(published_, load))) co_return Result<void>{};
+  if (!force && !(due && is_significant_change(published_, load))) co_return {};
   if (lease_ == nullptr || !lease_->alive()) {
     HANSA_CO_TRY(lease_, co_await store_.lease(alive_ttl));
   }
@@ -193,7 +193,7 @@ io::Task<Result<void>> MemberDriver::publish_liveness(bool force) {
   if (!done) co_return std::move(done).error();
   published_ = load;
   since_published_ = {};
-  co_return Result<void>{};
+  co_return {};
 }
 
 io::Task<void> MemberDriver::layout_loop() {
@@ -245,9 +245,9 @@ Result<MemberDriver::LayoutWork> MemberDriver::find_layout_work() {
 io::Task<Result<void>> MemberDriver::change_layout() {
   // This check is cheap and almost always finds nothing to do.
   HANSA_CO_TRY(const LayoutWork due, find_layout_work());
-  if (!due.layout && due.leaving.empty()) co_return Result<void>{};
+  if (!due.layout && due.leaving.empty()) co_return {};
   HANSA_CO_TRY(const auto leader, co_await lead_());
-  if (!leader) co_return Result<void>{};
+  if (!leader) co_return {};
   for (const std::string& id : due.leaving) {
     catalog::Planner leave = [id, leader](const catalog::Planning& planning) {
       return plan_leave(planning, id, *leader);
@@ -261,7 +261,7 @@ io::Task<Result<void>> MemberDriver::change_layout() {
   };
   HANSA_CO_TRY(const auto done, co_await catalog_.submit(std::move(plan)));
   if (done.changed) log_.info("changed the cluster layout", {{"revision", done.revision}});
-  co_return Result<void>{};
+  co_return {};
 }
 
 }  // namespace hansa::cluster

@@ -21,9 +21,9 @@ io::Task<Result<void>> OwnRecord::publish_settings(catalog::Catalog& catalog, st
   catalog::Planner plan = [id = std::move(id), record = record_, lease](const catalog::Planning& planning) {
     return plan_node_settings(planning, id, record, lease);
   };
-  HANSA_CO_CHECK(co_await catalog.submit(std::move(plan)));
+  HANSA_CO_RETURN_IF_ERROR(co_await catalog.submit(std::move(plan)));
   published_ = version;
-  co_return Result<void>{};
+  co_return {};
 }
 
 void set_hints(catalog::AliveRecord& record, AliveHints hints) {

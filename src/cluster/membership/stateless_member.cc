@@ -19,7 +19,7 @@ io::Task<Result<void>> StatelessMember::register_node(catalog::SameAddress same_
   const bool misconfigured = !done && done.error().code == ErrorCode::denied && done.error().subject == Subject::config;
   const bool lacks_format = !done && done.error().code == ErrorCode::unsupported;
   refused_ = misconfigured || lacks_format;
-  if (done) co_return Result<void>{};
+  if (done) co_return {};
   // A restored store may not know the lease, so the next attempt takes a new one.
   if (!refused_) lease_.reset();
   co_return done.error();
@@ -37,11 +37,11 @@ bool StatelessMember::is_registered() const {
 }
 
 io::Task<Result<void>> StatelessMember::restore_registration() {
-  HANSA_CO_CHECK(co_await ports_.catalog.barrier());
-  if (is_registered()) co_return Result<void>{};
-  HANSA_CO_CHECK(co_await register_node(catalog::SameAddress::keep));
+  HANSA_CO_RETURN_IF_ERROR(co_await ports_.catalog.barrier());
+  if (is_registered()) co_return {};
+  HANSA_CO_RETURN_IF_ERROR(co_await register_node(catalog::SameAddress::keep));
   ports_.log.info("registered this node again, because its lease had ended or its registration was removed");
-  co_return Result<void>{};
+  co_return {};
 }
 
 bool StatelessMember::view_may_be_behind() {
@@ -87,11 +87,11 @@ io::Task<Result<void>> StatelessMember::remove_former_nodes() {
   const auto responds = [this](const MemberState& member) { return ports_.heartbeats.fresh(member.id).has_value(); };
   const auto first = std::ranges::find_if(members, responds);
   if (due.empty() || former_.empty() || first == members.end() || first->id != ports_.members.self()) {
-    co_return Result<void>{};
+    co_return {};
   }
   catalog::Planner plan = [due](const catalog::Planning& planning) { return plan_remove_former_nodes(planning, due); };
-  HANSA_CO_CHECK(co_await ports_.catalog.submit(std::move(plan), catalog::Weight::heavy));
-  co_return Result<void>{};
+  HANSA_CO_RETURN_IF_ERROR(co_await ports_.catalog.submit(std::move(plan), catalog::Weight::heavy));
+  co_return {};
 }
 
 }  // namespace hansa::cluster

@@ -92,7 +92,7 @@ io::Task<Result<io::PeerResponse>> ReplicaConfirmer::on_confirm(io::PeerRequest 
 io::Task<Result<blob::DurabilityReceipt>> ReplicaConfirmer::confirm(oci::Digest digest) {
   HANSA_CO_TRY(const auto reader, co_await ports_.blobs.open(digest));
   for (std::uint64_t offset = 0; offset < reader->size(); offset += confirm_piece) {
-    HANSA_CO_CHECK(co_await reader->verify(offset, std::min(confirm_piece, reader->size() - offset)));
+    HANSA_CO_RETURN_IF_ERROR(co_await reader->verify(offset, std::min(confirm_piece, reader->size() - offset)));
   }
   co_return co_await ports_.blobs.renew_receipt(digest);
 }

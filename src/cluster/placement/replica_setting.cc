@@ -90,19 +90,19 @@ io::Task<Result<void>> ReplicaSetting::apply_configured() {
     HANSA_CO_TRY(auto view, catalog_.snapshot());
     HANSA_CO_TRY(pending, pending_replicas(view));
   }
-  if (!pending) co_return Result<void>{};
+  if (!pending) co_return {};
   catalog::Planner plan = plan_configured_replicas;
-  HANSA_CO_CHECK(co_await catalog_.submit(std::move(plan)));
+  HANSA_CO_RETURN_IF_ERROR(co_await catalog_.submit(std::move(plan)));
   log_.info("applied the configured number of replicas", {{"replicas", replicas_text(*pending)}});
-  co_return Result<void>{};
+  co_return {};
 }
 
 io::Task<Result<std::string>> ReplicaSetting::set(std::uint64_t replicas) {
-  HANSA_CO_CHECK(co_await catalog_.barrier());
+  HANSA_CO_RETURN_IF_ERROR(co_await catalog_.barrier());
   catalog::Planner plan = [replicas](const catalog::Planning& planning) {
     return plan_commanded_replicas(planning, replicas);
   };
-  HANSA_CO_CHECK(co_await catalog_.submit(std::move(plan)));
+  HANSA_CO_RETURN_IF_ERROR(co_await catalog_.submit(std::move(plan)));
   std::string answer = "each blob is now assigned to " + replicas_text(replicas) +
                        " members; `hansa cluster status` shows how far they have rebalanced";
   HANSA_CO_TRY(auto view, catalog_.snapshot());

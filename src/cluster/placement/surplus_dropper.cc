@@ -37,21 +37,21 @@ io::Task<void> SurplusDropper::loop() {
 io::Task<Result<void>> SurplusDropper::round() {
   HANSA_CO_TRY(const auto current, ports_.selector.placement());
   if (current != placement()) adopt(current);
-  if (!current->is_partial()) co_return Result<void>{};
-  HANSA_CO_CHECK(co_await continue_listing(*current));
+  if (!current->is_partial()) co_return {};
+  HANSA_CO_RETURN_IF_ERROR(co_await continue_listing(*current));
   for (std::size_t batch = 0; batch < drop_batches_per_round; ++batch) {
     auto attempts = surplus_.due(now(), max_confirmed_blobs);
     if (attempts.empty()) break;
     // No earlier receipt has a later tick, and a later receipt invalidates the attempt.
     const catalog::TickNumber tick = ports_.replication.catalog.newest_tick();
     HANSA_CO_TRY(auto candidates, co_await select(*current, std::move(attempts)));
-    HANSA_CO_CHECK(co_await collect_confirmations(*current, candidates));
+    HANSA_CO_RETURN_IF_ERROR(co_await collect_confirmations(*current, candidates));
     turn_to_substitutes(*current, candidates);
-    HANSA_CO_CHECK(co_await collect_confirmations(*current, candidates));
+    HANSA_CO_RETURN_IF_ERROR(co_await collect_confirmations(*current, candidates));
     for (Candidate& candidate : candidates)
-      HANSA_CO_CHECK(co_await drop_or_postpone(*current, std::move(candidate), tick));
+      HANSA_CO_RETURN_IF_ERROR(co_await drop_or_postpone(*current, std::move(candidate), tick));
   }
-  co_return Result<void>{};
+  co_return {};
 }
 
 void SurplusDropper::adopt(std::shared_ptr<const catalog::Placement> placement) {
@@ -76,9 +76,9 @@ io::Task<Result<void>> SurplusDropper::continue_listing(const catalog::Placement
     listing_ = page.size() >= drop_listing_page;
     listed_to_ = listing_ ? std::optional(page.back().digest) : std::nullopt;
     next_listing_ = now() + relisting_interval;
-    HANSA_CO_CHECK(co_await io::sleep_for(io::Duration::zero()));
+    HANSA_CO_RETURN_IF_ERROR(co_await io::sleep_for(io::Duration::zero()));
   }
-  co_return Result<void>{};
+  co_return {};
 }
 
 // Ends the attempts that cannot succeed now, and returns the others.
@@ -140,7 +140,7 @@ io::Task<Result<void>> SurplusDropper::collect_confirmations(const catalog::Plac
       }
     }
   }
-  co_return Result<void>{};
+  co_return {};
 }
 
 // A full member keeps the blobs that it has, so the substitutes count only after the placement has failed to confirm.
@@ -178,11 +178,11 @@ io::Task<Result<void>> SurplusDropper::drop_or_postpone(const catalog::Placement
     ++dropped_blobs_;
     dropped_bytes_ += file.size;
     ports_.replication.log.debug("dropped a surplus replica", {{"digest", file.digest.text()}});
-    co_return Result<void>{};
+    co_return {};
   }
   surplus_.postpone(candidate.attempt, now());
   if (!dropped) co_return std::move(dropped).error();
-  co_return Result<void>{};
+  co_return {};
 }
 
 bool is_surplus(const catalog::Placement& placement, std::string_view self, const oci::Digest& digest) {

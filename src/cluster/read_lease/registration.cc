@@ -26,7 +26,7 @@ constexpr io::Duration revocation_memory = std::chrono::minutes(10);  // After t
 io::Task<Result<meta::BarrierResult>> Registration::begin_read(std::string_view scope) {
   bool leased = may_answer();
   if (!leased && has_lease()) {
-    HANSA_CO_CHECK(co_await tracker_.verified().wait(lease_.floor(), max_wait_for_floor));
+    HANSA_CO_RETURN_IF_ERROR(co_await tracker_.verified().wait(lease_.floor(), max_wait_for_floor));
     leased = may_answer();
   }
   const Revision applied = tracker_.applied().value();
@@ -121,13 +121,13 @@ io::Task<Result<void>> Registration::take_step(RegistrationStep step, const Regi
   if (step == RegistrationStep::enroll) co_return co_await enroll();
   if (step == RegistrationStep::renew) {
     reads_at_renewal_ = reads_seen_;
-    HANSA_CO_CHECK(co_await renew());
+    HANSA_CO_RETURN_IF_ERROR(co_await renew());
   }
   if (step == RegistrationStep::retire) {
-    HANSA_CO_CHECK(co_await retire());
+    HANSA_CO_RETURN_IF_ERROR(co_await retire());
     if (state.record == RegistrationState::Record::revoked) co_return co_await io::sleep_for(note_revocation());
   }
-  co_return Result<void>{};
+  co_return {};
 }
 
 // Returns the time until the next registration. It grows, because each revocation has delayed writes.
@@ -142,20 +142,20 @@ io::Duration Registration::note_revocation() {
 
 io::Task<Result<void>> Registration::retire() {
   const std::optional<Reader> own = tracker_.own_record();
-  if (!own) co_return Result<void>{};
+  if (!own) co_return {};
   lease_.end(own->create);
-  HANSA_CO_CHECK(co_await submit_for(ports_.catalog, *own, plan_remove));
-  co_return Result<void>{};
+  HANSA_CO_RETURN_IF_ERROR(co_await submit_for(ports_.catalog, *own, plan_remove));
+  co_return {};
 }
 
 io::Task<Result<void>> Registration::enroll() {
   catalog::Planner planner = [this](const catalog::Planning& planning) {
     return plan_enroll(planning, ports_.boot, ports_.node, settings_.span);
   };
-  HANSA_CO_CHECK(co_await probe_members());
+  HANSA_CO_RETURN_IF_ERROR(co_await probe_members());
   const std::string key = reader_key(ports_.boot);
-  HANSA_CO_CHECK(co_await ports_.catalog.submit(std::move(planner), catalog::Weight::light, key));
-  co_return Result<void>{};
+  HANSA_CO_RETURN_IF_ERROR(co_await ports_.catalog.submit(std::move(planner), catalog::Weight::light, key));
+  co_return {};
 }
 
 // Checks that every running member can call this process, because the writes of one that cannot would be delayed.
@@ -180,7 +180,7 @@ io::Task<Result<void>> Registration::probe_members() {
     co_return std::move(reached).error();
   }
   unreached_.clear();
-  co_return Result<void>{};
+  co_return {};
 }
 
 std::string reader_key(const std::string& boot) {

@@ -23,7 +23,7 @@ class ConnectedService final : public Service, private catalog::ReadLeases {
   ~ConnectedService() override { ports_.catalog.set_read_leases(nullptr); }
 
   Result<void> attach() {
-    HANSA_CHECK(tracker_.start());
+    HANSA_RETURN_IF_ERROR(tracker_.start());
     ports_.catalog.set_read_leases(this);
     return {};
   }
@@ -79,9 +79,9 @@ class ConnectedService final : public Service, private catalog::ReadLeases {
     if (request.verb == confirm_verb) {
       registration_.confirm(revision);
     } else if (request.verb == await_verb) {
-      HANSA_CO_CHECK(co_await io::with_deadline(peer_request_limit, await_commit(revision)));
+      HANSA_CO_RETURN_IF_ERROR(co_await io::with_deadline(peer_request_limit, await_commit(revision)));
     } else {
-      HANSA_CO_CHECK(co_await call_peer(ports_, from.value(), confirm_verb, 0, peer_request_limit));
+      HANSA_CO_RETURN_IF_ERROR(co_await call_peer(ports_, from.value(), confirm_verb, 0, peer_request_limit));
     }
     co_return response_of(ports_.boot);
   }
@@ -99,7 +99,7 @@ class ConnectedService final : public Service, private catalog::ReadLeases {
 
 Result<std::unique_ptr<Service>> Service::open(Ports ports, Settings settings) {
   auto service = std::make_unique<ConnectedService>(std::move(ports), settings);
-  HANSA_CHECK(service->attach());
+  HANSA_RETURN_IF_ERROR(service->attach());
   return std::unique_ptr<Service>(std::move(service));
 }
 

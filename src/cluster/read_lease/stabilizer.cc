@@ -36,20 +36,20 @@ io::Task<Result<void>> Stabilizer::wait(Level& position, std::string_view scope,
   while (ports_.clock.monotonic() < limit) {
     if (position.value() >= revision) {
       if (tracker_.is_stable(scope, revision)) break;
-      HANSA_CO_CHECK(co_await wait_for_readers(tracker_.last_change(scope, revision), route));
+      HANSA_CO_RETURN_IF_ERROR(co_await wait_for_readers(tracker_.last_change(scope, revision), route));
       continue;
     }
     if (position.value() == 0) tracker_.catch_up();
     HANSA_CO_TRY(const bool reached, co_await position.wait(revision, max_wait_for_feed));
     if (!reached) tracker_.catch_up();
   }
-  co_return Result<void>{};
+  co_return {};
 }
 
 io::Task<Result<void>> Stabilizer::wait_for_readers(Revision revision, Route route) {
   const io::MonotonicTime began = ports_.clock.monotonic();
   const io::Duration left = tracker_.time_left(revision);
-  if (left == io::Duration::zero()) co_return Result<void>{};
+  if (left == io::Duration::zero()) co_return {};
   bool stable = false;
   if (route == Route::through_one_reader && tracker_.reader_count() > max_readers_asked_by_all) {
     request(revision, route);
@@ -68,7 +68,7 @@ io::Task<Result<void>> Stabilizer::wait_for_readers(Revision revision, Route rou
   ++waits_;
   waited_ += waited.count();
   if (!stable || waited >= left) ++expired_waits_;
-  co_return Result<void>{};
+  co_return {};
 }
 
 void Stabilizer::request(Revision revision, Route route) {

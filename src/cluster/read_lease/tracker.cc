@@ -40,7 +40,7 @@ Result<void> Tracker::start() {
   HANSA_TRY(auto view, ports_.catalog.snapshot());
   {
     const MutexLock guard(mutex_);
-    HANSA_CHECK(restart(view));
+    HANSA_RETURN_IF_ERROR(restart(view));
   }
   const auto listener = [this](const meta::ChangeSet& changes) { on_changes(changes); };
   HANSA_TRY(subscription_, ports_.store.follow(view.revision(), listener));

@@ -118,7 +118,7 @@ io::Task<RemoteBlobs::Opened> RemoteBlobs::open(Read read) {
 
 io::Task<RemoteBlobs::Opened> RemoteBlobs::open_copy(Read read) {
   HANSA_CO_TRY(auto copy, co_await cache_.open(read.digest));
-  HANSA_CO_CHECK(co_await copy->verify(read.offset, std::min(read.length, verified_copy_prefix)));
+  HANSA_CO_RETURN_IF_ERROR(co_await copy->verify(read.offset, std::min(read.length, verified_copy_prefix)));
   co_return copy;
 }
 

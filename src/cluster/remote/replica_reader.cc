@@ -16,7 +16,7 @@ ReplicaReader::ReplicaReader(Context& context, Request request)
 
 io::Task<Result<std::shared_ptr<blob::BlobReader>>> ReplicaReader::open(Context& context, Request request) {
   auto reader = std::make_shared<ReplicaReader>(context, request);
-  HANSA_CO_CHECK(co_await reader->connect(request.offset));
+  HANSA_CO_RETURN_IF_ERROR(co_await reader->connect(request.offset));
   co_return std::shared_ptr<blob::BlobReader>(std::move(reader));
 }
 
@@ -65,12 +65,13 @@ io::Task<Result<void>> ReplicaReader::request_from(io::NodeId source, std::uint6
   body_ = std::move(response.body);
   position_ = offset;
   end_ = get.length == 0 ? size : offset + std::min(get.length, size - offset);
-  co_return Result<void>{};
+  co_return {};
 }
 
 io::Task<Result<std::size_t>> ReplicaReader::read_some(std::uint64_t offset, Bytes out) {
   while (true) {
-    if (body_ == nullptr || offset != position_ || position_ == end_) HANSA_CO_CHECK(co_await connect(offset));
+    if (body_ == nullptr || offset != position_ || position_ == end_)
+      HANSA_CO_RETURN_IF_ERROR(co_await connect(offset));
     const Bytes wanted = out.first(static_cast<std::size_t>(std::min<std::uint64_t>(out.size(), end_ - position_)));
     auto got = co_await io::with_deadline(context_.options.fetch_stall_timeout, body_->read(wanted));
     if (got && *got == 0) got = make_error(ErrorCode::disconnected, "the transfer ended early");
@@ -91,16 +92,16 @@ io::Task<Result<std::size_t>> ReplicaReader::read(std::uint64_t offset, Bytes ou
     HANSA_CO_TRY(const std::size_t got, co_await read_some(offset + at, out.subspan(at)));
     at += got;
   }
-  HANSA_CO_CHECK(co_await hash(offset, out));
+  HANSA_CO_RETURN_IF_ERROR(co_await hash(offset, out));
   co_return out.size();
 }
 
 io::Task<Result<void>> ReplicaReader::hash(std::uint64_t offset, ConstBytes data) {
-  if (!request_.hash || offset != hashed_ || data.empty()) co_return Result<void>{};
+  if (!request_.hash || offset != hashed_ || data.empty()) co_return {};
   auto work = [this, data] { hasher_.update(data); };
   co_await io::blocking(io::Pool::disk, std::move(work));
   hashed_ += data.size();
-  if (hashed_ < size() || hasher_.digest() == request_.digest) co_return Result<void>{};
+  if (hashed_ < size() || hasher_.digest() == request_.digest) co_return {};
   co_return make_error(ErrorCode::invalid, Subject::digest, "the fetched blob data does not match the digest");
 }
 

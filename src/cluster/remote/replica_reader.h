@@ -44,7 +44,7 @@ class ReplicaReader final : public blob::BlobReader {
   ReplicaReader(Context& context, Request request);  // Use open().
 
   std::uint64_t size() const override { return size_.value_or(0); }
-  io::Task<Result<void>> verify(std::uint64_t, std::uint64_t) override { co_return Result<void>{}; }
+  io::Task<Result<void>> verify(std::uint64_t, std::uint64_t) override { co_return {}; }
   bool is_verified(std::uint64_t, std::uint64_t) const override { return false; }
   io::Task<Result<std::size_t>> read(std::uint64_t offset, Bytes out) override;
   int descriptor() const override { return -1; }

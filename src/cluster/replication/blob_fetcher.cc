@@ -153,7 +153,7 @@ io::Task<Result<void>> BlobFetcher::PeerOrigin::recover(Error error, blob::Fetch
     sources_.erase(sources_.begin());
     if (bulk_ && peer_busy_ && sources_.size() <= unlikely_) sources_.clear();  // The busy peer has the blob.
   }
-  if (!sources_.empty()) co_return Result<void>{};
+  if (!sources_.empty()) co_return {};
   // Keep the received bytes and continue for as long as each round adds some.
   const bool progressed = status.offset > std::exchange(previous_size_, status.offset);
   if (progressed || (bulk_ && peer_busy_)) co_return co_await io::sleep_for(owner_.options_.retry_delay);
@@ -223,7 +223,7 @@ io::Task<Result<bool>> BlobFetcher::backfill_in_batch(oci::Digest digest) {
   auto content = co_await small_blobs_.fetch(sources.front().id, digest, size);
   if (!content) co_return false;
   if (const auto delay = backfill_limiter_.take(size, ports_.clock.monotonic()); delay > io::Duration::zero()) {
-    HANSA_CO_CHECK(co_await io::sleep_for(delay));
+    HANSA_CO_RETURN_IF_ERROR(co_await io::sleep_for(delay));
   }
   const auto stored = co_await ports_.blobs.put(std::move(digest), *std::move(content));
   if (!stored && stored.error().code == ErrorCode::invalid) co_return false;  // The content does not match the digest.
@@ -235,15 +235,15 @@ io::Task<Result<bool>> BlobFetcher::backfill_in_batch(oci::Digest digest) {
 
 io::Task<Result<void>> BlobFetcher::backfill(oci::Digest digest) {
   auto info = co_await ports_.blobs.stat(digest);
-  if (info) co_return Result<void>{};
+  if (info) co_return {};
   // A file that cannot be examined is replaced like a missing one.
   const bool may_fetch = info.error().code == ErrorCode::not_found || info.error().code == ErrorCode::io;
   if (!may_fetch) co_return std::move(info).error();
   HANSA_CO_TRY(const bool stored, co_await backfill_in_batch(digest));
-  if (stored) co_return Result<void>{};
+  if (stored) co_return {};
   HANSA_CO_TRY(const auto result, co_await fetcher_.join(request_for(digest, true), blob::WaitUntil::finished));
   if (result.uncached) co_return no_space_for_blob(digest);
-  co_return Result<void>{};
+  co_return {};
 }
 
 }  // namespace hansa::cluster

@@ -93,8 +93,8 @@ class StagingFetchStore final : public blob::FetchStore {
     return ports_.blobs.read_staged(std::move(id));
   }
   io::Task<Result<void>> finish(std::shared_ptr<blob::StagedBlob> staged, oci::Digest digest) override {
-    HANSA_CO_CHECK(co_await ports_.blobs.finish(std::move(staged), digest));
-    co_return Result<void>{};
+    HANSA_CO_RETURN_IF_ERROR(co_await ports_.blobs.finish(std::move(staged), digest));
+    co_return {};
   }
   io::Task<void> discard(std::shared_ptr<blob::StagedBlob> staged, std::string id) override {
     return discard_staged(ports_, std::move(staged), std::move(id));

@@ -150,19 +150,19 @@ io::Task<Result<std::shared_ptr<Relays::Received>>> Relays::acquire(io::NodeId f
 io::Task<Result<void>> Relays::create_staged_file(std::shared_ptr<Received> received, std::uint64_t offset) {
   const RelayedUpload& upload = received->upload;
   if (conflict_check_) {
-    HANSA_CO_CHECK(co_await conflict_check_(received->from, upload.id, upload.term));
+    HANSA_CO_RETURN_IF_ERROR(co_await conflict_check_(received->from, upload.id, upload.term));
   }
   if (offset != 0) co_return upload_not_received();
   auto staged = co_await ports_.blobs.create_staged(upload.id, upload.algorithm);
   if (!staged && staged.error().code == ErrorCode::exists) {
     // The file belongs to a replaced relay of this upload or to an earlier run of the process.
-    HANSA_CO_CHECK(co_await ports_.blobs.discard_staged(upload.id));
+    HANSA_CO_RETURN_IF_ERROR(co_await ports_.blobs.discard_staged(upload.id));
     staged = co_await ports_.blobs.create_staged(upload.id, upload.algorithm);
   }
   if (!staged) co_return std::move(staged).error();
   const MutexLock guard(mutex_);
   received->staged = *std::move(staged);
-  co_return Result<void>{};
+  co_return {};
 }
 
 // Returns the existing entry of the upload, marked busy for the caller.
@@ -232,7 +232,7 @@ io::Task<Result<Relays::TakenUpload>> Relays::take_over(std::string id) {
       }
       slot->interrupted = true;  // Interrupts a running append.
     }
-    HANSA_CO_CHECK(co_await io::with_deadline(options_.take_over_timeout, released_.wait(has_stopped)));
+    HANSA_CO_RETURN_IF_ERROR(co_await io::with_deadline(options_.take_over_timeout, released_.wait(has_stopped)));
   }
 }
 

@@ -135,16 +135,16 @@ io::Task<void> Replicator::loop() {
 }
 
 io::Task<Result<void>> Replicator::round() {
-  if (!subscription_ || must_reload()) HANSA_CO_CHECK(follow());
-  HANSA_CO_CHECK(follow_placement());
+  if (!subscription_ || must_reload()) HANSA_CO_RETURN_IF_ERROR(follow());
+  HANSA_CO_RETURN_IF_ERROR(follow_placement());
   // Read this before process_lost(), so that all losses that the verification found are processed below.
   const bool verified = !ports_.files_verified || ports_.files_verified();
   process_lost();
-  if (urgent_) HANSA_CO_CHECK(co_await publish(verified));
-  if (!scanned_) HANSA_CO_CHECK(co_await scan());
-  HANSA_CO_CHECK(co_await process_feed());
-  HANSA_CO_CHECK(co_await process_unread());
-  HANSA_CO_CHECK(co_await process_absent());
+  if (urgent_) HANSA_CO_RETURN_IF_ERROR(co_await publish(verified));
+  if (!scanned_) HANSA_CO_RETURN_IF_ERROR(co_await scan());
+  HANSA_CO_RETURN_IF_ERROR(co_await process_feed());
+  HANSA_CO_RETURN_IF_ERROR(co_await process_unread());
+  HANSA_CO_RETURN_IF_ERROR(co_await process_absent());
   co_return co_await publish(verified);
 }
 
@@ -154,8 +154,9 @@ io::Task<Result<void>> Replicator::process_absent() {
     const MutexLock lock(mutex_);
     absent.swap(absent_);
   }
-  for (oci::Digest& digest : absent) HANSA_CO_CHECK(co_await check_blob(std::move(digest), checked_revision_));
-  co_return Result<void>{};
+  for (oci::Digest& digest : absent)
+    HANSA_CO_RETURN_IF_ERROR(co_await check_blob(std::move(digest), checked_revision_));
+  co_return {};
 }
 
 // The scan runs in the next round.
@@ -183,9 +184,9 @@ void Replicator::process_lost() {
 // A scan of many blobs takes minutes. Meanwhile, this does the work of a normal round: it publishes losses, processes
 // the feed and starts backfills.
 io::Task<Result<void>> Replicator::do_mid_scan_work() {
-  if (ports_.clock.monotonic() < next_mid_scan_work_) co_return Result<void>{};
+  if (ports_.clock.monotonic() < next_mid_scan_work_) co_return {};
   if (must_reload()) co_return not_yet("the metadata store was rolled back; rescanning all blobs");
-  HANSA_CO_CHECK(follow_placement());
+  HANSA_CO_RETURN_IF_ERROR(follow_placement());
   process_lost();
   Result<void> result;
   if (urgent_) result = co_await publish(false);
@@ -194,11 +195,11 @@ io::Task<Result<void>> Replicator::do_mid_scan_work() {
   if (!result)
     ports_.log.warn("failed to report this node's lost blobs to the cluster; retrying",
                     {{"error", result.error().message}});
-  HANSA_CO_CHECK(co_await process_feed());
+  HANSA_CO_RETURN_IF_ERROR(co_await process_feed());
   start_backfills();
   update_progress();
   next_mid_scan_work_ = ports_.clock.monotonic() + (result ? round_interval : publish_interval);
-  co_return Result<void>{};
+  co_return {};
 }
 
 // ---- Finding referenced blobs ---------------------------------------------------------------------------------
@@ -214,7 +215,7 @@ Result<void> Replicator::follow() {
   {
     HANSA_TRY(auto view, ports_.catalog.snapshot());
     from = view.revision();
-    if (must_reload() || from < checked_revision_) HANSA_CHECK(reload(view));
+    if (must_reload() || from < checked_revision_) HANSA_RETURN_IF_ERROR(reload(view));
   }
   const auto listener = [this](const meta::ChangeSet& changes) {
     const MutexLock lock(mutex_);
@@ -249,7 +250,7 @@ Result<void> Replicator::follow() {
 // exceptions remain until their blobs are checked.
 Result<void> Replicator::reload(catalog::Snapshot& view) {
   HANSA_TRY(auto stored, view.watermark(ports_.node));
-  HANSA_CHECK(adopt_placement(view));
+  HANSA_RETURN_IF_ERROR(adopt_placement(view));
   const auto known = missing_.exceptions();  // These blobs are still missing.
   {
     const MutexLock lock(mutex_);
@@ -304,18 +305,18 @@ io::Task<Result<void>> Replicator::scan() {
     }
     after = page.next;
     for (const oci::Digest& digest : page.digests) {
-      HANSA_CO_CHECK(co_await check_blob(digest, began));
-      HANSA_CO_CHECK(co_await do_mid_scan_work());
+      HANSA_CO_RETURN_IF_ERROR(co_await check_blob(digest, began));
+      HANSA_CO_RETURN_IF_ERROR(co_await do_mid_scan_work());
     }
-    HANSA_CO_CHECK(co_await io::sleep_for(io::Duration::zero()));
+    HANSA_CO_RETURN_IF_ERROR(co_await io::sleep_for(io::Duration::zero()));
   }
   scanned_at_ = began;
   scanned_with_gaps_ = unloaded.empty() ? std::nullopt : std::optional(assignments);
   if (!unloaded.empty()) co_return not_yet(std::move(unloaded));
-  if (assignments != assignments_) co_return Result<void>{};  // The next round scans under the new placement.
+  if (assignments != assignments_) co_return {};  // The next round scans under the new placement.
   checked_revision_ = std::max(checked_revision_, began);
   scanned_ = !scan_again_;
-  co_return Result<void>{};
+  co_return {};
 }
 
 io::Task<Result<void>> Replicator::process_feed() {
@@ -346,27 +347,28 @@ io::Task<Result<void>> Replicator::process_feed() {
   }
   checked_revision_ = std::max(checked_revision_, end);
   content_revision_ = std::max(content_revision_, content_revision);
-  co_return Result<void>{};
+  co_return {};
 }
 
 io::Task<Result<void>> Replicator::process_change(RecordChange change) {
   const auto references = references_of(change.key, change.value);
   if (!references) {
     request_rescan();  // The view may know the references of this record.
-    co_return Result<void>{};
+    co_return {};
   }
-  for (const oci::Digest& digest : references->digests) HANSA_CO_CHECK(co_await check_blob(digest, change.revision));
-  if (!references->more_in_body) co_return Result<void>{};
+  for (const oci::Digest& digest : references->digests)
+    HANSA_CO_RETURN_IF_ERROR(co_await check_blob(digest, change.revision));
+  if (!references->more_in_body) co_return {};
   const auto same = [&change](const RecordChange& other) { return other.key == change.key; };
   // The record was rewritten. Its first write already holds the watermark back.
-  if (std::ranges::any_of(unread_, same)) co_return Result<void>{};
+  if (std::ranges::any_of(unread_, same)) co_return {};
   if (unread_.size() < max_unread) {
     unread_.push_back({.revision = change.revision, .key = std::move(change.key), .value = {}});
   } else {
     request_rescan();  // A scan finds the references of all these manifests once they are loaded.
     unread_.clear();
   }
-  co_return Result<void>{};
+  co_return {};
 }
 
 // Checks the references of the manifests in unread_. The view has them once maintenance has loaded the manifest bodies.
@@ -387,10 +389,11 @@ io::Task<Result<void>> Replicator::process_unread() {
       ++i;
       continue;
     }
-    for (const oci::Digest& digest : references->blobs) HANSA_CO_CHECK(co_await check_blob(digest, record.revision));
+    for (const oci::Digest& digest : references->blobs)
+      HANSA_CO_RETURN_IF_ERROR(co_await check_blob(digest, record.revision));
     unread_.erase(unread_.begin() + static_cast<std::ptrdiff_t>(i));
   }
-  co_return Result<void>{};
+  co_return {};
 }
 
 // Returns the highest revision, up to `limit`, whose references are all known and whose blobs are not pending.
@@ -401,9 +404,9 @@ catalog::Revision Replicator::covered(catalog::Revision limit) const {
 
 // Adds the blob to missing_ unless it is on this disk. The blob has been referenced since `revision` or earlier.
 io::Task<Result<void>> Replicator::check_blob(oci::Digest digest, catalog::Revision revision) {
-  if (!wants(digest)) co_return Result<void>{};
+  if (!wants(digest)) co_return {};
   auto info = co_await ports_.blobs.stat(digest);
-  if (info) co_return Result<void>{};
+  if (info) co_return {};
   // A file that cannot be examined counts as missing, so that it does not block the check of other blobs.
   const ErrorCode code = info.error().code;
   if (code != ErrorCode::not_found && code != ErrorCode::io) co_return info.error();
@@ -424,7 +427,7 @@ io::Task<Result<void>> Replicator::check_blob(oci::Digest digest, catalog::Revis
                        placement_->assigns(ports_.node, digest);
   if (!is_exception && !claimed) {
     missing_.add_pending(blob, ports_.clock.monotonic());
-    co_return Result<void>{};
+    co_return {};
   }
   if (!is_exception) {
     ports_.log.error("a replicated blob is missing from this disk; fetching it from a peer",
@@ -432,7 +435,7 @@ io::Task<Result<void>> Replicator::check_blob(oci::Digest digest, catalog::Revis
   }
   missing_.add_lost(blob, ports_.clock.monotonic());
   urgent_ = urgent_ || !is_exception;
-  co_return Result<void>{};
+  co_return {};
 }
 
 // ---- Backfilling ----------------------------------------------------------------------------------------------
@@ -481,7 +484,7 @@ io::Task<Result<void>> Replicator::backfill(oci::Digest digest) {
     HANSA_CO_TRY(const bool referenced, view.is_referenced(digest));
     if (!referenced) {
       missing_.remove(digest);
-      co_return Result<void>{};
+      co_return {};
     }
   }
   const std::uint64_t assignments = assignments_;
@@ -489,16 +492,16 @@ io::Task<Result<void>> Replicator::backfill(oci::Digest digest) {
   if (needed && placement_->is_partial() && ports_.is_full && ports_.is_full()) {
     co_return make_error(ErrorCode::out_of_space, "this disk has too little free space for new replicas");
   }
-  if (needed) HANSA_CO_CHECK(co_await ports_.fetch(digest));
+  if (needed) HANSA_CO_RETURN_IF_ERROR(co_await ports_.fetch(digest));
   // A layout in between may have let this node drop the file again, or may assign it a blob that it did not need.
   if (assignments != assignments_) co_return make_error(ErrorCode::conflict, "the placement changed during the fetch");
   if (!needed) {
     missing_.remove(digest);
-    co_return Result<void>{};
+    co_return {};
   }
   backfilled_bytes_ += missing_.remove(digest);
   ++backfilled_blobs_;
-  co_return Result<void>{};
+  co_return {};
 }
 
 }  // namespace hansa::cluster

@@ -16,7 +16,7 @@ Result<void> Replicator::follow_placement() {
   if (layout_changed) {
     // If this fails, publish() adopts the layout before it claims anything.
     HANSA_TRY(auto view, ports_.catalog.snapshot());
-    HANSA_CHECK(adopt_placement(view));
+    HANSA_RETURN_IF_ERROR(adopt_placement(view));
   }
   auto full = placement_->is_partial() && ports_.full_members ? ports_.full_members() : std::set<std::string>();
   // Substitutes that are no longer needed are removed when they are due, by is_needed_here().

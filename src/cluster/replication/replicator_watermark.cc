@@ -11,21 +11,21 @@ io::Task<Result<void>> Replicator::publish(bool verified) {
   // Every member applies every watermark, so a large cluster publishes less often, except after a layout change.
   const bool routine = published_layout_ == placement_->layout().number;
   const io::Duration interval = scaled_interval(publish_interval, routine ? placement_->layout().members.size() : 0);
-  if (!urgent_ && now - published_at_ < interval) co_return Result<void>{};
+  if (!urgent_ && now - published_at_ < interval) co_return {};
   catalog::ClusterLayout layout;
   catalog::Revision layout_revision = 0;
   {
     HANSA_CO_TRY(auto view, ports_.catalog.snapshot());
     HANSA_CO_TRY(auto stored, view.layout());
-    if (!stored) co_return Result<void>{};
-    HANSA_CO_CHECK(adopt_placement(view));
+    if (!stored) co_return {};
+    HANSA_CO_RETURN_IF_ERROR(adopt_placement(view));
     layout = std::move(stored->record);
     layout_revision = stored->mod;
     // The feed may lag behind the layout in this snapshot. A watermark must not claim more than has been checked.
-    if (stored->mod > checked_revision_ && !urgent_) co_return Result<void>{};
+    if (stored->mod > checked_revision_ && !urgent_) co_return {};
   }
   const bool in_layout = std::ranges::find(layout.members, ports_.node) != layout.members.end();
-  if (!in_layout) co_return Result<void>{};
+  if (!in_layout) co_return {};
   catalog::ReplicationWatermark watermark = published_;
   watermark.disk = ports_.disk;
   watermark.exceptions = missing_.exceptions();
@@ -43,7 +43,7 @@ io::Task<Result<void>> Replicator::publish(bool verified) {
   const bool moved = watermark.at != published_.at && has_news;
   const bool alone = layout.members.size() == 1 && published_layout_ == layout.number && !published_.at.empty();
   const std::uint64_t exception_changes = missing_.exception_changes();
-  if (!urgent_ && published_exception_changes_ == exception_changes && (!moved || alone)) co_return Result<void>{};
+  if (!urgent_ && published_exception_changes_ == exception_changes && (!moved || alone)) co_return {};
   const catalog::Revision content_revision = content_revision_;
   // An urgent watermark may be older than the layout. Another one must then follow, because the layout waits for it.
   const bool behind =
@@ -53,12 +53,12 @@ io::Task<Result<void>> Replicator::publish(bool verified) {
     if (!number) co_return co_await publish_losses_only(number.error());
     watermark.number = *number;
   }
-  HANSA_CO_CHECK(co_await commit(std::move(watermark)));
+  HANSA_CO_RETURN_IF_ERROR(co_await commit(std::move(watermark)));
   published_layout_ = published_.at.contains(layout.number) ? layout.number : 0;
   published_exception_changes_ = exception_changes;
   published_content_revision_ = content_revision;
   published_behind_ = behind;
-  co_return Result<void>{};
+  co_return {};
 }
 
 // The sequence number could not be persisted, so a copy of this disk taken since the last number would be
@@ -76,7 +76,7 @@ io::Task<Result<void>> Replicator::publish_losses_only(Error error) {
   if (urgent_ || watermark.at != published_.at || watermark.exceptions != published_.exceptions)
     co_return co_await commit(std::move(watermark));
   published_at_ = ports_.clock.monotonic();
-  co_return Result<void>{};
+  co_return {};
 }
 
 io::Task<Result<void>> Replicator::commit(catalog::ReplicationWatermark watermark) {
@@ -98,7 +98,7 @@ io::Task<Result<void>> Replicator::commit(catalog::ReplicationWatermark watermar
   published_at_ = ports_.clock.monotonic();
   const MutexLock lock(mutex_);
   progress_.published = watermark.at.empty() ? 0 : watermark.at.rbegin()->second;
-  co_return Result<void>{};
+  co_return {};
 }
 
 }  // namespace hansa::cluster

@@ -51,13 +51,13 @@ io::Task<Result<void>> BlobCounter::recount() {
     HANSA_CO_TRY(auto view, catalog_.snapshot());
     // The shares of an earlier layout would be wrong, and not merely late.
     HANSA_CO_TRY(const catalog::Revision layout, view.mod_of(catalog::keys::layout));
-    if (!due && layout <= counted_revision_ && down.empty() && counted_down_.empty()) co_return Result<void>{};
+    if (!due && layout <= counted_revision_ && down.empty() && counted_down_.empty()) co_return {};
     revision = view.revision();
     HANSA_CO_TRY(placement, placements_.of(view));
   }
   requested_ = false;
   counted_at_ = clock_.monotonic();
-  if (revision == counted_revision_ && down == counted_down_) co_return Result<void>{};
+  if (revision == counted_revision_ && down == counted_down_) co_return {};
   BlobCount count;
   std::optional<std::int64_t> after;
   if (placement->is_partial() || !down.empty()) after = 0;
@@ -73,14 +73,14 @@ io::Task<Result<void>> BlobCounter::recount() {
         count.assign(placement->members_of(digest), size, down);
       }
     }
-    HANSA_CO_CHECK(co_await io::sleep_for(io::Duration::zero()));
+    HANSA_CO_RETURN_IF_ERROR(co_await io::sleep_for(io::Duration::zero()));
   }
   counted_revision_ = revision;
   counted_down_ = down;
   const MutexLock guard(mutex_);
   count_ = std::move(count);
   down_of_count_ = down;
-  co_return Result<void>{};
+  co_return {};
 }
 
 }  // namespace hansa::cluster

@@ -24,7 +24,7 @@ class FakeBlobStore final : public blob::BlobStore {
  public:
   io::Task<Result<blob::BlobInfo>> stat(oci::Digest d) override {
     if (broken) co_return make_error(ErrorCode::io, "injected disk error");
-    if (stat_latency > io::Duration::zero()) HANSA_CO_CHECK(co_await io::sleep_for(stat_latency));
+    if (stat_latency > io::Duration::zero()) HANSA_CO_RETURN_IF_ERROR(co_await io::sleep_for(stat_latency));
     if (here.contains(d)) co_return blob::BlobInfo{1};
     co_return make_error(ErrorCode::not_found, Subject::blob, d.text() + " is not here");
   }
@@ -171,12 +171,12 @@ inline Member::Member(Cluster& cluster, const std::string& id, const std::string
       [task = cluster.task]() -> io::Task<Result<std::optional<catalog::TaskLeadership>>> { co_return task; });
   auto fetch = [&cluster, this](oci::Digest d) -> io::Task<Result<void>> {
     ++cluster.fetches;
-    HANSA_CO_CHECK(co_await io::sleep_for(cluster.transfer));
+    HANSA_CO_RETURN_IF_ERROR(co_await io::sleep_for(cluster.transfer));
     if (disk.broken) co_return make_error(ErrorCode::io, "injected disk error");
     for (const auto& [other, there] : cluster.disks) {
       if (!cluster.network || !there.here.contains(d)) continue;
       disk.here.insert(d);
-      co_return Result<void>{};
+      co_return {};
     }
     co_return make_error(ErrorCode::unavailable, "no peer responds");
   };

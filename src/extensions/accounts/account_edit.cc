@@ -34,7 +34,7 @@ AccountEdit::AccountEdit(const catalog::Planning& planning, std::string user)
     : view_(&planning.view), user_(std::move(user)), commit_(empty_commit(planning)) {}
 
 Result<AccountEdit> AccountEdit::begin(const catalog::Planning& planning, std::string user) {
-  HANSA_CHECK(check_user_name(user));
+  HANSA_RETURN_IF_ERROR(check_user_name(user));
   AccountEdit edit(planning, std::move(user));
   HANSA_TRY(auto record, find_for_update<UserRecord>(planning.view, keys::user(edit.user_), edit.commit_));
   HANSA_TRY(auto totals, find_for_update<TotalsRecord>(planning.view, keys::totals(edit.user_), edit.commit_));

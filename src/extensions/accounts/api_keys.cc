@@ -77,7 +77,7 @@ Result<void> inherit_from_key(catalog::Snapshot& view, const std::string& parent
 }
 
 Result<void> inherit_from_local_user(const AccountEdit& edit, const std::string& login_stamp, ApiKeyRecord& key) {
-  HANSA_CHECK(edit.check_login_stamp(login_stamp));
+  HANSA_RETURN_IF_ERROR(edit.check_login_stamp(login_stamp));
   key.origin = local_origin;
   key.password_fingerprint = edit.record().enabled_local_user()->key_stamp;
   return {};
@@ -102,7 +102,7 @@ Result<void> inherit_from_creator(catalog::Snapshot& view, const KeyRequest& req
   }
   if (!request.login_stamp.empty()) return inherit_from_local_user(edit, request.login_stamp, key);
   key.origin = creator.method == auth::Method::ldap ? ldap_origin : htpasswd_origin;
-  HANSA_CHECK(edit.check_subject(key.origin, request.subject));
+  HANSA_RETURN_IF_ERROR(edit.check_subject(key.origin, request.subject));
   return edit.set_groups(key.origin, creator.groups);
 }
 
@@ -111,7 +111,8 @@ Result<catalog::Plan> plan_import_keys(const catalog::Planning& planning, const 
                                        std::size_t& added) {
   added = 0;
   HANSA_TRY(auto edit, AccountEdit::begin(planning, user));
-  if (!edit.has_groups(std::string(zot_origin))) HANSA_CHECK(edit.set_groups(std::string(zot_origin), groups));
+  if (!edit.has_groups(std::string(zot_origin)))
+    HANSA_RETURN_IF_ERROR(edit.set_groups(std::string(zot_origin), groups));
   std::set<std::string> ids;
   for (ApiKeyRecord key : records) {
     HANSA_TRY(const meta::Revision same_hash, planning.view.mod_of(keys::key_hash(key.hash)));
@@ -125,7 +126,7 @@ Result<catalog::Plan> plan_import_keys(const catalog::Planning& planning, const 
     if (key.origin.empty()) key.origin = zot_origin;
     key.imported = true;
     if (key.origin == zot_origin) edit.set_unbound_since(io::unix_ms(planning.wall));
-    HANSA_CHECK(edit.add(std::move(key)));
+    HANSA_RETURN_IF_ERROR(edit.add(std::move(key)));
     ++added;
   }
   return std::move(edit).finish();
@@ -170,11 +171,11 @@ io::Task<Result<void>> KeyUsage::flush() {
     const Times batch = next_batch();
     if (batch.empty()) break;
     catalog::Planner planner = [&](const catalog::Planning& planning) { return plan_store_uses(planning, batch); };
-    HANSA_CO_CHECK(co_await catalog_.submit(std::move(planner)));
+    HANSA_CO_RETURN_IF_ERROR(co_await catalog_.submit(std::move(planner)));
     const MutexLock guard(mutex_);
     for (const auto& use : batch) pending_.erase(use.first);
   }
-  co_return Result<void>{};
+  co_return {};
 }
 
 bool is_api_key(std::string_view text) {
@@ -195,7 +196,7 @@ std::int64_t ApiKeys::expiry_of(const ApiKeyRecord& key) const {
 io::Task<Result<CreatedKey>> ApiKeys::create(KeyRequest request) {
   ApiKeyRecord draft;
   draft.created_ms = io::unix_ms(catalog_.wall_time());
-  HANSA_CO_CHECK(check_key_request(request, draft.created_ms));
+  HANSA_CO_RETURN_IF_ERROR(check_key_request(request, draft.created_ms));
   CreatedKey created{.record = {}, .secret = std::string(secret_prefix) + random_.hex(key_secret_bytes)};
   draft.id = random_uuid(random_);
   draft.hash = hash_of_api_key(created.secret);
@@ -211,17 +212,17 @@ io::Task<Result<CreatedKey>> ApiKeys::create(KeyRequest request) {
   catalog::Planner planner = [&](const catalog::Planning& planning) -> Result<catalog::Plan> {
     created.record = draft;
     HANSA_TRY(auto edit, AccountEdit::begin(planning, draft.user));
-    HANSA_CHECK(inherit_from_creator(planning.view, request, edit, created.record));
+    HANSA_RETURN_IF_ERROR(inherit_from_creator(planning.view, request, edit, created.record));
     created.record.expires_ms = expiry_of(created.record);
     created.record.suspends_ms = suspension_time(edit.record(), created.record.origin);
     if (edit.api_key_count() >= max_api_keys_per_user) {
       return refuse_key(ErrorCode::too_many,
                         fmt::format("a user may have at most {} API keys; revoke one first", max_api_keys_per_user));
     }
-    HANSA_CHECK(edit.add(created.record));
+    HANSA_RETURN_IF_ERROR(edit.add(created.record));
     return std::move(edit).finish();
   };
-  HANSA_CO_CHECK(co_await catalog_.submit(std::move(planner)));
+  HANSA_CO_RETURN_IF_ERROR(co_await catalog_.submit(std::move(planner)));
   co_return created;
 }
 
@@ -268,9 +269,9 @@ void ApiKeys::note_use(const ApiKeyRecord& key) {
 }
 
 io::Task<Result<Page<ApiKeyRecord>>> ApiKeys::list(ListQuery query) {
-  HANSA_CO_CHECK(co_await catalog_.barrier());
+  HANSA_CO_RETURN_IF_ERROR(co_await catalog_.barrier());
   HANSA_CO_TRY(auto page, co_await list_records<ApiKeyRecord>(catalog_, std::move(query)));
-  HANSA_CO_CHECK(co_await catalog_.await_stable());
+  HANSA_CO_RETURN_IF_ERROR(co_await catalog_.await_stable());
   auto complete = [&]() -> Result<void> {
     HANSA_TRY(auto view, catalog_.snapshot());
     for (ApiKeyRecord& key : page.records) {
@@ -281,12 +282,12 @@ io::Task<Result<Page<ApiKeyRecord>>> ApiKeys::list(ListQuery query) {
     }
     return {};
   };
-  HANSA_CO_CHECK(co_await io::blocking(io::Pool::metadata, std::move(complete)));
+  HANSA_CO_RETURN_IF_ERROR(co_await io::blocking(io::Pool::metadata, std::move(complete)));
   co_return page;
 }
 
 io::Task<Result<std::vector<ApiKeyRecord>>> ApiKeys::revoke(std::string id, std::string user) {
-  HANSA_CO_CHECK(co_await catalog_.barrier());
+  HANSA_CO_RETURN_IF_ERROR(co_await catalog_.barrier());
   std::optional<std::string> owner;
   {
     HANSA_CO_TRY(auto view, catalog_.snapshot());
@@ -295,12 +296,12 @@ io::Task<Result<std::vector<ApiKeyRecord>>> ApiKeys::revoke(std::string id, std:
   }
   if (owner) co_return co_await revoke_tree(*std::move(owner), std::move(id));
   // The caller may conclude that the key no longer works, so its revocation must have reached every node.
-  HANSA_CO_CHECK(co_await catalog_.await_stable());
+  HANSA_CO_RETURN_IF_ERROR(co_await catalog_.await_stable());
   co_return refuse_key(ErrorCode::not_found, "there is no API key with this id");
 }
 
 io::Task<Result<std::vector<ApiKeyRecord>>> ApiKeys::revoke_all(std::string user) {
-  HANSA_CO_CHECK(co_await catalog_.barrier());
+  HANSA_CO_RETURN_IF_ERROR(co_await catalog_.barrier());
   co_return co_await revoke_tree(std::move(user), "");
 }
 
@@ -320,7 +321,7 @@ io::Task<Result<std::vector<ApiKeyRecord>>> ApiKeys::revoke_tree(std::string use
   };
   // The bound ends the loop if a key creates new keys as fast as they are revoked.
   for (std::size_t round = 0; more && round < max_imported_keys_per_user; ++round) {
-    HANSA_CO_CHECK(co_await catalog_.submit(planner, catalog::Weight::heavy));
+    HANSA_CO_RETURN_IF_ERROR(co_await catalog_.submit(planner, catalog::Weight::heavy));
     revoked.insert(revoked.end(), batch.begin(), batch.end());
   }
   if (more) co_return refuse_key(ErrorCode::conflict, "new keys were created during the revocation; try again");

@@ -67,7 +67,7 @@ Bindings::Bindings(catalog::Catalog& catalog, RecordReader& reader, io::Random& 
           [](const std::string& secret) { return crypto::hmac_sha256(secret, "hansa refresh token"); })) {}
 
 io::Task<Result<UserRecord>> Bindings::current(std::string user) {
-  HANSA_CO_CHECK(co_await catalog_.barrier());
+  HANSA_CO_RETURN_IF_ERROR(co_await catalog_.barrier());
   HANSA_CO_TRY(auto view, catalog_.snapshot());
   HANSA_CO_TRY(auto record, find_record<UserRecord>(view, keys::user(user)));
   co_return std::move(record).value_or(UserRecord{});
@@ -78,17 +78,18 @@ io::Task<Result<void>> Bindings::change(std::string user, std::string origin, De
     HANSA_TRY(auto edit, AccountEdit::begin(planning, user));
     HANSA_TRY(auto wanted, decide(edit.record()));
     if (!wanted) return catalog::Plan{};
-    HANSA_CHECK(edit.put_binding(origin, std::move(wanted->binding)));
-    if (wanted->groups) HANSA_CHECK(edit.set_groups(origin, *std::move(wanted->groups)));
-    if (wanted->ends_sessions) HANSA_CHECK(remove_sessions(edit, origin, std::numeric_limits<std::int64_t>::max()));
+    HANSA_RETURN_IF_ERROR(edit.put_binding(origin, std::move(wanted->binding)));
+    if (wanted->groups) HANSA_RETURN_IF_ERROR(edit.set_groups(origin, *std::move(wanted->groups)));
+    if (wanted->ends_sessions)
+      HANSA_RETURN_IF_ERROR(remove_sessions(edit, origin, std::numeric_limits<std::int64_t>::max()));
     return std::move(edit).finish();
   };
-  HANSA_CO_CHECK(co_await catalog_.submit(std::move(planner)));
-  co_return Result<void>{};
+  HANSA_CO_RETURN_IF_ERROR(co_await catalog_.submit(std::move(planner)));
+  co_return {};
 }
 
 io::Task<Result<std::size_t>> Bindings::release(Release what) {
-  HANSA_CO_CHECK(co_await catalog_.barrier());  // No commit checks a view that shows nothing to revoke.
+  HANSA_CO_RETURN_IF_ERROR(co_await catalog_.barrier());  // No commit checks a view that shows nothing to revoke.
   std::size_t revoked = 0;
   ReleaseStep step;
   const catalog::Planner planner = [&](const catalog::Planning& planning) {
@@ -96,7 +97,7 @@ io::Task<Result<std::size_t>> Bindings::release(Release what) {
   };
   // The bound ends the loop if a key creates new keys as fast as they are revoked.
   for (std::size_t round = 0; round < max_imported_keys_per_user; ++round) {
-    HANSA_CO_CHECK(co_await catalog_.submit(planner, catalog::Weight::heavy));
+    HANSA_CO_RETURN_IF_ERROR(co_await catalog_.submit(planner, catalog::Weight::heavy));
     revoked += step.revoked;
     if (step.is_last) co_return revoked;
   }
@@ -110,8 +111,8 @@ io::Task<Result<void>> Bindings::note_unbound(std::string user) {
       edit.set_unbound_since(io::unix_ms(planning.wall));
     return std::move(edit).finish();
   };
-  HANSA_CO_CHECK(co_await catalog_.submit(std::move(planner)));
-  co_return Result<void>{};
+  HANSA_CO_RETURN_IF_ERROR(co_await catalog_.submit(std::move(planner)));
+  co_return {};
 }
 
 std::string Bindings::seal(const std::string& token) const {

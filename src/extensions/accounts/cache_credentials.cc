@@ -64,12 +64,12 @@ io::Task<Result<CacheCredentials::Created>> CacheCredentials::create(std::string
   record.trusted = trusted;
   record.created_ms = io::unix_ms(catalog_.wall_time());
   catalog::Planner planner = [&](const catalog::Planning& planning) { return plan_cache_credential(planning, record); };
-  HANSA_CO_CHECK(co_await catalog_.submit(std::move(planner), catalog::Weight::heavy));
+  HANSA_CO_RETURN_IF_ERROR(co_await catalog_.submit(std::move(planner), catalog::Weight::heavy));
   co_return Created{.record = record, .credential = record.id + "." + secret};
 }
 
 io::Task<Result<std::vector<CacheCredentialRecord>>> CacheCredentials::list() {
-  HANSA_CO_CHECK(co_await catalog_.barrier());
+  HANSA_CO_RETURN_IF_ERROR(co_await catalog_.barrier());
   auto read = [this]() -> Result<std::vector<CacheCredentialRecord>> {
     HANSA_TRY(auto view, catalog_.snapshot());
     // Concurrent creations can exceed the limit slightly.
@@ -91,14 +91,14 @@ Result<bool> CacheCredentials::any() {
 
 io::Task<Result<void>> CacheCredentials::revoke(std::string id) {
   catalog::Planner planner = [&](const catalog::Planning& planning) { return plan_cache_revocation(planning, id); };
-  HANSA_CO_CHECK(co_await catalog_.submit(std::move(planner)));
-  co_return Result<void>{};
+  HANSA_CO_RETURN_IF_ERROR(co_await catalog_.submit(std::move(planner)));
+  co_return {};
 }
 
 io::Task<Result<void>> CacheCredentials::enable(std::string id) {
   if (!id.empty()) {
     HANSA_CO_TRY(const auto enabled, co_await enable_cache_credentials(catalog_, std::move(id)));
-    if (!enabled.empty()) co_return Result<void>{};
+    if (!enabled.empty()) co_return {};
   }
   co_return make_error(ErrorCode::not_found, Subject::request,
                        "no suspended cache credential has this id; see hansa cache list");

@@ -29,7 +29,7 @@ io::Task<Result<void>> find_owners_of_obsolete(catalog::Catalog& catalog, std::s
     }
     query.after = page.next;
   } while (!query.after.empty());
-  co_return Result<void>{};
+  co_return {};
 }
 
 // The plan is safe without leadership, which only keeps the nodes from repeating each other's work.
@@ -57,23 +57,23 @@ io::Task<void> Housekeeping::run() {
 
 io::Task<Result<void>> Housekeeping::run_once() {
   catalog::Catalog& catalog = accounts_.catalog();
-  HANSA_CO_CHECK(co_await accounts_.key_usage().flush());
+  HANSA_CO_RETURN_IF_ERROR(co_await accounts_.key_usage().flush());
   std::set<std::string> owners;
-  HANSA_CO_CHECK(co_await find_owners_of_obsolete<SessionRecord>(catalog, owners));
-  HANSA_CO_CHECK(co_await find_owners_of_obsolete<ApiKeyRecord>(catalog, owners));
+  HANSA_CO_RETURN_IF_ERROR(co_await find_owners_of_obsolete<SessionRecord>(catalog, owners));
+  HANSA_CO_RETURN_IF_ERROR(co_await find_owners_of_obsolete<ApiKeyRecord>(catalog, owners));
   HANSA_CO_TRY(const bool rotation_due, co_await accounts_.signing_keys().is_due());
-  if (owners.empty() && !rotation_due) co_return Result<void>{};
+  if (owners.empty() && !rotation_due) co_return {};
 
   jobs::TaskLeader leader(store_, catalog, "accounts");
   HANSA_CO_TRY(const auto leadership, co_await leader.hold());
-  if (!leadership) co_return Result<void>{};
+  if (!leadership) co_return {};
   HANSA_CO_TRY(const std::string new_key, co_await accounts_.signing_keys().rotate(Rotation::if_due));
   if (!new_key.empty()) audit_.record({.action = "signing_key_rotated", .object = new_key, .detail = "periodic"});
   for (const std::string& user : owners) {
     catalog::Planner planner = [&](const catalog::Planning& planning) { return plan_remove_obsolete(planning, user); };
-    HANSA_CO_CHECK(co_await catalog.submit(std::move(planner), catalog::Weight::heavy));
+    HANSA_CO_RETURN_IF_ERROR(co_await catalog.submit(std::move(planner), catalog::Weight::heavy));
   }
-  co_return Result<void>{};
+  co_return {};
 }
 
 }  // namespace hansa::accounts

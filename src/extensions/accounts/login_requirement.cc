@@ -20,8 +20,8 @@ io::Task<Result<void>> store_requirement(catalog::Catalog& catalog, bool waive) 
     put_record(commit, key, std::move(record));
     return plan_of(std::move(commit));
   };
-  HANSA_CO_CHECK(co_await catalog.submit(std::move(planner)));
-  co_return Result<void>{};
+  HANSA_CO_RETURN_IF_ERROR(co_await catalog.submit(std::move(planner)));
+  co_return {};
 }
 
 }  // namespace

@@ -83,7 +83,7 @@ io::Task<Result<std::string>> Management::revoke(CredentialKind kind, Selection 
     auto task = id.empty() ? accounts_.sessions().revoke_all(user) : accounts_.sessions().revoke(id, user);
     HANSA_CO_TRY(const auto sessions, co_await auth::audited_change(std::move(task)));
     for (const SessionRecord& session : sessions) record("session_revoked", actor, session.id, session.user);
-    if (id.empty()) HANSA_CO_CHECK(co_await accounts_.signing_keys().revoke_tokens(user));
+    if (id.empty()) HANSA_CO_RETURN_IF_ERROR(co_await accounts_.signing_keys().revoke_tokens(user));
     co_return revoked_text(sessions.size());
   }
   auto task = id.empty() ? accounts_.api_keys().revoke_all(user) : accounts_.api_keys().revoke(id, user);
@@ -94,12 +94,12 @@ io::Task<Result<std::string>> Management::revoke(CredentialKind kind, Selection 
 
 io::Task<Result<std::string>> Management::release_name(std::string user, Actor actor) {
   // Keys that no login has bound yet would otherwise go to the next subject.
-  HANSA_CO_CHECK(co_await revoke(CredentialKind::session, {.user = user}, actor));
-  HANSA_CO_CHECK(co_await revoke(CredentialKind::api_key, {.user = user}, actor));
+  HANSA_CO_RETURN_IF_ERROR(co_await revoke(CredentialKind::session, {.user = user}, actor));
+  HANSA_CO_RETURN_IF_ERROR(co_await revoke(CredentialKind::api_key, {.user = user}, actor));
   HANSA_CO_TRY(const UserRecord stored, co_await accounts_.bindings().current(user));
   Json origins = Json::array();
   for (const auto& [origin, binding] : stored.bindings) {
-    HANSA_CO_CHECK(co_await accounts_.bindings().release({.user = user, .origin = origin}));
+    HANSA_CO_RETURN_IF_ERROR(co_await accounts_.bindings().release({.user = user, .origin = origin}));
     record("name_released", actor, user, origin);
     origins.push_back(origin);
   }
@@ -107,7 +107,7 @@ io::Task<Result<std::string>> Management::release_name(std::string user, Actor a
 }
 
 io::Task<Result<std::string>> Management::allow_anonymous(Actor actor) {
-  HANSA_CO_CHECK(co_await waive_logins(accounts_.catalog()));
+  HANSA_CO_RETURN_IF_ERROR(co_await waive_logins(accounts_.catalog()));
   record("logins_waived", actor, "", "");
   co_return std::string("{}");
 }

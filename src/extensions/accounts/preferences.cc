@@ -78,7 +78,7 @@ Result<catalog::Plan> plan_add_marks(const catalog::Planning& planning, std::str
   HANSA_TRY(auto edit, MarksEdit::begin(planning, user, mark));
   for (const std::string& name : names) {
     if (edit.is_full() || edit.has(name) || !oci::RepositoryName::parse(name)) continue;
-    HANSA_CHECK(edit.toggle(name));
+    HANSA_RETURN_IF_ERROR(edit.toggle(name));
     ++added;
   }
   return std::move(edit).finish();
@@ -100,10 +100,10 @@ io::Task<Result<bool>> Preferences::toggle(std::string user, Mark mark, oci::Rep
                         fmt::format("a user may have at most {}{}; remove one first", max_marks_per_user,
                                     mark == Mark::star ? " stars" : " bookmarks"));
     }
-    HANSA_CHECK(edit.toggle(repository.text()));
+    HANSA_RETURN_IF_ERROR(edit.toggle(repository.text()));
     return std::move(edit).finish();
   };
-  HANSA_CO_CHECK(co_await catalog_.submit(std::move(planner)));
+  HANSA_CO_RETURN_IF_ERROR(co_await catalog_.submit(std::move(planner)));
   co_return set;
 }
 

@@ -96,7 +96,7 @@ io::Task<RecordReader::Untyped> RecordReader::read_during_outage(const Error& ou
   const std::optional<std::string> answer = co_await ask_peers(key);
   if (answer && !answer->empty()) co_return decoder(*answer);
   if (answer) {
-    HANSA_CO_CHECK(note_deletion(key));
+    HANSA_CO_RETURN_IF_ERROR(note_deletion(key));
     co_return Untyped(nullptr);
   }
   if (!catalog_.passed_within(cluster_->max_staleness)) co_return outage;
@@ -155,13 +155,13 @@ io::Task<Result<io::PeerResponse>> RecordReader::on_get(io::PeerRequest request)
   if (!key || !(key->starts_with("account/") || key->starts_with("namespace/"))) {
     co_return make_error(ErrorCode::invalid, Subject::request, "malformed account.get request");
   }
-  HANSA_CO_CHECK(co_await catalog_.barrier());
+  HANSA_CO_RETURN_IF_ERROR(co_await catalog_.barrier());
   std::unique_ptr<meta::KeyValue> stored;
   {
     HANSA_CO_TRY(auto view, catalog_.snapshot());
     HANSA_CO_TRY(stored, view.get(*key));
   }
-  HANSA_CO_CHECK(co_await catalog_.await_stable(*key));
+  HANSA_CO_RETURN_IF_ERROR(co_await catalog_.await_stable(*key));
   const Json result = {{"value", stored ? stored->value : std::string()}};
   co_return io::PeerResponse{.result = result.dump(), .body = nullptr};
 }

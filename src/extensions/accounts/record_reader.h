@@ -82,7 +82,7 @@ class RecordReader {
       found = read_view(point.barrier.revision, key, &decode_untyped<Record>, revision);
       // Without a barrier or a lease the result may be out of date anyway.
       if (point.barrier.revision != 0 && !catalog_.is_stable(key, revision)) {
-        HANSA_CO_CHECK(co_await catalog_.await_stable(key, revision));
+        HANSA_CO_RETURN_IF_ERROR(co_await catalog_.await_stable(key, revision));
       }
     }
     if (!found) co_return std::move(found).error();

@@ -63,7 +63,7 @@ Result<void> ScopePolicy::check(const std::vector<std::string>& scopes) {
                       fmt::format("a key may have at most {} scopes of {} bytes in all", max_scopes, max_scope_bytes));
   }
   ScopePolicy policy;
-  for (const std::string& scope : scopes) HANSA_CHECK(policy.add(scope));
+  for (const std::string& scope : scopes) HANSA_RETURN_IF_ERROR(policy.add(scope));
   return {};
 }
 

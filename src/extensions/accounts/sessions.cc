@@ -30,7 +30,7 @@ SessionRecord new_session(const Login& login, std::string id, std::int64_t now_m
 Result<catalog::Plan> plan_start_session(const catalog::Planning& planning, const Login& login, const std::string& id) {
   const std::int64_t now_ms = io::unix_ms(planning.wall);
   HANSA_TRY(auto edit, AccountEdit::begin(planning, login.user));
-  HANSA_CHECK(edit.check_subject(login.origin, login.subject));
+  HANSA_RETURN_IF_ERROR(edit.check_subject(login.origin, login.subject));
   HANSA_TRY(const auto sessions, edit.sessions());
   if (sessions.size() >= max_sessions_per_user) {
     const std::int64_t age_ms = now_ms - sessions.front().created_ms;
@@ -40,11 +40,11 @@ Result<catalog::Plan> plan_start_session(const catalog::Planning& planning, cons
     edit.remove(sessions.front());
   }
   if (login.origin == local_origin) {  // The stored groups may be newer than those of the login.
-    HANSA_CHECK(edit.check_login_stamp(login.password_fingerprint));
+    HANSA_RETURN_IF_ERROR(edit.check_login_stamp(login.password_fingerprint));
   } else {
-    HANSA_CHECK(edit.set_groups(login.origin, login.groups));
+    HANSA_RETURN_IF_ERROR(edit.set_groups(login.origin, login.groups));
   }
-  HANSA_CHECK(edit.add(new_session(login, id, now_ms)));
+  HANSA_RETURN_IF_ERROR(edit.add(new_session(login, id, now_ms)));
   return std::move(edit).finish();
 }
 
@@ -59,7 +59,7 @@ io::Task<Result<std::string>> Sessions::start(Login login) {
   std::string secret = random_.hex(session_secret_bytes);
   const std::string id = session_id_of(secret);
   catalog::Planner planner = [&](const catalog::Planning& planning) { return plan_start_session(planning, login, id); };
-  HANSA_CO_CHECK(co_await catalog_.submit(std::move(planner)));
+  HANSA_CO_RETURN_IF_ERROR(co_await catalog_.submit(std::move(planner)));
   co_return secret;
 }
 
@@ -75,9 +75,9 @@ io::Task<Result<Credential<SessionRecord>>> Sessions::find(std::string id, std::
 }
 
 io::Task<Result<Page<SessionRecord>>> Sessions::list(ListQuery query) {
-  HANSA_CO_CHECK(co_await catalog_.barrier());
+  HANSA_CO_RETURN_IF_ERROR(co_await catalog_.barrier());
   HANSA_CO_TRY(auto page, co_await list_records<SessionRecord>(catalog_, std::move(query)));
-  HANSA_CO_CHECK(co_await catalog_.await_stable());
+  HANSA_CO_RETURN_IF_ERROR(co_await catalog_.await_stable());
   const std::int64_t now_ms = io::unix_ms(catalog_.wall_time());
   std::erase_if(page.records, [now_ms](const SessionRecord& session) { return now_ms >= session.expires_ms; });
   co_return page;
@@ -95,7 +95,7 @@ io::Task<Result<std::vector<SessionRecord>>> Sessions::revoke(std::string id, st
     ended = {*session};
     return std::move(edit).finish();
   };
-  HANSA_CO_CHECK(co_await catalog_.submit(std::move(planner)));
+  HANSA_CO_RETURN_IF_ERROR(co_await catalog_.submit(std::move(planner)));
   co_return ended;
 }
 
@@ -107,8 +107,8 @@ io::Task<Result<std::vector<SessionRecord>>> Sessions::revoke_all(std::string us
     for (const SessionRecord& session : ended) edit.remove(session);
     return std::move(edit).finish();
   };
-  HANSA_CO_CHECK(co_await catalog_.barrier());  // No commit checks a view that shows nothing to revoke.
-  HANSA_CO_CHECK(co_await catalog_.submit(std::move(planner)));
+  HANSA_CO_RETURN_IF_ERROR(co_await catalog_.barrier());  // No commit checks a view that shows nothing to revoke.
+  HANSA_CO_RETURN_IF_ERROR(co_await catalog_.submit(std::move(planner)));
   co_return ended;
 }
 

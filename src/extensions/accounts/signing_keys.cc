@@ -124,8 +124,8 @@ io::Task<Result<void>> StoredSigningKeys::revoke_tokens(std::string user) {
     put_record(commit, key, std::move(record));
     return plan_of(std::move(commit));
   };
-  HANSA_CO_CHECK(co_await catalog_.submit(std::move(planner)));
-  co_return Result<void>{};
+  HANSA_CO_RETURN_IF_ERROR(co_await catalog_.submit(std::move(planner)));
+  co_return {};
 }
 
 }  // namespace hansa::accounts

@@ -74,7 +74,7 @@ io::Task<Result<std::size_t>> add_in_batches(catalog::Catalog& catalog, std::spa
     const auto batch = items.subspan(first, std::min(size, items.size() - first));
     std::size_t added = 0;
     catalog::Planner planner = [&](const catalog::Planning& planning) { return plan(planning, batch, added); };
-    HANSA_CO_CHECK(co_await catalog.submit(std::move(planner)));
+    HANSA_CO_RETURN_IF_ERROR(co_await catalog.submit(std::move(planner)));
     total += added;
   }
   co_return total;
@@ -104,7 +104,7 @@ io::Task<Result<std::vector<std::string>>> update_records(catalog::Catalog& cata
     return plan_of(std::move(commit));
   };
   do {
-    HANSA_CO_CHECK(co_await catalog.submit(planner, catalog::Weight::heavy));
+    HANSA_CO_RETURN_IF_ERROR(co_await catalog.submit(planner, catalog::Weight::heavy));
     changed.insert(changed.end(), in_page.begin(), in_page.end());
     after = last_in_page;
   } while (!after.empty());

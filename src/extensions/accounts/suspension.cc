@@ -13,7 +13,7 @@ namespace {
 template <class Record>
 io::Task<Result<std::vector<std::string>>> clear_suspended(catalog::Catalog& catalog, std::string_view prefix,
                                                            std::function<bool(const Record&)> selects) {
-  HANSA_CO_CHECK(co_await catalog.barrier());
+  HANSA_CO_RETURN_IF_ERROR(co_await catalog.barrier());
   co_return co_await update_records<Record>(
       catalog, prefix, [&](Record& record) { return selects(record) && std::exchange(record.suspended, false); });
 }
@@ -24,10 +24,10 @@ io::Task<Result<void>> end_all_sessions(Sessions& sessions) {
     HANSA_CO_TRY(const auto page, co_await sessions.list(query));
     std::set<std::string> users;
     for (const SessionRecord& session : page.records) users.insert(session.user);
-    for (const std::string& user : users) HANSA_CO_CHECK(co_await sessions.revoke_all(user));
+    for (const std::string& user : users) HANSA_CO_RETURN_IF_ERROR(co_await sessions.revoke_all(user));
     query.after = page.next;
   } while (!query.after.empty());
-  co_return Result<void>{};
+  co_return {};
 }
 
 }  // namespace
@@ -46,9 +46,9 @@ io::Task<Result<std::vector<std::string>>> enable_cache_credentials(catalog::Cat
 }
 
 io::Task<Result<void>> end_restored_logins(Accounts& accounts) {
-  HANSA_CO_CHECK(co_await end_all_sessions(accounts.sessions()));
-  HANSA_CO_CHECK(co_await accounts.signing_keys().rotate(Rotation::revoke_old));
-  co_return Result<void>{};
+  HANSA_CO_RETURN_IF_ERROR(co_await end_all_sessions(accounts.sessions()));
+  HANSA_CO_RETURN_IF_ERROR(co_await accounts.signing_keys().rotate(Rotation::revoke_old));
+  co_return {};
 }
 
 }  // namespace hansa::accounts

@@ -43,9 +43,9 @@ class ListedBlobs {
     Storage::VisitFile add = [this](const std::string& key, std::uint64_t size) {
       if (fingerprints_.size() < max_listed_blobs) fingerprints_.push_back(fingerprint_of(key, size));
     };
-    HANSA_CO_CHECK(co_await storage.list_sizes(std::string(blobs_prefix), std::move(add)));
+    HANSA_CO_RETURN_IF_ERROR(co_await storage.list_sizes(std::string(blobs_prefix), std::move(add)));
     std::ranges::sort(fingerprints_);
-    co_return Result<void>{};
+    co_return {};
   }
   bool contains(const BlobEntry& blob) const {
     return std::ranges::binary_search(fingerprints_, fingerprint_of(blob_key(blob.digest), blob.size));
@@ -95,10 +95,10 @@ class BlobCopier {
       }
       HANSA_CO_TRY(SourceFailure failure, co_await copy_if_absent(blob));
       present = !failure;
-      if (failure) HANSA_CO_CHECK(note_missing(blob, *std::move(failure)));
+      if (failure) HANSA_CO_RETURN_IF_ERROR(note_missing(blob, *std::move(failure)));
     }
     if (present) report_.missing.erase(entries.front().digest);
-    co_return Result<void>{};
+    co_return {};
   }
 
   // The size in an entry can be what a client declared, so the source is asked for the stored size at the first doubt.
@@ -167,7 +167,7 @@ class SnapshotCopier {
     generation_.created = cloud::format_rfc3339(ports_.clock.wall());
     HANSA_CO_TRY(const Stream snapshot, co_await ports_.source.open_snapshot());
     ConsumeChunk consume = [this](std::string chunk) { return add_text(std::move(chunk)); };
-    HANSA_CO_CHECK(co_await for_each_chunk(*snapshot, stream_chunk, std::move(consume)));
+    HANSA_CO_RETURN_IF_ERROR(co_await for_each_chunk(*snapshot, stream_chunk, std::move(consume)));
     if (!unparsed_.empty() || records_ != generation_.contents.records) {
       co_return make_error(ErrorCode::corrupt, "the snapshot of the metadata ended early; run the command again");
     }
@@ -183,11 +183,11 @@ class SnapshotCopier {
       HANSA_CO_TRY(auto entry, take_entry(rest));
       if (!entry) break;
       if (add_entry(*std::move(entry), before.substr(0, before.size() - rest.size()))) {
-        HANSA_CO_CHECK(co_await end_segment());
+        HANSA_CO_RETURN_IF_ERROR(co_await end_segment());
       }
     }
     unparsed_ = rest;
-    co_return Result<void>{};
+    co_return {};
   }
 
   // Returns true if the entry is the last of its segment.
@@ -205,11 +205,11 @@ class SnapshotCopier {
   }
 
   io::Task<Result<void>> end_segment() {
-    if (segment_.empty()) co_return Result<void>{};
-    HANSA_CO_CHECK(co_await blob_copier_.copy_all(std::exchange(blobs_, {})));
+    if (segment_.empty()) co_return {};
+    HANSA_CO_RETURN_IF_ERROR(co_await blob_copier_.copy_all(std::exchange(blobs_, {})));
     HANSA_CO_TRY(const auto digest, co_await ports_.destination.add_segment(std::exchange(segment_, {})));
     generation_.segments.push_back(digest);
-    co_return Result<void>{};
+    co_return {};
   }
 
   const BackupPorts& ports_;
@@ -225,14 +225,14 @@ class SnapshotCopier {
 // lost. Each pass copies only what the earlier ones have not, so the passes get shorter.
 io::Task<Result<void>> copy_until_settled(const BackupPorts& ports, BackupReport& report) {
   ListedBlobs listed;
-  HANSA_CO_CHECK(co_await listed.load(ports.destination.storage()));
+  HANSA_CO_RETURN_IF_ERROR(co_await listed.load(ports.destination.storage()));
   for (int pass = 1;; ++pass) {
     const auto before = std::exchange(report.missing, {});
     SnapshotCopier copier(ports, listed, report);
-    HANSA_CO_CHECK(co_await copier.run());
+    HANSA_CO_RETURN_IF_ERROR(co_await copier.run());
     const bool lost = std::ranges::equal(std::views::keys(before), std::views::keys(report.missing));
-    if (report.missing.empty() || lost || pass == max_passes) co_return Result<void>{};
-    HANSA_CO_CHECK(co_await io::sleep_for(pass_pause));
+    if (report.missing.empty() || lost || pass == max_passes) co_return {};
+    HANSA_CO_RETURN_IF_ERROR(co_await io::sleep_for(pass_pause));
   }
 }
 
@@ -240,20 +240,20 @@ io::Task<Result<void>> copy_until_settled(const BackupPorts& ports, BackupReport
 
 io::Task<Result<BackupReport>> back_up(BackupPorts ports) {
   Destination& destination = ports.destination;
-  HANSA_CO_CHECK(co_await destination.open_for_writing());
+  HANSA_CO_RETURN_IF_ERROR(co_await destination.open_for_writing());
   DestinationLock lock(destination.storage(), ports.random, DestinationLock::Kind::backup, ports.progress);
   BackupReport report;
   const auto work = [&]() -> io::Task<Result<void>> {
-    HANSA_CO_CHECK(co_await copy_until_settled(ports, report));
+    HANSA_CO_RETURN_IF_ERROR(co_await copy_until_settled(ports, report));
     report.generation.missing = report.missing.size();
-    HANSA_CO_CHECK(co_await lock.check());
+    HANSA_CO_RETURN_IF_ERROR(co_await lock.check());
     HANSA_CO_TRY(report.generation.number, co_await destination.add_generation(report.generation));
     // A prune that takes the lock after this check sees the generation.
     auto held = co_await lock.check();
     if (!held) co_await clean_up(destination.remove_generation(report.generation.number));
     co_return held;
   };
-  HANSA_CO_CHECK(co_await lock.run(work));
+  HANSA_CO_RETURN_IF_ERROR(co_await lock.run(work));
   co_return report;
 }
 

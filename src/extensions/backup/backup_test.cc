@@ -82,10 +82,10 @@ class BackupTest : public ::testing::Test {
   // Runs `action` once, before the first blob is looked up in the destination.
   void before_first_blob(std::function<io::Task<Result<void>>()> action) {
     bucket_.before = [this, action](std::string operation, std::string key) -> io::Task<Result<void>> {
-      if (operation != "head" || !key.starts_with("blobs/")) co_return Result<void>{};
+      if (operation != "head" || !key.starts_with("blobs/")) co_return {};
       if (std::exchange(action_began_, true)) {
-        while (!action_ended_) HANSA_CO_CHECK(co_await io::sleep_for(1s));
-        co_return Result<void>{};
+        while (!action_ended_) HANSA_CO_RETURN_IF_ERROR(co_await io::sleep_for(1s));
+        co_return {};
       }
       auto done = co_await action();
       action_ended_ = true;
@@ -93,12 +93,13 @@ class BackupTest : public ::testing::Test {
     };
   }
   static io::Task<Result<void>> delete_and_collect(Fixture& fixture, std::string manifest) {
-    HANSA_CO_CHECK(co_await fixture.registry().delete_manifest(fixture.alice(), name("app"), digest(manifest)));
+    HANSA_CO_RETURN_IF_ERROR(
+        co_await fixture.registry().delete_manifest(fixture.alice(), name("app"), digest(manifest)));
     for (int i = 0; i < 30; ++i) {
-      HANSA_CO_CHECK(co_await io::sleep_for(node::testing::tick));
-      HANSA_CO_CHECK(co_await fixture.node->collect());
+      HANSA_CO_RETURN_IF_ERROR(co_await io::sleep_for(node::testing::tick));
+      HANSA_CO_RETURN_IF_ERROR(co_await fixture.node->collect());
     }
-    co_return Result<void>{};
+    co_return {};
   }
   static std::string value_of(Fixture& fixture, const std::string& key) {
     const auto record = fixture.node->catalog().snapshot()->get(key).value();
@@ -185,7 +186,7 @@ TEST_F(BackupTest, UnchangedBackupToABucketSendsNoRequestPerBlob) {
   ASSERT_TRUE(back_up_from(from));
   bucket_.before = [](std::string, std::string key) -> io::Task<Result<void>> {
     EXPECT_NE(key, blob_key(digest("one")));
-    co_return Result<void>{};
+    co_return {};
   };
   EXPECT_EQ(back_up_from(from)->copied_blobs, 0U);
 }
@@ -290,7 +291,7 @@ TEST_F(BackupTest, InterruptedBackupAddsNoGenerationAndIsContinued) {
   from.push_image("app", "v1", {"one", "two", "three"});
   bucket_.before = [](std::string operation, std::string key) -> io::Task<Result<void>> {
     if (operation == "put" && key == blob_key(digest("two"))) co_return make_error(ErrorCode::unavailable, "away");
-    co_return Result<void>{};
+    co_return {};
   };
   EXPECT_TRUE(fails_with(back_up_from(from), ErrorCode::unavailable));
   EXPECT_TRUE(fails_with(verified(from), ErrorCode::not_found));
@@ -335,7 +336,7 @@ TEST_F(BackupTest, PruneIsRefusedDuringABackup) {
   from.push_image("app", "v1", {"one"});
   before_first_blob([&]() -> io::Task<Result<void>> {
     EXPECT_TRUE(fails_with(co_await prune(destination_, 1, from.random, progress_), ErrorCode::conflict));
-    co_return Result<void>{};
+    co_return {};
   });
   EXPECT_TRUE(back_up_from(from));
   EXPECT_TRUE(action_ended_);
@@ -351,7 +352,7 @@ TEST_F(BackupTest, LaterBackupCannotOvertakeARunningOne) {
       const auto later = co_await back_up({*source, destination_, from.clock, from.random, progress_});
       EXPECT_TRUE(fails_with(later, ErrorCode::conflict));
     }
-    co_return Result<void>{};
+    co_return {};
   };
   EXPECT_EQ(back_up_from(from).value().generation.number, 1U);
   EXPECT_TRUE(tried);
@@ -393,7 +394,7 @@ TEST_F(BackupTest, BackupThatLostItsLockToAPruneAddsNoGeneration) {
     if (operation == "put" && key.starts_with("generations/")) {
       pruned = (co_await prune(destination_, 1, from.random, progress_)).has_value();
     }
-    co_return Result<void>{};
+    co_return {};
   };
   EXPECT_TRUE(fails_with(back_up_from(from), ErrorCode::conflict));
   EXPECT_TRUE(pruned && !has("one"));

@@ -46,10 +46,10 @@ class BucketStorage final : public Storage {
       HANSA_CO_TRY(auto page, co_await bucket_.list(prefix, token));
       std::vector<std::string> keys;
       for (object_store::ObjectInfo& object : page.items) keys.push_back(std::move(object.key));
-      HANSA_CO_CHECK(co_await visit(std::move(keys)));
+      HANSA_CO_RETURN_IF_ERROR(co_await visit(std::move(keys)));
       token = std::move(page.next);
     } while (!token.empty());
-    co_return Result<void>{};
+    co_return {};
   }
 
   io::Task<Result<void>> list_sizes(std::string prefix, VisitFile visit) override {
@@ -59,7 +59,7 @@ class BucketStorage final : public Storage {
       for (const object_store::ObjectInfo& object : page.items) visit(object.key, object.size);
       token = std::move(page.next);
     } while (!token.empty());
-    co_return Result<void>{};
+    co_return {};
   }
 
   io::Task<Result<bool>> is_empty() override {
@@ -74,16 +74,16 @@ class BucketStorage final : public Storage {
     co_return true;
   }
 
-  io::Task<Result<void>> flush(std::string) override { co_return Result<void>{}; }
+  io::Task<Result<void>> flush(std::string) override { co_return {}; }
 
   io::Task<Result<void>> remove_unfinished(std::string prefix) override {
     std::string token;
     do {
       HANSA_CO_TRY(auto page, co_await bucket_.list_uploads(prefix, token));
-      for (const auto& upload : page.items) HANSA_CO_CHECK(co_await bucket_.abort_upload(upload));
+      for (const auto& upload : page.items) HANSA_CO_RETURN_IF_ERROR(co_await bucket_.abort_upload(upload));
       token = std::move(page.next);
     } while (!token.empty());
-    co_return Result<void>{};
+    co_return {};
   }
 
   io::Task<Result<bool>> is_public(std::string key) override { return bucket_.is_public(std::move(key)); }

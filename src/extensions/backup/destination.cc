@@ -90,8 +90,8 @@ std::optional<oci::Digest> digest_of_key(std::string_view key) {
 io::Task<Result<void>> Destination::open() {
   const auto text = co_await read_text(storage_, format_file, max_generation_bytes);
   if (text) {
-    HANSA_CO_CHECK(parse_with_format(storage_.location(format_file), *text));
-    co_return Result<void>{};
+    HANSA_CO_RETURN_IF_ERROR(parse_with_format(storage_.location(format_file), *text));
+    co_return {};
   }
   if (text.error().code != ErrorCode::not_found) co_return text.error();
   const auto database = co_await storage_.size("hansa.db");
@@ -114,11 +114,11 @@ io::Task<Result<void>> Destination::open_for_writing() {
       co_return make_error(ErrorCode::exists, Subject::file,
                            storage_.location("") + " is not empty and holds no backups of Hansa; choose a new place");
     }
-    HANSA_CO_CHECK(co_await put_text(storage_, format_file, Json{{"format", backup_format}}.dump() + "\n"));
-    HANSA_CO_CHECK(co_await storage_.flush(""));
+    HANSA_CO_RETURN_IF_ERROR(co_await put_text(storage_, format_file, Json{{"format", backup_format}}.dump() + "\n"));
+    HANSA_CO_RETURN_IF_ERROR(co_await storage_.flush(""));
   }
   HANSA_CO_TRY(const bool exposed, co_await storage_.is_public(format_file));
-  if (!exposed) co_return Result<void>{};
+  if (!exposed) co_return {};
   co_return make_error(ErrorCode::denied, storage_.location("") +
                                               " can be read without credentials, but a backup contains private images "
                                               "and the records of API keys; block public access to the bucket");
@@ -132,9 +132,9 @@ io::Task<Result<std::vector<std::uint64_t>>> Destination::generations() {
       std::from_chars(key.data() + key.find('/') + 1, key.data() + key.size(), number);
       if (key == generation_key(number)) numbers.push_back(number);
     }
-    co_return Result<void>{};
+    co_return {};
   };
-  HANSA_CO_CHECK(co_await storage_.list(generations_prefix, std::move(collect)));
+  HANSA_CO_RETURN_IF_ERROR(co_await storage_.list(generations_prefix, std::move(collect)));
   std::ranges::sort(numbers);
   co_return numbers;
 }
@@ -159,16 +159,17 @@ io::Task<Result<Generation>> Destination::read_generation(std::optional<std::uin
 }
 
 io::Task<Result<std::uint64_t>> Destination::add_generation(Generation generation) {
-  HANSA_CO_CHECK(co_await storage_.flush(std::string(blobs_prefix)));
+  HANSA_CO_RETURN_IF_ERROR(co_await storage_.flush(std::string(blobs_prefix)));
   HANSA_CO_TRY(const auto numbers, co_await generations());
   const std::uint64_t number = numbers.empty() ? 1 : numbers.back() + 1;
-  HANSA_CO_CHECK(co_await put_text(storage_, generation_key(number), encode_generation(std::move(generation))));
-  HANSA_CO_CHECK(co_await storage_.flush(generations_prefix));
+  HANSA_CO_RETURN_IF_ERROR(
+      co_await put_text(storage_, generation_key(number), encode_generation(std::move(generation))));
+  HANSA_CO_RETURN_IF_ERROR(co_await storage_.flush(generations_prefix));
   co_return number;
 }
 
 io::Task<Result<void>> Destination::remove_generation(std::uint64_t number) {
-  HANSA_CO_CHECK(co_await storage_.remove(generation_key(number)));
+  HANSA_CO_RETURN_IF_ERROR(co_await storage_.remove(generation_key(number)));
   co_return co_await storage_.flush(generations_prefix);
 }
 
@@ -194,7 +195,8 @@ io::Task<Result<oci::Digest>> Destination::add_segment(std::string entries) {
   const auto digest = oci::Digest::compute(oci::Algorithm::sha256, as_bytes(entries));
   // A damaged copy would make all later generations useless, so its size is not evidence enough.
   const auto stored = co_await read_text(storage_, blob_key(digest), max_segment_bytes);
-  if (!stored || *stored != entries) HANSA_CO_CHECK(co_await put_text(storage_, blob_key(digest), std::move(entries)));
+  if (!stored || *stored != entries)
+    HANSA_CO_RETURN_IF_ERROR(co_await put_text(storage_, blob_key(digest), std::move(entries)));
   co_return digest;
 }
 

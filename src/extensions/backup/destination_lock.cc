@@ -41,7 +41,7 @@ io::Task<Result<void>> DestinationLock::run(std::function<io::Task<Result<void>>
 
 io::Task<Result<void>> DestinationLock::check() {
   const auto present = co_await storage_.size(key_);
-  if (present) co_return Result<void>{};
+  if (present) co_return {};
   if (present.error().code != ErrorCode::not_found) co_return present.error();
   co_return make_error(ErrorCode::conflict, "this command stalled, and another one has taken over " +
                                                 storage_.location("") + "; run it again");
@@ -62,9 +62,9 @@ io::Task<Result<std::vector<std::string>>> DestinationLock::rivals() {
       const bool is_lock = key.starts_with(prune_lock_prefix) || key.starts_with(backup_lock_prefix);
       if (is_lock && key != key_ && !key.ends_with(beat_suffix)) found.push_back(std::move(key));
     }
-    co_return Result<void>{};
+    co_return {};
   };
-  HANSA_CO_CHECK(co_await storage_.list(locks_prefix, std::move(collect)));
+  HANSA_CO_RETURN_IF_ERROR(co_await storage_.list(locks_prefix, std::move(collect)));
   co_return found;
 }
 
@@ -84,7 +84,7 @@ io::Task<Result<void>> DestinationLock::await_rivals() {
   std::map<std::string, Seen> seen;
   while (true) {
     HANSA_CO_TRY(const auto keys, co_await rivals());
-    if (keys.empty()) co_return Result<void>{};
+    if (keys.empty()) co_return {};
     if (seen.empty()) progress_.begin("waiting for the command that holds " + storage_.location(keys.front()), 0);
     for (const std::string& key : keys) {
       const auto read = co_await read_text(storage_, key + beat_suffix, max_beat_bytes);
@@ -97,14 +97,14 @@ io::Task<Result<void>> DestinationLock::await_rivals() {
                                                       "; try again when it has finished");
       }
       before.unchanged += lock_poll_interval;
-      if (before.unchanged > lock_expiry) HANSA_CO_CHECK(co_await remove(key));
+      if (before.unchanged > lock_expiry) HANSA_CO_RETURN_IF_ERROR(co_await remove(key));
     }
-    HANSA_CO_CHECK(co_await io::sleep_for(lock_poll_interval));
+    HANSA_CO_RETURN_IF_ERROR(co_await io::sleep_for(lock_poll_interval));
   }
 }
 
 io::Task<Result<void>> DestinationLock::remove(std::string key) {
-  HANSA_CO_CHECK(co_await storage_.remove(key));
+  HANSA_CO_RETURN_IF_ERROR(co_await storage_.remove(key));
   co_return co_await storage_.remove(key + beat_suffix);
 }
 

@@ -81,9 +81,9 @@ class DirectoryStorage final : public Storage {
   io::Task<Result<void>> remove_unfinished(std::string prefix) override {
     const VisitDirectory clean = [this](std::string, std::vector<std::string> keys) -> io::Task<Result<void>> {
       for (const std::string& key : keys) {
-        if (key.ends_with(unfinished_suffix)) HANSA_CO_CHECK(co_await remove(key));
+        if (key.ends_with(unfinished_suffix)) HANSA_CO_RETURN_IF_ERROR(co_await remove(key));
       }
-      co_return Result<void>{};
+      co_return {};
     };
     co_return co_await walk(std::move(prefix), clean);
   }
@@ -95,7 +95,7 @@ class DirectoryStorage final : public Storage {
 
   io::Task<Result<void>> write_file(std::string path, io::ByteSource& content, std::uint64_t size) {
     auto create = [this, &path]() -> Result<std::unique_ptr<io::File>> {
-      HANSA_CHECK(disk_.make_directories(path.substr(0, path.rfind('/'))));
+      HANSA_RETURN_IF_ERROR(disk_.make_directories(path.substr(0, path.rfind('/'))));
       return disk_.open(path, io::OpenMode::create_new);
     };
     HANSA_CO_TRY(const auto file, co_await io::blocking(io::Pool::disk, std::move(create)));
@@ -105,7 +105,7 @@ class DirectoryStorage final : public Storage {
       return io::blocking(io::Pool::disk,
                           [&file, offset, chunk = std::move(chunk)] { return file->write(offset, as_bytes(chunk)); });
     };
-    HANSA_CO_CHECK(co_await for_each_chunk(content, size, std::move(append)));
+    HANSA_CO_RETURN_IF_ERROR(co_await for_each_chunk(content, size, std::move(append)));
     auto sync = [&file] { return file->sync(); };
     co_return co_await io::blocking(io::Pool::sync, std::move(sync));
   }
@@ -123,7 +123,7 @@ class DirectoryStorage final : public Storage {
     std::vector<std::string> keys;
     for (const io::DirectoryEntry& entry : entries) {
       if (entry.directory) {
-        HANSA_CO_CHECK(co_await walk(prefix + entry.name + "/", visit));
+        HANSA_CO_RETURN_IF_ERROR(co_await walk(prefix + entry.name + "/", visit));
       } else {
         keys.push_back(prefix + entry.name);
       }

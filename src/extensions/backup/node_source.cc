@@ -94,7 +94,7 @@ class NodeSource final : public Source {
     // A store that refuses writes can still be backed up, because the caller notices a blob that has been swept.
     const auto held = co_await task->hold();
     if (!held && held.error().code == ErrorCode::cancelled) co_return held.error();
-    HANSA_CO_CHECK(co_await node_.catalog().barrier());
+    HANSA_CO_RETURN_IF_ERROR(co_await node_.catalog().barrier());
     std::unique_ptr<io::File> file;
     HANSA_CO_TRY(const Contents contents, co_await buffer_snapshot(directory_ + "/backup-" + id, file));
     co_return Stream(std::make_shared<SnapshotStream>(std::move(task), contents, std::move(file)));
@@ -120,7 +120,7 @@ class NodeSource final : public Source {
     std::atomic<bool> cancelled = false;
     const auto write = [&]() -> Result<Contents> {
       HANSA_TRY(file, disk_.open(path, io::OpenMode::create_private));
-      HANSA_CHECK(disk_.remove(path));
+      HANSA_RETURN_IF_ERROR(disk_.remove(path));
       HANSA_TRY(auto view, node_.catalog().snapshot());
       return write_snapshot(view, unlinked, *file, cancelled);
     };

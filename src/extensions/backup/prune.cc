@@ -84,17 +84,17 @@ io::Task<Result<std::uint64_t>> remove_unneeded(Storage& storage, const NeededFi
       return !digest || needed.contains(*digest);
     });
     for (std::size_t at = 0; at < keys.size(); at += removals_per_check) {
-      HANSA_CO_CHECK(co_await lock.check());
+      HANSA_CO_RETURN_IF_ERROR(co_await lock.check());
       jobs::Step step = [&storage, &keys, at](std::size_t i) { return storage.remove(keys[at + i]); };
       const std::size_t count = std::min(removals_per_check, keys.size() - at);
-      HANSA_CO_CHECK(co_await jobs::run_parallel(count, removals_in_flight, std::move(step)));
+      HANSA_CO_RETURN_IF_ERROR(co_await jobs::run_parallel(count, removals_in_flight, std::move(step)));
     }
     removed += keys.size();
-    co_return Result<void>{};
+    co_return {};
   };
-  HANSA_CO_CHECK(co_await storage.list(std::string(blobs_prefix), std::move(sweep)));
-  HANSA_CO_CHECK(co_await lock.check());
-  HANSA_CO_CHECK(co_await storage.remove_unfinished(std::string(blobs_prefix)));
+  HANSA_CO_RETURN_IF_ERROR(co_await storage.list(std::string(blobs_prefix), std::move(sweep)));
+  HANSA_CO_RETURN_IF_ERROR(co_await lock.check());
+  HANSA_CO_RETURN_IF_ERROR(co_await storage.remove_unfinished(std::string(blobs_prefix)));
   co_return removed;
 }
 
@@ -102,19 +102,20 @@ io::Task<Result<std::uint64_t>> remove_unneeded(Storage& storage, const NeededFi
 
 io::Task<Result<PruneReport>> prune(Destination& destination, std::size_t keep, io::Random& random,
                                     ProgressMeter& progress) {
-  HANSA_CO_CHECK(co_await destination.open());
+  HANSA_CO_RETURN_IF_ERROR(co_await destination.open());
   DestinationLock lock(destination.storage(), random, DestinationLock::Kind::prune, progress);
   PruneReport report;
   const auto work = [&]() -> io::Task<Result<void>> {
     progress.begin("pruning", 0);
     auto plan = co_await plan_prune(destination, keep);
     if (!plan) co_return std::move(plan).error().with_context("nothing was pruned");
-    for (const std::uint64_t number : plan->removed) HANSA_CO_CHECK(co_await destination.remove_generation(number));
+    for (const std::uint64_t number : plan->removed)
+      HANSA_CO_RETURN_IF_ERROR(co_await destination.remove_generation(number));
     report.generations = plan->removed.size();
     HANSA_CO_TRY(report.files, co_await remove_unneeded(destination.storage(), plan->needed, lock));
-    co_return Result<void>{};
+    co_return {};
   };
-  HANSA_CO_CHECK(co_await lock.run(work));
+  HANSA_CO_RETURN_IF_ERROR(co_await lock.run(work));
   co_return report;
 }
 

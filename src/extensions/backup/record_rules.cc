@@ -54,7 +54,7 @@ Result<RestoredRecord> restored_record(const RecordEntry& record, std::uint64_t 
   }
   if (record.key == catalog::format_key) {
     HANSA_TRY(const auto format, catalog::decode_format(record.value));
-    HANSA_CHECK(catalog::check_format("the registry in the backup", format.number));
+    HANSA_RETURN_IF_ERROR(catalog::check_format("the registry in the backup", format.number));
     if (format.number < catalog::newest_format) return RestoredRecord{};  // The new registry keeps its own format.
   }
   HANSA_TRY(auto ranked, catalog::with_ranks(record.key, record.value, record.revision, rank_base));

@@ -58,7 +58,7 @@ class RecordRestorer {
 
   io::Task<Result<void>> begin() {
     catalog::Planner plan = [this](const catalog::Planning& planning) -> Result<catalog::Plan> {
-      HANSA_CHECK(check_empty(planning.view, on_bucket_));
+      HANSA_RETURN_IF_ERROR(check_empty(planning.view, on_bucket_));
       catalog::Draft draft(planning.operation);
       // Every registration writes the guard. A node that registers later sees the RestoreRecord.
       for (const std::string_view key : {catalog::address_guard, catalog::restore_key}) {
@@ -68,8 +68,8 @@ class RecordRestorer {
       draft.put(std::string(catalog::restore_key), own_record(planning, false));
       return std::move(draft).plan();
     };
-    HANSA_CO_CHECK(co_await catalog_.submit(std::move(plan)));
-    HANSA_CO_CHECK(co_await catalog_.barrier());
+    HANSA_CO_RETURN_IF_ERROR(co_await catalog_.submit(std::move(plan)));
+    HANSA_CO_RETURN_IF_ERROR(co_await catalog_.barrier());
     co_return co_await remove_earlier_records();
   }
 
@@ -85,7 +85,7 @@ class RecordRestorer {
       if (!restored.value) continue;
       const std::size_t size = record.key.size() + restored.value->size();
       if (batch.size() == records_per_commit || bytes + size > bytes_per_commit) {
-        HANSA_CO_CHECK(co_await commit(put_batch, Then::go_on));
+        HANSA_CO_RETURN_IF_ERROR(co_await commit(put_batch, Then::go_on));
         batch.clear();
         bytes = 0;
       }
@@ -100,8 +100,8 @@ class RecordRestorer {
     catalog::Planner plan = [replicas](const catalog::Planning& planning) {
       return catalog::plan_set_replicas(planning, replicas, catalog::TooFewMembers::accept);
     };
-    HANSA_CO_CHECK(co_await catalog_.submit(std::move(plan)));
-    co_return Result<void>{};
+    HANSA_CO_RETURN_IF_ERROR(co_await catalog_.submit(std::move(plan)));
+    co_return {};
   }
 
   // The download counts hold times of the GC clock, so it continues from the backup. All ages begin now.
@@ -138,14 +138,14 @@ class RecordRestorer {
         return make_error(ErrorCode::conflict, "another restore into this registry has taken over");
       }
       catalog::Draft draft(planning.operation);
-      HANSA_CHECK(edit(planning, draft));
+      HANSA_RETURN_IF_ERROR(edit(planning, draft));
       draft.same(key, stored->mod);
       if (then == Then::serve) draft.remove(key);
       if (then != Then::serve) draft.put(key, own_record(planning, then == Then::copy_to_etcd));
       return std::move(draft).plan();
     };
-    HANSA_CO_CHECK(co_await catalog_.submit(std::move(plan)));
-    co_return Result<void>{};
+    HANSA_CO_RETURN_IF_ERROR(co_await catalog_.submit(std::move(plan)));
+    co_return {};
   }
 
   // An interrupted restore may have been of another generation. Its blobs stay, to be reused or collected.
@@ -156,14 +156,14 @@ class RecordRestorer {
         HANSA_CO_TRY(auto view, catalog_.snapshot());
         HANSA_CO_TRY(page, view.range("", after, records_per_commit));
       }
-      if (page.empty()) co_return Result<void>{};
+      if (page.empty()) co_return {};
       after = page.back().key;
       std::erase_if(page, std::not_fn(is_registry_data));
       const Edit remove = [&page](const catalog::Planning&, catalog::Draft& draft) -> Result<void> {
         for (const meta::KeyValue& record : page) draft.remove(record.key);
         return {};
       };
-      if (!page.empty()) HANSA_CO_CHECK(co_await commit(remove, Then::go_on));
+      if (!page.empty()) HANSA_CO_RETURN_IF_ERROR(co_await commit(remove, Then::go_on));
     }
   }
 
@@ -184,10 +184,10 @@ class BlobRestorer {
       const BlobEntry& blob = blobs[i];
       if (seen.emplace(store_of(blob), blob.digest).second && !verified_.damaged.contains(blob.digest)) {
         HANSA_CO_TRY(const bool stored, co_await is_stored(blob));
-        if (!stored) HANSA_CO_CHECK(co_await upload(blob));
+        if (!stored) HANSA_CO_RETURN_IF_ERROR(co_await upload(blob));
       }
       ports_.progress.advance(blob.size);
-      co_return Result<void>{};
+      co_return {};
     };
     co_return co_await jobs::run_parallel(blobs.size(), uploads_in_flight, std::move(step));
   }
@@ -217,14 +217,14 @@ class BlobRestorer {
     HANSA_CO_TRY(const auto staged, co_await plane_.stage(id, blob.repository, blob.digest.algorithm()));
     HANSA_CO_TRY(const Stream content, co_await from_.get(blob_key(blob.digest)));
     registry::StagedContent::Append whole{.final_digest = blob.digest};
-    HANSA_CO_CHECK(co_await staged->append(*content, std::move(whole)));
+    HANSA_CO_RETURN_IF_ERROR(co_await staged->append(*content, std::move(whole)));
     HANSA_CO_TRY(auto stored, co_await plane_.store(*staged, blob.digest));
-    if (!ports_.bucket_routes) co_return Result<void>{};
+    if (!ports_.bucket_routes) co_return {};
     registry::PlannerFactory name_object = [&blob](const registry::Durability& durability) -> catalog::Planner {
       return [&blob, object = *durability.object](const catalog::Planning& planning) -> Result<catalog::Plan> {
         catalog::Draft draft(planning.operation);
-        HANSA_CHECK(catalog::compare_tick(planning, draft));
-        HANSA_CHECK(catalog::guard_object(planning, blob.repository, blob.digest, object, draft));
+        HANSA_RETURN_IF_ERROR(catalog::compare_tick(planning, draft));
+        HANSA_RETURN_IF_ERROR(catalog::guard_object(planning, blob.repository, blob.digest, object, draft));
         return std::move(draft).plan();
       };
     };
@@ -245,11 +245,11 @@ io::Task<Result<void>> await_empty_registry(RestorePorts ports) {
     return check_empty(view, ports.bucket_routes.has_value());
   };
   for (io::Duration waited{};; waited += registration_poll_interval) {
-    HANSA_CO_CHECK(co_await ports.node.catalog().barrier());
+    HANSA_CO_RETURN_IF_ERROR(co_await ports.node.catalog().barrier());
     auto empty = check();
     if (empty || empty.error().code != ErrorCode::conflict || waited >= stopped_nodes_wait) co_return empty;
     if (waited == io::Duration::zero()) ports.progress.begin("waiting, because " + empty.error().message, 0);
-    HANSA_CO_CHECK(co_await io::sleep_for(registration_poll_interval));
+    HANSA_CO_RETURN_IF_ERROR(co_await io::sleep_for(registration_poll_interval));
   }
 }
 
@@ -258,20 +258,20 @@ io::Task<Result<void>> restore(RestorePorts ports, Destination& from, const Veri
   const Generation& generation = verified.generation;
   RecordRestorer records(ports);
   BlobRestorer blobs(ports, from.storage(), verified);
-  HANSA_CO_CHECK(co_await records.begin());
+  HANSA_CO_RETURN_IF_ERROR(co_await records.begin());
   ports.progress.begin("restoring", generation.contents.bytes);
   // The records are in key order, so each tag follows its manifest and is visible (H13).
   for (const oci::Digest& digest : generation.segments) {
     HANSA_CO_TRY(const Segment segment, co_await from.read_segment(digest));
-    HANSA_CO_CHECK(co_await blobs.put(segment.blobs));
-    HANSA_CO_CHECK(co_await records.put(segment.records, verified.rank_base));
+    HANSA_CO_RETURN_IF_ERROR(co_await blobs.put(segment.blobs));
+    HANSA_CO_RETURN_IF_ERROR(co_await records.put(segment.records, verified.rank_base));
   }
   if (credentials == Credentials::suspend) {
     ports.progress.begin("suspending access", 0);
-    HANSA_CO_CHECK(co_await suspend_grants(ports.node.catalog()));
+    HANSA_CO_RETURN_IF_ERROR(co_await suspend_grants(ports.node.catalog()));
   }
   if (after == AfterRestore::copy_to_etcd) {
-    HANSA_CO_CHECK(co_await records.set_replicas(verified.replicas.value_or(catalog::all_replicas)));
+    HANSA_CO_RETURN_IF_ERROR(co_await records.set_replicas(verified.replicas.value_or(catalog::all_replicas)));
   }
   co_return co_await records.finish(generation.contents.gc_clock_ms, after);
 }

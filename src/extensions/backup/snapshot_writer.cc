@@ -39,7 +39,7 @@ class EntryEncoder {
     if (key.rest.empty() || key.repository.empty()) return true;
     HANSA_TRY(const auto name, oci::RepositoryName::parse(key.repository));
     if (key.kind == catalog::KeyKind::tag) {
-      HANSA_CHECK(catalog::decode_tag(record.value));  // The view would hide an unreadable tag.
+      HANSA_RETURN_IF_ERROR(catalog::decode_tag(record.value));  // The view would hide an unreadable tag.
       HANSA_TRY(const auto tag, oci::Tag::parse(key.rest));
       HANSA_TRY(const auto visible, view_.tag(name, tag));
       if (visible) ++contents_.tags;
@@ -57,7 +57,7 @@ class EntryEncoder {
     }
     HANSA_TRY(const auto manifest, manifest_in(record, key.kind));
     add_blob({name, digest, manifest.size});
-    HANSA_CHECK(add_unlinked_blobs(name, digest));
+    HANSA_RETURN_IF_ERROR(add_unlinked_blobs(name, digest));
     return true;
   }
 
@@ -105,7 +105,7 @@ Result<Contents> write_snapshot(catalog::Snapshot& view, const UnlinkedBlobs& un
     }
     after = page.back().key;
     const std::string text = encoder.take_text();
-    if (!text.empty()) HANSA_CHECK(file.write(offset, as_bytes(text)));
+    if (!text.empty()) HANSA_RETURN_IF_ERROR(file.write(offset, as_bytes(text)));
     offset += text.size();
   }
   Contents contents = encoder.contents();

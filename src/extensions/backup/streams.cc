@@ -31,9 +31,9 @@ io::Task<Result<void>> for_each_chunk(io::ByteSource& source, std::uint64_t size
   for (bool more = true; more;) {
     HANSA_CO_TRY(std::string chunk, co_await read_up_to(source, wanted));
     more = chunk.size() == wanted;
-    if (!chunk.empty()) HANSA_CO_CHECK(co_await consume(std::move(chunk)));
+    if (!chunk.empty()) HANSA_CO_RETURN_IF_ERROR(co_await consume(std::move(chunk)));
   }
-  co_return Result<void>{};
+  co_return {};
 }
 
 io::Task<Result<std::size_t>> FileStream::read(Bytes out) {

@@ -26,7 +26,7 @@ class BlobChecker {
   io::Task<Result<void>> check(const BlobEntry& blob) {
     if (remembered_.contains(blob.digest)) {
       progress_.advance(blob.size);
-      co_return Result<void>{};
+      co_return {};
     }
     if (blob.size >= min_remembered_size && remembered_.size() < max_remembered_blobs) remembered_.insert(blob.digest);
     const auto read = co_await read_blob(blob);
@@ -40,7 +40,7 @@ class BlobChecker {
     const std::string problem = code == ErrorCode::not_found ? "is missing" : "is damaged: " + read.error().message;
     damaged_.emplace(blob.digest, storage_.location(blob_key(blob.digest)) + ", a blob of " + blob.repository.text() +
                                       ", " + problem);
-    co_return Result<void>{};
+    co_return {};
   }
 
  private:
@@ -56,7 +56,7 @@ class BlobChecker {
   io::Task<Result<void>> read_with_size(oci::Digest digest, std::uint64_t size) {
     HANSA_CO_TRY(Stream stored, co_await storage_.get(blob_key(digest)));
     VerifiedStream content(std::move(stored), digest, size, [this](std::size_t bytes) { progress_.advance(bytes); });
-    ConsumeChunk discard = [](std::string) -> io::Task<Result<void>> { co_return Result<void>{}; };
+    ConsumeChunk discard = [](std::string) -> io::Task<Result<void>> { co_return {}; };
     co_return co_await for_each_chunk(content, size, std::move(discard));
   }
 
@@ -77,12 +77,12 @@ io::Task<Result<VerifiedGeneration>> verify(Destination& destination, Generation
     for (const RecordEntry& record : segment.records) {
       auto restored = restored_record(record, 0);
       if (!restored) co_return std::move(restored).error().with_context("the record " + record.key);
-      HANSA_CO_CHECK(grants_in(record.key, record.value));
+      HANSA_CO_RETURN_IF_ERROR(grants_in(record.key, record.value));
       out.rank_base = std::max(out.rank_base, restored->earlier_rank);
       if (restored->replicas) out.replicas = restored->replicas;
     }
     jobs::Step step = [&checker, &segment](std::size_t i) { return checker.check(segment.blobs[i]); };
-    HANSA_CO_CHECK(co_await jobs::run_parallel(segment.blobs.size(), checks_in_flight, std::move(step)));
+    HANSA_CO_RETURN_IF_ERROR(co_await jobs::run_parallel(segment.blobs.size(), checks_in_flight, std::move(step)));
   }
   out.generation = std::move(generation);
   co_return out;

@@ -17,7 +17,7 @@ class FixedKeys final : public ServerKeys {
   explicit FixedKeys(jose::KeySet keys) : keys_(std::make_shared<const jose::KeySet>(std::move(keys))) {}
 
   io::Task<Result<KeyVersion>> verify(const jose::Token& token) override {
-    HANSA_CO_CHECK(jose::verify_signature(token, *keys_));
+    HANSA_CO_RETURN_IF_ERROR(jose::verify_signature(token, *keys_));
     co_return version();
   }
   KeyVersion version() override { return keys_; }

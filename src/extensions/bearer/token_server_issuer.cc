@@ -30,7 +30,7 @@ io::Task<Result<VerifiedToken>> TokenServerIssuer::verify(const jose::Token& tok
   const bool names_audience =
       !std::ranges::all_of(token.claims.audiences, [](const auto& name) { return name.empty(); });
   if (requires_audience_ || names_audience) expected.audiences = audiences_;
-  HANSA_CO_CHECK(jose::check_claims(token.claims, expected, clock_.wall()));
+  HANSA_CO_RETURN_IF_ERROR(jose::check_claims(token.claims, expected, clock_.wall()));
   HANSA_CO_TRY(KeyVersion keys, co_await keys_->verify(token));
   HANSA_CO_TRY(Grants grants, read_grants(token.claims.json, clock_.wall()));
   co_return VerifiedToken{

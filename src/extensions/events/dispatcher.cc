@@ -43,9 +43,9 @@ io::Task<void> Dispatcher::run() {
 
 // An error leaves the term as it is, so that the sinks get no duplicates while the progress cannot be stored.
 io::Task<Result<void>> Dispatcher::work_for_one_interval() {
-  HANSA_CO_CHECK(co_await update_term());
+  HANSA_CO_RETURN_IF_ERROR(co_await update_term());
   if (!term_) co_return co_await io::sleep_for(progress_interval);
-  HANSA_CO_CHECK(co_await term_->follow(progress_interval));
+  HANSA_CO_RETURN_IF_ERROR(co_await term_->follow(progress_interval));
   auto saved = co_await term_->save();
   term_->publish_pending();
   co_return saved;
@@ -54,19 +54,19 @@ io::Task<Result<void>> Dispatcher::work_for_one_interval() {
 io::Task<Result<void>> Dispatcher::update_term() {
   if (!term_) {  // An attempt to become the leader costs a lease and a barrier, and a look at the view nothing.
     HANSA_CO_TRY(const bool taken, has_leader(ports_.catalog));
-    if (taken) co_return Result<void>{};
+    if (taken) co_return {};
   }
   const auto held = co_await leader_.hold();
   if (!held && held.error().code == ErrorCode::cancelled) co_return held.error();
   const std::optional<catalog::TaskLeadership> leadership = held.value_or(std::nullopt);
-  if (term_ && leadership && leadership->create == term_->leadership().create) co_return Result<void>{};
+  if (term_ && leadership && leadership->create == term_->leadership().create) co_return {};
   if (term_) co_await term_->stop();
   forget_term();
   if (!held) {
     leader_.release();
     co_return held.error();
   }
-  if (!leadership) co_return Result<void>{};
+  if (!leadership) co_return {};
   auto term = std::make_unique<LeaderTerm>(ports_, *leadership, scope_.executor());
   if (auto started = co_await term->start(); !started) {
     leader_.release();
@@ -75,7 +75,7 @@ io::Task<Result<void>> Dispatcher::update_term() {
   term_ = std::move(term);
   ports_.statistics.leader = true;
   ports_.log.info("began to deliver events", {{"sinks", ports_.sinks.size()}});
-  co_return Result<void>{};
+  co_return {};
 }
 
 void Dispatcher::forget_term() {

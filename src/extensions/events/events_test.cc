@@ -23,11 +23,11 @@ using Lines = std::vector<std::string>;
 class ScriptedSink final : public Sink {
  public:
   io::Task<Result<void>> send(CloudEvent event) override {
-    HANSA_CO_CHECK(co_await io::sleep_for(1ms));
+    HANSA_CO_RETURN_IF_ERROR(co_await io::sleep_for(1ms));
     attempts.push_back(event);
     if (const auto code = answer ? answer(event) : std::nullopt) co_return make_error(*code, "scripted");
     received.push_back(std::move(event));
-    co_return Result<void>{};
+    co_return {};
   }
   void go_down() {
     answer = [](const CloudEvent&) { return ErrorCode::unavailable; };

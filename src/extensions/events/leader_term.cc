@@ -80,28 +80,28 @@ LeaderTerm::LeaderTerm(const DeliveryPorts& ports, catalog::TaskLeadership leade
       scope_(executor) {}
 
 io::Task<Result<void>> LeaderTerm::start() {
-  HANSA_CO_CHECK(co_await ports_.catalog.barrier());
+  HANSA_CO_RETURN_IF_ERROR(co_await ports_.catalog.barrier());
   HANSA_CO_TRY(const Progress stored, read_progress(ports_.store));
   for (std::size_t sink = 0; sink < ports_.sinks.size(); ++sink) {
     const auto found = stored.find(ports_.sinks[sink].id);
     if (found != stored.end()) backlog_.set_delivered(sink, found->second);
   }
-  HANSA_CO_CHECK(feed_.start(std::nullopt));
-  HANSA_CO_CHECK(co_await read_changes());
+  HANSA_CO_RETURN_IF_ERROR(feed_.start(std::nullopt));
+  HANSA_CO_RETURN_IF_ERROR(co_await read_changes());
   saved_ = progress();
   for (std::size_t sink = 0; sink < ports_.sinks.size(); ++sink) {
     scope_.spawn("deliver events", workers_.emplace_back(ports_, backlog_, sink).run());
   }
-  co_return Result<void>{};
+  co_return {};
 }
 
 io::Task<Result<void>> LeaderTerm::read_changes() {
   const jobs::FeedBatch batch = feed_.peek(records_per_read);
-  if (!batch.rescan && batch.keys.empty()) co_return Result<void>{};
+  if (!batch.rescan && batch.keys.empty()) co_return {};
   auto read = [this, &batch] { return read_entries(ports_.store, batch); };
   HANSA_CO_TRY(auto entries, co_await io::blocking(io::Pool::metadata, std::move(read)));
   // The receiver of an event may pull from any node at once.
-  HANSA_CO_CHECK(co_await ports_.catalog.await_stable());
+  HANSA_CO_RETURN_IF_ERROR(co_await ports_.catalog.await_stable());
   if (batch.rescan) {
     backlog_.replace(std::move(entries));
   } else {
@@ -109,16 +109,16 @@ io::Task<Result<void>> LeaderTerm::read_changes() {
   }
   feed_.acknowledge(batch);
   for (SinkWorker& worker : workers_) worker.wake();
-  co_return Result<void>{};
+  co_return {};
 }
 
 io::Task<Result<void>> LeaderTerm::follow(io::Duration span) {
   const io::BootTime began = ports_.catalog.boot_time();
   for (io::Duration left = span; left > io::Duration::zero(); left = span - (ports_.catalog.boot_time() - began)) {
-    HANSA_CO_CHECK(co_await feed_.wait(left));
-    HANSA_CO_CHECK(co_await read_changes());
+    HANSA_CO_RETURN_IF_ERROR(co_await feed_.wait(left));
+    HANSA_CO_RETURN_IF_ERROR(co_await read_changes());
   }
-  co_return Result<void>{};
+  co_return {};
 }
 
 Progress LeaderTerm::progress() const {
@@ -137,12 +137,12 @@ io::Task<Result<void>> LeaderTerm::save() {
     catalog::Planner plan = [&](const catalog::Planning& planning) {
       return plan_progress(planning, leadership_, now, removed);
     };
-    HANSA_CO_CHECK(co_await ports_.catalog.submit(std::move(plan)));
+    HANSA_CO_RETURN_IF_ERROR(co_await ports_.catalog.submit(std::move(plan)));
     saved_ = now;
     count_overflow(backlog_.remove(removed));
     if (removed.size() < removals_per_commit) break;
   }
-  co_return Result<void>{};
+  co_return {};
 }
 
 void LeaderTerm::count_overflow(const std::vector<std::uint64_t>& missed) {

@@ -45,40 +45,40 @@ io::Task<void> SinkWorker::run() {
 io::Task<Result<void>> SinkWorker::deliver_record(Position position) {
   co_await io::yield();  // A run of records that need no request must not occupy the event loop.
   HANSA_CO_TRY(const auto stored, read_key(ports_.store, position.key));
-  if (!stored) co_return Result<void>{};
+  if (!stored) co_return {};
   auto record = decode_record(stored->value);
   if (!record) {
     ++statistics_.unreadable;
     ports_.log.error("dropped an unreadable event", {{"sink", sink_}, {"error", record.error().message}});
-    co_return Result<void>{};
+    co_return {};
   }
-  if (record->stored_size != 0) HANSA_CO_CHECK(co_await load_manifest(*record));
+  if (record->stored_size != 0) HANSA_CO_RETURN_IF_ERROR(co_await load_manifest(*record));
   for (std::size_t index = 0; index < record->count_events(); ++index) {
     auto make = [&] { return make_event(*record, index, ports_.producer); };
     CloudEvent event = co_await registry::offload_if_large(record->manifest.size(), std::move(make));
-    HANSA_CO_CHECK(co_await deliver_event(position, std::move(event)));
+    HANSA_CO_RETURN_IF_ERROR(co_await deliver_event(position, std::move(event)));
   }
-  co_return Result<void>{};
+  co_return {};
 }
 
 io::Task<Result<void>> SinkWorker::load_manifest(Record& record) {
   const auto repository = oci::RepositoryName::parse(record.repository);
   const auto digest = oci::Digest::parse(record.digest);
-  if (!repository || !digest || record.stored_size > oci::max_manifest_size) co_return Result<void>{};
+  if (!repository || !digest || record.stored_size > oci::max_manifest_size) co_return {};
   io::Backoff backoff(first_retry_delay, max_retry_delay);
   for (int attempt = 1;; ++attempt) {
     auto body = co_await ports_.read_manifest(*repository, *digest, record.stored_size);
     if (body) {
       record.manifest = *std::move(body);
-      co_return Result<void>{};
+      co_return {};
     }
     if (body.error().code == ErrorCode::cancelled) co_return body.error();
     if (attempt == max_manifest_reads || is_unreferenced(ports_.catalog, *digest)) {
       ports_.log.warn("failed to read a manifest; its events are sent without it",
                       {{"repository", record.repository}, {"digest", record.digest}, {"error", body.error().message}});
-      co_return Result<void>{};
+      co_return {};
     }
-    HANSA_CO_CHECK(co_await io::sleep_for(backoff.next()));
+    HANSA_CO_RETURN_IF_ERROR(co_await io::sleep_for(backoff.next()));
   }
 }
 
@@ -105,9 +105,9 @@ io::Task<Result<void>> SinkWorker::deliver_event(const Position& position, Cloud
       ports_.log.warn("failed to deliver an event; trying again",
                       {{"sink", sink_}, {"error", sent.error().message}, {"count", *count}});
     }
-    HANSA_CO_CHECK(co_await io::sleep_for(backoff.next()));
+    HANSA_CO_RETURN_IF_ERROR(co_await io::sleep_for(backoff.next()));
   }
-  co_return Result<void>{};
+  co_return {};
 }
 
 }  // namespace hansa::events

@@ -114,7 +114,7 @@ Result<std::shared_ptr<const Admission::RecentBytes>> Admission::recent_bytes(ca
     HANSA_TRY(const auto name, oci::RepositoryName::parse(repository));
     HANSA_TRY(const auto all, holds.of(name));
     for (const catalog::Hold& hold : all) {
-      if (hold.create >= since) HANSA_CHECK(holds.count_image(name, hold.digest, counted));
+      if (hold.create >= since) HANSA_RETURN_IF_ERROR(holds.count_image(name, hold.digest, counted));
     }
     share = counted.bytes - std::exchange(recent.total, counted.bytes);
   }

@@ -17,7 +17,7 @@ bool sees_history(const Caller& caller, const oci::RepositoryName& repository) {
 }
 
 Result<void> require_history(const Caller& caller, const oci::RepositoryName& repository) {
-  HANSA_CHECK(registry::require(caller.access, auth::Action::read, repository));
+  HANSA_RETURN_IF_ERROR(registry::require(caller.access, auth::Action::read, repository));
   if (sees_history(caller, repository)) return {};
   return make_error(ErrorCode::denied, Subject::repository, "log in to see the history of " + repository.text());
 }

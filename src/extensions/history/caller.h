@@ -42,9 +42,9 @@ io::Task<std::invoke_result_t<Query, catalog::Snapshot&>> read_view(catalog::Cat
 // The same, with all acknowledged changes and none that a client could see undone.
 template <class Query>
 io::Task<std::invoke_result_t<Query, catalog::Snapshot&>> read_current(catalog::Catalog& catalog, Query query) {
-  HANSA_CO_CHECK(co_await catalog.barrier());
+  HANSA_CO_RETURN_IF_ERROR(co_await catalog.barrier());
   auto result = co_await read_view(catalog, std::move(query));
-  HANSA_CO_CHECK(co_await catalog.await_stable());
+  HANSA_CO_RETURN_IF_ERROR(co_await catalog.await_stable());
   co_return result;
 }
 

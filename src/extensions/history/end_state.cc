@@ -61,11 +61,11 @@ class TaggedContent {
   // Examines one image or one tag. Returns true at the end.
   Result<bool> step(Snapshot& view) {
     if (!open_.empty()) {
-      HANSA_CHECK(add_sizes(view, open_.back()));
+      HANSA_RETURN_IF_ERROR(add_sizes(view, open_.back()));
       open_.pop_back();
       return false;
     }
-    HANSA_CHECK(spend_rows(rows_left_, 1));
+    HANSA_RETURN_IF_ERROR(spend_rows(rows_left_, 1));
     HANSA_TRY(const auto tags, view.tag_details(name_, after_, 1));
     for (const catalog::TagDetail& one : tags) {
       after_ = one.tag.text();
@@ -79,7 +79,7 @@ class TaggedContent {
  private:
   Result<void> add_sizes(Snapshot& view, const oci::Digest& image) {
     HANSA_TRY(const ImageContent content, content_of(view, name_, image, moment_));
-    HANSA_CHECK(spend_rows(rows_left_, content.examined));
+    HANSA_RETURN_IF_ERROR(spend_rows(rows_left_, content.examined));
     for (const oci::Digest& part : content.reached) {
       HANSA_TRY(auto references, view.references(name_, part));
       references->blobs.push_back(part);  // content_of() has found them loaded.
@@ -142,19 +142,19 @@ io::Task<Result<maintenance::TagEdits>> EndState::edits_of(const oci::Repository
   auto next = [&](Snapshot& view) -> Result<bool> {
     if (request_.tag || request_.digest) {
       for (const RestoreStep& step : page_.steps) {
-        if (step.tag) HANSA_CHECK(add_edit(view, name, *step.tag, step.target, edits));
+        if (step.tag) HANSA_RETURN_IF_ERROR(add_edit(view, name, *step.tag, step.target, edits));
       }
       return true;
     }
     HANSA_TRY(after, History(view).next_changed_name(name, after));
     const auto tag = oci::Tag::parse(after);
     if (!tag) return true;  // The names of manifests follow all tags.
-    HANSA_CHECK(spend_rows(rows_left, 1));
+    HANSA_RETURN_IF_ERROR(spend_rows(rows_left, 1));
     HANSA_TRY(const auto change, History(view).first_change_of(name, after, *request_.to_ms));
-    if (change) HANSA_CHECK(add_edit(view, name, *tag, change->from, edits));
+    if (change) HANSA_RETURN_IF_ERROR(add_edit(view, name, *tag, change->from, edits));
     return false;
   };
-  HANSA_CO_CHECK(co_await read_in_steps(catalog_, next));
+  HANSA_CO_RETURN_IF_ERROR(co_await read_in_steps(catalog_, next));
   co_return edits;
 }
 
@@ -170,7 +170,7 @@ io::Task<Result<std::uint64_t>> EndState::measure(std::string name_space) {
     for (const RestoreStep& step : page_.steps) {
       if (step.repository == name && !step.tag && step.target) content.add_image(*step.target);
     }
-    HANSA_CO_CHECK(co_await read_in_steps(catalog_, std::bind_front(&TaggedContent::step, &content)));
+    HANSA_CO_RETURN_IF_ERROR(co_await read_in_steps(catalog_, std::bind_front(&TaggedContent::step, &content)));
     repository_bytes_[name] = total_size(content.sizes);
     sizes.merge(content.sizes);
     // Names such as "team-b" sort between "team" and "team/a".
@@ -194,7 +194,7 @@ io::Task<Result<EndState::Reasons>> EndState::expiring(const oci::RepositoryName
   auto count = [&](Snapshot& view) { return view.repository_state(name); };
   HANSA_CO_TRY(const auto state, co_await read_view(catalog_, std::move(count)));
   rows_left = max_forecast_tags;
-  HANSA_CO_CHECK(spend_rows(rows_left, state ? state->tags : 0));
+  HANSA_CO_RETURN_IF_ERROR(spend_rows(rows_left, state ? state->tags : 0));
   auto evaluate = [&]() -> Result<Reasons> {
     // Attachments follow their images, so the grace period leaves them out.
     HANSA_TRY(auto found, expiring_tags(catalog_, name, policy, io::Duration::max(), edits));

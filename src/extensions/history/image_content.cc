@@ -27,14 +27,14 @@ class ImageWalk {
     HANSA_TRY(const bool kept, History(view_).keeps_tombstone(name_, digest));
     if (!present && !kept) return false;
     content.reached.insert(digest);
-    HANSA_CHECK(visit_children(digest, depth, attached));
+    HANSA_RETURN_IF_ERROR(visit_children(digest, depth, attached));
     if (!present) content.absent.push_back(digest);
     if (!present && attached) content.returning_referrers.push_back(digest);
     HANSA_TRY(const auto referrers, History(view_).referrers_of(name_, digest, max_manifests_per_image - listed_ + 1));
     for (const oci::Digest& referrer : referrers) {
       if (!admit(listed_)) break;
       HANSA_TRY(const bool wanted, is_wanted(referrer));
-      if (wanted) HANSA_CHECK(visit(referrer, depth + 1, true));
+      if (wanted) HANSA_RETURN_IF_ERROR(visit(referrer, depth + 1, true));
     }
     return true;
   }

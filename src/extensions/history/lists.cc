@@ -102,7 +102,7 @@ io::Task<Result<Json>> list_activity(const Manager& manager, const Caller& calle
   std::optional<oci::RepositoryName> repository;
   if (!query.filter.repository.empty()) {
     HANSA_CO_TRY(repository, oci::RepositoryName::parse(query.filter.repository));
-    HANSA_CO_CHECK(require_history(caller, *repository));
+    HANSA_CO_RETURN_IF_ERROR(require_history(caller, *repository));
   }
   auto read = [&](catalog::Snapshot& view) -> Result<Json> {
     HANSA_TRY(Json page, activity_page(manager, view, caller, query));
@@ -118,7 +118,7 @@ io::Task<Result<Json>> list_activity(const Manager& manager, const Caller& calle
 }
 
 io::Task<Result<Json>> list_untagged(const Manager& manager, const Caller& caller, UntaggedQuery query) {
-  HANSA_CO_CHECK(require_history(caller, query.repository));
+  HANSA_CO_RETURN_IF_ERROR(require_history(caller, query.repository));
   auto read = [&query](catalog::Snapshot& view) -> Result<Json> {
     HANSA_TRY(const auto found,
               catalog::History(view).untagged(query.repository, query.before, query.limit, max_rows_per_page));

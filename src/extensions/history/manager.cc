@@ -43,7 +43,7 @@ Result<void> Manager::admit(Snapshot& view, const oci::RepositoryName& repositor
   if (kept == 0) return {};
   HANSA_TRY(const Terms terms, terms_of(view, repository.text()));
   if (settings_.minimum_of(terms.keep_for) <= io::Duration::zero()) return {};
-  HANSA_CHECK(admission_.check_changes(view, repository, terms));
+  HANSA_RETURN_IF_ERROR(admission_.check_changes(view, repository, terms));
   return adds_manifest ? admission_.check_bytes(view, repository, terms) : Result<void>();
 }
 
@@ -98,14 +98,14 @@ io::Task<Result<void>> Manager::until_none(Select select, PlanFor plan_for) {
       return select(view);
     };
     HANSA_CO_TRY(const auto keys, co_await io::blocking(io::Pool::metadata, std::move(query)));
-    if (keys.empty()) co_return Result<void>{};
+    if (keys.empty()) co_return {};
     if ((co_await io::current_context()).cancelled()) co_return make_error(ErrorCode::cancelled, "cancelled");
     for (std::size_t at = 0; current && at < keys.size(); at += catalog::max_entries_per_commit) {
       const auto some = std::span(keys).subspan(at, std::min(catalog::max_entries_per_commit, keys.size() - at));
       catalog::Planner planner = [&](const catalog::Planning& planning) { return plan_for(planning, some); };
-      HANSA_CO_CHECK(co_await catalog_.submit(std::move(planner), catalog::Weight::heavy));
+      HANSA_CO_RETURN_IF_ERROR(co_await catalog_.submit(std::move(planner), catalog::Weight::heavy));
     }
-    HANSA_CO_CHECK(co_await catalog_.barrier());
+    HANSA_CO_RETURN_IF_ERROR(co_await catalog_.barrier());
   }
 }
 
@@ -164,13 +164,13 @@ io::Task<Result<void>> Manager::shorten(const LimitUse& reached) {
       return plan_shortening(planning, reached, keys, first);
     };
     HANSA_CO_TRY(const catalog::Submitted done, co_await catalog_.submit(std::move(planner), catalog::Weight::heavy));
-    if (!done.changed) co_return Result<void>{};
+    if (!done.changed) co_return {};
     ended_early_ += count;
     if (Logger* const log = log_; log != nullptr && first) {
       log->warn("removed the oldest images from the history before their time", {{"reason", reached.describe()}});
     }
     if ((co_await io::current_context()).cancelled()) co_return make_error(ErrorCode::cancelled, "cancelled");
-    HANSA_CO_CHECK(co_await catalog_.barrier());
+    HANSA_CO_RETURN_IF_ERROR(co_await catalog_.barrier());
   }
 }
 
@@ -178,21 +178,20 @@ io::Task<Result<void>> Manager::shorten_at_limits(Shortage shortage) {
   const auto find = [&] { return near_limits(shortage); };
   HANSA_CO_TRY(auto near, co_await io::blocking(io::Pool::metadata, find));
   warn_once(near);
-  if (std::ranges::none_of(near, &LimitUse::is_reached) || mutant(Mutant::history_never_gives_way))
-    co_return Result<void>{};
-  HANSA_CO_CHECK(co_await catalog_.barrier());  // The quota may have been raised.
+  if (std::ranges::none_of(near, &LimitUse::is_reached) || mutant(Mutant::history_never_gives_way)) co_return {};
+  HANSA_CO_RETURN_IF_ERROR(co_await catalog_.barrier());  // The quota may have been raised.
   HANSA_CO_TRY(near, co_await io::blocking(io::Pool::metadata, find));
   for (const LimitUse& use : near) {
-    if (use.is_reached()) HANSA_CO_CHECK(co_await shorten(use));
+    if (use.is_reached()) HANSA_CO_RETURN_IF_ERROR(co_await shorten(use));
   }
-  co_return Result<void>{};
+  co_return {};
 }
 
 io::Task<Result<void>> Manager::trim(Shortage shortage) {
   std::string after;
   Select holds = [this, &after](Snapshot& view) { return expired_holds(view, after); };
-  HANSA_CO_CHECK(co_await until_none(std::move(holds), catalog::plan_release_entries));
-  HANSA_CO_CHECK(co_await shorten_at_limits(shortage));
+  HANSA_CO_RETURN_IF_ERROR(co_await until_none(std::move(holds), catalog::plan_release_entries));
+  HANSA_CO_RETURN_IF_ERROR(co_await shorten_at_limits(shortage));
   // Each kind has its own limit, so that pushes cannot flush the record of who changed a member or a rule.
   for (const EntryKind kind : {EntryKind::tags, EntryKind::administrative}) {
     Select surplus = [this, kind](Snapshot& view) {
@@ -201,16 +200,16 @@ io::Task<Result<void>> Manager::trim(Shortage shortage) {
     PlanFor drop = [](const catalog::Planning& planning, std::span<const std::string> keys) {
       return plan_drop_entries(planning, keys, catalog::Dropping::old_entries);
     };
-    HANSA_CO_CHECK(co_await until_none(std::move(surplus), std::move(drop)));
+    HANSA_CO_RETURN_IF_ERROR(co_await until_none(std::move(surplus), std::move(drop)));
   }
-  co_return Result<void>{};
+  co_return {};
 }
 
 io::Task<Result<void>> Manager::forget(std::string name_space, Fence fence) {
   if (name_space.empty()) co_return make_error(ErrorCode::invalid, "the name of the namespace is empty");
-  HANSA_CO_CHECK(co_await catalog_.barrier());
+  HANSA_CO_RETURN_IF_ERROR(co_await catalog_.barrier());
   const auto fenced = [&fence](const catalog::Planning& planning, Result<catalog::Plan> plan) -> Result<catalog::Plan> {
-    if (plan && plan->commit) HANSA_CHECK(fence(planning.view, *plan->commit));
+    if (plan && plan->commit) HANSA_RETURN_IF_ERROR(fence(planning.view, *plan->commit));
     return plan;
   };
   Select all = [&name_space](Snapshot& view) -> Result<std::vector<std::string>> {
@@ -222,7 +221,7 @@ io::Task<Result<void>> Manager::forget(std::string name_space, Fence fence) {
   PlanFor drop = [&](const catalog::Planning& planning, std::span<const std::string> keys) {
     return fenced(planning, plan_drop_entries(planning, keys, catalog::Dropping::whole_history));
   };
-  HANSA_CO_CHECK(co_await until_none(std::move(all), std::move(drop)));
+  HANSA_CO_RETURN_IF_ERROR(co_await until_none(std::move(all), std::move(drop)));
   // The members of a later namespace of this name must not be able to bring the content back.
   Select unpurged = [&name_space](Snapshot& view) -> Result<std::vector<std::string>> {
     HANSA_TRY(const std::string repository, catalog::History(view).unpurged_repository(name_space));

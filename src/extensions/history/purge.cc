@@ -53,9 +53,11 @@ class Remains {
       const std::size_t rank = digest == *request_.digest ? 0 : users.size();
       by_rarity.emplace(rank, std::pair(digest, std::move(users)));
     }
-    for (const oci::Digest& part : purged_.spared) HANSA_CHECK(add_image({request_.repository, part}, part, answer));
+    for (const oci::Digest& part : purged_.spared)
+      HANSA_RETURN_IF_ERROR(add_image({request_.repository, part}, part, answer));
     for (const auto& [rank, shared] : by_rarity) {
-      for (const catalog::ParentName& user : shared.second) HANSA_CHECK(add_image(user, shared.first, answer));
+      for (const catalog::ParentName& user : shared.second)
+        HANSA_RETURN_IF_ERROR(add_image(user, shared.first, answer));
     }
     return {};
   }
@@ -123,13 +125,13 @@ class Selector {
     auto older = all.begin();
     for (; older != all.end() && older->create >= since_; ++older) {
       ++selection_.protected_holds;
-      HANSA_CHECK(holds_.count_image(name_, older->digest, counted_));
+      HANSA_RETURN_IF_ERROR(holds_.count_image(name_, older->digest, counted_));
     }
     // An unloaded index may protect any manifest.
-    if (older != all.begin()) HANSA_CHECK(catalog::require_loaded({.view = view_, .operation = {}}, name_));
+    if (older != all.begin()) HANSA_RETURN_IF_ERROR(catalog::require_loaded({.view = view_, .operation = {}}, name_));
     const std::uint64_t protected_manifests = counted_.manifests.size();
     counted_.bytes = 0;
-    HANSA_CHECK(request.digest ? select_digest(request) : select_all({older, all.end()}));
+    HANSA_RETURN_IF_ERROR(request.digest ? select_digest(request) : select_all({older, all.end()}));
     selection_.manifests = counted_.manifests.size() - protected_manifests;
     selection_.bytes = counted_.bytes;
     return std::move(selection_);
@@ -157,7 +159,7 @@ class Selector {
     std::set<std::string> entries;
     for (const catalog::Hold& hold : older) {
       entries.insert(hold.key);
-      HANSA_CHECK(holds_.count_image(name_, hold.digest, counted_));
+      HANSA_RETURN_IF_ERROR(holds_.count_image(name_, hold.digest, counted_));
     }
     selection_.entries.assign(entries.begin(), entries.end());
     return {};
@@ -176,7 +178,7 @@ class Selector {
         if (is_protected) return within_minimum(request);
         HANSA_TRY(const auto own, catalog::History(view_).changes_keeping(name_, digest, 1));
         HANSA_TRY(const bool inherits, catalog::History(view_).keeps_tombstone(name_, digest));
-        if (!own.empty() || inherits) HANSA_CHECK(holds_.count_manifest(name_, digest, counted_));
+        if (!own.empty() || inherits) HANSA_RETURN_IF_ERROR(holds_.count_manifest(name_, digest, counted_));
       }
     }
     return {};
@@ -209,10 +211,10 @@ class Purge {
       sum.protected_holds += selection.protected_holds;
       for (std::string& target : manager_.targets_of(name)) targets.insert(std::move(target));
       const bool all_protected = selection.manifests == 0 && selection.protected_holds > 0;
-      if (!request_.dry_run && !all_protected) HANSA_CO_CHECK(co_await commit(name, std::move(selection)));
+      if (!request_.dry_run && !all_protected) HANSA_CO_RETURN_IF_ERROR(co_await commit(name, std::move(selection)));
     }
     if (sum.manifests == 0 && sum.protected_holds > 0) co_return within_minimum(request_);
-    HANSA_CO_CHECK(co_await catalog.await_stable());
+    HANSA_CO_RETURN_IF_ERROR(co_await catalog.await_stable());
     answer_["purgedManifests"] = sum.manifests;
     answer_["purgedBytes"] = std::min(sum.bytes, kept_bytes_);  // Repositories may share layers.
     answer_["protectedChanges"] = sum.protected_holds;
@@ -248,7 +250,7 @@ class Purge {
     answer_["manifests"] = json_of(selection.set.images);
     answer_["parts"] = json_of(selection.set.parts);
     // Garbage collection may remove the tombstones, and with them the list of layers, as soon as the holds have ended.
-    HANSA_CHECK(Remains(view, caller_, request_, selection.set).add_to(answer_));
+    HANSA_RETURN_IF_ERROR(Remains(view, caller_, request_, selection.set).add_to(answer_));
     return selection;
   }
 
@@ -259,7 +261,7 @@ class Purge {
       catalog::Planner release = [some](const catalog::Planning& planning) {
         return plan_release_entries(planning, some);
       };
-      HANSA_CO_CHECK(co_await until_empty(std::move(release)));
+      HANSA_CO_RETURN_IF_ERROR(co_await until_empty(std::move(release)));
     }
     // The parts go first, because a repetition finds them only through their images.
     for (auto* digests : {&selection.set.parts, &selection.set.images}) {
@@ -270,10 +272,10 @@ class Purge {
           return plan_purge(planning, name, &some,
                             caller_.admin && request_.digest ? catalog::after_all_revisions : selection.seen);
         };
-        HANSA_CO_CHECK(co_await until_empty(std::move(mark)));
+        HANSA_CO_RETURN_IF_ERROR(co_await until_empty(std::move(mark)));
       }
     }
-    co_return Result<void>{};
+    co_return {};
   }
 
   // The first commit of the purge also has its entry in the activity log.
@@ -290,9 +292,9 @@ class Purge {
     };
     while (true) {
       HANSA_CO_TRY(const catalog::Submitted done, co_await manager_.catalog().submit(planner, catalog::Weight::heavy));
-      if (!done.changed) co_return Result<void>{};
+      if (!done.changed) co_return {};
       logged_ = true;
-      HANSA_CO_CHECK(co_await manager_.catalog().barrier());
+      HANSA_CO_RETURN_IF_ERROR(co_await manager_.catalog().barrier());
     }
   }
 

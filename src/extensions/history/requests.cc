@@ -72,7 +72,7 @@ Result<std::size_t> page_size(const Json& fields) {
 }  // namespace
 
 Result<ActivityQuery> parse_activity_query(const Json& fields) {
-  HANSA_CHECK(check_fields(
+  HANSA_RETURN_IF_ERROR(check_fields(
       fields, {"repository", "namespace", "user", "action", "tag", "digest", "since", "until", "n", "last"}));
   ActivityQuery query;
   catalog::ActivityFilter& filter = query.filter;
@@ -94,7 +94,7 @@ Result<ActivityQuery> parse_activity_query(const Json& fields) {
 }
 
 Result<UntaggedQuery> parse_untagged_query(const Json& fields) {
-  HANSA_CHECK(check_fields(fields, {"repository", "n", "last"}));
+  HANSA_RETURN_IF_ERROR(check_fields(fields, {"repository", "n", "last"}));
   UntaggedQuery query;
   HANSA_TRY(query.repository, required_repository(fields));
   HANSA_TRY(query.limit, page_size(fields));
@@ -105,7 +105,7 @@ Result<UntaggedQuery> parse_untagged_query(const Json& fields) {
 }
 
 Result<RestoreRequest> parse_restore_request(const Json& fields) {
-  HANSA_CHECK(
+  HANSA_RETURN_IF_ERROR(
       check_fields(fields, {"repository", "namespace", "tag", "digest", "to", "last"}, {"removeNewer", "dryRun"}));
   RestoreRequest request{.remove_newer = json_flag(fields, "removeNewer"),
                          .dry_run = json_flag(fields, "dryRun"),
@@ -130,7 +130,7 @@ Result<RestoreRequest> parse_restore_request(const Json& fields) {
 }
 
 Result<PurgeRequest> parse_purge_request(const Json& fields) {
-  HANSA_CHECK(check_fields(fields, {"repository", "namespace", "digest"}, {"all", "dryRun"}));
+  HANSA_RETURN_IF_ERROR(check_fields(fields, {"repository", "namespace", "digest"}, {"all", "dryRun"}));
   PurgeRequest request;
   request.dry_run = json_flag(fields, "dryRun");
   HANSA_TRY(const auto name_space, name_field<oci::RepositoryName>(fields, "namespace"));

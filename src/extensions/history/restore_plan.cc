@@ -67,9 +67,9 @@ class ChangeScan {
         HANSA_TRY(const bool differs, add_undoing_step(view_, name, *change, times_, page_.steps));
         if (!differs && change->from) add_missing_parts(name, *change->from);
       } else if (!change->from) {
-        HANSA_CHECK(add_newer_referrer(name, *change, subjects));
+        HANSA_RETURN_IF_ERROR(add_newer_referrer(name, *change, subjects));
       } else if (subjects == nullptr) {
-        HANSA_CHECK(add_deleted_manifest(name, *change));
+        HANSA_RETURN_IF_ERROR(add_deleted_manifest(name, *change));
       }
     }
   }
@@ -161,7 +161,7 @@ Result<RestoreSteps> point_in_time_steps(Snapshot& view, const RestoreRequest& r
     HANSA_TRY(const bool visible, right == RestoreRight::none ? false : is_known_repository(view, name));
     known = known || visible;
     if (visible && right == RestoreRight::see) scan.add_denied(name);
-    if (visible && right == RestoreRight::push) HANSA_CHECK(scan.add_repository(name, after));
+    if (visible && right == RestoreRight::push) HANSA_RETURN_IF_ERROR(scan.add_repository(name, after));
     if (!page.next.empty()) break;
     after.clear();
     // Names such as "team-b" sort between "team" and "team/a".
@@ -214,9 +214,9 @@ Result<void> add_attachment_step(Snapshot& view, const RestoreStep& image, const
   if (value == oci::subject_in_tag(tag.text())) return {};  // A tag that names its own manifest is an ordinary one.
   HANSA_TRY(const auto users, view.tags_of(name, *image.target, 1));
   if (times) {
-    HANSA_CHECK(add_undoing_step(view, name, *change, *times, steps));
+    HANSA_RETURN_IF_ERROR(add_undoing_step(view, name, *change, *times, steps));
   } else if (change->from && (!current || users.empty())) {
-    HANSA_CHECK(add_tag_step(view, {name, tag, std::nullopt, change->from, false, image.moment}, steps));
+    HANSA_RETURN_IF_ERROR(add_tag_step(view, {name, tag, std::nullopt, change->from, false, image.moment}, steps));
   }
   return {};
 }
@@ -238,7 +238,7 @@ Result<RestoreStep> requested_step(Snapshot& view, const RestoreRequest& request
   RestoreStep step{name, request.tag, std::nullopt, request.digest};
   if (step.target) return step;
   if (!times) {
-    HANSA_CHECK(require_not_restored(view, name, *request.tag));
+    HANSA_RETURN_IF_ERROR(require_not_restored(view, name, *request.tag));
     HANSA_TRY(step.target, previous_value(view, name, *request.tag));
     if (step.target) return step;
   } else {
@@ -258,7 +258,7 @@ Result<void> add_image_steps(Snapshot& view, const RestoreStep& step, const Imag
                              std::optional<RestoreTimes> times, std::vector<RestoreStep>& steps) {
   for (const oci::Digest& part : content.reached) {
     for (const oci::Tag& tag : oci::attachment_tags(part))
-      HANSA_CHECK(add_attachment_step(view, step, tag, times, steps));
+      HANSA_RETURN_IF_ERROR(add_attachment_step(view, step, tag, times, steps));
   }
   HANSA_TRY(const bool differs, step.tag ? add_tag_step(view, step, steps) : false);
   if (!differs && step.target && (!content.available || !content.absent.empty() || content.truncated)) {
@@ -274,11 +274,11 @@ Result<RestoreSteps> one_image_steps(Snapshot& view, const RestoreRequest& reque
   HANSA_TRY(step.moment, times ? Moment{times->to_ms} : moment_of_loss(view, step));
   HANSA_TRY(const ImageContent content,
             step.target && !step.has_wrong_time ? content_of(view, name, *step.target, step.moment) : ImageContent{});
-  if (request.after.empty()) HANSA_CHECK(add_image_steps(view, step, content, times, page.steps));
+  if (request.after.empty()) HANSA_RETURN_IF_ERROR(add_image_steps(view, step, content, times, page.steps));
   if (times && !content.reached.empty()) {
     const std::string after =
         std::max(request.after.substr(request.after.find(':') + 1), std::string(catalog::deleted_manifest_mark));
-    HANSA_CHECK(ChangeScan(view, *times, page).add_repository(name, after, &content.reached));
+    HANSA_RETURN_IF_ERROR(ChangeScan(view, *times, page).add_repository(name, after, &content.reached));
   }
   return page;
 }

@@ -106,10 +106,10 @@ Result<catalog::Plan> plan_newer_removal(const catalog::Planning& planning, cons
 }  // namespace
 
 io::Task<Result<Json>> Restorer::run() {
-  if (request_.repository) HANSA_CO_CHECK(require_history(caller_, *request_.repository));
+  if (request_.repository) HANSA_CO_RETURN_IF_ERROR(require_history(caller_, *request_.repository));
   std::string reference = request_.tag ? request_.tag->text() : request_.digest ? request_.digest->text() : "";
   HANSA_CO_TRY(const auth::Access who, co_await access_for("PUT", std::move(reference)));
-  if (request_.repository) HANSA_CO_CHECK(registry::require_push(who, *request_.repository));
+  if (request_.repository) HANSA_CO_RETURN_IF_ERROR(registry::require_push(who, *request_.repository));
   const FindRight right_in = [&](const oci::RepositoryName& name) {
     if (!sees_history(caller_, name)) return RestoreRight::none;
     return who.may_push(name) ? RestoreRight::push : RestoreRight::see;
@@ -151,7 +151,7 @@ io::Task<Result<Json>> Restorer::take_steps(const RestoreSteps& page) {
     const ErrorCode code = done.error().code;
     if (code == ErrorCode::cancelled) co_return done.error();
     if (code == ErrorCode::unavailable || code == ErrorCode::ambiguous)
-      HANSA_CO_CHECK(co_await ports_.catalog.barrier());
+      HANSA_CO_RETURN_IF_ERROR(co_await ports_.catalog.barrier());
     item = describe_step(page.steps[i], "failed");
     item["reason"] = done.error().subject == Subject::file ? "the storage failed" : done.error().message;
   }
@@ -166,7 +166,7 @@ io::Task<Result<void>> Restorer::take_step(const RestoreStep& step, Json& item) 
   }
   if (step.target) co_return co_await restore(step, item);
   if (request_.remove_newer) co_return co_await remove(step);
-  co_return Result<void>{};
+  co_return {};
 }
 
 io::Task<Result<auth::Access>> Restorer::access_for(const char* method, std::string reference) {
@@ -180,7 +180,7 @@ io::Task<Result<ImageContent>> Restorer::content(const RestoreStep& step) {
 }
 
 io::Task<Result<void>> Restorer::check_limit(const RestoreStep& step) {
-  if (caller_.admin) co_return Result<void>{};
+  if (caller_.admin) co_return {};
   auto check = [&](catalog::Snapshot& view) -> Result<void> {
     HANSA_TRY(const bool is_owner, manages(manager_, view, caller_, step.repository.text()));
     return manager_.check_restore_limit(view, step.repository, is_owner);
@@ -190,8 +190,9 @@ io::Task<Result<void>> Restorer::check_limit(const RestoreStep& step) {
 
 io::Task<Result<void>> Restorer::restore(const RestoreStep& step, Json& outcome) {
   HANSA_CO_TRY(const auth::Access who, co_await access_for("PUT", step.tag ? step.tag->text() : step.target->text()));
-  HANSA_CO_CHECK(registry::require(who, step.current ? auth::Action::update : auth::Action::create, step.repository));
-  HANSA_CO_CHECK(co_await check_limit(step));
+  HANSA_CO_RETURN_IF_ERROR(
+      registry::require(who, step.current ? auth::Action::update : auth::Action::create, step.repository));
+  HANSA_CO_RETURN_IF_ERROR(co_await check_limit(step));
   HANSA_CO_TRY(ImageContent parts, co_await content(step));
   if (!parts.available) {
     co_return make_error(ErrorCode::not_found,
@@ -206,14 +207,14 @@ io::Task<Result<void>> Restorer::restore(const RestoreStep& step, Json& outcome)
                                     max_manifests_per_image);
   }
   auto name = [&](catalog::Snapshot& view) { return name_attachments(view, step.repository, parts, outcome); };
-  HANSA_CO_CHECK(co_await read_view(ports_.catalog, std::move(name)));
+  HANSA_CO_RETURN_IF_ERROR(co_await read_view(ports_.catalog, std::move(name)));
   // The tag comes last, so that it never shows an incomplete image and a repetition finds what remains to be done.
   if (step.tag && !parts.absent.empty() && parts.absent.back() == *step.target) parts.absent.pop_back();
-  HANSA_CO_CHECK(co_await push_parts(step, parts));
-  if (step.tag) HANSA_CO_CHECK(co_await push(who, step, *step.target, true));
+  HANSA_CO_RETURN_IF_ERROR(co_await push_parts(step, parts));
+  if (step.tag) HANSA_CO_RETURN_IF_ERROR(co_await push(who, step, *step.target, true));
   if (std::exchange(may_exceed_quota_, false))
     outcome["reason"] = "together with the earlier tags, it may exceed a quota";
-  if (request_.dry_run) co_return Result<void>{};
+  if (request_.dry_run) co_return {};
   // Until now, garbage collection could take an untagged part.
   HANSA_CO_TRY(parts, co_await content(step));
   co_return co_await push_parts(step, parts);
@@ -222,9 +223,9 @@ io::Task<Result<void>> Restorer::restore(const RestoreStep& step, Json& outcome)
 io::Task<Result<void>> Restorer::push_parts(const RestoreStep& step, const ImageContent& parts) {
   for (const oci::Digest& digest : parts.absent) {
     HANSA_CO_TRY(auth::Access who, co_await access_for("PUT", digest.text()));
-    HANSA_CO_CHECK(co_await push(std::move(who), step, digest, false));
+    HANSA_CO_RETURN_IF_ERROR(co_await push(std::move(who), step, digest, false));
   }
-  co_return Result<void>{};
+  co_return {};
 }
 
 io::Task<Result<void>> Restorer::push(auth::Access who, const RestoreStep& step, const oci::Digest& digest,
@@ -256,8 +257,8 @@ io::Task<Result<void>> Restorer::push(auth::Access who, const RestoreStep& step,
 io::Task<Result<void>> Restorer::submit(auth::Access who, const oci::RepositoryName& name,
                                         registry::ManifestPush push) {
   if (request_.dry_run) co_return co_await preview(std::move(who), name, std::move(push));
-  HANSA_CO_CHECK(co_await ports_.registry.put_manifest(std::move(who), name, std::move(push)));
-  co_return Result<void>{};
+  HANSA_CO_RETURN_IF_ERROR(co_await ports_.registry.put_manifest(std::move(who), name, std::move(push)));
+  co_return {};
 }
 
 io::Task<Result<void>> Restorer::preview(auth::Access who, const oci::RepositoryName& name,
@@ -295,11 +296,11 @@ io::Task<Result<void>> Restorer::preview(auth::Access who, const oci::Repository
     allowed = co_await ask_rules(std::move(write));
     if (allowed) may_exceed_quota_ = true;
   }
-  HANSA_CO_CHECK(std::move(allowed));
+  HANSA_CO_RETURN_IF_ERROR(std::move(allowed));
   added_ = std::move(assumed);
   added_bytes_ += added;
   previewed_[name].merge(content);
-  co_return Result<void>{};
+  co_return {};
 }
 
 io::Task<Result<void>> Restorer::ask_rules(registry::ManifestWrite write) {
@@ -316,19 +317,19 @@ io::Task<Result<void>> Restorer::ask_rules(registry::ManifestWrite write) {
 io::Task<Result<void>> Restorer::remove_one(const RestoreStep& step) {
   const oci::Reference reference = step.tag ? oci::Reference(*step.tag) : oci::Reference(*step.current);
   HANSA_CO_TRY(const auth::Access who, co_await access_for("DELETE", oci::to_string(reference)));
-  HANSA_CO_CHECK(registry::require(who, auth::Action::remove, step.repository));
-  HANSA_CO_CHECK(co_await check_limit(step));
+  HANSA_CO_RETURN_IF_ERROR(registry::require(who, auth::Action::remove, step.repository));
+  HANSA_CO_RETURN_IF_ERROR(co_await check_limit(step));
   registry::ManifestDeletion deletion{.who = who, .repository = step.repository, .reference = reference};
   HANSA_CO_TRY(const registry::Amendment rules, co_await ports_.hooks.before_deletion(std::move(deletion)));
   catalog::Planner planner = [&](const catalog::Planning& planning) -> Result<catalog::Plan> {
     HANSA_TRY(catalog::Plan plan, plan_newer_removal(planning, step, request_.dry_run));
     plan.author = author_of(who.identity(), who.client());
     plan.cause = catalog::cause::restore;
-    if (rules) HANSA_CHECK(rules(planning, plan));
+    if (rules) HANSA_RETURN_IF_ERROR(rules(planning, plan));
     return request_.dry_run ? catalog::Plan{} : std::move(plan);
   };
-  HANSA_CO_CHECK(co_await ports_.catalog.submit(std::move(planner), catalog::Weight::heavy));
-  co_return Result<void>{};
+  HANSA_CO_RETURN_IF_ERROR(co_await ports_.catalog.submit(std::move(planner), catalog::Weight::heavy));
+  co_return {};
 }
 
 io::Task<Result<void>> Restorer::remove(const RestoreStep& step) {
@@ -337,7 +338,7 @@ io::Task<Result<void>> Restorer::remove(const RestoreStep& step) {
     HANSA_CO_TRY(const auto indexes, co_await read_view(ports_.catalog, std::move(read)));
     for (const oci::Digest& index : indexes) {
       const RestoreStep above{step.repository, std::nullopt, index, std::nullopt};
-      HANSA_CO_CHECK(co_await remove_one(above));
+      HANSA_CO_RETURN_IF_ERROR(co_await remove_one(above));
     }
   }
   co_return co_await remove_one(step);

@@ -46,14 +46,14 @@ class SurplusFinder {
     catalog::History history(view_);
     HANSA_TRY(const std::uint64_t total, history.total_weight(kind_));
     may_be_too_many_ = total > settings_.max_changes;
-    HANSA_CHECK(history.visit_oldest(kind_, std::bind_front(&SurplusFinder::count, this)));
+    HANSA_RETURN_IF_ERROR(history.visit_oldest(kind_, std::bind_front(&SurplusFinder::count, this)));
     if (!keys_.empty() || !may_be_too_many_) return std::move(keys_);
     std::uint64_t left = settings_.max_changes;
     for (GroupWeights& groups : weights_) {
       left = cut_largest_groups(groups, left);
       surplus_ += weight_up_to(groups, total);
     }
-    if (surplus_ > 0) HANSA_CHECK(history.visit_oldest(kind_, std::bind_front(&SurplusFinder::take, this)));
+    if (surplus_ > 0) HANSA_RETURN_IF_ERROR(history.visit_oldest(kind_, std::bind_front(&SurplusFinder::take, this)));
     return std::move(keys_);
   }
 

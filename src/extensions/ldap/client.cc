@@ -47,7 +47,7 @@ Result<std::unique_ptr<Connection>> Client::searching_connection(Interruption& i
     if (bound.error().code == ErrorCode::denied || interruption.triggered()) return bound.error();
   }
   HANSA_TRY(auto connection, Connection::open(settings_, interruption));
-  HANSA_CHECK(bind_searcher(*connection, interruption));
+  HANSA_RETURN_IF_ERROR(bind_searcher(*connection, interruption));
   return connection;
 }
 
@@ -77,7 +77,7 @@ Result<Answer> Client::identify(Connection& connection, const Query& query, Inte
   }
   User user{.name = std::move(*name), .groups = std::move(entry.groups), .id = std::move(entry.id)};
   // The search comes first, because the connection then has the rights of the user.
-  if (!settings_.group_base_dn.empty()) HANSA_CHECK(add_groups(connection, entry.dn, user));
+  if (!settings_.group_base_dn.empty()) HANSA_RETURN_IF_ERROR(add_groups(connection, entry.dn, user));
   if (query.password) {
     HANSA_TRY(const bool correct, connection.bind(entry.dn, *query.password));
     if (!correct) return refuse("the LDAP server refuses the password, or the account is locked");

@@ -99,7 +99,7 @@ Result<Handle> handle_for(int socket, const LdapSettings& settings) {
   ber_len_t limit = max_message_size;
   ldap_get_option(raw, LDAP_OPT_SOCKBUF, &buffer);
   ber_sockbuf_ctrl(buffer, LBER_SB_OPT_SET_MAX_INCOMING, &limit);
-  HANSA_CHECK(set_options(raw, settings));
+  HANSA_RETURN_IF_ERROR(set_options(raw, settings));
   return handle;
 }
 
@@ -199,7 +199,7 @@ Result<std::unique_ptr<Connection>> Connection::open(const LdapSettings& setting
     return protocol_error(raw, "cannot start TLS; check the port, and that caCert signs a certificate for the address",
                           code);
   }
-  HANSA_CHECK(require_current_tls(raw));
+  HANSA_RETURN_IF_ERROR(require_current_tls(raw));
   return connection;
 }
 

@@ -8,7 +8,7 @@ namespace hansa::auth::ldap {
 
 Result<std::shared_ptr<Directory>> Directory::open(LdapSettings settings, LdapAccount searcher, Workers& workers,
                                                    const io::Clock& clock, Logger& log) {
-  HANSA_CHECK(check_settings(settings));
+  HANSA_RETURN_IF_ERROR(check_settings(settings));
   auto client = std::make_shared<Client>(std::move(settings), std::move(searcher), clock, log);
   return std::make_shared<Directory>(std::move(client), workers, log);
 }

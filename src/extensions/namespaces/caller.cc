@@ -12,7 +12,7 @@ Result<void> check_visible(const Request& request) {
 }
 
 Result<void> check_owner(const Request& request) {
-  HANSA_CHECK(check_visible(request));
+  HANSA_RETURN_IF_ERROR(check_visible(request));
   if (request.caller.role_in(request.name) == auth::Role::owner) return {};
   return make_error(ErrorCode::denied, Subject::request, "only an owner of the namespace may do this");
 }

@@ -56,15 +56,16 @@ io::Task<Result<void>> prepare(const Request& request, Edit& edit) {
   for (RobotEdit& robot : edit.robots) robot.secret = make_robot_secret(request.ports.random);
   const auto configured = request.ports.configured();
   if (edit.quota || edit.retention || edit.rules) {
-    HANSA_CO_CHECK(co_await io::blocking(io::Pool::query, [&] { return check_restrictions(request.ports, edit); }));
+    HANSA_CO_RETURN_IF_ERROR(
+        co_await io::blocking(io::Pool::query, [&] { return check_restrictions(request.ports, edit); }));
   }
-  if (edit.members.empty()) co_return Result<void>{};
+  if (edit.members.empty()) co_return {};
   HANSA_CO_TRY(const auto present, members_in_view(request.ports.catalog, edit.name));
   for (MemberEdit& member : edit.members) {
     if (!find_members(present, member.member).empty()) continue;
     HANSA_CO_TRY(member.resolved, co_await configured->people.resolve(member));
   }
-  co_return Result<void>{};
+  co_return {};
 }
 
 io::Task<Result<Outcome>> commit_edit(const Request& request, const Edit& edit) {
@@ -73,14 +74,14 @@ io::Task<Result<Outcome>> commit_edit(const Request& request, const Edit& edit) 
   catalog::Planner planner = [&](const catalog::Planning& planning) {
     return plan_edit(planning, edit, editor, outcome);
   };
-  HANSA_CO_CHECK(
+  HANSA_CO_RETURN_IF_ERROR(
       co_await auth::audited_change(request.ports.catalog.submit(std::move(planner), catalog::Weight::heavy)));
   for (const Change& change : outcome.changes) audit(request, edit.name, change);
   co_return outcome;
 }
 
 Result<void> check_may_manage(const Request& request) {
-  HANSA_CHECK(check_may_change(request.caller));
+  HANSA_RETURN_IF_ERROR(check_may_change(request.caller));
   return check_owner(request);
 }
 
@@ -98,8 +99,9 @@ Result<void> check_not_stale(const Request& request, const MemberEdit& edit) {
 }
 
 io::Task<Result<Outcome>> update(const Request& request, Edit edit) {
-  HANSA_CO_CHECK(co_await request.ports.catalog.barrier());  // No commit checks a view that shows nothing to change.
-  HANSA_CO_CHECK(co_await prepare(request, edit));
+  HANSA_CO_RETURN_IF_ERROR(
+      co_await request.ports.catalog.barrier());  // No commit checks a view that shows nothing to change.
+  HANSA_CO_RETURN_IF_ERROR(co_await prepare(request, edit));
   co_return co_await commit_edit(request, edit);
 }
 
@@ -131,7 +133,7 @@ Result<Preview> preview_in_view(const Request& request, const Edit& edit) {
   HANSA_TRY(auto view, request.ports.catalog.snapshot());
   const catalog::Planning planning{.view = view, .operation = "preview", .wall = request.ports.catalog.wall_time()};
   Preview preview;
-  HANSA_CHECK(plan_edit(planning, edit, editor_of(request, edit), preview.outcome));
+  HANSA_RETURN_IF_ERROR(plan_edit(planning, edit, editor_of(request, edit), preview.outcome));
   if (!preview.outcome.created) return preview;
   if (!configured->logins.has_methods()) {
     return make_error(ErrorCode::invalid, Subject::request, "namespaces need logins; configure some in http.auth");
@@ -145,7 +147,7 @@ io::Task<Result<Preview>> check_entry(const Request& request, const Application&
   if (!request.caller.is_admin() && request.caller.role_in(edit.name) != auth::Role::owner) {
     co_return field_error(ErrorCode::denied, "name", "you own no such namespace, and only administrators create one");
   }
-  HANSA_CO_CHECK(co_await prepare(request, edit));
+  HANSA_CO_RETURN_IF_ERROR(co_await prepare(request, edit));
   HANSA_CO_TRY(Preview preview, co_await io::blocking(io::Pool::query, [&] { return preview_in_view(request, edit); }));
   if (!preview.covers.empty() && !all.confirmed && !all.dry_run) {
     co_return field_error(ErrorCode::exists, "confirm",
@@ -190,20 +192,20 @@ Result<std::vector<accounts::RobotRecord>> suspended_robots(catalog::Catalog& ca
 }  // namespace
 
 Answer create_namespace(const Request& request) {
-  HANSA_CO_CHECK(check_may_change(request.caller));
+  HANSA_CO_RETURN_IF_ERROR(check_may_change(request.caller));
   if (!request.caller.is_admin()) co_return only_for_administrators("create a namespace");
   HANSA_CO_TRY(Application all, parse_creation(request.body));
-  HANSA_CO_CHECK(co_await request.ports.catalog.barrier());
-  HANSA_CO_CHECK(co_await check_entry(request, all, all.edits[0]));
-  HANSA_CO_CHECK(co_await request.ports.directory.announce());
+  HANSA_CO_RETURN_IF_ERROR(co_await request.ports.catalog.barrier());
+  HANSA_CO_RETURN_IF_ERROR(co_await check_entry(request, all, all.edits[0]));
+  HANSA_CO_RETURN_IF_ERROR(co_await request.ports.directory.announce());
   HANSA_CO_TRY(const Outcome outcome, co_await commit_edit(request, all.edits[0]));
   co_return namespace_json(request, outcome.record, auth::Role::owner);
 }
 
 Answer apply_namespaces(const Request& request) {
-  HANSA_CO_CHECK(check_may_change(request.caller));
+  HANSA_CO_RETURN_IF_ERROR(check_may_change(request.caller));
   HANSA_CO_TRY(Application all, parse_application(request.body));
-  HANSA_CO_CHECK(co_await request.ports.catalog.barrier());
+  HANSA_CO_RETURN_IF_ERROR(co_await request.ports.catalog.barrier());
   std::vector<Preview> previews;
   bool creates = false;
   for (Edit& edit : all.edits) {
@@ -212,7 +214,7 @@ Answer apply_namespaces(const Request& request) {
     creates = creates || preview->outcome.created;
     previews.push_back(*std::move(preview));
   }
-  if (creates && !all.dry_run) HANSA_CO_CHECK(co_await request.ports.directory.announce());
+  if (creates && !all.dry_run) HANSA_CO_RETURN_IF_ERROR(co_await request.ports.directory.announce());
   Json answer = {{"namespaces", Json::array()}};
   for (std::size_t i = 0; i < all.edits.size(); ++i) {
     Result<Outcome> outcome = std::move(previews[i].outcome);
@@ -229,13 +231,13 @@ Answer apply_namespaces(const Request& request) {
 }
 
 Answer change_namespace(const Request& request) {
-  HANSA_CO_CHECK(check_may_manage(request));
+  HANSA_CO_RETURN_IF_ERROR(check_may_manage(request));
   HANSA_CO_TRY(Edit edit, parse_change(request.name, request.body));
   co_return co_await update_namespace(request, std::move(edit));
 }
 
 Answer delete_namespace(const Request& request) {
-  HANSA_CO_CHECK(check_may_change(request.caller));
+  HANSA_CO_RETURN_IF_ERROR(check_may_change(request.caller));
   if (!request.caller.is_admin()) co_return only_for_administrators("delete a namespace");
   const auto version = find_json_string(request.query, "version");
   if (version == "") co_return field_error(ErrorCode::invalid, "version", "must not be empty");
@@ -256,29 +258,29 @@ Answer delete_namespace(const Request& request) {
 }
 
 Answer set_member(const Request& request) {
-  HANSA_CO_CHECK(check_may_manage(request));
+  HANSA_CO_RETURN_IF_ERROR(check_may_manage(request));
   HANSA_CO_TRY(MemberEdit member, parse_member(request.body));
-  HANSA_CO_CHECK(co_await request.ports.catalog.barrier());
-  HANSA_CO_CHECK(check_not_stale(request, member));
+  HANSA_CO_RETURN_IF_ERROR(co_await request.ports.catalog.barrier());
+  HANSA_CO_RETURN_IF_ERROR(check_not_stale(request, member));
   Edit edit{.name = request.name, .members = {std::move(member)}};
   co_return co_await update_namespace(request, std::move(edit));
 }
 
 Answer remove_member(const Request& request) {
-  HANSA_CO_CHECK(check_may_manage(request));
+  HANSA_CO_RETURN_IF_ERROR(check_may_manage(request));
   Edit edit{.name = request.name};
   HANSA_CO_TRY(edit.removed_member, parse_removed_member(request.query));
   co_return co_await update_namespace(request, std::move(edit));
 }
 
 Answer create_robot(const Request& request) {
-  HANSA_CO_CHECK(check_may_manage(request));
+  HANSA_CO_RETURN_IF_ERROR(check_may_manage(request));
   HANSA_CO_TRY(RobotEdit robot, parse_new_robot(request.body));
   co_return co_await update_robot(request, std::move(robot));
 }
 
 Answer change_robot(const Request& request) {
-  HANSA_CO_CHECK(check_may_manage(request));
+  HANSA_CO_RETURN_IF_ERROR(check_may_manage(request));
   HANSA_CO_TRY(RobotEdit robot, parse_robot_change(request.robot, request.body));
   // The restore may also have brought back the owner who asks.
   robot.resumes = request.caller.is_shell() && robot.disabled == false;
@@ -286,13 +288,13 @@ Answer change_robot(const Request& request) {
 }
 
 Answer rotate_robot(const Request& request) {
-  HANSA_CO_CHECK(check_may_manage(request));
+  HANSA_CO_RETURN_IF_ERROR(check_may_manage(request));
   RobotEdit robot{.kind = RobotEdit::Kind::rotate, .name = request.robot};
   co_return co_await update_robot(request, std::move(robot));
 }
 
 Answer delete_robot(const Request& request) {
-  HANSA_CO_CHECK(check_may_manage(request));
+  HANSA_CO_RETURN_IF_ERROR(check_may_manage(request));
   RobotEdit robot{.kind = RobotEdit::Kind::remove, .name = request.robot};
   co_return co_await update_robot(request, std::move(robot));
 }
@@ -301,14 +303,14 @@ Answer resume_robots(const Request& request) {
   catalog::Catalog& catalog = request.ports.catalog;
   const std::string prefix =
       request.name.empty() ? std::string(accounts::keys::robot_prefix) : keys::robots_of(request.name);
-  HANSA_CO_CHECK(co_await catalog.barrier());
+  HANSA_CO_RETURN_IF_ERROR(co_await catalog.barrier());
   HANSA_CO_TRY(const auto robots,
                co_await io::blocking(io::Pool::query, [&] { return suspended_robots(catalog, prefix); }));
   Json resumed = Json::array();
   for (const accounts::RobotRecord& robot : robots) {
     const Edit edit{.name = robot.id.substr(0, robot.id.find('/')),
                     .robots = {{.name = short_name_of(robot), .resumes = true}}};
-    HANSA_CO_CHECK(co_await commit_edit(request, edit));
+    HANSA_CO_RETURN_IF_ERROR(co_await commit_edit(request, edit));
     resumed.push_back(user_name_of(robot));
   }
   co_return Json{{"resumed", std::move(resumed)}};
@@ -322,15 +324,15 @@ Answer describe_repository(const Request& request) {
   const bool in_namespace = caller.is_shell() || caller.admission().access.policy()->has_namespace(request.name);
   if (!in_namespace || !caller.may(auth::Action::update, edit.repository) ||
       !caller.may(auth::Action::remove, edit.repository)) {
-    HANSA_CO_CHECK(check_visible(request));
+    HANSA_CO_RETURN_IF_ERROR(check_visible(request));
     co_return make_error(ErrorCode::denied, Subject::request, "only a maintainer may describe a repository");
   }
   Description result;
   catalog::Planner planner = [&](const catalog::Planning& planning) -> Result<catalog::Plan> {
-    HANSA_CHECK(require_namespace(planning.view, request.name));
+    HANSA_RETURN_IF_ERROR(require_namespace(planning.view, request.name));
     return plan_describe(planning, edit, caller.author(), result);
   };
-  HANSA_CO_CHECK(co_await request.ports.catalog.barrier());
+  HANSA_CO_RETURN_IF_ERROR(co_await request.ports.catalog.barrier());
   HANSA_CO_TRY(const auto done,
                co_await auth::audited_change(request.ports.catalog.submit(std::move(planner), catalog::Weight::heavy)));
   if (done.changed) audit(request, edit.repository.text(), {'~', "repository_described", "description", edit.text});

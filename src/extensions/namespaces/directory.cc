@@ -108,7 +108,7 @@ io::Task<Result<auth::Namespaces::Current>> Directory::current(std::optional<aut
   auth::TablePtr table = known();
   if (index != nullptr ? table == nullptr || table->version() != index->operation : table != nullptr) {
     HANSA_CO_TRY(table, co_await load(false, index != nullptr ? index->operation : ""));
-    HANSA_CO_CHECK(co_await catalog_.await_stable(index_key_));  // The table may be newer than `index`.
+    HANSA_CO_RETURN_IF_ERROR(co_await catalog_.await_stable(index_key_));  // The table may be newer than `index`.
   }
   co_return Current{.table = std::move(table), .barrier = point.passed()};
 }
@@ -166,9 +166,9 @@ io::Task<Result<void>> Directory::announce() {
     if (!index) accounts::put_record(commit, index_key_, Index{});
     return accounts::plan_of(std::move(commit));
   };
-  HANSA_CO_CHECK(co_await catalog_.submit(std::move(planner)));
-  if (is_first) HANSA_CO_CHECK(co_await io::sleep_for(wait_for_first_namespace));
-  co_return Result<void>{};
+  HANSA_CO_RETURN_IF_ERROR(co_await catalog_.submit(std::move(planner)));
+  if (is_first) HANSA_CO_RETURN_IF_ERROR(co_await io::sleep_for(wait_for_first_namespace));
+  co_return {};
 }
 
 }  // namespace hansa::namespaces

@@ -55,8 +55,8 @@ io::Task<Result<void>> settle_one(catalog::Catalog& catalog, history::Service& h
     draft.same(due.stored.key, mod).remove(due.stored.key);
     return std::move(draft).plan();
   };
-  HANSA_CO_CHECK(co_await catalog.submit(std::move(planner)));
-  co_return Result<void>{};
+  HANSA_CO_RETURN_IF_ERROR(co_await catalog.submit(std::move(planner)));
+  co_return {};
 }
 
 }  // namespace

@@ -175,7 +175,7 @@ Result<void> edit_robot(const catalog::Planning& planning, const RobotEdit& edit
   const std::string key = keys::robot(out.record.name, edit.name);
   const std::int64_t now_ms = io::unix_ms(planning.wall);
   HANSA_TRY(const auto stored, accounts::find_for_update<RobotRecord>(planning.view, key, commit));
-  HANSA_CHECK(check_robot_edit(edit, stored, now_ms));
+  HANSA_RETURN_IF_ERROR(check_robot_edit(edit, stored, now_ms));
   Outcome::Robot& result = out.robots.emplace_back(stored.value_or(RobotRecord{}));
   RobotRecord& robot = result.record;
   const std::string label = "robot " + edit.name;
@@ -207,7 +207,7 @@ Result<void> edit_robot(const catalog::Planning& planning, const RobotEdit& edit
 Result<void> edit_robots(const catalog::Planning& planning, const Edit& edit, meta::Commit& commit, Outcome& out) {
   if (edit.robots.empty() && !edit.removes_other_robots) return {};
   HANSA_TRY(const auto before, robots_in(planning.view, edit.name));
-  for (const RobotEdit& robot : edit.robots) HANSA_CHECK(edit_robot(planning, robot, commit, out));
+  for (const RobotEdit& robot : edit.robots) HANSA_RETURN_IF_ERROR(edit_robot(planning, robot, commit, out));
   if (!edit.removes_other_robots) {
     if (before.size() < max_robots || edit.robots[0].kind != RobotEdit::Kind::create) return {};
     return field_error(ErrorCode::invalid, "name", fmt::format("a namespace may have at most {} robots", max_robots));
@@ -215,7 +215,7 @@ Result<void> edit_robots(const catalog::Planning& planning, const Edit& edit, me
   for (const RobotRecord& robot : before) {
     const std::string name = short_name_of(robot);
     if (std::ranges::count(edit.robots, name, &RobotEdit::name) > 0) continue;
-    HANSA_CHECK(edit_robot(planning, {.kind = RobotEdit::Kind::remove, .name = name}, commit, out));
+    HANSA_RETURN_IF_ERROR(edit_robot(planning, {.kind = RobotEdit::Kind::remove, .name = name}, commit, out));
     out.robots.pop_back();
   }
   return {};
@@ -245,7 +245,7 @@ Result<void> begin_edit(const catalog::Planning& planning, const Edit& edit, con
   HANSA_TRY(auto stored, accounts::find_for_update<Namespace>(planning.view, keys::name_space(edit.name), commit));
   if (stored) {
     out.record = *std::move(stored);
-    if (out.record.is_deleted()) HANSA_CHECK(undo_deletion(edit, editor, out));
+    if (out.record.is_deleted()) HANSA_RETURN_IF_ERROR(undo_deletion(edit, editor, out));
     if (edit.kind == Edit::Kind::create) return field_error(ErrorCode::exists, "name", "this namespace already exists");
     if (!edit.version.empty() && edit.version != out.record.operation) return outdated_version();
     return {};
@@ -287,11 +287,11 @@ Result<catalog::Plan> plan_edit(const catalog::Planning& planning, const Edit& e
                                 Outcome& outcome) {
   outcome = {};
   meta::Commit commit = accounts::empty_commit(planning);
-  HANSA_CHECK(begin_edit(planning, edit, editor, commit, outcome));
+  HANSA_RETURN_IF_ERROR(begin_edit(planning, edit, editor, commit, outcome));
   const std::uint64_t former_quota = outcome.record.max_bytes();
-  HANSA_CHECK(edit_settings(edit, editor, outcome));
-  HANSA_CHECK(exempt_stored_bytes(planning.view, outcome.record, former_quota, commit));
-  HANSA_CHECK(edit_members(edit, outcome));
+  HANSA_RETURN_IF_ERROR(edit_settings(edit, editor, outcome));
+  HANSA_RETURN_IF_ERROR(exempt_stored_bytes(planning.view, outcome.record, former_quota, commit));
+  HANSA_RETURN_IF_ERROR(edit_members(edit, outcome));
   if (!outcome.changes.empty()) {
     outcome.record.operation = planning.operation;
     accounts::put_record(commit, keys::name_space(edit.name), outcome.record);
@@ -300,8 +300,9 @@ Result<catalog::Plan> plan_edit(const catalog::Planning& planning, const Edit& e
                          fmt::format("with the other settings they exceed {} bytes", max_record_bytes));
     }
   }
-  HANSA_CHECK(edit_robots(planning, edit, commit, outcome));
-  if (editor.latest_expiry_ms) HANSA_CHECK(check_lifetimes(planning.view, edit, *editor.latest_expiry_ms, outcome));
+  HANSA_RETURN_IF_ERROR(edit_robots(planning, edit, commit, outcome));
+  if (editor.latest_expiry_ms)
+    HANSA_RETURN_IF_ERROR(check_lifetimes(planning.view, edit, *editor.latest_expiry_ms, outcome));
   // This also ends the state that an interrupted deletion has left.
   HANSA_TRY(const meta::Revision open, planning.view.mod_of(catalog::open_marker_key(edit.name)));
   if (open == 0) {
@@ -309,7 +310,7 @@ Result<catalog::Plan> plan_edit(const catalog::Planning& planning, const Edit& e
     accounts::put_record(commit, catalog::open_marker_key(edit.name), OpenMarker{});
   }
   if (commit.puts.empty() && commit.deletes.empty()) return catalog::Plan{};
-  HANSA_CHECK(note_change(planning, edit.name, outcome.created ? 1 : 0, commit));
+  HANSA_RETURN_IF_ERROR(note_change(planning, edit.name, outcome.created ? 1 : 0, commit));
   catalog::Plan plan = accounts::plan_of(std::move(commit));
   add_activities(planning, editor, outcome, plan);
   return plan;

@@ -29,13 +29,13 @@ Result<std::size_t> page_size_of(const Json& query) {
 // Runs `query` on a pool thread with a view that has all acknowledged changes.
 Answer read_current(const Request& request, std::function<Result<Json>(catalog::Snapshot&)> query) {
   catalog::Catalog& catalog = request.ports.catalog;
-  HANSA_CO_CHECK(co_await catalog.barrier());
+  HANSA_CO_RETURN_IF_ERROR(co_await catalog.barrier());
   const auto run = [&]() -> Result<Json> {
     HANSA_TRY(auto view, catalog.snapshot());
     return query(view);
   };
   Result<Json> answer = co_await io::blocking(io::Pool::query, run);
-  HANSA_CO_CHECK(co_await catalog.await_stable());
+  HANSA_CO_RETURN_IF_ERROR(co_await catalog.await_stable());
   co_return answer;
 }
 
@@ -77,7 +77,7 @@ Result<Json> page_of_namespaces(const Request& request, const auth::NamespaceTab
 }
 
 Result<Json> page_of_repositories(const Request& request, catalog::Snapshot& view) {
-  HANSA_CHECK(require_namespace(view, request.name));
+  HANSA_RETURN_IF_ERROR(require_namespace(view, request.name));
   HANSA_TRY(const std::size_t size, page_size_of(request.query));
   const std::string after = json_string(request.query, "last");
   std::vector<oci::RepositoryName> names;
@@ -179,7 +179,7 @@ Result<std::optional<auth::Login>> login_of_robot(catalog::Catalog& catalog, con
 // Decides as if `user` had sent this request.
 Answer decide_as(const Request& request, std::string user, auth::Action action, oci::RepositoryName repository) {
   const auto configured = request.ports.configured();
-  HANSA_CO_CHECK(co_await request.ports.catalog.barrier());
+  HANSA_CO_RETURN_IF_ERROR(co_await request.ports.catalog.barrier());
   HANSA_CO_TRY(const auto current, co_await request.ports.directory.current(std::nullopt));
   auth::Login login;
   if (!auth::namespace_of_robot(user).empty()) {
@@ -218,9 +218,9 @@ Answer list_namespaces(const Request& request) {
 }
 
 Answer get_namespace(const Request& request) {
-  HANSA_CO_CHECK(check_visible(request));
+  HANSA_CO_RETURN_IF_ERROR(check_visible(request));
   Namespace record;
-  HANSA_CO_CHECK(co_await read_current(request, [&](catalog::Snapshot& view) -> Result<Json> {
+  HANSA_CO_RETURN_IF_ERROR(co_await read_current(request, [&](catalog::Snapshot& view) -> Result<Json> {
     HANSA_TRY(record, require_namespace(view, request.name));
     return Json();
   }));
@@ -230,9 +230,9 @@ Answer get_namespace(const Request& request) {
 }
 
 Answer list_robots(const Request& request) {
-  HANSA_CO_CHECK(check_owner(request));
+  HANSA_CO_RETURN_IF_ERROR(check_owner(request));
   co_return co_await read_current(request, [&](catalog::Snapshot& view) -> Result<Json> {
-    HANSA_CHECK(require_namespace(view, request.name));
+    HANSA_RETURN_IF_ERROR(require_namespace(view, request.name));
     HANSA_TRY(const auto robots, robots_in(view, request.name));
     Json list = Json::array();
     for (const accounts::RobotRecord& robot : robots) list.push_back(robot_json(request, {robot}));
@@ -245,7 +245,7 @@ Answer list_repositories(const Request& request) {
   const auto one = oci::RepositoryName::parse(json_string(request.query, "repository"));
   const bool reads_one = one && !request.caller.is_shell() && auth::namespace_of(*one) == request.name &&
                          request.caller.may(auth::Action::read, *one);
-  if (!reads_one) HANSA_CO_CHECK(check_visible(request));
+  if (!reads_one) HANSA_CO_RETURN_IF_ERROR(check_visible(request));
   co_return co_await read_current(request,
                                   [&](catalog::Snapshot& view) { return page_of_repositories(request, view); });
 }
@@ -268,11 +268,11 @@ Answer can_i(const Request& request) {
 Answer show_retention(const Request& request) {
   constexpr io::Duration max_preview_wait = std::chrono::seconds(10);
   const Ports& ports = request.ports;
-  HANSA_CO_CHECK(check_may_change(request.caller));
-  HANSA_CO_CHECK(check_owner(request));
+  HANSA_CO_RETURN_IF_ERROR(check_may_change(request.caller));
+  HANSA_CO_RETURN_IF_ERROR(check_owner(request));
   HANSA_CO_TRY(Edit proposal, parse_proposed_retention(request.body));
   HANSA_CO_TRY(const auto permit, co_await ports.previews.take(max_preview_wait));
-  HANSA_CO_CHECK(co_await ports.catalog.barrier());
+  HANSA_CO_RETURN_IF_ERROR(co_await ports.catalog.barrier());
   const auto stored_policies = [&]() -> Result<Json> {
     HANSA_TRY(auto view, ports.catalog.snapshot());
     HANSA_TRY(const Namespace record, require_namespace(view, request.name));
@@ -287,7 +287,7 @@ Answer show_retention(const Request& request) {
     return preview_retention(ports.catalog, ports.maintenance, request.name, compiled.retention);
   };
   Result<Json> answer = co_await io::blocking(io::Pool::query, evaluate);
-  HANSA_CO_CHECK(co_await ports.catalog.await_stable());
+  HANSA_CO_RETURN_IF_ERROR(co_await ports.catalog.await_stable());
   co_return answer;
 }
 

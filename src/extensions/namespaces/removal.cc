@@ -31,20 +31,20 @@ Result<void> require_no_manifests(catalog::Snapshot& view, const std::string& na
   std::string after;
   while (true) {
     HANSA_TRY(const auto page, repositories_in(view, name, after, leftovers_per_commit));
-    for (const oci::RepositoryName& repository : page) HANSA_CHECK(require_no_manifest(view, repository));
+    for (const oci::RepositoryName& repository : page) HANSA_RETURN_IF_ERROR(require_no_manifest(view, repository));
     if (page.size() < leftovers_per_commit) return {};
     after = page.back().text();
   }
 }
 
 Result<catalog::Plan> plan_close(const catalog::Planning& planning, const Removal& removal) {
-  HANSA_CHECK(require_namespace(planning.view, removal.name, removal.version));
-  HANSA_CHECK(require_no_manifests(planning.view, removal.name));
+  HANSA_RETURN_IF_ERROR(require_namespace(planning.view, removal.name, removal.version));
+  HANSA_RETURN_IF_ERROR(require_no_manifests(planning.view, removal.name));
   meta::Commit commit = accounts::empty_commit(planning);
   // If an earlier attempt has closed it, the commit still brings the view up to date.
   if (catalog::require_open(planning.view, removal.name, commit))
     commit.deletes.push_back(catalog::open_marker_key(removal.name));
-  HANSA_CHECK(note_change(planning, removal.name, 0, commit));
+  HANSA_RETURN_IF_ERROR(note_change(planning, removal.name, 0, commit));
   return accounts::plan_of(std::move(commit));
 }
 
@@ -64,7 +64,7 @@ Result<catalog::Plan> plan_mark_deleted(const catalog::Planning& planning, const
                       "restored; run `hansa cluster raise-format` first, or remove them too with purge (--purge)");
   }
   meta::Commit& commit = *plan.commit;
-  HANSA_CHECK(accounts::find_for_update<Namespace>(planning.view, keys::name_space(removal.name), commit));
+  HANSA_RETURN_IF_ERROR(accounts::find_for_update<Namespace>(planning.view, keys::name_space(removal.name), commit));
   HANSA_TRY(auto pending, accounts::find_for_update<Pending>(planning.view, keys::pending(removal.name), commit));
   deleted_ms = record.deleted_ms = std::max<std::int64_t>(io::unix_ms(planning.wall), 1);
   accounts::put_record(commit, keys::name_space(removal.name), std::move(record));
@@ -75,20 +75,20 @@ Result<catalog::Plan> plan_mark_deleted(const catalog::Planning& planning, const
 
 // Makes `commit` apply only while this version of the namespace is closed.
 Result<void> require_closed(const Removal& removal, catalog::Snapshot& view, meta::Commit& commit) {
-  HANSA_CHECK(require_namespace(view, removal.name, removal.version));
+  HANSA_RETURN_IF_ERROR(require_namespace(view, removal.name, removal.version));
   HANSA_TRY(const meta::Revision open, view.mod_of(catalog::open_marker_key(removal.name)));
   if (open != 0)
     return make_error(ErrorCode::exists, Subject::request, "the namespace was changed during its deletion");
   commit.compares.push_back({.key = catalog::open_marker_key(removal.name), .equals = 0});
-  HANSA_CHECK(accounts::find_for_update<Namespace>(view, keys::name_space(removal.name), commit));
+  HANSA_RETURN_IF_ERROR(accounts::find_for_update<Namespace>(view, keys::name_space(removal.name), commit));
   return {};
 }
 
 // Deletes some blobs of a repository without manifests, as a client's DELETE would.
 Result<void> draft_blob_deletions(const catalog::Planning& planning, const oci::RepositoryName& repository,
                                   catalog::Draft& draft) {
-  HANSA_CHECK(require_no_manifest(planning.view, repository));
-  HANSA_CHECK(catalog::add_delete_guards(planning, repository, draft));
+  HANSA_RETURN_IF_ERROR(require_no_manifest(planning.view, repository));
+  HANSA_RETURN_IF_ERROR(catalog::add_delete_guards(planning, repository, draft));
   const std::string prefix = "link/" + repository.text() + "@";
   std::string after;
   while (true) {
@@ -118,25 +118,25 @@ Result<catalog::Plan> plan_removal_step(const catalog::Planning& planning, const
   is_last = false;
   catalog::Snapshot& view = planning.view;
   meta::Commit closed = accounts::empty_commit(planning);
-  HANSA_CHECK(require_closed(removal, view, closed));
+  HANSA_RETURN_IF_ERROR(require_closed(removal, view, closed));
   catalog::Draft draft(planning.operation);
   for (const meta::Compare& compare : closed.compares) draft.same(compare.key, compare.equals);
   HANSA_TRY(const auto populated, repositories_in(view, removal.name, "", 1));
   if (!populated.empty()) {
-    HANSA_CHECK(draft_blob_deletions(planning, populated[0], draft));
+    HANSA_RETURN_IF_ERROR(draft_blob_deletions(planning, populated[0], draft));
     return std::move(draft).plan();
   }
   HANSA_TRY(const auto described, described_in(view, removal.name, "", leftovers_per_commit));
   for (const auto& repository : described)
-    HANSA_CHECK(draft_removal(view, keys::description(repository.text()), draft));
+    HANSA_RETURN_IF_ERROR(draft_removal(view, keys::description(repository.text()), draft));
   if (!described.empty()) return std::move(draft).plan();
   HANSA_TRY(const auto robots, view.range(keys::robots_of(removal.name), "", max_robots));
   for (const meta::KeyValue& robot : robots) draft.same(robot.key, robot.mod).remove(robot.key);
-  HANSA_CHECK(draft_removal(view, policy::namespace_quota_guard(removal.name), draft));
-  HANSA_CHECK(draft_removal(view, keys::pending(removal.name), draft));
+  HANSA_RETURN_IF_ERROR(draft_removal(view, policy::namespace_quota_guard(removal.name), draft));
+  HANSA_RETURN_IF_ERROR(draft_removal(view, keys::pending(removal.name), draft));
   draft.remove(keys::name_space(removal.name));
   catalog::Plan plan = std::move(draft).plan();
-  HANSA_CHECK(note_change(planning, removal.name, -1, *plan.commit));
+  HANSA_RETURN_IF_ERROR(note_change(planning, removal.name, -1, *plan.commit));
   // The owners of a later namespace of this name have no business with the entry.
   catalog::add_activity(planning, {removal.author, "namespace_deleted", "", "namespace " + removal.name, "permanently"},
                         plan);
@@ -147,22 +147,22 @@ Result<catalog::Plan> plan_removal_step(const catalog::Planning& planning, const
 io::Task<Result<void>> remove_closed(catalog::Catalog& catalog, history::Service* history, const Removal& removal) {
   // A push may have been committed just before the marker went, and must not lose its history.
   catalog::Planner check = [&removal](const catalog::Planning& planning) -> Result<catalog::Plan> {
-    HANSA_CHECK(require_no_manifests(planning.view, removal.name));
+    HANSA_RETURN_IF_ERROR(require_no_manifests(planning.view, removal.name));
     return catalog::Plan{};
   };
-  HANSA_CO_CHECK(co_await catalog.barrier());
-  HANSA_CO_CHECK(co_await catalog.submit(std::move(check), catalog::Weight::heavy));
+  HANSA_CO_RETURN_IF_ERROR(co_await catalog.barrier());
+  HANSA_CO_RETURN_IF_ERROR(co_await catalog.submit(std::move(check), catalog::Weight::heavy));
   const history::Service::Fence fence = std::bind_front(require_closed, std::cref(removal));
-  if (history != nullptr) HANSA_CO_CHECK(co_await history->forget(removal.name, fence));
+  if (history != nullptr) HANSA_CO_RETURN_IF_ERROR(co_await history->forget(removal.name, fence));
   bool is_last = false;
   const catalog::Planner step = [&](const catalog::Planning& planning) {
     return plan_removal_step(planning, removal, is_last);
   };
   while (!is_last) {
     if ((co_await io::current_context()).cancelled()) co_return make_error(ErrorCode::cancelled, "cancelled");
-    HANSA_CO_CHECK(co_await auth::audited_change(catalog.submit(step, catalog::Weight::heavy)));
+    HANSA_CO_RETURN_IF_ERROR(co_await auth::audited_change(catalog.submit(step, catalog::Weight::heavy)));
   }
-  co_return Result<void>{};
+  co_return {};
 }
 
 }  // namespace
@@ -173,15 +173,15 @@ io::Task<Result<std::int64_t>> close_namespace(catalog::Catalog& catalog, histor
     catalog::Planner mark = [&](const catalog::Planning& planning) {
       return plan_mark_deleted(planning, removal, deleted_ms);
     };
-    HANSA_CO_CHECK(co_await auth::audited_change(catalog.submit(std::move(mark), catalog::Weight::heavy)));
+    HANSA_CO_RETURN_IF_ERROR(co_await auth::audited_change(catalog.submit(std::move(mark), catalog::Weight::heavy)));
   }
-  if (deleted_ms == 0) HANSA_CO_CHECK(co_await remove_namespace(catalog, history, std::move(removal)));
+  if (deleted_ms == 0) HANSA_CO_RETURN_IF_ERROR(co_await remove_namespace(catalog, history, std::move(removal)));
   co_return deleted_ms;
 }
 
 io::Task<Result<void>> remove_namespace(catalog::Catalog& catalog, history::Service* history, Removal removal) {
   catalog::Planner close = [&removal](const catalog::Planning& planning) { return plan_close(planning, removal); };
-  HANSA_CO_CHECK(co_await catalog.submit(std::move(close), catalog::Weight::heavy));
+  HANSA_CO_RETURN_IF_ERROR(co_await catalog.submit(std::move(close), catalog::Weight::heavy));
   const Result<void> removed = co_await remove_closed(catalog, history, removal);
   if (removed) co_return removed;
   Outcome outcome;

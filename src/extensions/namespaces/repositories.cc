@@ -95,7 +95,7 @@ Result<catalog::Plan> plan_describe(const catalog::Planning& planning, const Des
   if (!edit.version.empty() && edit.version != result.operation) return outdated_version();
   if (edit.text == result.text) return catalog::Plan{};
   meta::Commit commit = accounts::empty_commit(planning);
-  HANSA_CHECK(catalog::require_open(planning.view, auth::namespace_of(edit.repository), commit));
+  HANSA_RETURN_IF_ERROR(catalog::require_open(planning.view, auth::namespace_of(edit.repository), commit));
   const std::string key = keys::description(edit.repository.text());
   HANSA_TRY(const meta::Revision mod, planning.view.mod_of(key));
   commit.compares.push_back({.key = key, .equals = mod});

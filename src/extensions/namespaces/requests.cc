@@ -153,7 +153,7 @@ Result<RobotEdit> read_whole_robot(const Json& object, RobotEdit::Kind kind, con
   HANSA_TRY(const Fields fields, Fields::of(object, path, {"name", "role", "description", "expiresAt", "disabled"}));
   RobotEdit edit{.kind = kind, .path = path};
   HANSA_TRY(edit.name, fields.name());
-  HANSA_CHECK(read_robot_values(fields, edit));
+  HANSA_RETURN_IF_ERROR(read_robot_values(fields, edit));
   // A file that does not mention `disabled` must not bring back a robot that was disabled after a leak.
   edit.description = edit.description.value_or("");
   edit.expires_ms = edit.expires_ms.value_or(0);
@@ -173,7 +173,7 @@ Result<void> read_settings(const Fields& fields, Edit& edit) {
   HANSA_TRY(edit.quota, read_restriction(fields, "quota", Json::value_t::object));
   HANSA_TRY(edit.retention, read_restriction(fields, "retention", Json::value_t::array));
   HANSA_TRY(edit.rules, read_restriction(fields, "rules", Json::value_t::array));
-  HANSA_CHECK(fields.check_list("members", max_members));
+  HANSA_RETURN_IF_ERROR(fields.check_list("members", max_members));
   edit.removes_other_members = fields.has("members");
   for (const Json& item : fields["members"]) {
     HANSA_TRY(MemberEdit member, read_member(item, fmt::format("members[{}].", edit.members.size())));
@@ -188,14 +188,14 @@ Result<Edit> read_declared(const Json& object) {
                                              "quota", "retention", "rules"}));
   Edit edit{.kind = Edit::Kind::declare};
   HANSA_TRY(edit.name, fields.name());
-  HANSA_CHECK(read_settings(fields, edit));
+  HANSA_RETURN_IF_ERROR(read_settings(fields, edit));
   edit.is_public = edit.is_public.value_or(false);
   edit.description = edit.description.value_or("");
   edit.keep_content_for = edit.keep_content_for.value_or(default_keep_content_for);
   if (!edit.retention) edit.retention.emplace();
   if (!edit.rules) edit.rules.emplace();
   edit.removes_other_members = true;
-  HANSA_CHECK(fields.check_list("robots", max_robots));
+  HANSA_RETURN_IF_ERROR(fields.check_list("robots", max_robots));
   edit.removes_other_robots = fields.has("robots");
   for (const Json& item : fields["robots"]) {
     const std::string path = fmt::format("robots[{}].", edit.robots.size());
@@ -223,7 +223,7 @@ Result<Application> parse_creation(const Json& body) {
                                              "retention", "rules", "confirm"}));
   Edit edit{.kind = Edit::Kind::create};
   HANSA_TRY(edit.name, fields.name());
-  HANSA_CHECK(read_settings(fields, edit));
+  HANSA_RETURN_IF_ERROR(read_settings(fields, edit));
   HANSA_TRY(const auto confirmed, fields.flag("confirm"));
   return Application{.edits = {std::move(edit)}, .confirmed = confirmed == true};
 }
@@ -231,7 +231,7 @@ Result<Application> parse_creation(const Json& body) {
 Result<Application> parse_application(const Json& body) {
   HANSA_TRY(const Fields fields, Fields::of(body, "", {"namespaces", "dryRun", "confirm"}));
   if (!fields.has("namespaces")) return fields.bad("namespaces", "is missing");
-  HANSA_CHECK(fields.check_list("namespaces", max_applied_namespaces));
+  HANSA_RETURN_IF_ERROR(fields.check_list("namespaces", max_applied_namespaces));
   HANSA_TRY(const auto dry_run, fields.flag("dryRun"));
   HANSA_TRY(const auto confirmed, fields.flag("confirm"));
   Application all{.edits = {}, .dry_run = dry_run == true, .confirmed = confirmed == true};
@@ -257,7 +257,7 @@ Result<Edit> parse_change(std::string name, const Json& body) {
                                             {"visibility", "description", "members", "history", "quota", "retention",
                                              "rules", "version", "deleted"}));
   Edit edit{.name = std::move(name)};
-  HANSA_CHECK(read_settings(fields, edit));
+  HANSA_RETURN_IF_ERROR(read_settings(fields, edit));
   HANSA_TRY(edit.version, fields.word("version"));
   HANSA_TRY(const auto deleted, fields.flag("deleted"));
   if (deleted == true) return fields.bad("deleted", "can only be false; use the method DELETE");
@@ -284,7 +284,7 @@ Result<RobotEdit> parse_new_robot(const Json& body) {
 Result<RobotEdit> parse_robot_change(std::string name, const Json& body) {
   HANSA_TRY(const Fields fields, Fields::of(body, "", {"role", "description", "expiresAt", "disabled", "version"}));
   RobotEdit edit{.name = std::move(name)};
-  HANSA_CHECK(read_robot_values(fields, edit));
+  HANSA_RETURN_IF_ERROR(read_robot_values(fields, edit));
   HANSA_TRY(edit.version, fields.word("version"));
   return edit;
 }

@@ -64,7 +64,7 @@ Result<Json> preview_retention(catalog::Catalog& catalog, const maintenance::Opt
   for (std::string after;;) {
     HANSA_TRY(const auto page, repositories_after(catalog, name, after));
     for (const oci::RepositoryName& repository : page) {
-      HANSA_CHECK(preview_repository(catalog, options, repository, retention, preview));
+      HANSA_RETURN_IF_ERROR(preview_repository(catalog, options, repository, retention, preview));
     }
     if (page.size() < repositories_per_page) break;
     after = page.back().text();

@@ -67,7 +67,8 @@ class GithubProvider final : public Provider {
     HANSA_CO_TRY(const Tokens tokens, co_await client_.redeem(token_url_, grant.code, login.code_verifier()));
     Profile profile;
     HANSA_CO_TRY(profile.subject, co_await read_subject(tokens.access_token));
-    for (const GithubList& list : github_lists) HANSA_CO_CHECK(co_await read_list(list, tokens.access_token, profile));
+    for (const GithubList& list : github_lists)
+      HANSA_CO_RETURN_IF_ERROR(co_await read_list(list, tokens.access_token, profile));
     co_return profile;
   }
 
@@ -99,11 +100,11 @@ class GithubProvider final : public Provider {
       const cloud::Query query = {{"per_page", std::to_string(github_page_size)}, {"page", std::to_string(page)}};
       HANSA_CO_TRY(const auto response, co_await client_.get(with_query(url, query), access_token));
       if (is_rate_limited(response)) co_return make_error(ErrorCode::unavailable, url + " is rate-limited");
-      if (list.optional && (response.status == 403 || response.status == 404)) co_return Result<void>{};
+      if (list.optional && (response.status == 403 || response.status == 404)) co_return {};
       const Json items = parse_json(response.body);
       if (!cloud::is_success(response.status) || !items.is_array()) co_return provider_error(url, response);
       for (const Json& item : items) list.read(item, profile);
-      if (!io::find_header(response.headers, "Link").value_or("").contains("rel=\"next\"")) co_return Result<void>{};
+      if (!io::find_header(response.headers, "Link").value_or("").contains("rel=\"next\"")) co_return {};
     }
     co_return make_error(ErrorCode::unauthenticated, fmt::format("{} has more than {} pages", url, max_github_pages));
   }

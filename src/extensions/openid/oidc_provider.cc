@@ -91,7 +91,7 @@ class OidcProvider final : public Provider {
     const auto& [published, tokens] = *redeemed;
     auto claims = co_await verify_id_token(tokens.id_token);
     if (!claims) co_return std::move(claims).error().with_context("failed to verify the ID token");
-    HANSA_CO_CHECK(check_recipient(*claims, login.nonce(), settings().client_id));
+    HANSA_CO_RETURN_IF_ERROR(check_recipient(*claims, login.nonce(), settings().client_id));
     co_return co_await profile_of(*published, *claims, tokens);
   }
 
@@ -146,14 +146,14 @@ class OidcProvider final : public Provider {
     }
     for (const std::string& endpoint : {published->token_endpoint, published->userinfo_endpoint}) {
       const auto url = cloud::parse_url(endpoint);
-      if (url) HANSA_CO_CHECK(cloud::check_credentials_endpoint(*url, issuer_.http().policy()));
+      if (url) HANSA_CO_RETURN_IF_ERROR(cloud::check_credentials_endpoint(*url, issuer_.http().policy()));
     }
     co_return published;
   }
 
   io::Task<Result<Redeemed>> redeem(const LoginState& login, const Grant& grant) {
     HANSA_CO_TRY(auto published, co_await discover());
-    HANSA_CO_CHECK(check_response_issuer(grant, settings().issuer, *published));
+    HANSA_CO_RETURN_IF_ERROR(check_response_issuer(grant, settings().issuer, *published));
     const std::string verifier = permits_pkce(*published) ? login.code_verifier() : "";
     HANSA_CO_TRY(Tokens tokens, co_await client_.redeem(published->token_endpoint, grant.code, verifier));
     co_return Redeemed{std::move(published), std::move(tokens)};
@@ -162,7 +162,7 @@ class OidcProvider final : public Provider {
   io::Task<Result<jose::Claims>> verify_id_token(std::string text) {
     HANSA_CO_TRY(jose::Token token, jose::parse_token(text));
     const std::vector<std::string> audiences = {settings().client_id};
-    HANSA_CO_CHECK(co_await issuer_.verify(token, audiences));
+    HANSA_CO_RETURN_IF_ERROR(co_await issuer_.verify(token, audiences));
     co_return std::move(token.claims);
   }
 

@@ -61,8 +61,9 @@ Result<void> require_unmoved(catalog::Snapshot& view, const RepositorySettings& 
                        " and points to " + current->manifest.digest.text() + "; push the image under a new tag");
     }
     if (std::ranges::count(extended, current->manifest.digest) > 0) continue;
-    HANSA_CHECK(require_unprotected(view, settings, write.repository, *subject,
-                                    ", so " + tag.text() + " must keep the entries that it has; add to them instead"));
+    HANSA_RETURN_IF_ERROR(
+        require_unprotected(view, settings, write.repository, *subject,
+                            ", so " + tag.text() + " must keep the entries that it has; add to them instead"));
   }
   return {};
 }
@@ -87,7 +88,7 @@ io::Task<Result<std::vector<oci::Digest>>> ImmutableTags::find_extended(const re
   std::vector<oci::Digest> extended;
   for (const oci::Tag& tag : write.tags) {
     if (!oci::has_digest_form(tag)) continue;
-    HANSA_CO_CHECK(co_await catalog_.barrier());
+    HANSA_CO_RETURN_IF_ERROR(co_await catalog_.barrier());
     const auto read_tag = [&]() -> Result<std::optional<catalog::TagState>> {
       HANSA_TRY(auto view, catalog_.snapshot());
       return view.tag(write.repository, tag);

@@ -58,7 +58,7 @@ io::Task<Result<std::shared_ptr<const Shape>>> Inspector::shape_of(const oci::Re
   } else if (!scan::why_not_scannable(shape->references) || shape->references.size() > max_inspected_layers) {
     shape->runnable = shape->has_archive = true;  // This claim only makes the rules stricter.
   } else {
-    HANSA_CO_CHECK(co_await inspect_layers(repository, *shape));
+    HANSA_CO_RETURN_IF_ERROR(co_await inspect_layers(repository, *shape));
   }
   shapes_.put(digest, shape, sizeof(Shape) + shape->references.size() * bytes_per_reference);
   co_return shape;
@@ -89,7 +89,7 @@ io::Task<Result<void>> Inspector::inspect_layers(const oci::RepositoryName& repo
   if (shape.has_archive || layers == 0) {
     HANSA_CO_TRY(shape.runnable, co_await has_runnable_config(repository, shape));
   }
-  co_return Result<void>{};
+  co_return {};
 }
 
 io::Task<Result<bool>> Inspector::has_runnable_config(const oci::RepositoryName& repository, const Shape& shape) {

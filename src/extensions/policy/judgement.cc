@@ -355,7 +355,7 @@ io::Task<Result<scan::Status>> Judgement::await_scan(const oci::Digest& digest) 
       if (!taken) co_return status;
       permit.emplace(*std::move(taken));
     }
-    HANSA_CO_CHECK(co_await io::sleep_for(scan_poll_interval));
+    HANSA_CO_RETURN_IF_ERROR(co_await io::sleep_for(scan_poll_interval));
   }
 }
 

@@ -64,7 +64,7 @@ io::Task<Result<registry::Amendment>> Lint::before_push(registry::ManifestWrite 
   std::erase_if(missing, [&write](const std::string& name) { return write.manifest->annotations.contains(name); });
   if (missing.empty() || !is_linted(write)) co_return registry::Amendment();
   const oci::Digest& config = write.manifest->config->digest;
-  HANSA_CO_CHECK(co_await catalog_.barrier());  // Another node may have received the configuration.
+  HANSA_CO_RETURN_IF_ERROR(co_await catalog_.barrier());  // Another node may have received the configuration.
   {
     HANSA_CO_TRY(auto view, catalog_.snapshot());
     HANSA_CO_TRY(const bool repeated, changes_nothing(view, write));

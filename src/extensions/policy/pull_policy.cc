@@ -47,7 +47,7 @@ io::Task<Result<void>> PullPolicy::check(registry::ManifestRead read) {
   HANSA_CO_TRY(RepositorySettings settings, deps_.settings.for_pull(read.repository));
   Approval approval{.settings = std::move(settings), .revision = 0, .at = deps_.catalog.boot_time()};
   const std::vector<std::size_t> rules = rules_for(approval.settings, read);
-  if (rules.empty()) co_return Result<void>{};
+  if (rules.empty()) co_return {};
   {
     HANSA_CO_TRY(const auto view, deps_.catalog.snapshot());
     approval.revision = view.revision();
@@ -56,7 +56,7 @@ io::Task<Result<void>> PullPolicy::check(registry::ManifestRead read) {
   if (const auto known = approvals_.find(key); known && known->settings == approval.settings &&
                                                known->revision == approval.revision &&
                                                approval.at - known->at < approval_lifetime) {
-    co_return Result<void>{};
+    co_return {};
   }
   bool holds_for_all = true;
   for (const std::size_t position : rules) {
@@ -66,11 +66,11 @@ io::Task<Result<void>> PullPolicy::check(registry::ManifestRead read) {
     Outcome outcome = std::nullopt;
     if (!read_back) outcome = co_await judgement.decide();
     if (!outcome && !rule.audit) co_return std::move(outcome).error();
-    if (outcome && *outcome) HANSA_CO_CHECK(enforce(rule, read, **outcome));
+    if (outcome && *outcome) HANSA_CO_RETURN_IF_ERROR(enforce(rule, read, **outcome));
     holds_for_all = holds_for_all && !read_back && outcome && !*outcome;
   }
   if (holds_for_all) approvals_.put(std::move(key), std::make_shared<const Approval>(std::move(approval)), 1);
-  co_return Result<void>{};
+  co_return {};
 }
 
 io::Task<Result<void>> PullPolicy::check_blob(registry::ManifestRead read, std::uint64_t size) {
@@ -89,9 +89,9 @@ io::Task<Result<void>> PullPolicy::check_blob(registry::ManifestRead read, std::
     const Objection objection{
         rule.require_signature ? Ground::signature : Ground::unscanned,
         "it is a manifest that is stored as a plain blob, where it cannot be checked; request it as a manifest"};
-    HANSA_CO_CHECK(enforce(rule, read, objection));
+    HANSA_CO_RETURN_IF_ERROR(enforce(rule, read, objection));
   }
-  co_return Result<void>{};
+  co_return {};
 }
 
 // Clients read a manifest after they have pushed it, and so do the tools that sign it.

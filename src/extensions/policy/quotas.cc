@@ -57,7 +57,7 @@ Result<void> limit_bytes(catalog::Snapshot& view, const registry::ManifestWrite&
                          meta::Commit& commit) {
   const oci::RepositoryName& name = write.repository;
   // Even a push by digest needs this, because an index that lists the manifest may be tagged at the same time.
-  HANSA_CHECK(compare_unchanged(view, catalog::keys::push_guard(name), commit));
+  HANSA_RETURN_IF_ERROR(compare_unchanged(view, catalog::keys::push_guard(name), commit));
   HANSA_TRY(const bool listed, view.is_child(name, write.digest));
   const auto counts = [&](const oci::Tag& tag) { return counts_towards_quota(view, write, tag.text()); };
   if (!listed && std::ranges::none_of(write.tags, counts)) return {};
@@ -132,9 +132,10 @@ io::Task<Result<registry::Amendment>> Quotas::before_push(registry::ManifestWrit
   co_return registry::Amendment([write = std::move(write), repositories, bytes, namespace_bytes](
                                     const catalog::Planning& planning, catalog::Plan& plan) -> Result<void> {
     if (!plan.commit) return {};
-    if (repositories != 0) HANSA_CHECK(limit_repositories(planning, write.repository, repositories, *plan.commit));
-    if (bytes != 0) HANSA_CHECK(limit_bytes(planning.view, write, bytes, *plan.commit));
-    if (namespace_bytes != 0) HANSA_CHECK(limit_namespace(planning, write, namespace_bytes, *plan.commit));
+    if (repositories != 0)
+      HANSA_RETURN_IF_ERROR(limit_repositories(planning, write.repository, repositories, *plan.commit));
+    if (bytes != 0) HANSA_RETURN_IF_ERROR(limit_bytes(planning.view, write, bytes, *plan.commit));
+    if (namespace_bytes != 0) HANSA_RETURN_IF_ERROR(limit_namespace(planning, write, namespace_bytes, *plan.commit));
     return {};
   });
 }

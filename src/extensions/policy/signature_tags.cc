@@ -40,7 +40,7 @@ io::Task<Result<registry::Amendment>> SignatureTags::before_push(registry::Manif
   if (write.tags.empty() || write.who.may(auth::Action::remove, write.repository)) co_return registry::Amendment();
   HANSA_CO_TRY(const RepositorySettings settings, settings_.of(write.repository, write.who));
   if (!enforces_signatures(settings, write.repository)) co_return registry::Amendment();
-  HANSA_CO_CHECK(co_await catalog_.barrier());
+  HANSA_CO_RETURN_IF_ERROR(co_await catalog_.barrier());
   std::set<oci::Digest> replaceable{write.digest};
   for (const oci::Tag& tag : write.tags) {
     const auto read_tag = [&]() -> Result<std::optional<catalog::TagState>> {

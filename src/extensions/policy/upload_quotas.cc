@@ -75,20 +75,21 @@ Result<void> check_upload(const registry::SpaceAccount& account, std::uint64_t q
   // A manifest that names the blob as a foreign layer has passed the quota without it, and would keep it from now on.
   const auto awaited_by = uses.stored == 0 ? uses.first_use() : std::nullopt;
   constexpr std::string_view over_quota = "would exceed its quota with this foreign layer";
-  if (awaited_by) HANSA_CHECK(bound(over_quota, {SpacePart::tagged, SpacePart::untagged}, quota));
-  if (awaited_by == catalog::BlobUse::kept) HANSA_CHECK(bound(over_quota, {SpacePart::kept}, waiting_limit(quota)));
+  if (awaited_by) HANSA_RETURN_IF_ERROR(bound(over_quota, {SpacePart::tagged, SpacePart::untagged}, quota));
+  if (awaited_by == catalog::BlobUse::kept)
+    HANSA_RETURN_IF_ERROR(bound(over_quota, {SpacePart::kept}, waiting_limit(quota)));
   if (awaited_by == catalog::BlobUse::mirrored)
-    HANSA_CHECK(bound(over_quota, {SpacePart::mirrored}, waiting_limit(quota)));
-  HANSA_CHECK(bound("would exceed its quota and the allowance for unfinished pushes",
-                    {SpacePart::tagged, SpacePart::untagged, SpacePart::unattached, SpacePart::uploads},
-                    upload_limit(quota)));
+    HANSA_RETURN_IF_ERROR(bound(over_quota, {SpacePart::mirrored}, waiting_limit(quota)));
+  HANSA_RETURN_IF_ERROR(bound("would exceed its quota and the allowance for unfinished pushes",
+                              {SpacePart::tagged, SpacePart::untagged, SpacePart::unattached, SpacePart::uploads},
+                              upload_limit(quota)));
   return bound("has too much deleted content for its quota", {SpacePart::waiting}, waiting_limit(quota));
 }
 
 io::Task<Result<void>> UploadQuotas::before_growth(registry::UploadGrowth growth) {
-  if (check(growth)) co_return Result<void>{};
+  if (check(growth)) co_return {};
   // The view may lack the deletion or the new quota that has made space (H9).
-  HANSA_CO_CHECK(co_await catalog_.barrier());
+  HANSA_CO_RETURN_IF_ERROR(co_await catalog_.barrier());
   co_return check(growth);
 }
 
@@ -98,7 +99,7 @@ Result<void> UploadQuotas::check(const registry::UploadGrowth& growth) const {
   const std::uint64_t of_namespace = settings.of_namespace ? settings.of_namespace->max_namespace_bytes : 0;
   if (of_repository == 0 && of_namespace == 0) return {};
   HANSA_TRY(auto view, catalog_.snapshot());
-  if (of_repository != 0) HANSA_CHECK(check_repository_upload(view, growth, of_repository));
+  if (of_repository != 0) HANSA_RETURN_IF_ERROR(check_repository_upload(view, growth, of_repository));
   if (of_namespace == 0) return {};
   const std::string name(catalog::namespace_of(growth.repository.text()));
   HANSA_TRY(const auto account, registry::read_account(view, name, growth.others_in_namespace));

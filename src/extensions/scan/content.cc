@@ -15,7 +15,7 @@ constexpr std::size_t upload_id_bytes = 16;
 
 io::Task<Result<void>> link_staged(registry::BlobPlane& plane, registry::StagedContent& staged,
                                    oci::RepositoryName repository, oci::Digest digest, io::ByteSource& body) {
-  HANSA_CO_CHECK(co_await staged.append(body, {}));
+  HANSA_CO_RETURN_IF_ERROR(co_await staged.append(body, {}));
   HANSA_CO_TRY(auto stored, co_await plane.store(staged, digest));
   co_return co_await plane.link(std::move(repository), std::move(stored));
 }
@@ -72,7 +72,7 @@ io::Task<Result<bool>> has_blob(const Ports& ports, oci::RepositoryName reposito
 io::Task<Result<void>> ensure_blob(const Ports& ports, oci::RepositoryName repository, oci::Digest digest,
                                    std::string_view bytes) {
   HANSA_CO_TRY(const bool present, co_await has_blob(ports, repository, digest));
-  if (present) co_return Result<void>{};
+  if (present) co_return {};
   io::MemorySource body(as_bytes(bytes));
   co_return co_await upload_blob(ports, std::move(repository), digest, body);
 }
@@ -109,21 +109,21 @@ io::Task<Result<void>> commit_with_content(const Ports& ports, KeptContent kept,
   HANSA_CO_TRY(const bool unchanged, is_kept(ports.catalog, kept.content));
   if (unchanged) {
     const auto done = co_await ports.catalog.submit(plan_record(change, kept.content));
-    if (done) co_return Result<void>{};
+    if (done) co_return {};
     if (done.error().code != ErrorCode::precondition) co_return done.error();
   }
   ManifestPlanner plan = [&](const catalog::Planning& planning, catalog::ManifestPut put) -> Result<catalog::Plan> {
     HANSA_TRY(catalog::Plan whole, plan_keep(planning, std::move(put)));
     HANSA_TRY(const auto before, change(planning, *whole.commit));
-    if (before && before != kept.content) HANSA_CHECK(release_content(planning, *before, *whole.commit));
+    if (before && before != kept.content) HANSA_RETURN_IF_ERROR(release_content(planning, *before, *whole.commit));
     return whole;
   };
   co_return co_await commit_manifest(ports, catalog::internal_repository(), kept.manifest, std::move(plan));
 }
 
 io::Task<Result<void>> commit_record(const Ports& ports, RecordChange change) {
-  HANSA_CO_CHECK(co_await ports.catalog.submit(plan_record(std::move(change), std::nullopt)));
-  co_return Result<void>{};
+  HANSA_CO_RETURN_IF_ERROR(co_await ports.catalog.submit(plan_record(std::move(change), std::nullopt)));
+  co_return {};
 }
 
 Result<void> compare_leadership(const catalog::Planning& planning, const catalog::TaskLeadership& leadership,

@@ -58,10 +58,10 @@ Result<bool> DatabaseArchive::step() {
   in_entry_ = !data.empty();
   if (!out_) return false;
   if (data.empty()) {
-    HANSA_CHECK(std::exchange(out_, nullptr)->sync());
+    HANSA_RETURN_IF_ERROR(std::exchange(out_, nullptr)->sync());
     return false;
   }
-  HANSA_CHECK(out_->write(offset_, data));
+  HANSA_RETURN_IF_ERROR(out_->write(offset_, data));
   out_->start_writeback(offset_, data.size());
   offset_ += data.size();
   return false;

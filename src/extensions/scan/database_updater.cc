@@ -58,16 +58,16 @@ Result<bool> should_lead_updates(catalog::Catalog& catalog, std::span<DatabaseUp
 
 io::Task<Result<void>> update_due_databases(const Ports& ports, std::span<DatabaseUpdater> updaters) {
   HANSA_CO_TRY(const bool lead, should_lead_updates(ports.catalog, updaters));
-  if (!lead) co_return Result<void>{};
+  if (!lead) co_return {};
   jobs::TaskLeader leader(ports.store, ports.catalog, std::string(update_task));
   HANSA_CO_TRY(const auto leadership, co_await leader.hold());
-  if (!leadership) co_return Result<void>{};
-  HANSA_CO_CHECK(co_await ports.catalog.barrier());
+  if (!leadership) co_return {};
+  HANSA_CO_RETURN_IF_ERROR(co_await ports.catalog.barrier());
   for (DatabaseUpdater& updater : updaters) {
     HANSA_CO_TRY(const bool due, updater.is_due());
-    if (due) HANSA_CO_CHECK(co_await updater.update(*leadership));
+    if (due) HANSA_CO_RETURN_IF_ERROR(co_await updater.update(*leadership));
   }
-  co_return Result<void>{};
+  co_return {};
 }
 
 }  // namespace
@@ -133,11 +133,11 @@ io::Task<Result<DatabaseUpdater::Fetched>> DatabaseUpdater::fetch(std::string& o
   if (!present) {
     HANSA_CO_TRY(const auto body, co_await origin_.open(layer));
     ++ports_.statistics.downloads[static_cast<std::size_t>(kind_)];
-    HANSA_CO_CHECK(co_await upload_blob(ports_, catalog::internal_repository(), layer.digest, *body));
+    HANSA_CO_RETURN_IF_ERROR(co_await upload_blob(ports_, catalog::internal_repository(), layer.digest, *body));
   }
   // Scans remove old versions too, but a registry may have no image to scan.
   HANSA_CO_TRY(Databases in_use, databases_in_use(ports_.catalog));
-  HANSA_CO_CHECK(co_await workspace_.keep_only(std::move(in_use)));
+  HANSA_CO_RETURN_IF_ERROR(co_await workspace_.keep_only(std::move(in_use)));
   HANSA_CO_TRY(std::string updated_at, co_await workspace_.install(kind_, layer.digest));
   ports_.log.info(present ? "found no new trivy database" : "fetched a trivy database",
                   {{"database", to_string(kind_)}, {"digest", layer.digest.text()}, {"updated_at", updated_at}});
@@ -147,7 +147,7 @@ io::Task<Result<DatabaseUpdater::Fetched>> DatabaseUpdater::fetch(std::string& o
 RecordChange DatabaseUpdater::record_check(catalog::TaskLeadership leadership, std::string offered,
                                            Result<DatabaseVersion> outcome) const {
   return [=, this](const catalog::Planning& planning, meta::Commit& commit) -> Result<std::optional<Content>> {
-    HANSA_CHECK(compare_leadership(planning, leadership, commit));
+    HANSA_RETURN_IF_ERROR(compare_leadership(planning, leadership, commit));
     HANSA_TRY(auto stored, read_database(planning.view, kind_));
     DatabaseRecord& record = stored.record;
     const auto before = record.current.transform([](const DatabaseVersion& version) { return version.archive; });

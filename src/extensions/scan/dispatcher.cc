@@ -74,21 +74,21 @@ io::Task<void> Dispatcher::run(io::TaskScope& scope) {
 }
 
 io::Task<Result<void>> Dispatcher::step(io::TaskScope& scope) {
-  if (!following_) HANSA_CO_CHECK(feed_.start(std::nullopt));
+  if (!following_) HANSA_CO_RETURN_IF_ERROR(feed_.start(std::nullopt));
   following_ = true;
   if (const std::string options = trivy_->fingerprint(); options != published_options_) {
     catalog::Planner plan = [options](const catalog::Planning& planning) {
       return plan_publish_options(planning, options);
     };
-    HANSA_CO_CHECK(co_await ports_.catalog.submit(std::move(plan)));
+    HANSA_CO_RETURN_IF_ERROR(co_await ports_.catalog.submit(std::move(plan)));
     published_options_ = options;
   }
-  HANSA_CO_CHECK(read_feed());
-  HANSA_CO_CHECK(co_await continue_walk());
+  HANSA_CO_RETURN_IF_ERROR(read_feed());
+  HANSA_CO_RETURN_IF_ERROR(co_await continue_walk());
   for (std::size_t i = 0; i < dispatch_batch; ++i) {
     auto target = take_next();
     if (!target) break;
-    HANSA_CO_CHECK(consider(*std::move(target), scope));
+    HANSA_CO_RETURN_IF_ERROR(consider(*std::move(target), scope));
   }
   co_return co_await feed_.wait(idle_time());
 }
@@ -113,19 +113,19 @@ Result<void> Dispatcher::read_feed() {
 
 // A walk is never restarted, so that all manifests get their turn even if the database changes during each walk.
 io::Task<Result<void>> Dispatcher::continue_walk() {
-  if (!basis_ || !walked_.empty()) co_return Result<void>{};
+  if (!basis_ || !walked_.empty()) co_return {};
   if (!walk_position_ && walk_again_ && deferred_.size() < max_deferred_scans / 2) {
     walk_again_ = false;
     walk_position_.emplace();
   }
-  if (!walk_position_) co_return Result<void>{};
+  if (!walk_position_) co_return {};
   auto list = [this, now = rules()] { return list_needed(ports_.catalog, *walk_position_, *basis_, now); };
   HANSA_CO_TRY(TargetPage page, co_await io::blocking(io::Pool::maintenance, std::move(list)));
   walk_position_ = std::move(page.next);
   walked_ = std::move(page.targets);
   // The nodes walk at the same time, and should not all want the same manifest.
   for (std::size_t i = walked_.size(); i > 1; --i) std::swap(walked_[i - 1], walked_[ports_.random.below(i)]);
-  co_return Result<void>{};
+  co_return {};
 }
 
 std::optional<Target> Dispatcher::take_next() {

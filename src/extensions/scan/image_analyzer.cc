@@ -95,7 +95,8 @@ io::Task<Result<std::string>> ImageAnalyzer::make_sbom(const Request& request, c
       addresses_.registry + "/" + request.target.repository.text() + run.image.substr(run.image.find('@'));
   auto rename = [&] { return strings::replace_all(report, run.image, name); };
   const std::string renamed = co_await io::blocking(io::Pool::maintenance, std::move(rename));
-  HANSA_CO_CHECK(co_await workspace_.write_file(run.directory + "/" + std::string(trivy_report_file), renamed));
+  HANSA_CO_RETURN_IF_ERROR(
+      co_await workspace_.write_file(run.directory + "/" + std::string(trivy_report_file), renamed));
   auto exit = co_await ports_.process.run(request.trivy->sbom_command(run, *request.sbom));
   co_return request.trivy->output_of(std::move(exit), run);
 }

@@ -42,7 +42,7 @@ class Census {
   Result<bool> step() {
     HANSA_TRY(auto view, catalog_.snapshot());
     HANSA_TRY(const TargetPage page, list_targets(view, after_));
-    for (const Target& target : page.targets) HANSA_CHECK(add(view, target));
+    for (const Target& target : page.targets) HANSA_RETURN_IF_ERROR(add(view, target));
     after_ = page.next.value_or("");
     return !page.next;
   }
@@ -90,10 +90,10 @@ std::string image_json(const oci::Digest& digest, const Status& status, const st
 }  // namespace
 
 io::Task<Result<std::string>> describe_scans(const Ports& ports, std::string trivy) {
-  HANSA_CO_CHECK(co_await ports.catalog.barrier());
+  HANSA_CO_RETURN_IF_ERROR(co_await ports.catalog.barrier());
   Census census(ports.catalog);
   auto step = [&census] { return census.step(); };
-  HANSA_CO_CHECK(co_await io::until_done(io::Pool::maintenance, std::move(step)));
+  HANSA_CO_RETURN_IF_ERROR(co_await io::until_done(io::Pool::maintenance, std::move(step)));
   json out = {{"trivy", trivy.empty() ? json() : json(trivy)},
               {"running", ports.statistics.running.load()},
               {"images", std::move(census.images)},
@@ -108,7 +108,7 @@ io::Task<Result<std::string>> describe_scans(const Ports& ports, std::string tri
 
 io::Task<Result<std::string>> describe_image(const Ports& ports, ReportReader& reports, oci::RepositoryName repository,
                                              oci::Reference reference) {
-  HANSA_CO_CHECK(co_await ports.catalog.barrier());
+  HANSA_CO_RETURN_IF_ERROR(co_await ports.catalog.barrier());
   oci::Digest digest;
   auto read = [&]() -> Result<Status> {
     HANSA_TRY(auto view, ports.catalog.snapshot());
@@ -118,7 +118,7 @@ io::Task<Result<std::string>> describe_image(const Ports& ports, ReportReader& r
     return read_status(view, repository, digest);
   };
   auto found = co_await io::blocking(io::Pool::query, std::move(read));
-  HANSA_CO_CHECK(co_await ports.catalog.await_stable());
+  HANSA_CO_RETURN_IF_ERROR(co_await ports.catalog.await_stable());
   HANSA_CO_TRY(const Status status, std::move(found));
   std::vector<std::shared_ptr<const Report>> loaded;
   std::vector<const Report*> all;
@@ -146,8 +146,8 @@ io::Task<Result<void>> request_work(const Ports& ports, std::string_view key) {
                         .deletes = {}};
     return catalog::Plan{.commit = std::move(commit), .supply = std::nullopt, .repeatable = true};
   };
-  HANSA_CO_CHECK(co_await ports.catalog.submit(std::move(plan)));
-  co_return Result<void>{};
+  HANSA_CO_RETURN_IF_ERROR(co_await ports.catalog.submit(std::move(plan)));
+  co_return {};
 }
 
 }  // namespace hansa::scan

@@ -49,7 +49,7 @@ class Overview {
     HANSA_TRY(auto view, catalog_.snapshot());
     HANSA_TRY(const TargetPage page, list_targets(view, after_));
     for (const Target& target : page.targets) {
-      if (may_read_(target.repository)) HANSA_CHECK(add(view, target));
+      if (may_read_(target.repository)) HANSA_RETURN_IF_ERROR(add(view, target));
     }
     std::ranges::sort(listed_, [](const ListedImage& a, const ListedImage& b) {
       return std::tuple(b.danger(), a.target.repository, a.target.digest) <
@@ -116,13 +116,13 @@ class Overview {
 }  // namespace
 
 io::Task<Result<std::string>> describe_registry(const Ports& ports, const MayRead& may_read) {
-  HANSA_CO_CHECK(co_await ports.catalog.barrier());
+  HANSA_CO_RETURN_IF_ERROR(co_await ports.catalog.barrier());
   Overview overview(ports.catalog, may_read);
   auto step = [&overview] { return overview.step(); };
-  HANSA_CO_CHECK(co_await io::until_done(io::Pool::maintenance, std::move(step)));
+  HANSA_CO_RETURN_IF_ERROR(co_await io::until_done(io::Pool::maintenance, std::move(step)));
   auto finish = [&overview] { return overview.text(); };
   auto text = co_await io::blocking(io::Pool::maintenance, std::move(finish));
-  HANSA_CO_CHECK(co_await ports.catalog.await_stable());
+  HANSA_CO_RETURN_IF_ERROR(co_await ports.catalog.await_stable());
   co_return text;
 }
 

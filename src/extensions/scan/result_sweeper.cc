@@ -35,7 +35,7 @@ Result<catalog::Plan> plan_remove_result(const catalog::Planning& planning, cons
   if (stored.mod == 0 || exists) return catalog::Plan{};
   const std::string key = keys::result(manifest);
   meta::Commit commit{.operation = planning.operation, .compares = {{key, stored.mod}}, .puts = {}, .deletes = {key}};
-  if (stored.record.summary) HANSA_CHECK(release_content(planning, stored.record.summary->report, commit));
+  if (stored.record.summary) HANSA_RETURN_IF_ERROR(release_content(planning, stored.record.summary->report, commit));
   return catalog::Plan{.commit = std::move(commit), .supply = std::nullopt, .repeatable = true};
 }
 
@@ -54,7 +54,7 @@ io::Task<void> ResultSweeper::run() {
 }
 
 io::Task<Result<void>> ResultSweeper::step() {
-  if (!following_) HANSA_CO_CHECK(feed_.start(std::nullopt));
+  if (!following_) HANSA_CO_RETURN_IF_ERROR(feed_.start(std::nullopt));
   following_ = true;
   const jobs::FeedBatch batch = feed_.peek(sweep_batch);
   if (batch.rescan || ports_.clock.monotonic() >= next_walk_) {
@@ -64,12 +64,12 @@ io::Task<Result<void>> ResultSweeper::step() {
   }
   if (walk_position_ || !batch.keys.empty()) {
     auto read = [&] { return read_changes(batch); };
-    HANSA_CO_CHECK(co_await io::blocking(io::Pool::maintenance, std::move(read)));
+    HANSA_CO_RETURN_IF_ERROR(co_await io::blocking(io::Pool::maintenance, std::move(read)));
   }
   feed_.acknowledge(batch);
-  if (walk_position_) co_return Result<void>{};
+  if (walk_position_) co_return {};
   ports_.statistics.failed_manifests = failed_.size();
-  HANSA_CO_CHECK(co_await remove_orphans());
+  HANSA_CO_RETURN_IF_ERROR(co_await remove_orphans());
   co_return co_await feed_.wait(sweep_poll_interval);
 }
 
@@ -82,7 +82,7 @@ Result<void> ResultSweeper::read_changes(const jobs::FeedBatch& batch) {
     walk_position_ = records.size() == sweep_batch ? std::optional(records.back().key) : std::nullopt;
   }
   for (const std::string& key : changed) {
-    if (const auto manifest = manifest_of_key(key)) HANSA_CHECK(examine(view, *manifest));
+    if (const auto manifest = manifest_of_key(key)) HANSA_RETURN_IF_ERROR(examine(view, *manifest));
   }
   return {};
 }
@@ -100,11 +100,11 @@ Result<void> ResultSweeper::examine(catalog::Snapshot& view, const oci::Digest& 
 
 // The leadership only keeps the nodes from making the same commits. The others see the removals in the feed.
 io::Task<Result<void>> ResultSweeper::remove_orphans() {
-  if (orphans_.empty()) co_return Result<void>{};
+  if (orphans_.empty()) co_return {};
   {
     HANSA_CO_TRY(auto view, ports_.catalog.snapshot());
     HANSA_CO_TRY(const meta::Revision led, view.mod_of(catalog::keys::task(sweep_task)));
-    if (led != 0) co_return Result<void>{};
+    if (led != 0) co_return {};
   }
   jobs::TaskLeader leader(ports_.store, ports_.catalog, std::string(sweep_task));
   HANSA_CO_TRY(const auto leadership, co_await leader.hold());
@@ -113,10 +113,10 @@ io::Task<Result<void>> ResultSweeper::remove_orphans() {
     catalog::Planner plan = [manifest = *orphans_.begin()](const catalog::Planning& planning) {
       return plan_remove_result(planning, manifest);
     };
-    HANSA_CO_CHECK(co_await ports_.catalog.submit(std::move(plan)));
+    HANSA_CO_RETURN_IF_ERROR(co_await ports_.catalog.submit(std::move(plan)));
     orphans_.erase(orphans_.begin());
   }
-  co_return Result<void>{};
+  co_return {};
 }
 
 }  // namespace hansa::scan

@@ -54,8 +54,8 @@ io::Task<Result<void>> attach_sbom(const Ports& ports, Target image, SbomFormat 
   auto hash = [&document] { return oci::Digest::compute(oci::Algorithm::sha256, as_bytes(document)); };
   const oci::Digest layer = co_await io::blocking(io::Pool::disk, std::move(hash));
   const auto config = oci::Digest::compute(oci::Algorithm::sha256, as_bytes(empty_config));
-  HANSA_CO_CHECK(co_await ensure_blob(ports, image.repository, layer, document));
-  HANSA_CO_CHECK(co_await ensure_blob(ports, image.repository, config, empty_config));
+  HANSA_CO_RETURN_IF_ERROR(co_await ensure_blob(ports, image.repository, layer, document));
+  HANSA_CO_RETURN_IF_ERROR(co_await ensure_blob(ports, image.repository, config, empty_config));
   const std::string type = sbom_media_type(format);
   const nlohmann::json manifest = {{"schemaVersion", 2},
                                    {"mediaType", oci::media_type::image_manifest},

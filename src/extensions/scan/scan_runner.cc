@@ -24,7 +24,7 @@ events::ScanSummary event_summary(const Counts& counts) {
 Result<std::optional<Content>> draft_outcome(const catalog::Planning& planning, const catalog::TaskLeadership& claim,
                                              const oci::Digest& manifest, const catalog::Stored<ResultRecord>& before,
                                              const ResultRecord& after, meta::Commit& commit) {
-  HANSA_CHECK(compare_leadership(planning, claim, commit));
+  HANSA_RETURN_IF_ERROR(compare_leadership(planning, claim, commit));
   commit.deletes.push_back(claim.key);
   commit.compares.push_back({keys::result(manifest), before.mod});
   commit.puts.push_back({keys::result(manifest), encode(after, planning.operation)});
@@ -70,7 +70,7 @@ io::Task<Result<RunOutcome>> ScanRunner::claim_and_scan(Job& job) {
   if (!claim) co_return RunOutcome::unfinished;
   job.claim = *claim;
   // Another node may have finished this scan just before the claim.
-  HANSA_CO_CHECK(co_await ports_.catalog.barrier());
+  HANSA_CO_RETURN_IF_ERROR(co_await ports_.catalog.barrier());
   HANSA_CO_TRY(due, confirm(job));
   if (!due) co_return RunOutcome::unfinished;
 
@@ -93,7 +93,7 @@ io::Task<Result<RunOutcome>> ScanRunner::claim_and_scan(Job& job) {
       {{"repository", target.repository.text()}, {"digest", target.digest.text()}, {"error", done.error().message}});
   ++ports_.statistics.failed;
   const Error visible = analysis ? make_error(ErrorCode::unavailable, "the result could not be stored") : done.error();
-  HANSA_CO_CHECK(co_await store_failure(job, visible));
+  HANSA_CO_RETURN_IF_ERROR(co_await store_failure(job, visible));
   co_return RunOutcome::unfinished;
 }
 
@@ -108,7 +108,8 @@ io::Task<Result<void>> ScanRunner::store_result(const Job& job, Analysis analysi
                       {{"digest", target.digest.text()}, {"error", attached.error().message}});
     }
   }
-  HANSA_CO_CHECK(co_await ensure_blob(ports_, catalog::internal_repository(), analysis.report_digest, analysis.report));
+  HANSA_CO_RETURN_IF_ERROR(
+      co_await ensure_blob(ports_, catalog::internal_repository(), analysis.report_digest, analysis.report));
   KeptContent kept = keep_for(keys::result(target.digest), analysis.report_digest, analysis.report.size());
   const ResultRecord after{.summary = Summary{.counts = analysis.counts,
                                               .report = kept.content,

@@ -21,7 +21,7 @@ Result<void> remove_tree(io::Disk& disk, const std::string& path) {
   // This comes first so that a symbolic link is removed and not followed.
   if (const auto removed = disk.remove(path); removed || removed.error().code == ErrorCode::not_found) return {};
   HANSA_TRY(const auto entries, disk.list(path));
-  for (const io::DirectoryEntry& entry : entries) HANSA_CHECK(remove_tree(disk, path + "/" + entry.name));
+  for (const io::DirectoryEntry& entry : entries) HANSA_RETURN_IF_ERROR(remove_tree(disk, path + "/" + entry.name));
   return disk.remove(path);
 }
 
@@ -61,10 +61,10 @@ io::Task<Result<void>> copy_blob_to_file(const Ports& ports, oci::Digest digest,
     HANSA_CO_TRY(const std::size_t count, co_await reader->read(offset, buffer));
     if (count == 0) co_return make_error(ErrorCode::corrupt, digest.text() + " is truncated");
     auto write = [&] { return file->write(offset, ConstBytes(buffer).first(count)); };
-    HANSA_CO_CHECK(co_await io::blocking(io::Pool::disk, std::move(write)));
+    HANSA_CO_RETURN_IF_ERROR(co_await io::blocking(io::Pool::disk, std::move(write)));
     offset += count;
   }
-  co_return Result<void>{};
+  co_return {};
 }
 
 }  // namespace
@@ -73,7 +73,7 @@ Workspace::Workspace(const Ports& ports, std::string root)
     : ports_(ports), databases_(root + "/databases"), runs_(std::move(root) + "/runs") {}
 
 Result<void> Workspace::clear() {
-  HANSA_CHECK(remove_tree(ports_.disk, runs_));
+  HANSA_RETURN_IF_ERROR(remove_tree(ports_.disk, runs_));
   // A full disk must not prevent the start. The directory is created again before each use.
   const auto made = ports_.disk.make_directories(databases_);
   return !made && made.error().code == ErrorCode::out_of_space ? Result<void>() : made;
@@ -82,7 +82,7 @@ Result<void> Workspace::clear() {
 io::Task<Result<std::string>> Workspace::make_directory() {
   std::string directory = runs_ + "/" + ports_.random.hex(directory_id_bytes);
   auto make = [&] { return ports_.disk.make_directories(directory); };
-  HANSA_CO_CHECK(co_await io::blocking(io::Pool::disk, std::move(make)));
+  HANSA_CO_RETURN_IF_ERROR(co_await io::blocking(io::Pool::disk, std::move(make)));
   co_return directory;
 }
 
@@ -99,18 +99,18 @@ io::Task<Result<std::string>> Workspace::install(DatabaseKind kind, oci::Digest 
 io::Task<Result<std::string>> Workspace::unpack(DatabaseKind kind, oci::Digest archive, std::string scratch) {
   io::Disk& disk = ports_.disk;
   const std::string files = scratch + "/files";
-  HANSA_CO_CHECK(co_await copy_blob_to_file(ports_, archive, scratch + "/archive"));
+  HANSA_CO_RETURN_IF_ERROR(co_await copy_blob_to_file(ports_, archive, scratch + "/archive"));
   auto make = [&] { return disk.make_directories(files); };
-  HANSA_CO_CHECK(co_await io::blocking(io::Pool::disk, std::move(make)));
+  HANSA_CO_RETURN_IF_ERROR(co_await io::blocking(io::Pool::disk, std::move(make)));
   DatabaseArchive reader(disk, kind, scratch + "/archive", files);
   auto step = [&reader] { return reader.step(); };
-  HANSA_CO_CHECK(co_await io::until_done(io::Pool::maintenance, std::move(step)));
+  HANSA_CO_RETURN_IF_ERROR(co_await io::until_done(io::Pool::maintenance, std::move(step)));
   auto publish = [&]() -> Result<std::string> {
     HANSA_TRY(std::string updated_at, inspect_database(disk, kind, files));
     const std::string target = databases_ + "/" + archive.hex();
-    HANSA_CHECK(disk.make_directories(databases_));
-    HANSA_CHECK(remove_tree(disk, target));
-    HANSA_CHECK(disk.rename(files, target));
+    HANSA_RETURN_IF_ERROR(disk.make_directories(databases_));
+    HANSA_RETURN_IF_ERROR(remove_tree(disk, target));
+    HANSA_RETURN_IF_ERROR(disk.rename(files, target));
     return updated_at;
   };
   co_return co_await io::blocking(io::Pool::disk, std::move(publish));
@@ -118,15 +118,15 @@ io::Task<Result<std::string>> Workspace::unpack(DatabaseKind kind, oci::Digest a
 
 io::Task<Result<void>> Workspace::link_database(DatabaseKind kind, std::optional<DatabaseVersion> version,
                                                 std::string directory) {
-  if (!version) co_return Result<void>{};
-  HANSA_CO_CHECK(co_await install(kind, version->archive.digest));
+  if (!version) co_return {};
+  HANSA_CO_RETURN_IF_ERROR(co_await install(kind, version->archive.digest));
   auto link = [&]() -> Result<void> {
     const DatabaseFormat format = format_of(kind);
     const std::string from = databases_ + "/" + version->archive.digest.hex();
     const std::string to = directory + "/" + std::string(trivy_cache) + "/" + std::string(format.directory);
-    HANSA_CHECK(ports_.disk.make_directories(to));
+    HANSA_RETURN_IF_ERROR(ports_.disk.make_directories(to));
     for (const std::string_view name : {format.file, database_metadata_file}) {
-      HANSA_CHECK(ports_.disk.link(from + "/" + std::string(name), to + "/" + std::string(name)));
+      HANSA_RETURN_IF_ERROR(ports_.disk.link(from + "/" + std::string(name), to + "/" + std::string(name)));
     }
     return {};
   };
@@ -134,12 +134,12 @@ io::Task<Result<void>> Workspace::link_database(DatabaseKind kind, std::optional
 }
 
 Result<void> Workspace::remove_databases_except(const Databases& databases) {
-  HANSA_CHECK(ports_.disk.make_directories(databases_));
+  HANSA_RETURN_IF_ERROR(ports_.disk.make_directories(databases_));
   HANSA_TRY(const auto entries, ports_.disk.list(databases_));
   for (const io::DirectoryEntry& entry : entries) {
     const auto is = [&entry](const auto& version) { return version && version->archive.digest.hex() == entry.name; };
     if (is(databases.vulnerabilities) || is(databases.java)) continue;
-    HANSA_CHECK(remove_tree(ports_.disk, databases_ + "/" + entry.name));
+    HANSA_RETURN_IF_ERROR(remove_tree(ports_.disk, databases_ + "/" + entry.name));
   }
   return {};
 }
@@ -154,7 +154,7 @@ io::Task<Result<std::string>> Workspace::prepare(Databases databases) {
   HANSA_CO_TRY(const auto permit, co_await preparing_.take(max_prepare_wait));
   if (prepared_ != databases.fingerprint()) {
     auto prune = [&] { return remove_databases_except(databases); };
-    HANSA_CO_CHECK(co_await io::blocking(io::Pool::disk, std::move(prune)));
+    HANSA_CO_RETURN_IF_ERROR(co_await io::blocking(io::Pool::disk, std::move(prune)));
     prepared_ = databases.fingerprint();
   }
   HANSA_CO_TRY(std::string directory, co_await make_directory());

@@ -14,8 +14,8 @@ io::Task<Result<void>> ContentLoader::load(std::vector<ManifestChange>& changes,
   bool timed_out = false;
   jobs::Step step = [&](std::size_t index) -> io::Task<Result<void>> {
     ManifestChange& change = changes[index];
-    if (change.action != ManifestChange::Action::read_content) co_return Result<void>{};
-    if (timed_out || bytes >= max_step_bytes) co_return Result<void>{};
+    if (change.action != ManifestChange::Action::read_content) co_return {};
+    if (timed_out || bytes >= max_step_bytes) co_return {};
     auto loaded = co_await io::with_deadline(timeout, load_one(change, bytes));
     if (loaded || loaded.error().code == ErrorCode::cancelled) co_return loaded;
     timed_out = timed_out || loaded.error().code == ErrorCode::timeout;
@@ -23,7 +23,7 @@ io::Task<Result<void>> ContentLoader::load(std::vector<ManifestChange>& changes,
                {{"repository", change.repository.text()},
                 {"digest", change.digest.text()},
                 {"error", loaded.error().message}});
-    co_return Result<void>{};
+    co_return {};
   };
   co_return co_await jobs::run_parallel(changes.size(), max_concurrent_reads, std::move(step));
 }
@@ -47,7 +47,7 @@ io::Task<Result<void>> ContentLoader::load_one(ManifestChange& change, std::uint
     };
     co_await thread_.run(std::move(parse_config));
   }
-  co_return Result<void>{};
+  co_return {};
 }
 
 // An imported manifest may state a wrong size, so `size` is only a hint. A blob beyond the limit is returned as empty,

@@ -60,7 +60,7 @@ Result<std::optional<ManifestRow>> ImageReader::resolve(const std::string& refer
 Result<ImageTree> ImageReader::tree(const ManifestRow& root) {
   auto found = flatten(root, [this](const std::string& digest) -> Result<const ManifestRow*> {
     HANSA_TRY(auto row, rows_.manifest(repository_.name, digest));
-    HANSA_CHECK(budget_.spend(row ? memory_of(*row) : sizeof(Platform)));
+    HANSA_RETURN_IF_ERROR(budget_.spend(row ? memory_of(*row) : sizeof(Platform)));
     return row ? &children_.emplace_back(*std::move(row)) : nullptr;
   });
   if (found && found->truncated) budget_.note_omission("manifests");
@@ -157,7 +157,7 @@ Result<ImageReader::Document> ImageReader::document(const ManifestRow& row, bool
   Document document;
   HANSA_TRY(const std::size_t bytes,
             rows_.document(row.id, document.summary, with_extras ? &document.extras : nullptr));
-  HANSA_CHECK(budget_.spend(bytes + overhead_of(document.summary, document.extras)));
+  HANSA_RETURN_IF_ERROR(budget_.spend(bytes + overhead_of(document.summary, document.extras)));
   return document;
 }
 
@@ -177,7 +177,7 @@ Result<std::vector<Signature>> ImageReader::signatures(std::string_view digest) 
     if (!tag || tag->digest != row.digest) add_signatures(row, row.outline.signs_subject, signatures);
   }
   cut_list(signatures, max_reported_signatures, "signatures", budget_);
-  HANSA_CHECK(budget_.spend(signatures.size() * sizeof(Signature)));
+  HANSA_RETURN_IF_ERROR(budget_.spend(signatures.size() * sizeof(Signature)));
   return signatures;
 }
 
@@ -219,7 +219,8 @@ Result<Repository> ImageReader::repository() {
   result.vendors = repository_.vendors;
   result.downloads = repository_.downloads;
   result.stars = repository_.stars;
-  HANSA_CHECK(budget_.spend(result.platforms.size() * sizeof(Platform) + result.vendors.size() * max_name_bytes));
+  HANSA_RETURN_IF_ERROR(
+      budget_.spend(result.platforms.size() * sizeof(Platform) + result.vendors.size() * max_name_bytes));
   if (repository_.tags.empty()) return result;
   const TagEntry& newest = repository_.tags[repository_.newest];
   result.kind = newest.kind;

@@ -24,7 +24,7 @@ struct TreeWalk {
       }
       HANSA_TRY(const ManifestRow* found, find(child.digest));
       if (found == nullptr) tree.absent.push_back(child.platform);
-      if (found != nullptr) HANSA_CHECK(visit(*found, child.platform, depth + 1));
+      if (found != nullptr) HANSA_RETURN_IF_ERROR(visit(*found, child.platform, depth + 1));
     }
     return {};
   }
@@ -43,7 +43,7 @@ std::optional<std::string> digest_in_tag(std::string_view tag) {
 
 Result<ImageTree> flatten(const ManifestRow& root, const FindManifest& find) {
   TreeWalk walk{.find = find};
-  HANSA_CHECK(walk.visit(root, {}, 0));
+  HANSA_RETURN_IF_ERROR(walk.visit(root, {}, 0));
   return std::move(walk.tree);
 }
 

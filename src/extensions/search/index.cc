@@ -34,11 +34,11 @@ Result<std::shared_ptr<IndexFile>> IndexFile::open(io::Disk& disk, io::Clock& cl
       .path = path, .readers = idle_readers, .cache_bytes = page_cache_bytes, .full_sync = false};
   std::shared_ptr<IndexFile> file(new IndexFile(disk, clock, options));
   file->vfs_.allow_backlog(path, meta::sqlite::max_log_backlog);
-  HANSA_CHECK(file->vfs_.rewrite_wal(path));
+  HANSA_RETURN_IF_ERROR(file->vfs_.rewrite_wal(path));
   HANSA_TRY(file->writer_,
             meta::sqlite::RealConnection::open(file->vfs_, options, meta::sqlite::RealConnection::Role::writer));
-  HANSA_CHECK(file->create_or_check(fmt::format("{} {}", index_format, owner)));
-  HANSA_CHECK(ReportRows(*file->writer_).create_tables());
+  HANSA_RETURN_IF_ERROR(file->create_or_check(fmt::format("{} {}", index_format, owner)));
+  HANSA_RETURN_IF_ERROR(ReportRows(*file->writer_).create_tables());
   return file;
 }
 
@@ -46,10 +46,10 @@ Result<void> IndexFile::create_or_check(const std::string& identity) {
   HANSA_TRY(const auto any_table, first_text(*writer_, "SELECT name FROM sqlite_master"));
   if (!any_table) {
     // ReaderPool expects the table `meta` with these columns.
-    HANSA_CHECK(writer_->execute("BEGIN; CREATE TABLE meta(k TEXT PRIMARY KEY, v) WITHOUT ROWID"));
-    HANSA_CHECK(RowWriter(*writer_).create_tables());
+    HANSA_RETURN_IF_ERROR(writer_->execute("BEGIN; CREATE TABLE meta(k TEXT PRIMARY KEY, v) WITHOUT ROWID"));
+    HANSA_RETURN_IF_ERROR(RowWriter(*writer_).create_tables());
     HANSA_TRY(auto put, writer_->prepare("INSERT INTO meta VALUES('search index', ?1)"));
-    HANSA_CHECK(put.bind(1, identity).run());
+    HANSA_RETURN_IF_ERROR(put.bind(1, identity).run());
     return writer_->run("COMMIT");
   }
   const auto stored = first_text(*writer_, "SELECT v FROM meta WHERE k='search index'");
@@ -118,7 +118,7 @@ Result<std::optional<Index::Fault>> Index::ensure_open() {
   if (retiring_.use_count() > 1) return not_open();
   retiring_.reset();
   if (fault_ == Fault::none && is_missing()) fault_ = Fault::absent;
-  if (fault_ != Fault::none) HANSA_CHECK(IndexFile::remove(disk_, path_));
+  if (fault_ != Fault::none) HANSA_RETURN_IF_ERROR(IndexFile::remove(disk_, path_));
   auto opened = IndexFile::open(disk_, clock_, path_, owner_);
   if (!opened) {
     const ErrorCode code = opened.error().code;
@@ -154,11 +154,11 @@ Result<void> Index::write(const std::function<Result<Table::Changes>(IndexFile&)
   if (!current) return not_open();
   meta::sqlite::Connection& connection = current->writer();
   const auto transaction = [&]() -> Result<void> {
-    HANSA_CHECK(connection.execute("BEGIN"));
+    HANSA_RETURN_IF_ERROR(connection.execute("BEGIN"));
     HANSA_TRY(const Table::Changes changes, change(*current));
     auto changed = changes.empty() ? table() : std::make_shared<const Table>(table()->with(changes));
     const MutexLock commit_lock(commit_mutex_);
-    HANSA_CHECK(connection.execute("COMMIT"));
+    HANSA_RETURN_IF_ERROR(connection.execute("COMMIT"));
     const MutexLock lock(mutex_);
     table_.swap(changed);
     return {};

@@ -198,7 +198,7 @@ Result<Update> IndexWriter::prepare(const std::vector<std::string>& keys) {
   HANSA_TRY(const IndexView index, index_.view());
   HANSA_TRY(auto view, from_catalog(catalog_.snapshot()));
   UpdateBuilder builder(view, RowReader(index.read->connection()));
-  for (const std::string& key : keys) HANSA_CHECK(builder.add(key));
+  for (const std::string& key : keys) HANSA_RETURN_IF_ERROR(builder.add(key));
   return std::move(builder).finish();
 }
 
@@ -206,9 +206,9 @@ Result<void> IndexWriter::apply(const Update& update, const std::optional<jobs::
   return write(update.repositories, [&](IndexFile& file) -> Result<void> {
     RowWriter rows(file.writer());
     for (const auto& [repository, name, row] : update.tags) {
-      HANSA_CHECK(row ? rows.put_tag(repository, *row) : rows.remove_tag(repository, name));
+      HANSA_RETURN_IF_ERROR(row ? rows.put_tag(repository, *row) : rows.remove_tag(repository, name));
     }
-    for (const ManifestChange& change : update.manifests) HANSA_CHECK(write_manifest(rows, change));
+    for (const ManifestChange& change : update.manifests) HANSA_RETURN_IF_ERROR(write_manifest(rows, change));
     return file.set_cursor(cursor);
   });
 }
@@ -220,7 +220,7 @@ Result<std::optional<jobs::FeedCursor>> IndexWriter::cursor() {
 
 Result<void> IndexWriter::store_cursor(const jobs::FeedCursor& cursor) {
   return index_.write([&cursor](IndexFile& file) -> Result<Table::Changes> {
-    HANSA_CHECK(file.set_cursor(cursor));
+    HANSA_RETURN_IF_ERROR(file.set_cursor(cursor));
     return Table::Changes();
   });
 }
@@ -238,7 +238,7 @@ Result<Update> IndexWriter::prepare_retries() {
   if (due.empty()) return Update{};
   HANSA_TRY(auto view, from_catalog(catalog_.snapshot()));
   UpdateBuilder builder(view, rows);
-  for (const auto& [key, attempts] : due) HANSA_CHECK(builder.add_manifest(key, attempts));
+  for (const auto& [key, attempts] : due) HANSA_RETURN_IF_ERROR(builder.add_manifest(key, attempts));
   return std::move(builder).finish();
 }
 
@@ -247,7 +247,7 @@ Result<void> IndexWriter::apply_retries(const Update& update) {
     RowWriter rows(file.writer());
     for (const ManifestChange& change : update.manifests) {
       HANSA_TRY(const auto row, RowReader(file.writer()).manifest(change.repository.text(), change.digest.text()));
-      if (row && row->push.stamp == change.push.stamp) HANSA_CHECK(write_manifest(rows, change));
+      if (row && row->push.stamp == change.push.stamp) HANSA_RETURN_IF_ERROR(write_manifest(rows, change));
     }
     return {};
   });
@@ -275,7 +275,7 @@ Result<IndexWriter::Step> IndexWriter::load_entries(const std::string& position)
       if (step.next) repositories.insert(*step.next);
     }
   }
-  HANSA_CHECK(write(std::move(repositories), [](IndexFile&) { return Result<void>{}; }));
+  HANSA_RETURN_IF_ERROR(write(std::move(repositories), [](IndexFile&) { return Result<void>{}; }));
   return step;
 }
 
@@ -290,8 +290,8 @@ Result<IndexWriter::Step> IndexWriter::compare(std::string_view prefix, const st
 Result<void> IndexWriter::write(std::set<std::string> repositories,
                                 const std::function<Result<void>(IndexFile&)>& change) {
   PullLedger pulls;
-  HANSA_CHECK(index_.write([&](IndexFile& file) -> Result<Table::Changes> {
-    HANSA_CHECK(change(file));
+  HANSA_RETURN_IF_ERROR(index_.write([&](IndexFile& file) -> Result<Table::Changes> {
+    HANSA_RETURN_IF_ERROR(change(file));
     HANSA_TRY(auto view, from_catalog(catalog_.snapshot()));
     HANSA_TRY(pulls, from_catalog(pulls_.refreshed(view)));
     pulls.add_changed(pulls_, repositories);
@@ -321,7 +321,7 @@ Result<Table::Entry> IndexWriter::entry_of(const std::string& repository, IndexF
   entry->id = previous != nullptr ? previous->id : next_repository_id_++;
   entry->stars = stars ? accounts::decode_star_count(stars->value) : 0;
   ReportRows reports(file.writer());
-  if (with_scans_) HANSA_CHECK(add_scans(*entry, previous, manifests, view, reports));
+  if (with_scans_) HANSA_RETURN_IF_ERROR(add_scans(*entry, previous, manifests, view, reports));
   return Table::Entry(std::move(entry));
 }
 

@@ -75,11 +75,11 @@ io::Task<void> Indexer::follow_loop() {
 // Changes and a build take turns, so that a new push is found even during a long build.
 io::Task<Result<void>> Indexer::step() {
   auto open = [this] { return ensure_open(); };
-  HANSA_CO_CHECK(co_await on_thread(std::move(open)));
+  HANSA_CO_RETURN_IF_ERROR(co_await on_thread(std::move(open)));
   const jobs::FeedBatch batch = feed_.peek(max_step_keys);
   if (batch.rescan) begin_build("the index had missed changes of the catalog", true);
   if (!batch.keys.empty()) {
-    HANSA_CO_CHECK(co_await update(batch.keys, must_compare_ ? std::nullopt : std::optional(batch.cursor)));
+    HANSA_CO_RETURN_IF_ERROR(co_await update(batch.keys, must_compare_ ? std::nullopt : std::optional(batch.cursor)));
   }
   // A query that has waited for the result of a scan must also find what its report lists.
   HANSA_CO_TRY(const bool read_reports, co_await read_new_reports());
@@ -87,13 +87,13 @@ io::Task<Result<void>> Indexer::step() {
   if (phase_ != Phase::done) co_return co_await build_step();
   if (must_compare_) {
     auto store = [&] { return writer_.store_cursor(batch.cursor); };
-    HANSA_CO_CHECK(co_await on_thread(std::move(store)));
+    HANSA_CO_RETURN_IF_ERROR(co_await on_thread(std::move(store)));
     must_compare_ = false;
   }
   finish_build();
-  if (reports_) HANSA_CO_CHECK(co_await reports_->prune());
-  if (batch.keys.size() >= max_step_keys || read_reports) co_return Result<void>{};
-  if (!batch.keys.empty()) HANSA_CO_CHECK(co_await io::sleep_for(batching_delay));
+  if (reports_) HANSA_CO_RETURN_IF_ERROR(co_await reports_->prune());
+  if (batch.keys.size() >= max_step_keys || read_reports) co_return {};
+  if (!batch.keys.empty()) HANSA_CO_RETURN_IF_ERROR(co_await io::sleep_for(batching_delay));
   co_return co_await feed_.wait(check_interval);
 }
 
@@ -135,16 +135,16 @@ io::Task<Result<void>> Indexer::build_step() {
     return writer_.compare(phase_ == Phase::compare_tags ? tag_keys : manifest_keys, position_);
   };
   HANSA_CO_TRY(auto found, co_await on_thread(std::move(advance)));
-  if (!found.keys.empty()) HANSA_CO_CHECK(co_await update(std::move(found.keys), std::nullopt));
+  if (!found.keys.empty()) HANSA_CO_RETURN_IF_ERROR(co_await update(std::move(found.keys), std::nullopt));
   position_ = found.next.value_or("");
-  if (found.next) co_return Result<void>{};
+  if (found.next) co_return {};
   // Tags come first, because each brings its manifest along and so makes an image searchable.
   if (phase_ == Phase::load_entries && must_compare_) {
     phase_ = Phase::compare_tags;
   } else {
     phase_ = phase_ == Phase::compare_tags ? Phase::compare_manifests : Phase::done;
   }
-  co_return Result<void>{};
+  co_return {};
 }
 
 void Indexer::finish_build() {
@@ -164,7 +164,7 @@ io::Task<Result<bool>> Indexer::read_new_reports() {
 io::Task<Result<void>> Indexer::update(std::vector<std::string> keys, std::optional<jobs::FeedCursor> cursor) {
   auto prepare = [&] { return writer_.prepare(keys); };
   HANSA_CO_TRY(Update changes, co_await on_thread(std::move(prepare)));
-  HANSA_CO_CHECK(co_await loader_.load(changes.manifests, first_read_timeout));
+  HANSA_CO_RETURN_IF_ERROR(co_await loader_.load(changes.manifests, first_read_timeout));
   auto apply = [&] { return writer_.apply(std::exchange(changes, {}), cursor); };
   co_return co_await on_thread(std::move(apply));
 }
@@ -193,9 +193,9 @@ io::Task<Result<bool>> Indexer::retry() {
   };
   HANSA_CO_TRY(Update changes, co_await on_thread(std::move(prepare)));
   if (changes.manifests.empty()) co_return false;
-  HANSA_CO_CHECK(co_await loader_.load(changes.manifests, retry_read_timeout));
+  HANSA_CO_RETURN_IF_ERROR(co_await loader_.load(changes.manifests, retry_read_timeout));
   auto apply = [&] { return writer_.apply_retries(changes); };
-  HANSA_CO_CHECK(co_await on_thread(std::move(apply)));
+  HANSA_CO_RETURN_IF_ERROR(co_await on_thread(std::move(apply)));
   co_return std::ranges::any_of(changes.manifests, &ManifestChange::is_complete);
 }
 
@@ -224,7 +224,7 @@ io::Task<Result<bool>> Indexer::await(meta::Revision revision) const {
       if (processed && !building) co_return true;
       if (failure_ || now >= deadline || (processed && now >= build_began_ + max_awaited_build)) co_return false;
     }
-    HANSA_CO_CHECK(co_await io::sleep_for(polls.next()));
+    HANSA_CO_RETURN_IF_ERROR(co_await io::sleep_for(polls.next()));
   }
 }
 

@@ -10,7 +10,7 @@ struct SearchPart final : node::Part {
   io::Task<Result<void>> start() override {
     service = make();
     service->start(scope);
-    co_return Result<void>{};
+    co_return {};
   }
   io::Task<void> stop() override { co_await scope.close(); }
   // Only now does the cursor of the index include the store's last commit.

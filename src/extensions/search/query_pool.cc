@@ -37,7 +37,7 @@ io::Task<Result<void>> QueryPool::run(std::function<void()> work) {
   };
   co_await worker.thread->run(std::move(on_worker));
   worker.busy = false;
-  co_return Result<void>{};
+  co_return {};
 }
 
 io::Task<Result<void>> QueryPool::run_query(std::function<Result<void>()> query) {
@@ -48,7 +48,7 @@ io::Task<Result<void>> QueryPool::run_query(std::function<Result<void>()> query)
     result = query();
     time_ += (clock_.monotonic() - began).count();
   };
-  HANSA_CO_CHECK(co_await run(std::move(timed)));
+  HANSA_CO_RETURN_IF_ERROR(co_await run(std::move(timed)));
   if (!result && (result.error().code == ErrorCode::timeout || result.error().code == ErrorCode::too_large)) ++limited_;
   co_return result;
 }

@@ -12,7 +12,7 @@ namespace hansa::search {
 namespace {
 
 Result<ManifestRow> resolve_existing(ImageReader& reader, const std::string& reference) {
-  HANSA_CHECK(check_texts({reference}));
+  HANSA_RETURN_IF_ERROR(check_texts({reference}));
   HANSA_TRY(auto row, reader.resolve(reference));
   if (!row) return make_error(ErrorCode::not_found, Subject::manifest, "the repository has no such tag or digest");
   return *std::move(row);
@@ -32,7 +32,7 @@ Result<void> check_filter(const Filter& filter) {
                       fmt::format("a search filter may list at most {} values", max_filter_values));
   }
   for (const auto* values : {&filter.os, &filter.arch}) {
-    for (const std::string& value : *values) HANSA_CHECK(check_texts({value}));
+    for (const std::string& value : *values) HANSA_RETURN_IF_ERROR(check_texts({value}));
   }
   return {};
 }
@@ -56,7 +56,7 @@ Result<const RepositoryEntry*> QueryRunner::find_readable(const std::string& nam
 
 Result<Repository> QueryRunner::read_repository(const RepositoryEntry& entry, const Detail& detail) {
   HANSA_TRY(Repository repository, ImageReader(rows_, entry, detail, budget_).repository());
-  if (repository.newest) HANSA_CHECK(add_scans(*repository.newest, detail));
+  if (repository.newest) HANSA_RETURN_IF_ERROR(add_scans(*repository.newest, detail));
   repository.starred = std::ranges::binary_search(caller_.marks.stars, entry.name);
   repository.bookmarked = std::ranges::binary_search(caller_.marks.bookmarks, entry.name);
   HANSA_TRY(auto view, catalog_.snapshot());
@@ -68,7 +68,7 @@ Result<std::vector<std::string>> QueryRunner::described_with(const std::string& 
   if (text.size() < min_text_in_descriptions) return std::vector<std::string>();
   HANSA_TRY(auto view, catalog_.snapshot());
   return accounts::find_described(view, [&](std::string_view description) -> Result<bool> {
-    HANSA_CHECK(budget_.spend());
+    HANSA_RETURN_IF_ERROR(budget_.spend());
     return contains_ignoring_case(description, text);
   });
 }
@@ -85,9 +85,9 @@ void QueryRunner::note_truncated_entries(ReadSet& read_set, const std::string& o
 }
 
 Result<Page<Repository>> QueryRunner::repositories(const RepositoryQuery& query) {
-  HANSA_CHECK(check_texts({query.text}));
-  HANSA_CHECK(check_filter(query.filter));
-  HANSA_CHECK(check_sort(query.page.sort));
+  HANSA_RETURN_IF_ERROR(check_texts({query.text}));
+  HANSA_RETURN_IF_ERROR(check_filter(query.filter));
+  HANSA_RETURN_IF_ERROR(check_sort(query.page.sort));
   RepositoryQuery cleaned = query;
   cleaned.text = strings::trim(query.text, "/");
   ReadSet read_set = readable();
@@ -115,7 +115,7 @@ Result<Page<Image>> QueryRunner::read_images(const ImageQuery& query, const Mani
   if (query.page.sort == Sort::stars) {
     return make_error(ErrorCode::invalid, Subject::request, "images cannot be sorted by stars");
   }
-  HANSA_CHECK(check_sort(query.page.sort));
+  HANSA_RETURN_IF_ERROR(check_sort(query.page.sort));
   ReadSet read_set = readable();
   if (manifests != nullptr || query.filter.names_platforms()) note_truncated_entries(read_set, query.repository);
   HANSA_TRY(const auto matches, select_images(table_, read_set, query, manifests));
@@ -123,18 +123,18 @@ Result<Page<Image>> QueryRunner::read_images(const ImageQuery& query, const Mani
   page.items.reserve(matches.items.size());
   for (const Match& match : matches.items) {
     HANSA_TRY(Image image, ImageReader(rows_, *match.repository, query.detail, budget_).image(*match.tag, manifests));
-    HANSA_CHECK(add_scans(image, query.detail));
+    HANSA_RETURN_IF_ERROR(add_scans(image, query.detail));
     page.items.push_back(std::move(image));
   }
   return page;
 }
 
 Result<Page<Image>> QueryRunner::images(const ImageQuery& query) {
-  HANSA_CHECK(check_texts({query.tag_prefix, query.tag_contains, query.digest.value_or("")}));
-  HANSA_CHECK(check_filter(query.filter));
+  HANSA_RETURN_IF_ERROR(check_texts({query.tag_prefix, query.tag_contains, query.digest.value_or("")}));
+  HANSA_RETURN_IF_ERROR(check_filter(query.filter));
   if (!query.digest) return read_images(query, nullptr);
   ManifestSet manifests;
-  HANSA_CHECK(rows_.find_by_digest(*query.digest, collect_into(manifests)));
+  HANSA_RETURN_IF_ERROR(rows_.find_by_digest(*query.digest, collect_into(manifests)));
   return read_images(query, &manifests);
 }
 
@@ -156,7 +156,7 @@ Result<Image> QueryRunner::image(const std::string& repository, const std::strin
   ImageReader reader(rows_, *entry, detail, budget_);
   HANSA_TRY(const ManifestRow root, resolve_existing(reader, reference));
   HANSA_TRY(Image image, reader.image(root, entry->find_tag(reference)));
-  HANSA_CHECK(add_scans(image, detail));
+  HANSA_RETURN_IF_ERROR(add_scans(image, detail));
   return image;
 }
 
@@ -172,14 +172,14 @@ Result<Page<Image>> QueryRunner::related(const RelatedQuery& query) {
   const RowReader::Found found = collect_into(manifests);
   for (const Leaf& leaf : tree.leaves) {
     if (leaf.row->outline.blobs.size() > max_related_layers + 1) budget_.note_omission("layers");
-    HANSA_CHECK(query.relation == Relation::base ? rows_.find_bases(*leaf.row, found)
-                                                 : rows_.find_derived(*leaf.row, found));
+    HANSA_RETURN_IF_ERROR(query.relation == Relation::base ? rows_.find_bases(*leaf.row, found)
+                                                           : rows_.find_derived(*leaf.row, found));
   }
   return read_images({.page = query.page, .detail = query.detail}, &manifests);
 }
 
 Result<std::vector<Referrer>> QueryRunner::referrers(const std::string& repository, const std::string& digest) {
-  HANSA_CHECK(check_texts({digest}));
+  HANSA_RETURN_IF_ERROR(check_texts({digest}));
   const auto entry = find_readable(repository);
   if (!entry && entry.error().code == ErrorCode::not_found) return std::vector<Referrer>();
   if (!entry) return entry.error();

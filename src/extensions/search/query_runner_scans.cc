@@ -91,7 +91,7 @@ Result<scan::Status> ScanReader::status(const std::string& repository, const std
   HANSA_TRY(const auto manifest, oci::Digest::parse(digest));
   HANSA_TRY(auto view, from_catalog(catalog_.snapshot()));
   HANSA_TRY(auto found, from_catalog(scan::read_status(view, name, manifest)));
-  HANSA_CHECK(budget_.spend(sizeof(Scan) + found.reason.size()));
+  HANSA_RETURN_IF_ERROR(budget_.spend(sizeof(Scan) + found.reason.size()));
   return found;
 }
 
@@ -149,8 +149,8 @@ Result<std::vector<scan::Content>> QueryRunner::reports(const ManifestName& name
 }
 
 Result<AffectedImages> QueryRunner::affected(const AffectedQuery& query) {
-  HANSA_CHECK(check_texts({query.id}));
-  HANSA_CHECK(check_filter(query.images.filter));
+  HANSA_RETURN_IF_ERROR(check_texts({query.id}));
+  HANSA_RETURN_IF_ERROR(check_filter(query.images.filter));
   const RepositoryEntry* only = nullptr;
   if (query.fixed) {
     HANSA_TRY(only, find_readable(query.images.repository));

@@ -44,7 +44,7 @@ io::Task<Result<ReportIndexer::Outcome>> ReportIndexer::read_batch(Listing listi
     HANSA_TRY(batch, listing(rows));
     return {};
   };
-  HANSA_CO_CHECK(co_await write(std::move(list)));
+  HANSA_CO_RETURN_IF_ERROR(co_await write(std::move(list)));
   limit_report_bytes(batch);
   Outcome outcome{.tried = batch.size()};
   if (batch.empty()) co_return outcome;
@@ -53,7 +53,7 @@ io::Task<Result<ReportIndexer::Outcome>> ReportIndexer::read_batch(Listing listi
   const io::MonotonicTime deadline = ports_.clock.monotonic() + timeout;
   jobs::Step read_one = [&](std::size_t i) -> io::Task<Result<void>> {
     const io::Duration left = deadline - ports_.clock.monotonic();
-    if (left <= io::Duration::zero()) co_return Result<void>{};
+    if (left <= io::Duration::zero()) co_return {};
     auto report = co_await io::with_deadline(left, reader_.read(batch[i].content));
     if (report) {
       reports[i] = *std::move(report);
@@ -64,24 +64,26 @@ io::Task<Result<ReportIndexer::Outcome>> ReportIndexer::read_batch(Listing listi
       ports_.log.debug("failed to read a scan report for the search index; retrying later",
                        {{"digest", batch[i].content.digest.text()}, {"error", report.error().message}});
     }
-    co_return Result<void>{};
+    co_return {};
   };
-  HANSA_CO_CHECK(co_await jobs::run_parallel(batch.size(), scan::max_concurrent_report_loads, std::move(read_one)));
+  HANSA_CO_RETURN_IF_ERROR(
+      co_await jobs::run_parallel(batch.size(), scan::max_concurrent_report_loads, std::move(read_one)));
 
   std::function<Result<void>(ReportRows&)> store = [&](ReportRows& rows) -> Result<void> {
     for (std::size_t i = 0; i < batch.size(); ++i) {
       const auto report = std::exchange(reports[i], nullptr);  // Even destroying it would stall an event loop.
-      HANSA_CHECK(report ? rows.put(batch[i].content, *report)
-                         : rows.postpone(batch[i].content, next_retry(ports_.catalog.wall_time(), batch[i].attempts)));
+      HANSA_RETURN_IF_ERROR(
+          report ? rows.put(batch[i].content, *report)
+                 : rows.postpone(batch[i].content, next_retry(ports_.catalog.wall_time(), batch[i].attempts)));
     }
     return {};
   };
-  HANSA_CO_CHECK(co_await write(std::move(store)));
+  HANSA_CO_RETURN_IF_ERROR(co_await write(std::move(store)));
   co_return outcome;
 }
 
 io::Task<Result<void>> ReportIndexer::prune() {
-  if (ports_.clock.monotonic() < next_pruning_) co_return Result<void>{};
+  if (ports_.clock.monotonic() < next_pruning_) co_return {};
   next_pruning_ = ports_.clock.monotonic() + report_pruning_interval;
   std::function<Result<void>(ReportRows&)> remove = [this](ReportRows& rows) {
     return rows.remove_all_except(reports_in(*index_.table()));
@@ -93,7 +95,7 @@ io::Task<Result<void>> ReportIndexer::write(std::function<Result<void>(ReportRow
   auto transaction = [&] {
     auto written = index_.write([&change](IndexFile& file) -> Result<Table::Changes> {
       ReportRows rows(file.writer());
-      HANSA_CHECK(change(rows));
+      HANSA_RETURN_IF_ERROR(change(rows));
       return Table::Changes();
     });
     if (!written && written.error().code == ErrorCode::corrupt) index_.note_damage();

@@ -36,7 +36,7 @@ std::string encode_items(FindingItems items) {
 
 Result<void> decode_items(ConstBytes stored, FindingItems& items) {
   items.clear();
-  HANSA_CHECK(decode(as_text(stored), items));
+  HANSA_RETURN_IF_ERROR(decode(as_text(stored), items));
   std::partial_sum(items.begin(), items.end(), items.begin());
   return {};
 }
@@ -47,7 +47,7 @@ std::int64_t report_key(const scan::Content& report) {
 
 Result<std::vector<UnreadReport>> unread_reports(meta::sqlite::Statement& statement) {
   std::vector<UnreadReport> reports;
-  HANSA_CHECK(for_each_row(statement, [&reports](const meta::sqlite::Statement& row) -> Result<void> {
+  HANSA_RETURN_IF_ERROR(for_each_row(statement, [&reports](const meta::sqlite::Statement& row) -> Result<void> {
     const auto digest = oci::Digest::parse(row.column_text(0));
     const auto manifest = oci::Digest::parse(row.column_text(2));
     if (!digest || !manifest) return make_error(ErrorCode::corrupt, "a row of the search index is malformed");
@@ -103,12 +103,12 @@ Result<void> ReportRows::postpone(const scan::Content& content, const Retry& ret
 Result<void> ReportRows::remove_all_except(const std::unordered_set<Fingerprint>& kept) {
   std::vector<std::int64_t> unused;
   HANSA_TRY(auto read, connection_.prepare("SELECT fingerprint FROM report"));
-  HANSA_CHECK(for_each_row(read, [&](const meta::sqlite::Statement& row) -> Result<void> {
+  HANSA_RETURN_IF_ERROR(for_each_row(read, [&](const meta::sqlite::Statement& row) -> Result<void> {
     if (!kept.contains(static_cast<Fingerprint>(row.column_int(0)))) unused.push_back(row.column_int(0));
     return {};
   }));
   HANSA_TRY(auto remove, connection_.prepare("DELETE FROM report WHERE fingerprint=?1"));
-  for (const std::int64_t key : unused) HANSA_CHECK(remove.bind(1, key).run());
+  for (const std::int64_t key : unused) HANSA_RETURN_IF_ERROR(remove.bind(1, key).run());
   return {};
 }
 
@@ -118,13 +118,13 @@ Result<ReportMatches> ReportRows::find(std::string_view id, Budget& budget) {
                                                   : "SELECT fingerprint, NULL FROM report WHERE due IS NOT NULL"));
   ReportMatches matches;
   FindingItems items;
-  HANSA_CHECK(for_each_row(read, [&](const meta::sqlite::Statement& row) -> Result<void> {
+  HANSA_RETURN_IF_ERROR(for_each_row(read, [&](const meta::sqlite::Statement& row) -> Result<void> {
     const auto report = static_cast<Fingerprint>(row.column_int(0));
     if (row.column_null(1)) {
       matches.unread.insert(report);
       return budget.spend();
     }
-    HANSA_CHECK(decode_items(row.column_blob(1), items));
+    HANSA_RETURN_IF_ERROR(decode_items(row.column_blob(1), items));
     const auto item = std::ranges::lower_bound(items, item_of(*number, scan::Severity::unknown));
     if (item != items.end() && *item / scan::severity_count == *number) matches.affected.insert(report);
     return budget.spend();
@@ -139,7 +139,7 @@ Result<std::optional<scan::Counts>> ReportRows::count_union(const std::vector<sc
     HANSA_TRY(auto read, connection_.prepare("SELECT findings FROM report WHERE fingerprint=?1 AND due IS NULL"));
     HANSA_TRY(const bool found, read.bind(1, report_key(report)).step());
     if (!found) return std::optional<scan::Counts>();
-    HANSA_CHECK(decode_items(read.column_blob(0), items));
+    HANSA_RETURN_IF_ERROR(decode_items(read.column_blob(0), items));
     FindingItems merged;
     std::ranges::set_union(all, items, std::back_inserter(merged));
     all = std::move(merged);
@@ -163,7 +163,7 @@ Result<std::uint64_t> ReportRows::assign_number(std::string_view id) {
   HANSA_TRY(const auto known, find_number(id));
   if (known) return *known;
   HANSA_TRY(auto put, connection_.prepare("INSERT INTO vulnerability VALUES(NULL, ?1)"));
-  HANSA_CHECK(put.bind(1, id).run());
+  HANSA_RETURN_IF_ERROR(put.bind(1, id).run());
   return static_cast<std::uint64_t>(connection_.last_insert_id());
 }
 

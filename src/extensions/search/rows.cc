@@ -82,7 +82,7 @@ Result<ManifestRow> manifest_row(const Statement& row) {
                                 .upstream = std::string(row.column_text(6)),
                                 .media_type = std::string(row.column_text(7))},
                        .outline = {}};
-  HANSA_CHECK(decode(as_text(row.column_blob(8)), manifest.outline));
+  HANSA_RETURN_IF_ERROR(decode(as_text(row.column_blob(8)), manifest.outline));
   return manifest;
 }
 
@@ -99,7 +99,7 @@ void bind_push(Statement& statement, std::string_view key, const Push& push) {
 template <class Row>
 Result<std::vector<Row>> all_rows(Statement& statement, Result<Row> (*read)(const Statement&)) {
   std::vector<Row> rows;
-  HANSA_CHECK(for_each_row(statement, [&](const Statement& row) -> Result<void> {
+  HANSA_RETURN_IF_ERROR(for_each_row(statement, [&](const Statement& row) -> Result<void> {
     HANSA_TRY(auto value, read(row));
     rows.push_back(std::move(value));
     return {};
@@ -153,8 +153,8 @@ Result<std::size_t> RowReader::document(ManifestId id, Summary& summary, Extras*
                                                              : "SELECT summary, '' FROM document WHERE id=?1"));
   HANSA_TRY(const bool found, read.bind(1, id).step());
   if (!found) return missing_row();
-  HANSA_CHECK(decode(as_text(read.column_blob(0)), summary));
-  if (extras != nullptr) HANSA_CHECK(decode(as_text(read.column_blob(1)), *extras));
+  HANSA_RETURN_IF_ERROR(decode(as_text(read.column_blob(0)), summary));
+  if (extras != nullptr) HANSA_RETURN_IF_ERROR(decode(as_text(read.column_blob(1)), *extras));
   return read.column_blob(0).size() + read.column_blob(1).size();
 }
 
@@ -212,7 +212,7 @@ Result<std::vector<RowReader::Incomplete>> RowReader::due_retries(Instant now, I
 
 Result<std::uint64_t> RowReader::count_retries() {
   HANSA_TRY(auto read, connection_.prepare("SELECT count(*) FROM manifest WHERE retry_due IS NOT NULL"));
-  HANSA_CHECK(read.step());
+  HANSA_RETURN_IF_ERROR(read.step());
   return static_cast<std::uint64_t>(read.column_int(0));
 }
 
@@ -255,8 +255,8 @@ Result<void> RowReader::find_bases(const ManifestRow& image, const Found& found)
   const std::string chain = chain_of(image.outline);
   for (std::size_t size = sizeof(Fingerprint); size <= chain.size(); size += sizeof(Fingerprint)) {
     const std::string_view prefix(chain.data(), size);
-    HANSA_CHECK(found(0));
-    HANSA_CHECK(find_chains(prefix, prefix, image, found));
+    HANSA_RETURN_IF_ERROR(found(0));
+    HANSA_RETURN_IF_ERROR(find_chains(prefix, prefix, image, found));
   }
   return {};
 }
@@ -280,7 +280,7 @@ Result<void> RowWriter::remove_tag(std::string_view repository, std::string_view
 
 Result<void> RowWriter::put_manifest(std::string_view repository, std::string_view digest, const Push& push,
                                      const Content& content, const std::optional<Retry>& retry) {
-  HANSA_CHECK(remove_manifest(repository, digest));
+  HANSA_RETURN_IF_ERROR(remove_manifest(repository, digest));
   const Outline& outline = content.outline;
   const std::string key = manifest_key(repository, digest);
   const std::string subject = manifest_key(repository, outline.subject);
@@ -294,7 +294,7 @@ Result<void> RowWriter::put_manifest(std::string_view repository, std::string_vi
   if (!outline.subject.empty()) put.bind(11, subject);
   if (!chain.empty()) put.bind(12, as_bytes(chain));
   if (retry) put.bind(13, retry->due).bind(14, retry->attempts);
-  HANSA_CHECK(put.run());
+  HANSA_RETURN_IF_ERROR(put.run());
   const ManifestId id = connection_.last_insert_id();
 
   std::string digests(digest);
@@ -304,7 +304,7 @@ Result<void> RowWriter::put_manifest(std::string_view repository, std::string_vi
   const std::string extras = encode(content.extras);
   HANSA_TRY(auto document, connection_.prepare("INSERT INTO document VALUES(?1, ?2, ?3, ?4, ?5)"));
   document.bind(1, id).bind(2, std::int64_t{outline.is_index}).bind(3, digests);
-  HANSA_CHECK(document.bind(4, as_bytes(summary)).bind(5, as_bytes(extras)).run());
+  HANSA_RETURN_IF_ERROR(document.bind(4, as_bytes(summary)).bind(5, as_bytes(extras)).run());
   return write_fingerprints("INSERT OR IGNORE INTO fingerprint VALUES(?1, ?2)", id, digest, outline);
 }
 
@@ -321,7 +321,7 @@ Result<void> RowWriter::remove_manifest(std::string_view repository, std::string
   if (!row) return {};
   for (const std::string_view sql : {"DELETE FROM manifest WHERE id=?1", "DELETE FROM document WHERE id=?1"}) {
     HANSA_TRY(auto remove, connection_.prepare(sql));
-    HANSA_CHECK(remove.bind(1, row->id).run());
+    HANSA_RETURN_IF_ERROR(remove.bind(1, row->id).run());
   }
   return write_fingerprints("DELETE FROM fingerprint WHERE value=?1 AND manifest=?2", row->id, digest, row->outline);
 }
@@ -329,8 +329,8 @@ Result<void> RowWriter::remove_manifest(std::string_view repository, std::string
 Result<void> RowWriter::write_fingerprints(std::string_view sql, ManifestId id, std::string_view digest,
                                            const Outline& outline) {
   HANSA_TRY(auto write, connection_.prepare(sql));
-  HANSA_CHECK(write.bind(1, signed_of(fingerprint_of(digest))).bind(2, id).run());
-  for (const BlobSize& blob : outline.blobs) HANSA_CHECK(write.bind(1, signed_of(blob.digest)).run());
+  HANSA_RETURN_IF_ERROR(write.bind(1, signed_of(fingerprint_of(digest))).bind(2, id).run());
+  for (const BlobSize& blob : outline.blobs) HANSA_RETURN_IF_ERROR(write.bind(1, signed_of(blob.digest)).run());
   return {};
 }
 

@@ -73,7 +73,7 @@ Result<void> for_each_row(meta::sqlite::Statement& statement, Visit visit) {
   while (true) {
     HANSA_TRY(const bool row, statement.step());
     if (!row) return {};
-    HANSA_CHECK(visit(statement));
+    HANSA_RETURN_IF_ERROR(visit(statement));
   }
 }
 

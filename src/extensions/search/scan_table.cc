@@ -48,7 +48,7 @@ class ScanEntryReader {
     entry.report = fingerprint_of(record->summary->report.digest.text());
     entry.incomplete = !record->summary->warning.empty();
     entry.danger = std::max(danger_of(record->summary->counts), entry.incomplete ? danger_without_result : 0);
-    HANSA_CHECK(reports_.want(record->summary->report));
+    HANSA_RETURN_IF_ERROR(reports_.want(record->summary->report));
     return entry;
   }
 

@@ -37,7 +37,7 @@ class PageCollector {
   }
 
   Result<Page<Match>> finish(ReadSet& readable) && {
-    HANSA_CHECK(readable.finish());
+    HANSA_RETURN_IF_ERROR(readable.finish());
     drop_surplus();
     Page<Match> page{.items = {}, .total = static_cast<std::uint64_t>(total_)};
     if (items_.size() <= offset_) return page;
@@ -223,7 +223,7 @@ Result<Totals> count_totals(const Table& table, ReadSet& readable) {
       if (configured && platforms.size() < max_listed_platforms) platforms.insert(platform);
     }
   });
-  HANSA_CHECK(readable.finish());
+  HANSA_RETURN_IF_ERROR(readable.finish());
   totals.platforms.assign(platforms.begin(), platforms.end());
   return totals;
 }

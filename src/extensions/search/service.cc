@@ -58,7 +58,7 @@ Result<Findings> select_findings(const scan::Report& report, const scan::Report&
   Findings found;
   std::vector<const scan::Finding*> matches;
   for (const scan::Finding& finding : report.findings) {
-    HANSA_CHECK(budget.spend());
+    HANSA_RETURN_IF_ERROR(budget.spend());
     if (std::ranges::binary_search(known.findings, finding.id, {}, &scan::Finding::id)) continue;
     const auto severity = static_cast<std::size_t>(finding.severity);
     ++found.unfiltered.all[severity];
@@ -77,7 +77,7 @@ Result<Findings> select_findings(const scan::Report& report, const scan::Report&
   const std::size_t first = std::min(query.page.offset, matches.size());
   const std::size_t count = std::min(query.page.limit.value_or(matches.size()), matches.size() - first);
   for (const scan::Finding* finding : std::span(matches).subspan(first, count)) {
-    HANSA_CHECK(budget.spend(memory_of(*finding)));
+    HANSA_RETURN_IF_ERROR(budget.spend(memory_of(*finding)));
     found.items.push_back(*finding);
   }
   return found;
@@ -134,7 +134,7 @@ class IndexSession final : public Session {
   }
 
   io::Task<Result<Findings>> vulnerabilities(FindingQuery query) override {
-    HANSA_CO_CHECK(check_texts({query.text, query.excluded}));
+    HANSA_CO_RETURN_IF_ERROR(check_texts({query.text, query.excluded}));
     HANSA_CO_TRY(Reports reports, co_await read_reports(query.image));
     Reports known;
     if (query.except) {
@@ -147,7 +147,7 @@ class IndexSession final : public Session {
                 select_findings(merged(std::exchange(reports, {})), merged(std::exchange(known, {})), query, budget_));
       return {};
     };
-    HANSA_CO_CHECK(co_await shared_.pool.run_query(std::move(select)));
+    HANSA_CO_RETURN_IF_ERROR(co_await shared_.pool.run_query(std::move(select)));
     co_return findings;
   }
 
@@ -188,7 +188,7 @@ class IndexSession final : public Session {
     };
     auto done = co_await shared_.pool.run_query(std::move(query));
     // The index may have advanced since the session began, but it is never ahead of the view.
-    if (current_) HANSA_CO_CHECK(co_await shared_.catalog.await_stable());
+    if (current_) HANSA_CO_RETURN_IF_ERROR(co_await shared_.catalog.await_stable());
     if (!done) co_return for_client(std::move(done).error());
     co_return answer;
   }

@@ -126,10 +126,10 @@ bool Certificate::is_issued_by(const Certificate& issuer) const {
 
 // X509_verify_cert() would need the trust anchor first, and would build a chain of its own.
 Result<void> check_signing_chain(const std::vector<Certificate>& chain) {
-  HANSA_CHECK(check_signer(chain.front()));
+  HANSA_RETURN_IF_ERROR(check_signer(chain.front()));
   for (std::size_t i = 1; i < chain.size(); ++i) {
     const Certificate& issued = chain[i - 1];
-    HANSA_CHECK(check_authority(chain[i], i - 1));
+    HANSA_RETURN_IF_ERROR(check_authority(chain[i], i - 1));
     if (!issued.is_issued_by(chain[i]) || issued.is_issued_by(issued)) {
       return invalid_signature("a certificate in its chain was not issued by the next one");
     }

@@ -10,18 +10,18 @@
 namespace hansa::trust {
 
 KeyStore::Keys KeyStore::list() {
-  HANSA_CO_CHECK(co_await catalog_.barrier());
+  HANSA_CO_RETURN_IF_ERROR(co_await catalog_.barrier());
   auto read = [this]() -> Result<std::vector<Key>> {
     HANSA_TRY(auto view, catalog_.snapshot());
     return read_keys(view);
   };
   auto keys = co_await io::blocking(io::Pool::metadata, std::move(read));
-  HANSA_CO_CHECK(co_await catalog_.await_stable());
+  HANSA_CO_RETURN_IF_ERROR(co_await catalog_.await_stable());
   co_return keys;
 }
 
 KeyStore::Keys KeyStore::add(Store store, std::string content, std::string name, Actor actor) {
-  if (!name.empty()) HANSA_CO_CHECK(check_key_name(name));
+  if (!name.empty()) HANSA_CO_RETURN_IF_ERROR(check_key_name(name));
   Addition addition{
       .keys = {}, .name = std::move(name), .by = actor.identity.user.empty() ? actor.address : actor.identity.user};
   HANSA_CO_TRY(KeyChanges changes,
@@ -44,12 +44,12 @@ io::Task<Result<KeyChanges>> KeyStore::store_keys(Store store, std::string conte
   auto parse = [&] { return parse_upload(store, content); };
   HANSA_CO_TRY(addition.keys, co_await io::blocking(io::Pool::auth, std::move(parse)));
   // A plan that writes nothing is not checked by a commit, so the view must be current.
-  HANSA_CO_CHECK(co_await catalog_.barrier());
+  HANSA_CO_RETURN_IF_ERROR(co_await catalog_.barrier());
   KeyChanges changes;
   catalog::Planner planner = [&](const catalog::Planning& planning) {
     return plan_addition(planning, addition, changes);
   };
-  HANSA_CO_CHECK(co_await auth::audited_change(catalog_.submit(std::move(planner), catalog::Weight::heavy)));
+  HANSA_CO_RETURN_IF_ERROR(co_await auth::audited_change(catalog_.submit(std::move(planner), catalog::Weight::heavy)));
   record("trust_key_added", actor, changes.added);
   record("trust_key_renamed", actor, changes.renamed);
   co_return changes;
@@ -60,21 +60,21 @@ KeyStore::Keys KeyStore::remove(std::string id, std::optional<Store> store, Acto
   catalog::Planner planner = [&](const catalog::Planning& planning) {
     return plan_removal(planning, id, store, removed);
   };
-  HANSA_CO_CHECK(co_await auth::audited_change(catalog_.submit(std::move(planner), catalog::Weight::heavy)));
+  HANSA_CO_RETURN_IF_ERROR(co_await auth::audited_change(catalog_.submit(std::move(planner), catalog::Weight::heavy)));
   record("trust_key_removed", actor, removed);
   co_return removed;
 }
 
 io::Task<Result<bool>> KeyStore::was_imported(std::string source) {
-  HANSA_CO_CHECK(co_await catalog_.barrier());
+  HANSA_CO_RETURN_IF_ERROR(co_await catalog_.barrier());
   HANSA_CO_TRY(auto view, catalog_.snapshot());
   co_return is_imported(view, source);
 }
 
 io::Task<Result<void>> KeyStore::set_imported(std::string source) {
   catalog::Planner planner = [&](const catalog::Planning& planning) { return plan_imported(planning, source); };
-  HANSA_CO_CHECK(co_await catalog_.submit(std::move(planner)));
-  co_return Result<void>{};
+  HANSA_CO_RETURN_IF_ERROR(co_await catalog_.submit(std::move(planner)));
+  co_return {};
 }
 
 void KeyStore::record(std::string_view action, const Actor& actor, const std::vector<Key>& keys) const {

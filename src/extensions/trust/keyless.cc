@@ -85,7 +85,7 @@ io::Task<Result<bool>> KeylessVerifier::verify(const oci::Digest& manifest, cons
     // Without the metadata store each node verifies for itself.
     const auto claim = co_await io::with_deadline(std::chrono::seconds(1), leader.hold());
     if (claim && !*claim) {
-      HANSA_CO_CHECK(co_await io::sleep_for(result_poll_interval));
+      HANSA_CO_RETURN_IF_ERROR(co_await io::sleep_for(result_poll_interval));
       continue;
     }
     HANSA_CO_TRY(const auto meanwhile, stored_result(key));
@@ -104,8 +104,8 @@ io::Task<Result<bool>> KeylessVerifier::run_cosign(const oci::Digest& manifest, 
   HANSA_CO_TRY(const auto permit, co_await processes_.take(cosign_timeout));
   const std::string files = fmt::format("{}/{}", ports_.directory, runs_++);
   auto write = [&]() -> Result<void> {
-    HANSA_CHECK(ports_.disk.make_directories(ports_.directory));
-    HANSA_CHECK(pki::replace_file(ports_.disk, files + ".root", root, io::OpenMode::create));
+    HANSA_RETURN_IF_ERROR(ports_.disk.make_directories(ports_.directory));
+    HANSA_RETURN_IF_ERROR(pki::replace_file(ports_.disk, files + ".root", root, io::OpenMode::create));
     return pki::replace_file(ports_.disk, files + ".bundle", signer.bundle, io::OpenMode::create);
   };
   const auto written = co_await io::blocking(io::Pool::disk, std::move(write));
@@ -123,7 +123,7 @@ io::Task<Result<bool>> KeylessVerifier::run_cosign(const oci::Digest& manifest, 
     for (const char* suffix : {".root", ".bundle"}) static_cast<void>(ports_.disk.remove(files + suffix).has_value());
   };
   co_await io::blocking(io::Pool::disk, std::move(remove));
-  HANSA_CO_CHECK(written);
+  HANSA_CO_RETURN_IF_ERROR(written);
   if (!exit) co_return std::move(exit).error().with_context("failed to run cosign");
   if (exit->signal != 0)
     co_return make_error(ErrorCode::unavailable, fmt::format("cosign was killed by signal {}", exit->signal));
@@ -143,8 +143,8 @@ io::Task<Result<void>> KeylessVerifier::store_result(const std::string& key, boo
                     .puts = {{key, format_json(record)}},
                     .deletes = {}});
   };
-  HANSA_CO_CHECK(co_await ports_.catalog.submit(plan));
-  co_return Result<void>{};
+  HANSA_CO_RETURN_IF_ERROR(co_await ports_.catalog.submit(plan));
+  co_return {};
 }
 
 io::Task<Result<void>> KeylessVerifier::sweep() {
@@ -165,10 +165,10 @@ io::Task<Result<void>> KeylessVerifier::sweep() {
     return plan_of(std::move(commit));
   };
   do {
-    HANSA_CO_CHECK(co_await ports_.catalog.submit(plan, catalog::Weight::heavy));
+    HANSA_CO_RETURN_IF_ERROR(co_await ports_.catalog.submit(plan, catalog::Weight::heavy));
     after = last;
   } while (!after.empty());
-  co_return Result<void>{};
+  co_return {};
 }
 
 }  // namespace hansa::trust

@@ -103,8 +103,8 @@ Result<NotationClaim> read_notation(std::string_view media_type, std::string_vie
   if (!signer.key().verifies(*parsed.algorithm, parsed.signed_bytes, parsed.signature)) {
     return invalid_signature("it was altered, or was not made with the key of its certificate");
   }
-  HANSA_CHECK(check_target(parsed.payload, subject));
-  HANSA_CHECK(check_signing_chain(chain));
+  HANSA_RETURN_IF_ERROR(check_target(parsed.payload, subject));
+  HANSA_RETURN_IF_ERROR(check_signing_chain(chain));
 
   claim.signer = signer.subject();
   claim.validity = signer.validity();

@@ -66,7 +66,7 @@ class KeyCommit {
     if (commit_.puts.empty()) return catalog::Plan{};
     HANSA_TRY(const meta::Revision version, view_.mod_of(version_key));
     commit_.compares.push_back({.key = std::string(version_key), .equals = version});
-    HANSA_CHECK(put(std::string(version_key)));
+    HANSA_RETURN_IF_ERROR(put(std::string(version_key)));
     return catalog::Plan{.commit = std::move(commit_), .supply = std::nullopt};
   }
 
@@ -98,7 +98,7 @@ std::optional<Key> decode_key(std::string_view value) {
 
 Result<catalog::Plan> plan_suspension(const catalog::Planning& planning, const std::vector<Key>& keys) {
   KeyCommit commit(planning);
-  for (const Key& key : keys) HANSA_CHECK(commit.put(path_of(key_prefix, key), record_fields(key)));
+  for (const Key& key : keys) HANSA_RETURN_IF_ERROR(commit.put(path_of(key_prefix, key), record_fields(key)));
   return commit.finish();
 }
 
@@ -135,7 +135,7 @@ Result<catalog::Plan> plan_addition(const catalog::Planning& planning, const Add
       const bool renames = !addition.name.empty() && addition.name != same->name;
       if (renames) same->name = addition.name;
       const bool resumes = !addition.is_import && std::exchange(same->suspended, false);
-      if (renames || resumes) HANSA_CHECK(commit.put(path_of(key_prefix, key), record_fields(*same)));
+      if (renames || resumes) HANSA_RETURN_IF_ERROR(commit.put(path_of(key_prefix, key), record_fields(*same)));
       (resumes ? changes.added : (renames ? changes.renamed : changes.kept)).push_back(*same);
       continue;
     }
@@ -148,7 +148,7 @@ Result<catalog::Plan> plan_addition(const catalog::Planning& planning, const Add
     key.name = addition.name.empty() ? key.id.substr(0, short_id_digits) : addition.name;
     key.added_at = cloud::format_rfc3339(planning.wall);
     key.added_by = addition.by;
-    HANSA_CHECK(commit.put(path_of(key_prefix, key), record_fields(key)));
+    HANSA_RETURN_IF_ERROR(commit.put(path_of(key_prefix, key), record_fields(key)));
     if (removed != 0) commit.remove(path_of(removed_prefix, key));
     stored.push_back(key);
     changes.added.push_back(std::move(key));
@@ -169,14 +169,14 @@ Result<catalog::Plan> plan_removal(const catalog::Planning& planning, std::strin
   for (const Key& key : removed) {
     if (key.id != removed.front().id) return refused_change("several ids start like this; give the whole id");
     commit.remove(path_of(key_prefix, key));
-    HANSA_CHECK(commit.put(path_of(removed_prefix, key)));
+    HANSA_RETURN_IF_ERROR(commit.put(path_of(removed_prefix, key)));
   }
   return commit.finish();
 }
 
 Result<catalog::Plan> plan_imported(const catalog::Planning& planning, std::string_view source) {
   KeyCommit commit(planning);
-  HANSA_CHECK(commit.put(std::string(imported_prefix).append(source)));
+  HANSA_RETURN_IF_ERROR(commit.put(std::string(imported_prefix).append(source)));
   return commit.finish();
 }
 

@@ -175,7 +175,7 @@ class CachingVerifier final : public Service {
         verdict.truncated = true;
         break;
       }
-      HANSA_CO_CHECK(co_await add_signatures(inquiry, attachment, verdict));
+      HANSA_CO_RETURN_IF_ERROR(co_await add_signatures(inquiry, attachment, verdict));
     }
     const bool has_unseen = verdict.truncated || (verdict.is_pending() && verdict.signatures.size() > 1);
     if (has_unseen && verdict.find_trusted(inquiry.keys) == nullptr) {
@@ -199,7 +199,7 @@ class CachingVerifier final : public Service {
       inquiry.started = ports_.catalog.boot_time();  // Each slice has the whole time, or a slow one would never end.
       HANSA_CO_TRY(const SearchCursor::Place place, peek(inquiry, progress.cursor));
       Verdict slice;
-      if (place.attachment) HANSA_CO_CHECK(co_await add_signatures(inquiry, *place.attachment, slice));
+      if (place.attachment) HANSA_CO_RETURN_IF_ERROR(co_await add_signatures(inquiry, *place.attachment, slice));
       const SignatureVerdict* const accepted = slice.find_trusted(inquiry.keys);
       progress.found = accepted != nullptr;
       if (!place.at_end) {
@@ -235,12 +235,12 @@ class CachingVerifier final : public Service {
   io::Task<Result<void>> add_signatures(const Inquiry& inquiry, const Attachment& attachment, Verdict& verdict) {
     if (!(tool_of(attachment.format) == Tool::cosign ? settings_.cosign : settings_.notation)) {
       verdict.signatures.push_back(unexamined(attachment, Status::disabled));
-      co_return Result<void>{};
+      co_return {};
     }
     HANSA_CO_TRY(const SharedExamined examined, co_await examine_in_time(inquiry, attachment));
     if (!examined) {
       verdict.signatures.push_back(unexamined(attachment, Status::pending));
-      co_return Result<void>{};
+      co_return {};
     }
     const std::int64_t now = cloud::unix_seconds(ports_.catalog.wall_time());
     std::size_t i = 0;
@@ -249,7 +249,7 @@ class CachingVerifier final : public Service {
       verdict.signatures.back().digest = attachment.digest.text();
     }
     verdict.truncated = verdict.truncated || examined->truncated || i < examined->evidence.size();
-    co_return Result<void>{};
+    co_return {};
   }
 
   // Returns null if the attachment cannot be examined now. Fails only if the caller is cancelled.
@@ -288,7 +288,7 @@ class CachingVerifier final : public Service {
     }
     const auto shared = std::make_shared<const Examined>(std::move(examined));
     if (!lacks_content(*shared)) cache_.put(std::move(key), shared);
-    HANSA_CO_CHECK(verified);
+    HANSA_CO_RETURN_IF_ERROR(verified);
     if (!all_settled(*shared, *inquiry.ring)) co_return make_error(ErrorCode::cancelled, "verification was cancelled");
     co_return shared;
   }
@@ -301,10 +301,10 @@ class CachingVerifier final : public Service {
       HANSA_CO_TRY(const bool accepted, co_await ports_.keyless->verify(attachment.digest, signer, root.pem));
       if (!accepted) continue;
       match.root_id = id;
-      co_return Result<void>{};
+      co_return {};
     }
     match.tried_roots = ring.last_serial();
-    co_return Result<void>{};
+    co_return {};
   }
 
   void log_failure(const oci::RepositoryName& repository, const oci::Digest& digest, const Error& error) {

@@ -17,7 +17,7 @@ void FileFollower::note(const auth::Htpasswd& file) {
 }
 
 io::Task<Result<void>> FileFollower::apply_pending() {
-  if (pending_.empty()) co_return Result<void>{};
+  if (pending_.empty()) co_return {};
   PasswordHashes lines = std::exchange(pending_, {});
   auto applied = co_await management_.follow_file(lines);
   if (!applied) pending_.merge(lines);  // A line that was noted meanwhile wins.

@@ -38,13 +38,13 @@ Result<catalog::Plan> logged(Result<catalog::Plan> plan, const catalog::Planning
 // Runs `query` on a pool thread, with all acknowledged changes.
 template <class Query>
 io::Task<std::invoke_result_t<Query, catalog::Snapshot&>> read_current(catalog::Catalog& catalog, Query query) {
-  HANSA_CO_CHECK(co_await catalog.barrier());
+  HANSA_CO_RETURN_IF_ERROR(co_await catalog.barrier());
   auto read = [&]() -> std::invoke_result_t<Query, catalog::Snapshot&> {
     HANSA_TRY(auto view, catalog.snapshot());
     return query(view);
   };
   auto result = co_await io::blocking(io::Pool::query, std::move(read));
-  HANSA_CO_CHECK(co_await catalog.await_stable());
+  HANSA_CO_RETURN_IF_ERROR(co_await catalog.await_stable());
   co_return result;
 }
 
@@ -192,7 +192,7 @@ io::Task<Result<Json>> Management::create(NewUser user, accounts::Actor actor) {
     co_return field_error(ErrorCode::exists, "name",
                           "\"" + user.name + "\" is in the htpasswd file; import the file, or choose another name");
   }
-  HANSA_CO_CHECK(check_may_set_password(ports_.catalog, actor));
+  HANSA_CO_RETURN_IF_ERROR(check_may_set_password(ports_.catalog, actor));
   HANSA_CO_TRY(const Edit edit, co_await prepare(std::move(user.name), std::move(user.values), actor));
   const api::UserSources sources = ports_.sources();
   User created;
@@ -200,7 +200,7 @@ io::Task<Result<Json>> Management::create(NewUser user, accounts::Actor actor) {
     return logged(plan_create(now, edit, sources, created), now, actor, "user_created", edit.name,
                   summary_of(edit.change));
   };
-  HANSA_CO_CHECK(co_await submit_to_end(ports_.catalog, std::move(planner)));
+  HANSA_CO_RETURN_IF_ERROR(co_await submit_to_end(ports_.catalog, std::move(planner)));
   record("user_created", actor, created.name, summary_of(edit.change));
   co_return describe(created);
 }
@@ -213,7 +213,7 @@ io::Task<Result<User>> Management::apply(const Edit& edit, const accounts::Actor
   catalog::Planner planner = [&](const catalog::Planning& now) {
     return logged(plan_update(now, edit, sources, changed), now, actor, action, edit.name, detail);
   };
-  HANSA_CO_CHECK(co_await submit_to_end(ports_.catalog, std::move(planner)));
+  HANSA_CO_RETURN_IF_ERROR(co_await submit_to_end(ports_.catalog, std::move(planner)));
   record(action, actor, edit.name, detail);
   if (!edit.password_hash.empty()) co_await remove_ended_keys(edit.name, actor);
   co_return changed;
@@ -229,7 +229,7 @@ io::Task<Result<Json>> Management::update(std::string name, Change change, accou
   if (change.disabled == true && ports_.file.password_fingerprint(name)) co_return no_effect("disabled");
   // An administrator who cannot log in would allow the removal of the last one who can.
   if (change.admin == true && ports_.sources().file_has_line(name)) co_return no_effect("admin");
-  if (change.password) HANSA_CO_CHECK(check_may_set_password(ports_.catalog, actor));
+  if (change.password) HANSA_CO_RETURN_IF_ERROR(check_may_set_password(ports_.catalog, actor));
   HANSA_CO_TRY(const Edit edit, co_await prepare(std::move(name), std::move(change), actor));
   HANSA_CO_TRY(const User changed, co_await apply(edit, actor));
   co_return describe(changed);
@@ -248,7 +248,7 @@ io::Task<Result<Json>> Management::remove(std::string name, std::string version,
   catalog::Planner planner = [&](const catalog::Planning& now) {
     return logged(plan_delete(now, edit, sources, removed), now, actor, "user_deleted", edit.name, "");
   };
-  HANSA_CO_CHECK(co_await submit_to_end(ports_.catalog, std::move(planner)));
+  HANSA_CO_RETURN_IF_ERROR(co_await submit_to_end(ports_.catalog, std::move(planner)));
   record("user_deleted", actor, edit.name, "");
   co_await remove_ended_keys(edit.name, actor);
   co_return describe(removed);
@@ -294,7 +294,7 @@ io::Task<Result<void>> Management::follow_file(const PasswordHashes& hashes) {
 }
 
 io::Task<Result<Json>> Management::import_hashes(PasswordHashes hashes, accounts::Actor actor) {
-  HANSA_CO_CHECK(check_may_set_password(ports_.catalog, actor));
+  HANSA_CO_RETURN_IF_ERROR(check_may_set_password(ports_.catalog, actor));
   const api::UserSources sources = ports_.sources();
   auto read = [&](catalog::Snapshot& view) { return work_of_import(view, hashes, sources); };
   HANSA_CO_TRY(ImportWork work, co_await read_current(ports_.catalog, std::move(read)));
@@ -313,7 +313,7 @@ io::Task<Result<Json>> Management::import_hashes(PasswordHashes hashes, accounts
     catalog::Planner planner = [&](const catalog::Planning& now) {
       return logged(plan_import(now, batch, sources), now, actor, "users_imported", names, "");
     };
-    HANSA_CO_CHECK(co_await submit_to_end(ports_.catalog, std::move(planner)));
+    HANSA_CO_RETURN_IF_ERROR(co_await submit_to_end(ports_.catalog, std::move(planner)));
     for (const Edit& edit : batch) record("user_created", actor, edit.name, "imported");
     if ((co_await io::current_context()).cancelled()) co_return cancelled;
   }

@@ -75,14 +75,14 @@ Result<void> put_user(const catalog::Planning& planning, const User& user, const
   HANSA_TRY(auto account, accounts::AccountEdit::begin(planning, user.name));
   // Sources that were linked may share a name for good, and that must not keep the user from being disabled.
   if (account.record().binding_of(local) == nullptr)
-    HANSA_CHECK(check_name_is_free(planning.view, user.name, account.record(), sources));
-  HANSA_CHECK(account.put_binding(
+    HANSA_RETURN_IF_ERROR(check_name_is_free(planning.view, user.name, account.record(), sources));
+  HANSA_RETURN_IF_ERROR(account.put_binding(
       local,
       {.subject = user.id, .disabled = user.disabled, .login_stamp = user.login_stamp, .key_stamp = user.key_stamp}));
   std::vector<std::string> groups = user.groups;
   if (user.admin) groups.emplace_back(administrators_group);
-  HANSA_CHECK(account.set_groups(local, std::move(groups)));
-  HANSA_CHECK(end_other_sessions(account, user.login_stamp));
+  HANSA_RETURN_IF_ERROR(account.set_groups(local, std::move(groups)));
+  HANSA_RETURN_IF_ERROR(end_other_sessions(account, user.login_stamp));
   append_commit(commit, *std::move(account).finish().commit);
   accounts::put_record(commit, key_of(user.name), user);
   return {};
@@ -131,8 +131,8 @@ Result<catalog::Plan> plan_create(const catalog::Planning& planning, const Edit&
   result.name = edit.name;
   result.id = edit.stamp;
   result.created_ms = io::unix_ms(planning.wall);
-  HANSA_CHECK(count_administrators(planning.view, false, result.administers(), commit));
-  HANSA_CHECK(put_user(planning, result, sources, commit));
+  HANSA_RETURN_IF_ERROR(count_administrators(planning.view, false, result.administers(), commit));
+  HANSA_RETURN_IF_ERROR(put_user(planning, result, sources, commit));
   return accounts::plan_of(std::move(commit));
 }
 
@@ -142,10 +142,11 @@ Result<catalog::Plan> plan_update(const catalog::Planning& planning, const Edit&
   HANSA_TRY(const User before, find_to_edit(planning.view, edit, commit));
   result = with_edit(before, edit, planning);
   if (before.administers() && !result.administers() && !edit.follows_file) {
-    HANSA_CHECK(require_other_administrator(planning.view, edit.name, sources, result.disabled ? "disabled" : "admin"));
+    HANSA_RETURN_IF_ERROR(
+        require_other_administrator(planning.view, edit.name, sources, result.disabled ? "disabled" : "admin"));
   }
-  HANSA_CHECK(count_administrators(planning.view, before.administers(), result.administers(), commit));
-  HANSA_CHECK(put_user(planning, result, sources, commit));
+  HANSA_RETURN_IF_ERROR(count_administrators(planning.view, before.administers(), result.administers(), commit));
+  HANSA_RETURN_IF_ERROR(put_user(planning, result, sources, commit));
   return accounts::plan_of(std::move(commit));
 }
 
@@ -153,11 +154,12 @@ Result<catalog::Plan> plan_delete(const catalog::Planning& planning, const Edit&
                                   User& result) {
   meta::Commit commit = accounts::empty_commit(planning);
   HANSA_TRY(result, find_to_edit(planning.view, edit, commit));
-  if (result.administers()) HANSA_CHECK(require_other_administrator(planning.view, edit.name, sources, "name"));
-  HANSA_CHECK(count_administrators(planning.view, result.administers(), false, commit));
+  if (result.administers())
+    HANSA_RETURN_IF_ERROR(require_other_administrator(planning.view, edit.name, sources, "name"));
+  HANSA_RETURN_IF_ERROR(count_administrators(planning.view, result.administers(), false, commit));
   HANSA_TRY(auto account, accounts::AccountEdit::begin(planning, edit.name));
   account.remove_binding(local);
-  HANSA_CHECK(end_other_sessions(account, ""));
+  HANSA_RETURN_IF_ERROR(end_other_sessions(account, ""));
   if (auto unbound = std::move(account).finish().commit) append_commit(commit, *std::move(unbound));
   commit.deletes.push_back(key_of(edit.name));
   return accounts::plan_of(std::move(commit));
@@ -177,7 +179,7 @@ Result<catalog::Plan> plan_import(const catalog::Planning& planning, std::span<c
 Result<void> put_suspended(catalog::Snapshot& view, User user, bool suspended, meta::Commit& commit) {
   const bool administered = user.administers();
   user.suspended = user.disabled = suspended;
-  HANSA_CHECK(count_administrators(view, administered, user.administers(), commit));
+  HANSA_RETURN_IF_ERROR(count_administrators(view, administered, user.administers(), commit));
   const std::string account_key = accounts::keys::user(user.name);
   HANSA_TRY(auto account, accounts::find_for_update<accounts::UserRecord>(view, account_key, commit));
   if (account && account->bindings.contains(local)) {

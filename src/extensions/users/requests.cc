@@ -88,9 +88,9 @@ Result<void> normalize_groups(std::vector<std::string>& groups) {
 Result<Change> read_change(const Json& body) {
   Change change;
   HANSA_TRY(change.password, optional_field<std::string>(body, "password", "a string"));
-  if (change.password) HANSA_CHECK(check_password(*change.password));
+  if (change.password) HANSA_RETURN_IF_ERROR(check_password(*change.password));
   HANSA_TRY(change.groups, optional_field<std::vector<std::string>>(body, "groups", "a list of strings"));
-  if (change.groups) HANSA_CHECK(normalize_groups(*change.groups));
+  if (change.groups) HANSA_RETURN_IF_ERROR(normalize_groups(*change.groups));
   HANSA_TRY(change.admin, optional_field<bool>(body, "admin", "true or false"));
   HANSA_TRY(change.disabled, optional_field<bool>(body, "disabled", "true or false"));
   HANSA_TRY(const auto keep, optional_field<bool>(body, "keepApiKeys", "true or false"));
@@ -136,17 +136,17 @@ bool is_user_name(std::string_view name) {
 }
 
 Result<NewUser> parse_new_user(const Json& body) {
-  HANSA_CHECK(check_fields(body, {"name", "password", "groups", "admin", "disabled"}));
+  HANSA_RETURN_IF_ERROR(check_fields(body, {"name", "password", "groups", "admin", "disabled"}));
   NewUser user;
   HANSA_TRY(user.name, required_text(body, "name"));
   if (!is_user_name(user.name)) return bad_field("name", name_rule());
-  HANSA_CHECK(required_text(body, "password"));
+  HANSA_RETURN_IF_ERROR(required_text(body, "password"));
   HANSA_TRY(user.values, read_change(body));
   return user;
 }
 
 Result<Change> parse_change(const Json& body) {
-  HANSA_CHECK(check_fields(body, {"password", "keepApiKeys", "groups", "admin", "disabled", "version"}));
+  HANSA_RETURN_IF_ERROR(check_fields(body, {"password", "keepApiKeys", "groups", "admin", "disabled", "version"}));
   HANSA_TRY(Change change, read_change(body));
   // A list replaces another, so without a version it would undo an edit that the caller has not seen.
   if (change.groups && change.version.empty()) return bad_field("version", "is needed to replace the groups");
@@ -154,16 +154,16 @@ Result<Change> parse_change(const Json& body) {
 }
 
 Result<OwnPasswordChange> parse_own_password_change(const Json& body) {
-  HANSA_CHECK(check_fields(body, {"currentPassword", "password", "keepApiKeys"}));
+  HANSA_RETURN_IF_ERROR(check_fields(body, {"currentPassword", "password", "keepApiKeys"}));
   OwnPasswordChange request;
   HANSA_TRY(request.current_password, required_text(body, "currentPassword"));
-  HANSA_CHECK(required_text(body, "password"));
+  HANSA_RETURN_IF_ERROR(required_text(body, "password"));
   HANSA_TRY(request.change, read_change(body));
   return request;
 }
 
 Result<PasswordHashes> parse_import(const Json& body) {
-  HANSA_CHECK(check_fields(body, {"htpasswd"}));
+  HANSA_RETURN_IF_ERROR(check_fields(body, {"htpasswd"}));
   HANSA_TRY(const std::string text, required_text(body, "htpasswd"));
   PasswordHashes hashes;
   for (const FileLine& line : lines_of_file(text)) {

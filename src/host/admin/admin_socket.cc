@@ -312,7 +312,7 @@ Result<void> send_command(const std::string& root, std::string_view command,
 Result<std::string> request_answer(const std::string& root, std::string_view command) {
   std::string answer;
   std::optional<Error> refused;
-  HANSA_CHECK(send_command(root, command, [&](std::string_view line) {
+  HANSA_RETURN_IF_ERROR(send_command(root, command, [&](std::string_view line) {
     constexpr std::string_view good = "answer ";
     constexpr std::string_view bad = "error ";
     if (line.starts_with(good)) answer = std::string(line.substr(good.size()));

@@ -20,7 +20,7 @@ io::Task<Result<std::string>> read_body(http::Request& request, std::size_t limi
     // Allow one extra byte, to detect the end of the body.
     if (body.size() < size + 1) {
       const std::size_t length = std::min(std::max(2 * size, size + step), expected + 1);
-      HANSA_CO_CHECK(memory.grow_to(length));
+      HANSA_CO_RETURN_IF_ERROR(memory.grow_to(length));
       body.resize(length);
     }
     const Bytes free_space = std::as_writable_bytes(std::span(body)).subspan(size);

@@ -18,7 +18,7 @@ inline constexpr std::size_t default_body_memory = 128 * MiB;
 // per client, so that many stalled requests cannot exhaust it.
 //
 //   BodyMemory::Reservation reservation(memory, client);
-//   HANSA_CHECK(reservation.grow_to(size));  // Before the buffer grows.
+//   HANSA_RETURN_IF_ERROR(reservation.grow_to(size));  // Before the buffer grows.
 //
 // Thread safety: BodyMemory is thread-safe. Each Reservation belongs to one request.
 class BodyMemory : public ResourceBudget {

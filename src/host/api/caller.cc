@@ -14,7 +14,7 @@ io::Task<Result<void>> renew_caller(Call& call) {
   }
   call.access = now.access;
   call.caller = std::move(now);
-  co_return Result<void>{};
+  co_return {};
 }
 
 }  // namespace hansa::api

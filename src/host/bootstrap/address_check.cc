@@ -94,12 +94,12 @@ io::Task<Result<void>> AddressCheck::run_to_end() {
   std::optional<io::MonotonicTime> logged;
   while (true) {
     HANSA_CO_TRY(const bool decided, co_await run());
-    if (decided) co_return Result<void>{};
+    if (decided) co_return {};
     if (!logged || ports_.clock.monotonic() - *logged >= roster_log_interval) {
       ports_.log.warn("waiting for the metadata store to list the members", {{"error", etcd_error_}});
       logged = ports_.clock.monotonic();
     }
-    HANSA_CO_CHECK(co_await io::sleep_for(address_retry_delay));
+    HANSA_CO_RETURN_IF_ERROR(co_await io::sleep_for(address_retry_delay));
   }
 }
 
@@ -131,7 +131,7 @@ io::Task<Result<bool>> AddressCheck::examine_until_decided() {
                            "the cluster refuses this node's addresses: " + objection->reason);
     }
     ports_.log.warn("failed to confirm this node's addresses; retrying", {{"error", objection->reason}});
-    HANSA_CO_CHECK(co_await io::sleep_for(address_retry_delay));
+    HANSA_CO_RETURN_IF_ERROR(co_await io::sleep_for(address_retry_delay));
   }
 }
 

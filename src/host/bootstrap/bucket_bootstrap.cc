@@ -40,10 +40,10 @@ Result<std::unique_ptr<BucketBootstrap>> BucketBootstrap::open(ClusterEnvironmen
                                                                const config::Config& config, std::uint16_t port,
                                                                Hooks hooks) {
   std::unique_ptr<BucketBootstrap> parts(new BucketBootstrap(environment, config, std::move(hooks)));
-  HANSA_CHECK(parts->read_secret_file());
+  HANSA_RETURN_IF_ERROR(parts->read_secret_file());
   parts->address_ = own_address(config, port, network_facts());
   parts->loaded_ = certificate_fingerprints(environment.disk, config, false);
-  HANSA_CHECK(parts->open_peers());
+  HANSA_RETURN_IF_ERROR(parts->open_peers());
   const BucketConnection::Ports ports{.disk = environment.disk,
                                       .clock = environment.clock,
                                       .random = environment.random,
@@ -150,8 +150,8 @@ void BucketBootstrap::add_numbers(metrics::NodeNumbers& numbers) const {
 Result<void> BucketBootstrap::reload_certificates(node::Node& node) {
   std::string now = certificate_fingerprints(env_.disk, config_, false);
   if (now == loaded_) return {};
-  HANSA_CHECK(peers_->reload_tls());
-  if (listener_) HANSA_CHECK(listener_->reload_tls());
+  HANSA_RETURN_IF_ERROR(peers_->reload_tls());
+  if (listener_) HANSA_RETURN_IF_ERROR(listener_->reload_tls());
   if (config_.cluster.etcd) node.set_metadata_endpoints(external_endpoints(*config_.cluster.etcd, ++issue_));
   loaded_ = std::move(now);
   record_cluster_certificates(env_.certificates, config_, false);

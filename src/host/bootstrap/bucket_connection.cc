@@ -60,7 +60,7 @@ io::Task<void> join_existing_cluster(std::map<std::string, object_store::ObjectS
 // `hansa restore --log` keeps this object in the bucket until it has ended the access that it brings back.
 io::Task<Result<void>> check_no_log_restore(object_store::ObjectStore& bucket, std::string cluster) {
   const auto marker = co_await bucket.head(node::cluster_prefix(cluster) + "unfinished-restore");
-  if (!marker && marker.error().code == ErrorCode::not_found) co_return Result<void>{};
+  if (!marker && marker.error().code == ErrorCode::not_found) co_return {};
   if (!marker) co_return marker.error();
   co_return make_error(ErrorCode::precondition,
                        "a restore of the commit log has not finished, so revoked access may be valid; wait for it, or "
@@ -88,14 +88,14 @@ io::Task<Result<void>> BucketConnection::with_provider_retries(ProviderStep step
       co_return make_error(ErrorCode::unavailable, "gave up after " + config::format_duration(wait) + ": " + message);
     }
     if (first) ports_.log.warn("failed to reach the storage provider; retrying", {{"error", done.error().message}});
-    HANSA_CO_CHECK(co_await io::sleep_for(provider_retry_delay));
+    HANSA_CO_RETURN_IF_ERROR(co_await io::sleep_for(provider_retry_delay));
   }
 }
 
 Result<std::unique_ptr<BucketConnection>> BucketConnection::open(Ports ports, const config::Config& config,
                                                                  Purpose purpose, const std::function<bool()>& stop) {
   std::unique_ptr<BucketConnection> connection(new BucketConnection(ports, config));
-  HANSA_CHECK(connection->open_drivers());
+  HANSA_RETURN_IF_ERROR(connection->open_drivers());
   if (purpose == Purpose::serve) connection->contact_ = read_last_contact(ports.disk, server::node_directory(config));
   Result<void> connected;
   io::asio::run_until_stopped(ports.loops.executor(0), await_into(connection->connect_or_resume(purpose), &connected),
@@ -103,7 +103,7 @@ Result<std::unique_ptr<BucketConnection>> BucketConnection::open(Ports ports, co
   if (!connected && connected.error().code == ErrorCode::cancelled) {
     return make_error(ErrorCode::cancelled, "stopped while waiting for the storage provider");
   }
-  HANSA_CHECK(std::move(connected));
+  HANSA_RETURN_IF_ERROR(std::move(connected));
   if (config.cluster.etcd) connection->etcd_ = std::make_unique<meta::etcd::GrpcRuntime>();
   return connection;
 }
@@ -137,7 +137,7 @@ io::Task<Result<void>> BucketConnection::open_table(std::string cluster, meta::d
   ProviderStep step{settings.section + ".endpoint", table_attempt_limit, [&]() -> io::Task<Result<void>> {
                       HANSA_CO_TRY(commit_log_,
                                    co_await meta::dynamodb::open(driver_ports(), settings, cluster, missing));
-                      co_return Result<void>{};
+                      co_return {};
                     }};
   co_return co_await with_provider_retries(std::move(step));
 }
@@ -149,13 +149,13 @@ io::Task<Result<void>> BucketConnection::find_descriptor(Purpose purpose) {
   descriptor_ = {.cluster = ports_.random.hex(cluster_id_bytes), .metadata = metadata_location(config_)};
   ProviderStep read{setting, provider_attempt_limit, [&]() -> io::Task<Result<void>> {
                       HANSA_CO_TRY(found, co_await node::read_descriptor(bucket, descriptor_.metadata));
-                      co_return Result<void>{};
+                      co_return {};
                     }};
-  HANSA_CO_CHECK(co_await with_provider_retries(std::move(read)));
+  HANSA_CO_RETURN_IF_ERROR(co_await with_provider_retries(std::move(read)));
   if (found) {
     descriptor_ = *std::move(found);
     found_cluster_ = true;
-    co_return Result<void>{};
+    co_return {};
   }
   if (purpose != Purpose::use && purpose != Purpose::serve) {
     co_return make_error(ErrorCode::not_found,
@@ -163,11 +163,11 @@ io::Task<Result<void>> BucketConnection::find_descriptor(Purpose purpose) {
   }
   // The descriptor is never changed, so it must not name a table that cannot be used.
   if (descriptor_.metadata.kind == "dynamodb") {
-    HANSA_CO_CHECK(co_await open_table(descriptor_.cluster, meta::dynamodb::MissingTable::create));
+    HANSA_CO_RETURN_IF_ERROR(co_await open_table(descriptor_.cluster, meta::dynamodb::MissingTable::create));
   }
   ProviderStep create{setting, provider_attempt_limit, [&]() -> io::Task<Result<void>> {
                         HANSA_CO_TRY(descriptor_, co_await node::create_descriptor(bucket, descriptor_));
-                        co_return Result<void>{};
+                        co_return {};
                       }};
   co_return co_await with_provider_retries(std::move(create));
 }
@@ -190,21 +190,21 @@ io::Task<Result<void>> BucketConnection::connect(Purpose purpose) {
     break;
   }
   co_await search.close();
-  HANSA_CO_CHECK(std::move(checked));
+  HANSA_CO_RETURN_IF_ERROR(std::move(checked));
   if (joined) {
     descriptor_ = *std::move(joined);
     found_cluster_ = true;
   } else {
-    HANSA_CO_CHECK(co_await find_descriptor(purpose));
+    HANSA_CO_RETURN_IF_ERROR(co_await find_descriptor(purpose));
     ProviderStep mark{endpoint_setting(*config_.storage.bucket), provider_attempt_limit,
                       [this] { return node::register_stores(descriptor_, store_pointers()); }};
-    HANSA_CO_CHECK(co_await with_provider_retries(std::move(mark)));
+    HANSA_CO_RETURN_IF_ERROR(co_await with_provider_retries(std::move(mark)));
   }
   if (purpose == Purpose::serve && found_cluster_) {
     ProviderStep check{
         endpoint_setting(*config_.storage.bucket), provider_attempt_limit,
         [this] { return check_no_log_restore(*stores_.at(std::string(node::default_store)), descriptor_.cluster); }};
-    HANSA_CO_CHECK(co_await with_provider_retries(std::move(check)));
+    HANSA_CO_RETURN_IF_ERROR(co_await with_provider_retries(std::move(check)));
   }
   using meta::dynamodb::MissingTable;
   co_return co_await open_log(purpose == Purpose::restore ? MissingTable::create : MissingTable::fail);
@@ -261,7 +261,7 @@ io::Task<Result<void>> BucketConnection::open_log(meta::dynamodb::MissingTable m
     commit_log_ = std::make_unique<meta::log::BucketLog>(*stores_.at(std::string(node::default_store)),
                                                          node::cluster_prefix(descriptor_.cluster));
   }
-  co_return Result<void>{};
+  co_return {};
 }
 
 void BucketConnection::configure(node::Ports& ports, node::Options& options) {

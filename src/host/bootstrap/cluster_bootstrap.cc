@@ -82,13 +82,13 @@ Result<std::unique_ptr<ClusterBootstrap>> ClusterBootstrap::open(ClusterEnvironm
                                                                  const std::function<bool()>& stop) {
   std::unique_ptr<ClusterBootstrap> parts(new ClusterBootstrap(environment, config));
   const std::string& root = config.storage.root;
-  HANSA_CHECK(environment.disk.make_directories(root));
+  HANSA_RETURN_IF_ERROR(environment.disk.make_directories(root));
   // Lock before opening any database. A database allows one process, so a server that already runs here would lose
   // writes.
   HANSA_TRY(auto lock, environment.disk.lock(root));
   HANSA_TRY(parts->identity_, node::prepare_identity(environment.disk, environment.random, root));
   HANSA_TRY(parts->directory_, pki::read_cluster_directory(environment.disk, root));
-  HANSA_CHECK(parts->enter_cluster(join, stop));
+  HANSA_RETURN_IF_ERROR(parts->enter_cluster(join, stop));
   lock.reset();  // The node takes the lock again and keeps it.
   if (parts->directory_) {
     parts->secret_ = parts->directory_->secret;
@@ -101,10 +101,10 @@ Result<std::unique_ptr<ClusterBootstrap>> ClusterBootstrap::open(ClusterEnvironm
   }
   parts->prepare_metadata();
   parts->loaded_ = parts->fingerprints();
-  HANSA_CHECK(parts->open_peers());
+  HANSA_RETURN_IF_ERROR(parts->open_peers());
   // A refused start must not have changed the certificate or the addresses of a running etcd.
-  HANSA_CHECK(parts->check_addresses(stop));
-  if (parts->etcd_) HANSA_CHECK(parts->start_etcd(stop));
+  HANSA_RETURN_IF_ERROR(parts->check_addresses(stop));
+  if (parts->etcd_) HANSA_RETURN_IF_ERROR(parts->start_etcd(stop));
   HANSA_TRY(parts->url_prober_, HttpUrlProber::make(environment.loops));
   record_cluster_certificates(environment.certificates, config, parts->directory_ && parts->directory_->managed);
   return parts;
@@ -128,13 +128,13 @@ Result<void> ClusterBootstrap::enter_cluster(const std::string& join, const std:
   if (directory_) return join.empty() ? Result<void>() : check_joined(env_, config_, join);
   const std::string& root = config_.storage.root;
   if (!join.empty()) {
-    HANSA_CHECK(server::check_no_local_images(env_.disk, env_.clock, env_.log, root));
-    HANSA_CHECK(join_cluster(env_, config_, identity_.node, join, stop));
+    HANSA_RETURN_IF_ERROR(server::check_no_local_images(env_.disk, env_.clock, env_.log, root));
+    HANSA_RETURN_IF_ERROR(join_cluster(env_, config_, identity_.node, join, stop));
   } else if (config_.cluster.discovery) {
-    HANSA_CHECK(discover_cluster(env_, config_, identity_, stop));
+    HANSA_RETURN_IF_ERROR(discover_cluster(env_, config_, identity_, stop));
   } else if (!env_.disk.info(root + "/view.db")) {
     // A machine with view.db was a member before. It may still have the database from its time as a single node.
-    HANSA_CHECK(server::check_no_local_images(env_.disk, env_.clock, env_.log, root));
+    HANSA_RETURN_IF_ERROR(server::check_no_local_images(env_.disk, env_.clock, env_.log, root));
   }
   HANSA_TRY(directory_, pki::read_cluster_directory(env_.disk, root));
   return {};
@@ -192,8 +192,8 @@ Result<void> ClusterBootstrap::start_etcd(const std::function<bool()>& stop) {
   if (!renewed && renewed.error().code != ErrorCode::out_of_space) return renewed.error();
   if (renewed.value_or(false)) {
     loaded_ = fingerprints();
-    HANSA_CHECK(peers_->reload_tls());
-    HANSA_CHECK(listener_->reload_tls());
+    HANSA_RETURN_IF_ERROR(peers_->reload_tls());
+    HANSA_RETURN_IF_ERROR(listener_->reload_tls());
   }
   HANSA_TRY(const bool ask, etcd_->needs_stale_data_check());
   if (ask) {
@@ -206,7 +206,7 @@ Result<void> ClusterBootstrap::start_etcd(const std::function<bool()>& stop) {
                                     .marks = identity_.marks};
     io::asio::run_until_stopped(env_.loops.executor(0), run_stale_data_check(etcd_.get(), std::move(own), &asked),
                                 stop);
-    HANSA_CHECK(std::move(asked));
+    HANSA_RETURN_IF_ERROR(std::move(asked));
   }
   return etcd_->open();
 }
@@ -376,7 +376,7 @@ io::Task<Result<std::string>> ClusterBootstrap::handle_join(std::string text, st
                          "this cluster uses an external etcd and does not accept join URLs");
   }
   if (cluster::is_members_query(text)) {
-    HANSA_CO_CHECK(list_members(config_, text, "{}"));  // A stranger must not cause the work of a status.
+    HANSA_CO_RETURN_IF_ERROR(list_members(config_, text, "{}"));  // A stranger must not cause the work of a status.
     node::Node* const node = node_;
     if (node == nullptr) co_return make_error(ErrorCode::unavailable, "this member is starting");
     HANSA_CO_TRY(const std::string status, co_await node->cluster_status());
@@ -428,13 +428,13 @@ void ClusterBootstrap::add_numbers(metrics::NodeNumbers& numbers) const {
 Result<void> ClusterBootstrap::refresh() {
   if (const auto taken = managed_etcd::newest_snapshot(env_.disk, snapshot_directory(config_))) last_snapshot_ = *taken;
   if (directory_ && directory_->managed) {
-    HANSA_CHECK(save_endpoints());
-    HANSA_CHECK(renew_certificate_if_needed());
+    HANSA_RETURN_IF_ERROR(save_endpoints());
+    HANSA_RETURN_IF_ERROR(renew_certificate_if_needed());
   }
   std::string now = fingerprints();
   if (now == loaded_) return {};
-  HANSA_CHECK(peers_->reload_tls());
-  HANSA_CHECK(listener_->reload_tls());
+  HANSA_RETURN_IF_ERROR(peers_->reload_tls());
+  HANSA_RETURN_IF_ERROR(listener_->reload_tls());
   ++issue_;
   if (etcd_) {
     etcd_->renew_channels();
@@ -452,7 +452,7 @@ Result<void> ClusterBootstrap::save_endpoints() {
   if (known == directory_->endpoints || known.empty()) return {};
   pki::ClusterDirectory directory = *directory_;
   directory.endpoints = known;
-  HANSA_CHECK(pki::write_cluster_directory(env_.disk, config_.storage.root, directory));
+  HANSA_RETURN_IF_ERROR(pki::write_cluster_directory(env_.disk, config_.storage.root, directory));
   const MutexLock guard(directory_mutex_);
   directory_->endpoints = known;
   return {};
@@ -473,7 +473,7 @@ Result<bool> ClusterBootstrap::renew_certificate_if_needed() {
   HANSA_TRY(const auto public_key, pki::public_key_of(key));
   HANSA_TRY(const auto fresh,
             pki::issue_certificate(authority, {.node = identity_.node, .hosts = hosts}, public_key, env_.clock.wall()));
-  HANSA_CHECK(pki::replace_file(env_.disk, paths.certificate, fresh, io::OpenMode::create));
+  HANSA_RETURN_IF_ERROR(pki::replace_file(env_.disk, paths.certificate, fresh, io::OpenMode::create));
   env_.log.info("renewed this member's certificate", {});
   return true;
 }

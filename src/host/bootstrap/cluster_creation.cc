@@ -21,27 +21,27 @@ constexpr io::Duration etcd_start_timeout = std::chrono::seconds(15);
 
 Result<void> write_certificates(const CreationPorts& ports, const config::Config& config, const std::string& node) {
   const auto paths = pki::cluster_paths(config.storage.root);
-  HANSA_CHECK(ports.disk.make_directories(paths.directory));
+  HANSA_RETURN_IF_ERROR(ports.disk.make_directories(paths.directory));
   const io::WallTime now = ports.clock.wall();
   HANSA_TRY(const auto authority, pki::create_ca(now));
   HANSA_TRY(const std::string key, pki::make_key());
   HANSA_TRY(const std::string public_key, pki::public_key_of(key));
   HANSA_TRY(const auto chain,
             pki::issue_certificate(authority, {.node = node, .hosts = hosts_of(config)}, public_key, now));
-  HANSA_CHECK(pki::replace_file(ports.disk, paths.ca, authority.certificate, io::OpenMode::create));
-  HANSA_CHECK(pki::replace_file(ports.disk, paths.ca_key, authority.key, io::OpenMode::create_private));
-  HANSA_CHECK(pki::replace_file(ports.disk, paths.certificate, chain, io::OpenMode::create));
+  HANSA_RETURN_IF_ERROR(pki::replace_file(ports.disk, paths.ca, authority.certificate, io::OpenMode::create));
+  HANSA_RETURN_IF_ERROR(pki::replace_file(ports.disk, paths.ca_key, authority.key, io::OpenMode::create_private));
+  HANSA_RETURN_IF_ERROR(pki::replace_file(ports.disk, paths.certificate, chain, io::OpenMode::create));
   return pki::replace_file(ports.disk, paths.key, key, io::OpenMode::create_private);
 }
 
 // Data from an interrupted init is moved aside, because nothing refers to it.
 Result<void> start_first_etcd(const CreationPorts& ports, managed_etcd::EtcdProcess& process,
                               const node::Identity& identity, const std::string& cluster) {
-  HANSA_CHECK(process.stop(std::chrono::seconds(5)));
-  HANSA_CHECK(ports.disk.make_directories(process.settings().data_dir));
-  HANSA_CHECK(process.archive_data());
-  HANSA_CHECK(managed_etcd::write_marker(ports.disk, process.settings().data_dir,
-                                         {.member = "", .disk = identity.disk, .cluster = cluster}));
+  HANSA_RETURN_IF_ERROR(process.stop(std::chrono::seconds(5)));
+  HANSA_RETURN_IF_ERROR(ports.disk.make_directories(process.settings().data_dir));
+  HANSA_RETURN_IF_ERROR(process.archive_data());
+  HANSA_RETURN_IF_ERROR(managed_etcd::write_marker(ports.disk, process.settings().data_dir,
+                                                   {.member = "", .disk = identity.disk, .cluster = cluster}));
   return process.start(managed_etcd::EtcdStart::bootstrap,
                        process.settings().name + "=" + managed_etcd::peer_url(process.settings()));
 }
@@ -101,7 +101,7 @@ Result<void> rename_database(io::Disk& disk, const std::string& root) {
   for (const char* end : {"-wal", "-shm", ""}) {
     const std::string path = root + "/hansa.db" + end;
     if (!disk.info(path)) continue;
-    HANSA_CHECK(disk.rename(path, path + ".before-cluster"));
+    HANSA_RETURN_IF_ERROR(disk.rename(path, path + ".before-cluster"));
   }
   return disk.sync_directory(root);
 }
@@ -116,16 +116,16 @@ Result<CreatedCluster> create_cluster(const CreationPorts& ports, const config::
   directory.managed = true;
   directory.endpoints = {managed_etcd::client_url(etcd)};
   directory.peers = {config.cluster.peer};
-  HANSA_CHECK(write_certificates(ports, config, identity.node));
+  HANSA_RETURN_IF_ERROR(write_certificates(ports, config, identity.node));
   managed_etcd::EtcdProcess process(ports.disk, ports.clock, etcd);
-  HANSA_CHECK(start_first_etcd(ports, process, identity, directory.cluster));
+  HANSA_RETURN_IF_ERROR(start_first_etcd(ports, process, identity, directory.cluster));
   auto records = migrate_records(ports, config, etcd);
   if (!records) {
     static_cast<void>(process.stop(std::chrono::seconds(5)).has_value());
     return std::move(records).error().with_context("failed to create the cluster");
   }
-  HANSA_CHECK(pki::write_cluster_directory(ports.disk, root, directory));
-  HANSA_CHECK(rename_database(ports.disk, root));
+  HANSA_RETURN_IF_ERROR(pki::write_cluster_directory(ports.disk, root, directory));
+  HANSA_RETURN_IF_ERROR(rename_database(ports.disk, root));
   return CreatedCluster{.directory = std::move(directory), .records = *records};
 }
 

@@ -43,7 +43,7 @@ Result<http::TlsFiles> write_temporary_certificate(const ClusterEnvironment& env
   HANSA_TRY(const std::string public_key, pki::public_key_of(key));
   HANSA_TRY(const auto chain, pki::issue_certificate(authority, {.node = node, .hosts = {}}, public_key, now));
   const std::string file = root + "/_discovery.pem";  // No repository has such a name.
-  HANSA_CHECK(pki::replace_file(environment.disk, file, chain + key, io::OpenMode::create_private));
+  HANSA_RETURN_IF_ERROR(pki::replace_file(environment.disk, file, chain + key, io::OpenMode::create_private));
   return http::TlsFiles{.certificate = file, .key = file, .client_ca = {}};
 }
 
@@ -140,7 +140,7 @@ Result<cluster::DiscoveryStep> await_discovery_step(const ClusterEnvironment& en
   const bool was_member = environment.disk.info(config.storage.root + "/view.db").has_value();
   WaitingNode waiting(environment, config,
                       own_reply(config, was_member ? DiscoveryState::former_member : DiscoveryState::fresh));
-  HANSA_CHECK(waiting.open(node));
+  HANSA_RETURN_IF_ERROR(waiting.open(node));
   Result<cluster::DiscoveryStep> step = make_error(ErrorCode::cancelled, "stopped while waiting for the other nodes");
   io::asio::run_until_stopped(environment.loops.executor(0), waiting.wait_for_step(&step), stop);
   return step;
@@ -181,7 +181,7 @@ class UpdateCheck {
     co_await scope.join();
     bool answered = false;
     for (const Members& members : answers) {
-      if (members) HANSA_CO_CHECK(cluster::check_update(discovery_.nodes, *members));
+      if (members) HANSA_CO_RETURN_IF_ERROR(cluster::check_update(discovery_.nodes, *members));
       answered = answered || members.has_value();
     }
     if (answered) co_return std::string("the cluster can take this update");
@@ -219,7 +219,7 @@ Result<void> discover_cluster(const ClusterEnvironment& environment, const confi
   // Only the node that creates the cluster can bring its images along.
   const auto may_join =
       server::check_no_local_images(environment.disk, environment.clock, environment.log, config.storage.root);
-  if (config.cluster.peer != discovery.nodes.front()) HANSA_CHECK(may_join);
+  if (config.cluster.peer != discovery.nodes.front()) HANSA_RETURN_IF_ERROR(may_join);
   while (true) {
     HANSA_TRY(const auto step, await_discovery_step(environment, config, identity.node, stop));
     if (step.kind == cluster::DiscoveryStep::Kind::create) {
@@ -228,7 +228,7 @@ Result<void> discover_cluster(const ClusterEnvironment& environment, const confi
       environment.log.info("created the cluster", {{"cluster", created.directory.cluster}, {"count", created.records}});
       return {};
     }
-    HANSA_CHECK(may_join);
+    HANSA_RETURN_IF_ERROR(may_join);
     for (const auto& member : step.members) {
       const auto url = join_url_of(member, discovery.secret.current, environment.clock.wall());
       HANSA_TRY(const bool joined, try_to_join(environment, config, identity.node, url, stop));

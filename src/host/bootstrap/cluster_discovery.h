@@ -24,8 +24,8 @@ Result<std::string> reply_as_member(io::Disk& disk, const config::Config& config
 // does not have the query's secret.
 Result<std::string> list_members(const config::Config& config, std::string_view query, const std::string& status);
 
-// Asks the listed nodes whether an orchestrator may apply `config` to the cluster (cluster::check_update), and repeats that
-// for half a minute while they object. Returns a note for the operator, also if no member answers. Blocks.
+// Asks the listed nodes whether an orchestrator may apply `config` to the cluster (cluster::check_update), and repeats
+// that for half a minute while they object. Returns a note for the operator, also if no member answers. Blocks.
 // REQUIRES: cluster.discovery is set.
 Result<std::string> check_cluster_update(const config::Config& config);
 

@@ -41,7 +41,7 @@ Result<bool> try_to_join(const ClusterEnvironment& environment, const config::Co
                               stop);
   if (answer) {
     HANSA_TRY(const auto joined, cluster::decode_join_response(*answer));
-    HANSA_CHECK(cluster::save_join_response(environment.disk, config.storage.root, joined, key));
+    HANSA_RETURN_IF_ERROR(cluster::save_join_response(environment.disk, config.storage.root, joined, key));
     environment.log.info("joined the cluster", {{"cluster", joined.directory.cluster}, {"node", node}});
     return true;
   }

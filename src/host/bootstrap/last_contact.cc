@@ -42,7 +42,7 @@ io::Task<void> contact_loop(node::Node& node, Logger& log,
     auto update = [&]() -> Result<void> {
       const auto health = node.status().metadata;
       if (!health || !health->passed_once || health->last_barrier == recorded) return {};
-      HANSA_CHECK(record(*health));
+      HANSA_RETURN_IF_ERROR(record(*health));
       recorded = health->last_barrier;
       return {};
     };

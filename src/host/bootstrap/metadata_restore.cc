@@ -48,7 +48,7 @@ Result<std::optional<ViewSummary>> summarize_view(io::Disk& disk, io::Clock& clo
 }
 
 Result<void> note_restored_logins(io::Disk& disk, const std::string& root, bool suspend) {
-  HANSA_CHECK(disk.make_directories(pki::cluster_paths(root).directory));
+  HANSA_RETURN_IF_ERROR(disk.make_directories(pki::cluster_paths(root).directory));
   return pki::replace_file(disk, restored_logins_file(root), suspend ? suspend_credentials : keep_credentials,
                            io::OpenMode::create);
 }
@@ -60,7 +60,7 @@ Result<void> end_logins_of_restore(io::Disk& disk, const std::string& root,
   if (!choice) return choice.error();
   auto ended = end(*choice != keep_credentials);
   if (!ended) return std::move(ended).error().with_context("failed to end the sessions of the restored snapshot");
-  HANSA_CHECK(disk.remove(restored_logins_file(root)));
+  HANSA_RETURN_IF_ERROR(disk.remove(restored_logins_file(root)));
   return disk.sync_directory(pki::cluster_paths(root).directory);
 }
 

@@ -42,11 +42,11 @@ Result<InitResult> init_cluster(const config::Config& config) {
                       "http.address does not tell other members how to reach this machine; set cluster.node.url");
   }
   const std::string& root = config.storage.root;
-  HANSA_CHECK(server::check_not_root(root));
-  HANSA_CHECK(server::check_reserved_names(root));
+  HANSA_RETURN_IF_ERROR(server::check_not_root(root));
+  HANSA_RETURN_IF_ERROR(server::check_reserved_names(root));
   Tools tools;
   HANSA_TRY(tools.log, quiet_log(*tools.clock));
-  HANSA_CHECK(tools.disk->make_directories(root));
+  HANSA_RETURN_IF_ERROR(tools.disk->make_directories(root));
   auto lock = tools.disk->lock(root);
   if (!lock && lock.error().code == ErrorCode::conflict) {
     return std::move(lock).error().with_context("stop the server that uses this directory first");
@@ -87,9 +87,9 @@ void take_identity(Place& out, const config::Config& config, node::Identity iden
 }
 
 Result<Place> place_of(Tools& tools, const config::Config& config) {
-  HANSA_CHECK(server::check_not_root(config.storage.root));
+  HANSA_RETURN_IF_ERROR(server::check_not_root(config.storage.root));
   HANSA_TRY(tools.log, quiet_log(*tools.clock));
-  HANSA_CHECK(tools.disk->make_directories(config.storage.root));
+  HANSA_RETURN_IF_ERROR(tools.disk->make_directories(config.storage.root));
   Place out;
   auto lock = tools.disk->lock(config.storage.root);
   if (!lock) return std::move(lock).error().with_context("stop the server that uses this directory first");
@@ -150,7 +150,7 @@ Result<std::vector<std::string>> restore_cluster(const config::Config& config, c
                                                  Consent consent) {
   Tools tools;
   HANSA_TRY(auto place, place_of(tools, config));
-  HANSA_CHECK(server::check_no_local_images(*tools.disk, *tools.clock, *tools.log, config.storage.root));
+  HANSA_RETURN_IF_ERROR(server::check_no_local_images(*tools.disk, *tools.clock, *tools.log, config.storage.root));
   HANSA_TRY(const auto snapshot,
             managed_etcd::check_restore(*tools.disk, *tools.clock, config.storage.root, place.etcd, file));
   if (!consent.discard_newer || !consent.suspend_credentials) {
@@ -160,7 +160,8 @@ Result<std::vector<std::string>> restore_cluster(const config::Config& config, c
   const node::Identity fresh = new_member(*tools.random);
   take_identity(place, config, fresh);
   const auto begin = [&]() -> Result<void> {
-    HANSA_CHECK(bootstrap::note_restored_logins(*tools.disk, config.storage.root, *consent.suspend_credentials));
+    HANSA_RETURN_IF_ERROR(
+        bootstrap::note_restored_logins(*tools.disk, config.storage.root, *consent.suspend_credentials));
     return node::write_identity(*tools.disk, config.storage.root, fresh);
   };
   // The restore tool is next to the etcd binary. It is etcdutl since etcd 3.5 and etcdctl before.
@@ -172,7 +173,7 @@ Result<std::vector<std::string>> restore_cluster(const config::Config& config, c
                             directory + (newer ? "etcdutl" : "etcdctl"), file, begin);
   if (!restored) {
     // Restore the previous identity, so that the operator can retry or return to the old cluster.
-    HANSA_CHECK(node::write_identity(*tools.disk, config.storage.root, before));
+    HANSA_RETURN_IF_ERROR(node::write_identity(*tools.disk, config.storage.root, before));
     return std::move(restored).error();
   }
   auto made = *std::move(restored);
@@ -201,7 +202,7 @@ Result<std::vector<std::string>> recover_cluster(const config::Config& config, C
   // A failure leaves the note of an earlier restore or recovery in place, and shows that there is one.
   const auto leave_note = [](bool) -> Result<void> { return make_error(ErrorCode::exists, "the note is pending"); };
   const bool was_noted = !bootstrap::end_logins_of_restore(*tools.disk, config.storage.root, leave_note);
-  HANSA_CHECK(bootstrap::note_restored_logins(*tools.disk, config.storage.root, suspend));
+  HANSA_RETURN_IF_ERROR(bootstrap::note_restored_logins(*tools.disk, config.storage.root, suspend));
   io::asio::EventLoops loops(1);
   Result<managed_etcd::NewCluster> made = make_error(ErrorCode::internal, "the recovery did not run");
   {
@@ -219,7 +220,7 @@ Result<std::vector<std::string>> recover_cluster(const config::Config& config, C
   if (!made) {
     if (was_noted || cluster_id() != old_cluster) return std::move(made).error();
     // This member may return to the old cluster, whose access must stay as it is.
-    HANSA_CHECK(
+    HANSA_RETURN_IF_ERROR(
         bootstrap::end_logins_of_restore(*tools.disk, config.storage.root, [](bool) { return Result<void>{}; }));
     return std::move(made).error();
   }

@@ -47,7 +47,7 @@ std::string view_copies_directory(const config::Config& config) {
 Result<std::vector<std::string>> copy_stopped_views(io::Disk& disk, const config::Config& config) {
   std::error_code error;
   std::filesystem::remove_all(view_copies_directory(config), error);
-  HANSA_CHECK(disk.make_directories(view_copies_directory(config)));
+  HANSA_RETURN_IF_ERROR(disk.make_directories(view_copies_directory(config)));
   std::vector<std::string> copies;
   for (const std::string& directory : server::bucket_directories(config.storage.root)) {
     const std::string view = directory + "/view.db";
@@ -89,8 +89,8 @@ OfflineNode::~OfflineNode() {
 }
 
 Result<void> OfflineNode::prepare(bootstrap::BucketConnection::Purpose purpose) {
-  HANSA_CHECK(server::check_not_root(config_.storage.root));
-  HANSA_CHECK(server::check_data_directory(config_));
+  HANSA_RETURN_IF_ERROR(server::check_not_root(config_.storage.root));
+  HANSA_RETURN_IF_ERROR(server::check_data_directory(config_));
   HANSA_TRY(options_, server::node_options(config_, nullptr));
   options_.restoring = restoring_;
   options_.gc = false;
@@ -108,7 +108,7 @@ Result<void> OfflineNode::prepare(bootstrap::BucketConnection::Purpose purpose) 
 }
 
 Result<void> OfflineNode::start_for(bootstrap::BucketConnection::Purpose purpose) {
-  HANSA_CHECK(prepare(purpose));
+  HANSA_RETURN_IF_ERROR(prepare(purpose));
   HANSA_TRY(node_, server::wait_for_result(executor(), node::Node::start(ports_, options_)));
   return {};
 }
@@ -131,8 +131,8 @@ Result<std::vector<std::string>> OfflineNode::restore_log(const std::string& che
     return make_error(ErrorCode::unsupported,
                       "this cluster keeps its metadata in an external etcd; restore that with etcd's own tools");
   }
-  HANSA_CHECK(prepare(bootstrap::BucketConnection::Purpose::restore));
-  HANSA_CHECK(disk_->make_directories(options_.root));
+  HANSA_RETURN_IF_ERROR(prepare(bootstrap::BucketConnection::Purpose::restore));
+  HANSA_RETURN_IF_ERROR(disk_->make_directories(options_.root));
   HANSA_TRY(const auto lock, disk_->lock(options_.root));
   meta::log::StoreOptions options;
   options.cluster_id = options_.cluster->cluster;
@@ -147,7 +147,7 @@ Result<std::vector<std::string>> OfflineNode::restore_log(const std::string& che
                                     .executor = executor()};
   HANSA_TRY(const auto names,
             server::wait_for_result(executor(), meta::log::list_checkpoints(ports.bucket, options.prefix)));
-  HANSA_CHECK(check_checkpoint_name(checkpoint, names));
+  HANSA_RETURN_IF_ERROR(check_checkpoint_name(checkpoint, names));
   HANSA_TRY(auto views, copy_stopped_views(*disk_, config_));
   meta::log::RestoreRequest request{.checkpoint = checkpoint == "latest" ? "" : checkpoint,
                                     .discard_newer = discard_newer,

@@ -46,7 +46,7 @@ Result<object_store::Settings> parse_store_url(std::string_view url) {
   std::string_view rest = url.substr(end + scheme_end.size());
   Json driver = Json::object();
   if (const std::size_t mark = rest.find('?'); mark != std::string_view::npos) {
-    HANSA_CHECK(add_query(rest.substr(mark + 1), driver));
+    HANSA_RETURN_IF_ERROR(add_query(rest.substr(mark + 1), driver));
     rest = rest.substr(0, mark);
   }
   const std::size_t slash = std::min(rest.find('/'), rest.size());

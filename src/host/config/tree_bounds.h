@@ -29,9 +29,9 @@ class TreeBounds {
 
   // Counts a key of a map at `depth`, and returns the depth of its value.
   Result<std::size_t> add_key(std::size_t depth, std::string_view key) {
-    HANSA_CHECK(add_text(key));
+    HANSA_RETURN_IF_ERROR(add_text(key));
     for (std::size_t at = key.find("::"); at != std::string_view::npos; at = key.find("::", at + 2)) {
-      HANSA_CHECK(add_value(++depth));
+      HANSA_RETURN_IF_ERROR(add_value(++depth));
     }
     return depth + 1;
   }

@@ -43,7 +43,7 @@ Result<void> add_field(Value& map, std::string_view key, Value value) {
   const bool divided = at != std::string_view::npos && at > 0 && at + delimiter.size() < key.size();
   if (divided) {
     Value inner{.kind = Value::Kind::map, .text = {}, .items = {}, .fields = {}, .split = true};
-    HANSA_CHECK(add_field(inner, key.substr(at + delimiter.size()), std::move(value)));
+    HANSA_RETURN_IF_ERROR(add_field(inner, key.substr(at + delimiter.size()), std::move(value)));
     value = std::move(inner);
     key = key.substr(0, at);
   }
@@ -55,7 +55,7 @@ Result<void> add_field(Value& map, std::string_view key, Value value) {
   const bool both_maps = old->kind == Value::Kind::map && value.kind == Value::Kind::map;
   if (!both_maps || (!old->split && !value.split)) return duplicate_key(key);
   old->split = old->split && value.split;
-  for (auto& [name, field] : value.fields) HANSA_CHECK(add_field(*old, name, std::move(field)));
+  for (auto& [name, field] : value.fields) HANSA_RETURN_IF_ERROR(add_field(*old, name, std::move(field)));
   return {};
 }
 

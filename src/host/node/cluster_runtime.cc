@@ -373,14 +373,14 @@ io::Task<Result<std::string>> ClusterRuntime::drain(std::string id) {
     if (!answer.may) co_return make_error(ErrorCode::referenced, std::move(answer.reason));
   }
   catalog::Planner plan = [id](const catalog::Planning& planning) { return plan_drain(planning, id); };
-  HANSA_CO_CHECK(co_await parts_.catalog.submit(std::move(plan)));
+  HANSA_CO_RETURN_IF_ERROR(co_await parts_.catalog.submit(std::move(plan)));
   co_return "draining member " + id +
       ": it reports not ready, and leaves the cluster once the other members have its blobs and uploads";
 }
 
 io::Task<Result<std::string>> ClusterRuntime::undrain(std::string id) {
   catalog::Planner plan = [id](const catalog::Planning& planning) { return plan_undrain(planning, id); };
-  HANSA_CO_CHECK(co_await parts_.catalog.submit(std::move(plan)));
+  HANSA_CO_RETURN_IF_ERROR(co_await parts_.catalog.submit(std::move(plan)));
   co_return "cancelled the drain of member " + id +
       ": it accepts new content again; if it has already left, start it to rejoin";
 }
@@ -392,20 +392,20 @@ io::Task<Result<std::string>> ClusterRuntime::forget(std::string id) {
   };
   for (io::Duration waited{}; waited < max_lease_wait; waited += lease_poll_interval) {
     if (std::ranges::none_of(members_->members(), is_expiring)) break;
-    HANSA_CO_CHECK(co_await io::sleep_for(lease_poll_interval));
+    HANSA_CO_RETURN_IF_ERROR(co_await io::sleep_for(lease_poll_interval));
   }
   catalog::Planner plan = [id](const catalog::Planning& planning) { return plan_forget(planning, id); };
-  HANSA_CO_CHECK(co_await parts_.catalog.submit(std::move(plan)));
+  HANSA_CO_RETURN_IF_ERROR(co_await parts_.catalog.submit(std::move(plan)));
   co_return "removed member " + id + " from the cluster; if it starts again, it rejoins as a new member";
 }
 
 io::Task<Result<std::string>> ClusterRuntime::operate(Operation operation) {
   if (operation.kind == Operation::Kind::clear_alarm) {
-    HANSA_CO_CHECK(co_await parts_.store.clear_alarm());
+    HANSA_CO_RETURN_IF_ERROR(co_await parts_.store.clear_alarm());
     co_return std::string("cleared the alarm");
   }
   if (operation.kind == Operation::Kind::replicas) co_return co_await replica_setting_.set(operation.replicas);
-  HANSA_CO_CHECK(co_await parts_.catalog.barrier());
+  HANSA_CO_RETURN_IF_ERROR(co_await parts_.catalog.barrier());
   HANSA_CO_TRY(const auto names, member_names());
   HANSA_CO_TRY(std::string id, names.resolve(operation.member));
   if (operation.kind == Operation::Kind::may_stop) co_return co_await may_stop(std::move(id));

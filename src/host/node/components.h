@@ -25,7 +25,7 @@ class Part {
   virtual ~Part() = default;
   virtual void serve(cluster::PeerDispatch& /*dispatch*/) {}  // Adds its peer verbs. Not called without peers.
   // An error ends the node's start. On a bucket, the node has registered, and garbage collection has not begun.
-  virtual io::Task<Result<void>> start() { co_return Result<void>{}; }
+  virtual io::Task<Result<void>> start() { co_return {}; }
   virtual io::Task<void> stop() { co_return; }   // Ends its tasks.
   virtual void release() {}                      // Releases leases. Runs on a pool thread while the stores are open.
   virtual io::Task<void> close() { co_return; }  // The stores are closed, and the last commit is in the view.

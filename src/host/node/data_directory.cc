@@ -21,7 +21,7 @@ DataDirectory::DataDirectory(io::Disk& disk, Logger& log, Settings settings)
       with_reserve_(with_reserve(disk, reserve_, metadata_files(settings_.root))) {}
 
 Result<void> DataDirectory::lock() {
-  HANSA_CHECK(disk_.make_directories(settings_.root));
+  HANSA_RETURN_IF_ERROR(disk_.make_directories(settings_.root));
   HANSA_TRY(lock_, disk_.lock(settings_.root));
   return {};
 }

@@ -23,7 +23,7 @@ std::function<std::uint64_t()> defragmentation_space(const Options& options, met
 }  // namespace
 
 Result<void> DiskNode::open_root() {
-  HANSA_CHECK(directory_.lock());
+  HANSA_RETURN_IF_ERROR(directory_.lock());
   HANSA_TRY(auto known, read_identity(ports_.disk, options_.root));
   has_identity_ = known.has_value();
   identity_ = known ? std::move(*known) : make_identity(ports_.random);
@@ -60,11 +60,11 @@ Result<void> DiskNode::open_etcd_store() {
 }
 
 io::Task<Result<void>> DiskNode::await_metadata() {
-  if (!etcd_store_) co_return Result<void>{};
-  HANSA_CO_CHECK(co_await open_catalog(*etcd_store_));
-  HANSA_CO_CHECK(co_await await_writable_store());
-  if (options_.cluster->admit) HANSA_CO_CHECK(co_await options_.cluster->admit());
-  co_return Result<void>{};
+  if (!etcd_store_) co_return {};
+  HANSA_CO_RETURN_IF_ERROR(co_await open_catalog(*etcd_store_));
+  HANSA_CO_RETURN_IF_ERROR(co_await await_writable_store());
+  if (options_.cluster->admit) HANSA_CO_RETURN_IF_ERROR(co_await options_.cluster->admit());
+  co_return {};
 }
 
 catalog::NodeRecord DiskNode::self() const {
@@ -88,7 +88,7 @@ Result<void> DiskNode::check_identity() {
   if (!layout && !identity_.boot.empty()) {
     return etcd_store_ ? lost_metadata(options_.cluster->prefix) : lost_database(options_.root);
   }
-  if (!layout) HANSA_CHECK(directory_.check_new());
+  if (!layout) HANSA_RETURN_IF_ERROR(directory_.check_new());
   if (layout && !has_identity_ && !etcd_store_) {
     if (layout->record.members.size() != 1) {
       return make_error(
@@ -119,7 +119,7 @@ Result<void> DiskNode::check_identity() {
 
 io::Task<Result<void>> DiskNode::store_identity(std::int64_t measured_ms) {
   auto check_directory = [this] { return directory_.check(); };
-  HANSA_CO_CHECK(co_await io::blocking(io::Pool::sync, std::move(check_directory)));
+  HANSA_CO_RETURN_IF_ERROR(co_await io::blocking(io::Pool::sync, std::move(check_directory)));
   // With the registry's format in disk.json, an older version stops before it opens a database or starts etcd.
   if (auto view = catalog_->snapshot()) {
     identity_.format = std::max(identity_.format, catalog::format_of(*view).value_or(catalog::first_format));
@@ -133,7 +133,7 @@ io::Task<Result<void>> DiskNode::store_identity(std::int64_t measured_ms) {
 // than the cluster, which reveals it.
 io::Task<Result<std::uint64_t>> DiskNode::next_watermark_number() {
   ++identity_.marks;
-  HANSA_CO_CHECK(co_await store_identity(0));
+  HANSA_CO_RETURN_IF_ERROR(co_await store_identity(0));
   co_return identity_.marks;
 }
 
@@ -141,8 +141,8 @@ io::Task<Result<std::uint64_t>> DiskNode::next_watermark_number() {
 // afterwards.
 io::Task<Result<void>> DiskNode::commit_registration() {
   // Resets the stored GC tick progress, so that it is not counted again after a crash.
-  HANSA_CO_CHECK(co_await store_identity(0));
-  HANSA_CO_CHECK(co_await submit_start());
+  HANSA_CO_RETURN_IF_ERROR(co_await store_identity(0));
+  HANSA_CO_RETURN_IF_ERROR(co_await submit_start());
   identity_.boot = identity_.next;
   {
     HANSA_CO_TRY(auto view, catalog_->snapshot());
@@ -178,7 +178,7 @@ io::Task<Result<void>> DiskNode::submit_start() {
   if (!bootstrapped && bootstrapped.error().code != ErrorCode::exists) co_return bootstrapped.error();
   if (bootstrapped) ports_.log.info("created a new registry", {{"path", options_.root}});
   if (etcd_store_) {
-    if (!cluster_) HANSA_CO_CHECK(open_cluster_runtime());
+    if (!cluster_) HANSA_CO_RETURN_IF_ERROR(open_cluster_runtime());
     co_return co_await cluster_->register_node(self());
   }
   HANSA_CO_TRY(alive_, co_await store().lease(alive_ttl));
@@ -186,8 +186,8 @@ io::Task<Result<void>> DiskNode::submit_start() {
                             lease = alive_->id()](const catalog::Planning& planning) {
     return plan_node_start(planning, id, record, lease);
   };
-  HANSA_CO_CHECK(co_await catalog_->submit(std::move(start)));
-  co_return Result<void>{};
+  HANSA_CO_RETURN_IF_ERROR(co_await catalog_->submit(std::move(start)));
+  co_return {};
 }
 
 std::uint64_t DiskNode::headroom() const {
@@ -221,7 +221,7 @@ Result<void> DiskNode::open_blobs() {
   } else {
     plane_ = std::make_unique<registry::LocalDisk>(*catalog_, *blobs_);
   }
-  HANSA_CHECK(open_read_leases(identity_.node, identity_.next, cluster));
+  HANSA_RETURN_IF_ERROR(open_read_leases(identity_.node, identity_.next, cluster));
   open_registry(identity_.node, identity_.next, std::move(cluster));
   return {};
 }
@@ -308,22 +308,22 @@ io::Task<void> DiskNode::check_files() {
 
 io::Task<Result<void>> DiskNode::open() {
   auto open_files = [this]() -> Result<void> {
-    HANSA_CHECK(open_root());
+    HANSA_RETURN_IF_ERROR(open_root());
     return open_metadata();
   };
-  HANSA_CO_CHECK(co_await io::blocking(io::Pool::metadata, std::move(open_files)));
+  HANSA_CO_RETURN_IF_ERROR(co_await io::blocking(io::Pool::metadata, std::move(open_files)));
   HANSA_CO_TRY(bool resumed, co_await resume_without_writes());
   if (!resumed) {
-    HANSA_CO_CHECK(co_await await_metadata());
-    HANSA_CO_CHECK(check_no_restore());
-    HANSA_CO_CHECK(check_identity());
+    HANSA_CO_RETURN_IF_ERROR(co_await await_metadata());
+    HANSA_CO_RETURN_IF_ERROR(check_no_restore());
+    HANSA_CO_RETURN_IF_ERROR(check_identity());
     if (auto registered = co_await commit_registration(); !registered) {
-      HANSA_CO_CHECK(defer_registration(std::move(registered).error()));
+      HANSA_CO_RETURN_IF_ERROR(defer_registration(std::move(registered).error()));
       resumed = true;
     }
   }
   auto open_stores = [this] { return open_blobs(); };
-  HANSA_CO_CHECK(co_await io::blocking(io::Pool::metadata, std::move(open_stores)));
+  HANSA_CO_RETURN_IF_ERROR(co_await io::blocking(io::Pool::metadata, std::move(open_stores)));
   make_parts();
   if (cluster_) cluster_->serve(*registry_, peer_verbs());
   create_maintenance();
@@ -333,10 +333,10 @@ io::Task<Result<void>> DiskNode::open() {
     run_jobs();
   }
   if (options_.reserve > 0 || options_.displaced) scope_.spawn("watch data directory", directory_.watch());
-  HANSA_CO_CHECK(co_await start_parts());
+  HANSA_CO_RETURN_IF_ERROR(co_await start_parts());
   start_health_checks();
   running_ = true;
-  co_return Result<void>{};
+  co_return {};
 }
 
 io::Task<void> DiskNode::stop() {

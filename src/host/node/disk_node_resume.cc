@@ -40,10 +40,11 @@ io::Task<Result<bool>> DiskNode::resume_without_writes() {
                     etcd_store_->resume_view(last_barrier->revision);
   }
   if (!from_old_view) {
-    HANSA_CO_CHECK(co_await etcd_store_->ready());
+    HANSA_CO_RETURN_IF_ERROR(co_await etcd_store_->ready());
     if (!etcd_store_->health().refuses_all_writes) co_return false;
   }
-  HANSA_CO_CHECK(open_catalog_now(*etcd_store_, from_old_view ? std::optional(last_barrier->began) : std::nullopt));
+  HANSA_CO_RETURN_IF_ERROR(
+      open_catalog_now(*etcd_store_, from_old_view ? std::optional(last_barrier->began) : std::nullopt));
   bool unchanged = false;
   {
     HANSA_CO_TRY(auto view, catalog_->snapshot());
@@ -58,9 +59,9 @@ io::Task<Result<bool>> DiskNode::resume_without_writes() {
     catalog_.reset();
     co_return false;
   }
-  HANSA_CO_CHECK(check_identity());
+  HANSA_CO_RETURN_IF_ERROR(check_identity());
   observed_store_->hold_commits(true);
-  HANSA_CO_CHECK(open_cluster_runtime());
+  HANSA_CO_RETURN_IF_ERROR(open_cluster_runtime());
   if (from_old_view) {
     ports_.log.warn("starting from the local view because etcd has no quorum; serving only pulls until it has one");
   } else {
@@ -71,17 +72,18 @@ io::Task<Result<bool>> DiskNode::resume_without_writes() {
 
 // The store logs why it is full and what to do.
 io::Task<Result<void>> DiskNode::await_writable_store() {
-  while (etcd_store_->health().refuses_all_writes) HANSA_CO_CHECK(co_await io::sleep_for(late_registration_delay));
-  co_return Result<void>{};
+  while (etcd_store_->health().refuses_all_writes)
+    HANSA_CO_RETURN_IF_ERROR(co_await io::sleep_for(late_registration_delay));
+  co_return {};
 }
 
 io::Task<Result<void>> DiskNode::confirm_resumed_start() {
-  HANSA_CO_CHECK(co_await etcd_store_->ready());
-  HANSA_CO_CHECK(co_await await_writable_store());
-  if (options_.cluster->admit) HANSA_CO_CHECK(co_await options_.cluster->admit());
+  HANSA_CO_RETURN_IF_ERROR(co_await etcd_store_->ready());
+  HANSA_CO_RETURN_IF_ERROR(co_await await_writable_store());
+  if (options_.cluster->admit) HANSA_CO_RETURN_IF_ERROR(co_await options_.cluster->admit());
   // A copy of a running member must not commit with that member's disk id (H4).
   for (io::Duration waited{};; waited += late_registration_delay) {
-    HANSA_CO_CHECK(co_await catalog_->barrier());
+    HANSA_CO_RETURN_IF_ERROR(co_await catalog_->barrier());
     {
       HANSA_CO_TRY(auto view, catalog_->snapshot());
       HANSA_CO_TRY(const auto alive, view.alive(identity_.node));
@@ -91,13 +93,13 @@ io::Task<Result<void>> DiskNode::confirm_resumed_start() {
       co_return make_error(ErrorCode::conflict,
                            "another process is alive as node " + identity_.node + "; stop one of them");
     }
-    HANSA_CO_CHECK(co_await io::sleep_for(late_registration_delay));
+    HANSA_CO_RETURN_IF_ERROR(co_await io::sleep_for(late_registration_delay));
   }
-  HANSA_CO_CHECK(check_metadata_format());
-  HANSA_CO_CHECK(check_no_restore());
+  HANSA_CO_RETURN_IF_ERROR(check_metadata_format());
+  HANSA_CO_RETURN_IF_ERROR(check_no_restore());
   const Identity resumed = identity_;
-  HANSA_CO_CHECK(check_identity());
-  if (identity_.disk == resumed.disk && identity_.filling == resumed.filling) co_return Result<void>{};
+  HANSA_CO_RETURN_IF_ERROR(check_identity());
+  if (identity_.disk == resumed.disk && identity_.filling == resumed.filling) co_return {};
   identity_ = resumed;  // The blob store has the old disk id, so the next start must make the change.
   co_return make_error(ErrorCode::conflict,
                        "the cluster does not know this data directory as it is; start the node again");
@@ -118,7 +120,7 @@ Result<void> DiskNode::defer_registration(Error refusal) {
   if (etcd_store_) {
     observed_store_->hold_commits(true);
     observed_store_->set_disk_full(true);
-    if (!cluster_) HANSA_CHECK(open_cluster_runtime());
+    if (!cluster_) HANSA_RETURN_IF_ERROR(open_cluster_runtime());
   }
   ports_.log.warn(
       "failed to record this start on the disk; serving only pulls until there is space",

@@ -32,7 +32,7 @@ Result<void> write_like_the_view(io::Disk& disk, const std::string& root) {
     return make_error(ErrorCode::out_of_space, "its disk is full; free some space");
   }
   HANSA_TRY(const auto file, create_nameless(disk, root));
-  HANSA_CHECK(file->write(0, as_bytes(std::string(disk_probe_bytes, 'p'))));
+  HANSA_RETURN_IF_ERROR(file->write(0, as_bytes(std::string(disk_probe_bytes, 'p'))));
   return file->sync();
 }
 
@@ -42,7 +42,7 @@ Result<void> write_like_an_upload(io::Disk& disk, const std::string& root, const
   }
   for (const char* directory : {"/staging", "/blobs"}) {
     HANSA_TRY(const auto file, create_nameless(disk, root + directory));
-    HANSA_CHECK(file->write(0, as_bytes(std::string(disk_probe_bytes, 'p'))));
+    HANSA_RETURN_IF_ERROR(file->write(0, as_bytes(std::string(disk_probe_bytes, 'p'))));
   }
   return {};
 }
@@ -60,7 +60,7 @@ io::Task<Result<void>> commit_nothing(meta::ReplicatedStore* store, std::string 
   if (outcome && outcome->status == meta::CommitStatus::unknown) {
     co_return make_error(ErrorCode::ambiguous, "the metadata store does not confirm commits");
   }
-  co_return Result<void>{};
+  co_return {};
 }
 
 struct ProbedBucket {
@@ -74,9 +74,9 @@ io::Task<Result<void>> probe_buckets(std::vector<ProbedBucket> buckets, std::str
     if (std::string error = options->upload_error ? options->upload_error() : ""; !error.empty()) {
       co_return make_error(ErrorCode::unavailable, std::move(error));
     }
-    HANSA_CO_CHECK(co_await probe_access(*store, node));
+    HANSA_CO_RETURN_IF_ERROR(co_await probe_access(*store, node));
   }
-  co_return Result<void>{};
+  co_return {};
 }
 
 io::Outcomes uploads_of(const std::vector<ProbedBucket>& buckets) {

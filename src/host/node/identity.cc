@@ -61,7 +61,7 @@ Result<std::optional<Identity>> read_identity(io::Disk& disk, const std::string&
   HANSA_TRY(const auto got, (*file)->read(0, Bytes(reinterpret_cast<std::byte*>(text.data()), text.size())));
   const auto json = parse_json(text.substr(0, got));
   // A newer format may have other fields.
-  HANSA_CHECK(catalog::check_format(identity_path(root), json_number(json, "format")));
+  HANSA_RETURN_IF_ERROR(catalog::check_format(identity_path(root), json_number(json, "format")));
   Identity identity;
   if (const auto read = read_fields(json, identity, Strictness::complete); !read)
     return malformed_identity(root, read.error().message);
@@ -72,19 +72,19 @@ Result<void> write_identity(io::Disk& disk, const std::string& root, const Ident
   const std::string text = format_json_file(json_of(identity));
   const std::string fresh = identity_path(root) + ".new";
   HANSA_TRY(auto file, disk.open(fresh, io::OpenMode::create));
-  HANSA_CHECK(file->truncate(0));
-  HANSA_CHECK(file->write(0, as_bytes(text)));
-  HANSA_CHECK(file->sync());
-  HANSA_CHECK(disk.rename(fresh, identity_path(root)));
+  HANSA_RETURN_IF_ERROR(file->truncate(0));
+  HANSA_RETURN_IF_ERROR(file->write(0, as_bytes(text)));
+  HANSA_RETURN_IF_ERROR(file->sync());
+  HANSA_RETURN_IF_ERROR(disk.rename(fresh, identity_path(root)));
   return disk.sync_directory(root);
 }
 
 Result<Identity> prepare_identity(io::Disk& disk, io::Random& random, const std::string& root) {
-  HANSA_CHECK(disk.make_directories(root));
+  HANSA_RETURN_IF_ERROR(disk.make_directories(root));
   HANSA_TRY(auto known, read_identity(disk, root));
   if (known) return *std::move(known);
   const Identity made = make_identity(random);
-  HANSA_CHECK(write_identity(disk, root, made));
+  HANSA_RETURN_IF_ERROR(write_identity(disk, root, made));
   return made;
 }
 
@@ -113,7 +113,7 @@ io::Task<Result<void>> IdentityFile::write(Identity identity) {
   auto work = [this, &identity, sequence = ++requested_]() -> Result<void> {
     const MutexLock guard(mutex_);
     if (written_ > sequence) return {};  // A newer identity is already on disk.
-    HANSA_CHECK(write_identity(disk_, root_, identity));
+    HANSA_RETURN_IF_ERROR(write_identity(disk_, root_, identity));
     written_ = sequence;
     return {};
   };

@@ -88,7 +88,7 @@ meta::etcd::StoreOptions NodeBase::etcd_options() const {
 }
 
 io::Task<Result<void>> NodeBase::open_catalog(meta::ReplicatedStore& store) {
-  HANSA_CO_CHECK(co_await store.ready());
+  HANSA_CO_RETURN_IF_ERROR(co_await store.ready());
   const auto* view = dynamic_cast<const meta::InheritedView*>(&store);
   co_return open_catalog_now(store, view != nullptr ? view->inherited_barrier() : std::nullopt);
 }
@@ -115,7 +115,7 @@ Result<void> NodeBase::check_no_restore() {
 }
 
 io::Task<Result<std::string>> NodeBase::raise_format() {
-  HANSA_CO_CHECK(co_await catalog_->barrier());
+  HANSA_CO_RETURN_IF_ERROR(co_await catalog_->barrier());
   catalog::Planner plan = [](const catalog::Planning& planning) {
     return plan_raise_format(planning, catalog::newest_format);
   };
@@ -193,11 +193,11 @@ void NodeBase::make_parts() {
 io::Task<Result<void>> NodeBase::start_parts() {
   if (options_.check_health) {
     // The first call finds the files of the previous process, so it precedes the parts, which may stage their own.
-    HANSA_CO_CHECK(co_await registry_->reclaim_uploads(false));
+    HANSA_CO_RETURN_IF_ERROR(co_await registry_->reclaim_uploads(false));
     scope_.spawn("reclaim uploads", reclaim_uploads_loop(ports_, options_, *registry_));
   }
-  for (const auto& part : parts_) HANSA_CO_CHECK(co_await part->start());
-  co_return Result<void>{};
+  for (const auto& part : parts_) HANSA_CO_RETURN_IF_ERROR(co_await part->start());
+  co_return {};
 }
 
 cluster::PeerDispatch NodeBase::peer_verbs() {

@@ -39,7 +39,7 @@ io::Task<Result<meta::BarrierResult>> ObservedStore::barrier() {
     barriers_.begin();
     auto passed = co_await store_.barrier();
     if (!note_attempt(passed)) co_return passed;
-    HANSA_CO_CHECK(co_await io::sleep_for(barrier_retry_delay));
+    HANSA_CO_RETURN_IF_ERROR(co_await io::sleep_for(barrier_retry_delay));
   }
 }
 
@@ -48,7 +48,7 @@ io::Task<Result<void>> ObservedStore::probe_barrier() {
   const auto passed = co_await store_.barrier();
   note_attempt(passed);
   // A full queue shows a busy store, and a store that has stopped answering fails the next probe.
-  if (passed || passed.error().code == ErrorCode::too_many) co_return Result<void>{};
+  if (passed || passed.error().code == ErrorCode::too_many) co_return {};
   co_return passed.error();
 }
 

@@ -22,7 +22,7 @@ Result<void> grow_file(io::Disk& disk, const std::string& path, std::uint64_t by
   const std::vector<std::byte> zeros(reserve_step);
   HANSA_TRY(const std::uint64_t size, file->size());
   for (std::uint64_t at = size; at < bytes; at += zeros.size()) {
-    HANSA_CHECK(file->write(at, ConstBytes(zeros).first(std::min<std::uint64_t>(zeros.size(), bytes - at))));
+    HANSA_RETURN_IF_ERROR(file->write(at, ConstBytes(zeros).first(std::min<std::uint64_t>(zeros.size(), bytes - at))));
   }
   return file->sync();
 }
@@ -37,7 +37,7 @@ class FileWithReserve final : public io::File {
     return written;
   }
   Result<void> truncate(std::uint64_t length) override {
-    HANSA_CHECK(file_->truncate(length));
+    HANSA_RETURN_IF_ERROR(file_->truncate(length));
     reserve_.refill();
     return {};
   }
@@ -69,12 +69,12 @@ class DiskWithReserve final : public io::Disk {
     return std::make_unique<FileWithReserve>(*std::move(file), reserve_);
   }
   Result<void> rename(const std::string& from, const std::string& to) override {
-    HANSA_CHECK(disk_.rename(from, to));
+    HANSA_RETURN_IF_ERROR(disk_.rename(from, to));
     if (paths_.contains(from)) reserve_.refill();
     return {};
   }
   Result<void> remove(const std::string& path) override {
-    HANSA_CHECK(disk_.remove(path));
+    HANSA_RETURN_IF_ERROR(disk_.remove(path));
     if (paths_.contains(path)) reserve_.refill();
     return {};
   }
@@ -107,7 +107,7 @@ Result<void> Reserve::fill(std::uint64_t size) {
     if (!spare) created = spare.error();
   }
   const auto existing = disk_.info(file());
-  if (!existing || existing->size < size) HANSA_CHECK(grow_file(disk_, file(), size));
+  if (!existing || existing->size < size) HANSA_RETURN_IF_ERROR(grow_file(disk_, file(), size));
   return created;
 }
 

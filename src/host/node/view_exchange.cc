@@ -230,7 +230,7 @@ io::Task<Result<void>> ViewExchange::compare() {
   const meta::sqlite::SumRange part{.after = cursor_.after(), .to = {}, .limit = view_part_records};
   auto work = [this, &part] { return store_.sums(part); };
   HANSA_CO_TRY(const auto mine, co_await io::blocking(io::Pool::maintenance, std::move(work)));
-  if (mine.head_version == 0) co_return Result<void>{};  // The view changed while it was read.
+  if (mine.head_version == 0) co_return {};  // The view changed while it was read.
   const std::string question = encode_part_request({.part = {.after = part.after, .to = mine.last}, .sums = mine});
   std::map<std::string, meta::ViewSums> theirs;
   const auto members = members_.members();
@@ -240,7 +240,7 @@ io::Task<Result<void>> ViewExchange::compare() {
     if (!sums && sums.error().code == ErrorCode::cancelled) co_return sums.error();
     if (sums && sums->head_version == mine.head_version) theirs[member->id.value()] = *std::move(sums);
   }
-  if (theirs.empty()) co_return Result<void>{};  // Try the same range again next time.
+  if (theirs.empty()) co_return {};  // Try the same range again next time.
   std::string peers;
   std::set<std::string> records;
   for (const auto& [id, sums] : theirs) {
@@ -252,7 +252,7 @@ io::Task<Result<void>> ViewExchange::compare() {
   }
   const bool load = !peers.empty() && should_reload(members_.self().value(), mine, theirs, cursor_.differed());
   cursor_.compared(part.after, mine.last, !peers.empty());
-  if (peers.empty()) co_return Result<void>{};
+  if (peers.empty()) co_return {};
   std::string names;
   for (const auto& prefix : records) strings::append_item(names, ", ", prefix);
   log_.error(
@@ -261,7 +261,7 @@ io::Task<Result<void>> ViewExchange::compare() {
              "reload its view",
       {{"peers", peers}, {"key_prefixes", names}, {"head_version", mine.head_version}});
   if (load) store_.resync("the view differs from that of " + peers + " in " + names);
-  co_return Result<void>{};
+  co_return {};
 }
 
 }  // namespace hansa::node

@@ -81,9 +81,9 @@ io::Task<Result<void>> ViewFetch::copy_from(io::NodeId peer, std::string path) {
   std::uint64_t at = 0;
   while (true) {
     HANSA_CO_TRY(const std::size_t got, co_await io::with_deadline(view_copy_stall_timeout, answer.body->read(piece)));
-    if (got == 0) co_return Result<void>{};
+    if (got == 0) co_return {};
     auto write = [&] { return file->write(at, ConstBytes(piece).first(got)); };
-    HANSA_CO_CHECK(co_await io::blocking(io::Pool::disk, std::move(write)));
+    HANSA_CO_RETURN_IF_ERROR(co_await io::blocking(io::Pool::disk, std::move(write)));
     at += got;
   }
 }

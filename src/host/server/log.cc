@@ -163,7 +163,7 @@ std::string format_time(io::WallTime time) {
 
 Result<std::unique_ptr<ServerLog>> ServerLog::open(io::Clock& clock, LogOptions options) {
   std::unique_ptr<ServerLog> log(new ServerLog(clock, std::move(options)));
-  HANSA_CHECK(log->reopen());
+  HANSA_RETURN_IF_ERROR(log->reopen());
   return log;
 }
 

@@ -34,7 +34,7 @@ Result<node::Options> node_options(const config::Config& config, const SystemPor
   options.reserve = node::default_reserve;
   options.displaced = [] { std::_Exit(EXIT_FAILURE); };
   for (const ExtensionType* type : extension_types()) {
-    if (type->configure_node != nullptr) HANSA_CHECK(type->configure_node(config, server, options));
+    if (type->configure_node != nullptr) HANSA_RETURN_IF_ERROR(type->configure_node(config, server, options));
   }
   return options;
 }

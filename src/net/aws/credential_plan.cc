@@ -130,7 +130,7 @@ OptionalSource profile_source(const Environment& environment, const std::string&
   // The keys of a source profile end the chain even if it has a role, so that a profile can be its own source.
   HANSA_TRY(auto keys, profile_keys(profile, name));
   if (keys && (role.arn.empty() || !roles.empty())) return keys;
-  HANSA_CHECK(check_supported(profile, name));
+  HANSA_RETURN_IF_ERROR(check_supported(profile, name));
   if (auto command = value_of(profile, "credential_process"); !command.empty() && role.arn.empty()) {
     return CredentialSource(CredentialProcess{std::move(command), "the credential_process of " + profile_text(name)});
   }

@@ -79,8 +79,8 @@ std::string value_of(const Profile& profile, const std::string& key) {
 
 Result<Environment> Environment::load(const cloud::DriverPorts& ports) {
   Environment environment{.variable = ports.environment, .profiles = {}};
-  HANSA_CHECK(read_profiles(ports, ProfileFile::config, environment.profiles));
-  HANSA_CHECK(read_profiles(ports, ProfileFile::credentials, environment.profiles));
+  HANSA_RETURN_IF_ERROR(read_profiles(ports, ProfileFile::config, environment.profiles));
+  HANSA_RETURN_IF_ERROR(read_profiles(ports, ProfileFile::credentials, environment.profiles));
   return environment;
 }
 

@@ -64,7 +64,7 @@ class CredentialCacheTest : public ::testing::Test {
  protected:
   io::Task<Result<Expiring<int>>> fetch() {
     const int number = ++fetches;
-    if (std::exchange(hang_once, false)) HANSA_CO_CHECK(co_await io::sleep_for(1h));
+    if (std::exchange(hang_once, false)) HANSA_CO_RETURN_IF_ERROR(co_await io::sleep_for(1h));
     co_await io::yield();
     if (failure) co_return make_error(*failure, "no");
     co_return Expiring<int>{.value = number, .expires = ports.clock.wall() + lifetime};

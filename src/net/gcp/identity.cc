@@ -25,20 +25,20 @@ Result<void> require_fields(const Json& json, std::initializer_list<std::string>
 }
 
 Result<Identity> parse_service_account(const Json& json) {
-  HANSA_CHECK(require_fields(json, {"client_email", "private_key"}));
+  HANSA_RETURN_IF_ERROR(require_fields(json, {"client_email", "private_key"}));
   HANSA_TRY(SigningKey key, SigningKey::parse(json_text(json, "private_key")));
   return Identity{ServiceAccount{json_text(json, "client_email"), json_text(json, "private_key_id"), std::move(key),
                                  text_or(json, "token_uri", default_token_url)}};
 }
 
 Result<Identity> parse_authorized_user(const Json& json) {
-  HANSA_CHECK(require_fields(json, {"client_id", "client_secret", "refresh_token"}));
+  HANSA_RETURN_IF_ERROR(require_fields(json, {"client_id", "client_secret", "refresh_token"}));
   return Identity{AuthorizedUser{json_text(json, "client_id"), json_text(json, "client_secret"),
                                  json_text(json, "refresh_token"), text_or(json, "token_uri", default_token_url)}};
 }
 
 Result<Identity> parse_external_account(const Json& json) {
-  HANSA_CHECK(require_fields(json, {"audience", "subject_token_type"}));
+  HANSA_RETURN_IF_ERROR(require_fields(json, {"audience", "subject_token_type"}));
   const Json& source = json_member(json, "credential_source");
   ExternalAccount account{.audience = json_text(json, "audience"),
                           .subject_token_type = json_text(json, "subject_token_type"),
@@ -60,7 +60,7 @@ Result<Identity> parse_external_account(const Json& json) {
     account.subject_headers.emplace_back(header.key(), json_text(headers, header.key()));
   }
   if (const Json& format = json_member(source, "format"); json_text(format, "type") == "json") {
-    HANSA_CHECK(require_fields(format, {"subject_token_field_name"}));
+    HANSA_RETURN_IF_ERROR(require_fields(format, {"subject_token_field_name"}));
     account.subject_field = json_text(format, "subject_token_field_name");
   }
   return Identity{std::move(account)};

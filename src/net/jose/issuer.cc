@@ -89,7 +89,7 @@ io::Task<Result<std::shared_ptr<const Provider>>> Issuer::verify(const Token& to
   // The claims come first, so that a token which is useless anyway causes no fetch.
   if (!options_.is_named_by(token.claims))
     co_return make_error(ErrorCode::unauthenticated, "the token has another issuer");
-  HANSA_CO_CHECK(check_claims(token.claims, {.audiences = audiences}, clock_.wall()));
+  HANSA_CO_RETURN_IF_ERROR(check_claims(token.claims, {.audiences = audiences}, clock_.wall()));
   co_return co_await cache_.get_passing([&token](const Provider& provider) { return verify_with(provider, token); });
 }
 

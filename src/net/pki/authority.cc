@@ -142,8 +142,8 @@ Result<void> add_name(GENERAL_NAMES* names, const std::string& text) {
 
 Result<void> add_names(X509* certificate, const CertificateSubject& subject) {
   const Names names(GENERAL_NAMES_new());
-  HANSA_CHECK(add_name(names.get(), subject.node + std::string(node_suffix)));
-  for (const auto& host : subject.hosts) HANSA_CHECK(add_name(names.get(), host));
+  HANSA_RETURN_IF_ERROR(add_name(names.get(), subject.node + std::string(node_suffix)));
+  for (const auto& host : subject.hosts) HANSA_RETURN_IF_ERROR(add_name(names.get(), host));
   if (X509_add1_ext_i2d(certificate, NID_subject_alt_name, names.get(), 0, 0) != 1)
     return openssl_error("add the node's names to a certificate");
   return {};
@@ -196,9 +196,9 @@ Result<CertificateAuthority> create_ca(io::WallTime now) {
             begin_certificate("Hansa cluster authority", key.get(), now - ca_lifetime, now + ca_lifetime));
   X509* raw = made.get();
   if (X509_set_issuer_name(raw, X509_get_subject_name(raw)) != 1) return openssl_error("create the CA certificate");
-  HANSA_CHECK(add_extension(raw, raw, NID_basic_constraints, "critical,CA:TRUE,pathlen:0"));
-  HANSA_CHECK(add_extension(raw, raw, NID_key_usage, "critical,keyCertSign,cRLSign"));
-  HANSA_CHECK(add_extension(raw, raw, NID_subject_key_identifier, "hash"));
+  HANSA_RETURN_IF_ERROR(add_extension(raw, raw, NID_basic_constraints, "critical,CA:TRUE,pathlen:0"));
+  HANSA_RETURN_IF_ERROR(add_extension(raw, raw, NID_key_usage, "critical,keyCertSign,cRLSign"));
+  HANSA_RETURN_IF_ERROR(add_extension(raw, raw, NID_subject_key_identifier, "hash"));
   if (X509_sign(raw, key.get(), EVP_sha256()) == 0) return openssl_error("sign the CA certificate");
   CertificateAuthority out;
   HANSA_TRY(out.certificate, text_of(made));
@@ -218,12 +218,12 @@ Result<std::string> issue_certificate(const CertificateAuthority& authority, con
             begin_certificate(subject.node, key.get(), now - clock_skew, now + certificate_lifetime));
   X509* raw = made.get();
   if (X509_set_issuer_name(raw, X509_get_subject_name(issuer.get())) != 1) return openssl_error("issue a certificate");
-  HANSA_CHECK(add_extension(raw, issuer.get(), NID_basic_constraints, "critical,CA:FALSE"));
-  HANSA_CHECK(add_extension(raw, issuer.get(), NID_key_usage, "critical,digitalSignature"));
-  HANSA_CHECK(add_extension(raw, issuer.get(), NID_ext_key_usage, "serverAuth,clientAuth"));
-  HANSA_CHECK(add_extension(raw, issuer.get(), NID_subject_key_identifier, "hash"));
-  HANSA_CHECK(add_extension(raw, issuer.get(), NID_authority_key_identifier, "keyid"));
-  HANSA_CHECK(add_names(raw, subject));
+  HANSA_RETURN_IF_ERROR(add_extension(raw, issuer.get(), NID_basic_constraints, "critical,CA:FALSE"));
+  HANSA_RETURN_IF_ERROR(add_extension(raw, issuer.get(), NID_key_usage, "critical,digitalSignature"));
+  HANSA_RETURN_IF_ERROR(add_extension(raw, issuer.get(), NID_ext_key_usage, "serverAuth,clientAuth"));
+  HANSA_RETURN_IF_ERROR(add_extension(raw, issuer.get(), NID_subject_key_identifier, "hash"));
+  HANSA_RETURN_IF_ERROR(add_extension(raw, issuer.get(), NID_authority_key_identifier, "keyid"));
+  HANSA_RETURN_IF_ERROR(add_names(raw, subject));
   if (X509_sign(raw, issuer_key.get(), EVP_sha256()) == 0) return openssl_error("sign a certificate");
   HANSA_TRY(const std::string text, text_of(made));
   return text + authority.certificate;

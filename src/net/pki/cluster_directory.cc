@@ -39,10 +39,10 @@ Result<std::string> read_file(io::Disk& disk, const std::string& path, std::size
 Result<void> replace_file(io::Disk& disk, const std::string& path, std::string_view text, io::OpenMode mode) {
   const std::string fresh = path + ".new";
   HANSA_TRY(auto file, disk.open(fresh, mode));
-  HANSA_CHECK(file->truncate(0));
-  HANSA_CHECK(file->write(0, as_bytes(text)));
-  HANSA_CHECK(file->sync());
-  HANSA_CHECK(disk.rename(fresh, path));
+  HANSA_RETURN_IF_ERROR(file->truncate(0));
+  HANSA_RETURN_IF_ERROR(file->write(0, as_bytes(text)));
+  HANSA_RETURN_IF_ERROR(file->sync());
+  HANSA_RETURN_IF_ERROR(disk.rename(fresh, path));
   return disk.sync_directory(path.substr(0, path.rfind('/')));
 }
 
@@ -75,7 +75,7 @@ Result<std::optional<ClusterDirectory>> read_cluster_directory(io::Disk& disk, c
 Result<void> write_cluster_directory(io::Disk& disk, const std::string& root, const ClusterDirectory& directory) {
   const ClusterPaths paths = cluster_paths(root);
   const Json json = with_fields({{"format", directory_format}}, directory);
-  HANSA_CHECK(disk.make_directories(paths.directory));
+  HANSA_RETURN_IF_ERROR(disk.make_directories(paths.directory));
   return replace_file(disk, paths.state, format_json_file(json), io::OpenMode::create_private);
 }
 

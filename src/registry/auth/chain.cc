@@ -145,13 +145,14 @@ class Chain::Methods {
     if (settings.has_methods()) {
       HANSA_CO_TRY(proof, co_await (has_own_token(credentials) ? by_own_token(credentials) : by_login(credentials)));
     } else {
-      HANSA_CO_CHECK(check_logins_not_required());
+      HANSA_CO_RETURN_IF_ERROR(check_logins_not_required());
     }
     TablePtr namespaces;
     if (may_have_namespaces(credentials, proof.login)) {
       HANSA_CO_TRY(namespaces, co_await namespaces_for(credentials, proof.login));
     }
-    if (settings.has_methods()) HANSA_CO_CHECK(check_admissible({settings, namespaces.get()}, credentials, proof));
+    if (settings.has_methods())
+      HANSA_CO_RETURN_IF_ERROR(check_admissible({settings, namespaces.get()}, credentials, proof));
     Admission admission = admit(settings, credentials, std::move(proof.login), namespaces, std::move(proof.scope));
     if (starts_session(credentials, admission)) {
       HANSA_CO_TRY(admission.set_cookies, co_await settings.sessions->start(admission.login, credentials));
@@ -237,7 +238,7 @@ class Chain::Methods {
   io::Task<Result<Proof>> by_login(const Credentials& credentials) {
     if (has_authorization(credentials)) {
       HANSA_CO_TRY(std::optional<Login> login, co_await by_authorization(credentials));
-      if (is_from_other_source(login)) HANSA_CO_CHECK(co_await settings.names->claim(*login));
+      if (is_from_other_source(login)) HANSA_CO_RETURN_IF_ERROR(co_await settings.names->claim(*login));
       if (login) co_return Proof{.login = *std::move(login)};
     }
     HANSA_CO_TRY(std::optional<Login> login, co_await by_cookie_or_certificate(credentials));
@@ -249,7 +250,7 @@ class Chain::Methods {
   io::Task<Result<Proof>> by_own_token(const Credentials& credentials) {
     HANSA_CO_TRY(TokenLogin token, co_await tokens.check(*bearer_token_of(credentials), credentials.client));
     if (token.login.identity.method == Method::ldap && settings.names) {
-      HANSA_CO_CHECK(co_await settings.names->claim(token.login));
+      HANSA_CO_RETURN_IF_ERROR(co_await settings.names->claim(token.login));
     }
     if (!token.login.identity.anonymous()) co_return Proof{std::move(token.login), std::move(token.scope)};
     // An anonymous token shows only that the client has been asked to log in. It neither grants nor limits anything.
@@ -279,7 +280,7 @@ class Chain::Methods {
     }
     if (!settings.certificates || !credentials.certificate) co_return std::nullopt;
     HANSA_CO_TRY(std::optional<Login> login, co_await settings.certificates->authenticate(credentials));
-    if (is_from_other_source(login)) HANSA_CO_CHECK(co_await settings.names->claim(*login));
+    if (is_from_other_source(login)) HANSA_CO_RETURN_IF_ERROR(co_await settings.names->claim(*login));
     co_return login;
   }
 
@@ -330,7 +331,7 @@ io::Task<Result<Admission>> Chain::authenticate(const Credentials& credentials) 
   if (!has_authorization(credentials)) co_return unauthenticated_error("authentication required");
   // Hansa's own tokens cannot be guessed, and expire in the normal course of a long transfer.
   if (methods->settings.fail_delay > io::Duration::zero() && !has_own_token(credentials)) {
-    HANSA_CO_CHECK(co_await io::sleep_for(methods->settings.fail_delay));
+    HANSA_CO_RETURN_IF_ERROR(co_await io::sleep_for(methods->settings.fail_delay));
   }
   const AuthSettings& settings = methods->settings;
   const TablePtr namespaces = methods->known_namespaces();

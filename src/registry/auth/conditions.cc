@@ -198,7 +198,7 @@ Result<Condition> compile_condition(std::string_view expression, std::string mes
       "req.user.groups", "req.auth.anonymous", "req.auth.admin", "req.client.ip", "req.client.forwardedFor",
       "req.tls.enabled", "req.tls.version",    "req.claims"};
   HANSA_TRY(cel::Expression compiled, cel::Expression::compile(expression, inputs));
-  HANSA_CHECK(require_boolean(compiled));
+  HANSA_RETURN_IF_ERROR(require_boolean(compiled));
   return Condition{.expression = std::move(compiled), .message = std::move(message)};
 }
 

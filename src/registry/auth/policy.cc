@@ -131,7 +131,7 @@ Result<void> check_repository_pattern(std::string_view pattern) {
     return make_error(ErrorCode::invalid, Subject::config,
                       "${username} must be a whole path component, as in \"users/${username}/**\"");
   }
-  HANSA_CHECK(oci::Glob::compile(pattern));
+  HANSA_RETURN_IF_ERROR(oci::Glob::compile(pattern));
   return {};
 }
 
@@ -142,7 +142,7 @@ std::shared_ptr<const AccessPolicy> allow_everything() {
 Result<std::shared_ptr<const ConfiguredPolicy>> ConfiguredPolicy::make(PolicyOptions options) {
   std::shared_ptr<ConfiguredPolicy> policy(new ConfiguredPolicy(std::move(options)));
   for (const auto& repository : policy->options_.repositories) {
-    HANSA_CHECK(check_repository_pattern(repository.pattern));
+    HANSA_RETURN_IF_ERROR(check_repository_pattern(repository.pattern));
     std::optional<oci::Glob> glob;
     if (repository.pattern.contains(user_placeholder)) {
       policy->has_user_patterns_ = true;

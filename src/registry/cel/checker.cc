@@ -188,7 +188,7 @@ class Checker {
   Error problem(const Node& node, std::string_view text) const { return error_at(source_, node.offset, text); }
 
   Result<void> visit_children(Node& node, std::size_t first = 0) {
-    for (std::size_t i = first; i < node.children.size(); ++i) HANSA_CHECK(visit(node.children[i]));
+    for (std::size_t i = first; i < node.children.size(); ++i) HANSA_RETURN_IF_ERROR(visit(node.children[i]));
     return {};
   }
 
@@ -228,7 +228,7 @@ class Checker {
   }
 
   Result<void> visit_index(Node& node) {
-    HANSA_CHECK(visit_children(node));
+    HANSA_RETURN_IF_ERROR(visit_children(node));
     const Node& key = node.children[1];
     const auto parent = path_of(node.children[0]);
     if (!parent || key.op != Op::constant || !key.value.is(Kind::string)) return {};
@@ -240,7 +240,7 @@ class Checker {
       return problem(node, "has() needs one field selection, as in has(claims.email); for other keys, use \"in\"");
     }
     node = Node(std::move(node.children[0]));
-    HANSA_CHECK(visit_select(node));
+    HANSA_RETURN_IF_ERROR(visit_select(node));
     node.op = Op::has;
     return {};
   }
@@ -266,11 +266,11 @@ class Checker {
     if (variable.op != Op::name || variable.text == "true" || variable.text == "false" || variable.text == "null") {
       return problem(variable, "the first argument of " + node.text + "() must be the name of a variable");
     }
-    HANSA_CHECK(visit(node.children[0]));
+    HANSA_RETURN_IF_ERROR(visit(node.children[0]));
     locals_.push_back(variable.text);
     node.children.erase(node.children.begin() + 1);
     node.op = op;
-    HANSA_CHECK(visit_children(node, 1));
+    HANSA_RETURN_IF_ERROR(visit_children(node, 1));
     locals_.pop_back();
     return {};
   }
@@ -278,7 +278,7 @@ class Checker {
   Result<void> visit_call(Node& node, const std::string& name) {
     node.overloads = functions_named(name);
     if (node.overloads.empty()) return problem(node, unsupported_function(name));
-    HANSA_CHECK(visit_children(node));
+    HANSA_RETURN_IF_ERROR(visit_children(node));
     std::erase_if(node.overloads, [&node](const Function* function) { return !may_accept(*function, node.children); });
     if (node.overloads.empty()) return problem(node, "\"" + node.text + "\" does not accept these arguments");
     if (const auto prepare = node.overloads[0]->prepare) {

@@ -39,7 +39,7 @@ Result<Value> in_list(const Arguments& a) {
 
 // Returns the number of elements of `wanted` that `list` has.
 Result<std::size_t> count_common(const Value& list, const Value& wanted, Budget& budget) {
-  HANSA_CHECK(budget.spend(wanted.elements().size()));
+  HANSA_RETURN_IF_ERROR(budget.spend(wanted.elements().size()));
   std::size_t count = 0;
   for (const Value& element : wanted.elements()) {
     HANSA_TRY(const bool found, has_element(list.elements(), element, budget));
@@ -83,7 +83,7 @@ Result<Value> first_or_last(const Arguments& a) {
 }
 
 Result<Value> unwrap_optionals(const Arguments& a) {
-  HANSA_CHECK(a.budget.spend(a[0].elements().size()));
+  HANSA_RETURN_IF_ERROR(a.budget.spend(a[0].elements().size()));
   List present;
   for (const Value& element : a[0].elements()) {
     if (!element.is(Kind::optional)) return failure("an element of the list is not an optional");

@@ -52,8 +52,8 @@ std::optional<std::partial_ordering> compare(const Value& a, const Value& b) {
 }
 
 Result<bool> equal(const Value& a, const Value& b, Budget& budget) {
-  HANSA_CHECK(budget.spend(1));
-  if (a.is(Kind::string) || a.is(Kind::bytes)) HANSA_CHECK(budget.spend_on_text(a.text().size()));
+  HANSA_RETURN_IF_ERROR(budget.spend(1));
+  if (a.is(Kind::string) || a.is(Kind::bytes)) HANSA_RETURN_IF_ERROR(budget.spend_on_text(a.text().size()));
   if (const auto order = compare(a, b)) return *order == 0;
   if (a.kind() != b.kind()) return false;
   switch (a.kind()) {

@@ -61,7 +61,7 @@ class Evaluator {
   explicit Evaluator(const Bindings& bindings) : bindings_(bindings) {}
 
   Result<Value> value_of(const Node& node) {
-    HANSA_CHECK(budget_.spend(1));
+    HANSA_RETURN_IF_ERROR(budget_.spend(1));
     switch (node.op) {
       case Op::constant: return node.value;
       case Op::variable: return variable(node);
@@ -124,7 +124,7 @@ class Evaluator {
   Result<Value> member(const Node& node) {
     HANSA_TRY(const Value operand, value_of(node.children[0]));
     HANSA_TRY(const Value key, value_of(node.children[1]));
-    HANSA_CHECK(pay_for_text(key));
+    HANSA_RETURN_IF_ERROR(pay_for_text(key));
     // Every selection from an optional is itself optional.
     const bool optional = node.op == Op::optional_index || operand.is(Kind::optional);
     const Value* container = operand.is(Kind::optional) ? operand.content() : &operand;
@@ -164,7 +164,7 @@ class Evaluator {
     std::vector<Map::Entry> entries;
     for (const Node& entry : node.children) {
       HANSA_TRY(Value key, value_of(entry.children[0]));
-      HANSA_CHECK(pay_for_text(key));
+      HANSA_RETURN_IF_ERROR(pay_for_text(key));
       HANSA_TRY(auto value, entry_value(entry));
       if (value) entries.emplace_back(std::move(key), std::move(*value));
     }
@@ -177,12 +177,12 @@ class Evaluator {
     values.reserve(node.children.size());
     for (const Node& child : node.children) {
       HANSA_TRY(values.emplace_back(), value_of(child));
-      HANSA_CHECK(pay_for_text(values.back()));
+      HANSA_RETURN_IF_ERROR(pay_for_text(values.back()));
     }
     for (const Function* function : node.overloads) {
       if (!accepts_all(*function, values)) continue;
       HANSA_TRY(Value result, function->run({values, node, budget_}));
-      HANSA_CHECK(pay_for_text(result));
+      HANSA_RETURN_IF_ERROR(pay_for_text(result));
       return result;
     }
     std::string kinds;
@@ -215,7 +215,7 @@ class Evaluator {
     HANSA_TRY(Value range, value_of(macro.children[0]));
     if (range.is(Kind::list)) return range;
     if (!range.is(Kind::map)) return wrong_kind("a list or map before " + macro.text + "()", range);
-    HANSA_CHECK(budget_.spend(range.entries().sorted().size()));
+    HANSA_RETURN_IF_ERROR(budget_.spend(range.entries().sorted().size()));
     List keys;
     for (const auto& entry : range.entries().sorted()) keys.push_back(entry.first);
     return Value::list(std::move(keys));

@@ -31,7 +31,7 @@ Result<Expression> Expression::compile(std::string_view source, const Declaratio
   }
   if (!is_utf8(source)) return error_at(source, 0, "the expression is not valid UTF-8");
   HANSA_TRY(Node root, parse(source));
-  HANSA_CHECK(check(root, source, declarations));
+  HANSA_RETURN_IF_ERROR(check(root, source, declarations));
   return Expression(std::string(source), std::make_shared<const Node>(std::move(root)));
 }
 
@@ -62,7 +62,7 @@ Result<std::vector<std::string>> Expression::evaluate_strings(const Bindings& bi
   std::vector<std::string> texts;
   for (const Value& element : value.elements()) {
     if (!element.is(Kind::string)) return wrong_result(element, "only strings in its list");
-    HANSA_CHECK(budget.spend_on_text(element.text().size()));
+    HANSA_RETURN_IF_ERROR(budget.spend_on_text(element.text().size()));
     texts.push_back(element.text());
   }
   return texts;

@@ -73,13 +73,13 @@ Result<std::string> shown_collection(const Value& value, Budget& budget) {
 }
 
 Result<std::string> shown(const Value& value, Budget& budget) {
-  HANSA_CHECK(budget.spend(1));
+  HANSA_RETURN_IF_ERROR(budget.spend(1));
   if (value.is(Kind::null)) return std::string("null");
   if (value.is(Kind::type)) return std::string(to_string(value.as<Kind>()));
   if (value.is(Kind::real)) return fixed_real(value.as<double>(), std::nullopt);
   HANSA_TRY(std::string text,
             value.is(Kind::list) || value.is(Kind::map) ? shown_collection(value, budget) : to_text(value));
-  HANSA_CHECK(budget.spend_on_text(text.size()));
+  HANSA_RETURN_IF_ERROR(budget.spend_on_text(text.size()));
   return text;
 }
 
@@ -100,7 +100,7 @@ Result<std::string> formatted(const Clause& clause, const Value& value, Budget& 
 
 Result<void> prepare_format(Node& call) {
   if (call.children[0].op != Op::constant) return failure("the receiver of format() must be a string literal");
-  HANSA_CHECK(clauses_of(call.children[0].value.text()));
+  HANSA_RETURN_IF_ERROR(clauses_of(call.children[0].value.text()));
   return {};
 }
 

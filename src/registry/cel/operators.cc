@@ -78,7 +78,7 @@ Result<Value> time_between(const Arguments& a) {
 }
 
 Result<Value> concatenate_lists(const Arguments& a) {
-  HANSA_CHECK(a.budget.spend(a[0].elements().size() + a[1].elements().size()));
+  HANSA_RETURN_IF_ERROR(a.budget.spend(a[0].elements().size() + a[1].elements().size()));
   List both = a[0].elements();
   both.insert(both.end(), a[1].elements().begin(), a[1].elements().end());
   return Value::list(std::move(both));

@@ -33,11 +33,11 @@ Result<void> prepare_matches(Node& call) {
 Result<Value> matches(const Arguments& a) {
   auto pattern = a.call.pattern;
   if (!pattern) {
-    HANSA_CHECK(a.budget.spend(pattern_compilation_cost + a.text(1).size()));
+    HANSA_RETURN_IF_ERROR(a.budget.spend(pattern_compilation_cost + a.text(1).size()));
     HANSA_TRY(pattern, compile_pattern(a.text(1)));
-    HANSA_CHECK(a.budget.spend(static_cast<std::size_t>(pattern->ProgramSize())));
+    HANSA_RETURN_IF_ERROR(a.budget.spend(static_cast<std::size_t>(pattern->ProgramSize())));
   }
-  HANSA_CHECK(
+  HANSA_RETURN_IF_ERROR(
       a.budget.spend(a.text(0).size() * static_cast<std::size_t>(pattern->ProgramSize()) / search_steps_per_unit));
   return Value::boolean(re2::RE2::PartialMatch(a.text(0), *pattern));
 }
@@ -47,7 +47,7 @@ Result<void> pay_for_search(const Arguments& a) {
 }
 
 Result<Value> contains_text(const Arguments& a) {
-  HANSA_CHECK(pay_for_search(a));
+  HANSA_RETURN_IF_ERROR(pay_for_search(a));
   return Value::boolean(a.text(0).contains(a.text(1)));
 }
 
@@ -72,7 +72,7 @@ Result<Value> substring(const Arguments& a) {
 }
 
 Result<Value> index_of(const Arguments& a) {
-  HANSA_CHECK(pay_for_search(a));
+  HANSA_RETURN_IF_ERROR(pay_for_search(a));
   const std::string_view text = a.text(0);
   const bool backwards = a.call.text == "lastIndexOf";
   std::size_t from = backwards ? text.size() : 0;
@@ -92,7 +92,7 @@ std::size_t limit_argument(const Arguments& a, std::size_t i) {
 }
 
 Result<Value> replace_text(const Arguments& a) {
-  HANSA_CHECK(pay_for_search(a));
+  HANSA_RETURN_IF_ERROR(pay_for_search(a));
   std::string_view rest = a.text(0);
   const std::string& old = a.text(1);
   std::string out;
@@ -101,7 +101,7 @@ Result<Value> replace_text(const Arguments& a) {
     if (old.empty() && done > 0 && rest.empty()) break;
     const std::size_t found = old.empty() && done > 0 ? first_code_points(rest, 1).size() : rest.find(old);
     if (found == rest.npos) break;
-    HANSA_CHECK(a.budget.spend(1 + a.text(2).size() / Budget::bytes_per_unit));
+    HANSA_RETURN_IF_ERROR(a.budget.spend(1 + a.text(2).size() / Budget::bytes_per_unit));
     out.append(rest.substr(0, found)).append(a.text(2));
     rest.remove_prefix(found + old.size());
   }
@@ -109,13 +109,13 @@ Result<Value> replace_text(const Arguments& a) {
 }
 
 Result<Value> split_text(const Arguments& a) {
-  HANSA_CHECK(pay_for_search(a));
+  HANSA_RETURN_IF_ERROR(pay_for_search(a));
   std::string_view rest = a.text(0);
   const std::string& separator = a.text(1);
   const std::size_t limit = limit_argument(a, 2);
   List parts;
   while (parts.size() < limit && !(separator.empty() && rest.empty())) {
-    HANSA_CHECK(a.budget.spend(1));
+    HANSA_RETURN_IF_ERROR(a.budget.spend(1));
     std::size_t end = separator.empty() ? first_code_points(rest, 1).size() : rest.find(separator);
     if (parts.size() + 1 == limit) end = rest.npos;
     parts.push_back(Value::string(std::string(rest.substr(0, end))));
@@ -130,7 +130,7 @@ Result<Value> join_texts(const Arguments& a) {
   std::string out;
   for (const Value& element : a[0].elements()) {
     if (!element.is(Kind::string)) return failure("join() needs a list of strings");
-    HANSA_CHECK(a.budget.spend(1 + (element.text().size() + separator.size()) / Budget::bytes_per_unit));
+    HANSA_RETURN_IF_ERROR(a.budget.spend(1 + (element.text().size() + separator.size()) / Budget::bytes_per_unit));
     if (&element != &a[0].elements().front()) out += separator;
     out += element.text();
   }

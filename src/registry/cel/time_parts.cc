@@ -27,7 +27,7 @@ Result<absl::TimeZone> time_zone(const std::string& name) {
 // Loads the zone now, because an evaluation must not wait for a file.
 Result<void> prepare_time_zone(Node& call) {
   if (call.children[1].op != Op::constant) return failure("the time zone must be a string literal");
-  HANSA_CHECK(time_zone(call.children[1].value.text()));
+  HANSA_RETURN_IF_ERROR(time_zone(call.children[1].value.text()));
   return {};
 }
 

@@ -9,7 +9,7 @@ io::Task<Result<std::optional<PlaneRedirect>>> BlobPlane::redirect(catalog::Snap
 }
 
 io::Task<Result<void>> BlobPlane::check_space(std::uint64_t) {
-  co_return Result<void>{};
+  co_return {};
 }
 
 io::Task<Result<void>> BlobPlane::link(oci::RepositoryName repository, StoredBlob stored, std::string upstream,

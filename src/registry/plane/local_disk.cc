@@ -26,12 +26,12 @@ io::Task<Result<void>> StagedFile::append(io::ByteSource& body, Append options) 
     while (pipeline.received < start.size()) {
       auto count = co_await body.read(start.subspan(pipeline.received));
       if (!count) {
-        if (pipeline.received > 0) HANSA_CO_CHECK(co_await file_->append(start.first(pipeline.received)));
+        if (pipeline.received > 0) HANSA_CO_RETURN_IF_ERROR(co_await file_->append(start.first(pipeline.received)));
         co_return std::move(count).error();
       }
       if (*count == 0) {
         deferred_ = as_text(start.first(pipeline.received));
-        co_return Result<void>{};
+        co_return {};
       }
       pipeline.received += *count;
     }
@@ -54,7 +54,7 @@ std::uint64_t LocalDisk::verified_prefix(std::uint64_t length) {
 io::Task<BlobPlane::Opened> LocalDisk::open_range(BlobRead read) {
   HANSA_CO_TRY(auto reader, co_await blobs_.open(read.digest));
   const std::uint64_t prefix = verified_prefix(read.length);
-  if (!reader->is_verified(read.offset, prefix)) HANSA_CO_CHECK(co_await reader->verify(read.offset, prefix));
+  if (!reader->is_verified(read.offset, prefix)) HANSA_CO_RETURN_IF_ERROR(co_await reader->verify(read.offset, prefix));
   co_return reader;
 }
 
@@ -97,7 +97,7 @@ io::Task<Result<void>> LocalDisk::commit(StoredBlob stored, PlannerFactory make_
   for (int attempt = 0; attempt < max_commit_attempts; ++attempt) {
     HANSA_CO_TRY(auto receipts, co_await collect_receipts(stored));
     auto submitted = co_await catalog_.submit(make_planner({.receipts = std::move(receipts)}), weight);
-    if (submitted) co_return Result<void>{};
+    if (submitted) co_return {};
     if (submitted.error().code != ErrorCode::conflict) co_return submitted.error();
     auto renewed = co_await renew(stored);
     if (!renewed && renewed.error().code == ErrorCode::not_found) {

@@ -70,15 +70,15 @@ class DiskFetchStore final : public blob::FetchStore {
   io::Task<Result<std::shared_ptr<blob::StagedBlob>>> create_staged(std::string id, oci::Algorithm algorithm) override {
     auto created = co_await blobs_.create_staged(id, algorithm);
     if (created || created.error().code != ErrorCode::exists) co_return created;
-    HANSA_CO_CHECK(co_await blobs_.discard_staged(id));
+    HANSA_CO_RETURN_IF_ERROR(co_await blobs_.discard_staged(id));
     co_return co_await blobs_.create_staged(std::move(id), algorithm);
   }
   io::Task<Result<std::shared_ptr<blob::StagedReader>>> read_staged(std::string id) override {
     return blobs_.read_staged(std::move(id));
   }
   io::Task<Result<void>> finish(std::shared_ptr<blob::StagedBlob> staged, oci::Digest digest) override {
-    HANSA_CO_CHECK(co_await blobs_.finish(std::move(staged), digest));
-    co_return Result<void>{};
+    HANSA_CO_RETURN_IF_ERROR(co_await blobs_.finish(std::move(staged), digest));
+    co_return {};
   }
   // A file that cannot be removed now expires like an abandoned upload.
   io::Task<void> discard(std::shared_ptr<blob::StagedBlob> staged, std::string id) override {

@@ -43,10 +43,10 @@ io::Task<void> end_pending(bucket::Storage& storage, PendingObject& pending) {
 }
 
 io::Task<Result<void>> create_object(bucket::Storage& storage, PendingObject& pending, const oci::Digest& digest) {
-  if (pending.object) co_return Result<void>{};
+  if (pending.object) co_return {};
   auto create = pending.upload ? pending.upload->finish(digest) : storage.put(pending.store, digest, pending.content);
   HANSA_CO_TRY(pending.object, co_await std::move(create));
-  co_return Result<void>{};
+  co_return {};
 }
 
 struct ObjectRange {
@@ -178,7 +178,7 @@ io::Task<BlobPlane::Staged> SharedBucket::reopen_staged(std::string, oci::Algori
 
 io::Task<Result<void>> SharedBucket::discard_staged(std::string id) {
   if (const auto pending = take_staged(id)) co_await end_pending(storage_, *pending);
-  co_return Result<void>{};
+  co_return {};
 }
 
 std::shared_ptr<PendingObject> SharedBucket::take_staged(const std::string& id) {
@@ -207,7 +207,7 @@ io::Task<Result<StoredBlob>> SharedBucket::store(StagedContent& staged, oci::Dig
   const std::uint64_t size = pending->size();
   HANSA_CO_TRY(const bool verified, co_await pending->upload->matches(digest));
   HANSA_CO_TRY(const bool reusable, has_reusable_object(pending->store, digest));
-  if (!verified || !reusable) HANSA_CO_CHECK(co_await create_object(storage_, *pending, digest));
+  if (!verified || !reusable) HANSA_CO_RETURN_IF_ERROR(co_await create_object(storage_, *pending, digest));
   co_return StoredBlob{.digest = std::move(digest), .size = size, .where = std::move(pending)};
 }
 
@@ -237,7 +237,7 @@ io::Task<Result<void>> SharedBucket::commit(StoredBlob stored, PlannerFactory ma
     if (submitted) {
       take_staged(pending.id);
       co_await end_pending(storage_, pending);
-      co_return Result<void>{};
+      co_return {};
     }
     // After a conflict, the object has been collected or found damaged in the meantime.
     if (submitted.error().code != ErrorCode::conflict) co_return submitted.error();
@@ -247,7 +247,7 @@ io::Task<Result<void>> SharedBucket::commit(StoredBlob stored, PlannerFactory ma
 
 io::Task<Result<void>> SharedBucket::commit_new_object(PendingObject& pending, const oci::Digest& digest,
                                                        const PlannerFactory& make_planner, catalog::Weight weight) {
-  HANSA_CO_CHECK(co_await create_object(storage_, pending, digest));
+  HANSA_CO_RETURN_IF_ERROR(co_await create_object(storage_, pending, digest));
   const catalog::ObjectSource source{.store = pending.store, .uploaded = bucket::record_of(*pending.object)};
   const auto submitted = co_await catalog_.submit(make_planner({.object = source}), weight);
   const catalog::ObjectUse use = catalog::object_use(catalog_, submitted, digest, source);
@@ -259,7 +259,7 @@ io::Task<Result<void>> SharedBucket::commit_new_object(PendingObject& pending, c
   }
   if (expired) co_return make_error(ErrorCode::unavailable, Subject::blob, submitted.error().message);
   if (!submitted) co_return submitted.error();
-  co_return Result<void>{};
+  co_return {};
 }
 
 }  // namespace hansa::registry

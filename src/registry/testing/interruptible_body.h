@@ -25,7 +25,7 @@ class InterruptibleBody final : public io::ByteSource {
     std::copy_n(as_bytes(text_).begin() + static_cast<std::ptrdiff_t>(at_), count, out.begin());
     at_ += count;
     // Limits the client's speed, so that the relay to the peer can keep pace.
-    HANSA_CO_CHECK(co_await io::sleep_for(std::chrono::milliseconds(1)));
+    HANSA_CO_RETURN_IF_ERROR(co_await io::sleep_for(std::chrono::milliseconds(1)));
     co_return count;
   }
 

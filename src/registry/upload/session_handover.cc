@@ -101,7 +101,7 @@ io::Task<Result<std::shared_ptr<const void>>> SessionHandover::pin(std::string i
         break;
       }
     }
-    HANSA_CO_CHECK(co_await io::sleep_for(pin_poll_interval));
+    HANSA_CO_RETURN_IF_ERROR(co_await io::sleep_for(pin_poll_interval));
   }
   const auto unpin = [this, id](const void*) {
     const MutexLock guard(mutex_);
@@ -113,14 +113,14 @@ io::Task<Result<std::shared_ptr<const void>>> SessionHandover::pin(std::string i
 // The caller opens the session before this reads the node's state. Either this function or move_all() therefore sees a
 // session that is opened just as the drain begins.
 io::Task<Result<void>> SessionHandover::place_new(std::string id) {
-  if (is_active() && !is_full()) co_return Result<void>{};
+  if (is_active() && !is_full()) co_return {};
   const Outcome outcome = co_await try_move(id);
   if (outcome == Outcome::failed && !deps_.sessions.find(id)) {
     co_return make_error(ErrorCode::unavailable, Subject::upload,
                          "the member that should take this upload did not answer; try again");
   }
-  HANSA_CO_CHECK(co_await pin(std::move(id)));  // move_all() may be moving the session.
-  co_return Result<void>{};
+  HANSA_CO_RETURN_IF_ERROR(co_await pin(std::move(id)));  // move_all() may be moving the session.
+  co_return {};
 }
 
 io::Task<std::set<std::string>> SessionHandover::move_all() {
@@ -170,7 +170,7 @@ io::Task<Result<void>> SessionHandover::transfer(UploadSession& session) {
   replica.release();
   if (!superseded) co_return make_error(ErrorCode::unavailable, "no other member accepts the upload");
   co_await give_up(session);
-  co_return Result<void>{};
+  co_return {};
 }
 
 io::Task<Result<void>> SessionHandover::ask_to_adopt(UploadSession& session, io::NodeId peer, bool repeated) {
@@ -188,7 +188,7 @@ io::Task<Result<void>> SessionHandover::ask_to_adopt(UploadSession& session, io:
   if (adopted) deps_.search.set_hint(session.id(), peer);
   if (adopted || superseded) {
     co_await give_up(session);
-    co_return Result<void>{};
+    co_return {};
   }
   if (!may_have_adopted) co_return std::move(adopted).error();
   if (session.size() == 0) {  // Its client loses nothing by starting again.
@@ -232,14 +232,14 @@ io::Task<Result<io::PeerResponse>> SessionHandover::on_adopt(io::PeerRequest pee
   if (request.size == 0) {
     // No relay is started for an empty session. Any bytes here are from a body that the client has since replaced.
     taken.staged.reset();
-    HANSA_CO_CHECK(co_await deps_.blobs.discard_staged(request.id));
+    HANSA_CO_RETURN_IF_ERROR(co_await deps_.blobs.discard_staged(request.id));
     HANSA_CO_TRY(taken.staged, co_await deps_.blobs.create_staged(request.id, request.algorithm));
   }
   if (!taken.staged || taken.staged->size() != request.size) {
     co_return make_error(ErrorCode::range, Subject::upload, "this node does not have the bytes of the upload");
   }
-  HANSA_CO_CHECK(deps_.sessions.adopt(request.id, std::move(request.client), std::move(taken.staged), request.term,
-                                      request.state));
+  HANSA_CO_RETURN_IF_ERROR(deps_.sessions.adopt(request.id, std::move(request.client), std::move(taken.staged),
+                                                request.term, request.state));
   co_return io::PeerResponse{.result = "{}", .body = nullptr};
 }
 

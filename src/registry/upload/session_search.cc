@@ -146,7 +146,7 @@ io::Task<Result<io::NodeId>> SessionSearch::find(Query query) {
     }
     if (found || found.error().code != ErrorCode::unavailable) co_return found;
     if (!peer_restarting || deps_.boot_time() - began >= peer_restart_timeout) co_return found;
-    HANSA_CO_CHECK(co_await io::sleep_for(cluster::heartbeat_interval));
+    HANSA_CO_RETURN_IF_ERROR(co_await io::sleep_for(cluster::heartbeat_interval));
   }
 }
 
@@ -160,7 +160,7 @@ io::Task<Result<io::NodeId>> SessionSearch::find_once(Query query, bool* peer_re
   if (!choice) co_return replies.live_errors.empty() ? no_claim_error() : unreachable_peers_error(replies.live_errors);
   const io::NodeId at = choice->best.node;
   if (at == deps_.members.self() && !choice->best.open) {
-    HANSA_CO_CHECK(co_await take_over(std::move(query), *std::move(choice)));
+    HANSA_CO_RETURN_IF_ERROR(co_await take_over(std::move(query), *std::move(choice)));
   }
   co_return at;
 }
@@ -198,18 +198,18 @@ io::Task<Result<void>> SessionSearch::take_over_exclusively(Query query, Session
     const std::uint64_t received = taken.staged->size();
     const auto state =
         choice.offset_unconfirmed ? UploadSession::State::offset_unconfirmed : UploadSession::State::receiving;
-    HANSA_CO_CHECK(
+    HANSA_CO_RETURN_IF_ERROR(
         deps_.sessions.adopt(query.id, quota_key(query.user, {}), std::move(taken.staged), choice.next_term, state));
     deps_.log.info("took over an upload from an unresponsive node",
                    {{"peer", query.opened_by.value()}, {"bytes", received}});
-    co_return Result<void>{};
+    co_return {};
   }
   // Another request may have opened the session in the meantime.
-  if (deps_.sessions.find(query.id)) co_return Result<void>{};
+  if (deps_.sessions.find(query.id)) co_return {};
   HANSA_CO_TRY(const auto held, co_await deps_.sessions.acquire(std::move(query.repository), std::move(query.user),
                                                                 std::move(query.id)));
   deps_.sessions.start_term(*held, choice.next_term, choice.offset_unconfirmed);
-  co_return Result<void>{};
+  co_return {};
 }
 
 // ---- Hints ----

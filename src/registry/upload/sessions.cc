@@ -135,7 +135,7 @@ io::Task<Result<UploadSessions::Handle>> UploadSessions::begin(oci::RepositoryNa
   session->usage_.last_used = deps_.catalog.newest_tick();
   {
     const MutexLock guard(mutex_);
-    HANSA_CO_CHECK(admit(session->client_));
+    HANSA_CO_RETURN_IF_ERROR(admit(session->client_));
     sessions_.emplace(id, session);
   }
   auto staged = co_await deps_.plane.stage(id, repository, algorithm);
@@ -355,7 +355,7 @@ io::Task<Result<void>> UploadSessions::yield_to(io::NodeId other, std::string id
   {
     const MutexLock guard(mutex_);
     const auto entry = sessions_.find(id);
-    if (entry == sessions_.end()) co_return Result<void>{};
+    if (entry == sessions_.end()) co_return {};
     session = entry->second;
     // If two nodes took over in the same term, the one with the greater id wins.
     if (std::pair(session->term_, std::string_view(options_.node)) > std::pair(term, std::string_view(other.value()))) {
@@ -400,8 +400,8 @@ io::Task<Result<void>> UploadSessions::persist() {
       empty.emplace_back(*this, session);
     }
   }
-  for (const Handle& session : empty) HANSA_CO_CHECK(co_await session->staged_->persist());
-  co_return Result<void>{};
+  for (const Handle& session : empty) HANSA_CO_RETURN_IF_ERROR(co_await session->staged_->persist());
+  co_return {};
 }
 
 io::Task<Result<void>> UploadSessions::discard_all() {
@@ -434,7 +434,7 @@ io::Task<Result<std::size_t>> UploadSessions::discard_idle(io::Duration limit, s
     }
     for (const auto& session : idle) session->usage_.acquired = true;
   }
-  HANSA_CO_CHECK(co_await discard_sessions(idle));
+  HANSA_CO_RETURN_IF_ERROR(co_await discard_sessions(idle));
   co_return idle.size();
 }
 
@@ -474,7 +474,7 @@ io::Task<Result<std::size_t>> UploadSessions::expire() {
     }
     orphans_ = std::move(remaining);
   }
-  HANSA_CO_CHECK(co_await discard_sessions(expired));
+  HANSA_CO_RETURN_IF_ERROR(co_await discard_sessions(expired));
   co_return expired.size();
 }
 

@@ -8,7 +8,7 @@ namespace hansa::registry {
 
 io::Task<Result<void>> StagingSpace::admit(std::uint64_t declared) {
   // A small body does little harm before its write fails, so it saves the system call.
-  if (declared <= max_kept_after_refusal) co_return Result<void>{};
+  if (declared <= max_kept_after_refusal) co_return {};
   auto fits = co_await plane_.check_space(declared);
   if (fits) co_return fits;
   // Other uploads give way only if that would help. Otherwise any client could end them by declaring a petabyte.
@@ -33,7 +33,7 @@ io::Task<Result<void>> StagingSpace::update_leftovers() {
   const bool first = !started_;
   if (first) started_ = catalog_.boot_time();
   const PlaneTraits traits = plane_.traits();
-  if (!traits.staging_survives_restart || (!first && leftovers_.empty())) co_return Result<void>{};
+  if (!traits.staging_survives_restart || (!first && leftovers_.empty())) co_return {};
   HANSA_CO_TRY(const auto ids, co_await plane_.list_staged());
   std::map<std::string, std::uint64_t> remaining;
   std::uint64_t total = 0;
@@ -51,13 +51,13 @@ io::Task<Result<void>> StagingSpace::update_leftovers() {
   }
   leftovers_ = std::move(remaining);
   leftover_bytes_ = total;
-  co_return Result<void>{};
+  co_return {};
 }
 
 io::Task<Result<void>> StagingSpace::reclaim(bool disk_is_short) {
-  HANSA_CO_CHECK(co_await update_leftovers());
+  HANSA_CO_RETURN_IF_ERROR(co_await update_leftovers());
   const io::BootTime now = catalog_.boot_time();
-  if (!disk_is_short && now.since_boot >= short_until_.load()) co_return Result<void>{};
+  if (!disk_is_short && now.since_boot >= short_until_.load()) co_return {};
   std::vector<std::string> files;
   if (now - *started_ >= leftover_limit_when_short) {
     for (const auto& [id, size] : leftovers_) files.push_back(id);

@@ -223,7 +223,7 @@ io::Task<Result<void>> UploadRouter::push_in_session(auth::Access who, oci::Repo
 io::Task<Result<UploadStatus>> UploadRouter::begin(auth::Access who, oci::RepositoryName repository,
                                                    oci::Algorithm algorithm) {
   HANSA_CO_TRY(auto opened, co_await local_.begin(std::move(who), std::move(repository), algorithm));
-  if (failover_) HANSA_CO_CHECK(co_await failover_->handover.place_new(opened.session));
+  if (failover_) HANSA_CO_RETURN_IF_ERROR(co_await failover_->handover.place_new(opened.session));
   co_return opened;
 }
 
@@ -253,19 +253,19 @@ io::Task<Result<void>> UploadRouter::finish(auth::Access who, oci::RepositoryNam
                         .session = std::move(session),
                         .range = range,
                         .digest = std::move(digest)};
-  HANSA_CO_CHECK(co_await route(std::move(who), std::move(request), &body));
-  co_return Result<void>{};
+  HANSA_CO_RETURN_IF_ERROR(co_await route(std::move(who), std::move(request), &body));
+  co_return {};
 }
 
 io::Task<Result<void>> UploadRouter::cancel(auth::Access who, oci::RepositoryName repository, std::string session) {
   UploadRequest request{
       .verb = UploadVerb::cancel, .repository = std::move(repository), .user = {}, .session = std::move(session)};
-  HANSA_CO_CHECK(co_await route(std::move(who), std::move(request), nullptr));
-  co_return Result<void>{};
+  HANSA_CO_RETURN_IF_ERROR(co_await route(std::move(who), std::move(request), nullptr));
+  co_return {};
 }
 
 io::Task<Result<UploadStatus>> UploadRouter::route(auth::Access who, UploadRequest request, io::ByteSource* body) {
-  HANSA_CO_CHECK(require(who, auth::Action::create, request.repository));
+  HANSA_CO_RETURN_IF_ERROR(require(who, auth::Action::create, request.repository));
   request.user = who.identity().user;
   if (body != nullptr) request.declared_size = body->declared_size();
   request.allowed = allowed_by(who, request.repository);
@@ -343,14 +343,14 @@ io::Task<Result<UploadStatus>> UploadRouter::route_to_owner(UploadRequest reques
 io::Task<Result<UploadStatus>> UploadRouter::route_to_opener(UploadRequest request, io::ByteSource* body,
                                                              io::NodeId opened_by) {
   // The view may not yet show a node that has just started.
-  if (!is_live_member(cluster_->members, opened_by)) HANSA_CO_CHECK(co_await cluster_->catalog.barrier());
+  if (!is_live_member(cluster_->members, opened_by)) HANSA_CO_RETURN_IF_ERROR(co_await cluster_->catalog.barrier());
   if (is_live_member(cluster_->members, opened_by)) {
     auto result = co_await forward_request(cluster_->peers, opened_by, request, body);
     if (result.reachable) co_return std::move(result.response);
     // A node that has announced its shutdown and no longer responds will not come back under this id.
     const bool stopped = cluster_->heartbeats.leaving(opened_by) && !cluster_->heartbeats.fresh(opened_by);
     if (!stopped) {
-      HANSA_CO_CHECK(co_await cluster_->catalog.barrier());
+      HANSA_CO_RETURN_IF_ERROR(co_await cluster_->catalog.barrier());
       if (is_live_member(cluster_->members, opened_by)) co_return std::move(result.response);
     }
   }

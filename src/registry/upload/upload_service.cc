@@ -29,9 +29,9 @@ io::Task<Result<void>> append_in_one_namespace(catalog::Catalog& catalog, Upload
                                                UploadSession::AppendOptions options, AllowedBy allowed,
                                                io::ByteSource& body) {
   HANSA_CO_TRY(const meta::Revision before, opened_at(catalog, options.repository, allowed));
-  HANSA_CO_CHECK(co_await session.append(options, body));
+  HANSA_CO_RETURN_IF_ERROR(co_await session.append(options, body));
   HANSA_CO_TRY(const meta::Revision after, opened_at(catalog, options.repository, allowed));
-  if (before == after) co_return Result<void>{};
+  if (before == after) co_return {};
   co_return make_error(ErrorCode::denied, Subject::repository, "the namespace was deleted during the upload");
 }
 
@@ -39,7 +39,7 @@ io::Task<Result<void>> append_in_one_namespace(catalog::Catalog& catalog, Upload
 
 io::Task<Result<UploadSessions::Handle>> UploadService::open_session(auth::Access who, oci::RepositoryName repository,
                                                                      oci::Algorithm algorithm) {
-  HANSA_CO_CHECK(require(who, auth::Action::create, repository));
+  HANSA_CO_RETURN_IF_ERROR(require(who, auth::Action::create, repository));
   auto session = co_await deps_.sessions.begin(std::move(repository), who.identity().user, who.client(), algorithm);
   if (!session) deps_.sessions.log_if_over_limit(session.error());
   co_return session;
@@ -86,9 +86,9 @@ io::Task<Result<UploadStatus>> UploadService::execute(UploadRequest request, io:
 io::Task<Result<UploadStatus>> UploadService::status(const UploadRequest& request) {
   HANSA_CO_TRY(const auto session, co_await deps_.sessions.acquire(request.repository, request.user, request.session));
   if (session->state() == SessionState::finished) co_return already_finished();
-  HANSA_CO_CHECK(co_await check_still_owner(*session, request));
+  HANSA_CO_RETURN_IF_ERROR(co_await check_still_owner(*session, request));
   co_await session->replica().check();
-  if (session->replica().superseded()) HANSA_CO_CHECK(co_await session->abandon());
+  if (session->replica().superseded()) HANSA_CO_RETURN_IF_ERROR(co_await session->abandon());
   session->confirm_offset();
   co_return session_status(*session);
 }
@@ -96,12 +96,12 @@ io::Task<Result<UploadStatus>> UploadService::status(const UploadRequest& reques
 io::Task<Result<UploadStatus>> UploadService::append(const UploadRequest& request, io::ByteSource& body) {
   HANSA_CO_TRY(const auto session, co_await deps_.sessions.acquire(request.repository, request.user, request.session));
   if (!session->is_staged()) co_return already_finished();
-  HANSA_CO_CHECK(co_await check_still_owner(*session, request));
-  HANSA_CO_CHECK(co_await session->append({.repository = request.repository,
-                                           .range = request.range,
-                                           .final_digest = {},
-                                           .declared_size = request.declared_size},
-                                          body));
+  HANSA_CO_RETURN_IF_ERROR(co_await check_still_owner(*session, request));
+  HANSA_CO_RETURN_IF_ERROR(co_await session->append({.repository = request.repository,
+                                                     .range = request.range,
+                                                     .final_digest = {},
+                                                     .declared_size = request.declared_size},
+                                                    body));
   co_return session_status(*session);
 }
 
@@ -112,11 +112,11 @@ io::Task<Result<void>> UploadService::finish(const UploadRequest& request, io::B
       deps_.sessions.ids().verify(request.repository, request.user, request.session)) {
     // The upload may have finished before a restart.
     HANSA_CO_TRY(const bool committed, co_await is_already_committed(request));
-    if (committed) co_return Result<void>{};
+    if (committed) co_return {};
   }
   HANSA_CO_TRY(const auto session, std::move(acquired));
   if (session->is_staged()) {
-    HANSA_CO_CHECK(co_await check_still_owner(*session, request));
+    HANSA_CO_RETURN_IF_ERROR(co_await check_still_owner(*session, request));
     auto appended = co_await append_in_one_namespace(deps_.catalog, *session,
                                                      {.repository = request.repository,
                                                       .range = request.range,
@@ -129,14 +129,14 @@ io::Task<Result<void>> UploadService::finish(const UploadRequest& request, io::B
       HANSA_CO_TRY(const bool committed, co_await is_already_committed(request));
       if (committed) co_return co_await session->discard();
     }
-    HANSA_CO_CHECK(std::move(appended));
+    HANSA_CO_RETURN_IF_ERROR(std::move(appended));
   } else if (session->digest() != digest) {
     co_return make_error(ErrorCode::not_found, Subject::upload,
                          "this upload already finished with the digest " + session->digest().text());
   } else if (session->state() == SessionState::finished) {
     // The client did not receive the response and is repeating the PUT (H12).
     HANSA_CO_TRY(const bool committed, co_await is_already_committed(request));
-    if (committed) co_return Result<void>{};
+    if (committed) co_return {};
     co_return make_error(ErrorCode::not_found, Subject::upload,
                          "this upload is already finished, and its blob has since been deleted");
   }
@@ -152,7 +152,7 @@ io::Task<Result<void>> UploadService::handle_store_failure(UploadSession& sessio
   if (deps_.search != nullptr && digest_mismatch && session.size_before_request() > 0) {
     // This node may have been partitioned and have only a prefix of the blob. It asks the peers before the catalog, so
     // that an upload that finishes between the two checks is found in the catalog.
-    HANSA_CO_CHECK(co_await check_still_owner(session, request));
+    HANSA_CO_RETURN_IF_ERROR(co_await check_still_owner(session, request));
     HANSA_CO_TRY(committed, co_await is_already_committed(request));
   }
   if (digest_mismatch && !committed && session.state() == SessionState::offset_unconfirmed) {
@@ -163,7 +163,7 @@ io::Task<Result<void>> UploadService::handle_store_failure(UploadSession& sessio
     auto discarded = co_await session.discard();
     if (!discarded) deps_.log.warn("failed to remove a rejected upload", {{"error", discarded.error().message}});
   }
-  if (committed) co_return Result<void>{};
+  if (committed) co_return {};
   co_return co_await session.end_if_refused(std::move(error));
 }
 
@@ -175,15 +175,15 @@ io::Task<Result<void>> UploadService::cancel(const UploadRequest& request) {
 
 // A working relay would report a takeover. Without one, this node may have been partitioned and must ask its peers.
 io::Task<Result<void>> UploadService::check_still_owner(UploadSession& session, const UploadRequest& request) {
-  if (deps_.search == nullptr || !session.is_staged() || session.size() == 0) co_return Result<void>{};
-  if (session.replica().peer_has_data()) co_return Result<void>{};
+  if (deps_.search == nullptr || !session.is_staged() || session.size() == 0) co_return {};
+  if (session.replica().peer_has_data()) co_return {};
   auto opened_by = deps_.sessions.ids().opened_by(request.repository, request.user, request.session);
-  if (!opened_by || deps_.writer->relay_candidates().empty()) co_return Result<void>{};
+  if (!opened_by || deps_.writer->relay_candidates().empty()) co_return {};
   const auto highest = co_await deps_.search->highest_term({.repository = request.repository,
                                                             .user = request.user,
                                                             .id = request.session,
                                                             .opened_by = io::NodeId(*std::move(opened_by))});
-  if (highest <= session.term()) co_return Result<void>{};
+  if (highest <= session.term()) co_return {};
   co_return co_await session.abandon();
 }
 
@@ -191,7 +191,7 @@ io::Task<Result<bool>> UploadService::is_already_committed(const UploadRequest& 
   if (!request.digest) co_return false;
   // A renewal that changes nothing does not reach the metadata store. Without a barrier, the view could therefore still
   // show a blob that has been deleted (P8).
-  HANSA_CO_CHECK(co_await deps_.catalog.barrier());
+  HANSA_CO_RETURN_IF_ERROR(co_await deps_.catalog.barrier());
   catalog::Planner plan = [repository = request.repository,
                            digest = *request.digest](const catalog::Planning& planning) {
     return plan_renew_blob(planning, repository, digest);

@@ -39,7 +39,7 @@ class UploadSession::ChargedBody final : public io::ByteSource {
     const bool due =
         count == 0 ? options_.declared_size == 0 || size_ > checked_ : size_ >= checked_ + growth_check_step;
     if (!due) co_return count;
-    HANSA_CO_CHECK(co_await session_.check_growth(options_, size_));
+    HANSA_CO_RETURN_IF_ERROR(co_await session_.check_growth(options_, size_));
     checked_ = size_;
     co_return count;
   }
@@ -80,7 +80,7 @@ cluster::RelayedUpload UploadSession::relayed_upload(bool resumable) const {
 io::Task<Result<void>> UploadSession::append(AppendOptions options, io::ByteSource& body) {
   const bool has_range = options.range.has_value();
   if (state_ == State::first_body_interrupted) {
-    if (!has_range) HANSA_CO_CHECK(co_await restart(options.repository));
+    if (!has_range) HANSA_CO_RETURN_IF_ERROR(co_await restart(options.repository));
     state_ = State::receiving;
   } else if (state_ == State::later_body_interrupted) {
     state_ = has_range ? State::receiving : State::offset_unconfirmed;
@@ -102,7 +102,7 @@ io::Task<Result<void>> UploadSession::append(AppendOptions options, io::ByteSour
   auto appended = co_await replicate_body(std::move(options), body);
   if (!appended && is_staged() && !staged_->usable() && !deps_.plane.traits().staging_survives_restart) {
     // Bytes that the client need not send again are lost, so it cannot resume.
-    HANSA_CO_CHECK(co_await discard());
+    HANSA_CO_RETURN_IF_ERROR(co_await discard());
   }
   if (!appended && !has_range && is_staged() && size() != start) {
     state_ = start == 0 ? State::first_body_interrupted : State::later_body_interrupted;
@@ -114,7 +114,7 @@ io::Task<Result<void>> UploadSession::append(AppendOptions options, io::ByteSour
 
 io::Task<Result<void>> UploadSession::check_growth(const AppendOptions& options, std::uint64_t size) {
   UploadHook* const hook = deps_.hooks != nullptr ? deps_.hooks->upload_hook() : nullptr;
-  if (hook == nullptr) co_return Result<void>{};
+  if (hook == nullptr) co_return {};
   const auto ask = [&] {
     UploadGrowth growth = table_.announce(*this, options.repository, size);
     growth.digest = options.final_digest;
@@ -167,7 +167,7 @@ io::Task<Result<void>> UploadSession::replicate_body(AppendOptions options, io::
   co_await relay.close();
   if (relayed()) {
     if (outcome && !is_final) co_await replica_.catch_up(relayed_upload(true), size());
-    if (replica_.superseded()) HANSA_CO_CHECK(co_await abandon());
+    if (replica_.superseded()) HANSA_CO_RETURN_IF_ERROR(co_await abandon());
     if (context.cancelled()) {
       co_return make_error(ErrorCode::cancelled, "this node is shutting down and did not replicate the upload");
     }
@@ -193,11 +193,11 @@ io::Task<Result<std::size_t>> UploadSession::read_within_quota(io::ByteSource& b
 io::Task<Result<void>> UploadSession::commit(oci::RepositoryName repository, oci::Digest digest, AllowedBy allowed) {
   auto obtain = state_ == State::stored ? renew_stored() : store(std::move(digest));
   HANSA_CO_TRY(auto stored, co_await std::move(obtain));
-  HANSA_CO_CHECK(co_await deps_.plane.link(std::move(repository), std::move(stored), {}, allowed));
+  HANSA_CO_RETURN_IF_ERROR(co_await deps_.plane.link(std::move(repository), std::move(stored), {}, allowed));
   if (mutant(Mutant::finished_upload_forgotten)) co_return co_await discard();
   state_ = State::finished;
   table_.remember_finished(*this);
-  co_return Result<void>{};
+  co_return {};
 }
 
 io::Task<Result<StoredBlob>> UploadSession::store(oci::Digest digest) {
@@ -220,7 +220,7 @@ io::Task<Result<StoredBlob>> UploadSession::renew_stored() {
   auto renewed = co_await deps_.plane.renew(stored_);
   if (!renewed && renewed.error().code == ErrorCode::not_found) {
     // The blob was never linked, so the sweep has removed it.
-    HANSA_CO_CHECK(co_await discard());
+    HANSA_CO_RETURN_IF_ERROR(co_await discard());
     co_return make_error(ErrorCode::not_found, Subject::upload,
                          "this upload was not committed in time and was garbage-collected; start a new upload");
   }
@@ -243,7 +243,7 @@ io::Task<Result<void>> UploadSession::restart(const oci::RepositoryName& reposit
   }
   open(*std::move(staged));
   table_.refund(*this);
-  co_return Result<void>{};
+  co_return {};
 }
 
 io::Task<Result<void>> UploadSession::discard() {

@@ -219,7 +219,7 @@ TEST_P(UploadsTest, AnAbandonedUploadGivesWayAtTheQuotaOfItsOwnNamespace) {
   static struct FourBytes final : registry::UploadHook {
     io::Task<Result<void>> before_growth(registry::UploadGrowth growth) override {
       if (growth.size + growth.others_in_namespace > 4) co_return registry::quota_refusal("full", {});
-      co_return Result<void>{};
+      co_return {};
     }
   } quota;
   fixture.options().gc_delay = std::chrono::hours(1);

@@ -47,7 +47,7 @@ class AppendPipeline {
       received_ += count;
       if (can_append()) wake();
     }
-    co_return Result<void>{};
+    co_return {};
   }
 
   // Continues after a cancellation, because the client may resume after the bytes that were received.

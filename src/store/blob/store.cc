@@ -7,7 +7,7 @@ io::Task<Result<std::shared_ptr<StagedBlob>>> BlobStore::adopt_staged(std::strin
 }
 
 io::Task<Result<void>> BlobStore::check_space(std::uint64_t) {
-  co_return Result<void>{};
+  co_return {};
 }
 
 io::Task<Result<std::shared_ptr<StagedBlob>>> BlobStore::reserve_staged(std::string id, oci::Algorithm algorithm) {
@@ -16,7 +16,7 @@ io::Task<Result<std::shared_ptr<StagedBlob>>> BlobStore::reserve_staged(std::str
 
 io::Task<Result<DurabilityReceipt>> BlobStore::finish_with(std::shared_ptr<StagedBlob> staged, std::string last,
                                                            oci::Digest expected) {
-  HANSA_CO_CHECK(co_await staged->append(as_bytes(last)));
+  HANSA_CO_RETURN_IF_ERROR(co_await staged->append(as_bytes(last)));
   co_return co_await finish(std::move(staged), std::move(expected));
 }
 

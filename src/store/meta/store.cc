@@ -52,7 +52,7 @@ Result<void> check_limits(const Commit& commit) {
   }
   for (const auto& compare : commit.compares) bytes += compare.key.size();
   if (bytes > max_commit_bytes) return over_limit("bytes", bytes, max_commit_bytes);
-  HANSA_CHECK(check_keys(std::move(written)));
+  HANSA_RETURN_IF_ERROR(check_keys(std::move(written)));
   if (commit.operation.size() > max_operation_bytes) {
     return over_limit("bytes in its operation id", commit.operation.size(), max_operation_bytes);
   }

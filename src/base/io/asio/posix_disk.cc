@@ -150,7 +150,7 @@ Result<void> PosixDisk::make_one(const std::string& path) {
     return errno_error(ENOTDIR, "make directory " + path);
   }
   const std::string parent = parent_of(path);
-  if (parent != path) HANSA_CHECK(make_one(parent));
+  if (parent != path) HANSA_RETURN_IF_ERROR(make_one(parent));
   if (::mkdir(path.c_str(), kDirectoryMode) < 0 && errno != EEXIST) return creation_error("make directory", path);
   return sync_directory(parent);
 }

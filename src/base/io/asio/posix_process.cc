@@ -148,7 +148,7 @@ Result<void> collect_output(ChildSetup& setup, pid_t pid, const std::stop_token&
 Result<Exit> run_child(Command command, const std::stop_token& stop) {
   command.arguments.insert(command.arguments.begin(), command.program);
   ChildSetup setup{command, c_strings(command.arguments), c_strings(command.environment), ::getpid()};
-  for (ChildPipe* pipe : {&setup.output, &setup.diagnostics, &setup.failure}) HANSA_CHECK(pipe->open());
+  for (ChildPipe* pipe : {&setup.output, &setup.diagnostics, &setup.failure}) HANSA_RETURN_IF_ERROR(pipe->open());
   sigset_t all;  // No handler of this process may run in the child.
   ::sigfillset(&all);
   ::pthread_sigmask(SIG_SETMASK, &all, nullptr);
@@ -160,7 +160,7 @@ Result<Exit> run_child(Command command, const std::stop_token& stop) {
   ::kill(-pid, SIGKILL);
   int status = 0;
   if (::waitpid(pid, &status, 0) < 0) return errno_error(errno, "waiting for " + command.program);
-  HANSA_CHECK(collected);
+  HANSA_RETURN_IF_ERROR(collected);
   exit.status = WIFEXITED(status) ? WEXITSTATUS(status) : 0;
   exit.signal = WIFSIGNALED(status) ? WTERMSIG(status) : 0;
   return exit;

@@ -70,7 +70,7 @@ io::Task<Result<void>> BrowserSessions::end_for_provider(std::string origin, std
                    .object = session.id,
                    .detail = origin});
   }
-  co_return Result<void>{};
+  co_return {};
 }
 
 }  // namespace hansa::api

@@ -32,15 +32,15 @@ io::Task<Result<void>> NameClaims::claim(const auth::Login& login) {
   const AccountPorts& ports = checks_->ports();
   const std::string& user = login.identity.user;
   const std::string origin(origin_of_method(login.identity.method));
-  HANSA_CO_CHECK(check_not_reserved(user, origin));
+  HANSA_CO_RETURN_IF_ERROR(check_not_reserved(user, origin));
   HANSA_CO_TRY(const auto record, co_await ports.bindings.recent(user));
   const bool is_free =
       record == nullptr || conflicting_origins(*record, origin, login.subject, checks_->sources()).empty();
   if (is_free) {
-    if (record != nullptr && record->binding_of(origin) != nullptr) co_return Result<void>{};
+    if (record != nullptr && record->binding_of(origin) != nullptr) co_return {};
     // Workloads have a name for each branch or job, and only a name that has rights of its own needs protection.
-    if (origin == accounts::workload_origin && !ports.users.is_listed_in_policy(user)) co_return Result<void>{};
-    if (ports.clock.boot().since_boot < retry_from_.load()) co_return Result<void>{};
+    if (origin == accounts::workload_origin && !ports.users.is_listed_in_policy(user)) co_return {};
+    if (ports.clock.boot().since_boot < retry_from_.load()) co_return {};
   }
   const NameClaim wanted{.user = user, .origin = origin, .subject = login.subject};
   const Result<void> bound = co_await bind(wanted);
@@ -48,11 +48,11 @@ io::Task<Result<void>> NameClaims::claim(const auth::Login& login) {
   if (bound.error().code == ErrorCode::unauthenticated || bound.error().code == ErrorCode::cancelled) co_return bound;
   retry_from_ = ports.clock.boot().since_boot + binding_backoff;
   ports.log.warn("failed to bind a user name to its source", {{"user", user}, {"error", bound.error().message}});
-  co_return Result<void>{};
+  co_return {};
 }
 
 io::Task<Result<void>> NameClaims::claim_for_provider(NameClaim claim) {
-  HANSA_CO_CHECK(check_not_reserved(claim.user, claim.origin));
+  HANSA_CO_RETURN_IF_ERROR(check_not_reserved(claim.user, claim.origin));
   if (claim.refresh.token.size() > accounts::max_refresh_token_bytes) {
     checks_->ports().log.warn(
         "a refresh token is too long to store, so the provider cannot be asked about the user between logins",
@@ -69,8 +69,9 @@ io::Task<Result<void>> NameClaims::bind(const NameClaim& claim) {
     const accounts::Binding& former = before.bindings.at(origin);
     HANSA_CO_TRY(const bool gone, co_await is_gone(claim, origin, former));
     if (!gone) co_return name_is_taken(claim, origin);
-    HANSA_CO_CHECK(co_await checks_->revoke({.user = claim.user, .origin = origin, .subject = former.subject},
-                                            "another subject of " + claim.origin + " has logged in with the name"));
+    HANSA_CO_RETURN_IF_ERROR(
+        co_await checks_->revoke({.user = claim.user, .origin = origin, .subject = former.subject},
+                                 "another subject of " + claim.origin + " has logged in with the name"));
   }
   // A token or a cached password can outlast its entry, and must not take a name that was released.
   if (claim.origin == accounts::ldap_origin && sources.directory && before.binding_of(claim.origin) == nullptr) {

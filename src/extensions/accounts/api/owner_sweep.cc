@@ -31,7 +31,7 @@ io::Task<Result<void>> collect_owners(catalog::Catalog& catalog, accounts::Bindi
     }
     query.after = page.next;
   } while (!query.after.empty());
-  co_return Result<void>{};
+  co_return {};
 }
 
 class OwnerSweep {
@@ -40,7 +40,7 @@ class OwnerSweep {
 
   io::Task<Result<void>> sweep(const std::string& origin, const OwnerNames& users) {
     if (origin == accounts::zot_origin) co_return co_await bind_imported(users);
-    if (!checks_.sources().has(origin) || origin == accounts::local_origin) co_return Result<void>{};
+    if (!checks_.sources().has(origin) || origin == accounts::local_origin) co_return {};
     if (origin == accounts::htpasswd_origin) co_return co_await sweep_file(users);
     if (origin == accounts::ldap_origin) co_return co_await sweep_directory(users);
     co_return co_await sweep_provider(origin, users);
@@ -51,10 +51,10 @@ class OwnerSweep {
     if (absent.size() == owners && owners >= min_owners_of_mass_removal) {
       ports_.log.warn("a source has none of the owners of its API keys; check its settings, or run hansa auth release",
                       {{"origin", absent.front().origin}, {"count", owners}});
-      co_return Result<void>{};
+      co_return {};
     }
-    for (accounts::Release& one : absent) HANSA_CO_CHECK(co_await checks_.revoke(std::move(one), reason));
-    co_return Result<void>{};
+    for (accounts::Release& one : absent) HANSA_CO_RETURN_IF_ERROR(co_await checks_.revoke(std::move(one), reason));
+    co_return {};
   }
 
   io::Task<Result<void>> sweep_file(const OwnerNames& users) {
@@ -63,7 +63,7 @@ class OwnerSweep {
       accounts::Release release{.user = user, .origin = std::string(accounts::htpasswd_origin)};
       if (const std::int64_t since_ms = io::unix_ms(ports_.users.reassigned_at(user)); since_ms != 0) {
         release.created_before_ms = since_ms;
-        HANSA_CO_CHECK(co_await checks_.revoke(std::move(release), "the name was removed and added again"));
+        HANSA_CO_RETURN_IF_ERROR(co_await checks_.revoke(std::move(release), "the name was removed and added again"));
       } else if (options_.agree_on_htpasswd && !ports_.users.password_fingerprint(user)) {
         release.created_before_ms = options_.local_before_ms;
         absent.push_back(std::move(release));
@@ -90,11 +90,11 @@ class OwnerSweep {
   io::Task<Result<void>> bind_imported(const OwnerNames& users) {
     for (const std::string& user : users) {
       if (checks_.sources().directory && !ports_.users.password_fingerprint(user)) {
-        HANSA_CO_CHECK(co_await checks_.ask_directory(user));
+        HANSA_CO_RETURN_IF_ERROR(co_await checks_.ask_directory(user));
       }
-      HANSA_CO_CHECK(co_await watch_suspension(user, std::string(accounts::zot_origin)));
+      HANSA_CO_RETURN_IF_ERROR(co_await watch_suspension(user, std::string(accounts::zot_origin)));
     }
-    co_return Result<void>{};
+    co_return {};
   }
 
   io::Task<Result<void>> sweep_provider(const std::string& origin, const OwnerNames& users) {
@@ -110,14 +110,14 @@ class OwnerSweep {
         if (!presence && presence.error().code == ErrorCode::cancelled) co_return presence.error();
         if (!presence) ++failures;
       }
-      HANSA_CO_CHECK(co_await watch_suspension(user, origin));
+      HANSA_CO_RETURN_IF_ERROR(co_await watch_suspension(user, origin));
     }
-    co_return Result<void>{};
+    co_return {};
   }
 
   io::Task<Result<void>> watch_suspension(const std::string& user, const std::string& origin) {
     HANSA_CO_TRY(const auto record, co_await ports_.bindings.recent(user));
-    if (record == nullptr || record->api_keys.empty()) co_return Result<void>{};
+    if (record == nullptr || record->api_keys.empty()) co_return {};
     const std::int64_t suspends_ms = accounts::suspension_time(*record, origin);
     if (suspends_ms == 0) co_return co_await ports_.bindings.note_unbound(user);
     const std::int64_t left_ms = suspends_ms - io::unix_ms(ports_.clock.wall());
@@ -125,7 +125,7 @@ class OwnerSweep {
       ports_.log.warn("API keys will be suspended unless their owner logs in",
                       {{"user", user}, {"origin", origin}, {"at", accounts::format_time(suspends_ms)}});
     }
-    co_return Result<void>{};
+    co_return {};
   }
 
   SourceChecks& checks_;
@@ -137,8 +137,8 @@ class OwnerSweep {
 
 io::Task<Result<void>> sweep_owners(catalog::Catalog& catalog, SourceChecks& checks, SweepOptions options) {
   OwnersByOrigin owners;
-  HANSA_CO_CHECK(co_await collect_owners<accounts::SessionRecord>(catalog, checks.ports().bindings, owners));
-  HANSA_CO_CHECK(co_await collect_owners<accounts::ApiKeyRecord>(catalog, checks.ports().bindings, owners));
+  HANSA_CO_RETURN_IF_ERROR(co_await collect_owners<accounts::SessionRecord>(catalog, checks.ports().bindings, owners));
+  HANSA_CO_RETURN_IF_ERROR(co_await collect_owners<accounts::ApiKeyRecord>(catalog, checks.ports().bindings, owners));
   OwnerSweep sweep(checks, options);
   for (const auto& [origin, users] : owners) {
     const auto done = co_await sweep.sweep(origin, users);
@@ -147,7 +147,7 @@ io::Task<Result<void>> sweep_owners(catalog::Catalog& catalog, SourceChecks& che
     checks.ports().log.warn("failed to check the owners of sessions and API keys",
                             {{"origin", origin}, {"error", done.error().message}});
   }
-  co_return Result<void>{};
+  co_return {};
 }
 
 io::Task<Result<void>> apply_settings_to_keys(accounts::Accounts& accounts, const AccountPorts& ports,
@@ -171,8 +171,8 @@ io::Task<Result<void>> apply_settings_to_keys(accounts::Accounts& accounts, cons
     }
     return before != std::tie(key.expires_ms, key.owner_left, key.password_fingerprint);
   };
-  HANSA_CO_CHECK(co_await accounts::update_records<accounts::ApiKeyRecord>(accounts.catalog(),
-                                                                           accounts::keys::api_key_prefix, change));
+  HANSA_CO_RETURN_IF_ERROR(co_await accounts::update_records<accounts::ApiKeyRecord>(
+      accounts.catalog(), accounts::keys::api_key_prefix, change));
   for (const std::string& user : new_passwords) {
     ports.log.warn(
         "a user with API keys has a new password; if the name went to another person, run hansa auth release",
@@ -183,7 +183,7 @@ io::Task<Result<void>> apply_settings_to_keys(accounts::Accounts& accounts, cons
     if (!revoked && revoked.error().code != ErrorCode::not_found) co_return revoked.error();
     if (revoked) ports.audit.record({.action = "api_key_revoked", .object = id, .detail = user + " was removed"});
   }
-  co_return Result<void>{};
+  co_return {};
 }
 
 }  // namespace hansa::api

@@ -54,9 +54,9 @@ io::Task<Result<Owners::Groups>> Owners::groups_for(const accounts::Credential<a
     if (users_.password_fingerprint(record.user) == record.password_fingerprint) co_return Groups();
     co_return auth::unauthenticated_error("its owner's line in the htpasswd file has changed or is missing");
   }
-  HANSA_CO_CHECK(check_source(record.user, record.origin, *session.owner));
+  HANSA_CO_RETURN_IF_ERROR(check_source(record.user, record.origin, *session.owner));
   if (record.origin == accounts::local_origin) {
-    HANSA_CO_CHECK(check_stamp(*session.owner, &accounts::Binding::login_stamp, record.password_fingerprint));
+    HANSA_CO_RETURN_IF_ERROR(check_stamp(*session.owner, &accounts::Binding::login_stamp, record.password_fingerprint));
   }
   if (record.origin != accounts::ldap_origin) co_return session.groups();
   Result<Groups> groups = co_await groups_in_directory(record.user, *session.owner);
@@ -71,12 +71,12 @@ io::Task<Result<Owners::Groups>> Owners::groups_for(const accounts::Credential<a
   const std::string& origin = key.owner->source_of(key.record->origin);
   const std::string& user = key.record->user;
   if (origin == accounts::htpasswd_origin) {
-    HANSA_CO_CHECK(check_local(*key.record));
+    HANSA_CO_RETURN_IF_ERROR(check_local(*key.record));
     co_return Groups();
   }
-  HANSA_CO_CHECK(check_source(user, origin, *key.owner));
+  HANSA_CO_RETURN_IF_ERROR(check_source(user, origin, *key.owner));
   if (origin == accounts::local_origin) {
-    HANSA_CO_CHECK(check_stamp(*key.owner, &accounts::Binding::key_stamp, key.record->password_fingerprint));
+    HANSA_CO_RETURN_IF_ERROR(check_stamp(*key.owner, &accounts::Binding::key_stamp, key.record->password_fingerprint));
   }
   if (origin == accounts::ldap_origin) co_return co_await groups_in_directory(user, *key.owner);
   if (origin == accounts::zot_origin) {

@@ -104,7 +104,7 @@ Answer create_key(AccountRoutes ports, Call& call) {
   HANSA_CO_TRY(const auth::Admission caller, co_await call.services.authenticator.authenticate(call.credentials));
   if (!caller.privileges.account) co_return auth::unauthenticated_error("the login has ended");
   const auto checks = ports.checks();
-  HANSA_CO_CHECK(co_await checks->check_before_new_key(caller.login));
+  HANSA_CO_RETURN_IF_ERROR(co_await checks->check_before_new_key(caller.login));
   request.creator = caller.login.identity;
   request.subject = caller.login.subject;
   request.password_fingerprint = checks->ports().users.password_fingerprint(request.creator.user).value_or("");

@@ -59,11 +59,11 @@ std::int64_t SourceChecks::now_ms() const {
 
 io::Task<Result<void>> SourceChecks::revoke(accounts::Release what, std::string reason) {
   HANSA_CO_TRY(const std::size_t count, co_await auth::audited_change(ports_.bindings.release(what)));
-  if (count == 0 && !what.subject) co_return Result<void>{};
+  if (count == 0 && !what.subject) co_return {};
   ports_.log.info("released a name, and revoked the sessions and API keys of its former owner",
                   {{"user", what.user}, {"origin", what.origin}, {"count", count}, {"reason", reason}});
   ports_.audit.record({.action = "name_released", .object = what.user, .detail = what.origin + ": " + reason});
-  co_return Result<void>{};
+  co_return {};
 }
 
 io::Task<Result<Presence>> SourceChecks::ask_directory(std::string user) {
@@ -77,7 +77,7 @@ io::Task<Result<Presence>> SourceChecks::ask_directory(std::string user) {
     if (!is_free || record.binding_of(origin) != nullptr) return std::nullopt;
     return BindingChange{.binding = {.subject = entry->subject}};
   };
-  HANSA_CO_CHECK(co_await ports_.bindings.change(user, origin, std::move(bind)));
+  HANSA_CO_RETURN_IF_ERROR(co_await ports_.bindings.change(user, origin, std::move(bind)));
   co_return presence;
 }
 
@@ -96,10 +96,10 @@ io::Task<Result<std::optional<Binding>>> SourceChecks::reserve_token(const std::
     return BindingChange{.binding = *reserved};
   };
   for (io::Duration waited{}; waited < max_wait_for_other_refresh; waited += reservation_poll_interval) {
-    HANSA_CO_CHECK(co_await ports_.bindings.current(user));  // Only a commit would notice an outdated view.
-    HANSA_CO_CHECK(co_await ports_.bindings.change(user, origin, reserve));
+    HANSA_CO_RETURN_IF_ERROR(co_await ports_.bindings.current(user));  // Only a commit would notice an outdated view.
+    HANSA_CO_RETURN_IF_ERROR(co_await ports_.bindings.change(user, origin, reserve));
     if (!is_busy) co_return reserved;
-    HANSA_CO_CHECK(co_await io::sleep_for(reservation_poll_interval));
+    HANSA_CO_RETURN_IF_ERROR(co_await io::sleep_for(reservation_poll_interval));
   }
   co_return make_error(ErrorCode::unavailable, Subject::request, "the identity provider is being asked; try again");
 }
@@ -128,7 +128,8 @@ io::Task<Result<Presence>> SourceChecks::use_token(const std::string& user, cons
       change = change_for_answer(user, binding, *answer, ports_.bindings.seal(answer->refresh.token), now_ms());
   }
   if (answer && answer->outcome == Outcome::gone) {
-    HANSA_CO_CHECK(co_await revoke({.user = user, .origin = origin, .subject = binding.subject}, answer->reason));
+    HANSA_CO_RETURN_IF_ERROR(
+        co_await revoke({.user = user, .origin = origin, .subject = binding.subject}, answer->reason));
     co_return Presence::gone;
   }
   accounts::Bindings::Decide store = [&](const UserRecord& record) -> Decision {
@@ -137,7 +138,7 @@ io::Task<Result<Presence>> SourceChecks::use_token(const std::string& user, cons
     if (stored == nullptr || stored->refresh_token != binding.refresh_token) return std::nullopt;
     return change;
   };
-  HANSA_CO_CHECK(co_await ports_.bindings.change(user, origin, std::move(store)));
+  HANSA_CO_RETURN_IF_ERROR(co_await ports_.bindings.change(user, origin, std::move(store)));
   if (!answer) {
     ports_.log.warn("failed to ask an identity provider about a user",
                     {{"user", user}, {"origin", origin}, {"error", answer.error().message}});
@@ -167,7 +168,7 @@ io::Task<Result<void>> SourceChecks::check_before_new_key(const auth::Login& cal
     const std::int64_t since_ms = now_ms() + (trusts_login ? -io::milliseconds_in(fresh_login_time) : 1);
     HANSA_CO_TRY(presence, co_await ask_provider(user, caller.origin, since_ms));
   }
-  if (presence == Presence::confirmed) co_return Result<void>{};
+  if (presence == Presence::confirmed) co_return {};
   co_return make_error(
       ErrorCode::denied, Subject::request,
       "a new key needs a fresh confirmation of your account; log out, log in again, and then create it");

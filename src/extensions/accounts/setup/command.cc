@@ -98,7 +98,7 @@ Result<void> release_name(const std::string& root, const std::string& user) {
 }
 
 Result<void> allow_anonymous(const std::string& root) {
-  HANSA_CHECK(ask_in_json(root, "auth", {{"verb", "allow-anonymous"}}));
+  HANSA_RETURN_IF_ERROR(ask_in_json(root, "auth", {{"verb", "allow-anonymous"}}));
   std::puts(
       "Members without http.auth now serve every client. If all members still have logins in an hour, or have\n"
       "them again later, the cluster requires logins again.");

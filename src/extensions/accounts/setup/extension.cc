@@ -30,7 +30,7 @@ io::Task<void> store_last_key_uses(accounts::KeyUsage& usage, Logger& log) {
 // while http.auth.localUsers is off, because the users stay stored.
 io::Task<Result<void>> check_not_local(accounts::Bindings& bindings, std::string user) {
   HANSA_CO_TRY(const accounts::UserRecord record, co_await bindings.current(user));
-  if (record.binding_of(std::string(accounts::local_origin)) == nullptr) co_return Result<void>{};
+  if (record.binding_of(std::string(accounts::local_origin)) == nullptr) co_return {};
   co_return make_error(
       ErrorCode::invalid,
       "\"" + user + "\" is a local user; hansa users delete frees the name, and needs http.auth.localUsers");
@@ -48,7 +48,7 @@ io::Task<Result<std::string>> run_auth_request(accounts::Management& management,
   if (verb == "signing-keys") co_return co_await management.list_signing_keys();
   if (verb == "rotate") co_return co_await management.rotate_signing_key(json_flag(request, "revokeOld"), actor);
   if (verb == "enable") co_return co_await management.enable_keys({.id = text("id"), .user = text("user")}, actor);
-  if (verb == "release") HANSA_CO_CHECK(co_await check_not_local(bindings, text("user")));
+  if (verb == "release") HANSA_CO_RETURN_IF_ERROR(co_await check_not_local(bindings, text("user")));
   if (verb == "release") co_return co_await management.release_name(text("user"), actor);
   if (verb == "allow-anonymous") co_return co_await management.allow_anonymous(actor);
   const auto kind = text("kind") == "sessions" ? accounts::CredentialKind::session : accounts::CredentialKind::api_key;
@@ -102,8 +102,9 @@ Result<void> AccountService::prepare_logins(const config::Config& config, auth::
   const config::Auth& configured = config.http.auth;
   const auto& own = configured.settings.get<config::Accounts>();
   if (next_ == nullptr && !config.storage.bucket) {
-    HANSA_CHECK(end_logins_of_restore(host_.disk, config.storage.root, [this](bool suspend) -> Result<void> {
-      if (suspend) HANSA_CHECK(wait_for_result(host_.loops.executor(0), backup::suspend_grants(accounts_.catalog())));
+    HANSA_RETURN_IF_ERROR(end_logins_of_restore(host_.disk, config.storage.root, [this](bool suspend) -> Result<void> {
+      if (suspend)
+        HANSA_RETURN_IF_ERROR(wait_for_result(host_.loops.executor(0), backup::suspend_grants(accounts_.catalog())));
       return wait_for_result(host_.loops.executor(0), accounts::end_restored_logins(accounts_));
     }));
   }
@@ -112,7 +113,7 @@ Result<void> AccountService::prepare_logins(const config::Config& config, auth::
   // The node owns the keys, and outlives all requests.
   settings.signing_keys = std::shared_ptr<auth::SigningKeys>(std::shared_ptr<void>(), &accounts_.signing_keys());
   if (members() != nullptr) {
-    HANSA_CHECK(requirement_.refresh());
+    HANSA_RETURN_IF_ERROR(requirement_.refresh());
     settings.logins_required = [this] { return requirement_.is_set(); };
   }
   const api::UserSources sources = user_sources(config.http, settings);
@@ -194,10 +195,10 @@ io::Task<Result<void>> AccountService::apply_to_keys(std::shared_ptr<const Confi
   const io::Duration limit = configured->max_key_lifetime;
   const io::Duration none = io::Duration::zero();
   if (limit != none && (keys.max_lifetime() == none || limit < keys.max_lifetime())) keys.set_max_lifetime(limit);
-  HANSA_CO_CHECK(
+  HANSA_CO_RETURN_IF_ERROR(
       co_await api::apply_settings_to_keys(accounts_, configured->checks->ports(), sweep_options(*configured)));
   if (configured == current()) keys.set_max_lifetime(limit);
-  co_return Result<void>{};
+  co_return {};
 }
 
 // Sweeps at each interval, after a reload, and when the last member has loaded the same users or passwords.

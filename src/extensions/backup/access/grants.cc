@@ -196,7 +196,7 @@ Result<catalog::Plan> plan_toggle(const catalog::Planning& planning, const std::
     HANSA_TRY(auto record, decode_grant_record(stored.key, stored.value));
     const std::size_t before = page.grants.size();
     if (record) std::visit(GrantToggler{toggles, page.grants}, *record);
-    if (page.grants.size() > before) HANSA_CHECK(writer.write(stored, *record));
+    if (page.grants.size() > before) HANSA_RETURN_IF_ERROR(writer.write(stored, *record));
     page.next = stored.key;
   }
   return std::move(writer).finish();

@@ -12,7 +12,7 @@ namespace {
 io::Task<Result<GrantPage>> toggle_page(catalog::Catalog& catalog, std::string after, GrantFilter toggles) {
   GrantPage page;
   catalog::Planner planner = [&](const catalog::Planning& now) { return plan_toggle(now, after, toggles, page); };
-  HANSA_CO_CHECK(co_await catalog.submit(std::move(planner), catalog::Weight::heavy));
+  HANSA_CO_RETURN_IF_ERROR(co_await catalog.submit(std::move(planner), catalog::Weight::heavy));
   co_return page;
 }
 
@@ -37,13 +37,13 @@ Json describe_grant(const Grant& grant) {
 }  // namespace
 
 io::Task<Result<void>> suspend_grants(catalog::Catalog& catalog) {
-  HANSA_CO_CHECK(co_await catalog.barrier());
+  HANSA_CO_RETURN_IF_ERROR(co_await catalog.barrier());
   const GrantFilter is_valid = [](const Grant& grant) { return !grant.suspended; };
   GrantPage page;
   do {
     HANSA_CO_TRY(page, co_await toggle_page(catalog, page.next, is_valid));
   } while (!page.next.empty());
-  co_return Result<void>{};
+  co_return {};
 }
 
 io::Task<Result<std::string>> review_grants(catalog::Catalog& catalog, auth::Audit audit, std::string request) {
@@ -59,7 +59,7 @@ io::Task<Result<std::string>> review_grants(catalog::Catalog& catalog, auth::Aud
   };
   const std::string after = json_string(fields, "after");
   const bool resumes = json_flag(fields, "resume");
-  if (after.empty()) HANSA_CO_CHECK(co_await catalog.barrier());
+  if (after.empty()) HANSA_CO_RETURN_IF_ERROR(co_await catalog.barrier());
   auto step = resumes ? auth::audited_change(toggle_page(catalog, after, selects)) : list_page(catalog, after, selects);
   HANSA_CO_TRY(const GrantPage page, co_await std::move(step));
   Json answer = {{"grants", Json::array()}, {"next", page.next}};

@@ -26,7 +26,7 @@ std::string layout_key(const oci::RepositoryName& name, const oci::Digest& diges
 
 // An export replaces index.json, so it must not run on the directory of a registry.
 Result<std::unique_ptr<io::DirectoryLock>> claim_directory(io::Disk& disk, const std::string& directory) {
-  HANSA_CHECK(disk.make_directories(directory));
+  HANSA_RETURN_IF_ERROR(disk.make_directories(directory));
   HANSA_TRY(const auto entries, disk.list(directory));
   const auto has = [&entries](std::string_view name) {
     return std::ranges::find(entries, name, &io::DirectoryEntry::name) != entries.end();
@@ -38,7 +38,7 @@ Result<std::unique_ptr<io::DirectoryLock>> claim_directory(io::Disk& disk, const
     return make_error(ErrorCode::exists,
                       directory + " has been used by a registry, whose pushes would be lost; name a new directory");
   }
-  HANSA_CHECK(disk.open(directory + "/" + std::string(export_marker), io::OpenMode::create));
+  HANSA_RETURN_IF_ERROR(disk.open(directory + "/" + std::string(export_marker), io::OpenMode::create));
   return disk.lock(directory);
 }
 
@@ -83,7 +83,7 @@ class BlobWriter {
       if (failure) lost[blob.digest] = failure->message;
     }
     if (!lost.contains(blob.digest)) copies_.try_emplace(blob.digest, blob.repository);
-    co_return Result<void>{};
+    co_return {};
   }
 
   io::Task<bool> link_to_earlier_copy(const oci::Digest& digest, const std::string& key) {
@@ -124,13 +124,14 @@ class LayoutWriter {
   io::Task<Result<void>> run(ExportReport& report) {
     const std::string directory = name_.text() + "/";
     for (const oci::Algorithm algorithm : {oci::Algorithm::sha256, oci::Algorithm::sha384, oci::Algorithm::sha512}) {
-      HANSA_CO_CHECK(
+      HANSA_CO_RETURN_IF_ERROR(
           co_await storage_.remove_unfinished(directory + "blobs/" + std::string(to_string(algorithm)) + "/"));
     }
-    HANSA_CO_CHECK(co_await write_content());
+    HANSA_CO_RETURN_IF_ERROR(co_await write_content());
     const std::set<oci::Digest> complete = select_complete(report);
-    HANSA_CO_CHECK(co_await storage_.flush(directory + "blobs/"));
-    HANSA_CO_CHECK(co_await backup::put_text(storage_, directory + "oci-layout", R"({"imageLayoutVersion":"1.0.0"})"));
+    HANSA_CO_RETURN_IF_ERROR(co_await storage_.flush(directory + "blobs/"));
+    HANSA_CO_RETURN_IF_ERROR(
+        co_await backup::put_text(storage_, directory + "oci-layout", R"({"imageLayoutVersion":"1.0.0"})"));
     co_return co_await backup::put_text(storage_, directory + "index.json", format_layout_index(listed_, complete));
   }
 
@@ -156,7 +157,7 @@ class LayoutWriter {
   io::Task<Result<void>> write_content() {
     std::vector<backup::BlobEntry> batch;
     for (const auto& [digest, manifest] : listed_.manifests) want(digest, batch);
-    HANSA_CO_CHECK(co_await blobs_.write_all(std::exchange(batch, {}), lost_));
+    HANSA_CO_RETURN_IF_ERROR(co_await blobs_.write_all(std::exchange(batch, {}), lost_));
     for (const auto& [digest, manifest] : listed_.manifests) {
       std::vector<oci::Digest>& needed = needs_[digest];
       needed.push_back(digest);
@@ -230,9 +231,9 @@ io::Task<Result<ExportReport>> export_layouts(ExportPorts ports, ExportOptions o
       continue;
     }
     LayoutWriter layout(*storage, blobs, repository);
-    HANSA_CO_CHECK(co_await layout.run(report));
+    HANSA_CO_RETURN_IF_ERROR(co_await layout.run(report));
     auto sync = [&] { return ports.disk.sync_directory(storage->location(name)); };
-    HANSA_CO_CHECK(co_await io::blocking(io::Pool::sync, std::move(sync)));
+    HANSA_CO_RETURN_IF_ERROR(co_await io::blocking(io::Pool::sync, std::move(sync)));
     ports.progress.advance(layout.unused_bytes());
     ++report.repositories;
   }

@@ -26,10 +26,10 @@ class InventoryBuilder {
     while (true) {
       HANSA_CO_TRY(const auto entry, backup::take_entry(rest));
       if (!entry) break;
-      HANSA_CO_CHECK(std::visit([this](const auto& one) { return add(one); }, *entry));
+      HANSA_CO_RETURN_IF_ERROR(std::visit([this](const auto& one) { return add(one); }, *entry));
     }
     unparsed_ = rest;
-    co_return Result<void>{};
+    co_return {};
   }
 
   Result<Inventory> finish() && {
@@ -95,7 +95,7 @@ class InventoryBuilder {
 io::Task<Result<Inventory>> read_inventory(io::ByteSource& snapshot, std::vector<oci::Glob> patterns) {
   InventoryBuilder builder(std::move(patterns));
   backup::ConsumeChunk consume = [&builder](std::string chunk) { return builder.add_text(std::move(chunk)); };
-  HANSA_CO_CHECK(co_await backup::for_each_chunk(snapshot, backup::stream_chunk, std::move(consume)));
+  HANSA_CO_RETURN_IF_ERROR(co_await backup::for_each_chunk(snapshot, backup::stream_chunk, std::move(consume)));
   co_return std::move(builder).finish();
 }
 

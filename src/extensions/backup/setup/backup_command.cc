@@ -78,7 +78,7 @@ Result<void> prune_generations(OfflineNode& host, backup::Destination& destinati
 }
 
 Result<void> list_generations(io::Executor& executor, backup::Destination& destination) {
-  HANSA_CHECK(run_interruptible(executor, destination.open()));
+  HANSA_RETURN_IF_ERROR(run_interruptible(executor, destination.open()));
   HANSA_TRY(const auto numbers, run_interruptible(executor, destination.generations()));
   Result<void> result;
   for (const std::uint64_t number : numbers) {
@@ -128,7 +128,7 @@ Result<void> run_backup(const BackupArguments& arguments, Logger& log) {
   const bool reads_registry = !arguments.list && !arguments.verify && !arguments.prune;
   HANSA_TRY(const auto config, reads_registry ? load_or_default(arguments.config) : config::Config());
   if (reads_registry) {
-    HANSA_CHECK(check_outside_data_directory(arguments.destination, config));
+    HANSA_RETURN_IF_ERROR(check_outside_data_directory(arguments.destination, config));
   }
   OfflineNode offline(config, log);
   HANSA_TRY(const auto place, BackupPlace::open(arguments.destination, offline));

@@ -77,7 +77,7 @@ Result<std::unique_ptr<backup::Source>> open_backup_source(const config::Config&
       return server;
     }
   }
-  HANSA_CHECK(offline.start_existing());
+  HANSA_RETURN_IF_ERROR(offline.start_existing());
   return backup::make_node_source(offline.node(), ports.disk, ports.random, offline.directory());
 }
 
@@ -105,7 +105,7 @@ void ProgressPrinter::advance(std::uint64_t bytes) {
 
 Result<backup::Generation> find_generation(io::Executor& executor, backup::Destination& destination,
                                            std::uint64_t number) {
-  HANSA_CHECK(run_interruptible(executor, destination.open()));
+  HANSA_RETURN_IF_ERROR(run_interruptible(executor, destination.open()));
   return run_interruptible(executor, destination.read_generation(number == 0 ? std::nullopt : std::optional(number)));
 }
 

@@ -43,7 +43,7 @@ io::Task<Result<std::size_t>> when_ready(Call call) {
     if (errno != EAGAIN && errno != EINTR) co_return connection_lost(errno_error(errno, socket_name).message);
     if (waited > max_transfer_stall) co_return connection_lost("it does not respond");
     const io::Duration pause = std::clamp(waited / 4, min_transfer_pause, max_transfer_pause);
-    HANSA_CO_CHECK(co_await io::sleep_for(pause));
+    HANSA_CO_RETURN_IF_ERROR(co_await io::sleep_for(pause));
     waited += pause;
   }
 }
@@ -60,24 +60,25 @@ io::Task<Result<void>> send_text(int connection, std::string text) {
     HANSA_CO_TRY(const std::size_t sent, co_await when_ready(send));
     rest.remove_prefix(sent);
   }
-  co_return Result<void>{};
+  co_return {};
 }
 
 io::Task<Result<void>> send_stream(int connection, io::ByteSource& stream, std::uint64_t size) {
   backup::ConsumeChunk send = [connection](std::string chunk) {
     return send_text(connection, fmt::format("{}{}\n{}", data_prefix, chunk.size(), chunk));
   };
-  HANSA_CO_CHECK(co_await backup::for_each_chunk(stream, std::min<std::uint64_t>(size, frame_bytes), std::move(send)));
+  HANSA_CO_RETURN_IF_ERROR(
+      co_await backup::for_each_chunk(stream, std::min<std::uint64_t>(size, frame_bytes), std::move(send)));
   co_return co_await send_text(connection, "end\n");
 }
 
 io::Task<Result<void>> send_requested(int connection, std::string request, backup::Source& source) {
   if (request == snapshot_request) {
     HANSA_CO_TRY(const auto snapshot, co_await source.open_snapshot());
-    HANSA_CO_CHECK(co_await send_stream(connection, *snapshot, frame_bytes));
+    HANSA_CO_RETURN_IF_ERROR(co_await send_stream(connection, *snapshot, frame_bytes));
     std::array<std::byte, 1> until_closed{};
-    HANSA_CO_CHECK(co_await receive(connection, until_closed));
-    co_return Result<void>{};
+    HANSA_CO_RETURN_IF_ERROR(co_await receive(connection, until_closed));
+    co_return {};
   }
   request += '\n';
   std::string_view text = request;
@@ -184,7 +185,7 @@ io::Task<void> answer_read(int connection, std::string request, backup::Source& 
 }
 
 Result<std::unique_ptr<backup::Source>> connect_to_source(const std::string& root) {
-  HANSA_CHECK(send_command(root, "", [](std::string_view) {}));
+  HANSA_RETURN_IF_ERROR(send_command(root, "", [](std::string_view) {}));
   return std::make_unique<ServerSource>(root);
 }
 

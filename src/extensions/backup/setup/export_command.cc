@@ -46,7 +46,7 @@ Result<exporter::ExportOptions> export_options(const ExportArguments& arguments)
 Result<exporter::ExportReport> run_export(const ExportArguments& arguments, Logger& log) {
   HANSA_TRY(auto options, export_options(arguments));
   HANSA_TRY(const auto config, load_or_default(arguments.config));
-  HANSA_CHECK(check_outside_data_directory(options.directory, config));
+  HANSA_RETURN_IF_ERROR(check_outside_data_directory(options.directory, config));
   OfflineNode offline(config, log);
   HANSA_TRY(const auto source, open_backup_source(config, offline));
   ProgressPrinter progress(offline.ports().clock);

@@ -119,13 +119,13 @@ class ExternalEtcd {
 
 Result<backup::RestorePorts> start_empty_node(OfflineNode& offline, const config::Config& config,
                                               ProgressPrinter& progress) {
-  HANSA_CHECK(offline.start_for_restore());
+  HANSA_RETURN_IF_ERROR(offline.start_for_restore());
   backup::RestorePorts ports{.node = offline.node(), .random = offline.ports().random, .progress = progress};
   if (config.storage.bucket) {
     ports.bucket_routes.emplace();
     for (const config::SubPath& path : config.storage.sub_paths) ports.bucket_routes->insert(path.route);
   }
-  HANSA_CHECK(run_interruptible(offline.executor(), backup::await_empty_registry(ports)));
+  HANSA_RETURN_IF_ERROR(run_interruptible(offline.executor(), backup::await_empty_registry(ports)));
   return ports;
 }
 
@@ -157,10 +157,10 @@ Result<void> restore_content(const RestoreArguments& arguments, const config::Co
   HANSA_TRY(const auto place, BackupPlace::open(arguments.source, offline));
   backup::Destination& from = place->destination();
   HANSA_TRY(auto generation, find_generation(offline.executor(), from, arguments.generation));
-  HANSA_CHECK(check_credentials_choice(arguments, offline, from, generation));
+  HANSA_RETURN_IF_ERROR(check_credentials_choice(arguments, offline, from, generation));
   std::optional<ExternalEtcd> etcd;
   if (is_disk_cluster(config) && config.cluster.etcd) {
-    HANSA_CHECK(etcd.emplace(*config.cluster.etcd, offline.executor()).open());
+    HANSA_RETURN_IF_ERROR(etcd.emplace(*config.cluster.etcd, offline.executor()).open());
   }
   // The verification can take hours, so a registry in use is refused first. A new one is created only afterwards.
   ProgressPrinter progress(offline.ports().clock);
@@ -170,16 +170,17 @@ Result<void> restore_content(const RestoreArguments& arguments, const config::Co
     ports.emplace(std::move(started));
     return {};
   };
-  if (config.storage.bucket || has_file(config.storage.root + "/hansa.db")) HANSA_CHECK(start());
+  if (config.storage.bucket || has_file(config.storage.root + "/hansa.db")) HANSA_RETURN_IF_ERROR(start());
   HANSA_TRY(const auto verified,
             run_interruptible(offline.executor(), backup::verify(from, std::move(generation), progress)));
-  HANSA_CHECK(check_damage(verified, arguments.allow_missing));
-  if (!ports) HANSA_CHECK(start());
+  HANSA_RETURN_IF_ERROR(check_damage(verified, arguments.allow_missing));
+  if (!ports) HANSA_RETURN_IF_ERROR(start());
   const auto after = is_disk_cluster(config) ? backup::AfterRestore::copy_to_etcd : backup::AfterRestore::serve;
   const auto credentials = suspends(arguments) ? backup::Credentials::suspend : backup::Credentials::keep;
-  HANSA_CHECK(run_interruptible(offline.executor(), backup::restore(*ports, from, verified, after, credentials)));
+  HANSA_RETURN_IF_ERROR(
+      run_interruptible(offline.executor(), backup::restore(*ports, from, verified, after, credentials)));
   if (is_disk_cluster(config)) progress.begin("copying the metadata to etcd", 0);
-  if (etcd) HANSA_CHECK(etcd->copy_from(offline.node().metadata()));
+  if (etcd) HANSA_RETURN_IF_ERROR(etcd->copy_from(offline.node().metadata()));
   std::printf("restored %s\n", describe_generation(verified.generation).c_str());
   if (verified.replicas) {
     std::printf("The registry had %s replicas of each blob, which %s.\n", std::to_string(*verified.replicas).c_str(),
@@ -196,7 +197,7 @@ Result<std::string> finish_deployment(const config::Config& config) {
   if (!config.cluster.configured) return "Start the registry with: hansa serve CONFIG";
   const std::string first = "Start this member with: hansa serve CONFIG\nThen ";
   if (config.cluster.etcd) {
-    HANSA_CHECK(bootstrap::rename_database(*io::asio::posix_disk(), config.storage.root));
+    HANSA_RETURN_IF_ERROR(bootstrap::rename_database(*io::asio::posix_disk(), config.storage.root));
     return first + "start the others in the same way, with empty data directories.";
   }
   auto created = init_cluster(config);
@@ -269,9 +270,9 @@ bool left_log_unchanged(ErrorCode code) {
 
 Result<void> end_restored_access(const RestoreArguments& arguments, const config::Config& config, Logger& log) {
   OfflineNode offline(config, log);
-  HANSA_CHECK(offline.start());
+  HANSA_RETURN_IF_ERROR(offline.start());
   if (suspends(arguments)) {
-    HANSA_CHECK(run_interruptible(offline.executor(), backup::suspend_grants(offline.node().catalog())));
+    HANSA_RETURN_IF_ERROR(run_interruptible(offline.executor(), backup::suspend_grants(offline.node().catalog())));
   }
   return run_interruptible(offline.executor(), accounts::end_restored_logins(accounts::of(offline.node())));
 }
@@ -296,10 +297,10 @@ Result<std::vector<std::string>> restore_commit_log(const RestoreArguments& argu
                       "nothing was restored, because " + reason + ".\n" + credentials_question);
   }
   if (arguments.credentials.empty()) return OfflineNode(config, log).restore_log(arguments.source, false);
-  HANSA_CHECK(marker.set());
+  HANSA_RETURN_IF_ERROR(marker.set());
   auto notes = OfflineNode(config, log).restore_log(arguments.source, arguments.discard_newer);
   if (!notes && !unfinished && left_log_unchanged(notes.error().code)) {
-    HANSA_CHECK(marker.clear());
+    HANSA_RETURN_IF_ERROR(marker.clear());
     return notes;
   }
   auto ended = notes ? end_restored_access(arguments, config, log) : Result<void>(notes.error());
@@ -310,8 +311,8 @@ Result<std::vector<std::string>> restore_commit_log(const RestoreArguments& argu
 }
 
 Result<void> restore_generation(const RestoreArguments& arguments, const config::Config& config, Logger& log) {
-  HANSA_CHECK(check_machine(config));
-  HANSA_CHECK(restore_content(arguments, config, log));
+  HANSA_RETURN_IF_ERROR(check_machine(config));
+  HANSA_RETURN_IF_ERROR(restore_content(arguments, config, log));
   HANSA_TRY(const std::string next, finish_deployment(config));
   std::printf("%s\n%s\n", next.c_str(), logins_note(arguments).c_str());
   return {};

@@ -81,8 +81,8 @@ Result<std::shared_ptr<bearer::ServerKeys>> keys_in_file(io::Disk& disk, const s
 
 Result<void> check_bearer_files(const bearer::Settings& settings) {
   const auto disk = io::asio::posix_disk();
-  for (const auto& workload : settings.workloads) HANSA_CHECK(check_workload_files(*disk, workload));
-  if (!settings.key_file.empty()) HANSA_CHECK(keys_in_file(*disk, settings.key_file));
+  for (const auto& workload : settings.workloads) HANSA_RETURN_IF_ERROR(check_workload_files(*disk, workload));
+  if (!settings.key_file.empty()) HANSA_RETURN_IF_ERROR(keys_in_file(*disk, settings.key_file));
   return {};
 }
 
@@ -109,7 +109,7 @@ void BearerLogin::commit_logins() {
 Result<std::vector<std::shared_ptr<bearer::TokenIssuer>>> BearerLogin::make_issuers(const bearer::Settings& wanted) {
   std::vector<std::shared_ptr<bearer::TokenIssuer>> issuers;
   for (const bearer::WorkloadSettings& workload : wanted.workloads) {
-    HANSA_CHECK(check_workload_files(*disk_, workload));
+    HANSA_RETURN_IF_ERROR(check_workload_files(*disk_, workload));
     HANSA_TRY(bearer::ClaimMapper mapper, bearer::ClaimMapper::compile(workload.mapping));
     issuers.push_back(std::make_shared<bearer::WorkloadIssuer>(provider_for(bearer::issuer_options(workload)),
                                                                workload.audiences, std::move(mapper),

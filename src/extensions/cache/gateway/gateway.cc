@@ -92,10 +92,12 @@ Gateway::Answer Gateway::dispatch(http::Request& request, const Credential& cred
 
 Gateway::Answer Gateway::relay(http::Request& request, const Credential& credential, const http::Handler& api) {
   HANSA_CO_TRY(const Client client, decode_client(*request.headers.get(client_header)));
-  HANSA_CO_CHECK(adopt_client(request, client, credential.trusted, client.certificate ? client_authority() : ""));
+  HANSA_CO_RETURN_IF_ERROR(
+      adopt_client(request, client, credential.trusted, client.certificate ? client_authority() : ""));
   http::Response response = co_await api(request);
   redirect_challenge(response, client, options_.external_url);
-  if (response.headers.get(distribution::blob_header)) HANSA_CO_CHECK(add_grant(request, credential, response));
+  if (response.headers.get(distribution::blob_header))
+    HANSA_CO_RETURN_IF_ERROR(add_grant(request, credential, response));
   co_return response;
 }
 

@@ -59,7 +59,7 @@ Result<void> check_certificate(const Client& client, bool trusted, std::string_v
 Result<void> adopt_client(http::Request& request, const Client& client, bool trusted, std::string_view authority) {
   http::Connection connection;
   if (client.certificate) {
-    HANSA_CHECK(check_certificate(client, trusted, authority));
+    HANSA_RETURN_IF_ERROR(check_certificate(client, trusted, authority));
     connection.certificate = std::make_shared<const ClientCertificate>(*client.certificate);
   }
   for (const std::string_view version : {"1.2", "1.3"}) {

@@ -36,7 +36,7 @@ class ResumingBody final : public io::ByteSource {
         body_ = std::move(transfer->body);
         co_return transfer->size;
       }
-      HANSA_CO_CHECK(co_await recover(std::move(transfer).error()));
+      HANSA_CO_RETURN_IF_ERROR(co_await recover(std::move(transfer).error()));
     }
   }
 
@@ -47,8 +47,8 @@ class ResumingBody final : public io::ByteSource {
         offset_ += *count;
         co_return count;
       }
-      HANSA_CO_CHECK(co_await recover(std::move(count).error()));
-      HANSA_CO_CHECK(co_await connect());
+      HANSA_CO_RETURN_IF_ERROR(co_await recover(std::move(count).error()));
+      HANSA_CO_RETURN_IF_ERROR(co_await connect());
     }
   }
 
@@ -78,7 +78,8 @@ class ReportingReader final : public blob::BlobReader {
   bool is_partial() const override { return true; }
   io::Task<Result<std::size_t>> read(std::uint64_t offset, Bytes out) override {
     auto count = co_await reader_.read(offset, out);
-    if (!count && count.error().code == ErrorCode::invalid) HANSA_CO_CHECK(co_await body_->recover(count.error()));
+    if (!count && count.error().code == ErrorCode::invalid)
+      HANSA_CO_RETURN_IF_ERROR(co_await body_->recover(count.error()));
     co_return count;
   }
 
@@ -132,7 +133,7 @@ io::Task<Result<void>> BlobSource::recover(Error error, blob::FetchStatus) {
     co_return error;  // StoreClient has already tried the other store nodes.
   }
   ++failures_;
-  co_return Result<void>{};
+  co_return {};
 }
 
 io::Task<Result<std::shared_ptr<blob::BlobReader>>> pass_through(std::unique_ptr<blob::BlobOrigin> origin,

@@ -59,7 +59,7 @@ io::Task<Result<void>> CacheNode::start() {
   if (!joined && joined.error().code == ErrorCode::unauthenticated) co_return joined;
   scope_.spawn("heartbeats", heartbeats_.keep_beating());
   scope_.spawn("probe the store nodes", heartbeats_.keep_probing());
-  co_return Result<void>{};
+  co_return {};
 }
 
 io::Task<void> CacheNode::leave() {

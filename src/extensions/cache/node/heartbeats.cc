@@ -59,7 +59,7 @@ io::Task<Result<void>> Heartbeats::beat() {
   if (state_.exchange(State::joined) != State::joined) {
     ports_.log.info("joined the site", {{"site", view->site}, {"url", ports_.site.self().url()}});
   }
-  co_return Result<void>{};
+  co_return {};
 }
 
 io::Task<void> Heartbeats::keep_beating() {

@@ -69,7 +69,7 @@ SiteCache::Opened SiteCache::follow_arrival(blob::FetchRequest request) {
     if (auto staged = co_await disk_.read_staged(first.partial->staged_id())) {
       co_return std::make_shared<blob::PartialBlobReader>(std::move(first.partial), *std::move(staged));
     }
-    HANSA_CO_CHECK(co_await first.partial->wait_for_releasable(first.partial->size()));
+    HANSA_CO_RETURN_IF_ERROR(co_await first.partial->wait_for_releasable(first.partial->size()));
     if (!first.partial->is_verified()) co_return make_error(ErrorCode::unavailable, "the download has failed");
   }
   co_return co_await disk_.open(request.key.digest);

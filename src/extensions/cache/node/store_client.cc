@@ -54,7 +54,7 @@ io::Task<Result<http::ClientResponse>> StoreClient::send_to(Server store, http::
   request.headers.set(cache_header, credential_);
   HANSA_CO_TRY(auto response, co_await http_.send(store.address, std::move(request)));
   stores_.note_response(store);
-  HANSA_CO_CHECK(check_verdict(response, store));
+  HANSA_CO_RETURN_IF_ERROR(check_verdict(response, store));
   co_return response;
 }
 

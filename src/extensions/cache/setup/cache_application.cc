@@ -64,16 +64,16 @@ Result<void> CacheApplication::start() {
   watch_->add({config_.file, settings_.cacert});
   watch_->add(config_.referenced_files);
   if (const auto& tls = config_.http.tls) watch_->add({tls->certificate, tls->key, tls->client_ca});
-  HANSA_CHECK(lock_directory());
-  HANSA_CHECK(open_clients());
+  HANSA_RETURN_IF_ERROR(lock_directory());
+  HANSA_RETURN_IF_ERROR(open_clients());
   startup_.set_activity("loading its cache and reporting to the store nodes");
-  HANSA_CHECK(listen());
+  HANSA_RETURN_IF_ERROR(listen());
   HANSA_TRY(auto options, node_options(std::move(join)));
   node_ = std::make_unique<cache::CacheNode>(
       cache::CacheNode::Ports{
           {*disk_, clock_, *random_, log_}, loops_.executor(0), *to_stores_, *to_peers_, log_.batched()},
       std::move(options));
-  HANSA_CHECK(read_client_authority());
+  HANSA_RETURN_IF_ERROR(read_client_authority());
   Result<void> started = wait_for_result(loops_.executor(0), node_->start());
   if (started) startup_.finish([this](http::Request& request) { return node_->handle(request); });
   return started;
@@ -152,10 +152,10 @@ void CacheApplication::reload_configuration() {
 }
 
 Result<void> CacheApplication::reload_certificates() {
-  if (tls_to_stores_) HANSA_CHECK(to_stores_->reload_tls());
+  if (tls_to_stores_) HANSA_RETURN_IF_ERROR(to_stores_->reload_tls());
   if (!config_.http.tls) return {};
-  HANSA_CHECK(to_peers_->reload_tls());
-  HANSA_CHECK(server_->reload_tls());
+  HANSA_RETURN_IF_ERROR(to_peers_->reload_tls());
+  HANSA_RETURN_IF_ERROR(server_->reload_tls());
   return read_client_authority();
 }
 

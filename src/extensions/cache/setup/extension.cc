@@ -90,12 +90,12 @@ io::Task<Result<std::string>> answer_cache(CacheVerbPorts ports, std::string req
     for (const auto& record : records) answer["credentials"].push_back(cache_credential_json(record));
   } else if (verb == "revoke") {
     const std::string id = hansa::json_string(json, "id");
-    HANSA_CO_CHECK(co_await ports.credentials.revoke(id));
+    HANSA_CO_RETURN_IF_ERROR(co_await ports.credentials.revoke(id));
     ports.audit.record({.action = "cache_credential_revoked", .client = auth::admin_socket_address, .object = id});
     answer["id"] = id;
   } else if (verb == "enable") {
     const std::string id = hansa::json_string(json, "id");
-    HANSA_CO_CHECK(co_await ports.credentials.enable(id));
+    HANSA_CO_RETURN_IF_ERROR(co_await ports.credentials.enable(id));
     ports.audit.record({.action = "cache_credential_enabled", .client = auth::admin_socket_address, .object = id});
     answer["id"] = id;
   } else {

@@ -61,10 +61,11 @@ Result<void> set_login(natsOptions* options, const SinkSettings& settings) {
 
 Result<void> set_tls(natsOptions* options, const SinkSettings& settings) {
   if (!settings.ca_file.empty()) {
-    HANSA_CHECK(check(natsOptions_LoadCATrustedCertificates(options, settings.ca_file.c_str()), "load caCertFile"));
+    HANSA_RETURN_IF_ERROR(
+        check(natsOptions_LoadCATrustedCertificates(options, settings.ca_file.c_str()), "load caCertFile"));
   }
   if (!settings.certificate_file.empty()) {
-    HANSA_CHECK(
+    HANSA_RETURN_IF_ERROR(
         check(natsOptions_LoadCertificatesChain(options, settings.certificate_file.c_str(), settings.key_file.c_str()),
               "load certFile and keyFile"));
   }
@@ -76,11 +77,11 @@ Result<void> set_tls(natsOptions* options, const SinkSettings& settings) {
 
 Result<Connection> connect(const SinkSettings& settings) {
   natsOptions* created = nullptr;
-  HANSA_CHECK(check(natsOptions_Create(&created), "start the NATS client"));
+  HANSA_RETURN_IF_ERROR(check(natsOptions_Create(&created), "start the NATS client"));
   const Options options(created, &natsOptions_Destroy);
-  HANSA_CHECK(set_servers(created, settings.address));
-  HANSA_CHECK(set_login(created, settings));
-  HANSA_CHECK(set_tls(created, settings));
+  HANSA_RETURN_IF_ERROR(set_servers(created, settings.address));
+  HANSA_RETURN_IF_ERROR(set_login(created, settings));
+  HANSA_RETURN_IF_ERROR(set_tls(created, settings));
   const std::int64_t limit = whole_milliseconds(std::min(settings.timeout, max_uninterruptible_wait));
   // The default handler prints. The sink reconnects by itself, because the library would buffer events meanwhile.
   const natsErrHandler ignore = [](natsConnection*, natsSubscription*, natsStatus, void*) {};
@@ -88,25 +89,26 @@ Result<Connection> connect(const SinkSettings& settings) {
        {natsOptions_SetName(created, "hansa"), natsOptions_SetTimeout(created, limit),
         natsOptions_SetWriteDeadline(created, limit), natsOptions_SetAllowReconnect(created, false),
         natsOptions_SetSendAsap(created, true), natsOptions_SetErrorHandler(created, ignore, nullptr)}) {
-    HANSA_CHECK(check(status, "configure the NATS client"));
+    HANSA_RETURN_IF_ERROR(check(status, "configure the NATS client"));
   }
   natsConnection* connection = nullptr;
-  HANSA_CHECK(check(natsConnection_Connect(&connection, created), "connect to NATS"));
+  HANSA_RETURN_IF_ERROR(check(natsConnection_Connect(&connection, created), "connect to NATS"));
   return Connection(connection, &natsConnection_Destroy);
 }
 
 Result<void> publish(natsConnection* connection, const SinkSettings& settings, const CloudEvent& event) {
   const std::string body = format_structured(event);
   natsMsg* created = nullptr;
-  HANSA_CHECK(
+  HANSA_RETURN_IF_ERROR(
       check(natsMsg_Create(&created, settings.channel.c_str(), nullptr, body.data(), static_cast<int>(body.size())),
             "create a message"));
   const Message message(created, &natsMsg_Destroy);
   if (natsConnection_HasHeaderSupport(connection) == NATS_OK) {  // JetStream discards duplicates by this header.
-    HANSA_CHECK(check(natsMsgHeader_Set(created, "Nats-Msg-Id", event.id.c_str()), "create a message"));
+    HANSA_RETURN_IF_ERROR(check(natsMsgHeader_Set(created, "Nats-Msg-Id", event.id.c_str()), "create a message"));
   }
-  HANSA_CHECK(check(natsConnection_PublishMsg(connection, created), "publish"));
-  HANSA_CHECK(check(natsConnection_FlushTimeout(connection, whole_milliseconds(settings.timeout)), "publish"));
+  HANSA_RETURN_IF_ERROR(check(natsConnection_PublishMsg(connection, created), "publish"));
+  HANSA_RETURN_IF_ERROR(
+      check(natsConnection_FlushTimeout(connection, whole_milliseconds(settings.timeout)), "publish"));
   // A server that forbids the subject reports that before it answers the PING, and the flush succeeds all the same.
   const char* text = nullptr;
   return check(natsConnection_GetLastError(connection, &text), "publish");

@@ -110,14 +110,14 @@ Result<void> EventService::start(const config::Config& config, Endpoints& endpoi
 }
 
 Result<void> EventService::reload(const config::Config& fresh, config::Config& running) {
-  HANSA_CHECK(apply(fresh.extensions.get<events::Settings>()));
+  HANSA_RETURN_IF_ERROR(apply(fresh.extensions.get<events::Settings>()));
   running.extensions.set(settings_);
   return {};
 }
 
 Result<void> EventService::apply(const events::Settings& settings) {
   if (settings == settings_) return {};
-  HANSA_CHECK(check_sink_files(settings));
+  HANSA_RETURN_IF_ERROR(check_sink_files(settings));
   outbox_.set_enabled(!settings.sinks.empty());
   stop();
   settings_ = settings;

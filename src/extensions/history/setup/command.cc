@@ -134,13 +134,14 @@ Result<void> print_history_list(const AskHistory& ask, Json fields, bool untagge
   const char* const list = untagged ? "images" : "entries";
   Json all = Json::array();
   fields["n"] = arguments.limit;
-  HANSA_CHECK(for_each_history_page(ask, untagged ? history::untagged_operation : history::activity_operation, fields,
-                                    [&](const Json& page) {
-                                      for (const Json& item : json_member(page, list)) {
-                                        if (item.is_object() && all.size() < arguments.limit) all.push_back(item);
-                                      }
-                                      return all.size() < arguments.limit;
-                                    }));
+  HANSA_RETURN_IF_ERROR(for_each_history_page(ask, untagged ? history::untagged_operation : history::activity_operation,
+                                              fields, [&](const Json& page) {
+                                                for (const Json& item : json_member(page, list)) {
+                                                  if (item.is_object() && all.size() < arguments.limit)
+                                                    all.push_back(item);
+                                                }
+                                                return all.size() < arguments.limit;
+                                              }));
   const bool may_have_more = all.size() == arguments.limit;
   if (arguments.json) {
     std::puts(format_json({{list, std::move(all)}}).c_str());
@@ -185,7 +186,7 @@ Result<void> run_history_restore(const AskHistory& ask, Json fields, const Histo
   fields["removeNewer"] = arguments.remove_newer;
   std::map<std::string, std::uint64_t> counts;
   Json all = {{"items", Json::array()}};
-  HANSA_CHECK(for_each_history_page(ask, history::restore_operation, fields, [&](const Json& page) {
+  HANSA_RETURN_IF_ERROR(for_each_history_page(ask, history::restore_operation, fields, [&](const Json& page) {
     if (page.contains("incompleteUntil")) all["incompleteUntil"] = json_string(page, "incompleteUntil");
     for (const Json& item : json_member(page, "items")) {
       ++counts[json_string(item, "outcome")];

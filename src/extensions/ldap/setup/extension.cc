@@ -23,7 +23,7 @@ class LdapLogin final : public Extension {
 
 // Fails if the credentials file, the authorities or the filter cannot be used. Contacts no server.
 Result<void> check_ldap(const auth::LdapSettings& settings) {
-  HANSA_CHECK(config::load_ldap_account(settings.credentials_file));
+  HANSA_RETURN_IF_ERROR(config::load_ldap_account(settings.credentials_file));
   return auth::ldap::check_settings(settings);
 }
 
@@ -55,7 +55,7 @@ Result<void> verify_ldap(const config::Config& config, std::vector<std::string>&
   auto no_files = *ldap;  // What fails without files, such as the filter, is wrong on every machine.
   no_files.credentials_file.clear();
   no_files.transport = auth::LdapSettings::Transport::plain;  // TLS would read the certificate authorities.
-  HANSA_CHECK(check_ldap(no_files));
+  HANSA_RETURN_IF_ERROR(check_ldap(no_files));
   if (const auto usable = check_ldap(*ldap); !usable) warnings.push_back(usable.error().message);
   return {};
 }

@@ -49,8 +49,8 @@ io::Task<Result<void>> set_state(const Ports& ports, std::string store, Adoption
   catalog::Planner plan = [&](const catalog::Planning& planning) {
     return plan_adoption_state(planning, store, state, task);
   };
-  HANSA_CO_CHECK(co_await ports.catalog.submit(std::move(plan)));
-  co_return Result<void>{};
+  HANSA_CO_RETURN_IF_ERROR(co_await ports.catalog.submit(std::move(plan)));
+  co_return {};
 }
 
 // Adopts the content of a store. Returns false if there is none, in which case the adoption is complete.
@@ -58,19 +58,20 @@ io::Task<Result<bool>> adopt_content(const Ports& ports, std::string store, Task
   HANSA_CO_TRY(const Inventory inventory, co_await Inventory::list(ports, store));
   const StoreWork work{ports, store, inventory, task};
   const bool found = !inventory.repositories().empty();
-  HANSA_CO_CHECK(co_await set_state(ports, store, found ? AdoptionState::running : AdoptionState::complete, task));
+  HANSA_CO_RETURN_IF_ERROR(
+      co_await set_state(ports, store, found ? AdoptionState::running : AdoptionState::complete, task));
   if (!found) co_return false;
   ports.log.info("importing zot's images in place; the originals are kept",
                  {{"url", work.location("")}, {"repositories", inventory.repositories().size()}});
-  HANSA_CO_CHECK(co_await follow_moved_objects(work));
-  HANSA_CO_CHECK(co_await adopt_repositories(work, totals));
+  HANSA_CO_RETURN_IF_ERROR(co_await follow_moved_objects(work));
+  HANSA_CO_RETURN_IF_ERROR(co_await adopt_repositories(work, totals));
   co_return true;
 }
 
 // Returns an ErrorCode::conflict that ends with `advice` if an index.json is not the one that was adopted.
 io::Task<Result<void>> require_unchanged(const StoreWork& work, std::string advice) {
   HANSA_CO_TRY(const auto changed, co_await first_changed_repository(work.ports.catalog, work.store, work.inventory));
-  if (!changed) co_return Result<void>{};
+  if (!changed) co_return {};
   co_return make_error(ErrorCode::conflict, work.location(index_key(*changed)) +
                                                 " was written after it was imported; stop zot or make it read-only, " +
                                                 advice);
@@ -79,8 +80,8 @@ io::Task<Result<void>> require_unchanged(const StoreWork& work, std::string advi
 io::Task<Result<void>> complete_store(const Ports& ports, std::string store, TaskLeadership task) {
   HANSA_CO_TRY(const Inventory inventory, co_await Inventory::list(ports, store));
   const StoreWork work{ports, store, inventory, task};
-  HANSA_CO_CHECK(co_await require_unchanged(work, "and try again. The import continues where it stopped"));
-  HANSA_CO_CHECK(co_await follow_moved_objects(work));
+  HANSA_CO_RETURN_IF_ERROR(co_await require_unchanged(work, "and try again. The import continues where it stopped"));
+  HANSA_CO_RETURN_IF_ERROR(co_await follow_moved_objects(work));
   co_return co_await set_state(ports, store, AdoptionState::complete, task);
 }
 
@@ -91,13 +92,13 @@ io::Task<Result<void>> adopt_stores(const Ports& ports, std::vector<std::string>
     HANSA_CO_TRY(const bool found, co_await adopt_content(ports, store, task, totals));
     if (found) running.push_back(store);
   }
-  if (running.empty()) co_return Result<void>{};
-  for (const std::string& store : running) HANSA_CO_CHECK(co_await complete_store(ports, store, task));
+  if (running.empty()) co_return {};
+  for (const std::string& store : running) HANSA_CO_RETURN_IF_ERROR(co_await complete_store(ports, store, task));
   ports.log.info("finished the import", {{"repositories", totals.repositories},
                                          {"manifests", totals.manifests},
                                          {"tags", totals.tags},
                                          {"problems", totals.problems}});
-  co_return Result<void>{};
+  co_return {};
 }
 
 Result<void> show_waiting(const Ports& ports) {
@@ -117,10 +118,10 @@ io::Task<Result<bool>> try_adoption(const Ports& ports, jobs::TaskLeader& leader
   HANSA_CO_TRY(pending, pending_stores(ports));  // hold() has brought the view up to date.
   if (pending.empty()) co_return true;
   if (!task) {
-    HANSA_CO_CHECK(show_waiting(ports));
+    HANSA_CO_RETURN_IF_ERROR(show_waiting(ports));
     co_return false;
   }
-  HANSA_CO_CHECK(co_await adopt_stores(ports, std::move(pending), *task, totals));
+  HANSA_CO_RETURN_IF_ERROR(co_await adopt_stores(ports, std::move(pending), *task, totals));
   co_return true;
 }
 
@@ -128,7 +129,7 @@ io::Task<Result<TaskLeadership>> lead_command(jobs::TaskLeader& leader) {
   for (int polls = 0; polls < max_command_polls; ++polls) {
     HANSA_CO_TRY(auto task, co_await leader.hold());
     if (task) co_return *std::move(task);
-    HANSA_CO_CHECK(co_await io::sleep_for(leader_poll));
+    HANSA_CO_RETURN_IF_ERROR(co_await io::sleep_for(leader_poll));
   }
   co_return make_error(ErrorCode::conflict, "an import of zot's images is in progress; wait for it to finish");
 }
@@ -141,7 +142,7 @@ io::Task<Result<void>> adopt_at_start(Ports ports) {
   for (int outages = 0;;) {
     const std::size_t before = totals.repositories;
     const auto done = co_await try_adoption(ports, leader, totals);
-    if (done && *done) co_return Result<void>{};
+    if (done && *done) co_return {};
     if (done || totals.repositories != before) outages = 0;
     if (!done) {
       if (!is_outage(done.error().code) || ++outages == max_outages) {
@@ -149,7 +150,7 @@ io::Task<Result<void>> adopt_at_start(Ports ports) {
       }
       ports.log.warn("failed to import zot's images; retrying", {{"error", done.error().message}});
     }
-    HANSA_CO_CHECK(co_await io::sleep_for(done ? leader_poll : outage_pause));
+    HANSA_CO_RETURN_IF_ERROR(co_await io::sleep_for(done ? leader_poll : outage_pause));
   }
 }
 
@@ -159,7 +160,7 @@ io::Task<Result<Outcome>> adopt_changes(Ports ports) {
   std::vector<std::string> stores;
   for (const auto& [name, store] : ports.stores) stores.push_back(name);
   Totals totals;
-  HANSA_CO_CHECK(co_await adopt_stores(ports, std::move(stores), task, totals));
+  HANSA_CO_RETURN_IF_ERROR(co_await adopt_stores(ports, std::move(stores), task, totals));
   Outcome outcome{.lines = std::move(totals.first_problems), .complete = totals.problems == 0};
   outcome.lines.push_back(fmt::format("imported {} repositories with {} manifests and {} tags", totals.repositories,
                                       totals.manifests, totals.tags));
@@ -178,18 +179,19 @@ io::Task<Result<Outcome>> remove_originals(Ports ports) {
   for (const auto& [name, store] : ports.stores) {
     HANSA_CO_TRY(Inventory listed, co_await Inventory::list(ports, name));
     const StoreWork work{ports, name, inventories.emplace(name, std::move(listed)).first->second, task};
-    HANSA_CO_CHECK(co_await require_unchanged(work, "and import the changes first with `hansa import CONFIG`"));
-    HANSA_CO_CHECK(co_await follow_moved_objects(work));
+    HANSA_CO_RETURN_IF_ERROR(
+        co_await require_unchanged(work, "and import the changes first with `hansa import CONFIG`"));
+    HANSA_CO_RETURN_IF_ERROR(co_await follow_moved_objects(work));
   }
   // All stores are released before anything is deleted, because they may overlap in one bucket.
   for (const auto& [name, inventory] : inventories) {
-    HANSA_CO_CHECK(co_await set_state(ports, name, AdoptionState::released, task));
+    HANSA_CO_RETURN_IF_ERROR(co_await set_state(ports, name, AdoptionState::released, task));
   }
-  HANSA_CO_CHECK(co_await ports.catalog.barrier());
+  HANSA_CO_RETURN_IF_ERROR(co_await ports.catalog.barrier());
   Outcome outcome;
   for (const auto& [name, inventory] : inventories) {
     const StoreWork work{ports, name, inventory, task};
-    HANSA_CO_CHECK(co_await delete_leftovers(work, outcome));
+    HANSA_CO_RETURN_IF_ERROR(co_await delete_leftovers(work, outcome));
   }
   co_return outcome;
 }

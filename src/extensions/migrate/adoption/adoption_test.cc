@@ -239,7 +239,7 @@ TEST_F(Adoption, OutageIsRetriedAndNeverTakenForAMissingImage) {
   int failures = 1000;
   zot.bucket.before = [&](std::string, std::string key) -> io::Task<Result<void>> {
     if (key == zot.key("app", body) && failures-- > 0) co_return make_error(ErrorCode::unauthenticated, "expired");
-    co_return Result<void>{};
+    co_return {};
   };
   EXPECT_THAT(run(adopt_at_start(ports())).error().message, HasSubstr("expired"));
   EXPECT_EQ(state(), catalog::AdoptionState::running);

@@ -107,15 +107,15 @@ io::Task<Result<void>> BucketLayouts::import_blobs(importer::OciLayout layout, s
     catalog::Planner plan = [this, &layout, some](const catalog::Planning& planning) {
       return plan_adopt_blobs(planning, work_.store, layout.repository, some, work_.task);
     };
-    HANSA_CO_CHECK(co_await submit(std::move(plan)));
+    HANSA_CO_RETURN_IF_ERROR(co_await submit(std::move(plan)));
     added += some.size();
   }
-  co_return Result<void>{};
+  co_return {};
 }
 
 // Garbage collection waits for the adoption.
 io::Task<Result<void>> BucketLayouts::confirm_manifest(oci::RepositoryName, oci::Digest) {
-  co_return Result<void>{};
+  co_return {};
 }
 
 namespace {
@@ -177,7 +177,7 @@ io::Task<Result<void>> BucketLayouts::put_manifest(oci::RepositoryName repositor
   HANSA_CO_TRY(const catalog::Submitted done, co_await submit(std::move(plan)));
   if (is_ranked(image) && (done.changed || early))
     last_ranked_ = done.changed ? done.revision : early.mapped().revision;
-  co_return Result<void>{};
+  co_return {};
 }
 
 catalog::ManifestPut BucketLayouts::put_of(const oci::RepositoryName& repository,
@@ -219,8 +219,8 @@ io::Task<Result<void>> BucketLayouts::link_early(const oci::RepositoryName& repo
     catalog::Planner plan = [&](const catalog::Planning& planning) {
       return plan_adopt_blobs(planning, work_.store, repository, some, work_.task);
     };
-    HANSA_CO_CHECK(co_await work_.ports.catalog.submit(std::move(plan), catalog::Weight::heavy));
-    co_return Result<void>{};
+    HANSA_CO_RETURN_IF_ERROR(co_await work_.ports.catalog.submit(std::move(plan), catalog::Weight::heavy));
+    co_return {};
   };
   co_return co_await jobs::run_parallel((blobs.size() + step_size - 1) / step_size, early_commits_in_flight, step);
 }
@@ -241,7 +241,7 @@ io::Task<Result<void>> BucketLayouts::commit_early(const oci::RepositoryName& re
     const auto done = co_await work_.ports.catalog.submit(std::move(plan), catalog::Weight::light);
     if (!done || done->changed) early_[image.digest] = {.revision = done ? done->revision : 0, .tags = put.tags};
     if (!done) co_return done.error();
-    co_return Result<void>{};
+    co_return {};
   };
   co_return co_await jobs::run_parallel(images.size(), early_commits_in_flight, step);
 }

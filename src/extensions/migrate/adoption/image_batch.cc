@@ -40,13 +40,13 @@ io::Task<void> ImageBatch::read_all(const MediaTypes& wanted, std::size_t width)
   jobs::Step step = [this, &list](std::size_t i) -> io::Task<Result<void>> {
     const auto& [digest, type] = list[i];
     const auto is_large = [](const catalog::BucketObject& copy) { return copy.size > max_batched_manifest_bytes; };
-    if (std::ranges::any_of(inventory_.copies_of(digest), is_large)) co_return Result<void>{};
+    if (std::ranges::any_of(inventory_.copies_of(digest), is_large)) co_return {};
     auto body = co_await read_(digest);
-    if (!body) co_return Result<void>{};
+    if (!body) co_return {};
     auto manifest = oci::parse_manifest(type.empty() ? importer::guess_media_type(*body) : type, as_bytes(*body));
     if (manifest) parsed_.emplace(digest, std::make_shared<const oci::Manifest>(*std::move(manifest)));
     bodies_.emplace(digest, *std::move(body));
-    co_return Result<void>{};
+    co_return {};
   };
   const auto done = co_await jobs::run_parallel(list.size(), width, std::move(step));
   static_cast<void>(done.has_value());  // The importer notices a cancellation.

@@ -27,22 +27,23 @@ class Leftovers {
 
   io::Task<Result<void>> run() {
     auto select = [this] { return select_repositories(); };
-    HANSA_CO_CHECK(co_await io::blocking(io::Pool::metadata, std::move(select)));
+    HANSA_CO_RETURN_IF_ERROR(co_await io::blocking(io::Pool::metadata, std::move(select)));
     auto next = work_.inventory.blobs().begin();
     jobs::Step blobs = [this, &next](std::size_t) { return delete_blobs((next++)->first); };
-    HANSA_CO_CHECK(co_await jobs::run_parallel(work_.inventory.blobs().size(), leftovers_in_flight, std::move(blobs)));
+    HANSA_CO_RETURN_IF_ERROR(
+        co_await jobs::run_parallel(work_.inventory.blobs().size(), leftovers_in_flight, std::move(blobs)));
     std::vector<std::string> keys;
     for (const oci::RepositoryName& name : removable_) {
       const auto& others = work_.inventory.directories().at(name).other_keys;
       keys.insert(keys.end(), others.begin(), others.end());
     }
     jobs::Step others = [this, &keys](std::size_t i) { return delete_key(keys[i]); };
-    HANSA_CO_CHECK(co_await jobs::run_parallel(keys.size(), leftovers_in_flight, std::move(others)));
-    HANSA_CO_CHECK(co_await abort_uploads());
+    HANSA_CO_RETURN_IF_ERROR(co_await jobs::run_parallel(keys.size(), leftovers_in_flight, std::move(others)));
+    HANSA_CO_RETURN_IF_ERROR(co_await abort_uploads());
     outcome_.lines.push_back(fmt::format(
         "removed {} objects of zot from {}; the remaining ones hold image content, so do not delete them yourself",
         deleted_, work_.location("")));
-    co_return Result<void>{};
+    co_return {};
   }
 
  private:
@@ -112,30 +113,30 @@ class Leftovers {
       if (!removable_.contains(*blob.directory)) {
         needed_by_zot = needed_by_zot || placeholder;
       } else if (placeholder) {
-        HANSA_CO_CHECK(co_await delete_key(key));
+        HANSA_CO_RETURN_IF_ERROR(co_await delete_key(key));
       } else if (!is_named(records, key)) {
         copies.push_back(key);
       }
     }
-    if (copies.empty() || needed_by_zot) co_return Result<void>{};
+    if (copies.empty() || needed_by_zot) co_return {};
     if (records.referenced) {
       HANSA_CO_TRY(const bool intact, co_await is_intact(records));
       if (!intact) {
         report_kept(work_.objects().location(copies.front()) + ": the registry has no intact copy of " + digest.text() +
                     " in this store; run `hansa scrub`, and push this object if it reports the digest");
-        co_return Result<void>{};
+        co_return {};
       }
     }
-    for (const std::string& key : copies) HANSA_CO_CHECK(co_await delete_key(key));
-    co_return Result<void>{};
+    for (const std::string& key : copies) HANSA_CO_RETURN_IF_ERROR(co_await delete_key(key));
+    co_return {};
   }
 
   io::Task<Result<void>> delete_key(std::string key) {
-    HANSA_CO_CHECK(co_await work_.objects().remove(std::move(key)));
+    HANSA_CO_RETURN_IF_ERROR(co_await work_.objects().remove(std::move(key)));
     if (++deleted_ % deletes_per_progress == 0 && work_.ports.on_activity) {
       work_.ports.on_activity(fmt::format("removed {} objects of zot from {}", deleted_, work_.location("")));
     }
-    co_return Result<void>{};
+    co_return {};
   }
 
   io::Task<Result<void>> abort_uploads() {
@@ -146,11 +147,12 @@ class Leftovers {
       for (const object_store::MultipartUpload& upload : page.items) {
         if (!upload.key.starts_with(prefix)) continue;
         const auto key = parse_zot_key(std::string_view(upload.key).substr(prefix.size()));
-        if (key && removable_.contains(key->repository)) HANSA_CO_CHECK(co_await work_.objects().abort_upload(upload));
+        if (key && removable_.contains(key->repository))
+          HANSA_CO_RETURN_IF_ERROR(co_await work_.objects().abort_upload(upload));
       }
       token = std::move(page.next);
     } while (!token.empty());
-    co_return Result<void>{};
+    co_return {};
   }
 
   const StoreWork& work_;

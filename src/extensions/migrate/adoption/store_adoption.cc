@@ -42,7 +42,7 @@ io::Task<Result<void>> adopt_repository(const StoreWork& work, oci::RepositoryNa
   catalog::AdoptedRecord record;
   record.index_version = *work.inventory.directories().at(name).index_version;
   HANSA_CO_TRY(const bool done, is_adopted(work, name, record.index_version));
-  if (done) co_return Result<void>{};
+  if (done) co_return {};
   BucketLayouts layouts(work, reads_in_flight / std::min(repositories_in_flight, work.inventory.repositories().size()));
   importer::Importer importer(layouts, work.ports.log);
   const importer::OciLayout layout{.path = work.location(name.text()), .repository = name, .from_registry = true};
@@ -54,9 +54,9 @@ io::Task<Result<void>> adopt_repository(const StoreWork& work, oci::RepositoryNa
   catalog::Planner plan = [&work, &name, &record](const catalog::Planning& planning) {
     return plan_repository_adopted(planning, work.store, name, record, work.task);
   };
-  HANSA_CO_CHECK(co_await work.ports.catalog.submit(std::move(plan)));
+  HANSA_CO_RETURN_IF_ERROR(co_await work.ports.catalog.submit(std::move(plan)));
   add_report(report, work.ports.log, totals);
-  co_return Result<void>{};
+  co_return {};
 }
 
 // Examines the page of records at `after` and advances it. Returns true after the store's last record.
@@ -86,10 +86,10 @@ io::Task<Result<void>> adopt_repositories(const StoreWork& work, Totals& totals)
   };
   show_progress();
   jobs::Step step = [&](std::size_t i) -> io::Task<Result<void>> {
-    HANSA_CO_CHECK(co_await adopt_repository(work, names[i], totals));
+    HANSA_CO_RETURN_IF_ERROR(co_await adopt_repository(work, names[i], totals));
     ++finished;
     show_progress();
-    co_return Result<void>{};
+    co_return {};
   };
   co_return co_await jobs::run_parallel(names.size(), repositories_in_flight, std::move(step));
 }
@@ -98,7 +98,7 @@ io::Task<Result<void>> follow_moved_objects(const StoreWork& work) {
   std::vector<catalog::ObjectEntry> moved;
   std::string after = catalog::keys::in_store(catalog::keys::objects, work.store);
   auto scan = [&work, &after, &moved] { return find_moved(work, after, moved); };
-  HANSA_CO_CHECK(co_await io::until_done(io::Pool::metadata, std::move(scan)));
+  HANSA_CO_RETURN_IF_ERROR(co_await io::until_done(io::Pool::metadata, std::move(scan)));
   for (const catalog::ObjectEntry& entry : moved) {
     const catalog::ObjectId id{entry.store, entry.digest, entry.record.object.key};
     const auto copies = work.inventory.copies_of(entry.digest);
@@ -112,7 +112,7 @@ io::Task<Result<void>> follow_moved_objects(const StoreWork& work) {
     work.ports.log.warn("an imported object has been deleted from the bucket",
                         {{"digest", entry.digest.text()}, {"url", work.objects().location(id.key)}});
   }
-  co_return Result<void>{};
+  co_return {};
 }
 
 }  // namespace hansa::adoption

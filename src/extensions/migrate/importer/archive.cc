@@ -92,7 +92,7 @@ Result<void> UnpackedArchive::unpack(const std::string& file) {
     if (!*next) break;
     const tar::Entry& entry = **next;
     if (!entry.is_regular_file || !is_layout_file(entry.path)) continue;
-    HANSA_CHECK(unpack_entry(reader, file, directory_ + "/" + entry.path, entry.size));
+    HANSA_RETURN_IF_ERROR(unpack_entry(reader, file, directory_ + "/" + entry.path, entry.size));
   }
   if (std::filesystem::exists(directory_ + "/oci-layout", error)) return {};
   return make_error(ErrorCode::unsupported, Subject::file,

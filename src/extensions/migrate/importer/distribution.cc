@@ -94,13 +94,13 @@ io::Task<Result<DistributionLayouts::TagLinks>> DistributionLayouts::list_links(
     if (digest) pushed_[*digest] = file.modified;
     if (!digest) problems_->push_back(source_.location(file.path) + ": " + digest.error().message);
   };
-  HANSA_CO_CHECK(co_await source_.list(layers, visit));
-  HANSA_CO_CHECK(co_await source_.list(manifests, visit));
+  HANSA_CO_RETURN_IF_ERROR(co_await source_.list(layers, visit));
+  HANSA_CO_RETURN_IF_ERROR(co_await source_.list(manifests, visit));
   co_return tags;
 }
 
 io::Task<Result<oci::Digest>> DistributionLayouts::resolve_tag(std::string name, std::string link) {
-  HANSA_CO_CHECK(oci::Tag::parse(name));
+  HANSA_CO_RETURN_IF_ERROR(oci::Tag::parse(name));
   HANSA_CO_TRY(const std::string text, co_await source_.read(link, max_link_file));
   const auto digest = oci::Digest::parse(text);
   if (!digest) co_return make_error(ErrorCode::corrupt, source_.location(link) + " does not contain a digest");
@@ -153,7 +153,7 @@ io::Task<Result<std::set<std::string>>> list_distribution_repositories(SourceTre
     const std::string path = file.path.substr(repositories_directory.size());
     if (const std::size_t end = path.find("/_manifests/"); end != std::string::npos) names.insert(path.substr(0, end));
   };
-  HANSA_CO_CHECK(co_await source.list(std::string(repositories_directory), visit));
+  HANSA_CO_RETURN_IF_ERROR(co_await source.list(std::string(repositories_directory), visit));
   co_return names;
 }
 

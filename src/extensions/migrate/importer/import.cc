@@ -224,8 +224,8 @@ bool changed_since_import(const std::string& root, const std::string& layout) {
 
 Result<ImportReport> import_layouts(registry::Registry& registry, io::Executor& executor, const ImportOptions& options,
                                     Logger& log) {
-  if (!options.in_place) HANSA_CHECK(require_readable_format(options.source));
-  HANSA_CHECK(require_idle(options.source));
+  if (!options.in_place) HANSA_RETURN_IF_ERROR(require_readable_format(options.source));
+  HANSA_RETURN_IF_ERROR(require_idle(options.source));
   DiskLayouts access(registry, options);
   Importer importer(access, log);
   const std::vector<fs::path> found = layouts_of(options, importer.report());
@@ -257,7 +257,7 @@ Result<void> import_at_start(registry::Registry& registry, io::Executor& executo
                              Logger& log) {
   const fs::path marker = fs::path(options.source) / import_marker;
   std::error_code ignored;
-  HANSA_CHECK(require_idle(options.source));
+  HANSA_RETURN_IF_ERROR(require_idle(options.source));
   if (fs::is_regular_file(marker, ignored)) {
     log_changed_layouts(options, log);
     return {};
@@ -312,7 +312,7 @@ Result<void> import_at_start(registry::Registry& registry, io::Executor& executo
 
 Result<bool> begin_import(const std::string& root, bool in_use) {
   const std::string was_empty_text = "into an empty registry";
-  HANSA_CHECK(require_idle(root));
+  HANSA_RETURN_IF_ERROR(require_idle(root));
   if (std::ifstream file(root + "/" + std::string(import_begun)); file.is_open()) {
     std::string before;
     std::getline(file, before);
@@ -320,7 +320,7 @@ Result<bool> begin_import(const std::string& root, bool in_use) {
     fs::last_write_time(fs::path(root) / import_begun, fs::file_time_type::clock::now(), ignored);
     return before == was_empty_text;
   }
-  HANSA_CHECK(write_marker(root, import_begun, in_use ? "beside images\n" : was_empty_text + "\n"));
+  HANSA_RETURN_IF_ERROR(write_marker(root, import_begun, in_use ? "beside images\n" : was_empty_text + "\n"));
   return !in_use;
 }
 
@@ -337,7 +337,7 @@ Result<void> write_import_marker(const std::string& root, const ImportReport& re
     file << "Keep the other layouts until you have reviewed what was not imported:\n";
   }
   for (const auto& problem : report.problems) file << problem << '\n';
-  HANSA_CHECK(write_marker(root, import_marker, file.str()));
+  HANSA_RETURN_IF_ERROR(write_marker(root, import_marker, file.str()));
   std::error_code ignored;  // A leftover file is harmless, because the marker takes precedence.
   // Backdate the marker to the start of the import, so that pushes to zot during the import count as later changes.
   const auto began = fs::last_write_time(fs::path(root) / import_begun, ignored);

@@ -15,16 +15,16 @@ io::Task<Result<void>> RegistryWriter::import_blobs(OciLayout layout, std::vecto
     HANSA_CO_TRY(const bool mounted,
                  co_await registry_.mount_blob(access_, layout.repository, blob.digest, std::nullopt));
     if (mounted) continue;
-    HANSA_CO_CHECK(co_await transfer_blob(registry_, layout, blob.digest));
+    HANSA_CO_RETURN_IF_ERROR(co_await transfer_blob(registry_, layout, blob.digest));
     ++added;
   }
-  co_return Result<void>{};
+  co_return {};
 }
 
 // The HEAD request renews the manifest (H6).
 io::Task<Result<void>> RegistryWriter::confirm_manifest(oci::RepositoryName repository, oci::Digest digest) {
-  HANSA_CO_CHECK(co_await registry_.head_manifest(access_, std::move(repository), digest));
-  co_return Result<void>{};
+  HANSA_CO_RETURN_IF_ERROR(co_await registry_.head_manifest(access_, std::move(repository), digest));
+  co_return {};
 }
 
 io::Task<Result<std::optional<oci::Digest>>> RegistryWriter::fixed_target(oci::RepositoryName repository,
@@ -48,8 +48,9 @@ io::Task<Result<void>> RegistryWriter::put_manifest(oci::RepositoryName reposito
                               .check_sizes = false};
   // The user marks the tags as imported, so that a mirror may refresh them.
   auth::Access importer({.user = std::string(catalog::adoption_user), .groups = {}}, auth::allow_everything());
-  HANSA_CO_CHECK(co_await registry_.put_manifest(std::move(importer), std::move(repository), std::move(push)));
-  co_return Result<void>{};
+  HANSA_CO_RETURN_IF_ERROR(
+      co_await registry_.put_manifest(std::move(importer), std::move(repository), std::move(push)));
+  co_return {};
 }
 
 }  // namespace hansa::importer

@@ -41,7 +41,7 @@ Result<void> require_plain_file(const std::string& path, int mode) {
 }
 
 Result<std::string> read_whole(const std::string& path, std::size_t limit) {
-  HANSA_CHECK(require_plain_file(path, O_RDONLY));
+  HANSA_RETURN_IF_ERROR(require_plain_file(path, O_RDONLY));
   std::ifstream stream(path, std::ios::binary);
   if (!stream.is_open()) return make_error(ErrorCode::not_found, Subject::file, path + ": cannot be read");
   std::string text(limit + 1, '\0');

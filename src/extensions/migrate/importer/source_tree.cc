@@ -63,7 +63,7 @@ class BucketTree final : public SourceTree {
       for (object_store::ObjectInfo& object : page.items) visit({.path = std::move(object.key)});
       token = std::move(page.next);
     } while (!token.empty());
-    co_return Result<void>{};
+    co_return {};
   }
   io::Task<Result<std::string>> read(std::string path, std::size_t limit) override {
     return object_store::read_object(store_, std::move(path), limit);

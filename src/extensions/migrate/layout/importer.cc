@@ -67,7 +67,7 @@ io::Task<Result<void>> Importer::import_layout(OciLayout layout) {
     if (!is_transient(imported.error().code)) progress_.failed = true;
   }
   co_await tag_unnamed(layout, *index);
-  co_return Result<void>{};
+  co_return {};
 }
 
 bool Importer::needs_import_tag(const OciLayout& layout, const LayoutIndex& index, const oci::Digest& digest) const {
@@ -103,13 +103,13 @@ io::Task<void> Importer::tag_unnamed(OciLayout layout, const LayoutIndex& index)
 io::Task<Result<void>> Importer::import_manifest(OciLayout layout, oci::Digest digest, std::string media_type,
                                                  std::vector<oci::Tag> tags, std::size_t depth) {
   if (depth == 0) co_return make_error(ErrorCode::invalid, Subject::manifest, "indexes are nested too deeply");
-  if (progress_.manifests.contains(digest) && tags.empty()) co_return Result<void>{};
+  if (progress_.manifests.contains(digest) && tags.empty()) co_return {};
   HANSA_CO_TRY(std::string body, co_await access_.read_manifest(layout, digest));
   if (media_type.empty()) media_type = guess_media_type(body);
   HANSA_CO_TRY(auto manifest, oci::parse_manifest(media_type, as_bytes(body)));
-  HANSA_CO_CHECK(co_await import_references(layout, manifest, depth));
+  HANSA_CO_RETURN_IF_ERROR(co_await import_references(layout, manifest, depth));
   HANSA_CO_TRY(tags, co_await free_tags(layout.repository, digest, std::move(tags)));
-  HANSA_CO_CHECK(co_await put(layout.repository, digest, media_type, std::move(body), tags));
+  HANSA_CO_RETURN_IF_ERROR(co_await put(layout.repository, digest, media_type, std::move(body), tags));
   for (const auto& child : manifest.children) progress_.children.insert(child.digest);
   const auto [imported, is_new] = progress_.manifests.try_emplace(digest);
   imported->second.media_type = std::move(media_type);
@@ -118,15 +118,15 @@ io::Task<Result<void>> Importer::import_manifest(OciLayout layout, oci::Digest d
   if (is_new && ++report_.manifests % progress_log_interval == 0) {
     log_.info("import in progress", {{"manifests", report_.manifests}, {"repository", layout.repository.text()}});
   }
-  co_return Result<void>{};
+  co_return {};
 }
 
 io::Task<Result<void>> Importer::import_references(OciLayout layout, oci::Manifest manifest, std::size_t depth) {
-  HANSA_CO_CHECK(co_await import_blobs(layout, manifest.blobs));
+  HANSA_CO_RETURN_IF_ERROR(co_await import_blobs(layout, manifest.blobs));
   for (const auto& child : manifest.children) {
-    HANSA_CO_CHECK(co_await import_child(layout, child, depth - 1));
+    HANSA_CO_RETURN_IF_ERROR(co_await import_child(layout, child, depth - 1));
   }
-  HANSA_CO_CHECK(co_await confirm_children(layout, manifest.children, depth - 1));
+  HANSA_CO_RETURN_IF_ERROR(co_await confirm_children(layout, manifest.children, depth - 1));
   // A non-distributable layer need not be in the layout. Import it if it is.
   for (const auto& layer : manifest.foreign) {
     const bool absent = co_await access_.is_absent(layout, layer.digest);
@@ -134,11 +134,11 @@ io::Task<Result<void>> Importer::import_references(OciLayout layout, oci::Manife
     auto imported = co_await import_blobs(layout, std::vector(1, layer));
     if (!imported) report_problem(layout.path + ": the layer " + layer.digest.text(), imported.error());
   }
-  co_return Result<void>{};
+  co_return {};
 }
 
 io::Task<Result<void>> Importer::import_child(OciLayout layout, oci::Descriptor child, std::size_t depth) {
-  if (progress_.skipped.contains(child.digest)) co_return Result<void>{};
+  if (progress_.skipped.contains(child.digest)) co_return {};
   const bool absent = co_await access_.is_absent(layout, child.digest);
   if (absent) {
     ++report_.absent_children;
@@ -149,7 +149,7 @@ io::Task<Result<void>> Importer::import_child(OciLayout layout, oci::Descriptor 
     progress_.failed = true;
   }
   progress_.skipped.insert(child.digest);
-  co_return Result<void>{};
+  co_return {};
 }
 
 // The registry accepts an index whose children are missing.
@@ -163,16 +163,16 @@ io::Task<Result<void>> Importer::confirm_children(OciLayout layout, std::vector<
     progress_.manifests.erase(child.digest);
     --report_.manifests;
     progress_.blobs.clear();
-    HANSA_CO_CHECK(co_await import_child(layout, child, depth));
+    HANSA_CO_RETURN_IF_ERROR(co_await import_child(layout, child, depth));
   }
-  co_return Result<void>{};
+  co_return {};
 }
 
 io::Task<Result<void>> Importer::import_blobs(OciLayout layout, std::vector<oci::Descriptor> blobs) {
   std::erase_if(blobs, [this](const oci::Descriptor& blob) { return progress_.blobs.contains(blob.digest); });
-  HANSA_CO_CHECK(co_await access_.import_blobs(std::move(layout), blobs, report_.blobs));
+  HANSA_CO_RETURN_IF_ERROR(co_await access_.import_blobs(std::move(layout), blobs, report_.blobs));
   for (const oci::Descriptor& blob : blobs) progress_.blobs.insert(blob.digest);
-  co_return Result<void>{};
+  co_return {};
 }
 
 io::Task<Result<std::vector<oci::Tag>>> Importer::free_tags(oci::RepositoryName repository, oci::Digest digest,
@@ -197,11 +197,11 @@ io::Task<Result<void>> Importer::put(oci::RepositoryName repository, oci::Digest
     const std::size_t count = std::min(tags.size() - done, access_.max_tags_per_put());
     const auto first = tags.begin() + static_cast<std::ptrdiff_t>(done);
     std::vector<oci::Tag> some(first, first + static_cast<std::ptrdiff_t>(count));
-    HANSA_CO_CHECK(co_await access_.put_manifest(repository, digest, media_type, body, std::move(some)));
+    HANSA_CO_RETURN_IF_ERROR(co_await access_.put_manifest(repository, digest, media_type, body, std::move(some)));
     done += count;
     report_.tags += count;
   } while (done < tags.size());
-  co_return Result<void>{};
+  co_return {};
 }
 
 }  // namespace hansa::importer

@@ -47,9 +47,9 @@ class TrustImport {
     for (const trust::Store store : stores_) {
       auto read = [&] { return importer::zot::read_trust_files(ports_.disk, storage_.root, store); };
       HANSA_CO_TRY(Entries entries, co_await io::blocking(io::Pool::disk, std::move(read)));
-      HANSA_CO_CHECK(co_await store_all(store, std::move(entries), "zot's directory"));
+      HANSA_CO_RETURN_IF_ERROR(co_await store_all(store, std::move(entries), "zot's directory"));
     }
-    co_return Result<void>{};
+    co_return {};
   }
 
   io::Task<Result<void>> from_secrets() {
@@ -61,10 +61,10 @@ class TrustImport {
       HANSA_CO_TRY(const bool done, co_await keys_.was_imported(source));
       if (done) continue;
       HANSA_CO_TRY(Entries entries, co_await importer::zot::read_trust_secrets(drivers, region, endpoint, store));
-      HANSA_CO_CHECK(co_await store_all(store, std::move(entries), "AWS Secrets Manager"));
-      HANSA_CO_CHECK(co_await keys_.set_imported(source));
+      HANSA_CO_RETURN_IF_ERROR(co_await store_all(store, std::move(entries), "AWS Secrets Manager"));
+      HANSA_CO_RETURN_IF_ERROR(co_await keys_.set_imported(source));
     }
-    co_return Result<void>{};
+    co_return {};
   }
 
   io::Task<Result<void>> store_all(trust::Store store, Entries entries, std::string origin) {
@@ -79,7 +79,7 @@ class TrustImport {
         ports_.log.info("imported zot's trusted keys", {{"path", entry.location}, {"count", *added}});
       }
     }
-    co_return Result<void>{};
+    co_return {};
   }
 
   void report(const std::string& source, const Result<void>& outcome) {
@@ -123,14 +123,15 @@ Result<void> Migration::import_layouts(const config::Storage& storage) {
     // A cluster member does not interrupt the import. Clients could change the imported images through other members,
     // and the next start would import them again.
     options.stop = [this, shared] { return host_.should_abort_start() && !shared; };
-    HANSA_CHECK(importer::import_at_start(host_.node.registry(), host_.loops.executor(0), options, host_.log));
+    HANSA_RETURN_IF_ERROR(
+        importer::import_at_start(host_.node.registry(), host_.loops.executor(0), options, host_.log));
   }
   return {};
 }
 
 Result<void> Migration::start(const config::Config& config, Endpoints& endpoints) {
   node::Node& node = host_.node;
-  if (!config.storage.bucket) HANSA_CHECK(import_layouts(config.storage));
+  if (!config.storage.bucket) HANSA_RETURN_IF_ERROR(import_layouts(config.storage));
   if (node.status().repositories > 0) {
     host_.set_activity("importing zot's download counts");
     import_zot_downloads(host_, config.storage, node.catalog(), host_.should_abort_start);

@@ -86,7 +86,7 @@ io::Task<Result<void>> import_downloads_from(ZotSource& source, catalog::Catalog
                                                 {"repositories", report.repositories},
                                                 {"downloads", report.downloads}});
   }
-  co_return Result<void>{};
+  co_return {};
 }
 
 io::Task<Result<void>> import_users_from(ZotSource& source, accounts::Accounts& accounts,
@@ -98,7 +98,7 @@ io::Task<Result<void>> import_users_from(ZotSource& source, accounts::Accounts& 
     log.info("imported zot's API keys, stars and bookmarks",
              {{"source", source.records->location()}, {"api_keys", report.api_keys}, {"marks", report.marks}});
   }
-  co_return Result<void>{};
+  co_return {};
 }
 
 adoption::Ports adoption_ports(node::Node& node) {

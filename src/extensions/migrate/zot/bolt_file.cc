@@ -182,7 +182,7 @@ class BoltBucket final : public RecordSource {
 
   io::Task<Result<std::vector<Record>>> next() override {
     return io::blocking(io::Pool::maintenance, [this]() -> Result<std::vector<Record>> {
-      if (!next_) HANSA_CHECK(open());
+      if (!next_) HANSA_RETURN_IF_ERROR(open());
       return next_();
     });
   }
@@ -215,7 +215,7 @@ Result<std::string> bolt_fingerprint(io::Disk& disk, const std::string& path) {
   HANSA_TRY(const auto file, disk.open(path, io::OpenMode::read));
   // The first pages contain the number and the root of the last two transactions, and other pages with records.
   std::string start(2 * max_page_size, '\0');
-  HANSA_CHECK(file->read(0, std::as_writable_bytes(std::span(start))));
+  HANSA_RETURN_IF_ERROR(file->read(0, std::as_writable_bytes(std::span(start))));
   return std::to_string(fnv1a(start));
 }
 

@@ -19,21 +19,21 @@ io::Task<Result<void>> import_record(catalog::Catalog& catalog, Record record, D
     ++report.malformed;
     log.warn("skipped a malformed record of zot's download counts",
              {{"repository", record.key}, {"error", name ? counts.error().message : name.error().message}});
-    co_return Result<void>{};
+    co_return {};
   }
-  if (counts->empty()) co_return Result<void>{};
+  if (counts->empty()) co_return {};
   const auto shared = std::make_shared<const catalog::PullCounts>(*std::move(counts));
   catalog::Planner plan = [name = *name, shared](const catalog::Planning& planning) {
     return catalog::plan_import_pulls(planning, name, *shared);
   };
   HANSA_CO_TRY(auto submitted, co_await catalog.submit(plan, catalog::Weight::heavy));
-  if (!submitted.changed) co_return Result<void>{};
+  if (!submitted.changed) co_return {};
   while (submitted.changed) {
     HANSA_CO_TRY(submitted, co_await catalog.submit(plan, catalog::Weight::heavy));
   }
   ++report.repositories;
   for (const auto& [reference, count] : *shared) report.downloads += reference.starts_with(':') ? 0 : count.pulls;
-  co_return Result<void>{};
+  co_return {};
 }
 
 }  // namespace
@@ -51,7 +51,7 @@ io::Task<Result<DownloadCountReport>> import_download_counts(catalog::Catalog& c
     HANSA_CO_TRY(auto records, co_await source.next());
     if (records.empty()) break;
     for (Record& record : records) {
-      HANSA_CO_CHECK(co_await import_record(catalog, std::move(record), report, log));
+      HANSA_CO_RETURN_IF_ERROR(co_await import_record(catalog, std::move(record), report, log));
       if (++seen % records_per_progress_line == 0) {
         log.info("importing zot's download counts", {{"source", source.location()}, {"repositories", seen}});
       }
@@ -60,7 +60,7 @@ io::Task<Result<DownloadCountReport>> import_download_counts(catalog::Catalog& c
   catalog::Planner finish = [source_id](const catalog::Planning& planning) {
     return catalog::plan_finish_pull_import(planning, source_id);
   };
-  HANSA_CO_CHECK(co_await catalog.submit(std::move(finish)));
+  HANSA_CO_RETURN_IF_ERROR(co_await catalog.submit(std::move(finish)));
   co_return report;
 }
 

@@ -76,7 +76,8 @@ class RedisConnection {
     }
     if (password.empty()) return connection;
     using Arguments = std::vector<std::string>;
-    HANSA_CHECK(connection.require(user.empty() ? Arguments{"AUTH", password} : Arguments{"AUTH", user, password}));
+    HANSA_RETURN_IF_ERROR(
+        connection.require(user.empty() ? Arguments{"AUTH", password} : Arguments{"AUTH", user, password}));
     return connection;
   }
 
@@ -142,7 +143,7 @@ class RedisHash final : public RecordSource {
 
  private:
   Result<std::vector<Record>> next_fields() {
-    if (!connection_) HANSA_CHECK(connect_to_any());
+    if (!connection_) HANSA_RETURN_IF_ERROR(connect_to_any());
     std::vector<Record> records;
     while (records.empty() && !finished_) {
       HANSA_TRY(const RedisReply reply, scan());
@@ -168,7 +169,7 @@ class RedisHash final : public RecordSource {
       if (!error.starts_with("MOVED ") || redirects == max_cluster_redirects) {
         return connection_->failure("HSCAN failed: " + error);
       }
-      HANSA_CHECK(connect(error.substr(error.rfind(' ') + 1)));
+      HANSA_RETURN_IF_ERROR(connect(error.substr(error.rfind(' ') + 1)));
       cursor_ = "0";  // A cursor is valid on one server only.
     }
   }
@@ -199,7 +200,8 @@ class RedisHash final : public RecordSource {
 
   Result<void> connect(const std::string& address) {
     HANSA_TRY(auto connection, RedisConnection::open(address, settings_.username, settings_.password));
-    if (settings_.database != 0) HANSA_CHECK(connection.require({"SELECT", std::to_string(settings_.database)}));
+    if (settings_.database != 0)
+      HANSA_RETURN_IF_ERROR(connection.require({"SELECT", std::to_string(settings_.database)}));
     connection_ = std::make_unique<RedisConnection>(std::move(connection));
     return {};
   }

@@ -84,7 +84,7 @@ io::Task<Result<void>> import_user(accounts::Accounts& accounts, const Record& r
     log.warn("imported API keys whose scopes are free text; they reach all of their owner's repositories, as in zot",
              {{"user", record.key}, {"count", free_text}});
   }
-  co_return Result<void>{};
+  co_return {};
 }
 
 // The metadata store uses the same codes, for example when it is overloaded. The import must then be repeated.
@@ -147,7 +147,7 @@ io::Task<Result<UserDataReport>> import_user_data(accounts::Accounts& accounts, 
     }
   }
   catalog::Planner finish = [&](const catalog::Planning& planning) { return plan_import_marker(planning, marker); };
-  HANSA_CO_CHECK(co_await accounts.catalog().submit(std::move(finish)));
+  HANSA_CO_RETURN_IF_ERROR(co_await accounts.catalog().submit(std::move(finish)));
   co_return report;
 }
 

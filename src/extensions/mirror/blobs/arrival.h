@@ -62,7 +62,7 @@ class Arrival {
       mutex_.assume_held();
       return state_.stage >= stage;
     };
-    HANSA_CO_CHECK(co_await advanced_.wait(is_reached));
+    HANSA_CO_RETURN_IF_ERROR(co_await advanced_.wait(is_reached));
     co_return state();
   }
 

@@ -54,8 +54,8 @@ io::Task<Result<bool>> is_stored(const Ports& ports, const BlobRequest& request)
 io::Task<Result<void>> confirm_at_upstream(const BlobRequest& request) {
   upstream::Source source = request.target.source;
   source.background = false;  // A client may join at any time.
-  HANSA_CO_CHECK(co_await request.target.client().head_blob(std::move(source), request.digest));
-  co_return Result<void>{};
+  HANSA_CO_RETURN_IF_ERROR(co_await request.target.client().head_blob(std::move(source), request.digest));
+  co_return {};
 }
 
 // Supplies a blob from the local cache to BlobLoader::store_from(), which does not call admit().
@@ -85,10 +85,11 @@ io::Task<Result<registry::StoredBlob>> fill_staged(registry::BlobPlane& plane, r
     }
     if (appended) break;
     if (!staged.usable()) co_return appended.error();
-    HANSA_CO_CHECK(co_await origin.recover(appended.error(), status()));
+    HANSA_CO_RETURN_IF_ERROR(co_await origin.recover(appended.error(), status()));
   }
   auto stored = co_await plane.store(staged, digest);
-  if (!stored && stored.error().code == ErrorCode::invalid) HANSA_CO_CHECK(co_await origin.recover(stored.error(), {}));
+  if (!stored && stored.error().code == ErrorCode::invalid)
+    HANSA_CO_RETURN_IF_ERROR(co_await origin.recover(stored.error(), {}));
   co_return stored;
 }
 
@@ -108,7 +109,7 @@ std::unique_ptr<UpstreamOrigin> BlobLoader::make_origin(const Attempt& attempt, 
 
 io::Task<Result<void>> BlobLoader::load(BlobRequest request, std::shared_ptr<Arrival> arrival) {
   HANSA_CO_TRY(const bool reused, co_await reuse_stored(request));
-  if (reused) co_return Result<void>{};
+  if (reused) co_return {};
   const Attempt attempt{.request = request, .arrival = arrival};
   const blob::FetchKey key{
       request.digest, request.target.client().identity() + (request.separate ? joined(request.target.source.via) : "")};
@@ -130,7 +131,7 @@ io::Task<Result<void>> BlobLoader::load(BlobRequest request, std::shared_ptr<Arr
 
 io::Task<Result<bool>> BlobLoader::reuse_stored(const BlobRequest& request) {
   const Ports& ports = context_.ports;
-  HANSA_CO_CHECK(co_await ports.catalog.barrier());
+  HANSA_CO_RETURN_IF_ERROR(co_await ports.catalog.barrier());
   HANSA_CO_TRY(const bool stored, co_await is_stored(ports, request));
   if (stored) co_return true;
   HANSA_CO_TRY(const auto mount, find_reusable(ports, request));
@@ -162,13 +163,13 @@ io::Task<Result<void>> BlobLoader::download(const Attempt& attempt, blob::FetchK
     }
   }
   if (!first) co_return first.error();
-  if (!first->partial) co_return Result<void>{};
+  if (!first->partial) co_return {};
   attempt.arrival->set_arriving(first->partial);
   // The fetch runs on this executor, so it cannot end between this check and the join.
   if (fetcher_.in_flight().find_partial(key).blob == first->partial) {
-    HANSA_CO_CHECK(co_await fetcher_.join(fetch, blob::WaitUntil::finished));
+    HANSA_CO_RETURN_IF_ERROR(co_await fetcher_.join(fetch, blob::WaitUntil::finished));
   }
-  if (first->partial->is_verified()) co_return Result<void>{};
+  if (first->partial->is_verified()) co_return {};
   co_return attempt.report->error.value_or(
       make_error(ErrorCode::unavailable, Subject::blob,
                  "the download of " + key.digest.text() + " from " + attempt.request.target.name() + " failed"));
@@ -180,7 +181,7 @@ io::Task<Result<void>> BlobLoader::link_downloaded(const Attempt& attempt) {
   // An open file stays readable if the cache evicts it.
   auto reader = co_await plane.fetch_store().open(request.digest);
   // The owner commits the link. If it dies first, the verified copy here saves a second download.
-  if (attempt.report->from_owner && (co_await owners_.store(request)).value_or(false)) co_return Result<void>{};
+  if (attempt.report->from_owner && (co_await owners_.store(request)).value_or(false)) co_return {};
   if (!reader) {
     co_return make_error(ErrorCode::unavailable, Subject::blob,
                          "cannot read the download of " + request.digest.text() + ": " + reader.error().message);
@@ -197,7 +198,7 @@ io::Task<Result<void>> BlobLoader::link_downloaded(const Attempt& attempt) {
 // The blob goes straight to the bucket, and clients read it from there afterwards.
 io::Task<Result<void>> BlobLoader::load_past_cache(const Attempt& attempt) {
   HANSA_CO_TRY(const bool elsewhere, co_await owners_.store(attempt.request));
-  if (elsewhere) co_return Result<void>{};
+  if (elsewhere) co_return {};
   const auto origin = make_origin(attempt, {});
   HANSA_CO_TRY(const auto permit, co_await origin->admit());
   co_return co_await store_from(attempt.request, *origin);
@@ -211,7 +212,7 @@ io::Task<Result<void>> BlobLoader::store_from(const BlobRequest& request, blob::
   auto stored = co_await fill_staged(plane, *staged, request.digest, origin);
   Result<void> linked = stored ? Result<void>{} : stored.error();
   if (stored) linked = co_await plane.link(target.local, *std::move(stored), target.client().identity());
-  if (!linked) HANSA_CO_CHECK(co_await plane.discard_staged(id));
+  if (!linked) HANSA_CO_RETURN_IF_ERROR(co_await plane.discard_staged(id));
   co_return linked;
 }
 

@@ -41,15 +41,15 @@ class ForwardedReader final : public blob::BlobReader {
       : context_(context), request_(std::move(request)), spans_(std::move(spans)) {}
 
   std::uint64_t size() const override { return *request_.size; }
-  io::Task<Result<void>> verify(std::uint64_t, std::uint64_t) override { co_return Result<void>{}; }
+  io::Task<Result<void>> verify(std::uint64_t, std::uint64_t) override { co_return {}; }
   bool is_verified(std::uint64_t, std::uint64_t) const override { return false; }
   int descriptor() const override { return -1; }
   bool is_partial() const override { return true; }
 
   io::Task<Result<std::size_t>> read(std::uint64_t offset, Bytes out) override {
     if (offset >= size() || out.empty()) co_return std::size_t{0};
-    if (offset < unread_.begin || offset >= unread_.end) HANSA_CO_CHECK(co_await open_at(offset));
-    while (unread_.begin < offset) HANSA_CO_CHECK(co_await read_up_to(offset, out));
+    if (offset < unread_.begin || offset >= unread_.end) HANSA_CO_RETURN_IF_ERROR(co_await open_at(offset));
+    while (unread_.begin < offset) HANSA_CO_RETURN_IF_ERROR(co_await read_up_to(offset, out));
     co_return co_await read_up_to(unread_.end, out);
   }
 
@@ -67,7 +67,7 @@ class ForwardedReader final : public blob::BlobReader {
     }
     body_ = std::move(download.body);
     unread_ = {offset, end};
-    co_return Result<void>{};
+    co_return {};
   }
 
  private:
@@ -131,7 +131,7 @@ io::Task<Result<std::shared_ptr<blob::BlobReader>>> open_forwarded(Context& cont
   const std::uint64_t size = *request.size;
   const auto reader = std::make_shared<ForwardedReader>(context, std::move(request), spans_to_forward(pull, size));
   const std::uint64_t first = first_offset(pull, size);
-  if (first < size) HANSA_CO_CHECK(co_await reader->open_at(first));
+  if (first < size) HANSA_CO_RETURN_IF_ERROR(co_await reader->open_at(first));
   co_return std::shared_ptr<blob::BlobReader>(reader);
 }
 

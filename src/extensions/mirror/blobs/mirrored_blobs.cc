@@ -65,7 +65,7 @@ io::Task<Result<std::shared_ptr<Arrival>>> MirroredBlobs::begin(BlobRequest requ
     request.separate = true;
     HANSA_CO_TRY(arrival, join(request));
   }
-  HANSA_CO_CHECK(co_await arrival->wait(Arrival::Stage::arriving));
+  HANSA_CO_RETURN_IF_ERROR(co_await arrival->wait(Arrival::Stage::arriving));
   co_return arrival;
 }
 
@@ -95,12 +95,12 @@ io::Task<Result<MirroredBlobs::Opened>> MirroredBlobs::open(BlobRequest request,
 io::Task<Result<void>> MirroredBlobs::store(BlobRequest request) {
   if (!is_running(request)) {
     HANSA_CO_TRY(const bool elsewhere, co_await owners_.store(request));
-    if (elsewhere) co_return Result<void>{};
+    if (elsewhere) co_return {};
   }
   HANSA_CO_TRY(const auto arrival, co_await begin(std::move(request)));
   HANSA_CO_TRY(const auto state, co_await arrival->wait(Arrival::Stage::ended));
   if (state.error) co_return *state.error;
-  co_return Result<void>{};
+  co_return {};
 }
 
 Result<bool> MirroredBlobs::prefetch(BlobRequest request) {
@@ -140,7 +140,7 @@ io::Task<Result<io::PeerResponse>> MirroredBlobs::answer_peer(io::PeerRequest ca
 io::Task<Result<io::PeerResponse>> MirroredBlobs::work_for_peer(OwnerRequest request, bool wants_bytes) {
   const BlobRequest& wanted = request.blob;
   if (!wants_bytes) {
-    HANSA_CO_CHECK(co_await store(wanted));
+    HANSA_CO_RETURN_IF_ERROR(co_await store(wanted));
     co_return io::PeerResponse{.result = "{}", .body = nullptr};
   }
   HANSA_CO_TRY(auto opened, co_await open(wanted, true));

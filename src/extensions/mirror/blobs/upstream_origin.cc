@@ -101,7 +101,7 @@ io::Task<Result<blob::Transfer>> UpstreamOrigin::open_first_source(std::uint64_t
     }
     report_->from_owner = true;
     final_ = !*answer;
-    if (*answer) HANSA_CO_CHECK(accept_size((*answer)->size));
+    if (*answer) HANSA_CO_RETURN_IF_ERROR(accept_size((*answer)->size));
     co_return *std::move(answer);
   }
   report_->from_owner = false;
@@ -118,7 +118,7 @@ io::Task<Result<blob::Transfer>> UpstreamOrigin::open_upstream(std::uint64_t off
     HANSA_CO_TRY(request_.size, co_await target.client().head_blob(target.source, request_.digest));
     co_return co_await open_upstream(offset);
   }
-  HANSA_CO_CHECK(accept_size(*download.size));
+  HANSA_CO_RETURN_IF_ERROR(accept_size(*download.size));
   co_return blob::Transfer{
       .size = *download.size,
       .body = std::make_shared<UpstreamBody>(deps_.context, target.upstream, std::move(download.body),
@@ -152,7 +152,7 @@ io::Task<Result<void>> UpstreamOrigin::recover(Error error, blob::FetchStatus st
     owners_.erase(owners_.begin());
     failures_ = 0;
   }
-  co_return Result<void>{};
+  co_return {};
 }
 
 }  // namespace hansa::mirror

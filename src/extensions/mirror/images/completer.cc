@@ -44,7 +44,7 @@ io::Task<Result<void>> Completer::scan() {
       // The attempt reports a record that cannot be read.
       request(stored && *stored ? (*stored)->record.upstream : std::string(), id);
     }
-    if (ids.size() < incomplete_page) co_return Result<void>{};
+    if (ids.size() < incomplete_page) co_return {};
     after = ids.back();
     co_await io::yield();
   }
@@ -80,13 +80,13 @@ io::Task<void> Completer::attempt(catalog::IncompleteId id) {
 }
 
 io::Task<Result<void>> Completer::complete(catalog::IncompleteId id) {
-  HANSA_CO_CHECK(co_await context_.ports.catalog.barrier());
+  HANSA_CO_RETURN_IF_ERROR(co_await context_.ports.catalog.barrier());
   catalog::IncompleteManifest record;
   bool expired = false;
   {
     HANSA_CO_TRY(auto view, context_.ports.catalog.snapshot());
     HANSA_CO_TRY(auto stored, catalog::incomplete_manifest(view, id.repository, id.digest));
-    if (!stored) co_return Result<void>{};
+    if (!stored) co_return {};
     HANSA_CO_TRY(expired, catalog::has_expired(view, *stored));
     record = std::move(stored->record);
   }
@@ -111,10 +111,10 @@ io::Task<Result<void>> Completer::remove(catalog::IncompleteId id, std::string r
   catalog::Planner plan = [id](const catalog::Planning& planning) {
     return plan_remove_incomplete(planning, id.repository, id.digest);
   };
-  HANSA_CO_CHECK(co_await context_.ports.catalog.submit(std::move(plan)));
+  HANSA_CO_RETURN_IF_ERROR(co_await context_.ports.catalog.submit(std::move(plan)));
   context_.ports.log.warn("removed a mirrored manifest that cannot be completed",
                           {{"repository", id.repository.text()}, {"digest", id.digest.text()}, {"error", reason}});
-  co_return Result<void>{};
+  co_return {};
 }
 
 }  // namespace hansa::mirror

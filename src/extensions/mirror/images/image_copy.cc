@@ -68,13 +68,13 @@ io::Task<Result<bool>> is_allowed_by_digest(Context& context, Target target, Doc
 
 io::Task<Result<CopyOutcome>> ImageCopy::copy_image(oci::Reference reference, PlatformFilter platforms, bool referrers,
                                                     std::optional<oci::Tag> local_tag) {
-  HANSA_CO_CHECK(co_await context_.ports.catalog.barrier());
+  HANSA_CO_RETURN_IF_ERROR(co_await context_.ports.catalog.barrier());
   oci::Digest digest;
   HANSA_CO_TRY(outcome_.result, co_await copy_root(std::move(reference), std::move(local_tag), platforms, digest));
   if (outcome_.result != CopyResult::pushed_tag) outcome_.digest = digest;
   if (outcome_.result != CopyResult::unchanged) co_return outcome_;
   copied_root_ = digest;
-  if (referrers) HANSA_CO_CHECK(co_await copy_attachments());
+  if (referrers) HANSA_CO_RETURN_IF_ERROR(co_await copy_attachments());
   if (tag_moved_ || outcome_.manifests > 0) outcome_.result = CopyResult::copied;
   co_return outcome_;
 }
@@ -91,7 +91,7 @@ io::Task<Result<CopyResult>> ImageCopy::copy_root(oci::Reference reference, std:
       HANSA_CO_TRY(const bool allowed, co_await is_allowed_by_digest(context_, target_, std::move(document)));
       if (!allowed) co_return CopyResult::not_signed;
     }
-    HANSA_CO_CHECK(co_await copy_tree(digest, platforms, 0));
+    HANSA_CO_RETURN_IF_ERROR(co_await copy_tree(digest, platforms, 0));
     co_return CopyResult::unchanged;
   }
   catalog::TagClaim claim{local_tag.value_or(*tag), {}};
@@ -111,7 +111,7 @@ io::Task<Result<CopyResult>> ImageCopy::copy_root(oci::Reference reference, std:
     HANSA_CO_TRY(const bool allowed, co_await is_signed(target_, image));
     if (!allowed) co_return CopyResult::not_signed;
   }
-  HANSA_CO_CHECK(co_await copy_tree(digest, platforms, 0));
+  HANSA_CO_RETURN_IF_ERROR(co_await copy_tree(digest, platforms, 0));
   const auto moved = co_await manifests_.set_tag(target_, digest, claim);
   if (!moved && moved.error().code == ErrorCode::precondition) co_return CopyResult::pushed_tag;
   if (!moved) co_return moved.error();
@@ -121,7 +121,7 @@ io::Task<Result<CopyResult>> ImageCopy::copy_root(oci::Reference reference, std:
 
 io::Task<Result<void>> ImageCopy::copy_tree(oci::Digest digest, const PlatformFilter& platforms, std::size_t depth,
                                             std::optional<oci::Digest> subject) {
-  if (!visited_.insert(digest).second) co_return Result<void>{};
+  if (!visited_.insert(digest).second) co_return {};
   if (visited_.size() > max_copied_manifests || depth > max_index_depth) {
     co_return make_error(ErrorCode::too_large, Subject::manifest,
                          fmt::format("an image of {} has more than {} manifests or more than {} nested indexes",
@@ -130,55 +130,55 @@ io::Task<Result<void>> ImageCopy::copy_tree(oci::Digest digest, const PlatformFi
   HANSA_CO_TRY(const auto stored, stored_manifest(context_, target_, digest));
   if (stored && stored->kind == oci::ManifestKind::image) {
     present_.push_back(digest);
-    co_return Result<void>{};
+    co_return {};
   }
   HANSA_CO_TRY(auto document, co_await manifests_.find_incomplete(target_.local, digest));
   if (!document) {
     auto loaded = co_await (stored ? manifests_.read(target_.local, *stored) : manifests_.fetch(target_, digest));
     // The upstream's index may be sparse, and its list of referrers may be outdated.
-    if (!loaded && loaded.error().code == ErrorCode::not_found && (depth > 0 || subject)) co_return Result<void>{};
+    if (!loaded && loaded.error().code == ErrorCode::not_found && (depth > 0 || subject)) co_return {};
     HANSA_CO_TRY(document, std::move(loaded));
   }
   const auto& stated = document->manifest->subject;
   if (subject && (!stated || stated->digest != *subject)) {
     visited_.erase(digest);
-    co_return Result<void>{};
+    co_return {};
   }
   std::vector<oci::Digest> children;
   if (!document->manifest->children.empty()) children = selected_children(*document, platforms);
-  for (const oci::Digest& child : children) HANSA_CO_CHECK(co_await copy_tree(child, platforms, depth + 1));
+  for (const oci::Digest& child : children) HANSA_CO_RETURN_IF_ERROR(co_await copy_tree(child, platforms, depth + 1));
   if (!stored) {
     MirroredManifests::Progress on_progress = [this](CopyProgress progress) {
       outcome_.fetched_bytes += progress.done_bytes;
       if (on_progress_) on_progress_(progress);
     };
-    HANSA_CO_CHECK(co_await manifests_.copy(target_, *document, std::move(on_progress)));
+    HANSA_CO_RETURN_IF_ERROR(co_await manifests_.copy(target_, *document, std::move(on_progress)));
     ++outcome_.manifests;
     // Nothing retained the children until now, so a long copy may have lost the first ones to garbage collection.
     for (const oci::Digest& child : children) {
       HANSA_CO_TRY(const auto kept, stored_manifest(context_, target_, child));
       if (kept || std::erase(present_, child) == 0) continue;
       visited_.erase(child);
-      HANSA_CO_CHECK(co_await copy_tree(child, platforms, depth + 1));
+      HANSA_CO_RETURN_IF_ERROR(co_await copy_tree(child, platforms, depth + 1));
     }
   }
   present_.push_back(digest);
-  co_return Result<void>{};
+  co_return {};
 }
 
 io::Task<Result<std::size_t>> ImageCopy::copy_referrers(oci::Digest subject, std::vector<std::string> types) {
   const auto listed = co_await target_.client().list_referrers(target_.source, subject);
   if (!listed && listed.error().code == ErrorCode::not_found) co_return std::size_t{0};
   if (!listed) co_return listed.error();
-  if (target_.upstream->settings.follow_deletions) HANSA_CO_CHECK(co_await remove_unlisted(subject, *listed));
+  if (target_.upstream->settings.follow_deletions) HANSA_CO_RETURN_IF_ERROR(co_await remove_unlisted(subject, *listed));
   const PlatformFilter all;
   PartFailures failures;
   for (const upstream::ListedReferrer& referrer : *listed) {
     const bool wanted = types.empty() || lacks_type(referrer) || std::ranges::count(types, referrer.artifact_type) > 0;
     if (!wanted || !oci::manifest_kind(referrer.descriptor.media_type)) continue;
-    HANSA_CO_CHECK(failures.note(co_await copy_tree(referrer.descriptor.digest, all, 0, subject)));
+    HANSA_CO_RETURN_IF_ERROR(failures.note(co_await copy_tree(referrer.descriptor.digest, all, 0, subject)));
   }
-  HANSA_CO_CHECK(failures.first());
+  HANSA_CO_RETURN_IF_ERROR(failures.first());
   co_return listed->size();
 }
 
@@ -196,9 +196,9 @@ io::Task<Result<void>> ImageCopy::remove_unlisted(const oci::Digest& subject,
     const auto found = co_await target_.client().resolve(target_.source, digest);
     if (found) continue;
     if (found.error().code != ErrorCode::not_found) co_return found.error();
-    HANSA_CO_CHECK(co_await manifests_.remove_attachment(target_, digest));
+    HANSA_CO_RETURN_IF_ERROR(co_await manifests_.remove_attachment(target_, digest));
   }
-  co_return Result<void>{};
+  co_return {};
 }
 
 io::Task<Result<void>> ImageCopy::copy_attachments() {
@@ -208,23 +208,23 @@ io::Task<Result<void>> ImageCopy::copy_attachments() {
     std::vector<oci::Digest> children = present_;
     children.pop_back();
     const auto any = co_await copy_cosign_tags(outcome_.digest, oci::cosign_suffixes);
-    HANSA_CO_CHECK(failures.note(any));
+    HANSA_CO_RETURN_IF_ERROR(failures.note(any));
     if (!any.value_or(true) && !listed_tags) children.clear();
     for (const oci::Digest& child : children)
-      HANSA_CO_CHECK(failures.note(co_await copy_cosign_tags(child, oci::cosign_suffixes)));
+      HANSA_CO_RETURN_IF_ERROR(failures.note(co_await copy_cosign_tags(child, oci::cosign_suffixes)));
   }
   // Referrers are appended, so their own referrers are copied too.
   for (std::size_t i = 0; i < present_.size(); ++i)
-    HANSA_CO_CHECK(failures.note(co_await copy_referrers(present_[i], {})));
+    HANSA_CO_RETURN_IF_ERROR(failures.note(co_await copy_referrers(present_[i], {})));
   co_return failures.first();
 }
 
 io::Task<Result<void>> ImageCopy::copy_signatures(oci::Digest subject) {
   PartFailures failures;
-  HANSA_CO_CHECK(
+  HANSA_CO_RETURN_IF_ERROR(
       failures.note(co_await copy_referrers(subject, {oci::signature_types.begin(), oci::signature_types.end()})));
   if (target_.upstream->settings.legacy_cosign_tags) {
-    HANSA_CO_CHECK(failures.note(co_await copy_cosign_tags(subject, {&oci::signature_suffix, 1})));
+    HANSA_CO_RETURN_IF_ERROR(failures.note(co_await copy_cosign_tags(subject, {&oci::signature_suffix, 1})));
   }
   co_return failures.first();
 }
@@ -241,12 +241,12 @@ io::Task<Result<bool>> ImageCopy::copy_cosign_tags(oci::Digest subject, std::spa
     any = any || copied.has_value();
     // The digest is still unset if the tag itself was not found, as opposed to one of its blobs.
     if (copied || copied.error().code != ErrorCode::not_found || digest != oci::Digest()) {
-      HANSA_CO_CHECK(failures.note(copied));
+      HANSA_CO_RETURN_IF_ERROR(failures.note(copied));
     } else if (target_.upstream->settings.follow_deletions) {
-      HANSA_CO_CHECK(co_await manifests_.remove_tag(target_, *tag));
+      HANSA_CO_RETURN_IF_ERROR(co_await manifests_.remove_tag(target_, *tag));
     }
   }
-  HANSA_CO_CHECK(failures.first());
+  HANSA_CO_RETURN_IF_ERROR(failures.first());
   co_return any;
 }
 

@@ -122,7 +122,7 @@ io::Task<Result<bool>> MirroredManifests::add_incomplete(const Target& target, c
   if (missing.empty()) co_return false;
   const catalog::MirrorChange change{target.local, document.digest, target.name(), claim};
   catalog::Planner plan = [change, document](const catalog::Planning& planning) -> Result<catalog::Plan> {
-    HANSA_CHECK(require_record_space(planning, change));
+    HANSA_RETURN_IF_ERROR(require_record_space(planning, change));
     return plan_add_incomplete(planning, change, document.manifest->media_type, *document.body);
   };
   plan = with_mirror_hook(context_.ports, {target.local, document.digest}, std::move(plan));
@@ -144,7 +144,7 @@ io::Task<Result<void>> MirroredManifests::fetch_blobs(const Target& target, cons
   }
   co_await workers.join();
   if (batch.error) co_return *batch.error;
-  co_return Result<void>{};
+  co_return {};
 }
 
 io::Task<Result<void>> MirroredManifests::store(const Target& target, const Document& document, const Claim& claim,
@@ -161,7 +161,7 @@ io::Task<Result<void>> MirroredManifests::store(const Target& target, const Docu
     put.object = durability.object;
     auto plan = [change, put = std::move(put),
                  if_incomplete](const catalog::Planning& planning) -> Result<catalog::Plan> {
-      if (if_incomplete) HANSA_CHECK(require_incomplete(planning, change));
+      if (if_incomplete) HANSA_RETURN_IF_ERROR(require_incomplete(planning, change));
       return plan_mirror_manifest(planning, change, put);
     };
     return with_mirror_hook(context_.ports, {target.local, document.digest, document.manifest, document.body},
@@ -174,20 +174,20 @@ io::Task<Result<void>> MirroredManifests::store(const Target& target, const Docu
 io::Task<Result<bool>> MirroredManifests::admit(Target target, Document document, Claim claim) {
   HANSA_CO_TRY(const bool incomplete, co_await add_incomplete(target, document, claim));
   if (incomplete) co_return true;
-  HANSA_CO_CHECK(co_await fetch_blobs(target, document, nullptr));
-  HANSA_CO_CHECK(co_await store(target, document, claim, false));
+  HANSA_CO_RETURN_IF_ERROR(co_await fetch_blobs(target, document, nullptr));
+  HANSA_CO_RETURN_IF_ERROR(co_await store(target, document, claim, false));
   co_return false;
 }
 
 io::Task<Result<void>> MirroredManifests::copy(Target target, Document document, Progress on_progress) {
   // The record protects the blobs that have arrived, however long the others take.
-  HANSA_CO_CHECK(co_await add_incomplete(target, document, std::nullopt));
-  HANSA_CO_CHECK(co_await fetch_blobs(target, document, on_progress));
+  HANSA_CO_RETURN_IF_ERROR(co_await add_incomplete(target, document, std::nullopt));
+  HANSA_CO_RETURN_IF_ERROR(co_await fetch_blobs(target, document, on_progress));
   co_return co_await store(target, document, std::nullopt, false);
 }
 
 io::Task<Result<void>> MirroredManifests::complete(Target target, Document document) {
-  HANSA_CO_CHECK(co_await fetch_blobs(target, document, nullptr));
+  HANSA_CO_RETURN_IF_ERROR(co_await fetch_blobs(target, document, nullptr));
   co_return co_await store(target, document, std::nullopt, true);
 }
 
@@ -205,7 +205,7 @@ io::Task<Result<bool>> MirroredManifests::remove_tag(Target target, oci::Tag tag
   };
   HANSA_CO_TRY(const auto removed, co_await context_.ports.catalog.submit(plan));
   if (!removed.changed) co_return false;
-  HANSA_CO_CHECK(co_await context_.ports.catalog.submit(plan));  // A pending tag hides the previous one.
+  HANSA_CO_RETURN_IF_ERROR(co_await context_.ports.catalog.submit(plan));  // A pending tag hides the previous one.
   context_.ports.log.info("removed a mirrored tag", {{"repository", target.local.text()}, {"tag", tag.text()}});
   co_return true;
 }
@@ -216,8 +216,7 @@ io::Task<Result<void>> MirroredManifests::remove_attachment(Target target, oci::
     HANSA_CO_TRY(auto view, context_.ports.catalog.snapshot());
     HANSA_CO_TRY(const auto stored, view.manifest_record(target.local, digest));
     // The bills of materials that the scanner attaches to mirrored images have an author.
-    if (!stored || stored->record.upstream != target.name() || !stored->record.pushed_by.empty())
-      co_return Result<void>{};
+    if (!stored || stored->record.upstream != target.name() || !stored->record.pushed_by.empty()) co_return {};
     HANSA_CO_TRY(doomed, catalog::Reachability(view).indexes_of(target.local, digest, catalog::max_examined_owners));
   }
   doomed.push_back(digest);
@@ -232,7 +231,7 @@ io::Task<Result<void>> MirroredManifests::remove_attachment(Target target, oci::
     const auto removed = co_await context_.ports.catalog.submit(plan);
     if (!removed && removed.error().code != ErrorCode::referenced) co_return removed.error();
   }
-  co_return Result<void>{};
+  co_return {};
 }
 
 }  // namespace hansa::mirror

@@ -137,7 +137,7 @@ io::Task<Result<registry::BlobHead>> BlobPulls::head(auth::Access who, Route rou
   const bool is_checked = !who.may_push(route.local) &&
                           needs_pull_hook(context_, route, sources.awaited ? sources.awaited->size : std::nullopt);
   if (!who.mirror_hints().via.empty() || is_checked) {
-    HANSA_CO_CHECK(co_await store_from_any(blobs_, sources, blob_text(route, digest)));
+    HANSA_CO_RETURN_IF_ERROR(co_await store_from_any(blobs_, sources, blob_text(route, digest)));
     co_return co_await registry.head_blob(who, route.local, digest);
   }
   if (may_be_pushing(who, route)) {

@@ -107,7 +107,7 @@ io::Task<Result<void>> Lists::fetch_tags(Route route) {
   });
   listings_.push_front(std::move(listing));
   if (listings_.size() > max_listings) listings_.pop_back();
-  co_return Result<void>{};
+  co_return {};
 }
 
 std::optional<Lists::Listing> Lists::remembered_tags(const Route& route) {
@@ -119,7 +119,7 @@ std::optional<Lists::Listing> Lists::remembered_tags(const Route& route) {
 
 io::Task<Result<registry::ReferrerList>> Lists::referrers(auth::Access who, Route route, oci::Digest subject,
                                                           std::vector<std::string> types, registry::Page page) {
-  HANSA_CO_CHECK(registry::require(who, auth::Action::read, route.local));
+  HANSA_CO_RETURN_IF_ERROR(registry::require(who, auth::Action::read, route.local));
   HANSA_CO_TRY(const SubjectState state, subject_state(context_, route, subject));
   std::string key = "referrers " + subject.text() + " " + route.key();
   if (!route.background) {
@@ -170,7 +170,7 @@ io::Task<Result<void>> Lists::copy_referrers(Route route, oci::Digest subject, s
   if (answered == nullptr)
     co_return failures.for_client(Subject::manifest, "the list of referrers of " + subject.text());
   checks_.add(key, answered->upstream->settings.manifest_check_interval);
-  co_return Result<void>{};
+  co_return {};
 }
 
 io::Task<void> Lists::copy_referrers_unawaited(Route route, oci::Digest subject, std::string key) {

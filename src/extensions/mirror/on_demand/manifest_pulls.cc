@@ -29,7 +29,7 @@ void ManifestPulls::count(const Route& route, const std::string& upstream, std::
 }
 
 io::Task<Result<registry::ManifestContent>> ManifestPulls::find(Pull pull, oci::Reference reference) {
-  HANSA_CO_CHECK(registry::require(pull.who, auth::Action::read, pull.route.local));
+  HANSA_CO_RETURN_IF_ERROR(registry::require(pull.who, auth::Action::read, pull.route.local));
   const auto* tag = std::get_if<oci::Tag>(&reference);
   if (tag == nullptr) {
     const oci::Digest& digest = std::get<oci::Digest>(reference);
@@ -82,7 +82,7 @@ io::Task<ManifestPulls::Found> ManifestPulls::by_digest(const Pull& pull, const 
     refresher_.copy_in_background(pull.route, digest);
     co_return found;
   }
-  HANSA_CO_CHECK(co_await refresher_.refresh(pull.route, digest));
+  HANSA_CO_RETURN_IF_ERROR(co_await refresher_.refresh(pull.route, digest));
   co_return co_await local_by_digest(pull, digest);
 }
 
@@ -116,7 +116,7 @@ io::Task<ManifestPulls::Found> ManifestPulls::incomplete(const Pull& pull, const
     HANSA_CO_TRY(auto view, context_.ports.catalog.snapshot());
     HANSA_CO_TRY(found, catalog::incomplete_manifest(view, pull.route.local, digest));
   }
-  HANSA_CO_CHECK(co_await context_.ports.catalog.await_stable(pull.route.local.text()));
+  HANSA_CO_RETURN_IF_ERROR(co_await context_.ports.catalog.await_stable(pull.route.local.text()));
   if (!found) co_return registry::no_manifest(pull.route.local, digest);
   const registry::Hooks* hooks = context_.ports.hooks;
   const bool is_checked = pull.with_body || !pull.who.may_push(pull.route.local);
@@ -167,7 +167,7 @@ io::Task<ManifestPulls::Found> ManifestPulls::local_by_tag(const Pull& pull, con
       found = co_await stored(pull, guess.name);
     }
     HANSA_CO_TRY(LocalTag now, current_tag(context_, pull.route, tag));
-    if (hidden) HANSA_CO_CHECK(co_await context_.ports.catalog.await_stable(pull.route.local.text()));
+    if (hidden) HANSA_CO_RETURN_IF_ERROR(co_await context_.ports.catalog.await_stable(pull.route.local.text()));
     if (now.state.pending) {
       found = co_await incomplete(pull, *now.state.digest, &now.name);
       if (!is_absent(found)) co_return found;
@@ -184,15 +184,15 @@ io::Task<ManifestPulls::Found> ManifestPulls::local_by_tag(const Pull& pull, con
 
 io::Task<Result<void>> ManifestPulls::remove(auth::Access who, oci::RepositoryName repository,
                                              oci::Reference reference) {
-  HANSA_CO_CHECK(registry::require(who, auth::Action::remove, repository));
-  HANSA_CO_CHECK(co_await context_.ports.catalog.barrier());
+  HANSA_CO_RETURN_IF_ERROR(registry::require(who, auth::Action::remove, repository));
+  HANSA_CO_RETURN_IF_ERROR(co_await context_.ports.catalog.barrier());
   catalog::Planner plan = [repository, reference](const catalog::Planning& planning) {
     if (const auto* tag = std::get_if<oci::Tag>(&reference)) return plan_remove_pending_tag(planning, repository, *tag);
     return plan_remove_incomplete(planning, repository, std::get<oci::Digest>(reference));
   };
   HANSA_CO_TRY(const auto evicted, co_await context_.ports.catalog.submit(std::move(plan)));
   const auto deleted = co_await context_.ports.registry.delete_manifest(who, repository, reference);
-  if (evicted.changed && !deleted && deleted.error().code == ErrorCode::not_found) co_return Result<void>{};
+  if (evicted.changed && !deleted && deleted.error().code == ErrorCode::not_found) co_return {};
   co_return deleted;
 }
 

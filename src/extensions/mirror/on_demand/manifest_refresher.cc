@@ -68,13 +68,13 @@ io::Task<Result<void>> ManifestRefresher::refresh_tag(Route route, oci::Tag tag)
     const auto checked = co_await check_tag(route, tag);
     if (checked || checked.error().code != ErrorCode::precondition) co_return checked;
   }
-  co_return Result<void>{};
+  co_return {};
 }
 
 // Fails with ErrorCode::precondition if the tag has changed here since this node's view of it.
 io::Task<Result<void>> ManifestRefresher::check_tag(const Route& route, const oci::Tag& tag) {
   HANSA_CO_TRY(const LocalTag before, current_tag(context_, route, tag));
-  if (before.state.pushed) co_return Result<void>{};
+  if (before.state.pushed) co_return {};
   Failures failures;
   for (std::size_t i = 0; i < route.targets.size(); ++i) {
     const Target& target = route.targets[i];
@@ -95,7 +95,7 @@ io::Task<Result<void>> ManifestRefresher::check_tag(const Route& route, const oc
     context_.note_failure(target, answer.error());
     failures.add(target, answer.error());
     if (settings.follow_deletions && before.state.digest && answer.error().code == ErrorCode::not_found) {
-      HANSA_CO_CHECK(co_await manifests_.remove_tag(target, before.name));
+      HANSA_CO_RETURN_IF_ERROR(co_await manifests_.remove_tag(target, before.name));
     }
     if (!ends_search(before.state, target, answer.error(), std::span(route.targets).subspan(i + 1))) continue;
     if (answer.error().code == ErrorCode::not_found) checks_.add(refresh_key(route, tag), interval);
@@ -128,11 +128,11 @@ io::Task<Result<ManifestRefresher::Answer>> ManifestRefresher::ask_for_tag(const
 }
 
 io::Task<Result<void>> ManifestRefresher::record_tag(const Target& target, Answer answer, const LocalTag& before) {
-  if (answer.digest == before.state.digest) co_return Result<void>{};
+  if (answer.digest == before.state.digest) co_return {};
   const catalog::TagClaim claim{before.name, before.state.version};
   if (answer.document) co_return co_await admit(target, *std::move(answer.document), claim);
-  HANSA_CO_CHECK(co_await manifests_.set_tag(target, answer.digest, claim));
-  co_return Result<void>{};
+  HANSA_CO_RETURN_IF_ERROR(co_await manifests_.set_tag(target, answer.digest, claim));
+  co_return {};
 }
 
 io::Task<Result<void>> ManifestRefresher::admit(const Target& target, Document document,
@@ -142,7 +142,7 @@ io::Task<Result<void>> ManifestRefresher::admit(const Target& target, Document d
   HANSA_CO_TRY(const bool incomplete,
                co_await io::with_deadline(target.upstream->settings.sync_timeout, std::move(admission)));
   if (incomplete) completer_.request(target.name(), id);
-  co_return Result<void>{};
+  co_return {};
 }
 
 io::Task<Result<void>> ManifestRefresher::fetch_digest(Route route, oci::Digest digest) {
@@ -208,12 +208,12 @@ io::Task<Result<void>> ManifestRefresher::copy_attachments(Target target, oci::D
   {
     HANSA_CO_TRY(auto view, context_.ports.catalog.snapshot());
     HANSA_CO_TRY(const auto stored, view.manifest(target.local, digest));
-    if (!stored) co_return Result<void>{};  // It has been evicted or deleted.
+    if (!stored) co_return {};  // It has been evicted or deleted.
   }
   ImageCopy image(context_, manifests_, target);
   auto task = image.copy_image(digest, target.upstream->rules.platforms(target.source.repository), true);
   const auto outcome = co_await io::with_deadline(target.upstream->settings.sync_timeout, std::move(task));
-  if (outcome) co_return Result<void>{};
+  if (outcome) co_return {};
   context_.note_failure(target, outcome.error());
   co_return outcome.error();
 }

@@ -17,13 +17,13 @@ std::string signatures_key(const Target& target, const oci::Digest& digest) {
 
 io::Task<Result<void>> Signatures::fetch_signatures(registry::ManifestRead read) {
   const auto route = find_route(*context_.upstreams(), read.repository, read.who.mirror_hints(), context_.id);
-  if (!route || route->local != read.repository) co_return Result<void>{};
+  if (!route || route->local != read.repository) co_return {};
   std::string origin;
   {
     HANSA_CO_TRY(auto view, context_.ports.catalog.snapshot());
     HANSA_CO_TRY(const auto stored, view.manifest_record(read.repository, read.digest));
     if (!stored || (stored->record.upstream.empty() && stored->record.pushed_by != catalog::adoption_user))
-      co_return Result<void>{};
+      co_return {};
     origin = stored->record.upstream;
   }
   for (const Target& target : route->targets) {
@@ -31,9 +31,9 @@ io::Task<Result<void>> Signatures::fetch_signatures(registry::ManifestRead read)
     if ((!origin.empty() && target.name() != origin) || checks_.contains(key)) continue;
     auto call = calls_.run(target.name(), std::move(key),
                            [this, target, digest = read.digest] { return fetch(target, digest); });
-    HANSA_CO_CHECK(co_await io::with_deadline(max_signature_wait, std::move(call)));
+    HANSA_CO_RETURN_IF_ERROR(co_await io::with_deadline(max_signature_wait, std::move(call)));
   }
-  co_return Result<void>{};
+  co_return {};
 }
 
 void Signatures::request(Target target, oci::Digest digest) {

@@ -31,7 +31,7 @@ io::Task<Result<meta::Revision>> latest_change(catalog::Catalog& catalog) {
     }
     return !page.more;
   };
-  HANSA_CO_CHECK(co_await io::until_done(io::Pool::maintenance, std::move(step)));
+  HANSA_CO_RETURN_IF_ERROR(co_await io::until_done(io::Pool::maintenance, std::move(step)));
   co_return latest;
 }
 
@@ -62,9 +62,9 @@ io::Task<Result<void>> Evictor::pause(io::Duration duration) {
   const std::shared_ptr<const Upstreams> before = ports_.upstreams();
   for (io::Duration left = duration; left > io::Duration::zero() && ports_.upstreams() == before;
        left -= reload_check_interval) {
-    HANSA_CO_CHECK(co_await io::sleep_for(std::min(left, reload_check_interval)));
+    HANSA_CO_RETURN_IF_ERROR(co_await io::sleep_for(std::min(left, reload_check_interval)));
   }
-  co_return Result<void>{};
+  co_return {};
 }
 
 io::Task<void> Evictor::run(io::Duration interval) {
@@ -85,28 +85,28 @@ io::Task<Result<void>> Evictor::round() {
     for (const auto& [name, figures] : counters_.all()) {
       counters_.update(name, [](Counters& counters) { counters.usage = {}; });
     }
-    co_return Result<void>{};
+    co_return {};
   }
   HANSA_CO_TRY(const meta::Revision revision, co_await latest_change(ports_.catalog));
-  if (upstreams == settled_upstreams_ && revision == settled_revision_) co_return Result<void>{};
+  if (upstreams == settled_upstreams_ && revision == settled_revision_) co_return {};
   Inventories inventories;
   HANSA_CO_TRY(const bool over, co_await measure(*upstreams, inventories));
   if (!over) {
     settled_upstreams_ = upstreams;
     settled_revision_ = revision;
-    co_return Result<void>{};
+    co_return {};
   }
   HANSA_CO_TRY(const bool follower, another_node_leads());  // Saves the lease that hold() would ask for.
-  if (follower) co_return Result<void>{};
+  if (follower) co_return {};
   HANSA_CO_TRY(const auto task, co_await leader_.hold());
-  if (!task) co_return Result<void>{};
+  if (!task) co_return {};
   if (std::exchange(led_, task->create) != task->create) {
     // The previous leader may have evicted more than the scan saw.
-    HANSA_CO_CHECK(co_await ports_.catalog.barrier());
-    HANSA_CO_CHECK(co_await measure(*upstreams, inventories));
+    HANSA_CO_RETURN_IF_ERROR(co_await ports_.catalog.barrier());
+    HANSA_CO_RETURN_IF_ERROR(co_await measure(*upstreams, inventories));
   }
-  for (const auto& [name, inventory] : inventories) HANSA_CO_CHECK(co_await evict(name, inventory, *task));
-  co_return Result<void>{};
+  for (const auto& [name, inventory] : inventories) HANSA_CO_RETURN_IF_ERROR(co_await evict(name, inventory, *task));
+  co_return {};
 }
 
 io::Task<Result<bool>> Evictor::measure(const Upstreams& upstreams, Inventories& inventories) {
@@ -169,7 +169,7 @@ io::Task<Result<void>> Evictor::evict(const std::string& upstream, const Invento
   if (manifests != 0) {
     ports_.log.info("evicted mirrored manifests", {{"upstream", upstream}, {"count", manifests}, {"bytes", bytes}});
   }
-  co_return Result<void>{};
+  co_return {};
 }
 
 }  // namespace hansa::mirror::periodic

@@ -31,7 +31,7 @@ class InventoryScan {
   Result<bool> step() {
     HANSA_TRY(auto view, catalog_.snapshot());
     if (after_link_) {
-      HANSA_CHECK(add_blobs(view));
+      HANSA_RETURN_IF_ERROR(add_blobs(view));
       return false;
     }
     if (!after_) {
@@ -47,7 +47,8 @@ class InventoryScan {
     if (!pulls_) {
       HANSA_TRY(pulls_, catalog::committed_pulls(view, *repository_));
     }
-    for (catalog::MirroredManifest& manifest : page.manifests) HANSA_CHECK(add(view, *pulls_, std::move(manifest)));
+    for (catalog::MirroredManifest& manifest : page.manifests)
+      HANSA_RETURN_IF_ERROR(add(view, *pulls_, std::move(manifest)));
     return false;
   }
 
@@ -145,7 +146,7 @@ Result<bool> has_pushed_referrer(catalog::Snapshot& view, const oci::RepositoryN
 io::Task<Result<Inventories>> take_inventory(catalog::Catalog& catalog, const Upstreams& upstreams) {
   InventoryScan scan(catalog, upstreams);
   auto step = [&scan] { return scan.step(); };
-  HANSA_CO_CHECK(co_await io::until_done(io::Pool::maintenance, std::move(step)));
+  HANSA_CO_RETURN_IF_ERROR(co_await io::until_done(io::Pool::maintenance, std::move(step)));
   auto finish = [&scan] { return scan.finish(); };
   co_return co_await io::blocking(io::Pool::maintenance, std::move(finish));
 }

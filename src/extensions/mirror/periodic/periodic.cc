@@ -34,9 +34,9 @@ io::Task<Result<Tally>> run_upstream(const Ports& ports, CounterTable& counters,
   const jobs::Step step = [&](std::size_t index) -> io::Task<Result<void>> {
     HANSA_CO_TRY(const Tally one, co_await sync.sync(listing.names[index]));
     report.common.add(one);
-    co_return Result<void>{};
+    co_return {};
   };
-  HANSA_CO_CHECK(co_await jobs::run_parallel(listing.names.size(), concurrent_repositories, step));
+  HANSA_CO_RETURN_IF_ERROR(co_await jobs::run_parallel(listing.names.size(), concurrent_repositories, step));
   const catalog::Planner planner = [&](const catalog::Planning& planning) {
     return plan_report(planning, round_key(*upstream), upstream->settings.poll_interval, report);
   };
@@ -129,7 +129,7 @@ class PeriodicService final : public Periodic {
     std::vector<UpstreamStatus> all;
     const std::shared_ptr<const Upstreams> upstreams = ports_.upstreams();
     if (!upstreams || upstreams->empty()) co_return all;
-    HANSA_CO_CHECK(co_await ports_.catalog.barrier());
+    HANSA_CO_RETURN_IF_ERROR(co_await ports_.catalog.barrier());
     HANSA_CO_TRY(const Inventories inventories, co_await take_inventory(ports_.catalog, *upstreams));
     for (const auto& upstream : *upstreams) {
       HANSA_CO_TRY(UpstreamStatus one, round_status(*upstream));

@@ -47,7 +47,7 @@ io::Task<Result<std::vector<oci::Tag>>> mirrored_tags(catalog::Catalog& catalog,
     }
     return page.size() < page_size;
   };
-  HANSA_CO_CHECK(co_await io::until_done(io::Pool::maintenance, std::move(step)));
+  HANSA_CO_RETURN_IF_ERROR(co_await io::until_done(io::Pool::maintenance, std::move(step)));
   co_return tags;
 }
 
@@ -138,7 +138,7 @@ io::Task<Result<maintenance::UnretainedTags>> RepositorySync::find_unretained(co
   if (policy == nullptr || store.retention.dry_run || !store.collect || mutant(Mutant::sync_ignores_retention)) {
     co_return maintenance::UnretainedTags();
   }
-  HANSA_CO_CHECK(co_await ports_.catalog.barrier());
+  HANSA_CO_RETURN_IF_ERROR(co_await ports_.catalog.barrier());
   auto evaluate = [&] { return maintenance::unretained_tags(ports_.catalog, local, *policy, selected); };
   HANSA_CO_TRY(auto found, co_await io::blocking(io::Pool::maintenance, std::move(evaluate)));
   const maintenance::IsImmutable& is_immutable = ports_.maintenance.is_immutable;
@@ -161,8 +161,8 @@ io::Task<Result<void>> RepositorySync::remove_obsolete(const oci::RepositoryName
   const catalog::Planner forget = [&](const catalog::Planning& planning) {
     return plan_forget_expired(planning, local, expired);
   };
-  if (!expired.empty()) HANSA_CO_CHECK(co_await ports_.catalog.submit(forget));
-  if (!settings.follow_deletions) co_return Result<void>{};
+  if (!expired.empty()) HANSA_CO_RETURN_IF_ERROR(co_await ports_.catalog.submit(forget));
+  if (!settings.follow_deletions) co_return {};
   const std::set<oci::Tag> wanted(selected.begin(), selected.end());
   HANSA_CO_TRY(const auto stored, co_await mirrored_tags(ports_.catalog, local, name, &catalog::Snapshot::tag_details));
   for (const oci::Tag& tag : stored) {
@@ -173,7 +173,7 @@ io::Task<Result<void>> RepositorySync::remove_obsolete(const oci::RepositoryName
     HANSA_CO_TRY(const bool removed, co_await ports_.copier.remove(request, !is_listed(tag)));
     if (removed) announce("removed " + local.text() + ":" + tag.text());
   }
-  co_return Result<void>{};
+  co_return {};
 }
 
 io::Task<Result<Tally>> RepositorySync::sync_tag(oci::RepositoryName remote, oci::RepositoryName local, oci::Tag tag,

@@ -34,17 +34,17 @@ io::Task<void> RoundWorker::run() {
 }
 
 io::Task<Result<void>> RoundWorker::step() {
-  HANSA_CO_CHECK(co_await report());  // If the previous one failed.
+  HANSA_CO_RETURN_IF_ERROR(co_await report());  // If the previous one failed.
   HANSA_CO_TRY(auto record, due_round());
-  if (!record || !has_work(*record)) co_return Result<void>{};
+  if (!record || !has_work(*record)) co_return {};
   // The view may lack a finished round, in particular after a restart.
-  HANSA_CO_CHECK(co_await ports_.catalog.barrier());
+  HANSA_CO_RETURN_IF_ERROR(co_await ports_.catalog.barrier());
   HANSA_CO_TRY(record, due_round());
-  if (!record || !has_work(*record)) co_return Result<void>{};
-  if (is_stale(*record)) HANSA_CO_CHECK(co_await begin(record->number));
+  if (!record || !has_work(*record)) co_return {};
+  if (is_stale(*record)) HANSA_CO_RETURN_IF_ERROR(co_await begin(record->number));
 
   const jobs::Step lane = [this](std::size_t) { return sync_shards(); };
-  HANSA_CO_CHECK(co_await jobs::run_parallel(concurrent_repositories, concurrent_repositories, lane));
+  HANSA_CO_RETURN_IF_ERROR(co_await jobs::run_parallel(concurrent_repositories, concurrent_repositories, lane));
 
   // Empty shards go with any report, so that a node without repositories need not write.
   const bool reports_anyway = !round_->unreported.shards.empty();
@@ -119,20 +119,20 @@ io::Task<Result<void>> RoundWorker::begin(std::uint64_t number) {
   if (listing.failure.failed != 0) round.occupied.set();
   round.unreported.common = std::move(listing.failure);
   round_ = std::move(round);
-  co_return Result<void>{};
+  co_return {};
 }
 
 io::Task<Result<void>> RoundWorker::sync_shards() {
   while (true) {
     // The owners are determined again for each shard, because nodes come and go during a round.
     HANSA_CO_TRY(const auto record, due_round());
-    if (!record || record->number != round_->number) co_return Result<void>{};
+    if (!record || record->number != round_->number) co_return {};
     const std::size_t shard = first_shard(available(*record) & round_->occupied & ~round_->taken);
-    if (shard == shard_count) co_return Result<void>{};
+    if (shard == shard_count) co_return {};
     round_->taken.set(shard);
     HANSA_CO_TRY(Tally tally, co_await sync_shard(shard));
     round_->unreported.shards[shard] = std::move(tally);
-    if (ports_.clock.monotonic() - reported_ >= report_interval) HANSA_CO_CHECK(co_await report());
+    if (ports_.clock.monotonic() - reported_ >= report_interval) HANSA_CO_RETURN_IF_ERROR(co_await report());
   }
 }
 
@@ -140,7 +140,7 @@ io::Task<Result<Tally>> RoundWorker::sync_shard(std::size_t shard) {
   Tally total;
   const std::vector<oci::RepositoryName> names = std::exchange(round_->repositories[shard], {});
   for (const oci::RepositoryName& name : names) {
-    if (pause_ > io::Duration::zero()) HANSA_CO_CHECK(co_await io::sleep_for(pause_));
+    if (pause_ > io::Duration::zero()) HANSA_CO_RETURN_IF_ERROR(co_await io::sleep_for(pause_));
     RepositorySync sync(ports_, counters_, upstream_, nullptr);
     HANSA_CO_TRY(const Tally one, co_await sync.sync(name));
     pause_ = one.retry && one.copied + one.unchanged + one.skipped == 0 ? longer_pause(pause_) : io::Duration::zero();
@@ -150,7 +150,7 @@ io::Task<Result<Tally>> RoundWorker::sync_shard(std::size_t shard) {
 }
 
 io::Task<Result<void>> RoundWorker::report() {
-  if (!round_ || round_->unreported.shards.empty()) co_return Result<void>{};
+  if (!round_ || round_->unreported.shards.empty()) co_return {};
   reported_ = ports_.clock.monotonic();
   // Other shards may finish during the commit.
   RoundReport sent = round_->unreported;
@@ -170,7 +170,7 @@ io::Task<Result<void>> RoundWorker::report() {
     co_return done.error();
   }
   if (ends_round) ports_.log.info("finished a round of periodic sync", {{"upstream", upstream_->client->name()}});
-  co_return Result<void>{};
+  co_return {};
 }
 
 }  // namespace hansa::mirror::periodic

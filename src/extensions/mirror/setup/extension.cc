@@ -209,7 +209,7 @@ Result<void> configure_mirror_node(const config::Config& config, const SystemPor
   if (server == nullptr) return {};
   const auto upstreams = std::make_shared<Mirroring>(*server);
   upstreams->set_access(config.http);
-  HANSA_CHECK(upstreams->configure(config.extensions.get<config::Sync>()));
+  HANSA_RETURN_IF_ERROR(upstreams->configure(config.extensions.get<config::Sync>()));
   options.mirror_use = std::bind_front(&Mirroring::use_of, upstreams);
   options.parts.emplace_back([upstreams](node::Node& node) { return std::make_unique<MirrorPart>(node, upstreams); });
   return {};

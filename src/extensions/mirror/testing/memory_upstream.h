@@ -67,24 +67,24 @@ class MemoryUpstream final : public upstream::Client {
 
   io::Task<Result<oci::Digest>> resolve(upstream::Source source, oci::Reference reference) override {
     const auto found = find_manifest(source, reference);
-    HANSA_CO_CHECK(co_await request("resolve", source.via, found.has_value()));
+    HANSA_CO_RETURN_IF_ERROR(co_await request("resolve", source.via, found.has_value()));
     co_return found->digest;
   }
   io::Task<Result<upstream::FetchedManifest>> get_manifest(upstream::Source source, oci::Reference reference) override {
     const auto found = find_manifest(source, reference);
-    HANSA_CO_CHECK(co_await request("get_manifest", source.via, found.has_value()));
+    HANSA_CO_RETURN_IF_ERROR(co_await request("get_manifest", source.via, found.has_value()));
     co_return *found;
   }
   io::Task<Result<std::uint64_t>> head_blob(upstream::Source source, oci::Digest digest) override {
-    HANSA_CO_CHECK(co_await request("head_blob", source.via, at(source).blobs.contains(digest)));
+    HANSA_CO_RETURN_IF_ERROR(co_await request("head_blob", source.via, at(source).blobs.contains(digest)));
     co_return at(source).blobs.at(digest).size();
   }
   io::Task<Result<upstream::BlobDownload>> open_blob(upstream::Source source, oci::Digest digest,
                                                      std::uint64_t offset) override {
     if (source.background && background_delay > io::Duration::zero()) {
-      HANSA_CO_CHECK(co_await io::sleep_for(background_delay));
+      HANSA_CO_RETURN_IF_ERROR(co_await io::sleep_for(background_delay));
     }
-    HANSA_CO_CHECK(co_await request("open_blob", source.via, at(source).blobs.contains(digest)));
+    HANSA_CO_RETURN_IF_ERROR(co_await request("open_blob", source.via, at(source).blobs.contains(digest)));
     const std::string& content = at(source).blobs.at(digest);
     upstream::BlobDownload download{std::nullopt, std::make_shared<Body>(*this, content, offset)};
     if (states_size) download.size = content.size();
@@ -92,25 +92,26 @@ class MemoryUpstream final : public upstream::Client {
   }
   io::Task<Result<upstream::BlobDownload>> open_range(upstream::Source source, oci::Digest digest, std::uint64_t offset,
                                                       std::uint64_t length) override {
-    HANSA_CO_CHECK(co_await request("open_range", source.via, at(source).blobs.contains(digest)));
+    HANSA_CO_RETURN_IF_ERROR(co_await request("open_range", source.via, at(source).blobs.contains(digest)));
     const std::string& content = at(source).blobs.at(digest);
     co_return upstream::BlobDownload{content.size(), std::make_shared<Body>(*this, content.substr(offset, length), 0)};
   }
   io::Task<Result<std::vector<oci::Tag>>> list_tags(upstream::Source source) override {
-    HANSA_CO_CHECK(co_await request("list_tags", source.via, repositories.contains(source.repository.text())));
+    HANSA_CO_RETURN_IF_ERROR(
+        co_await request("list_tags", source.via, repositories.contains(source.repository.text())));
     std::vector<oci::Tag> tags;
     for (const auto& [tag, digest] : at(source).tags) tags.push_back(oci::Tag::parse(tag).value());
     co_return tags;
   }
   io::Task<Result<std::vector<oci::RepositoryName>>> list_repositories(upstream::Via via) override {
-    HANSA_CO_CHECK(co_await request("list_repositories", via, true));
+    HANSA_CO_RETURN_IF_ERROR(co_await request("list_repositories", via, true));
     std::vector<oci::RepositoryName> names;
     for (const auto& [text, content] : repositories) names.push_back(oci::RepositoryName::parse(text).value());
     co_return names;
   }
   io::Task<Result<std::vector<upstream::ListedReferrer>>> list_referrers(upstream::Source source,
                                                                          oci::Digest subject) override {
-    HANSA_CO_CHECK(co_await request("list_referrers", source.via, true));
+    HANSA_CO_RETURN_IF_ERROR(co_await request("list_referrers", source.via, true));
     std::vector<upstream::ListedReferrer> referrers;
     for (const auto& [digest, stored] : at(source).manifests) {
       const auto manifest = oci::parse_manifest(stored.media_type, as_bytes(stored.body));
@@ -127,7 +128,7 @@ class MemoryUpstream final : public upstream::Client {
         : owner_(owner), content_(std::move(content)), offset_(offset) {}
     io::Task<Result<std::size_t>> read(Bytes out) override {
       if (offset_ >= content_.size()) co_return std::size_t{0};
-      HANSA_CO_CHECK(co_await io::sleep_for(owner_.piece_delay));
+      HANSA_CO_RETURN_IF_ERROR(co_await io::sleep_for(owner_.piece_delay));
       const bool breaks = !owner_.break_at.empty() && *owner_.break_at.begin() <= offset_;
       if (breaks) owner_.break_at.erase(owner_.break_at.begin());
       if (breaks || owner_.failure) co_return make_error(ErrorCode::disconnected, owner_.name_ + " disconnected");
@@ -163,10 +164,10 @@ class MemoryUpstream final : public upstream::Client {
   io::Task<Result<void>> request(std::string method, upstream::Via via, bool found) {
     ++calls[method];
     last_via = std::move(via);
-    HANSA_CO_CHECK(co_await io::sleep_for(latency));
+    HANSA_CO_RETURN_IF_ERROR(co_await io::sleep_for(latency));
     if (failure) co_return make_error(*failure, "the upstream " + name_ + " does not answer");
     if (!found) co_return make_error(ErrorCode::not_found, "the upstream " + name_ + " has no such content");
-    co_return Result<void>{};
+    co_return {};
   }
 
   const std::string name_;

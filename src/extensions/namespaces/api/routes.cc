@@ -66,7 +66,7 @@ io::Task<Result<Json>> read_json_body(api::Call& call) {
   api::BodyMemory::Reservation memory(*call.services.bodies, call.credentials.client);
   HANSA_CO_TRY(const std::string body,
                co_await api::read_body(call.request, max_request_bytes, Subject::request, memory));
-  HANSA_CO_CHECK(co_await api::renew_caller(call));
+  HANSA_CO_RETURN_IF_ERROR(co_await api::renew_caller(call));
   co_return parse_json(body);
 }
 

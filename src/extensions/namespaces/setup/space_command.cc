@@ -91,7 +91,7 @@ class PruneRun {
     bool more = true;
     for (int pass = 0; more && pass < max_prune_passes; ++pass) {
       const std::uint64_t before = deleted_;
-      HANSA_CHECK(run_pass());
+      HANSA_RETURN_IF_ERROR(run_pass());
       more = arguments_.untagged && !arguments_.dry_run && deleted_ > before && !spared_.empty();
     }
     if (arguments_.json) {

@@ -24,7 +24,7 @@ Result<void> SpaceMetrics::refresh() {
 
   HANSA_TRY(const auto page, catalog::Usage(view).spaces_after(after_, max_measured_namespaces));
   for (const auto& [name, space] : page)
-    HANSA_CHECK(measure(view, {.name = name, .stored = space, .uploads = uploads.of(name)}));
+    HANSA_RETURN_IF_ERROR(measure(view, {.name = name, .stored = space, .uploads = uploads.of(name)}));
   after_ = page.size() == max_measured_namespaces ? page.back().name : "";
   if (after_.empty()) publish("_other", std::exchange(others_, {}));
   return {};

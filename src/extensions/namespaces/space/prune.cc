@@ -94,7 +94,7 @@ Result<catalog::Plan> plan_prune(const catalog::Planning& planning, const Prunin
   HANSA_TRY(catalog::Plan plan, plan_delete_manifest(planning, item.first, item.second));
   HANSA_TRY(const bool untagged, catalog::Usage(planning.view).is_untagged(item));
   if (!untagged) return spared_because("it has just been tagged");
-  if (!pruning.force) HANSA_CHECK(require_unused(planning.view, item, grace));
+  if (!pruning.force) HANSA_RETURN_IF_ERROR(require_unused(planning.view, item, grace));
   return plan;
 }
 
@@ -119,18 +119,18 @@ io::Task<Result<void>> prune_item(const Request& request, const Pruning& pruning
   catalog::Planner planner = [&](const catalog::Planning& planning) -> Result<catalog::Plan> {
     HANSA_TRY(catalog::Plan plan, plan_prune(planning, pruning, item, std::max(store.grace, store.untagged_grace)));
     plan.author = caller.author();
-    if (amendment) HANSA_CHECK(amendment(planning, plan));
+    if (amendment) HANSA_RETURN_IF_ERROR(amendment(planning, plan));
     return pruning.dry_run ? catalog::Plan{} : std::move(plan);
   };
-  HANSA_CO_CHECK(co_await request.ports.catalog.submit(std::move(planner), catalog::Weight::heavy));
-  co_return Result<void>{};
+  HANSA_CO_RETURN_IF_ERROR(co_await request.ports.catalog.submit(std::move(planner), catalog::Weight::heavy));
+  co_return {};
 }
 
 }  // namespace
 
 Answer prune_space(const Request& request) {
   HANSA_CO_TRY(const Pruning pruning, parse_pruning(request.body));
-  HANSA_CO_CHECK(check_space_role(request, auth::Role::maintainer));
+  HANSA_CO_RETURN_IF_ERROR(check_space_role(request, auth::Role::maintainer));
   const std::string& name = request.name;
   auto list = [&](catalog::Snapshot& view) {
     return catalog::Usage(view).loose_items(pruning.kind, name, pruning.after, max_pruned_per_request);

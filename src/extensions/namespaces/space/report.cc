@@ -104,7 +104,7 @@ Result<void> check_space_role(const Request& request, auth::Role needed) {
 }
 
 Answer get_space(const Request& request) {
-  HANSA_CO_CHECK(check_space_role(request, auth::Role::reader));
+  HANSA_CO_RETURN_IF_ERROR(check_space_role(request, auth::Role::reader));
   const std::string& name = request.name;
   const SpaceReport& report = *request.ports.space;
   const UploadsByNamespace uploads = co_await report.uploads().everywhere();

@@ -146,8 +146,8 @@ class LoginHandlers {
       co_return make_error(is_wrong ? ErrorCode::invalid : ErrorCode::unavailable, Subject::request,
                            is_wrong ? "the logout token is not valid" : "the logout token cannot be checked now");
     }
-    HANSA_CO_CHECK(co_await services_.sessions.end_for_provider(accounts::openid_origin(call.parameter),
-                                                                logout->subject, logout->session));
+    HANSA_CO_RETURN_IF_ERROR(co_await services_.sessions.end_for_provider(accounts::openid_origin(call.parameter),
+                                                                          logout->subject, logout->session));
     co_return login_response(200);
   }
 
@@ -160,7 +160,7 @@ class LoginHandlers {
                     .subject = user.subject,
                     .has_verified_address = user.has_verified_address,
                     .refresh = user.refresh};
-    HANSA_CO_CHECK(co_await names->claim_for_provider(std::move(claim)));
+    HANSA_CO_RETURN_IF_ERROR(co_await names->claim_for_provider(std::move(claim)));
     accounts::Login proven{.user = user.name,
                            .groups = user.groups,
                            .origin = std::move(origin),

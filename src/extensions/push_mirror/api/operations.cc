@@ -41,7 +41,7 @@ Outcome resolve_conflicts(PushMirror& mirror, const Json& request) {
   if (keep != "source" && keep != "target") co_return bad_request("keep must be source or target");
   const std::string image = json_string(request, "image");
   if (image.empty() != json_flag(request, "all")) co_return bad_request("name one image, or all conflicts");
-  HANSA_CO_CHECK(co_await mirror.backlog.catch_up());
+  HANSA_CO_RETURN_IF_ERROR(co_await mirror.backlog.catch_up());
   std::vector<ItemId> ids;
   if (image.empty()) {
     ids = mirror.backlog.find([](const ItemId&, const auto& entry) { return entry.state == State::conflict; });
@@ -51,12 +51,12 @@ Outcome resolve_conflicts(PushMirror& mirror, const Json& request) {
   }
   HANSA_CO_TRY(const auto count, co_await edit_items(mirror.rule, ids, keep == "source" ? keep_source : keep_target));
   if (count == 0 && !image.empty()) co_return bad_request(image + " has no conflict; see the status");
-  if (count > 0) HANSA_CO_CHECK(co_await request_check(mirror.rule));
+  if (count > 0) HANSA_CO_RETURN_IF_ERROR(co_await request_check(mirror.rule));
   co_return Json{{"count", count}};
 }
 
 Outcome confirm_deletes(PushMirror& mirror, const Json& request) {
-  HANSA_CO_CHECK(co_await mirror.backlog.catch_up());
+  HANSA_CO_RETURN_IF_ERROR(co_await mirror.backlog.catch_up());
   const std::vector<ItemId> ids = mirror.backlog.find(is_held);
   const bool keeps = json_flag(request, "keepTarget");
   if (!keeps && ids.size() != json_number(request, "count")) {
@@ -66,7 +66,7 @@ Outcome confirm_deletes(PushMirror& mirror, const Json& request) {
         ids.size(), mirror.rule.settings.connection.urls.front()));
   }
   HANSA_CO_TRY(const auto count, co_await edit_items(mirror.rule, ids, keeps ? keep_target : allow_deletion));
-  HANSA_CO_CHECK(co_await edit_rule(mirror.rule, [](RuleRecord& record) {
+  HANSA_CO_RETURN_IF_ERROR(co_await edit_rule(mirror.rule, [](RuleRecord& record) {
     record.holds_deletes = false;
     record.recent_deletes = 0;
   }));
@@ -84,7 +84,7 @@ Outcome change_mirror(Service service, const std::string& operation, const Json&
   if (operation == "resolve") co_return co_await resolve_conflicts(**mirror, request);
   if (operation == "confirm-deletes") co_return co_await confirm_deletes(**mirror, request);
   if (operation != "check") co_return bad_request("there is no operation \"" + operation + "\"");
-  HANSA_CO_CHECK(co_await request_check((*mirror)->rule));
+  HANSA_CO_RETURN_IF_ERROR(co_await request_check((*mirror)->rule));
   co_return Json::object();
 }
 
@@ -110,7 +110,7 @@ io::Task<Result<http::Response>> post_operation(Service service, api::Call& call
   api::BodyMemory::Reservation memory(*call.services.bodies, call.credentials.client);
   HANSA_CO_TRY(const std::string body,
                co_await api::read_body(call.request, api::small_body, Subject::request, memory));
-  HANSA_CO_CHECK(co_await api::renew_caller(call));
+  HANSA_CO_RETURN_IF_ERROR(co_await api::renew_caller(call));
   co_return as_response(co_await run_operation(service, call.parameter, parse_json(body), call.access.identity().user));
 }
 

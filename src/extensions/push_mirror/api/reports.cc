@@ -108,11 +108,11 @@ io::Task<Result<bool>> confirm_arrival(PushMirror& mirror, const std::vector<Ite
       HANSA_CO_TRY(lost, co_await losses.find_lost_part(items[i]));
     }
     if (lost) incomplete.push_back(items[i].id);
-    co_return Result<void>{};
+    co_return {};
   };
-  HANSA_CO_CHECK(co_await jobs::run_parallel(items.size(), parallel_comparisons, confirm));
+  HANSA_CO_RETURN_IF_ERROR(co_await jobs::run_parallel(items.size(), parallel_comparisons, confirm));
   if (incomplete.empty()) co_return true;
-  HANSA_CO_CHECK(co_await edit_items(mirror.rule, incomplete, complete_again));
+  HANSA_CO_RETURN_IF_ERROR(co_await edit_items(mirror.rule, incomplete, complete_again));
   co_return false;
 }
 
@@ -131,7 +131,7 @@ io::Task<Result<std::set<ItemId>>> items_at_either_site(const Rule& rule, const 
 io::Task<Result<Json>> report_status(const Mirrors& mirrors) {
   Json all = Json::array();
   for (const auto& mirror : mirrors.all()) {
-    HANSA_CO_CHECK(co_await mirror->backlog.catch_up());
+    HANSA_CO_RETURN_IF_ERROR(co_await mirror->backlog.catch_up());
     HANSA_CO_TRY(Json one, co_await io::blocking(io::Pool::query, [&] { return describe_mirror(*mirror); }));
     all.push_back(std::move(one));
   }
@@ -141,7 +141,7 @@ io::Task<Result<Json>> report_status(const Mirrors& mirrors) {
 io::Task<Result<Json>> report_arrival(const Mirrors& mirrors, ItemId image, Value expected) {
   Json all = Json::array();
   const Mirrors::List list = mirrors.all();
-  if (!list.empty()) HANSA_CO_CHECK(co_await list.front()->rule.ports.catalog.barrier());
+  if (!list.empty()) HANSA_CO_RETURN_IF_ERROR(co_await list.front()->rule.ports.catalog.barrier());
   for (const auto& mirror : list) {
     const auto read = [&] { return read_arrival(mirror->rule, image, expected); };
     HANSA_CO_TRY(const ImageArrival arrival, co_await io::blocking(io::Pool::query, read));
@@ -157,7 +157,7 @@ io::Task<Result<Json>> report_arrival(const Mirrors& mirrors, ItemId image, Valu
 }
 
 io::Task<Result<Json>> report_repositories(const Rule& rule) {
-  HANSA_CO_CHECK(co_await rule.ports.catalog.barrier());
+  HANSA_CO_RETURN_IF_ERROR(co_await rule.ports.catalog.barrier());
   HANSA_CO_TRY(std::set<oci::RepositoryName> names, co_await list_repositories(rule));
   const auto listed = co_await rule.target->reads().list_repositories({});
   if (!listed && listed.error().code == ErrorCode::cancelled) co_return listed.error();
@@ -182,19 +182,19 @@ io::Task<Result<Json>> report_differences(const Rule& rule, oci::RepositoryName 
   LossFinder losses(rule);
   std::map<ItemId, Json> differences;
   const auto compare = [&](const Item& item) -> io::Task<Result<void>> {
-    if (!item.selected) co_return Result<void>{};
+    if (!item.selected) co_return {};
     HANSA_CO_TRY(const Value theirs, co_await value_at_target(rule, item));
     Value lost;
     if (theirs && theirs == item.value()) {
       HANSA_CO_TRY(lost, co_await losses.find_lost_part(item));
       if (!lost) ++equal;
     }
-    if (theirs == item.value() && !lost) co_return Result<void>{};
+    if (theirs == item.value() && !lost) co_return {};
     differences[item.id] = {{"image", item.id.text()}, {"source", json_of(item.value())}, {"target", json_of(theirs)}};
     if (lost) differences[item.id]["error"] = "the target lacks its part " + lost->text();
-    co_return Result<void>{};
+    co_return {};
   };
-  HANSA_CO_CHECK(co_await read_items(rule, ids, [&](std::vector<Item> items) -> io::Task<Result<void>> {
+  HANSA_CO_RETURN_IF_ERROR(co_await read_items(rule, ids, [&](std::vector<Item> items) -> io::Task<Result<void>> {
     co_return co_await jobs::run_parallel(items.size(), parallel_comparisons,
                                           [&](std::size_t i) { return compare(items[i]); });
   }));

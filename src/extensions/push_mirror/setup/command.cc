@@ -258,7 +258,7 @@ Result<bool> compare_with_push_mirror(PushMirrorClient& client, const PushMirror
 Result<bool> run_push_mirrors_command(const PushMirrorArguments& arguments) {
   const std::string verb = arguments.command->get_subcommands().front()->get_name();
   PushMirrorClient client;
-  HANSA_CHECK(client.open(arguments));
+  HANSA_RETURN_IF_ERROR(client.open(arguments));
   if (verb == "status") return show_push_mirrors(client, arguments.watch, arguments.json);
   if (verb == "wait") return wait_for_arrival(client, arguments);
   if (verb == "compare") return compare_with_push_mirror(client, arguments);

@@ -51,7 +51,7 @@ Result<void> add_changed_manifest(catalog::Snapshot& view, ItemReader& reader, c
   if (parents.empty()) return {};
   for (const oci::Digest& parent : parents) items.insert({id.repository, parent});
   HANSA_TRY(const auto tags, reader.tags_above(id.repository, digest));
-  for (const oci::Tag& tag : tags) HANSA_CHECK(add_changed_tag(view, reader, {id.repository, tag}, items));
+  for (const oci::Tag& tag : tags) HANSA_RETURN_IF_ERROR(add_changed_tag(view, reader, {id.repository, tag}, items));
   return {};
 }
 
@@ -111,18 +111,20 @@ io::Task<Result<void>> Backlog::process_changes() {
   } else {
     HANSA_CO_TRY(changes, co_await io::blocking(io::Pool::metadata, [&] { return changes_of(batch.keys); }));
   }
-  HANSA_CO_CHECK(co_await read_items(rule_, changes.items, [this](std::vector<Item> items) -> io::Task<Result<void>> {
-    for (const Item& item : items) update(item, true);
-    co_return Result<void>{};
-  }));
-  for (const oci::RepositoryName& repository : changes.repositories) HANSA_CO_CHECK(co_await scan(repository));
+  HANSA_CO_RETURN_IF_ERROR(
+      co_await read_items(rule_, changes.items, [this](std::vector<Item> items) -> io::Task<Result<void>> {
+        for (const Item& item : items) update(item, true);
+        co_return {};
+      }));
+  for (const oci::RepositoryName& repository : changes.repositories)
+    HANSA_CO_RETURN_IF_ERROR(co_await scan(repository));
   epoch_.create = epoch.create;  // Not before now, so that a failure is followed by a scan of everything.
   {
     const MutexLock lock(mutex_);
     scanned_ = true;
   }
   feed_.acknowledge(batch);
-  co_return Result<void>{};
+  co_return {};
 }
 
 io::Task<Result<void>> Backlog::scan(const oci::RepositoryName& repository) {
@@ -133,17 +135,17 @@ io::Task<Result<void>> Backlog::scan(const oci::RepositoryName& repository) {
     for (; entry != entries_.end() && entry->first.repository == repository; ++entry) ids.insert(entry->first);
   }
   std::unordered_set<std::size_t> replicated;
-  HANSA_CO_CHECK(co_await read_items(rule_, ids, [&](std::vector<Item> items) -> io::Task<Result<void>> {
+  HANSA_CO_RETURN_IF_ERROR(co_await read_items(rule_, ids, [&](std::vector<Item> items) -> io::Task<Result<void>> {
     for (const Item& item : items) {
       update(item, false);
       if (item.state == State::replicated) replicated.insert(hash_of(item.id));
     }
-    co_return Result<void>{};
+    co_return {};
   }));
   const MutexLock lock(mutex_);
   replicated_.erase(repository);
   if (!replicated.empty()) replicated_.emplace(repository, std::move(replicated));
-  co_return Result<void>{};
+  co_return {};
 }
 
 void Backlog::update(const Item& item, bool is_fresh) {
@@ -194,7 +196,7 @@ Result<State> Backlog::reread(const ItemId& id) {
 }
 
 io::Task<Result<void>> Backlog::catch_up() {
-  HANSA_CO_CHECK(co_await rule_.ports.catalog.barrier());
+  HANSA_CO_RETURN_IF_ERROR(co_await rule_.ports.catalog.barrier());
   catalog::Revision newest = 0;
   {
     HANSA_CO_TRY(auto view, rule_.ports.catalog.snapshot());
@@ -210,9 +212,9 @@ io::Task<Result<void>> Backlog::catch_up() {
       co_return make_error(ErrorCode::unavailable, "this node is still reading the tags of the push mirror " +
                                                        rule_.settings.name + "; try again later");
     }
-    HANSA_CO_CHECK(co_await io::sleep_for(catch_up_poll));
+    HANSA_CO_RETURN_IF_ERROR(co_await io::sleep_for(catch_up_poll));
   }
-  co_return Result<void>{};
+  co_return {};
 }
 
 std::optional<Summary> Backlog::summary() const {

@@ -28,7 +28,7 @@ void add_write(catalog::Plan& plan, const catalog::Planning& planning, std::stri
 }  // namespace
 
 io::Task<Result<void>> ItemWriter::save(Item& item, std::optional<ItemRecord> record) const {
-  if (record ? encode_record(*record) == encode_record(item.record) : item.record_mod == 0) co_return Result<void>{};
+  if (record ? encode_record(*record) == encode_record(item.record) : item.record_mod == 0) co_return {};
   const std::string key = item_key(rule_.settings.name, item.id);
   const auto planner = [&](const catalog::Planning& planning) -> Result<catalog::Plan> {
     HANSA_TRY(const auto leader, planning.view.get(leadership_.key));
@@ -45,7 +45,7 @@ io::Task<Result<void>> ItemWriter::save(Item& item, std::optional<ItemRecord> re
   item.record_mod = record ? done.revision : 0;
   item.record = std::move(record).value_or(ItemRecord());
   item.state = state_of(item, rule_.settings.deletes);
-  co_return Result<void>{};
+  co_return {};
 }
 
 io::Task<Result<std::uint64_t>> edit_items(const Rule& rule, const std::vector<ItemId>& ids,
@@ -63,7 +63,7 @@ io::Task<Result<std::uint64_t>> edit_items(const Rule& rule, const std::vector<I
       changed = plan.commit ? plan.commit->puts.size() : 0;
       return plan;
     };
-    HANSA_CO_CHECK(co_await rule.ports.catalog.submit(planner, catalog::Weight::heavy));
+    HANSA_CO_RETURN_IF_ERROR(co_await rule.ports.catalog.submit(planner, catalog::Weight::heavy));
     total += changed;
   }
   co_return total;
@@ -83,7 +83,7 @@ io::Task<Result<RuleRecord>> edit_rule(const Rule& rule, std::function<void(Rule
     }
     return plan;
   };
-  HANSA_CO_CHECK(co_await rule.ports.catalog.submit(planner, catalog::Weight::light, key));
+  HANSA_CO_RETURN_IF_ERROR(co_await rule.ports.catalog.submit(planner, catalog::Weight::light, key));
   co_return record;
 }
 
@@ -98,8 +98,8 @@ io::Task<Result<void>> end_silent_leadership(const Rule& rule, catalog::TaskLead
     plan.commit->compares.push_back({.key = rule_key(rule.settings.name), .equals = stored.mod});
     return plan;
   };
-  HANSA_CO_CHECK(co_await rule.ports.catalog.submit(planner, catalog::Weight::light, leadership.key));
-  co_return Result<void>{};
+  HANSA_CO_RETURN_IF_ERROR(co_await rule.ports.catalog.submit(planner, catalog::Weight::light, leadership.key));
+  co_return {};
 }
 
 io::Task<Result<bool>> end_epoch(catalog::Catalog& catalog, std::string rule, bool with_items) {
@@ -112,7 +112,7 @@ io::Task<Result<bool>> end_epoch(catalog::Catalog& catalog, std::string rule, bo
     return plan;
   };
   for (bool found = false;; found = true) {
-    HANSA_CO_CHECK(co_await catalog.barrier());
+    HANSA_CO_RETURN_IF_ERROR(co_await catalog.barrier());
     HANSA_CO_TRY(const auto done, co_await catalog.submit(planner));
     if (!done.changed || !with_items) co_return found || done.changed;
   }

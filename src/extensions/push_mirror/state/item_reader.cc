@@ -82,7 +82,7 @@ io::Task<Result<void>> scan_records(catalog::Catalog& catalog, std::string prefi
   co_return co_await scan_pages(catalog, [&](catalog::Snapshot& view, const std::string& after) -> Result<std::string> {
     HANSA_TRY(const auto rows, view.range(prefix, after, rows_per_page));
     for (const meta::KeyValue& row : rows)
-      HANSA_CHECK(visit(std::string_view(row.key).substr(prefix.size()), row.value));
+      HANSA_RETURN_IF_ERROR(visit(std::string_view(row.key).substr(prefix.size()), row.value));
     return rows.size() < rows_per_page ? "" : rows.back().key;
   });
 }
@@ -164,7 +164,7 @@ Result<void> ItemReader::read_local(Item& item, bool& is_mirrored) {
     item.subject = stored ? stored->record.subject : item.record.subject;
     if (stored && item.subject) take(digest, *stored);
   }
-  HANSA_CHECK(read_last_change(view_, rule_.settings, item));
+  HANSA_RETURN_IF_ERROR(read_last_change(view_, rule_.settings, item));
   if (!item.local) return {};
   // An image beyond the limit is never sent, so it must differ from every record.
   const auto manifests = manifests_of(repository, item.local->digest);
@@ -198,14 +198,14 @@ Result<void> ItemReader::select_attachment(Item& item, bool is_mirrored) {
 
 Result<Item> ItemReader::read(const ItemId& id) {
   Item item{.id = id};
-  HANSA_CHECK(read_record(item));
+  HANSA_RETURN_IF_ERROR(read_record(item));
   const oci::Tag* const tag = id.tag();
   HANSA_TRY(const bool is_derived, tag != nullptr ? is_referrers_index(id.repository, *tag) : Result<bool>(false));
   if (!item.record.location.empty() && !is_derived) {
     bool is_mirrored = false;
-    HANSA_CHECK(read_local(item, is_mirrored));
+    HANSA_RETURN_IF_ERROR(read_local(item, is_mirrored));
     if (item.subject) {
-      HANSA_CHECK(select_attachment(item, is_mirrored));
+      HANSA_RETURN_IF_ERROR(select_attachment(item, is_mirrored));
     } else {
       item.selected = tag != nullptr && !is_mirrored && rule_.content.selects_tag(id.repository, *tag);
       // If only the target has such a tag, it is taken for its index of referrers.
@@ -261,7 +261,7 @@ Result<std::vector<ItemId>> ItemReader::attachments_of(const oci::RepositoryName
 
 Result<std::vector<oci::Tag>> ItemReader::tags_above(const oci::RepositoryName& repository, const oci::Digest& digest) {
   std::vector<oci::Tag> tags;
-  HANSA_CHECK(catalog::find_tag_above(view_, repository, digest, [&tags](const oci::Tag& tag) {
+  HANSA_RETURN_IF_ERROR(catalog::find_tag_above(view_, repository, digest, [&tags](const oci::Tag& tag) {
     tags.push_back(tag);
     return false;
   }));
@@ -295,7 +295,7 @@ io::Task<Result<std::set<oci::RepositoryName>>> list_repositories(const Rule& ru
     }
     return page.more ? page.names.back() : "";
   };
-  HANSA_CO_CHECK(co_await scan_pages(rule.ports.catalog, selected));
+  HANSA_CO_RETURN_IF_ERROR(co_await scan_pages(rule.ports.catalog, selected));
   const std::string prefix = items_prefix(rule.settings.name);
   const auto recorded = [&](catalog::Snapshot& view, std::string after) -> Result<std::string> {
     for (std::size_t count = 0; count < rows_per_page; ++count) {
@@ -307,7 +307,7 @@ io::Task<Result<std::set<oci::RepositoryName>>> list_repositories(const Rule& ru
     }
     return after;
   };
-  HANSA_CO_CHECK(co_await scan_pages(rule.ports.catalog, recorded));
+  HANSA_CO_RETURN_IF_ERROR(co_await scan_pages(rule.ports.catalog, recorded));
   co_return names;
 }
 
@@ -323,9 +323,10 @@ io::Task<Result<std::set<ItemId>>> list_items(const Rule& rule, const oci::Repos
     return manifest.subject ? add(digest, value) : Result<void>{};
   };
   catalog::Catalog& catalog = rule.ports.catalog;
-  HANSA_CO_CHECK(co_await scan_records(catalog, items_prefix(rule.settings.name) + repository.text() + ":", add));
-  HANSA_CO_CHECK(co_await scan_records(catalog, catalog::keys::tag(repository, {}), add));
-  HANSA_CO_CHECK(co_await scan_records(catalog, "manifest/" + repository.text() + "@", add_referrer));
+  HANSA_CO_RETURN_IF_ERROR(
+      co_await scan_records(catalog, items_prefix(rule.settings.name) + repository.text() + ":", add));
+  HANSA_CO_RETURN_IF_ERROR(co_await scan_records(catalog, catalog::keys::tag(repository, {}), add));
+  HANSA_CO_RETURN_IF_ERROR(co_await scan_records(catalog, "manifest/" + repository.text() + "@", add_referrer));
   co_return ids;
 }
 
@@ -333,7 +334,7 @@ io::Task<Result<void>> read_items(const Rule& rule, const std::set<ItemId>& ids,
                                   std::function<io::Task<Result<void>>(std::vector<Item>)> consume) {
   for (auto next = ids.begin(); next != ids.end();) {
     std::vector<Item> page;
-    HANSA_CO_CHECK(co_await io::until_done(io::Pool::metadata, [&]() -> Result<bool> {
+    HANSA_CO_RETURN_IF_ERROR(co_await io::until_done(io::Pool::metadata, [&]() -> Result<bool> {
       HANSA_TRY(auto view, rule.ports.catalog.snapshot());
       for (; next != ids.end() && page.size() < rows_per_page; ++next) {
         HANSA_TRY(Item item, ItemReader(view, rule).read(*next));
@@ -341,9 +342,9 @@ io::Task<Result<void>> read_items(const Rule& rule, const std::set<ItemId>& ids,
       }
       return true;
     }));
-    HANSA_CO_CHECK(co_await consume(std::move(page)));
+    HANSA_CO_RETURN_IF_ERROR(co_await consume(std::move(page)));
   }
-  co_return Result<void>{};
+  co_return {};
 }
 
 }  // namespace hansa::push_mirror

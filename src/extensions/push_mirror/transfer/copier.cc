@@ -28,14 +28,14 @@ io::Task<Result<void>> Copier::copy(ItemId id, bool distrusts_record) {
 }
 
 io::Task<Result<void>> Copier::copy_alone(ItemId id, bool distrusts_record) {
-  HANSA_CO_CHECK(co_await rule_.ports.catalog.barrier());
+  HANSA_CO_RETURN_IF_ERROR(co_await rule_.ports.catalog.barrier());
   HANSA_CO_TRY(Item item, read_item(rule_, id));
   if (item.record.epoch == 0) co_return make_error(ErrorCode::precondition, "the push mirror was reset");
   if (item.state == State::obsolete) co_return co_await writer_.save(item, std::nullopt);
   const bool is_settled = item.state == State::replicated || item.state == State::kept;
   if (item.state == State::expired) co_return co_await writer_.save(item, keep_expired(item));
   if (item.state == State::ignored || item.state == State::skipped || (is_settled && !distrusts_record)) {
-    co_return Result<void>{};
+    co_return {};
   }
   if (item.local) co_return co_await outcomes_.finish(item, co_await make_equal(item));
   // A deletion that came from the target needs no confirmation, and one that it has made too needs no record.
@@ -45,15 +45,16 @@ io::Task<Result<void>> Copier::copy_alone(ItemId id, bool distrusts_record) {
 }
 
 io::Task<Result<void>> Copier::make_equal(Item& item) {
-  HANSA_CO_CHECK(co_await remover_.await_deletion(item.id.repository));
+  HANSA_CO_RETURN_IF_ERROR(co_await remover_.await_deletion(item.id.repository));
   const io::MonotonicTime looked = rule_.ports.clock.monotonic();
   HANSA_CO_TRY(const Value theirs, co_await value_at_target(rule_, item));
   const Action action = decide(item, theirs, rule_.settings.overwrite);
   if (action == Action::report_conflict) co_return co_await outcomes_.report_conflict(item, theirs);
   if (action == Action::write) {
-    HANSA_CO_CHECK(co_await write(item, theirs, looked));
+    HANSA_CO_RETURN_IF_ERROR(co_await write(item, theirs, looked));
   } else if (item.state != State::replicated) {
-    HANSA_CO_CHECK(co_await sender_.send_references(item, item.local->digest));  // It may lack children or blobs.
+    HANSA_CO_RETURN_IF_ERROR(
+        co_await sender_.send_references(item, item.local->digest));  // It may lack children or blobs.
   }
   co_return co_await writer_.save(item, after_arrival(item));
 }
@@ -63,15 +64,16 @@ io::Task<Result<void>> Copier::write(Item& item, const Value& theirs, io::Monoto
   const auto prepare = [&](std::size_t step) -> io::Task<Result<void>> {
     if (step == 0) co_return co_await writer_.save(item, before_write(item, theirs));
     // Some registries refuse an attachment without its image, and others never collect it.
-    if (item.subject_exists && item.has_tag_above) HANSA_CO_CHECK(co_await sender_.send_if_absent(item, *item.subject));
+    if (item.subject_exists && item.has_tag_above)
+      HANSA_CO_RETURN_IF_ERROR(co_await sender_.send_if_absent(item, *item.subject));
     HANSA_CO_TRY(manifest, co_await sender_.send_references(item, item.local->digest));
-    co_return Result<void>{};
+    co_return {};
   };
-  HANSA_CO_CHECK(co_await jobs::run_parallel(2, 2, prepare));
+  HANSA_CO_RETURN_IF_ERROR(co_await jobs::run_parallel(2, 2, prepare));
   if (item.id.tag() == nullptr) co_return co_await rule_.target->put_manifest(item.destination, manifest);
   // These include the attachments of attachments, so no copy waits for one that waits for it.
-  if (!item.subject) HANSA_CO_CHECK(co_await send_attachments(item, manifest));
-  if (!item.subject) HANSA_CO_CHECK(co_await await_turn_(item.id));
+  if (!item.subject) HANSA_CO_RETURN_IF_ERROR(co_await send_attachments(item, manifest));
+  if (!item.subject) HANSA_CO_RETURN_IF_ERROR(co_await await_turn_(item.id));
   if (rule_.ports.clock.monotonic() - looked > max_age_of_look) {
     HANSA_CO_TRY(const Value now, co_await value_at_target(rule_, item));
     if (now != theirs) co_return make_error(ErrorCode::precondition, "the tag has changed at the target");
@@ -83,20 +85,21 @@ io::Task<Result<void>> Copier::write(Item& item, const Value& theirs, io::Monoto
 io::Task<Result<void>> Copier::send_attachments(const Item& image, const Sender::Manifest& manifest) {
   const auto read = [&] { return read_attachments(image, rule_); };
   HANSA_CO_TRY(std::vector<Item> attachments, co_await io::blocking(io::Pool::metadata, read));
-  if (attachments.empty()) co_return Result<void>{};
+  if (attachments.empty()) co_return {};
   HANSA_CO_TRY(const auto present, co_await rule_.target->find_manifest(image.destination, manifest.digest));
   if (!present || rule_.settings.overwrite) {
-    for (Item& attachment : attachments) HANSA_CO_CHECK(co_await writer_.save(attachment, after_loss(attachment)));
+    for (Item& attachment : attachments)
+      HANSA_CO_RETURN_IF_ERROR(co_await writer_.save(attachment, after_loss(attachment)));
   }
-  if (!present) HANSA_CO_CHECK(co_await rule_.target->put_manifest(image.destination, manifest));
+  if (!present) HANSA_CO_RETURN_IF_ERROR(co_await rule_.target->put_manifest(image.destination, manifest));
   for (int round = 0; round < max_attachment_rounds; ++round) {
     const auto copied = co_await jobs::run_parallel(attachments.size(), parallel_attachments,
                                                     [&](std::size_t i) { return copy(attachments[i].id, true); });
     if (!copied) co_return Error(copied.error()).with_context("a signature or another attachment has not arrived");
-    HANSA_CO_CHECK(co_await rule_.ports.catalog.barrier());
+    HANSA_CO_RETURN_IF_ERROR(co_await rule_.ports.catalog.barrier());
     HANSA_CO_TRY(attachments, co_await io::blocking(io::Pool::metadata, read));
     std::erase_if(attachments, is_settled_attachment);
-    if (attachments.empty()) co_return Result<void>{};
+    if (attachments.empty()) co_return {};
     if (const auto found = std::ranges::find(attachments, State::conflict, &Item::state); found != attachments.end()) {
       co_return make_error(ErrorCode::conflict, "its attachment " + found->id.text() + " has a conflict; resolve that");
     }

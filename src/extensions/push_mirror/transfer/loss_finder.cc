@@ -51,13 +51,13 @@ io::Task<Result<Value>> LossFinder::find_lost_part(const Item& item) {
   HANSA_CO_TRY(const std::vector<ImagePart> parts, co_await io::blocking(io::Pool::metadata, read));
   Value lost;
   const auto ask = [&](std::size_t i) -> io::Task<Result<void>> {
-    if (lost || present_.contains(parts[i].digest)) co_return Result<void>{};
+    if (lost || present_.contains(parts[i].digest)) co_return {};
     HANSA_CO_TRY(const bool present, co_await target_has(rule_, item.destination, parts[i]));
     if (!present) lost = parts[i].digest;
     if (present && present_.size() < max_remembered_parts) present_.insert(parts[i].digest);
-    co_return Result<void>{};
+    co_return {};
   };
-  HANSA_CO_CHECK(co_await jobs::run_parallel(parts.size(), parallel_lookups, ask));
+  HANSA_CO_RETURN_IF_ERROR(co_await jobs::run_parallel(parts.size(), parallel_lookups, ask));
   co_return lost;
 }
 

@@ -49,7 +49,7 @@ io::Task<Result<void>> Outcomes::finish(Item& item, Result<void> result) {
                                                                   {"count", *count},
                                                                   {"error", message}});
   }
-  HANSA_CO_CHECK(co_await writer_.save(item, after_error(item, message, rule_.now_ms())));
+  HANSA_CO_RETURN_IF_ERROR(co_await writer_.save(item, after_error(item, message, rule_.now_ms())));
   co_return result;
 }
 
@@ -66,7 +66,7 @@ io::Task<Result<Value>> value_at_target(const Rule& rule, const Item& item) {
   HANSA_CO_TRY(const Value theirs, co_await look_up_item(rule, item));
   if (theirs || (item.local && !item.record.shared)) co_return theirs;
   // A proxy without its registry may answer 404 to everything, and may have got it back before the ping.
-  HANSA_CO_CHECK(co_await rule.target->ping());
+  HANSA_CO_RETURN_IF_ERROR(co_await rule.target->ping());
   co_return co_await look_up_item(rule, item);
 }
 

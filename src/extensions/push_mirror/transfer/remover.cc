@@ -62,8 +62,8 @@ Error still_needed(const oci::Digest& digest, const oci::Tag& tag) {
 }  // namespace
 
 io::Task<Result<void>> Remover::await_deletion(const oci::RepositoryName& repository) {
-  HANSA_CO_CHECK(co_await deletions_.take(repository.text(), max_deletion_wait));
-  co_return Result<void>{};
+  HANSA_CO_RETURN_IF_ERROR(co_await deletions_.take(repository.text(), max_deletion_wait));
+  co_return {};
 }
 
 io::Task<Result<void>> Remover::remove(std::vector<ItemId> ids) {
@@ -72,7 +72,7 @@ io::Task<Result<void>> Remover::remove(std::vector<ItemId> ids) {
   Result<void> first;
   std::optional<Uses> uses;
   for (const ItemId& id : ids) {
-    HANSA_CO_CHECK(co_await rule_.ports.catalog.barrier());
+    HANSA_CO_RETURN_IF_ERROR(co_await rule_.ports.catalog.barrier());
     HANSA_CO_TRY(Item item, read_item(rule_, id));
     const bool is_due = item.state == State::deleting || item.state == State::failed || item.state == State::conflict;
     if (item.local || !is_due) continue;
@@ -108,13 +108,13 @@ io::Task<Result<void>> Remover::remove_one(Item& item, std::optional<Uses>& uses
     if (!left) co_return co_await writer_.save(item, std::nullopt);
     if (deleted || left != theirs) co_return make_error(ErrorCode::precondition, "the tag has changed at the target");
   }
-  HANSA_CO_CHECK(co_await remove_by_digest(item, *theirs, uses));
+  HANSA_CO_RETURN_IF_ERROR(co_await remove_by_digest(item, *theirs, uses));
   co_return co_await writer_.save(item, std::nullopt);
 }
 
 // Returns true if a tag at the target leads to the subject of an attachment, or may do so.
 io::Task<Result<bool>> Remover::is_subject_tagged(const Item& item, std::optional<Uses>& uses) {
-  HANSA_CO_CHECK(co_await refresh_uses(item.destination, uses));
+  HANSA_CO_RETURN_IF_ERROR(co_await refresh_uses(item.destination, uses));
   HANSA_CO_TRY(const auto subjects, subjects_above(rule_, item));
   if (subjects.size() > catalog::max_examined_owners) co_return true;  // The list is incomplete.
   for (const oci::Digest& subject : subjects) {
@@ -133,19 +133,19 @@ io::Task<Result<void>> Remover::refresh_uses(const oci::RepositoryName& destinat
   if (!uses || rule_.ports.clock.monotonic() - uses->listed > std::max(uses->took, min_lifetime_of_uses)) {
     HANSA_CO_TRY(uses, co_await list_uses(destination));
   }
-  co_return Result<void>{};
+  co_return {};
 }
 
 io::Task<Result<void>> Remover::remove_by_digest(const Item& item, const oci::Digest& digest,
                                                  std::optional<Uses>& uses) {
-  HANSA_CO_CHECK(co_await refresh_uses(item.destination, uses));
+  HANSA_CO_RETURN_IF_ERROR(co_await refresh_uses(item.destination, uses));
   // An index that cannot be read may well list an image, but hardly a referrer that no index here needs.
   if (uses->denial && item.id.tag() != nullptr) co_return *uses->denial;
   HANSA_CO_TRY(const auto turn, co_await deletions_.take(item.id.repository.text(), max_deletion_wait));
-  HANSA_CO_CHECK(check_unused(item, digest, *uses));
+  HANSA_CO_RETURN_IF_ERROR(check_unused(item, digest, *uses));
   auto deleted = co_await rule_.target->delete_manifest(item.destination, digest, relay_cause(item.removal));
   if (!deleted) co_return std::move(deleted).error().with_context("failed to delete " + digest.text());
-  if (item.id.tag() != nullptr) co_return Result<void>{};
+  if (item.id.tag() != nullptr) co_return {};
   co_return co_await rule_.target->unlist_referrer(item.destination, *item.subject, digest);
 }
 
@@ -156,7 +156,7 @@ io::Task<Result<Remover::Uses>> Remover::list_uses(const oci::RepositoryName& de
   Uses uses{};
   const auto examine = [&](std::size_t i) -> io::Task<Result<void>> {
     HANSA_CO_TRY(const auto tagged, co_await target.find_manifest(destination, tags[i]));
-    if (!tagged) co_return Result<void>{};
+    if (!tagged) co_return {};
     auto manifests = co_await manifests_at_target(target, destination, *tagged);
     if (!manifests && manifests.error().code == ErrorCode::denied) {
       uses.denial = Error(manifests.error()).with_context("failed to see what the tag " + tags[i].text() + " needs");
@@ -164,9 +164,9 @@ io::Task<Result<Remover::Uses>> Remover::list_uses(const oci::RepositoryName& de
     }
     if (!manifests) co_return manifests.error();
     for (const oci::Digest& manifest : *manifests) uses.of_manifest.emplace(manifest, Use{tags[i], tagged->digest});
-    co_return Result<void>{};
+    co_return {};
   };
-  HANSA_CO_CHECK(co_await jobs::run_parallel(tags.size(), parallel_tag_lookups, examine));
+  HANSA_CO_RETURN_IF_ERROR(co_await jobs::run_parallel(tags.size(), parallel_tag_lookups, examine));
   uses.listed = rule_.ports.clock.monotonic();
   uses.took = uses.listed - began;
   co_return uses;

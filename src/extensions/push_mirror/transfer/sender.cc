@@ -54,7 +54,7 @@ class Sender::PacedBlob final : public io::ByteSource {
     HANSA_CO_TRY(const std::size_t count, co_await reader_->read(offset_, out));
     offset_ += count;
     const io::Duration delay = sender_.bandwidth_.take(count, sender_.rule_.ports.clock.monotonic());
-    if (delay > io::Duration::zero()) HANSA_CO_CHECK(co_await io::sleep_for(delay));
+    if (delay > io::Duration::zero()) HANSA_CO_RETURN_IF_ERROR(co_await io::sleep_for(delay));
     sender_.counters_.sent_bytes += count;
     co_return count;
   }
@@ -74,7 +74,7 @@ Sender::Sender(const Rule& rule, Counters& counters)
 
 io::Task<Result<Sender::Manifest>> Sender::send_references(const Item& item, oci::Digest digest) {
   HANSA_CO_TRY(Manifest manifest, co_await load_own_manifest(rule_, item.id.repository, digest));
-  HANSA_CO_CHECK(co_await send_blobs(item, manifest));
+  HANSA_CO_RETURN_IF_ERROR(co_await send_blobs(item, manifest));
   if (manifest.parsed.children.empty()) co_return manifest;
   std::vector<oci::Digest> images;
   std::vector<oci::Digest> indexes;
@@ -89,19 +89,19 @@ io::Task<Result<Sender::Manifest>> Sender::send_references(const Item& item, oci
   const auto send_child = [&](const oci::Digest& child) -> io::Task<Result<void>> {
     HANSA_CO_TRY(const auto present, co_await rule_.target->find_manifest(item.destination, child));
     HANSA_CO_TRY(const Manifest loaded, co_await load_own_manifest(rule_, item.id.repository, child));
-    HANSA_CO_CHECK(co_await send_blobs(item, loaded));
-    if (present) co_return Result<void>{};
+    HANSA_CO_RETURN_IF_ERROR(co_await send_blobs(item, loaded));
+    if (present) co_return {};
     co_return co_await rule_.target->put_manifest(item.destination, loaded);
   };
-  HANSA_CO_CHECK(co_await jobs::run_parallel(images.size(), parallel_children,
-                                             [&](std::size_t i) { return send_child(images[i]); }));
-  for (const oci::Digest& index : indexes) HANSA_CO_CHECK(co_await send_child(index));
+  HANSA_CO_RETURN_IF_ERROR(co_await jobs::run_parallel(images.size(), parallel_children,
+                                                       [&](std::size_t i) { return send_child(images[i]); }));
+  for (const oci::Digest& index : indexes) HANSA_CO_RETURN_IF_ERROR(co_await send_child(index));
   co_return manifest;
 }
 
 io::Task<Result<void>> Sender::send_if_absent(const Item& item, oci::Digest digest) {
   HANSA_CO_TRY(const auto present, co_await rule_.target->find_manifest(item.destination, digest));
-  if (present) co_return Result<void>{};
+  if (present) co_return {};
   HANSA_CO_TRY(const Manifest manifest, co_await send_references(item, digest));
   co_return co_await rule_.target->put_manifest(item.destination, manifest);
 }
@@ -127,7 +127,7 @@ io::Task<Result<void>> Sender::send_blob(const Item& item, const oci::Digest& di
       return place_blob(item, digest);
     });
     if (place && *place != item.destination) co_return co_await upload(item, digest, *place);
-    if (place) co_return Result<void>{};
+    if (place) co_return {};
     if (is_own || place.error().code == ErrorCode::cancelled) co_return std::move(place).error();
   }
 }
@@ -154,11 +154,12 @@ io::Task<Result<oci::RepositoryName>> Sender::place_blob(const Item& item, const
     const auto has = co_await rule_.target->has_blob(places[i], digest);
     if (!has && i == 0) co_return has.error();
     if (has && *has) best = std::min(best, i);
-    co_return Result<void>{};
+    co_return {};
   };
-  HANSA_CO_CHECK(co_await jobs::run_parallel(places.size(), places.size(), ask));
+  HANSA_CO_RETURN_IF_ERROR(co_await jobs::run_parallel(places.size(), places.size(), ask));
   if (best != 0) {
-    HANSA_CO_CHECK(co_await upload(item, digest, best < places.size() ? std::optional(places[best]) : std::nullopt));
+    HANSA_CO_RETURN_IF_ERROR(
+        co_await upload(item, digest, best < places.size() ? std::optional(places[best]) : std::nullopt));
   }
   placed_.put(digest, std::make_shared<const oci::RepositoryName>(item.destination), 1);
   co_return item.destination;
@@ -188,7 +189,7 @@ io::Task<Result<void>> Sender::upload(const Item& item, const oci::Digest& diges
   const upstream::remote::BlobUpload blob{digest, size, std::move(from), prepare};
   HANSA_CO_TRY(const bool mounted, co_await rule_.target->put_blob(item.destination, blob));
   if (mounted) counters_.mounted_bytes += size;
-  co_return Result<void>{};
+  co_return {};
 }
 
 }  // namespace hansa::push_mirror

@@ -106,8 +106,8 @@ class WorkerTerm {
   io::Task<Result<void>> await_turn(ItemId id) {
     const Job job{id.repository, id.reference};
     io::Condition::Ready is_next = [&] { return !schedule_.would_overtake(job); };
-    HANSA_CO_CHECK(co_await job_ended_.wait(std::move(is_next), max_wait_for_turn));
-    co_return Result<void>{};
+    HANSA_CO_RETURN_IF_ERROR(co_await job_ended_.wait(std::move(is_next), max_wait_for_turn));
+    co_return {};
   }
 
   io::Task<void> run(Job job) {
@@ -136,12 +136,12 @@ class WorkerTerm {
       schedule_.retry_all();
     }
     if (has_probed_ && stored.record.error != outcomes_.outage()) {
-      HANSA_CO_CHECK(
+      HANSA_CO_RETURN_IF_ERROR(
           co_await edit_rule(rule_, [error = outcomes_.outage()](RuleRecord& record) { record.error = error; }));
     }
     const bool was_holding = std::exchange(holds_deletes_, stored.record.holds_deletes);
     if (stored.record.holds_deletes ? !backlog_.find(is_held, 1).empty() : !has_new_deletes_ && !was_holding) {
-      co_return Result<void>{};
+      co_return {};
     }
     has_new_deletes_ = false;
     const auto decided = co_await decide_on_deletes();
@@ -151,16 +151,16 @@ class WorkerTerm {
 
   // The catalog forgets why a tag went, so this must not wait for a target that is away.
   io::Task<Result<void>> record_expiries() {
-    if (!std::exchange(has_expiries_, false)) co_return Result<void>{};
+    if (!std::exchange(has_expiries_, false)) co_return {};
     const auto ids = backlog_.find([](const ItemId&, const auto& entry) { return entry.state == State::expired; });
     const auto edited = co_await edit_items(rule_, ids, keep_expired);
-    if (edited) co_return Result<void>{};
+    if (edited) co_return {};
     has_expiries_ = true;
     co_return edited.error();
   }
 
   io::Task<Result<void>> decide_on_deletes() {
-    HANSA_CO_CHECK(co_await backlog_.catch_up());
+    HANSA_CO_RETURN_IF_ERROR(co_await backlog_.catch_up());
     const std::vector<ItemId> ids = backlog_.find(is_held);
     const Deletes deletes{ids.size(), backlog_.summary()->local_items, rule_.settings.max_deletes};
     const auto admit = [&](RuleRecord& record) { admit_deletes(record, deletes, rule_.now_ms()); };
@@ -169,9 +169,9 @@ class WorkerTerm {
       rule_.ports.log.warn("held back the deletes of a push mirror until they are confirmed",
                            {{"mirror", rule_.settings.name}, {"count", ids.size()}});
     } else {
-      HANSA_CO_CHECK(co_await edit_items(rule_, ids, allow_deletion));
+      HANSA_CO_RETURN_IF_ERROR(co_await edit_items(rule_, ids, allow_deletion));
     }
-    co_return Result<void>{};
+    co_return {};
   }
 
   io::Task<Result<void>> check_if_due() {
@@ -181,19 +181,20 @@ class WorkerTerm {
     const std::uint64_t requested = stored.record.checks_requested;
     const bool is_due =
         requested > stored.record.checks_done || age_ms >= io::milliseconds_in(rule_.settings.check_interval);
-    if (!is_due || !outcomes_.outage().empty() || !co_await outcomes_.probe()) co_return Result<void>{};
+    if (!is_due || !outcomes_.outage().empty() || !co_await outcomes_.probe()) co_return {};
     HANSA_CO_TRY(const auto repositories, co_await list_repositories(rule_));
     for (const oci::RepositoryName& repository : repositories) {
       HANSA_CO_TRY(const auto ids, co_await list_items(rule_, repository));
       LossFinder losses(rule_);
-      HANSA_CO_CHECK(co_await read_items(rule_, ids, std::bind_front(&WorkerTerm::check_page, this, std::ref(losses))));
+      HANSA_CO_RETURN_IF_ERROR(
+          co_await read_items(rule_, ids, std::bind_front(&WorkerTerm::check_page, this, std::ref(losses))));
     }
-    HANSA_CO_CHECK(co_await edit_rule(rule_, [&](RuleRecord& record) {
+    HANSA_CO_RETURN_IF_ERROR(co_await edit_rule(rule_, [&](RuleRecord& record) {
       record.checked_ms = began_ms;
       record.checks_done = requested;
     }));
-    HANSA_CO_CHECK(co_await rule_.ports.catalog.barrier());  // The next look must show that it is done.
-    co_return Result<void>{};
+    HANSA_CO_RETURN_IF_ERROR(co_await rule_.ports.catalog.barrier());  // The next look must show that it is done.
+    co_return {};
   }
 
   io::Task<Result<void>> check_page(LossFinder& losses, std::vector<Item> items) {
@@ -207,16 +208,16 @@ class WorkerTerm {
     if (!lost && !co_await outcomes_.probe()) co_return lost.error();
     const std::vector<ItemId> ids{item.id};
     // After an error, the copy meets it too and records it.
-    if (!lost || *lost) HANSA_CO_CHECK(co_await edit_items(rule_, ids, complete_again));
-    co_return Result<void>{};
+    if (!lost || *lost) HANSA_CO_RETURN_IF_ERROR(co_await edit_items(rule_, ids, complete_again));
+    co_return {};
   }
 
   // Most items are as recorded, and cost no barrier.
   io::Task<Result<void>> check(const Item& item, LossFinder& losses) {
-    if (item.state != State::kept && (item.state != State::replicated || !item.has_tag_above)) co_return Result<void>{};
+    if (item.state != State::kept && (item.state != State::replicated || !item.has_tag_above)) co_return {};
     const auto theirs = co_await value_at_target(rule_, item);
     if (theirs && item.local && *theirs == item.value()) co_return co_await check_parts(item, losses);
-    if (theirs && !item.local && *theirs) co_return Result<void>{};
+    if (theirs && !item.local && *theirs) co_return {};
     auto copied = co_await copier_.copy(item.id, true);
     if (!copied) copied = co_await copier_.copy(item.id, true);  // A first failure is not recorded.
     HANSA_CO_TRY(const State state, backlog_.reread(item.id));
@@ -247,15 +248,15 @@ io::Task<Result<void>> watch_leader(const Rule& rule, catalog::TaskLeadership le
   HANSA_CO_TRY(const auto stored, read_rule_record(rule));
   const std::string& node = stored.record.node;
   if (!rule.ports.peers || node == rule.ports.node || std::ranges::count(rule.ports.peers(), node) > 0) {
-    co_return Result<void>{};
+    co_return {};
   }
   HANSA_CO_TRY(const RuleRecord asked, co_await edit_rule(rule, [](RuleRecord& record) { ++record.challenges; }));
-  HANSA_CO_CHECK(co_await io::sleep_for(time_to_answer));
+  HANSA_CO_RETURN_IF_ERROR(co_await io::sleep_for(time_to_answer));
   co_return co_await end_silent_leadership(rule, std::move(leadership), asked.challenges);
 }
 
 io::Task<Result<catalog::Revision>> newest_revision(const Rule& rule) {
-  HANSA_CO_CHECK(co_await rule.ports.catalog.barrier());
+  HANSA_CO_RETURN_IF_ERROR(co_await rule.ports.catalog.barrier());
   HANSA_CO_TRY(auto view, rule.ports.catalog.snapshot());
   co_return view.mod_of(meta::head_key);
 }
@@ -271,7 +272,7 @@ io::Task<Result<void>> lead_rule(const Rule& rule, Backlog& backlog, Counters& c
   if (taken) co_return co_await watch_leader(rule, {taken->key, taken->create});
   jobs::TaskLeader leader(rule.ports.store, rule.ports.catalog, task);
   HANSA_CO_TRY(const auto leadership, co_await leader.hold());
-  if (!leadership) co_return Result<void>{};
+  if (!leadership) co_return {};
   HANSA_CO_TRY(const catalog::Revision newest, co_await newest_revision(rule));
   const auto sign = [&rule, newest, mapping = mapping_of(rule.settings)](RuleRecord& record) {
     // Earlier pushes were not meant for the new place, and must overwrite nothing there.
@@ -280,8 +281,8 @@ io::Task<Result<void>> lead_rule(const Rule& rule, Backlog& backlog, Counters& c
     record.node = rule.ports.node;
     record.answered = record.challenges;
   };
-  HANSA_CO_CHECK(co_await edit_rule(rule, sign));
-  HANSA_CO_CHECK(co_await rule.ports.catalog.barrier());
+  HANSA_CO_RETURN_IF_ERROR(co_await edit_rule(rule, sign));
+  HANSA_CO_RETURN_IF_ERROR(co_await rule.ports.catalog.barrier());
   HANSA_CO_TRY(const auto epoch, read_rule_record(rule));
   rule.ports.log.info("began to work on a push mirror", {{"mirror", rule.settings.name}});
   WorkerTerm term(rule, backlog, counters, *leadership, (co_await io::current_context()).executor());
@@ -293,7 +294,7 @@ io::Task<Result<void>> lead_rule(const Rule& rule, Backlog& backlog, Counters& c
     if (record->record.answered != record->record.challenges && !co_await edit_rule(rule, sign)) break;
   }
   co_await term.stop();
-  co_return Result<void>{};
+  co_return {};
 }
 
 }  // namespace

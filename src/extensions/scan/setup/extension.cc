@@ -180,7 +180,7 @@ Result<void> ScanExtension::start(const config::Config& config, Endpoints& endpo
     host_.log.warn("failed to find trivy; this node serves the results of other nodes but scans nothing",
                    {{"path", path}, {"advice", "install trivy, or set extensions.search.cve.trivy.path"}});
   } else {
-    HANSA_CHECK(open_scanner(config));
+    HANSA_RETURN_IF_ERROR(open_scanner(config));
   }
   host_.loops.executor(0).post([&parts = *parts_] {
     parts.scope.spawn("scan sweeper", parts.sweeper.run());
@@ -234,13 +234,13 @@ io::Task<Result<std::string>> ScanExtension::run_verb(std::string verb) {
   if (verb != "retry" && verb != "update") co_return make_error(ErrorCode::invalid, "unknown command scan " + verb);
   host_.log.info("received an admin command", {{"command", "scan " + verb}});
   const bool retry = verb == "retry";
-  HANSA_CO_CHECK(co_await scan::request_work(parts_->ports, retry ? scan::keys::retry : scan::keys::update));
+  HANSA_CO_RETURN_IF_ERROR(co_await scan::request_work(parts_->ports, retry ? scan::keys::retry : scan::keys::update));
   co_return std::string(retry ? "the failed scans will be repeated" : "the databases will be checked now") +
       "; see hansa scan status";
 }
 
 io::Task<Result<http::Response>> ScanExtension::get_result(api::Call& call) {
-  HANSA_CO_CHECK(registry::require(call.access, auth::Action::read, call.repository));
+  HANSA_CO_RETURN_IF_ERROR(registry::require(call.access, auth::Action::read, call.repository));
   HANSA_CO_TRY(auto reference, oci::parse_reference(call.parameter));
   HANSA_CO_TRY(std::string body,
                co_await scan::describe_image(parts_->ports, parts_->reports, call.repository, std::move(reference)));

@@ -112,18 +112,18 @@ io::Task<Result<http::Response>> Endpoint::handle(Call& call) {
     if (request.error().code != ErrorCode::invalid) co_return request.error();
     co_return graphql_response(400, graphql::request_error_response({{request.error().message, bad_input_code}}));
   }
-  if (call.request.method == http::Method::post) HANSA_CO_CHECK(co_await renew_caller(call));
+  if (call.request.method == http::Method::post) HANSA_CO_RETURN_IF_ERROR(co_await renew_caller(call));
   const std::size_t request_bytes =
       request->document.size() + request->operation_name.size() + graphql::memory_of(request->variables);
-  HANSA_CO_CHECK(memory.grow_to(request_bytes));
+  HANSA_CO_RETURN_IF_ERROR(memory.grow_to(request_bytes));
   std::expected<std::vector<graphql::Field>, std::vector<graphql::QueryError>> fields;
   {
     HANSA_CO_TRY(const auto turn, co_await take_turn(call));
     std::function<void()> prepare = [&] { fields = graphql::prepare(*schema_, *request); };
-    HANSA_CO_CHECK(co_await search_.compute(std::move(prepare)));
+    HANSA_CO_RETURN_IF_ERROR(co_await search_.compute(std::move(prepare)));
   }
   if (!fields) co_return graphql_response(422, graphql::request_error_response(fields.error()));
-  HANSA_CO_CHECK(memory.grow_to(request_bytes + graphql::memory_of(*fields)));
+  HANSA_CO_RETURN_IF_ERROR(memory.grow_to(request_bytes + graphql::memory_of(*fields)));
   co_return co_await execute(call, *request, *fields);
 }
 
@@ -148,7 +148,7 @@ io::Task<Result<http::Response>> Endpoint::execute(Call& call, const graphql::Re
       output = graphql::introspect(*schema_, field);
     } else {
       output = co_await queries.resolve(field);
-      HANSA_CO_CHECK(co_await queries.verify_signatures(field));
+      HANSA_CO_RETURN_IF_ERROR(co_await queries.verify_signatures(field));
     }
     if (!output && output.error().code == ErrorCode::cancelled) co_return output.error();
     if (!output) output = graphql::Output(query_error(output.error(), call.services.log));
@@ -157,7 +157,7 @@ io::Task<Result<http::Response>> Endpoint::execute(Call& call, const graphql::Re
       writer.add(field, *output);
       queries.release();  // Even destroying a large result would stall an event loop.
     };
-    HANSA_CO_CHECK(co_await search_.compute(std::move(write)));
+    HANSA_CO_RETURN_IF_ERROR(co_await search_.compute(std::move(write)));
     if (!granted) co_return granted.error();
     if (writer.failed()) break;
   }

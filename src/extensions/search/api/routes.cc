@@ -54,7 +54,7 @@ io::Task<Result<http::Response>> toggle_mark(Call& call, hansa::search::Search& 
       co_return code == ErrorCode::denied || code == ErrorCode::not_found ? unknown : found.error();
     }
   }
-  HANSA_CO_CHECK(co_await preferences.toggle(user, mark, *repository));
+  HANSA_CO_RETURN_IF_ERROR(co_await preferences.toggle(user, mark, *repository));
   co_return http::Response{};
 }
 

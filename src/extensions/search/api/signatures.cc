@@ -51,11 +51,11 @@ void SignatureVerdicts::note(const std::string& repository, const std::string& d
 }
 
 io::Task<Result<void>> SignatureVerdicts::fill() {
-  if (lists_.empty() || out_of_time_) co_return Result<void>{};
+  if (lists_.empty() || out_of_time_) co_return {};
   auto verified = co_await io::with_deadline(max_signature_wait, verify_all());
   if (!verified && verified.error().code == ErrorCode::cancelled) co_return verified;
   out_of_time_ = !verified;
-  co_return Result<void>{};
+  co_return {};
 }
 
 io::Task<Result<void>> SignatureVerdicts::verify_all() {
@@ -68,7 +68,7 @@ io::Task<Result<void>> SignatureVerdicts::verify_all() {
     HANSA_CO_TRY(const auto digest, oci::Digest::parse(image.second));
     HANSA_CO_TRY(const trust::Verdict verdict, co_await verifier_->verify(std::move(repository), digest));
     for (Signatures* list : lists) *list = signatures_in(verdict);
-    co_return Result<void>{};
+    co_return {};
   };
   co_return co_await jobs::run_parallel(lists_.size(), parallel_verifications, std::move(step));
 }

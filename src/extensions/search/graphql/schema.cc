@@ -95,14 +95,15 @@ const FieldDefinition* find_definition(std::span<const FieldDefinition> definiti
 
 Result<std::unique_ptr<const Schema>> Schema::parse(std::string_view text) {
   std::unique_ptr<Schema> schema(new Schema);
-  HANSA_CHECK(schema->add_definitions(text));
-  HANSA_CHECK(schema->add_definitions(built_in_definitions));
+  HANSA_RETURN_IF_ERROR(schema->add_definitions(text));
+  HANSA_RETURN_IF_ERROR(schema->add_definitions(built_in_definitions));
   schema->meta_fields_ = std::move(schema->types_.back().fields);
   schema->types_.pop_back();
-  HANSA_CHECK(schema->resolve_types(schema->meta_fields_));
-  for (DirectiveDefinition& directive : schema->directives_) HANSA_CHECK(schema->resolve_types(directive.arguments));
+  HANSA_RETURN_IF_ERROR(schema->resolve_types(schema->meta_fields_));
+  for (DirectiveDefinition& directive : schema->directives_)
+    HANSA_RETURN_IF_ERROR(schema->resolve_types(directive.arguments));
   for (TypeDefinition& type : schema->types_) {
-    if (type.kind != TypeDefinition::Kind::enumeration) HANSA_CHECK(schema->resolve_types(type.fields));
+    if (type.kind != TypeDefinition::Kind::enumeration) HANSA_RETURN_IF_ERROR(schema->resolve_types(type.fields));
   }
   schema->query_ = schema->type("Query");
   if (schema->query_ == nullptr) return make_error(ErrorCode::invalid, "the schema has no type Query");
@@ -137,7 +138,7 @@ Result<void> Schema::resolve_types(std::vector<FieldDefinition>& definitions) co
     if (definition.type.named == nullptr) {
       return make_error(ErrorCode::invalid, "the schema does not define the type of " + in_quotes(definition.name));
     }
-    HANSA_CHECK(resolve_types(definition.arguments));
+    HANSA_RETURN_IF_ERROR(resolve_types(definition.arguments));
   }
   return {};
 }

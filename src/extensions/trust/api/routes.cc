@@ -35,7 +35,7 @@ trust::Actor administrator(const Call& call) {
 Answer upload(trust::KeyStore& keys, Call& call, trust::Store store) {
   BodyMemory::Reservation memory(*call.services.bodies, call.credentials.client);
   HANSA_CO_TRY(std::string body, co_await read_body(call.request, trust::max_upload_bytes, Subject::request, memory));
-  HANSA_CO_CHECK(co_await renew_caller(call));
+  HANSA_CO_RETURN_IF_ERROR(co_await renew_caller(call));
   std::string name(call.request.query.get("name").value_or(""));
   co_return keys_response(co_await keys.add(store, std::move(body), std::move(name), administrator(call)));
 }

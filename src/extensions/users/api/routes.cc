@@ -45,10 +45,10 @@ io::Task<Result<Json>> read_json_body(api::Call& call) {
 }
 
 io::Task<Result<Json>> read_administrator_body(api::Call& call) {
-  HANSA_CO_CHECK(check_may_change(call.caller));
+  HANSA_CO_RETURN_IF_ERROR(check_may_change(call.caller));
   HANSA_CO_TRY(Json body, co_await read_json_body(call));
-  HANSA_CO_CHECK(co_await api::renew_caller(call));
-  HANSA_CO_CHECK(check_may_change(call.caller));
+  HANSA_CO_RETURN_IF_ERROR(co_await api::renew_caller(call));
+  HANSA_CO_RETURN_IF_ERROR(check_may_change(call.caller));
   co_return body;
 }
 
@@ -85,7 +85,7 @@ Answer update_user(Management& management, api::Call& call) {
 }
 
 Answer delete_user(Management& management, api::Call& call) {
-  HANSA_CO_CHECK(check_may_change(call.caller));
+  HANSA_CO_RETURN_IF_ERROR(check_may_change(call.caller));
   HANSA_CO_TRY(std::string name, name_in_path(call));
   const auto version = call.request.query.get("version");
   if (version == "") co_return field_error(ErrorCode::invalid, "version", "must not be empty");

@@ -157,8 +157,9 @@ Result<void> import_htpasswd(UsersClient& client, const std::string& file) {
 Result<void> change_own_password(RemoteRegistry& remote, bool keep_api_keys) {
   HANSA_TRY(const std::string current, read_password("current password"));
   HANSA_TRY(const std::string password, read_new_password());
-  HANSA_CHECK(remote.request("PUT", users::own_password_path,
-                             {{"currentPassword", current}, {"password", password}, {"keepApiKeys", keep_api_keys}}));
+  HANSA_RETURN_IF_ERROR(
+      remote.request("PUT", users::own_password_path,
+                     {{"currentPassword", current}, {"password", password}, {"keepApiKeys", keep_api_keys}}));
   std::printf("changed the password; now run: docker login %s\n", remote.host().c_str());
   return {};
 }

@@ -145,7 +145,7 @@ ResponseTask head_blob(Call& call) {
 
 ResponseTask delete_blob(Call& call) {
   HANSA_CO_TRY(const oci::Digest digest, digest_of(call));
-  HANSA_CO_CHECK(co_await call.services.registry.delete_blob(call.access, call.repository, digest));
+  HANSA_CO_RETURN_IF_ERROR(co_await call.services.registry.delete_blob(call.access, call.repository, digest));
   http::Response response;
   response.status = 202;
   co_return response;

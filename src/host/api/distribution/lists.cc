@@ -73,7 +73,7 @@ ResponseTask names_response(const Call& call, std::string body, std::string path
         memory = std::make_unique<BodyMemory::Reservation>(*call.services.responses,
                                                            http::client_network(call.request.connection.client));
       }
-      HANSA_CO_CHECK(memory->grow_to(reallocation_factor * size));
+      HANSA_CO_RETURN_IF_ERROR(memory->grow_to(reallocation_factor * size));
     }
     body.reserve(size);
     append_names(body, part.names);

@@ -75,9 +75,9 @@ Result<registry::ManifestPush> push_of(const Call& call) {
   HANSA_TRY(push.reference, oci::parse_reference(call.parameter));
   push.media_type = base_media_type(call.request.headers.get("Content-Type").value_or(""));
   // Reject an unknown media type before reading the body.
-  HANSA_CHECK(oci::manifest_kind(push.media_type));
+  HANSA_RETURN_IF_ERROR(oci::manifest_kind(push.media_type));
   HANSA_TRY(push.tags, tags_of(call.request.query));
-  HANSA_CHECK(add_conditions(call.request.headers, push));
+  HANSA_RETURN_IF_ERROR(add_conditions(call.request.headers, push));
   return push;
 }
 
@@ -156,7 +156,8 @@ ResponseTask put_manifest(Call& call) {
 ResponseTask delete_manifest(Call& call) {
   call.access.set_origin(origin_of(call.request));
   HANSA_CO_TRY(auto reference, existing_reference(call.parameter));
-  HANSA_CO_CHECK(co_await call.services.registry.delete_manifest(call.access, call.repository, std::move(reference)));
+  HANSA_CO_RETURN_IF_ERROR(
+      co_await call.services.registry.delete_manifest(call.access, call.repository, std::move(reference)));
   http::Response response;
   response.status = 202;
   co_return response;

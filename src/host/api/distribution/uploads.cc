@@ -136,7 +136,7 @@ ResponseTask mount_or_open(Call& call, std::string mount) {
 ResponseTask push_whole(Call& call) {
   HANSA_CO_TRY(const oci::Digest digest, final_digest(call.request.query));
   CountedBody body(call.request, call.services.metrics);
-  HANSA_CO_CHECK(co_await call.services.registry.push_blob(call.access, call.repository, digest, body));
+  HANSA_CO_RETURN_IF_ERROR(co_await call.services.registry.push_blob(call.access, call.repository, digest, body));
   co_return created(call, digest);
 }
 
@@ -185,7 +185,7 @@ ResponseTask finish_upload(Call& call) {
 }
 
 ResponseTask cancel_upload(Call& call) {
-  HANSA_CO_CHECK(co_await call.services.registry.cancel_upload(call.access, call.repository, call.parameter));
+  HANSA_CO_RETURN_IF_ERROR(co_await call.services.registry.cancel_upload(call.access, call.repository, call.parameter));
   http::Response response;
   response.status = 204;
   co_return response;

@@ -13,7 +13,7 @@ class MemoryReader final : public blob::BlobReader {
  public:
   explicit MemoryReader(std::string content) : content_(std::move(content)) {}
   std::uint64_t size() const override { return content_.size(); }
-  io::Task<Result<void>> verify(std::uint64_t, std::uint64_t) override { co_return Result<void>(); }
+  io::Task<Result<void>> verify(std::uint64_t, std::uint64_t) override { co_return {}; }
   bool is_verified(std::uint64_t, std::uint64_t) const override { return false; }
   io::Task<Result<std::size_t>> read(std::uint64_t offset, Bytes out) override {
     const std::size_t count = std::min(out.size(), content_.size() - static_cast<std::size_t>(offset));
@@ -97,7 +97,7 @@ class MemoryRegistry final : public registry::Registry {
     const bool gone =
         tag != nullptr ? here.tags.erase(tag->text()) > 0 : here.manifests.erase(std::get<oci::Digest>(reference)) > 0;
     if (!gone) co_return unknown(Subject::manifest);
-    co_return Result<void>();
+    co_return {};
   }
   io::Task<Result<registry::BlobHead>> head_blob(auth::Access access, oci::RepositoryName repository,
                                                  oci::Digest digest) override {
@@ -122,7 +122,7 @@ class MemoryRegistry final : public registry::Registry {
   io::Task<Result<void>> delete_blob(auth::Access, oci::RepositoryName repository, oci::Digest digest) override {
     if (failure) co_return *std::exchange(failure, std::nullopt);
     if (repositories[repository.text()].blobs.erase(digest) == 0) co_return unknown(Subject::blob);
-    co_return Result<void>();
+    co_return {};
   }
   io::Task<Result<bool>> mount_blob(auth::Access, oci::RepositoryName repository, oci::Digest digest,
                                     std::optional<oci::RepositoryName> from) override {
@@ -173,7 +173,7 @@ class MemoryRegistry final : public registry::Registry {
   }
   io::Task<Result<void>> cancel_upload(auth::Access, oci::RepositoryName, std::string session) override {
     if (sessions.erase(session) == 0) co_return unknown(Subject::upload);
-    co_return Result<void>();
+    co_return {};
   }
   io::Task<Result<void>> push_blob(auth::Access, oci::RepositoryName repository, oci::Digest digest,
                                    io::ByteSource& body) override {

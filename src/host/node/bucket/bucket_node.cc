@@ -82,7 +82,7 @@ io::Task<Result<catalog::BucketClusterRecord>> open_cluster_record(const Ports& 
     }
   }
   // Another node may have created the catalog and received a push since the first read.
-  HANSA_CO_CHECK(co_await catalog.barrier());
+  HANSA_CO_RETURN_IF_ERROR(co_await catalog.barrier());
   HANSA_CO_TRY(record, read_cluster_record(catalog, id));
   if (record) co_return *std::move(record);
   const std::string advice = ports.commit_log == nullptr
@@ -116,7 +116,7 @@ void BucketNode::set_activity(std::string activity) const {
 }
 
 Result<void> BucketNode::open_store() {
-  HANSA_CHECK(ports_.disk.make_directories(options_.root));
+  HANSA_RETURN_IF_ERROR(ports_.disk.make_directories(options_.root));
   HANSA_TRY(lock_, ports_.disk.lock(options_.root));
   ViewExchange::remove_leftovers(ports_.disk, options_.root);
   if (ports_.commit_log == nullptr) {
@@ -157,12 +157,12 @@ Result<void> BucketNode::open_store() {
 io::Task<Result<void>> BucketNode::open_cluster() {
   const BucketOptions& bucket = bucket_options();
   HANSA_CO_TRY(const bool exists, has_cluster_record(*catalog_));
-  if (!exists || !bucket.member) HANSA_CO_CHECK(co_await join_log());
+  if (!exists || !bucket.member) HANSA_CO_RETURN_IF_ERROR(co_await join_log());
   HANSA_CO_TRY(const auto cluster, co_await open_cluster_record(ports_, *catalog_, cluster_id(),
                                                                 maintenance::tick_length(maintenance_options())));
   secret_ = bucket.secret_file.derive([&cluster](const std::string& file) { return cluster_secret(cluster, file); });
   lasting_secret_ = cluster_secret(cluster, "");
-  if (!bucket.member) co_return Result<void>{};
+  if (!bucket.member) co_return {};
   if (bucket.on_secret) bucket.on_secret(secret_);
   catalog::NodeRecord record = node_record();
   record.boot = bucket.node;
@@ -178,18 +178,18 @@ io::Task<Result<void>> BucketNode::open_cluster() {
                                         .catalog = *catalog_,
                                         .members_known = members_known_},
                                        std::move(record)));
-  co_return Result<void>{};
+  co_return {};
 }
 
 io::Task<Result<void>> BucketNode::join_log() {
-  if (log_store_ == nullptr) co_return Result<void>{};
-  HANSA_CO_CHECK(co_await log_store_->join(group_ ? group_->known_members() : meta::log::Peers{}));
-  if (!group_) co_return Result<void>{};
+  if (log_store_ == nullptr) co_return {};
+  HANSA_CO_RETURN_IF_ERROR(co_await log_store_->join(group_ ? group_->known_members() : meta::log::Peers{}));
+  if (!group_) co_return {};
   // A new log lacks the registry's format. The record protects the registry even if this copy cannot be made now.
   if (const auto copied = co_await copy_format_to_log(); !copied) {
     ports_.log.warn("could not raise the format of the commit log", {{"error", copied.error().message}});
   }
-  co_return Result<void>{};
+  co_return {};
 }
 
 io::Task<Result<void>> BucketNode::join_cluster() {
@@ -202,11 +202,11 @@ io::Task<Result<void>> BucketNode::join_cluster() {
   if (bucket_options().log.start_from_view || store_->health().refuses_all_writes) {
     scope_.spawn("join after the outage", join_after_outage());
   } else {
-    HANSA_CO_CHECK(co_await join_log());
-    HANSA_CO_CHECK(co_await group_->register_node(scope_));
+    HANSA_CO_RETURN_IF_ERROR(co_await join_log());
+    HANSA_CO_RETURN_IF_ERROR(co_await group_->register_node(scope_));
   }
   group_->run(scope_);
-  co_return Result<void>{};
+  co_return {};
 }
 
 // A start that fails would destroy the storage while a response is still being sent from it.
@@ -275,22 +275,22 @@ void BucketNode::create_maintenance() {
 io::Task<Result<void>> BucketNode::open() {
   HANSA_ASSERT(options_.cluster && !cluster_id().empty(), "a node on a bucket needs the id of its cluster");
   auto open_files = [this] { return open_store(); };
-  HANSA_CO_CHECK(co_await io::blocking(io::Pool::metadata, std::move(open_files)));
+  HANSA_CO_RETURN_IF_ERROR(co_await io::blocking(io::Pool::metadata, std::move(open_files)));
   set_activity(log_store_ != nullptr ? "loading the metadata from the commit log" : "loading the metadata from etcd");
-  HANSA_CO_CHECK(co_await open_catalog(*store_));
-  HANSA_CO_CHECK(check_no_restore());
-  HANSA_CO_CHECK(co_await open_cluster());
+  HANSA_CO_RETURN_IF_ERROR(co_await open_catalog(*store_));
+  HANSA_CO_RETURN_IF_ERROR(check_no_restore());
+  HANSA_CO_RETURN_IF_ERROR(co_await open_cluster());
   co_await open_storage();
   std::optional<registry::ClusterDependencies> cluster;
   if (group_) cluster.emplace(group_->registry_parts());
-  HANSA_CO_CHECK(open_read_leases(bucket_options().node, bucket_options().node, cluster));
+  HANSA_CO_RETURN_IF_ERROR(open_read_leases(bucket_options().node, bucket_options().node, cluster));
   open_registry(bucket_options().node, bucket_options().node, std::move(cluster));
   make_parts();
   set_activity("registering with the cluster");
-  if (group_) HANSA_CO_CHECK(co_await join_cluster());
+  if (group_) HANSA_CO_RETURN_IF_ERROR(co_await join_cluster());
   read_leases_->start();
-  HANSA_CO_CHECK(check_no_restore());  // A restore may have begun before this node registered.
-  HANSA_CO_CHECK(co_await start_parts());
+  HANSA_CO_RETURN_IF_ERROR(check_no_restore());  // A restore may have begun before this node registered.
+  HANSA_CO_RETURN_IF_ERROR(co_await start_parts());
   create_maintenance();
   if (group_) {
     maintenance_->run(scope_);
@@ -298,7 +298,7 @@ io::Task<Result<void>> BucketNode::open() {
     start_health(store_.get(), group_->health_ports(), bucket_checks(ports_, bucket_options()));
   }
   running_ = true;
-  co_return Result<void>{};
+  co_return {};
 }
 
 io::Task<void> BucketNode::stop() {

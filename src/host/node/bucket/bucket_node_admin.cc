@@ -117,31 +117,33 @@ io::Task<Result<std::string>> BucketNode::write_checkpoint() {
 // With the format in every entry of the log, an older version stops before it appends one.
 io::Task<Result<void>> BucketNode::copy_format_to_log() {
   static_assert(meta::log::newest_format == catalog::newest_format, "a registry has one format number");
-  if (log_store_ == nullptr) co_return Result<void>{};
+  if (log_store_ == nullptr) co_return {};
   std::uint32_t format = 0;
   {
     HANSA_CO_TRY(auto view, catalog_->snapshot());
     HANSA_CO_TRY(format, catalog::format_of(view));
   }
-  if (log_store_->status().format >= format) co_return Result<void>{};
+  if (log_store_->status().format >= format) co_return {};
   co_return co_await log_store_->raise_format(format);
 }
 
 io::Task<Result<std::string>> BucketNode::raise_format_with_log() {
   HANSA_CO_TRY(std::string answer, co_await raise_format());
-  HANSA_CO_CHECK(co_await copy_format_to_log());
+  HANSA_CO_RETURN_IF_ERROR(co_await copy_format_to_log());
   co_return answer;
 }
 
 io::Task<Result<std::string>> BucketNode::verify_metadata() {
-  if (log_store_ != nullptr) HANSA_CO_CHECK(co_await log_store_->verify());
+  if (log_store_ != nullptr) HANSA_CO_RETURN_IF_ERROR(co_await log_store_->verify());
   co_return store_->health().alarm;
 }
 
 io::Task<Result<std::string>> BucketNode::cluster_operation(Operation operation) {
   switch (operation.kind) {
     using enum Operation::Kind;
-    case clear_alarm: HANSA_CO_CHECK(co_await store_->clear_alarm()); co_return std::string("cleared the alarm");
+    case clear_alarm:
+      HANSA_CO_RETURN_IF_ERROR(co_await store_->clear_alarm());
+      co_return std::string("cleared the alarm");
     case checkpoint: co_return co_await write_checkpoint();
     case raise_format: co_return co_await raise_format_with_log();
     case may_stop:

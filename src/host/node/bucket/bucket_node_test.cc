@@ -46,7 +46,7 @@ class PodLog final : public meta::log::CommitLog {
  private:
   template <class T>
   io::Task<Result<T>> pass(io::Task<Result<T>> call) {
-    HANSA_CO_CHECK(co_await io::sleep_for(2ms));
+    HANSA_CO_RETURN_IF_ERROR(co_await io::sleep_for(2ms));
     if (cut_off_) co_return make_error(ErrorCode::unavailable, "the bucket is away");
     co_return co_await std::move(call);
   }

@@ -97,20 +97,20 @@ std::string probe_key(const std::string& nonce) {
 
 io::Task<Result<bool>> has_conditional_writes(object_store::ObjectStore& store, std::string key) {
   const io::SharedBytes text = io::share_bytes("test\n");
-  HANSA_CO_CHECK(co_await store.put(key, text, object_store::ObjectKind::metadata));
+  HANSA_CO_RETURN_IF_ERROR(co_await store.put(key, text, object_store::ObjectKind::metadata));
   const auto created = co_await store.create(key, text);
-  HANSA_CO_CHECK(co_await store.remove(key));
+  HANSA_CO_RETURN_IF_ERROR(co_await store.remove(key));
   if (created || created.error().code == ErrorCode::unsupported) co_return false;
   if (created.error().code == ErrorCode::exists) co_return true;
   co_return created.error();
 }
 
 io::Task<Result<void>> check_object_access(object_store::ObjectStore& store, std::string key) {
-  HANSA_CO_CHECK(co_await store.put(key, io::share_bytes("test\n"), object_store::ObjectKind::content));
+  HANSA_CO_RETURN_IF_ERROR(co_await store.put(key, io::share_bytes("test\n"), object_store::ObjectKind::content));
   const auto read = co_await object_store::read_object(store, key, max_descriptor_bytes);
-  HANSA_CO_CHECK(co_await store.remove(key));
+  HANSA_CO_RETURN_IF_ERROR(co_await store.remove(key));
   if (!read) co_return read.error();
-  co_return Result<void>{};
+  co_return {};
 }
 
 io::Task<Result<void>> check_upload_access(object_store::ObjectStore& store, std::string key) {
@@ -157,7 +157,7 @@ io::Task<Result<void>> mark_store(object_store::ObjectStore& store, std::string 
                              store_of_marker(*markers.begin()) + "\" and cannot also be \"" + name +
                              "\"; give each store its own bucket or rootdirectory");
   }
-  if (marked) co_return Result<void>{};
+  if (marked) co_return {};
   if (known) {
     co_return make_error(ErrorCode::invalid, Subject::config,
                          "storage.subPaths: " + store.location("") + " is not the cluster's store \"" + name +
@@ -182,25 +182,25 @@ io::Task<Result<bool>> has_objects(object_store::ObjectStore& store, std::string
 io::Task<Result<void>> check_access(object_store::ObjectStore& store, io::Random& random) {
   const std::string key = probe_key(random.hex(access_probe_id_bytes));
   // Some servers create a missing bucket on the first write, which would hide a misspelled name.
-  HANSA_CO_CHECK(co_await has_objects(store, key));
+  HANSA_CO_RETURN_IF_ERROR(co_await has_objects(store, key));
   // A missing permission to write fails both, and the error of the simpler request explains it best.
   std::array<Result<void>, 2> results;
   jobs::Step check = [&](std::size_t i) -> io::Task<Result<void>> {
     results[i] = co_await (i == 0 ? check_object_access(store, key) : check_upload_access(store, key + "-parts"));
-    co_return Result<void>{};
+    co_return {};
   };
-  HANSA_CO_CHECK(co_await jobs::run_parallel(results.size(), results.size(), std::move(check)));
+  HANSA_CO_RETURN_IF_ERROR(co_await jobs::run_parallel(results.size(), results.size(), std::move(check)));
   co_return results[0] ? results[1] : results[0];
 }
 
 // The storage class of content may charge each object for a month, so the probe is stored as metadata.
 io::Task<Result<void>> probe_access(object_store::ObjectStore& store, std::string node) {
   const std::string key = probe_key(node);
-  HANSA_CO_CHECK(co_await store.put(key, io::share_bytes("test\n"), object_store::ObjectKind::metadata));
+  HANSA_CO_RETURN_IF_ERROR(co_await store.put(key, io::share_bytes("test\n"), object_store::ObjectKind::metadata));
   const auto read = co_await object_store::read_object(store, key, max_descriptor_bytes);
   (void)co_await store.remove(key);
   if (!read) co_return read.error();
-  co_return Result<void>{};
+  co_return {};
 }
 
 io::Task<Result<std::optional<Descriptor>>> read_descriptor(object_store::ObjectStore& store,
@@ -243,7 +243,7 @@ io::Task<Result<void>> check_atomic_creates(object_store::ObjectStore& store, st
   }
   // A few throttled requests leave enough races to judge by.
   const auto has_failed = [](const CreateRace& race) { return !race.failure; };
-  if (std::cmp_less_equal(std::ranges::count_if(races, has_failed), races.size() / 2)) co_return Result<void>{};
+  if (std::cmp_less_equal(std::ranges::count_if(races, has_failed), races.size() / 2)) co_return {};
   co_return std::ranges::find_if(races, has_failed)->failure;
 }
 
@@ -264,15 +264,15 @@ io::Task<Result<Descriptor>> create_descriptor(object_store::ObjectStore& store,
       atomic.error().message +=
           "; upgrade the store, or keep the metadata in DynamoDB (storage.cacheDriver) or etcd (cluster.metadata.etcd)";
     }
-    HANSA_CO_CHECK(std::move(atomic));
+    HANSA_CO_RETURN_IF_ERROR(std::move(atomic));
   }
   if (conditional) {
     const auto created = co_await store.create(key, text);
     if (!created && created.error().code != ErrorCode::exists) co_return created.error();
   } else {
     HANSA_CO_TRY(const auto present, co_await fetch_descriptor(store, proposed.metadata));
-    if (!present) HANSA_CO_CHECK(co_await store.put(key, text, object_store::ObjectKind::metadata));
-    HANSA_CO_CHECK(co_await io::sleep_for(descriptor_settle_time));
+    if (!present) HANSA_CO_RETURN_IF_ERROR(co_await store.put(key, text, object_store::ObjectKind::metadata));
+    HANSA_CO_RETURN_IF_ERROR(co_await io::sleep_for(descriptor_settle_time));
   }
   HANSA_CO_TRY(auto descriptor, co_await fetch_descriptor(store, proposed.metadata));
   if (descriptor) co_return *std::move(descriptor);
@@ -294,19 +294,19 @@ io::Task<Result<void>> register_stores(Descriptor descriptor,
   }
   HANSA_CO_TRY(const bool copied, co_await has_objects(main, prefix + "cluster.json"));
   if (!copied) {
-    HANSA_CO_CHECK(co_await main.put(prefix + "cluster.json", io::share_bytes(encode_descriptor(descriptor)),
-                                     object_store::ObjectKind::metadata));
+    HANSA_CO_RETURN_IF_ERROR(co_await main.put(prefix + "cluster.json", io::share_bytes(encode_descriptor(descriptor)),
+                                               object_store::ObjectKind::metadata));
   }
-  HANSA_CO_CHECK(co_await mark_store(main, std::string(default_store), prefix, false));
+  HANSA_CO_RETURN_IF_ERROR(co_await mark_store(main, std::string(default_store), prefix, false));
   for (const auto& [name, store] : stores) {
     if (name == default_store) continue;
     const bool known = routes.contains(marker_of(name));
-    HANSA_CO_CHECK(co_await mark_store(*store, name, prefix, known));
+    HANSA_CO_RETURN_IF_ERROR(co_await mark_store(*store, name, prefix, known));
     if (known) continue;
-    HANSA_CO_CHECK(co_await main.put(directory + marker_of(name), io::share_bytes(store->location("") + "\n"),
-                                     object_store::ObjectKind::metadata));
+    HANSA_CO_RETURN_IF_ERROR(co_await main.put(directory + marker_of(name), io::share_bytes(store->location("") + "\n"),
+                                               object_store::ObjectKind::metadata));
   }
-  co_return Result<void>{};
+  co_return {};
 }
 
 }  // namespace hansa::node

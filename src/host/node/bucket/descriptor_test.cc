@@ -26,7 +26,7 @@ class BucketDescriptor : public ::testing::Test {
   void fail(std::string failing, ErrorCode code) {
     bucket.before = [failing, code](std::string operation, std::string) -> io::Task<Result<void>> {
       if (operation == failing) co_return make_error(code, "refused " + operation);
-      co_return Result<void>{};
+      co_return {};
     };
   }
 

@@ -120,10 +120,10 @@ bucket::Peers PeerGroup::cache_peers() const {
 }
 
 io::Task<Result<void>> PeerGroup::register_node(io::TaskScope& scope) {
-  HANSA_CO_CHECK(co_await member_.start());
+  HANSA_CO_RETURN_IF_ERROR(co_await member_.start());
   member_.run(scope);
   scope.spawn("compare views", exchange_.compare_loop());
-  co_return Result<void>{};
+  co_return {};
 }
 
 void PeerGroup::run(io::TaskScope& scope) {
@@ -238,7 +238,7 @@ io::Task<Result<std::string>> PeerGroup::forget(std::string id) {
     co_return make_error(ErrorCode::conflict, "member " + id + " is alive; stop it, and it leaves by itself");
   }
   catalog::Planner plan = [id](const catalog::Planning& planning) { return plan_unregister(planning, id); };
-  HANSA_CO_CHECK(co_await parts_.catalog.submit(std::move(plan)));
+  HANSA_CO_RETURN_IF_ERROR(co_await parts_.catalog.submit(std::move(plan)));
   co_return "removed member " + id + " from the cluster; if it is still running, it registers again";
 }
 

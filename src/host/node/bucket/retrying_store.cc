@@ -23,7 +23,7 @@ io::Task<Result<T>> RetryingStore::persist(Stake stake, std::function<io::Task<R
     if (!is_refusal && (stake == Stake::one_part || !io::is_transient(code))) co_return result;
     if (++failures == 1) first_failure = clock_.monotonic();
     if (clock_.monotonic() - first_failure >= upload_retry_timeout) co_return result;
-    HANSA_CO_CHECK(co_await io::sleep_for(io::backoff_delay(upload_pauses, failures, random_)));
+    HANSA_CO_RETURN_IF_ERROR(co_await io::sleep_for(io::backoff_delay(upload_pauses, failures, random_)));
   }
 }
 

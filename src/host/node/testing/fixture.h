@@ -115,7 +115,7 @@ inline io::Task<Result<std::size_t>> SlowSource::read(Bytes out) {
     std::ranges::copy(as_bytes(bytes_).first(count), out.begin());
     co_return count;
   }
-  HANSA_CO_CHECK(co_await io::sleep_for(pause_));
+  HANSA_CO_RETURN_IF_ERROR(co_await io::sleep_for(pause_));
   if (breaks_) co_return make_error(ErrorCode::disconnected, "the client disconnected");
   co_return std::size_t{0};
 }
@@ -192,7 +192,7 @@ class Fixture {
 
   Result<oci::Digest> try_push_blob(std::string_view repository, const std::string& content) {
     io::MemorySource source(as_bytes(content));
-    HANSA_CHECK(run(registry().push_blob(alice(), name(repository), digest(content), source)));
+    HANSA_RETURN_IF_ERROR(run(registry().push_blob(alice(), name(repository), digest(content), source)));
     return digest(content);
   }
   oci::Digest push_blob(std::string_view repository, const std::string& content) {

@@ -129,7 +129,7 @@ io::Task<Result<void>> Exchange::send_body() {
   if (source_failed_) co_return std::move(*end.error);
   // The server may have sent an error response before it closed the connection.
   if (end.kind == OutgoingEnd::Kind::channel && !response_started()) co_return std::move(*end.error);
-  co_return Result<void>{};
+  co_return {};
 }
 
 io::Task<Result<ResponseHead>> Exchange::read_head() {
@@ -167,7 +167,7 @@ io::Task<Result<ResponseHead>> Exchange::final_head() {
       co_return head;
     }
     if (head.status == 101) break;
-    if (head.status == 100 && std::exchange(body_withheld, false)) HANSA_CO_CHECK(co_await send_body());
+    if (head.status == 100 && std::exchange(body_withheld, false)) HANSA_CO_RETURN_IF_ERROR(co_await send_body());
   }
   co_return make_error(ErrorCode::invalid, "the server sent interim responses but no final response");
 }

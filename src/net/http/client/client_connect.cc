@@ -86,10 +86,10 @@ io::Task<Result<ConnectionPtr>> connect_to(std::shared_ptr<ClientLoop> loop, std
 io::Task<Result<void>> tls_handshake(ClientConnection& connection, std::string address, std::shared_ptr<TlsContext> tls,
                                      std::string identity, Tick deadline) {
   Stream& stream = connection.channel.stream;
-  HANSA_CO_CHECK(stream.start_tls(std::move(tls), identity));
+  HANSA_CO_RETURN_IF_ERROR(stream.start_tls(std::move(tls), identity));
   for (;;) {
     const Step step = stream.handshake();
-    if (step.kind == Step::Kind::moved) co_return Result<void>{};
+    if (step.kind == Step::Kind::moved) co_return {};
     if (!step.would_block()) {
       const std::string failure = stream.verify_failure();
       const std::string reason = tls_error();

@@ -56,7 +56,7 @@ Result<std::shared_ptr<TlsContext>> TlsContext::make_client() {
   SSL_CTX* raw = SSL_CTX_new(TLS_client_method());
   if (raw == nullptr) return make_error(ErrorCode::internal, "TLS cannot be set up: " + tls_error());
   std::shared_ptr<TlsContext> context(new TlsContext(raw, true));
-  HANSA_CHECK(harden_tls(raw));
+  HANSA_RETURN_IF_ERROR(harden_tls(raw));
   if (SSL_CTX_set_alpn_protos(raw, wanted_protocols, sizeof wanted_protocols - 1) != 0) {
     return make_error(ErrorCode::internal, "TLS cannot be set up: " + tls_error());
   }
@@ -77,12 +77,13 @@ Result<std::shared_ptr<TlsContext>> TlsContext::load_client(const ClientTls& fil
   } else if (files.trust == ClientTls::Trust::any_issuer) {
     SSL_CTX_set_verify(context->context_, SSL_VERIFY_PEER, verify_without_issuer);
   } else {
-    HANSA_CHECK(check_tls_file("CA", files.ca));
+    HANSA_RETURN_IF_ERROR(check_tls_file("CA", files.ca));
     if (!trust_tls_file(context->context_, files.ca)) {
       return bad_tls_file("CA", files.ca, "holds no PEM certificate that can be used: " + tls_error());
     }
   }
-  if (!files.certificate.empty()) HANSA_CHECK(use_tls_identity(context->context_, files.certificate, files.key));
+  if (!files.certificate.empty())
+    HANSA_RETURN_IF_ERROR(use_tls_identity(context->context_, files.certificate, files.key));
   return context;
 }
 

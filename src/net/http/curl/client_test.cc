@@ -91,7 +91,7 @@ class SlowSource final : public io::ByteSource {
  public:
   explicit SlowSource(io::Duration pause) : pause_(pause) {}
   io::Task<Result<std::size_t>> read(Bytes out) override {
-    HANSA_CO_CHECK(co_await io::sleep_for(pause_));
+    HANSA_CO_RETURN_IF_ERROR(co_await io::sleep_for(pause_));
     out[0] = std::byte{'s'};
     co_return std::size_t{1};
   }

@@ -109,11 +109,11 @@ Result<void> load_identity(const io::HttpTls& settings, TlsMaterial& material) {
 Result<std::shared_ptr<const TlsMaterial>> load_material(const io::HttpTls& settings) {
   TlsMaterial material;
   if (!settings.certificate_file.empty()) {
-    HANSA_CHECK(load_identity(settings, material));
+    HANSA_RETURN_IF_ERROR(load_identity(settings, material));
   } else if (!settings.key_file.empty()) {
     return unusable_file(settings.key_file, "is a key without a client certificate");
   }
-  if (settings.verify) HANSA_CHECK(load_authorities(settings, material));
+  if (settings.verify) HANSA_RETURN_IF_ERROR(load_authorities(settings, material));
   return std::make_shared<const TlsMaterial>(std::move(material));
 }
 

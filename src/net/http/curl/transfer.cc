@@ -141,7 +141,7 @@ Result<void> Transfer::configure(const std::vector<std::string>& header_lines) {
 io::Task<Result<io::HttpAnswer>> Transfer::send(std::vector<std::string> header_lines) {
   const io::TaskContext& context = co_await io::current_context();
   if (context.cancelled()) co_return failure(ErrorCode::cancelled, "cancelled");
-  HANSA_CO_CHECK(configure(header_lines));
+  HANSA_CO_RETURN_IF_ERROR(configure(header_lines));
   multi_.add(easy_.get(), *this);
   // If a server reports success before it has the whole body, the upload continues.
   while (easy_ && !rejected() && !(head_.complete && uploaded())) {

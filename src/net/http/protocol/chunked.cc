@@ -30,7 +30,7 @@ void ChunkDecoder::consume_data(std::uint64_t bytes) {
 Result<std::size_t> ChunkDecoder::take_framing(std::string_view in) {
   std::size_t used = 0;
   while (used < in.size() && state_ != State::data && state_ != State::finished) {
-    HANSA_CHECK(take(in[used]));
+    HANSA_RETURN_IF_ERROR(take(in[used]));
     ++used;
   }
   return used;

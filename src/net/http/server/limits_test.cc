@@ -37,7 +37,7 @@ struct Latch {
       auto slept = co_await io::sleep_for(2ms);
       if (!slept) co_return slept;
     }
-    co_return Result<void>{};
+    co_return {};
   }
   void await_waiters(int count) const {
     while (waiting < count) std::this_thread::yield();

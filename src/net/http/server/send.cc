@@ -105,11 +105,11 @@ io::Task<Sent> send_file(Channel& channel, const FileBody& file, bool prepared) 
     const std::uint64_t length = offset == file.offset ? first_piece(file) : piece_at(offset, left);
     if (file.prepare && !prepared) {
       auto prepare = file.prepare(offset, length);
-      HANSA_CO_CHECK(co_await std::move(prepare));
+      HANSA_CO_RETURN_IF_ERROR(co_await std::move(prepare));
     }
     prepared = false;
     co_await warm(file.descriptor, offset, length);
-    HANSA_CO_CHECK(co_await send_piece(channel, file.descriptor, offset, length));
+    HANSA_CO_RETURN_IF_ERROR(co_await send_piece(channel, file.descriptor, offset, length));
     offset += length;
     left -= length;
     if (turn.over(length)) co_await io::yield();
@@ -133,7 +133,7 @@ io::Task<Sent> send_text(Channel& channel, std::string& head, std::string_view b
     head += body;
     body = {};
   }
-  HANSA_CO_CHECK(co_await channel.send(as_bytes(head), as_bytes(body), false));
+  HANSA_CO_RETURN_IF_ERROR(co_await channel.send(as_bytes(head), as_bytes(body), false));
   channel.loop.count_sent(payload);
   co_return Sent{};
 }
@@ -142,10 +142,10 @@ io::Task<Sent> send_parts(Channel& channel, const std::vector<std::variant<std::
   for (const auto& part : parts) {
     if (const auto* text = std::get_if<std::string>(&part)) {
       const bool more = &part != &parts.back();
-      HANSA_CO_CHECK(co_await channel.send(as_bytes(*text), {}, more));
+      HANSA_CO_RETURN_IF_ERROR(co_await channel.send(as_bytes(*text), {}, more));
       channel.loop.count_sent(text->size());
     } else {
-      HANSA_CO_CHECK(co_await send_file(channel, std::get<FileBody>(part), false));
+      HANSA_CO_RETURN_IF_ERROR(co_await send_file(channel, std::get<FileBody>(part), false));
     }
   }
   co_return Sent{};
@@ -156,7 +156,7 @@ io::Task<Result<bool>> prepare_first(const Response& response, const BodyPlan& p
   const auto* file = std::get_if<FileBody>(&response.body);
   if (!plan.send || file == nullptr || !file->prepare) co_return false;
   auto prepare = file->prepare(file->offset, first_piece(*file));
-  HANSA_CO_CHECK(co_await std::move(prepare));
+  HANSA_CO_RETURN_IF_ERROR(co_await std::move(prepare));
   co_return true;
 }
 
@@ -182,7 +182,7 @@ io::Task<Result<void>> send_response(LoopState& loop, Channel& channel, Response
   }
   // Flush the head before a stream, whose data may be slow to arrive.
   const bool more = !std::holds_alternative<StreamBody>(response.body);
-  HANSA_CO_CHECK(co_await channel.send(as_bytes(*head), {}, more));
+  HANSA_CO_RETURN_IF_ERROR(co_await channel.send(as_bytes(*head), {}, more));
   if (const auto* file = std::get_if<FileBody>(&response.body)) co_return co_await send_file(channel, *file, *prepared);
   if (const auto* stream = std::get_if<StreamBody>(&response.body)) {
     co_return co_await send_stream(channel, *stream, plan);

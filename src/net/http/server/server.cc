@@ -209,7 +209,7 @@ class RealServer final : public Server {
 Result<std::unique_ptr<Server>> listen(io::asio::EventLoops& loops, ServerOptions options, Handler handler,
                                        Logger& log) {
   auto server = std::make_unique<RealServer>(loops, std::move(options), std::move(handler), log);
-  HANSA_CHECK(server->start());
+  HANSA_RETURN_IF_ERROR(server->start());
   return server;
 }
 

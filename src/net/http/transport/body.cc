@@ -103,7 +103,7 @@ io::Task<Result<std::size_t>> IncomingBody::read(Bytes out) {
   if (std::exchange(expects_continue_, false) && channel_.input().empty()) {
     auto sent = co_await channel_.send(as_bytes(continue_line), {}, false);
     broken_ = !sent;
-    HANSA_CO_CHECK(std::move(sent));
+    HANSA_CO_RETURN_IF_ERROR(std::move(sent));
   }
   std::size_t got = 0;
   for (;;) {

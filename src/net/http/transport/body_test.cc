@@ -183,7 +183,7 @@ TEST(ResponseBody, PreparesEachPieceBeforeSending) {
     Response response = file_response(file.fd, 100'000, 1'500'000);
     std::get<FileBody>(response.body).prepare = [&](std::uint64_t at, std::uint64_t size) -> io::Task<Result<void>> {
       pieces.emplace_back(at, size);
-      co_return Result<void>{};
+      co_return {};
     };
     co_return response;
   });
@@ -204,7 +204,7 @@ TEST(ResponseBody, FirstPieceSizeCanBeLimited) {
     body.first_piece = 64 * KiB;
     body.prepare = [&](std::uint64_t at, std::uint64_t size) -> io::Task<Result<void>> {
       pieces.emplace_back(at, size);
-      co_return Result<void>{};
+      co_return {};
     };
     co_return response;
   });
@@ -223,7 +223,7 @@ TEST(ResponseBody, APieceThatFailsIsNeverSent) {
     Response response = file_response(file.fd, 0, content.size());
     std::get<FileBody>(response.body).prepare = [bad](std::uint64_t at, std::uint64_t) -> io::Task<Result<void>> {
       if (at == bad) co_return make_error(ErrorCode::corrupt, "corrupt");
-      co_return Result<void>{};
+      co_return {};
     };
     co_return response;
   });

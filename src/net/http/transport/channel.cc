@@ -74,7 +74,7 @@ io::Task<Result<void>> Channel::send(ConstBytes first, ConstBytes second, bool m
     const Wake wake = co_await wait(step, loop.idle_timer.deadline(limits().transfer_timeout));
     if (wake != Wake::ready) co_return wake_error(wake, what);
   }
-  co_return Result<void>{};
+  co_return {};
 }
 
 }  // namespace hansa::http

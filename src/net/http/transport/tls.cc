@@ -32,9 +32,9 @@ int choose_protocol(SSL*, const unsigned char** out, unsigned char* out_length, 
 }
 
 Result<void> use_files(SSL_CTX* context, const TlsFiles& files) {
-  HANSA_CHECK(use_tls_identity(context, files.certificate, files.key));
+  HANSA_RETURN_IF_ERROR(use_tls_identity(context, files.certificate, files.key));
   if (files.client_ca.empty()) return {};
-  HANSA_CHECK(check_tls_file("client CA", files.client_ca));
+  HANSA_RETURN_IF_ERROR(check_tls_file("client CA", files.client_ca));
   STACK_OF(X509_NAME)* names = SSL_load_client_CA_file(files.client_ca.c_str());
   if (names == nullptr || !trust_tls_file(context, files.client_ca)) {
     sk_X509_NAME_pop_free(names, X509_NAME_free);
@@ -72,8 +72,8 @@ bool trust_tls_file(ssl_ctx_st* context, const std::string& path) {
 }
 
 Result<void> use_tls_identity(ssl_ctx_st* context, const std::string& certificate, const std::string& key) {
-  HANSA_CHECK(check_tls_file("certificate", certificate));
-  HANSA_CHECK(check_tls_file("key", key));
+  HANSA_RETURN_IF_ERROR(check_tls_file("certificate", certificate));
+  HANSA_RETURN_IF_ERROR(check_tls_file("key", key));
   ERR_clear_error();
   if (SSL_CTX_use_certificate_chain_file(context, certificate.c_str()) != 1) {
     return bad_tls_file("certificate", certificate, "holds no PEM certificate that can be used: " + tls_error());
@@ -122,8 +122,8 @@ Result<std::shared_ptr<TlsContext>> TlsContext::load(const TlsFiles& files) {
   SSL_CTX* raw = SSL_CTX_new(TLS_server_method());
   if (raw == nullptr) return make_error(ErrorCode::internal, "TLS cannot be set up: " + tls_error());
   std::shared_ptr<TlsContext> context(new TlsContext(raw, false));
-  HANSA_CHECK(harden_tls(raw));
-  HANSA_CHECK(use_files(raw, files));
+  HANSA_RETURN_IF_ERROR(harden_tls(raw));
+  HANSA_RETURN_IF_ERROR(use_files(raw, files));
   return context;
 }
 

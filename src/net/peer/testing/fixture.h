@@ -36,7 +36,7 @@ inline io::Task<void> call_peer(io::PeerNetwork* peers, std::string to, io::Peer
 }
 
 inline io::Task<Result<io::PeerResponse>> test_handler(io::NodeId from, io::PeerRequest request) {
-  if (request.verb == "slow") HANSA_CO_CHECK(co_await io::sleep_for(std::chrono::seconds(1)));
+  if (request.verb == "slow") HANSA_CO_RETURN_IF_ERROR(co_await io::sleep_for(std::chrono::seconds(1)));
   if (request.verb == "fail") co_return make_error(ErrorCode::precondition, Subject::upload, "not \"now\"\n");
   if (request.verb == "reverse") {
     HANSA_CO_TRY(std::string text, co_await read_text(*request.body, 8 * MiB));

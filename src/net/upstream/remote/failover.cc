@@ -78,7 +78,7 @@ io::Task<Result<Reply>> Failover::send(const Request& request) {
     const io::Duration requested = std::exchange(call.requested_delay, io::Duration::max());
     io::Duration delay = retry_delay(settings_, call.round);
     if (!request.background) delay = std::min(delay, max_foreground_delay);
-    HANSA_CO_CHECK(co_await io::sleep_for(std::max(delay, requested)));
+    HANSA_CO_RETURN_IF_ERROR(co_await io::sleep_for(std::max(delay, requested)));
     const std::vector<Host*> hosts = std::exchange(call.to_retry, {});
     for (Host* host : hosts) {
       if (auto result = co_await try_host(request, *host, true, call)) co_return std::move(*result);

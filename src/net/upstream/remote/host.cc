@@ -160,9 +160,9 @@ io::Task<Result<Reply>> Host::perform(const Request& request, Exchange& exchange
   }
   auto accept = [&] { return request.accept(reply); };
   if (reply.body.size() > max_bytes_checked_on_loop) {
-    HANSA_CO_CHECK(co_await io::blocking(io::Pool::disk, accept));
+    HANSA_CO_RETURN_IF_ERROR(co_await io::blocking(io::Pool::disk, accept));
   } else {
-    HANSA_CO_CHECK(accept());
+    HANSA_CO_RETURN_IF_ERROR(accept());
   }
   co_return reply;
 }
@@ -193,7 +193,7 @@ io::Task<Result<io::HttpAnswer>> Host::send_authorized(const Request& request, E
   std::optional<Challenge> challenge;
   for (int round = 1;; ++round) {
     HANSA_CO_TRY(grant, co_await authenticator_.authorize(audience, challenge));
-    if (audience.trusted) HANSA_CO_CHECK(co_await throttle_.pace());
+    if (audience.trusted) HANSA_CO_RETURN_IF_ERROR(co_await throttle_.pace());
     const Message message = make_message(request, exchange.method, audience, grant.header, has_alternative_);
     auto answer = co_await transport_.send(message);
     exchange.unreachable = !answer && audience.trusted && answer.error().code != ErrorCode::disconnected;

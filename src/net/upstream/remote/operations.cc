@@ -179,7 +179,7 @@ io::Task<Result<FetchedManifest>> Operations::get_manifest(Source source, oci::R
     HANSA_TRY(manifest, check_manifest(reference, reply.headers, std::move(reply.body)));
     return {};
   };
-  HANSA_CO_CHECK(co_await failover_.send(request));
+  HANSA_CO_RETURN_IF_ERROR(co_await failover_.send(request));
   co_return manifest;
 }
 
@@ -217,7 +217,7 @@ io::Task<Result<BlobDownload>> Operations::open_blob(Source source, oci::Digest 
     HANSA_TRY(download, make_download(reply, offset, length, clock_, deadline, context));
     return {};
   };
-  HANSA_CO_CHECK(co_await failover_.send(request));
+  HANSA_CO_RETURN_IF_ERROR(co_await failover_.send(request));
   co_return download;
 }
 
@@ -232,7 +232,7 @@ io::Task<Result<void>> Operations::read_pages(Request request) {
     }
     if (!reply) co_return std::move(reply).error();
     const auto link = next_link(reply->headers);
-    if (!link) co_return Result<void>{};
+    if (!link) co_return {};
     seen.insert(crypto::sha256(reply->url.text()));
     request.page = NextPage{reply->host, next_page_url(*reply, *link)};
     if (seen.contains(crypto::sha256(request.page->url.text()))) {
@@ -248,7 +248,7 @@ io::Task<Result<std::vector<oci::Tag>>> Operations::list_tags(Source source) {
   request.has_fallback = true;
   request.max_body_bytes = max_page_bytes;
   request.accept = [&](Reply& reply) { return add_names(reply, "tags", "", tags); };
-  HANSA_CO_CHECK(co_await read_pages(std::move(request)));
+  HANSA_CO_RETURN_IF_ERROR(co_await read_pages(std::move(request)));
   co_return std::vector<oci::Tag>(tags.begin(), tags.end());
 }
 
@@ -258,7 +258,7 @@ io::Task<Result<std::vector<oci::RepositoryName>>> Operations::list_repositories
   request.accept = [&](Reply& reply) {
     return add_names(reply, "repositories", failover_.address(reply.host).prefix, names);
   };
-  HANSA_CO_CHECK(co_await read_pages(std::move(request)));
+  HANSA_CO_RETURN_IF_ERROR(co_await read_pages(std::move(request)));
   co_return std::vector<oci::RepositoryName>(names.begin(), names.end());
 }
 
@@ -289,7 +289,7 @@ io::Task<Result<std::vector<ListedReferrer>>> Operations::referrers_at_tag(Sourc
   // `cosign copy` puts the subject itself at this tag, and the subject may be an index.
   if (index->digest == subject || index->media_type != oci::media_type::image_index) co_return referrers;
   auto parse = [&] { return add_referrers(index->body, referrers); };
-  HANSA_CO_CHECK(co_await io::blocking(io::Pool::disk, parse));
+  HANSA_CO_RETURN_IF_ERROR(co_await io::blocking(io::Pool::disk, parse));
   co_return referrers;
 }
 

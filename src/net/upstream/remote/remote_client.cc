@@ -132,7 +132,7 @@ class RemoteClient final : public Client {
 }  // namespace
 
 Result<std::shared_ptr<Client>> make_client(const cloud::DriverPorts& ports, const Settings& settings) {
-  HANSA_CHECK(check_settings(settings));
+  HANSA_RETURN_IF_ERROR(check_settings(settings));
   HANSA_TRY(const auto addresses, parse_addresses(settings));
   HANSA_TRY(const io::HttpTls tls, load_tls(ports, settings));
   HANSA_TRY(auto provider, credentials::make_provider(ports, settings, endpoints_of(addresses)));

@@ -39,7 +39,7 @@ Result<void> check_created(const Reply& reply, const oci::Digest& digest) {
 }  // namespace
 
 Result<std::unique_ptr<Target>> Target::make(const cloud::DriverPorts& ports, const Settings& settings) {
-  HANSA_CHECK(check_settings(settings));
+  HANSA_RETURN_IF_ERROR(check_settings(settings));
   HANSA_TRY(Address address, Address::parse(settings.urls.front()));
   HANSA_TRY(auto provider, credentials::make_provider(ports, settings, {address.configured}));
   HANSA_TRY(const io::HttpTls tls, load_tls(ports, settings));
@@ -73,7 +73,7 @@ io::Task<Result<void>> Target::ping() {
     co_return make_error(ErrorCode::unavailable, "the target answered HTTP 404 for /v2/, so no registry is at its URL");
   }
   if (reply || !(io::is_transient(reply.error().code) || reply.error().code == ErrorCode::cancelled)) {
-    co_return Result<void>{};
+    co_return {};
   }
   co_return reply.error();
 }
@@ -155,7 +155,7 @@ io::Task<Result<Reply>> Target::send_manifest(const oci::RepositoryName& reposit
   if (tag && tag->previous) request.headers.emplace_back("If-Match", '"' + tag->previous->text() + '"');
   if (tag && !tag->previous) request.headers.emplace_back("If-None-Match", "*");
   HANSA_CO_TRY(Reply reply, co_await send(std::move(request)));
-  HANSA_CO_CHECK(check_created(reply, manifest.digest));
+  HANSA_CO_RETURN_IF_ERROR(check_created(reply, manifest.digest));
   if (tag && !by_tag && !io::find_header(reply.headers, "OCI-Tag")) {
     co_return make_error(ErrorCode::unsupported, "the target can tag only manifests with a SHA-256 digest");
   }
@@ -165,7 +165,7 @@ io::Task<Result<Reply>> Target::send_manifest(const oci::RepositoryName& reposit
 io::Task<Result<void>> Target::put_manifest(const oci::RepositoryName& repository, const ManifestUpload& manifest,
                                             std::optional<TagWrite> tag) {
   HANSA_CO_TRY(const Reply reply, co_await send_manifest(repository, manifest, std::move(tag)));
-  if (!manifest.parsed.subject || io::find_header(reply.headers, "OCI-Subject")) co_return Result<void>{};
+  if (!manifest.parsed.subject || io::find_header(reply.headers, "OCI-Subject")) co_return {};
   co_return co_await edit_referrers_tag(repository, manifest.parsed.subject->digest, manifest.digest, &manifest.parsed);
 }
 
@@ -176,16 +176,16 @@ io::Task<Result<void>> Target::edit_referrers_tag(const oci::RepositoryName& rep
   const auto present = co_await operations_.get_manifest({repository, {}, true}, tag);
   if (!present && present.error().code != ErrorCode::not_found) co_return present.error();
   if (present && (present->digest == subject || present->media_type != oci::media_type::image_index)) {
-    if (manifest == nullptr) co_return Result<void>{};
+    if (manifest == nullptr) co_return {};
     co_return make_error(ErrorCode::invalid, "the target's tag " + tag.text() + " is no index of referrers; delete it");
   }
   HANSA_CO_TRY(auto body, edit_referrers(present ? present->body : "", referrer, manifest));
-  if (!body) co_return Result<void>{};
+  if (!body) co_return {};
   ManifestUpload index{oci::Digest::compute(oci::Algorithm::sha256, as_bytes(*body)), *std::move(body), {}};
   index.parsed.media_type = oci::media_type::image_index;
   const TagWrite write{tag, present ? std::optional(present->digest) : std::nullopt};
-  HANSA_CO_CHECK(co_await send_manifest(repository, index, write));
-  co_return Result<void>{};
+  HANSA_CO_RETURN_IF_ERROR(co_await send_manifest(repository, index, write));
+  co_return {};
 }
 
 io::Task<Result<void>> Target::delete_manifest(const oci::RepositoryName& repository, oci::Reference reference,
@@ -193,8 +193,8 @@ io::Task<Result<void>> Target::delete_manifest(const oci::RepositoryName& reposi
   Request request = push_request("DELETE", repository, "manifests/" + oci::to_string(reference));
   request.right = Right::remove;
   request.headers.emplace_back(oci::relay::header, cause);
-  HANSA_CO_CHECK(co_await send(std::move(request)));
-  co_return Result<void>{};
+  HANSA_CO_RETURN_IF_ERROR(co_await send(std::move(request)));
+  co_return {};
 }
 
 }  // namespace hansa::upstream::remote

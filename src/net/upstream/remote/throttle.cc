@@ -56,7 +56,7 @@ io::Duration Throttle::reserve_turn() {
 
 io::Task<Result<void>> Throttle::pace() {
   const io::Duration wait = reserve_turn();
-  if (wait == io::Duration::zero()) co_return Result<void>{};
+  if (wait == io::Duration::zero()) co_return {};
   co_return co_await io::sleep_for(wait);
 }
 

@@ -61,7 +61,7 @@ class ScriptedVerifier final : public PasswordVerifier {
 
   io::Task<Verdict> verify(const UserPassword& sent) override {
     ++calls;
-    HANSA_CO_CHECK(co_await io::sleep_for(delay));
+    HANSA_CO_RETURN_IF_ERROR(co_await io::sleep_for(delay));
     if (down) co_return make_error(ErrorCode::unavailable, "the directory does not answer");
     if (sent.password != password) co_return std::nullopt;
     co_return Login{.identity = {.user = sent.user, .groups = groups, .method = method}};

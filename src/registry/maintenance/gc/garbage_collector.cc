@@ -42,9 +42,9 @@ io::Task<Result<void>> for_each_repository(catalog::Catalog& catalog, Repository
     }
     for (const auto& text : page.names) {
       HANSA_CO_TRY(auto name, oci::RepositoryName::parse(text));
-      HANSA_CO_CHECK(co_await visit(std::move(name)));
+      HANSA_CO_RETURN_IF_ERROR(co_await visit(std::move(name)));
     }
-    if (!page.more || page.names.empty()) co_return Result<void>{};
+    if (!page.more || page.names.empty()) co_return {};
     after = page.names.back();
   }
 }
@@ -54,7 +54,7 @@ io::Task<Result<std::unique_ptr<TryLock>>> CollectionLock::acquire() {
   while (true) {
     auto lock = std::make_unique<TryLock>(locked_);
     if (lock->owns_lock()) co_return lock;
-    HANSA_CO_CHECK(co_await io::sleep_for(poll_interval));
+    HANSA_CO_RETURN_IF_ERROR(co_await io::sleep_for(poll_interval));
   }
 }
 
@@ -85,13 +85,13 @@ io::Task<void> GarbageCollector::run(std::string store) {
 io::Task<Result<void>> GarbageCollector::wait_for_window(const StoreOptions& settings) {
   for (bool first = true;; first = false) {
     const io::Duration rest = time_until_open(*settings.window, deps_.catalog.wall_time());
-    if (rest == io::Duration::zero()) co_return Result<void>{};
+    if (rest == io::Duration::zero()) co_return {};
     if (first) {
       deps_.log.info("deferred garbage collection until its time window",
                      {{"window_utc", to_string(*settings.window)}});
     }
     const io::Duration pause = std::min({rest, settings.interval, window_check_interval});
-    HANSA_CO_CHECK(co_await io::sleep_for(pause));
+    HANSA_CO_RETURN_IF_ERROR(co_await io::sleep_for(pause));
   }
 }
 
@@ -106,7 +106,7 @@ io::Task<Result<void>> GarbageCollector::run_periodic_cycle(std::string store) {
   if (!options_.of_store(store).retention.dry_run) co_return co_await collect_store(cycle);
   // Only one node logs the dry run, because all nodes of a cluster would log the same lines.
   HANSA_CO_TRY(const auto leader, co_await dry_run_leader_.hold());
-  if (!leader) co_return Result<void>{};
+  if (!leader) co_return {};
   const PrintLine log = [this](const std::string& line) {
     deps_.log.info("garbage collection dry run", {{"outcome", line}});
   };
@@ -165,8 +165,8 @@ io::Task<Result<void>> GarbageCollector::collect_store(Cycle cycle) {
 
 io::Task<Result<void>> GarbageCollector::sweep_store(Cycle cycle) {
   deps_.retention.begin_cycle();
-  HANSA_CO_CHECK(co_await deps_.sweeper.require_collectable());
-  HANSA_CO_CHECK(co_await deps_.references.load_all());
+  HANSA_CO_RETURN_IF_ERROR(co_await deps_.sweeper.require_collectable());
+  HANSA_CO_RETURN_IF_ERROR(co_await deps_.references.load_all());
   // Only the leader sweeps records, but every node sweeps its own blob files.
   const auto leader = co_await deps_.remover.hold_leadership();
   Result<void> records;
@@ -180,13 +180,13 @@ io::Task<Result<void>> GarbageCollector::sweep_store(Cycle cycle) {
   // A full disk rejects commits. Sweep blob files anyway, because that frees space for the next commit.
   if (!records && records.error().code != ErrorCode::out_of_space) co_return records;
   if (deps_.sweeper.is_shared() && !(leader && *leader)) co_return records;
-  HANSA_CO_CHECK(co_await deps_.sweeper.sweep(std::move(cycle)));
+  HANSA_CO_RETURN_IF_ERROR(co_await deps_.sweeper.sweep(std::move(cycle)));
   co_return records;
 }
 
 io::Task<Result<void>> GarbageCollector::for_each_repository_of(std::string store, RepositoryVisitor visit) {
   RepositoryVisitor filter = [this, &store, &visit](oci::RepositoryName name) -> io::Task<Result<void>> {
-    if (catalog::store_of(name, options_.sub_paths) != store) co_return Result<void>{};
+    if (catalog::store_of(name, options_.sub_paths) != store) co_return {};
     co_return co_await visit(std::move(name));
   };
   co_return co_await for_each_repository(deps_.catalog, std::move(filter));
@@ -203,7 +203,7 @@ io::Task<Result<void>> GarbageCollector::sweep_or_skip_repository(oci::Repositor
   if (!repository_specific) co_return swept;
   deps_.log.error("failed to collect garbage in a repository; skipping it",
                   {{"repository", text}, {"error", swept.error().message}});
-  co_return Result<void>{};
+  co_return {};
 }
 
 io::Task<Result<void>> GarbageCollector::sweep_repository(oci::RepositoryName name) {
@@ -219,7 +219,7 @@ io::Task<Result<void>> GarbageCollector::sweep_repository(oci::RepositoryName na
       HANSA_CO_TRY(auto items, co_await next_removals(name, policy, cursor));
       const bool has_manifest = std::ranges::count(items, catalog::SweepKind::manifest, &catalog::SweepItem::kind) > 0;
       const std::uint64_t before = swept_records_;
-      HANSA_CO_CHECK(co_await sweep_chunks(name, policy.rules, std::move(items)));
+      HANSA_CO_RETURN_IF_ERROR(co_await sweep_chunks(name, policy.rules, std::move(items)));
       released = released || (has_manifest && swept_records_ != before);
     }
   }
@@ -228,10 +228,10 @@ io::Task<Result<void>> GarbageCollector::sweep_repository(oci::RepositoryName na
   if (swept_records_ == swept_earlier) {
     HANSA_CO_TRY(auto view, deps_.catalog.snapshot());
     HANSA_CO_TRY(const auto pages, view.range(catalog::pull_pages_of(name), "", 1));
-    if (pages.empty()) co_return Result<void>{};
+    if (pages.empty()) co_return {};
     for (const char* kind : {"manifest/", "grave/"}) {  // Stored names.
       HANSA_CO_TRY(const auto rows, view.range(kind + name.text() + "@", "", 1));
-      if (!rows.empty()) co_return Result<void>{};
+      if (!rows.empty()) co_return {};
     }
   }
   co_return co_await sweep_last_pulls(std::move(name));
@@ -250,7 +250,7 @@ io::Task<Result<void>> GarbageCollector::sweep_last_pulls(oci::RepositoryName na
                    {{"repository", name.text()}, {"error", swept.error().message}});
     break;
   }
-  co_return Result<void>{};
+  co_return {};
 }
 
 io::Task<Result<std::vector<catalog::SweepItem>>> GarbageCollector::next_removals(
@@ -284,7 +284,7 @@ io::Task<Result<void>> GarbageCollector::sweep_chunks(oci::RepositoryName name, 
                                                       std::vector<catalog::SweepItem> items) {
   for (std::size_t at = 0; at < items.size(); at += catalog::max_sweep_records) {
     HANSA_CO_TRY(const auto leader, co_await deps_.remover.hold_leadership());
-    if (!leader) co_return Result<void>{};  // Another node has become the leader.
+    if (!leader) co_return {};  // Another node has become the leader.
     const std::size_t count = std::min(catalog::max_sweep_records, items.size() - at);
     const auto first = items.begin() + static_cast<std::ptrdiff_t>(at);
     std::vector<catalog::SweepItem> chunk(first, first + static_cast<std::ptrdiff_t>(count));
@@ -294,7 +294,7 @@ io::Task<Result<void>> GarbageCollector::sweep_chunks(oci::RepositoryName name, 
     HANSA_CO_TRY(const std::size_t removed, co_await deps_.remover.remove(std::move(plan)));
     swept_records_ += removed;
   }
-  co_return Result<void>{};
+  co_return {};
 }
 
 io::Task<Result<void>> GarbageCollector::dry_run(PrintLine print) {
@@ -302,15 +302,15 @@ io::Task<Result<void>> GarbageCollector::dry_run(PrintLine print) {
   if (!lock.owns_lock()) co_return CollectionLock::busy_error();
   for (const std::string& store : stores_for_manual_run()) {
     const Cycle cycle{.store = store, .manual = true};
-    HANSA_CO_CHECK(co_await dry_run_store(cycle, print));
+    HANSA_CO_RETURN_IF_ERROR(co_await dry_run_store(cycle, print));
   }
-  co_return Result<void>{};
+  co_return {};
 }
 
 io::Task<Result<void>> GarbageCollector::dry_run_store(Cycle cycle, const PrintLine& print) {
   deps_.retention.begin_cycle();
-  HANSA_CO_CHECK(co_await deps_.sweeper.require_collectable());
-  HANSA_CO_CHECK(co_await for_each_repository_of(
+  HANSA_CO_RETURN_IF_ERROR(co_await deps_.sweeper.require_collectable());
+  HANSA_CO_RETURN_IF_ERROR(co_await for_each_repository_of(
       cycle.store, [this, &print](oci::RepositoryName name) { return dry_run_repository(std::move(name), print); }));
   co_return co_await deps_.sweeper.dry_run(std::move(cycle), print);
 }
@@ -332,7 +332,7 @@ io::Task<Result<void>> GarbageCollector::dry_run_repository(oci::RepositoryName 
     HANSA_CO_TRY(const auto items, co_await next_removals(name, policy, cursor));
     for (const catalog::SweepItem& item : items) report(describe_removal(item, name), "unreferenced");
   }
-  co_return Result<void>{};
+  co_return {};
 }
 
 }  // namespace hansa::maintenance

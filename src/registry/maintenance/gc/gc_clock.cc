@@ -58,7 +58,7 @@ io::Task<Result<void>> GcClock::advance() {
   HANSA_CO_TRY(const auto leadership, co_await leader_.hold());
   if (!leadership) {
     restart_timer();
-    co_return Result<void>{};
+    co_return {};
   }
   catalog::Planner plan = [current, length = tick_length_](const catalog::Planning& planning) {
     return plan_tick(planning, current, length);
@@ -67,7 +67,7 @@ io::Task<Result<void>> GcClock::advance() {
   if (!done) co_return done.error();
   timed_tick_ = current + 1;
   restart_timer();
-  co_return Result<void>{};
+  co_return {};
 }
 
 }  // namespace hansa::maintenance

@@ -16,11 +16,12 @@ io::Task<Result<RestoreReport>> GcRestore::restore(std::optional<oci::Repository
   if (!lock.owns_lock()) co_return CollectionLock::busy_error();
   RestoreReport report;
   if (only) {
-    HANSA_CO_CHECK(co_await restore_repository(*std::move(only), print, report));
+    HANSA_CO_RETURN_IF_ERROR(co_await restore_repository(*std::move(only), print, report));
   } else {
-    HANSA_CO_CHECK(co_await for_each_repository(deps_.catalog, [this, &print, &report](oci::RepositoryName name) {
-      return restore_repository(std::move(name), print, report);
-    }));
+    HANSA_CO_RETURN_IF_ERROR(
+        co_await for_each_repository(deps_.catalog, [this, &print, &report](oci::RepositoryName name) {
+          return restore_repository(std::move(name), print, report);
+        }));
   }
   // Restore the files after the records that reference them.
   HANSA_CO_TRY(report.files, co_await deps_.sweeper.restore_trash());
@@ -33,7 +34,7 @@ io::Task<Result<RestoreReport>> GcRestore::restore(std::optional<oci::Repository
 
 io::Task<Result<void>> GcRestore::restore_repository(oci::RepositoryName name, const PrintLine& print,
                                                      RestoreReport& report) {
-  HANSA_CO_CHECK(co_await restore_manifests(name, print, report));
+  HANSA_CO_RETURN_IF_ERROR(co_await restore_manifests(name, print, report));
   const std::uint64_t earlier_tags = report.tags;
   std::string after;
   while (true) {
@@ -57,18 +58,18 @@ io::Task<Result<void>> GcRestore::restore_repository(oci::RepositoryName name, c
     }
     if (page.size() < tag_page) break;
   }
-  if (report.tags > earlier_tags) HANSA_CO_CHECK(co_await warn_of_retention(name, print));
-  co_return Result<void>{};
+  if (report.tags > earlier_tags) HANSA_CO_RETURN_IF_ERROR(co_await warn_of_retention(name, print));
+  co_return {};
 }
 
 // Restored tags keep their age, so unchanged rules remove them again.
 io::Task<Result<void>> GcRestore::warn_of_retention(const oci::RepositoryName& name, const PrintLine& print) {
-  HANSA_CO_CHECK(co_await deps_.catalog.barrier());
+  HANSA_CO_RETURN_IF_ERROR(co_await deps_.catalog.barrier());
   HANSA_CO_TRY(const auto expiring, co_await deps_.retention.find_expiring_tags(name));
-  if (expiring.empty()) co_return Result<void>{};
+  if (expiring.empty()) co_return {};
   print("warning: the retention in force would remove " + std::to_string(expiring.size()) + " of the tags of " +
         name.text() + " again; `hansa gc --dry-run` lists them");
-  co_return Result<void>{};
+  co_return {};
 }
 
 // A manifest may use the body of another as a blob. The list is in no particular order, so the remaining manifests are
@@ -109,7 +110,7 @@ io::Task<Result<void>> GcRestore::restore_manifests(const oci::RepositoryName& n
   }
   report.impossible += remaining.size();
   for (const std::string& failure : failures) print("cannot restore a manifest: " + failure);
-  co_return Result<void>{};
+  co_return {};
 }
 
 }  // namespace hansa::maintenance

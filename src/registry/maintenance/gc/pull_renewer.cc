@@ -22,7 +22,7 @@ io::Task<void> PullRenewer::run() {
 }
 
 io::Task<Result<void>> PullRenewer::renew_due() {
-  if (deps_.pulls.empty()) co_return Result<void>{};
+  if (deps_.pulls.empty()) co_return {};
   auto query = [this] { return find_due(); };
   HANSA_CO_TRY(const auto due, co_await io::blocking(io::Pool::metadata, std::move(query)));
   for (const Pull& pull : due) {
@@ -33,7 +33,7 @@ io::Task<Result<void>> PullRenewer::renew_due() {
     if (!renewed && renewed.error().code != ErrorCode::not_found) co_return renewed.error();
     deps_.pulls.forget(pull);
   }
-  co_return Result<void>{};
+  co_return {};
 }
 
 Result<std::vector<PullRenewer::Pull>> PullRenewer::find_due() {

@@ -36,7 +36,7 @@ io::Task<Result<std::size_t>> RecordRemover::remove(catalog::Planner plan) {
   // In a busy repository, pushes may win every race. The next cycle removes what remains.
   if (!done && !unknown && done.error().code != ErrorCode::unavailable) co_return done.error();
   const io::Duration worked = clock_.monotonic() - began;
-  HANSA_CO_CHECK(co_await io::sleep_for(std::min(worked * pause_per_work, longest_pause)));
+  HANSA_CO_RETURN_IF_ERROR(co_await io::sleep_for(std::min(worked * pause_per_work, longest_pause)));
   co_return done && done->changed ? removed : 0;
 }
 

@@ -62,7 +62,7 @@ io::Task<Result<void>> ReferenceLoader::load_one(catalog::Snapshot::Unloaded ent
   };
   auto loaded = co_await deps_.catalog.submit(std::move(plan), catalog::Weight::heavy);
   if (!loaded && loaded.error().code != ErrorCode::not_found) co_return loaded.error();
-  co_return Result<void>{};
+  co_return {};
 }
 
 }  // namespace hansa::maintenance

@@ -148,7 +148,7 @@ io::Task<Result<std::vector<Expiring>>> RetentionEnforcer::find_expiring_under(o
   if (is_current || std::ranges::none_of(expiring, &Expiring::depends_on_pulls)) co_return expiring;
   HANSA_CO_TRY(const bool committed, co_await deps_.counters->await_committed(cycle_began_));
   if (committed) {
-    HANSA_CO_CHECK(co_await deps_.catalog.barrier());
+    HANSA_CO_RETURN_IF_ERROR(co_await deps_.catalog.barrier());
     co_return co_await scan_tags(std::move(name), std::move(retention));
   }
   deps_.log.warn("failed to commit the latest pulls; keeping the tags whose retention depends on pulls",
@@ -185,7 +185,7 @@ io::Task<Result<void>> RetentionEnforcer::expire_tags(oci::RepositoryName name) 
   while (true) {
     HANSA_CO_TRY(const RepositoryRetention retention, options_.retention_of(name));
     HANSA_CO_TRY(auto expiring, co_await find_expiring_under(name, retention));
-    if (expiring.empty()) co_return Result<void>{};
+    if (expiring.empty()) co_return {};
     const std::size_t round = tags_of_round(expiring.size());
     const bool more = expiring.size() > round;
     if (more) expiring.resize(round);
@@ -198,7 +198,7 @@ io::Task<Result<void>> RetentionEnforcer::expire_tags(oci::RepositoryName name) 
     }
     HANSA_CO_TRY(const std::size_t removed, co_await remove_tags(name, std::move(expiring), retention));
     // No progress means that another node is the leader or that pushes won every race. The next cycle continues.
-    if (!more || removed == 0) co_return Result<void>{};
+    if (!more || removed == 0) co_return {};
   }
 }
 

@@ -70,7 +70,7 @@ class TagScan {
     Candidate candidate{.name = entry.tag.text(), .pushed_ago = ago, .pulled_ago = {}, .pulled_ms = 0, .mod = pushed};
     candidate.rank = catalog::restored_rank(entry.record);
     candidate.is_version = !entry.record.upstream.empty() && oci::is_version(candidate.name);
-    HANSA_CHECK(pulls_.describe(view, entry.record.digest, &entry.tag, candidate));
+    HANSA_RETURN_IF_ERROR(pulls_.describe(view, entry.record.digest, &entry.tag, candidate));
     candidates_.push_back(std::move(candidate));
     tags_.push_back({{std::move(entry.tag), entry.mod}, std::move(entry.record.digest), {}});
     return {};
@@ -144,7 +144,7 @@ Result<void> for_each_tag(catalog::Catalog& catalog, const oci::RepositoryName& 
     HANSA_TRY(auto view, catalog.snapshot());
     HANSA_TRY(auto page, (view.*list)(name, after, page_rows));
     if (!page.empty()) after = page.back().tag.text();
-    for (catalog::TagDetail& entry : page) HANSA_CHECK(visit(view, std::move(entry)));
+    for (catalog::TagDetail& entry : page) HANSA_RETURN_IF_ERROR(visit(view, std::move(entry)));
     if (page.size() < page_rows) return {};
   }
   return too_many(name);
@@ -160,10 +160,10 @@ Result<std::vector<Expiring>> expiring_tags(catalog::Catalog& catalog, const oci
   const auto add_stored = [&](catalog::Snapshot& view, catalog::TagDetail entry) {
     return assumed.contains(entry.tag) ? Result<void>() : scan.add(view, std::move(entry));
   };
-  HANSA_CHECK(for_each_tag(catalog, name, &catalog::Snapshot::tag_details, add_stored));
+  HANSA_RETURN_IF_ERROR(for_each_tag(catalog, name, &catalog::Snapshot::tag_details, add_stored));
   for (const auto& [tag, record] : assumed) {
     HANSA_TRY(auto view, catalog.snapshot());
-    if (record) HANSA_CHECK(scan.add(view, {tag, *record, view.revision()}));
+    if (record) HANSA_RETURN_IF_ERROR(scan.add(view, {tag, *record, view.revision()}));
   }
   return std::move(scan).decide();
 }
@@ -190,8 +190,8 @@ Result<UnretainedTags> unretained_tags(catalog::Catalog& catalog, const oci::Rep
     removed.emplace(entry.tag, entry.record.digest);
     return scan.add(view, std::move(entry));
   };
-  HANSA_CHECK(for_each_tag(catalog, name, &catalog::Snapshot::tag_details, add_stored));
-  HANSA_CHECK(for_each_tag(catalog, name, &catalog::Snapshot::expired_tags, add_removed));
+  HANSA_RETURN_IF_ERROR(for_each_tag(catalog, name, &catalog::Snapshot::tag_details, add_stored));
+  HANSA_RETURN_IF_ERROR(for_each_tag(catalog, name, &catalog::Snapshot::expired_tags, add_removed));
   std::vector<oci::Tag> unknown;
   std::ranges::copy_if(offered, std::back_inserter(unknown),
                        [&](const oci::Tag& tag) { return absent.contains(tag) && !oci::has_digest_form(tag); });
@@ -244,7 +244,7 @@ Result<std::set<oci::Digest>> kept_untagged(catalog::Catalog& catalog, const oci
       if (!pulls) {
         HANSA_TRY(pulls, LastPulls::read(view, name));
       }
-      HANSA_CHECK(pulls->describe(view, item.digest, nullptr, candidate));
+      HANSA_RETURN_IF_ERROR(pulls->describe(view, item.digest, nullptr, candidate));
       candidates.push_back(std::move(candidate));
       digests.push_back(item.digest);
     }

@@ -68,11 +68,11 @@ io::Task<Result<blob::ScrubReport>> Scrubber::run_pass(Pass pass) {
   const TryLock lock(scrubbing_);
   if (!lock.owns_lock()) co_return make_error(ErrorCode::conflict, "a scrub is in progress; wait for it to finish");
   const std::uint64_t unlisted = deps_.blobs.unlisted();
-  HANSA_CO_CHECK(co_await scrub_range(pass, pass.start_after, std::nullopt));
-  if (pass.start_after) HANSA_CO_CHECK(co_await scrub_range(pass, std::nullopt, pass.start_after));
+  HANSA_CO_RETURN_IF_ERROR(co_await scrub_range(pass, pass.start_after, std::nullopt));
+  if (pass.start_after) HANSA_CO_RETURN_IF_ERROR(co_await scrub_range(pass, std::nullopt, pass.start_after));
   pass.report.unlisted = deps_.blobs.unlisted() - unlisted;
   std::ranges::sort(pass.report.corrupt);
-  HANSA_CO_CHECK(co_await find_missing(pass.report));
+  HANSA_CO_RETURN_IF_ERROR(co_await find_missing(pass.report));
   scrubbed_at_ = deps_.clock.monotonic();
   co_return std::move(pass.report);
 }
@@ -83,11 +83,11 @@ io::Task<Result<void>> Scrubber::scrub_range(Pass& pass, std::optional<oci::Dige
   io::TaskContext& context = co_await io::current_context();
   while (true) {
     HANSA_CO_TRY(const auto page, co_await deps_.blobs.list(after, scrub_page));
-    if (page.empty()) co_return Result<void>{};
+    if (page.empty()) co_return {};
     for (const auto& entry : page) {
-      if (to && entry.digest > *to) co_return Result<void>{};
+      if (to && entry.digest > *to) co_return {};
       if (context.cancelled()) co_return make_error(ErrorCode::cancelled, "the scrub was cancelled");
-      HANSA_CO_CHECK(co_await scrub_blob(pass, entry));
+      HANSA_CO_RETURN_IF_ERROR(co_await scrub_blob(pass, entry));
     }
     after = page.back().digest;
   }
@@ -109,12 +109,13 @@ io::Task<Result<void>> Scrubber::scrub_blob(Pass& pass, blob::StoredBlob entry) 
   pass.report.checked_bytes += entry.size;
   scrubbed_bytes_ += entry.size;
   if (pass.progress) pass.progress(pass.report);
-  if (pass.bytes_per_second == 0) co_return Result<void>{};
+  if (pass.bytes_per_second == 0) co_return {};
   co_return co_await io::sleep_for(std::chrono::nanoseconds(entry.size * 1'000'000 / pass.bytes_per_second * 1000));
 }
 
 io::Task<Result<void>> Scrubber::find_missing(blob::ScrubReport& report) {
-  HANSA_CO_CHECK(co_await deps_.references.load_all());  // The check needs the references of large manifests too.
+  HANSA_CO_RETURN_IF_ERROR(
+      co_await deps_.references.load_all());  // The check needs the references of large manifests too.
   io::TaskContext& context = co_await io::current_context();
   std::optional<std::int64_t> after = 0;
   while (after) {
@@ -147,7 +148,7 @@ io::Task<Result<void>> Scrubber::find_missing(blob::ScrubReport& report) {
     deps_.log.error("the scrub found missing blob files; push the affected images again",
                     {{"count", report.missing}, {"digest", report.first_missing.front().text()}});
   }
-  co_return Result<void>{};
+  co_return {};
 }
 
 // Returns those of `digests` that clients can still see in some repository.

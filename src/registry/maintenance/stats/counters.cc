@@ -60,8 +60,8 @@ Result<void> append_names(io::Disk& disk, const std::string& directory, const st
   for (const std::string& name : names) text += name + "\n";
   HANSA_TRY(const auto file, disk.open(saved_path(directory), io::OpenMode::create));
   HANSA_TRY(const std::uint64_t size, file->size());
-  HANSA_CHECK(file->write(size, std::as_bytes(std::span(text))));
-  HANSA_CHECK(file->sync());
+  HANSA_RETURN_IF_ERROR(file->write(size, std::as_bytes(std::span(text))));
+  HANSA_RETURN_IF_ERROR(file->sync());
   return disk.sync_directory(directory);
 }
 
@@ -177,7 +177,7 @@ io::Task<Result<void>> Counters::put_gathered(std::size_t batches) {
     in_flight_.reset();
   }
   if (pending_.empty()) committed_until_ = gathered_at_;
-  co_return Result<void>{};
+  co_return {};
 }
 
 std::set<std::string> Counters::unsaved_repositories() {
@@ -204,7 +204,7 @@ io::Task<Result<void>> Counters::load_saved() {
   auto names = co_await io::blocking(io::Pool::disk, std::move(read));
   if (!names && names.error().code != ErrorCode::not_found) co_return names.error();
   loaded_ = true;
-  if (!names) co_return Result<void>{};
+  if (!names) co_return {};
   saved_ = *std::move(names);
   saved_at_ = ports_.clock.monotonic();
   const catalog::PullCount pull{.last_ms = io::unix_ms(ports_.clock.wall())};
@@ -216,11 +216,11 @@ io::Task<Result<void>> Counters::load_saved() {
 io::Task<Result<void>> Counters::save_uncommitted() {
   saved_at_ = ports_.clock.monotonic();
   std::set<std::string> names = unsaved_repositories();
-  if (names.empty()) co_return Result<void>{};
+  if (names.empty()) co_return {};
   auto append = [this, &names] { return append_names(*ports_.disk, ports_.directory, names); };
-  HANSA_CO_CHECK(co_await io::blocking(io::Pool::sync, std::move(append)));
+  HANSA_CO_RETURN_IF_ERROR(co_await io::blocking(io::Pool::sync, std::move(append)));
   saved_.merge(names);
-  co_return Result<void>{};
+  co_return {};
 }
 
 // It also works in a cancelled task, which last_flush() is after its deadline.
@@ -250,7 +250,7 @@ io::Task<Result<bool>> Counters::await_committed(io::MonotonicTime time) const {
   const io::MonotonicTime deadline = time + awaited_flushes * pause_between_flushes(ports_.catalog);
   while (!has_committed(time)) {
     if (ports_.clock.monotonic() >= deadline) co_return false;
-    HANSA_CO_CHECK(co_await io::sleep_for(poll_interval));
+    HANSA_CO_RETURN_IF_ERROR(co_await io::sleep_for(poll_interval));
   }
   co_return true;
 }

@@ -35,12 +35,13 @@ class ReplicatedStore final : public meta::MetadataStore {
   }
   io::Task<Result<meta::BarrierResult>> barrier() override {
     HANSA_CO_TRY(const auto barrier_result, co_await shared_.barrier());
-    HANSA_CO_CHECK(co_await wait_for_revision(barrier_result.revision));
+    HANSA_CO_RETURN_IF_ERROR(co_await wait_for_revision(barrier_result.revision));
     co_return barrier_result;
   }
   io::Task<Result<meta::CommitOutcome>> commit(meta::Commit commit) override {
     HANSA_CO_TRY(const auto outcome, co_await shared_.commit(std::move(commit)));
-    if (outcome.status == meta::CommitStatus::committed) HANSA_CO_CHECK(co_await wait_for_revision(outcome.revision));
+    if (outcome.status == meta::CommitStatus::committed)
+      HANSA_CO_RETURN_IF_ERROR(co_await wait_for_revision(outcome.revision));
     co_return outcome;
   }
   Result<std::unique_ptr<meta::Subscription>> follow(meta::Revision from,
@@ -52,9 +53,9 @@ class ReplicatedStore final : public meta::MetadataStore {
  private:
   io::Task<Result<void>> wait_for_revision(meta::Revision revision) {
     while (replica_.position().revision < revision) {
-      HANSA_CO_CHECK(co_await io::sleep_for(std::chrono::milliseconds(1)));
+      HANSA_CO_RETURN_IF_ERROR(co_await io::sleep_for(std::chrono::milliseconds(1)));
     }
-    co_return Result<void>{};
+    co_return {};
   }
 
   sim::SimMetaStore& shared_;

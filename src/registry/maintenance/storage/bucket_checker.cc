@@ -125,8 +125,8 @@ io::Task<Result<void>> BucketChecker::end_turn() {
     draft.same(key, mod).put(key, catalog::encode_operation_id(planning.operation));
     return std::move(draft).plan();
   };
-  HANSA_CO_CHECK(co_await deps_.catalog.submit(std::move(plan)));
-  co_return Result<void>{};
+  HANSA_CO_RETURN_IF_ERROR(co_await deps_.catalog.submit(std::move(plan)));
+  co_return {};
 }
 
 }  // namespace hansa::maintenance

@@ -42,12 +42,12 @@ class NamedKeys {
   // Reads the trash last, so that it does not miss a key that moves there in the meantime.
   io::Task<Result<void>> load(catalog::Catalog& catalog) {
     auto objects = [this, &catalog, after = std::string()]() mutable { return load_objects(catalog, after); };
-    HANSA_CO_CHECK(co_await io::until_done(io::Pool::metadata, std::move(objects)));
+    HANSA_CO_RETURN_IF_ERROR(co_await io::until_done(io::Pool::metadata, std::move(objects)));
     auto trash = [this, &catalog, after = std::string()]() mutable { return load_trash(catalog, after); };
-    HANSA_CO_CHECK(co_await io::until_done(io::Pool::metadata, std::move(trash)));
+    HANSA_CO_RETURN_IF_ERROR(co_await io::until_done(io::Pool::metadata, std::move(trash)));
     auto sort = [this] { std::ranges::sort(hashes_); };
     co_await io::blocking(io::Pool::maintenance, std::move(sort));
-    co_return Result<void>{};
+    co_return {};
   }
   bool contains(std::string_view key) const {
     return std::ranges::binary_search(hashes_, hash_of(bucket::content_key(key)));
@@ -137,7 +137,7 @@ io::Task<Result<Orphans>> find_orphans(catalog::Catalog& catalog, const BucketPo
     return key.starts_with(prefix) && tick && *tick < horizon;
   };
   NamedKeys named;
-  HANSA_CO_CHECK(co_await named.load(catalog));
+  HANSA_CO_RETURN_IF_ERROR(co_await named.load(catalog));
   Orphans orphans;
   std::string token;
   do {
@@ -161,9 +161,9 @@ io::Task<Result<Orphans>> find_orphans(catalog::Catalog& catalog, const BucketPo
 
 io::Task<Result<void>> drop_named_keys(catalog::Catalog& catalog, std::vector<std::string>& keys) {
   NamedKeys named;
-  HANSA_CO_CHECK(co_await named.load(catalog));
+  HANSA_CO_RETURN_IF_ERROR(co_await named.load(catalog));
   std::erase_if(keys, [&named](const std::string& key) { return named.contains(key); });
-  co_return Result<void>{};
+  co_return {};
 }
 
 }  // namespace hansa::maintenance

@@ -25,20 +25,20 @@ std::vector<T> slice(const std::vector<T>& items, std::size_t at, std::size_t co
 }  // namespace
 
 io::Task<Result<void>> BucketSweeper::require_collectable() {
-  HANSA_CO_CHECK(co_await deps_.catalog.barrier());
+  HANSA_CO_RETURN_IF_ERROR(co_await deps_.catalog.barrier());
   HANSA_CO_TRY(auto view, deps_.catalog.snapshot());
   HANSA_CO_TRY(const auto store, catalog::unfinished_adoption(view));
-  if (!store) co_return Result<void>{};
+  if (!store) co_return {};
   co_return make_error(ErrorCode::precondition, "garbage collection waits for the import of zot's images in store " +
                                                     *store + "; if no node is importing, start one with that store");
 }
 
 io::Task<Result<void>> BucketSweeper::require_sound_metadata() {
-  HANSA_CO_CHECK(co_await require_collectable());
-  if (deps_.buckets.verify_metadata) HANSA_CO_CHECK(co_await deps_.buckets.verify_metadata());
+  HANSA_CO_RETURN_IF_ERROR(co_await require_collectable());
+  if (deps_.buckets.verify_metadata) HANSA_CO_RETURN_IF_ERROR(co_await deps_.buckets.verify_metadata());
   auto check = [this] { return !deps_.may_sweep || deps_.may_sweep(); };
   const bool allowed = co_await io::blocking(io::Pool::maintenance, std::move(check));
-  if (allowed) co_return Result<void>{};
+  if (allowed) co_return {};
   co_return make_error(ErrorCode::precondition,
                        "no objects are deleted while the metadata store has an alarm; see `hansa cluster status`");
 }
@@ -58,15 +58,15 @@ Result<TrashRules> BucketSweeper::trash_rules(const std::string& store) {
 }
 
 io::Task<Result<void>> BucketSweeper::sweep(Cycle cycle) {
-  HANSA_CO_CHECK(co_await require_sound_metadata());
+  HANSA_CO_RETURN_IF_ERROR(co_await require_sound_metadata());
   HANSA_CO_TRY(const TrashRules rules, trash_rules(cycle.store));
-  HANSA_CO_CHECK(co_await trash_unreferenced(cycle.store));
-  HANSA_CO_CHECK(co_await empty_trash(cycle.store, rules));
+  HANSA_CO_RETURN_IF_ERROR(co_await trash_unreferenced(cycle.store));
+  HANSA_CO_RETURN_IF_ERROR(co_await empty_trash(cycle.store, rules));
   const auto scanned = scanned_at_.find(cycle.store);
   const bool due = cycle.manual || scanned == scanned_at_.end() ||
                    deps_.clock.monotonic() - scanned->second >= options_.orphan_scan_interval;
-  if (due && rules.horizon != 0) HANSA_CO_CHECK(co_await delete_orphans(cycle.store, rules.horizon));
-  co_return Result<void>{};
+  if (due && rules.horizon != 0) HANSA_CO_RETURN_IF_ERROR(co_await delete_orphans(cycle.store, rules.horizon));
+  co_return {};
 }
 
 io::Task<Result<std::vector<catalog::ObjectId>>> BucketSweeper::next_unreferenced(const std::string& store,
@@ -78,7 +78,7 @@ io::Task<Result<std::vector<catalog::ObjectId>>> BucketSweeper::next_unreference
     after = page.next;
     return !page.items.empty() || after.empty();
   };
-  HANSA_CO_CHECK(co_await io::until_done(io::Pool::metadata, std::move(query)));
+  HANSA_CO_RETURN_IF_ERROR(co_await io::until_done(io::Pool::metadata, std::move(query)));
   co_return std::move(page.items);
 }
 
@@ -91,7 +91,7 @@ io::Task<Result<std::vector<DueTrash>>> BucketSweeper::next_trash(const std::str
     after = page.next;
     return !page.items.empty() || after.empty();
   };
-  HANSA_CO_CHECK(co_await io::until_done(io::Pool::metadata, std::move(query)));
+  HANSA_CO_RETURN_IF_ERROR(co_await io::until_done(io::Pool::metadata, std::move(query)));
   co_return std::move(page.items);
 }
 
@@ -109,7 +109,7 @@ io::Task<Result<void>> BucketSweeper::trash_unreferenced(std::string store) {
       swept_ += removed;
     }
   } while (!after.empty());
-  co_return Result<void>{};
+  co_return {};
 }
 
 io::Task<Result<void>> BucketSweeper::empty_trash(std::string store, TrashRules rules) {
@@ -118,12 +118,12 @@ io::Task<Result<void>> BucketSweeper::empty_trash(std::string store, TrashRules 
   do {
     HANSA_CO_TRY(const auto due, co_await next_trash(store, rules, after));
     for (std::size_t at = 0; at < due.size(); at += catalog::max_sweep_records) {
-      HANSA_CO_CHECK(co_await delete_trash(store, slice(due, at, catalog::max_sweep_records), rules.horizon));
+      HANSA_CO_RETURN_IF_ERROR(co_await delete_trash(store, slice(due, at, catalog::max_sweep_records), rules.horizon));
     }
     deleted += static_cast<std::size_t>(std::ranges::count(due, true, &DueTrash::delete_object));
   } while (!after.empty());
   if (deleted > 0) deps_.log.info("deleted objects from the trash", {{"store", store}, {"count", deleted}});
-  co_return Result<void>{};
+  co_return {};
 }
 
 io::Task<Result<void>> BucketSweeper::delete_trash(std::string store, std::vector<DueTrash> due,
@@ -139,37 +139,37 @@ io::Task<Result<void>> BucketSweeper::delete_trash(std::string store, std::vecto
     entries.push_back(std::move(one.entry));
   }
   HANSA_CO_TRY(const auto leader, co_await leadership());
-  if (!keys.empty()) HANSA_CO_CHECK(co_await delete_keys(store, std::move(keys)));
-  if (any_expired) HANSA_CO_CHECK(co_await raise_horizon(horizon));
+  if (!keys.empty()) HANSA_CO_RETURN_IF_ERROR(co_await delete_keys(store, std::move(keys)));
+  if (any_expired) HANSA_CO_RETURN_IF_ERROR(co_await raise_horizon(horizon));
   catalog::Planner plan = [&entries, &leader](const catalog::Planning& planning) {
     return plan_trash_deleted(planning, entries, leader);
   };
-  HANSA_CO_CHECK(co_await deps_.remover.remove(std::move(plan)));
-  co_return Result<void>{};
+  HANSA_CO_RETURN_IF_ERROR(co_await deps_.remover.remove(std::move(plan)));
+  co_return {};
 }
 
 io::Task<Result<void>> BucketSweeper::delete_orphans(std::string store, catalog::TickNumber horizon) {
   HANSA_CO_TRY(Orphans orphans, co_await find_orphans(deps_.catalog, deps_.buckets, store, horizon));
   if (!orphans.keys.empty() || !orphans.uploads.empty()) {
-    HANSA_CO_CHECK(co_await raise_horizon(horizon));
+    HANSA_CO_RETURN_IF_ERROR(co_await raise_horizon(horizon));
     // No commit can name one of the keys from now on, but one may have done so since the scan began.
-    HANSA_CO_CHECK(co_await drop_named_keys(deps_.catalog, orphans.keys));
+    HANSA_CO_RETURN_IF_ERROR(co_await drop_named_keys(deps_.catalog, orphans.keys));
     for (std::size_t at = 0; at < orphans.keys.size(); at += orphans_per_check) {
-      HANSA_CO_CHECK(co_await delete_keys(store, slice(orphans.keys, at, orphans_per_check)));
+      HANSA_CO_RETURN_IF_ERROR(co_await delete_keys(store, slice(orphans.keys, at, orphans_per_check)));
     }
     swept_ += orphans.keys.size();
     object_store::ObjectStore& objects = *deps_.buckets.stores.at(store);
     jobs::Step abort = [&objects, &orphans](std::size_t i) { return objects.abort_upload(orphans.uploads[i]); };
-    HANSA_CO_CHECK(co_await jobs::run_parallel(orphans.uploads.size(), deletes_in_flight, std::move(abort)));
+    HANSA_CO_RETURN_IF_ERROR(co_await jobs::run_parallel(orphans.uploads.size(), deletes_in_flight, std::move(abort)));
     deps_.log.info("deleted the objects of unfinished pushes",
                    {{"store", store}, {"count", orphans.keys.size()}, {"uploads", orphans.uploads.size()}});
   }
   if (!orphans.more) scanned_at_.insert_or_assign(store, deps_.clock.monotonic());
-  co_return Result<void>{};
+  co_return {};
 }
 
 io::Task<Result<void>> BucketSweeper::delete_keys(std::string store, std::vector<std::string> keys) {
-  HANSA_CO_CHECK(co_await require_sound_metadata());
+  HANSA_CO_RETURN_IF_ERROR(co_await require_sound_metadata());
   object_store::ObjectStore& objects = *deps_.buckets.stores.at(store);
   jobs::Step remove = [&objects, &keys](std::size_t i) { return objects.remove(keys[i]); };
   co_return co_await jobs::run_parallel(keys.size(), deletes_in_flight, std::move(remove));
@@ -181,8 +181,8 @@ io::Task<Result<void>> BucketSweeper::raise_horizon(catalog::TickNumber tick) {
     return plan_raise_horizon(planning, tick, leader);
   };
   HANSA_CO_TRY(const auto raised, co_await deps_.catalog.submit(std::move(plan)));
-  if (raised.changed) HANSA_CO_CHECK(co_await deps_.catalog.barrier());
-  co_return Result<void>{};
+  if (raised.changed) HANSA_CO_RETURN_IF_ERROR(co_await deps_.catalog.barrier());
+  co_return {};
 }
 
 io::Task<Result<void>> BucketSweeper::dry_run(Cycle cycle, const PrintLine& print) {
@@ -204,11 +204,11 @@ io::Task<Result<void>> BucketSweeper::dry_run(Cycle cycle, const PrintLine& prin
       if (one.delete_object) report(one.entry.record.object.key, "in the trash");
     }
   } while (!after.empty());
-  if (!cycle.manual || rules.horizon == 0) co_return Result<void>{};  // Lists cost money.
+  if (!cycle.manual || rules.horizon == 0) co_return {};  // Lists cost money.
   HANSA_CO_TRY(const Orphans orphans, co_await find_orphans(deps_.catalog, deps_.buckets, cycle.store, rules.horizon));
   for (const std::string& key : orphans.keys) report(key, "left by an unfinished push");
   for (const object_store::MultipartUpload& upload : orphans.uploads) report(upload.key, "unfinished multipart upload");
-  co_return Result<void>{};
+  co_return {};
 }
 
 }  // namespace hansa::maintenance

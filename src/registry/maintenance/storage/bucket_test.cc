@@ -149,8 +149,8 @@ TEST_F(BucketMaintenance, ObjectThatIsNamedDuringTheScanIsKept) {
   const auto slow = upload("slow", main);
   f.tick(40);
   main.after = [&](std::string operation, std::string) -> io::Task<Result<void>> {
-    if (operation == "list") HANSA_CO_CHECK(co_await f.catalog->submit(linking("app", "slow", slow)));
-    co_return Result<void>{};
+    if (operation == "list") HANSA_CO_RETURN_IF_ERROR(co_await f.catalog->submit(linking("app", "slow", slow)));
+    co_return {};
   };
   ASSERT_TRUE(collect());
   EXPECT_TRUE(main.objects.contains(slow.key));

@@ -20,7 +20,7 @@ class DiskChecker final : public BlobChecker {
     co_return co_await blobs_.absent(std::move(digests));
   }
   io::Task<Result<io::Duration>> time_until_turn() override { co_return io::Duration::zero(); }
-  io::Task<Result<void>> end_turn() override { co_return Result<void>{}; }
+  io::Task<Result<void>> end_turn() override { co_return {}; }
 
  private:
   blob::BlobMaintenance& blobs_;

@@ -27,7 +27,7 @@ io::Task<Result<void>> DiskSweeper::sweep(Cycle) {
     deps_.log.warn(
         "skipped removing blob files because the metadata store has an alarm or the data directory was replaced while "
         "in use");
-    co_return Result<void>{};
+    co_return {};
   }
   // Empty the trash first, so that this happens even if the sweep fails.
   HANSA_CO_TRY(const auto removed, co_await deps_.blobs.empty_trash());
@@ -39,13 +39,13 @@ io::Task<Result<void>> DiskSweeper::sweep(Cycle) {
     for (std::size_t at = 0; at < page.size(); at += blob_page) {
       const auto begin = page.begin() + static_cast<std::ptrdiff_t>(at);
       const auto count = static_cast<std::ptrdiff_t>(std::min(blob_page, page.size() - at));
-      HANSA_CO_CHECK(co_await sweep_page({begin, begin + count}));
+      HANSA_CO_RETURN_IF_ERROR(co_await sweep_page({begin, begin + count}));
       if (context.cancelled()) co_return make_error(ErrorCode::cancelled, "garbage collection was cancelled");
     }
     if (page.size() < blob_page) break;
     after = page.back().digest;
   }
-  co_return Result<void>{};
+  co_return {};
 }
 
 io::Task<Result<void>> DiskSweeper::sweep_page(std::vector<blob::StoredBlob> page) {
@@ -56,7 +56,7 @@ io::Task<Result<void>> DiskSweeper::sweep_page(std::vector<blob::StoredBlob> pag
     return find_unreferenced(page);
   };
   HANSA_CO_TRY(const auto candidates, co_await io::blocking(io::Pool::metadata, std::move(query)));
-  if (candidates.empty()) co_return Result<void>{};
+  if (candidates.empty()) co_return {};
   std::function<bool(const oci::Digest&)> still_unreferenced = [this](const oci::Digest& digest) {
     auto view = deps_.catalog.snapshot();
     if (!view) return false;
@@ -65,7 +65,7 @@ io::Task<Result<void>> DiskSweeper::sweep_page(std::vector<blob::StoredBlob> pag
   };
   HANSA_CO_TRY(const std::size_t swept, co_await deps_.blobs.sweep(candidates, std::move(still_unreferenced)));
   swept_blobs_ += swept;
-  co_return Result<void>{};
+  co_return {};
 }
 
 // Returns the blobs of `page` that no record references.

@@ -23,9 +23,9 @@ class DiskSweeper final : public BlobSweeper {
   explicit DiskSweeper(Dependencies deps) : deps_(std::move(deps)) {}
 
   bool is_shared() const override { return false; }
-  io::Task<Result<void>> require_collectable() override { co_return Result<void>{}; }
+  io::Task<Result<void>> require_collectable() override { co_return {}; }
   io::Task<Result<void>> sweep(Cycle cycle) override;
-  io::Task<Result<void>> dry_run(Cycle, const PrintLine&) override { co_return Result<void>{}; }
+  io::Task<Result<void>> dry_run(Cycle, const PrintLine&) override { co_return {}; }
   io::Task<Result<std::size_t>> restore_trash() override { return deps_.blobs.restore_trash(); }
   std::uint64_t swept() const override { return swept_blobs_; }
 

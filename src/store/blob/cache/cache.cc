@@ -31,7 +31,7 @@ void Cache::NewFile::release() {
 Result<void> Cache::NewFile::reserve(std::uint64_t size) {
   const std::uint64_t written = reserved_.value_or(0);
   release();
-  HANSA_CHECK(cache_.reserve_now(size, written));
+  HANSA_RETURN_IF_ERROR(cache_.reserve_now(size, written));
   reserved_ = size;
   if (is_open()) return {};
   auto file = cache_.temporary_.create(name_);
@@ -54,7 +54,7 @@ Result<std::unique_ptr<io::File>> Cache::NewFile::open_for_reading() {
 
 Result<void> Cache::NewFile::install(const oci::Digest& digest, disk::ChunkSums sums) {
   const CacheEntry entry = cache_.index_.new_entry(digest, *reserved_);
-  HANSA_CHECK(write(entry.size, as_bytes(disk::encode_sidecar(digest, entry.size, sums))));
+  HANSA_RETURN_IF_ERROR(write(entry.size, as_bytes(disk::encode_sidecar(digest, entry.size, sums))));
   io::Disk& disk = cache_.ports_.disk;
   auto renamed = disk.rename(path(), cache_.path_of(entry));
   if (!renamed && renamed.error().code == ErrorCode::not_found && disk.make_directories(cache_.directory())) {
@@ -90,7 +90,7 @@ class Cache::Fill final : public StagedBlob {
   }
   io::Task<Result<void>> append(ConstBytes data) override {
     return io::blocking(io::Pool::disk, [this, data]() -> Result<void> {
-      HANSA_CHECK(file.write(hasher.size(), data));
+      HANSA_RETURN_IF_ERROR(file.write(hasher.size(), data));
       hasher.update_now(data);
       return {};
     });
@@ -111,7 +111,7 @@ class Cache::Reader final : public BlobReader {
     return blob_->is_verified(offset, length, now(), verify_every());
   }
   io::Task<Result<void>> verify(std::uint64_t offset, std::uint64_t length) override {
-    if (is_verified(offset, length)) co_return Result<void>{};
+    if (is_verified(offset, length)) co_return {};
     auto work = [this, offset, length] { return checked(blob_->verify(offset, length, now(), verify_every())); };
     co_return co_await io::blocking(io::Pool::disk, std::move(work));
   }
@@ -153,8 +153,8 @@ io::Task<void> Cache::load() {
 
 Result<void> Cache::load_now() {
   io::Disk& disk = ports_.disk;
-  HANSA_CHECK(disk.make_directories(directory()));
-  HANSA_CHECK(disk.make_directories(temporary_.directory()));
+  HANSA_RETURN_IF_ERROR(disk.make_directories(directory()));
+  HANSA_RETURN_IF_ERROR(disk.make_directories(temporary_.directory()));
   HANSA_TRY(const auto files, disk.list(directory()));
   std::vector<CacheEntry> entries;
   for (const auto& file : files) {
@@ -162,7 +162,7 @@ Result<void> Cache::load_now() {
   }
   for (const CacheEntry& entry : index_.load(std::move(entries))) remove_file(entry);
   HANSA_TRY(const auto leftovers, disk.list(temporary_.directory()));
-  for (const auto& file : leftovers) HANSA_CHECK(disk.remove(temporary_.path(file.name)));
+  for (const auto& file : leftovers) HANSA_RETURN_IF_ERROR(disk.remove(temporary_.path(file.name)));
   return {};
 }
 
@@ -291,7 +291,7 @@ io::Task<Result<std::shared_ptr<StagedReader>>> Cache::read_staged(std::string i
 
 io::Task<Result<void>> Cache::finish(std::shared_ptr<StagedBlob> staged, oci::Digest digest) {
   auto& fill = static_cast<Fill&>(*staged);
-  HANSA_CO_CHECK(fill.hasher.check(digest));
+  HANSA_CO_RETURN_IF_ERROR(fill.hasher.check(digest));
   auto work = [&fill, &digest] { return fill.file.install(digest, fill.hasher.sums()); };
   co_return co_await io::blocking(io::Pool::disk, std::move(work));
 }

@@ -91,7 +91,7 @@ class TemporaryFiles {
   Result<std::unique_ptr<io::File>> create(const std::string& name) const {
     auto file = disk_.open(path(name), io::OpenMode::create_new);
     if (file || file.error().code != ErrorCode::not_found) return file;
-    HANSA_CHECK(disk_.make_directories(directory_));
+    HANSA_RETURN_IF_ERROR(disk_.make_directories(directory_));
     return disk_.open(path(name), io::OpenMode::create_new);
   }
 

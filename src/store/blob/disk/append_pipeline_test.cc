@@ -24,11 +24,11 @@ class Sender final : public io::ByteSource {
       : rest_(as_bytes(text)), fragment_(fragment), pause_(pause), end_(end) {}
 
   io::Task<Result<std::size_t>> read(Bytes out) override {
-    if (pause_ > io::Duration{}) HANSA_CO_CHECK(co_await io::sleep_for(pause_));
+    if (pause_ > io::Duration{}) HANSA_CO_RETURN_IF_ERROR(co_await io::sleep_for(pause_));
     HANSA_CO_TRY(const std::size_t count, co_await rest_.read(out.first(std::min(out.size(), fragment_))));
     sent += count;
     if (count > 0 || end_ == End::complete) co_return count;
-    if (end_ == End::stalls) HANSA_CO_CHECK(co_await io::sleep_for(24h));
+    if (end_ == End::stalls) HANSA_CO_RETURN_IF_ERROR(co_await io::sleep_for(24h));
     co_return make_error(ErrorCode::disconnected, "the sender disconnected");
   }
 

@@ -47,7 +47,7 @@ bool try_push(Harness& harness, const std::string& id, const std::string& text =
 Result<DurabilityReceipt> resume(Harness& harness, const std::string& id) {
   HANSA_TRY(const auto staged, await(harness, harness.store().reopen_staged(id, oci::Algorithm::sha256)));
   const auto rest = as_bytes(std::string_view(new_text()).substr(staged->size()));
-  HANSA_CHECK(await(harness, staged->append(rest)));
+  HANSA_RETURN_IF_ERROR(await(harness, staged->append(rest)));
   return await(harness, harness.store().finish(staged, digest_of(new_text())));
 }
 

@@ -72,7 +72,7 @@ Result<bool> Store::scrub_step(Scrubbing& state) {
   });
   if (!read) return unreadable(state.digest, read.error());
   if (!*read) return false;
-  HANSA_CHECK(finish_scrub(state));
+  HANSA_RETURN_IF_ERROR(finish_scrub(state));
   return true;
 }
 

@@ -33,7 +33,7 @@ class Reader final : public BlobReader {
     return store_.is_verified(*blob_, offset, length);
   }
   io::Task<Result<void>> verify(std::uint64_t offset, std::uint64_t length) override {
-    if (is_verified(offset, length)) co_return Result<void>{};
+    if (is_verified(offset, length)) co_return {};
     auto work = [this, offset, length] { return store_.verify_now(*blob_, offset, length); };
     auto valid = co_await io::blocking(io::Pool::disk, std::move(work));
     if (!valid)
@@ -60,26 +60,26 @@ Result<std::unique_ptr<DiskBlobStore>> DiskBlobStore::open(io::Disk& disk, io::C
                                                            Logger& log, DiskStoreOptions options) {
   HANSA_ASSERT(options.current_tick != nullptr, "DiskStoreOptions::current_tick is required");
   auto store = std::make_unique<Store>(disk, clock, random, log, std::move(options));
-  HANSA_CHECK(store->prepare());
+  HANSA_RETURN_IF_ERROR(store->prepare());
   return std::unique_ptr<DiskBlobStore>(std::move(store));
 }
 
 Result<void> Store::prepare() {
   for (const auto algorithm : all_algorithms)
-    HANSA_CHECK(disk_.make_directories(paths_.algorithm_directory(algorithm)));
+    HANSA_RETURN_IF_ERROR(disk_.make_directories(paths_.algorithm_directory(algorithm)));
   for (const auto& directory : {paths_.staging(), paths_.trash(), paths_.quarantine()}) {
-    HANSA_CHECK(disk_.make_directories(directory));
+    HANSA_RETURN_IF_ERROR(disk_.make_directories(directory));
   }
   // A killed process may have created these directories without syncing them.
-  HANSA_CHECK(disk_.sync_directory(options_.root));
-  HANSA_CHECK(disk_.sync_directory(paths_.blobs()));
-  for (const auto algorithm : all_algorithms) HANSA_CHECK(find_directories(algorithm));
+  HANSA_RETURN_IF_ERROR(disk_.sync_directory(options_.root));
+  HANSA_RETURN_IF_ERROR(disk_.sync_directory(paths_.blobs()));
+  for (const auto algorithm : all_algorithms) HANSA_RETURN_IF_ERROR(find_directories(algorithm));
   HANSA_TRY(const auto entries, disk_.list(paths_.staging()));
   for (const auto& entry : entries) {
     // Remove sidecars and put() files left by a crash. Keep upload sessions and unknown entries: in a root directory
     // taken over from zot, staging/ may contain repositories.
     const bool leftover = entry.name.starts_with(put_prefix) || entry.name.ends_with(".crc");
-    if (leftover && !entry.directory) HANSA_CHECK(disk_.remove(paths_.staged(entry.name)));
+    if (leftover && !entry.directory) HANSA_RETURN_IF_ERROR(disk_.remove(paths_.staged(entry.name)));
   }
   return {};
 }
@@ -106,7 +106,7 @@ io::Task<Result<BlobInfo>> Store::stat(oci::Digest digest) {
     if (!info && info.error().code == ErrorCode::not_found) return no_blob(digest);
     if (!info) return info.error();
     // A killed process may not have synced the directory, and the caller may report this replica to the cluster.
-    HANSA_CHECK(sync_directory(digest));
+    HANSA_RETURN_IF_ERROR(sync_directory(digest));
     return BlobInfo{.size = info->size};
   };
   co_return co_await io::blocking(io::Pool::disk, std::move(work));
@@ -119,7 +119,7 @@ io::Task<Result<std::shared_ptr<BlobReader>>> Store::open(oci::Digest digest) {
     HANSA_CO_TRY(blob, co_await io::blocking(io::Pool::disk, std::move(work)));
   }
   if (!blob) {
-    HANSA_CO_CHECK(co_await hash_shared(digest));
+    HANSA_CO_RETURN_IF_ERROR(co_await hash_shared(digest));
     // If the checksums could not be written, this hashes the blob again, on every open.
     auto work = [this, digest] { return open_now(digest, MissingSums::hash); };
     HANSA_CO_TRY(blob, co_await io::blocking(io::Pool::disk, std::move(work)));
@@ -224,7 +224,7 @@ io::Task<Result<std::shared_ptr<StagedBlob>>> Store::reopen_staged(std::string i
   };
   HANSA_CO_TRY(auto staged, co_await io::blocking(io::Pool::disk, std::move(open)));
   auto rehash = [&staged] { return staged->rehash_piece(); };
-  HANSA_CO_CHECK(co_await until_done(io::Pool::disk, std::move(rehash)));
+  HANSA_CO_RETURN_IF_ERROR(co_await until_done(io::Pool::disk, std::move(rehash)));
   co_return std::shared_ptr<StagedBlob>(std::move(staged));
 }
 
@@ -283,7 +283,7 @@ io::Task<Result<DurabilityReceipt>> Store::finish(std::shared_ptr<StagedBlob> st
   } else {
     HANSA_CO_TRY(actual, co_await digest_of(file, expected.algorithm()));
   }
-  HANSA_CO_CHECK(check_digest(actual, expected));
+  HANSA_CO_RETURN_IF_ERROR(check_digest(actual, expected));
   std::unique_ptr<io::File> replaced;
   auto work = [this, &file, &expected, &replaced] { return install(file, expected, &replaced); };
   auto receipt = co_await io::blocking(io::Pool::sync, std::move(work));
@@ -298,8 +298,8 @@ io::Task<Result<DurabilityReceipt>> Store::finish_with(std::shared_ptr<StagedBlo
     co_return co_await BlobStore::finish_with(std::move(staged), std::move(last), std::move(expected));
   }
   auto work = [this, &file, &last, &expected]() -> Result<DurabilityReceipt> {
-    HANSA_CHECK(file.append_now(as_bytes(last)));
-    HANSA_CHECK(check_digest(file.digest(), expected));
+    HANSA_RETURN_IF_ERROR(file.append_now(as_bytes(last)));
+    HANSA_RETURN_IF_ERROR(check_digest(file.digest(), expected));
     return install(file, expected);
   };
   co_return co_await io::blocking(io::Pool::sync, std::move(work));
@@ -309,7 +309,7 @@ io::Task<Result<oci::Digest>> Store::digest_of(DiskStaged& staged, oci::Algorith
   oci::Hasher hasher(algorithm);
   std::uint64_t at = 0;
   auto hash = [&] { return staged.hash_piece(hasher, at); };
-  HANSA_CO_CHECK(co_await until_done(io::Pool::disk, std::move(hash)));
+  HANSA_CO_RETURN_IF_ERROR(co_await until_done(io::Pool::disk, std::move(hash)));
   co_return hasher.digest();
 }
 
@@ -372,7 +372,7 @@ Result<DurabilityReceipt> Store::renew_now(const oci::Digest& digest) {
   if (!info) return info.error();
   if (is_unreadable(digest)) return no_blob(digest);
   // The file was fsynced before its rename, but a killed process may not have synced the directory.
-  HANSA_CHECK(sync_directory(digest));
+  HANSA_RETURN_IF_ERROR(sync_directory(digest));
   {
     const MutexLock inner(mutex_);
     if (undurable_.contains(digest)) {
@@ -394,7 +394,7 @@ io::Task<Result<std::shared_ptr<StagedBlob>>> Store::adopt_staged(std::string id
     error.code = ErrorCode::unsupported;
     return error;
   };
-  HANSA_CO_CHECK(co_await io::blocking(io::Pool::disk, std::move(work)));
+  HANSA_CO_RETURN_IF_ERROR(co_await io::blocking(io::Pool::disk, std::move(work)));
   auto staged = co_await reopen_staged(id, algorithm);
   if (!staged) static_cast<void>(co_await discard_staged(id));
   co_return staged;

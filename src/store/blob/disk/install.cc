@@ -33,8 +33,8 @@ Result<void> Store::make_directory(const oci::Digest& digest) {
   const MutexLock making(making_directories_);
   // An existing directory may be left from an attempt whose fsync failed.
   const bool exists = disk_.info(directory).has_value();
-  HANSA_CHECK(exists ? disk_.sync_directory(paths_.algorithm_directory(digest.algorithm()))
-                     : disk_.make_directories(directory));
+  HANSA_RETURN_IF_ERROR(exists ? disk_.sync_directory(paths_.algorithm_directory(digest.algorithm()))
+                               : disk_.make_directories(directory));
   const MutexLock guard(mutex_);
   directories_.insert(directory);
   return {};
@@ -45,7 +45,7 @@ Result<void> Store::find_directories(oci::Algorithm algorithm) {
   const std::string parent = paths_.algorithm_directory(algorithm);
   HANSA_TRY(const auto entries, disk_.list(parent));
   if (entries.empty()) return {};
-  HANSA_CHECK(disk_.sync_directory(parent));
+  HANSA_RETURN_IF_ERROR(disk_.sync_directory(parent));
   const MutexLock guard(mutex_);
   for (const auto& entry : entries) directories_.insert(parent + "/" + entry.name);
   return {};
@@ -60,7 +60,7 @@ Result<void> Store::sync_directory(const oci::Digest& digest) {
     if (synced_directories_.contains(directory)) return {};
     unsynced = unsynced_names_;
   }
-  HANSA_CHECK(disk_.sync_directory(directory));
+  HANSA_RETURN_IF_ERROR(disk_.sync_directory(directory));
   note_synced(directory, unsynced);
   return {};
 }
@@ -82,8 +82,8 @@ Result<void> Store::write_sidecar(const std::string& path, const oci::Digest& di
                                   const ChunkSums& sums) {
   if (!has_sidecar(size)) return {};
   HANSA_TRY(auto file, disk_.open(path, io::OpenMode::create));
-  HANSA_CHECK(file->truncate(0));
-  HANSA_CHECK(file->write(0, as_bytes(encode_sidecar(digest, size, sums))));
+  HANSA_RETURN_IF_ERROR(file->truncate(0));
+  HANSA_RETURN_IF_ERROR(file->write(0, as_bytes(encode_sidecar(digest, size, sums))));
   if (size < synced_sidecar_from) return {};
   return file->sync();
 }
@@ -112,7 +112,7 @@ void Store::abandon_staged(DiskStaged& staged, const oci::Digest& digest) {
 }
 
 Result<void> Store::sync_staged(DiskStaged& staged, const oci::Digest& digest, const ChunkSums& sums) {
-  HANSA_CHECK(write_sidecar(paths_.staged_sidecar(staged.id()), digest, staged.size(), sums));
+  HANSA_RETURN_IF_ERROR(write_sidecar(paths_.staged_sidecar(staged.id()), digest, staged.size(), sums));
   if (mutant(Mutant::file_not_synced)) return {};
   auto synced = staged.file().sync();
   if (synced) return {};
@@ -122,10 +122,10 @@ Result<void> Store::sync_staged(DiskStaged& staged, const oci::Digest& digest, c
 
 Result<DurabilityReceipt> Store::install(DiskStaged& staged, const oci::Digest& digest,
                                          std::unique_ptr<io::File>* replaced) {
-  HANSA_CHECK(staged.settle());
-  HANSA_CHECK(check_still_linked(staged));
+  HANSA_RETURN_IF_ERROR(staged.settle());
+  HANSA_RETURN_IF_ERROR(check_still_linked(staged));
   const ChunkSums sums = staged.sums();
-  HANSA_CHECK(make_directory(digest));
+  HANSA_RETURN_IF_ERROR(make_directory(digest));
   auto synced = sync_staged(staged, digest, sums);
   Result<DurabilityReceipt> receipt =
       synced ? install_locked(staged, digest, sums, replaced) : Result<DurabilityReceipt>(synced.error());
@@ -151,7 +151,7 @@ void Store::install_sidecar(const std::string& id, const oci::Digest& digest) {
 
 Result<DurabilityReceipt> Store::install_locked(DiskStaged& staged, const oci::Digest& digest, const ChunkSums& sums,
                                                 std::unique_ptr<io::File>* replaced) {
-  HANSA_CHECK(check_still_linked(staged));
+  HANSA_RETURN_IF_ERROR(check_still_linked(staged));
   const std::uint64_t unsynced = unsynced_names_;
   const MutexLock guard(lock_of(digest));
   const bool existed_before = disk_.info(paths_.file(digest)).has_value();
@@ -160,7 +160,7 @@ Result<DurabilityReceipt> Store::install_locked(DiskStaged& staged, const oci::D
   }
   // Replace any existing file, since it may be corrupt. Up to this point the upload is unchanged and can be retried.
   const bool keep = mutant(Mutant::corrupt_file_kept) && existed_before;
-  HANSA_CHECK(keep ? disk_.remove(staged.path()) : disk_.rename(staged.path(), paths_.file(digest)));
+  HANSA_RETURN_IF_ERROR(keep ? disk_.remove(staged.path()) : disk_.rename(staged.path(), paths_.file(digest)));
   note_replaced_locked(digest);
   const std::uint64_t size = staged.size();
   auto file = staged.take_file();

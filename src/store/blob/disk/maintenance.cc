@@ -168,8 +168,8 @@ Result<std::size_t> Store::restore_trash_now() {
     ++count;
     directories.insert(paths_.directory(*digest));
   }
-  for (const std::string& directory : directories) HANSA_CHECK(disk_.sync_directory(directory));
-  if (count > 0) HANSA_CHECK(disk_.sync_directory(paths_.trash()));
+  for (const std::string& directory : directories) HANSA_RETURN_IF_ERROR(disk_.sync_directory(directory));
+  if (count > 0) HANSA_RETURN_IF_ERROR(disk_.sync_directory(paths_.trash()));
   return count;
 }
 
@@ -205,8 +205,8 @@ Result<std::size_t> Store::sweep_now(const std::vector<oci::Digest>& digests,
     ++count;
     directories.insert(paths_.directory(digest));
   }
-  if (count > 0) HANSA_CHECK(disk_.sync_directory(paths_.trash()));
-  for (const std::string& directory : directories) HANSA_CHECK(disk_.sync_directory(directory));
+  if (count > 0) HANSA_RETURN_IF_ERROR(disk_.sync_directory(paths_.trash()));
+  for (const std::string& directory : directories) HANSA_RETURN_IF_ERROR(disk_.sync_directory(directory));
   return count;
 }
 
@@ -237,7 +237,7 @@ Result<bool> Store::move_to_trash(const oci::Digest& digest,
   // Remove the sidecar first. A blob without one is hashed when opened, whereas a sidecar without a blob is garbage.
   const auto removed = disk_.remove(paths_.sidecar(digest));
   if (!removed && removed.error().code != ErrorCode::not_found) return removed.error();
-  HANSA_CHECK(disk_.rename(paths_.file(digest), paths_.trashed(digest, tick)));
+  HANSA_RETURN_IF_ERROR(disk_.rename(paths_.file(digest), paths_.trashed(digest, tick)));
   return true;
 }
 

@@ -68,7 +68,7 @@ Result<void> OpenBlob::verify(std::uint64_t offset, std::uint64_t length, io::Bo
   for (std::size_t chunk = range.first; chunk < range.end; ++chunk) {
     if (fresh(chunk, second, every)) continue;
     if (!buffer) buffer = make_memory(chunk_size);
-    HANSA_CHECK(check(chunk, Bytes(buffer.get(), chunk_size), second));
+    HANSA_RETURN_IF_ERROR(check(chunk, Bytes(buffer.get(), chunk_size), second));
   }
   return {};
 }
@@ -87,10 +87,10 @@ Result<std::size_t> OpenBlob::read(std::uint64_t offset, Bytes out, io::BootTime
       HANSA_TRY(const auto got, file_->read(offset + done, part));
       if (got != part.size()) return damage();
     } else if (part.size() == length_of(chunk)) {
-      HANSA_CHECK(check(chunk, part, second));
+      HANSA_RETURN_IF_ERROR(check(chunk, part, second));
     } else {
       if (!buffer) buffer = make_memory(chunk_size);
-      HANSA_CHECK(check(chunk, Bytes(buffer.get(), chunk_size), second));
+      HANSA_RETURN_IF_ERROR(check(chunk, Bytes(buffer.get(), chunk_size), second));
       std::ranges::copy(Bytes(buffer.get(), chunk_size).subspan(skip, part.size()), part.begin());
     }
     done += part.size();

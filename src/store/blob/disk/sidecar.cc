@@ -86,7 +86,7 @@ Result<void> read_part(io::File& file, std::uint64_t from, std::uint64_t end,
 Result<bool> read_piece(io::File& file, std::uint64_t& at, std::uint64_t end,
                         const std::function<void(ConstBytes)>& use) {
   const std::uint64_t from = at;
-  HANSA_CHECK(read_part(file, from, std::min(end, from + max_piece), [&](ConstBytes data) {
+  HANSA_RETURN_IF_ERROR(read_part(file, from, std::min(end, from + max_piece), [&](ConstBytes data) {
     use(data);
     at += data.size();
   }));

@@ -32,10 +32,10 @@ io::Task<Result<void>> DiskStaged::append(ConstBytes data) {
   auto work = [this, data] { return append_now(data); };
   auto append =
       data.size() < min_parallel_append ? io::blocking(io::Pool::disk, std::move(work)) : hash_while_writing(data);
-  HANSA_CO_CHECK(co_await std::move(append));
+  HANSA_CO_RETURN_IF_ERROR(co_await std::move(append));
   io::TaskContext& context = co_await io::current_context();
   if (size_ / device_flush_step > steps) background_.flush_device(context.executor());
-  co_return Result<void>{};
+  co_return {};
 }
 
 // Both jobs are submitted at once. A spawned task would start only after the event loop has received the next piece.
@@ -84,22 +84,22 @@ Result<void> DiskStaged::settle() {
     deferred_disk_ = nullptr;
   }
   if (!has_tail_) return {};
-  HANSA_CHECK(file_->truncate(size_));
+  HANSA_RETURN_IF_ERROR(file_->truncate(size_));
   has_tail_ = false;
   return {};
 }
 
 Result<void> DiskStaged::append_now(ConstBytes data) {
-  HANSA_CHECK(write_now(data));
+  HANSA_RETURN_IF_ERROR(write_now(data));
   hasher_.update(data);
   return {};
 }
 
 // Does everything that an append requires except for hashing, which may run on another thread.
 Result<void> DiskStaged::write_now(ConstBytes data) {
-  HANSA_CHECK(settle());
+  HANSA_RETURN_IF_ERROR(settle());
   if (data.empty()) return {};
-  HANSA_CHECK(headroom_.check());
+  HANSA_RETURN_IF_ERROR(headroom_.check());
   if (auto written = file_->write(size_, data); !written) {
     // Free the space now. If that fails too, settle() tries again before the next operation.
     has_tail_ = !file_->truncate(size_).has_value();
@@ -132,7 +132,7 @@ Result<bool> DiskStaged::rehash_piece() {
 }
 
 Result<bool> DiskStaged::hash_piece(oci::Hasher& hasher, std::uint64_t& at) {
-  HANSA_CHECK(settle());
+  HANSA_RETURN_IF_ERROR(settle());
   HANSA_TRY(const bool done, read_piece(*file_, at, size_, [&hasher](ConstBytes data) { hasher.update(data); }));
   if (done && at != size_) return ended_early();
   return done;

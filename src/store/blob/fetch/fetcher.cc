@@ -111,7 +111,7 @@ io::Task<Result<void>> Fetcher::transfer_with_retries(Download& download) {
       HANSA_CO_TRY(download.staged,
                    co_await store_.create_staged(*download.staged_id, download.key.digest.algorithm()));
     }
-    HANSA_CO_CHECK(co_await download.origin.recover(std::move(result).error(), status_of(download)));
+    HANSA_CO_RETURN_IF_ERROR(co_await download.origin.recover(std::move(result).error(), status_of(download)));
   }
 }
 
@@ -119,7 +119,8 @@ io::Task<Result<void>> Fetcher::transfer(Download& download) {
   HANSA_CO_TRY(Transfer opened, co_await download.origin.open(status_of(download)));
   if (!download.partial.blob) {
     // Check the free space first, so that no reader starts on a blob that cannot be completed.
-    HANSA_CO_CHECK(co_await download.staged->check_space(opened.size - std::min(opened.size, download.staged->size())));
+    HANSA_CO_RETURN_IF_ERROR(
+        co_await download.staged->check_space(opened.size - std::min(opened.size, download.staged->size())));
     download.partial = {.blob = std::make_shared<PartialBlob>(*download.staged_id, opened.size),
                         .distance = std::min(opened.distance, max_distance - 1) + 1};
     in_flight_.set_partial(download.key, download.partial);

@@ -52,15 +52,15 @@ io::Task<Result<std::uint64_t>> PartialBlob::wait_beyond(std::uint64_t offset, L
       const MutexLock guard(mutex_);
       if (has_arrived()) co_return available(limit);
     }
-    HANSA_CO_CHECK(co_await advanced_.wait(has_arrived));
+    HANSA_CO_RETURN_IF_ERROR(co_await advanced_.wait(has_arrived));
   }
 }
 
 io::Task<Result<void>> PartialBlobReader::verify(std::uint64_t offset, std::uint64_t length) {
-  if (length == 0 || offset >= partial_->size()) co_return Result<void>{};
+  if (length == 0 || offset >= partial_->size()) co_return {};
   const std::uint64_t end = offset + std::min(length, partial_->size() - offset);
   HANSA_CO_TRY(const std::uint64_t releasable, co_await partial_->wait_for_releasable(end - 1));
-  if (releasable >= end) co_return Result<void>{};
+  if (releasable >= end) co_return {};
   co_return fetch_interrupted();
 }
 

@@ -20,7 +20,7 @@ io::Task<Result<std::size_t>> PassThroughReader::read(std::uint64_t offset, Byte
                          "cannot read backwards in a blob that is streamed because it cannot be stored locally");
   }
   while (releasable() <= offset) {
-    HANSA_CO_CHECK(co_await read_more(offset));
+    HANSA_CO_RETURN_IF_ERROR(co_await read_more(offset));
   }
   const auto count = static_cast<std::size_t>(std::min<std::uint64_t>(out.size(), releasable() - offset));
   std::ranges::copy(ConstBytes(buffer_).subspan(static_cast<std::size_t>(offset - start_), count), out.begin());
@@ -41,12 +41,12 @@ io::Task<Result<void>> PassThroughReader::read_more(std::uint64_t offset) {
   auto hash = [this, had] { hasher_.update(ConstBytes(buffer_).subspan(had)); };
   co_await io::blocking(io::Pool::disk, std::move(hash));
   const std::uint64_t have = start_ + buffer_.size();
-  if (have < size_) co_return Result<void>{};
+  if (have < size_) co_return {};
   if (have > size_ || hasher_.digest() != digest_) {
     co_return make_error(ErrorCode::invalid, Subject::digest, "the fetched blob data does not match the digest");
   }
   verified_ = true;
-  co_return Result<void>{};
+  co_return {};
 }
 
 io::Task<Result<std::size_t>> MemoryReader::read(std::uint64_t offset, Bytes out) {

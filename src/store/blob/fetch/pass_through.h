@@ -31,7 +31,7 @@ class PassThroughReader final : public BlobReader {
         reservation_(std::move(reservation)),
         hasher_(digest.algorithm()) {}
   std::uint64_t size() const override { return size_; }
-  io::Task<Result<void>> verify(std::uint64_t, std::uint64_t) override { co_return Result<void>{}; }
+  io::Task<Result<void>> verify(std::uint64_t, std::uint64_t) override { co_return {}; }
   bool is_verified(std::uint64_t, std::uint64_t) const override { return false; }
   io::Task<Result<std::size_t>> read(std::uint64_t offset, Bytes out) override;
   int descriptor() const override { return -1; }
@@ -58,7 +58,7 @@ class MemoryReader final : public BlobReader {
   MemoryReader(std::vector<std::byte> bytes, ResourceBudget::Handle memory)
       : bytes_(std::move(bytes)), memory_(std::move(memory)) {}
   std::uint64_t size() const override { return bytes_.size(); }
-  io::Task<Result<void>> verify(std::uint64_t, std::uint64_t) override { co_return Result<void>{}; }
+  io::Task<Result<void>> verify(std::uint64_t, std::uint64_t) override { co_return {}; }
   bool is_verified(std::uint64_t, std::uint64_t) const override { return true; }
   io::Task<Result<std::size_t>> read(std::uint64_t offset, Bytes out) override;
   int descriptor() const override { return -1; }

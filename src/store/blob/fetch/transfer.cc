@@ -36,11 +36,11 @@ io::Task<Result<void>> append_all(std::shared_ptr<io::ByteSource> body, std::sha
     if (staged->size() + *got > size) {
       co_return make_error(ErrorCode::invalid, Subject::digest, "more bytes arrived than the size of the blob");
     }
-    HANSA_CO_CHECK(co_await staged->append(buffer.first(*got)));
+    HANSA_CO_RETURN_IF_ERROR(co_await staged->append(buffer.first(*got)));
     if (on_progress) on_progress(staged->size());
   }
   if (staged->size() < size) co_return make_error(ErrorCode::disconnected, "the transfer of the blob ended early");
-  co_return Result<void>{};
+  co_return {};
 }
 
 }  // namespace hansa::blob

@@ -75,7 +75,7 @@ Result<DurabilityReceipt> push(Harness& harness, const std::string& id, const st
                                std::size_t piece = 100'000) {
   HANSA_TRY(const auto staged, await(harness, harness.store().create_staged(id, oci::Algorithm::sha256)));
   for (std::size_t at = 0; at < text.size(); at += piece) {
-    HANSA_CHECK(await(harness, staged->append(as_bytes(std::string_view(text).substr(at, piece)))));
+    HANSA_RETURN_IF_ERROR(await(harness, staged->append(as_bytes(std::string_view(text).substr(at, piece)))));
   }
   return await(harness, harness.store().finish(staged, digest_of(text)));
 }

@@ -24,7 +24,7 @@ io::Task<Result<void>> create_table(Client& client, std::string table) {
   input["KeySchema"][0] = {{"AttributeName", key}, {"KeyType", "HASH"}};
   auto created = co_await client.call("CreateTable", std::move(input));
   if (!created && created.error().code != ErrorCode::exists) co_return std::move(created).error();
-  co_return Result<void>{};
+  co_return {};
 }
 
 // Returns the name of the partition key, or nullopt while the table is being created.
@@ -51,10 +51,10 @@ io::Task<Result<std::string>> await_table(Client& client, std::string name, Miss
     if (!key) {
       if (key.error().code != ErrorCode::not_found || missing == MissingTable::fail) co_return std::move(key).error();
       // DescribeTable is eventually consistent, so it can still miss a table that has been created.
-      if (!std::exchange(requested, true)) HANSA_CO_CHECK(co_await create_table(client, name));
+      if (!std::exchange(requested, true)) HANSA_CO_RETURN_IF_ERROR(co_await create_table(client, name));
     }
     pause = io::doubled(pause, 1, max_poll_interval);
-    HANSA_CO_CHECK(co_await io::sleep_for(pause));
+    HANSA_CO_RETURN_IF_ERROR(co_await io::sleep_for(pause));
   }
   co_return make_error(ErrorCode::unavailable, "it is still being created; start again once it is ACTIVE");
 }

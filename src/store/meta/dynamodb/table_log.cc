@@ -45,7 +45,7 @@ class TableLog final : public log::CommitLog {
     input["ExpressionAttributeNames"]["#key"] = attribute;
     input["Item"][value_attribute]["B"] = crypto::base64_encode(*value);
     auto output = co_await client_->call_once("PutItem", std::move(input));
-    if (output) co_return Result<void>{};
+    if (output) co_return {};
     if (output.error().code != ErrorCode::precondition) co_return table_error(std::move(output).error(), settings_);
     co_return make_error(ErrorCode::exists, location() + to_string(name) + " exists");
   }
@@ -55,7 +55,7 @@ class TableLog final : public log::CommitLog {
     Json input = {{"TableName", settings_.table}, {"Key", key_of(attribute, name)}};
     auto output = co_await client_->call("DeleteItem", std::move(input));
     if (!output) co_return table_error(std::move(output).error(), settings_);
-    co_return Result<void>{};
+    co_return {};
   }
 
  private:

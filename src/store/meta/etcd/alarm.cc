@@ -52,20 +52,20 @@ io::Task<Result<void>> Alarms::persist() {
   std::string kind;
   {
     const MutexLock guard(mutex_);
-    if (pending_.empty() || pending_ == persisted_) co_return Result<void>{};
+    if (pending_.empty() || pending_ == persisted_) co_return {};
     kind = pending_;
   }
   auto write = [this, &kind]() -> Result<void> {
     HANSA_TRY(auto file, disk_.open(file_, io::OpenMode::create));
-    HANSA_CHECK(file->truncate(0));
-    HANSA_CHECK(file->write(0, as_bytes(kind)));
-    HANSA_CHECK(file->sync());
+    HANSA_RETURN_IF_ERROR(file->truncate(0));
+    HANSA_RETURN_IF_ERROR(file->write(0, as_bytes(kind)));
+    HANSA_RETURN_IF_ERROR(file->sync());
     return sync_directory();
   };
-  HANSA_CO_CHECK(co_await thread_.run(std::move(write)));
+  HANSA_CO_RETURN_IF_ERROR(co_await thread_.run(std::move(write)));
   const MutexLock guard(mutex_);
   persisted_ = kind;
-  co_return Result<void>{};
+  co_return {};
 }
 
 std::string Alarms::active() const {
@@ -121,7 +121,7 @@ io::Task<void> Alarms::publish_loop(MetadataStore& store) {
 io::Task<Result<void>> Alarms::publish(MetadataStore& store) {
   static_cast<void>((co_await persist()).has_value());  // A failing disk must not keep the alarm from the others.
   // After a rollback, the barrier waits until the view is reloaded.
-  HANSA_CO_CHECK(co_await store.barrier());
+  HANSA_CO_RETURN_IF_ERROR(co_await store.barrier());
   Commit record;
   std::uint64_t raised = 0;
   {
@@ -129,7 +129,7 @@ io::Task<Result<void>> Alarms::publish(MetadataStore& store) {
     record.puts.push_back({.key = alarm_key(pending_), .value = "{}", .lease = 0});
     raised = raised_;
   }
-  HANSA_CO_CHECK(co_await commit(store, std::move(record)));
+  HANSA_CO_RETURN_IF_ERROR(co_await commit(store, std::move(record)));
   co_return co_await end_pending(raised);
 }
 
@@ -140,15 +140,15 @@ io::Task<Result<void>> Alarms::commit(MetadataStore& store, Commit change) {
   if (outcome.status != CommitStatus::committed) {
     co_return make_error(ErrorCode::unavailable, "etcd did not confirm the change of the alarm; try again");
   }
-  HANSA_CO_CHECK(co_await store.barrier());
-  co_return Result<void>{};
+  HANSA_CO_RETURN_IF_ERROR(co_await store.barrier());
+  co_return {};
 }
 
 // The alarm stays pending if it was raised again after the count `raised`.
 io::Task<Result<void>> Alarms::end_pending(std::uint64_t raised) {
   {
     const MutexLock guard(mutex_);
-    if (raised_ != raised) co_return Result<void>{};
+    if (raised_ != raised) co_return {};
     persisted_.clear();  // An alarm raised from now on must be written again.
   }
   auto remove_file = [this]() -> Result<void> {
@@ -165,7 +165,7 @@ io::Task<Result<void>> Alarms::end_pending(std::uint64_t raised) {
       changed_.notify();
     }
   }
-  HANSA_CO_CHECK(co_await persist());
+  HANSA_CO_RETURN_IF_ERROR(co_await persist());
   co_return removed;
 }
 
@@ -181,15 +181,15 @@ io::Task<Result<void>> Alarms::clear(MetadataStore& store) {
         ErrorCode::unavailable,
         "the alarm " + pending() + " can be cleared only while etcd and this node's disk accept writes");
   }
-  HANSA_CO_CHECK(co_await store.barrier());
+  HANSA_CO_RETURN_IF_ERROR(co_await store.barrier());
   Commit removal;
   {
     const MutexLock guard(mutex_);
     for (const std::string& kind : recorded_) removal.deletes.push_back(alarm_key(kind));
   }
-  if (!removal.deletes.empty()) HANSA_CO_CHECK(co_await commit(store, std::move(removal)));
+  if (!removal.deletes.empty()) HANSA_CO_RETURN_IF_ERROR(co_await commit(store, std::move(removal)));
   const std::string again = active();
-  if (again.empty()) co_return Result<void>{};
+  if (again.empty()) co_return {};
   co_return make_error(ErrorCode::conflict, "the alarm was raised again while it was being cleared: " + again);
 }
 

@@ -59,7 +59,7 @@ io::Task<Result<BarrierResult>> EtcdStore::barrier() {
     known = co_await wait_until_available();
     --awaiting_probe_;
   }
-  HANSA_CO_CHECK(*std::move(known));
+  HANSA_CO_RETURN_IF_ERROR(*std::move(known));
   co_return co_await waiting_.wait(clock_.monotonic() + options_.barrier_deadline);
 }
 
@@ -73,7 +73,7 @@ io::Task<Result<void>> EtcdStore::wait_for_waiters(BarrierQueue::Ticket after) {
   });
   const bool arrived = co_await wait;
   if (!arrived) co_return make_error(ErrorCode::cancelled, "the wait for barrier requests was cancelled");
-  co_return Result<void>();
+  co_return {};
 }
 
 io::Task<void> EtcdStore::barrier_loop() {

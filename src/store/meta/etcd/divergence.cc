@@ -37,7 +37,7 @@ io::Task<void> EtcdStore::divergence_loop() {
 // cost more to read than `head`, but also show a difference after which both histories had the same commit.
 io::Task<Result<EtcdStore::Comparison>> EtcdStore::compare_endpoints(bool with_writers) {
   if (endpoints_.size() < 2) co_return Comparison::equal;
-  HANSA_CO_CHECK(co_await progress_.wait_revision(0));
+  HANSA_CO_RETURN_IF_ERROR(co_await progress_.wait_revision(0));
   const ViewProgress::State before = progress_.state();
   Writers writers;
   Revision writers_at = 0;
@@ -60,7 +60,7 @@ io::Task<Result<EtcdStore::Comparison>> EtcdStore::compare_endpoints(bool with_w
     const auto theirs = co_await read_writers(*channel, options_.prefix, writers_at, attempt_deadline);
     responses.back().differs = theirs && lacks_commits(*theirs, writers);
   }
-  HANSA_CO_CHECK(co_await barrier());
+  HANSA_CO_RETURN_IF_ERROR(co_await barrier());
   const ViewProgress::State after = progress_.state();
   if (before.loading || after.loading || after.loads != before.loads) co_return view_loading_error();
 

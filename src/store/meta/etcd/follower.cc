@@ -108,8 +108,8 @@ io::Task<void> EtcdStore::follow_loop() {
 }
 
 io::Task<Result<void>> EtcdStore::follow_once() {
-  if (must_load_ || replica_->position().origin.empty()) HANSA_CO_CHECK(co_await load());
-  HANSA_CO_CHECK(observe_view());
+  if (must_load_ || replica_->position().origin.empty()) HANSA_CO_RETURN_IF_ERROR(co_await load());
+  HANSA_CO_RETURN_IF_ERROR(observe_view());
   const auto position = replica_->position();
   applied_head_ = {.version = position.head_version, .operation = position.head_operation};
   heads_ = {};
@@ -127,8 +127,8 @@ io::Task<Result<void>> EtcdStore::verify_history(sqlite::ReplicaPosition positio
   if (!now && now.error().code != ErrorCode::out_of_space) co_return std::move(now).error();
   if (!now || !was_rolled_back(view, position.revision, now->version, now->operation, now->revision)) {
     HANSA_CO_TRY(const HeadPosition then, co_await head_at(position.revision));
-    if (then == view) co_return Result<void>{};
-    if (mutant(Mutant::lost_event_undetected) && then.version >= view.version) co_return Result<void>{};
+    if (then == view) co_return {};
+    if (mutant(Mutant::lost_event_undetected) && then.version >= view.version) co_return {};
     if (view.version != 0 && then.version > view.version) {
       HANSA_CO_TRY(const Revision newest, replica_mod(head_key));
       HANSA_CO_TRY(const HeadPosition last, co_await head_at(newest));
@@ -188,10 +188,10 @@ io::Task<Result<void>> EtcdStore::watch_events(sqlite::ReplicaPosition position)
       co_return make_error(ErrorCode::unavailable, "the etcd cluster id has changed");
     }
     // Verify only after the stream is established, because any later restore breaks the stream.
-    if (!caught_up) HANSA_CO_CHECK(co_await verify_history(position));
+    if (!caught_up) HANSA_CO_RETURN_IF_ERROR(co_await verify_history(position));
     collect(reply, options_.prefix, replica_->position().revision, open);
     auto sets = take_complete(open, reply.fragment);
-    if (!sets.empty()) HANSA_CO_CHECK(co_await apply(std::move(sets)));
+    if (!sets.empty()) HANSA_CO_RETURN_IF_ERROR(co_await apply(std::move(sets)));
     // The view serves reads only after the first reply has confirmed that it belongs to this etcd.
     if (!std::exchange(caught_up, true)) publish_position();
     asked_peers_ = false;
@@ -214,7 +214,7 @@ io::Task<Result<void>> EtcdStore::apply(std::vector<ChangeSet> sets) {
     if (sequence == Sequence::foreign) {
       alarms_.raise("foreign", "another program writes to Hansa's etcd key prefix " + options_.prefix +
                                    "; no blob data is deleted until the alarm is cleared");
-      HANSA_CO_CHECK(co_await alarms_.persist());
+      HANSA_CO_RETURN_IF_ERROR(co_await alarms_.persist());
     }
   }
   auto work = [this, &sets] { return replica_->apply(sets); };
@@ -230,7 +230,7 @@ io::Task<Result<void>> EtcdStore::apply(std::vector<ChangeSet> sets) {
   // The member that raised the alarm may have found an endpoint that this one must avoid too.
   if (!had_alarm && !alarms_.active().empty()) compare_now_.notify();
   for (auto& set : sets) feed_->publish(std::move(set));
-  co_return Result<void>{};
+  co_return {};
 }
 
 // ---- reloading the view -----------------------------------------------------------------------------------------
@@ -246,9 +246,9 @@ io::Task<Result<void>> EtcdStore::load() {
   });
   remember_replaced_view();
   if (must_discard_) {
-    HANSA_CO_CHECK(co_await alarms_.persist());
+    HANSA_CO_RETURN_IF_ERROR(co_await alarms_.persist());
     auto empty = [this] { return replica_->discard(); };
-    HANSA_CO_CHECK(co_await feed_thread_.run(std::move(empty)));
+    HANSA_CO_RETURN_IF_ERROR(co_await feed_thread_.run(std::move(empty)));
     discarded_ = true;
     must_discard_ = false;
   }
@@ -263,7 +263,7 @@ io::Task<Result<void>> EtcdStore::load() {
   if (loaded.origin.empty()) {
     HANSA_CO_TRY(loaded, co_await load_from_etcd());
   }
-  HANSA_CO_CHECK(co_await verify_replaced_view());
+  HANSA_CO_RETURN_IF_ERROR(co_await verify_replaced_view());
   auto finish = [this, &loaded] { return replica_->finish_load(loaded.revision, loaded.origin); };
   HANSA_CO_TRY(auto changes, co_await feed_thread_.run(std::move(finish)));
   replaced_.reset();
@@ -273,7 +273,7 @@ io::Task<Result<void>> EtcdStore::load() {
   feed_->restart(changes);
   log_.info("loaded this node's view of the metadata",
             {{"count", health().loaded_keys}, {"revision", loaded.revision}});
-  co_return Result<void>{};
+  co_return {};
 }
 
 // Whatever makes a view unusable, its last commit is the only evidence of a restore that happens before it is replaced.
@@ -292,14 +292,14 @@ void EtcdStore::remember_replaced_view() {
 
 // Runs after the new records have been read, so that it sees every restore that they can stem from.
 io::Task<Result<void>> EtcdStore::verify_replaced_view() {
-  if (!replaced_) co_return Result<void>{};
+  if (!replaced_) co_return {};
   const ReplacedView view = *replaced_;
   auto now = co_await read_head();
   if (!now && now.error().code != ErrorCode::out_of_space) co_return std::move(now).error();
   if (!now || !was_rolled_back(view.head, view.revision, now->version, now->operation, now->revision)) {
-    if (view.head_revision == 0) co_return Result<void>{};
+    if (view.head_revision == 0) co_return {};
     auto last = co_await head_at(view.head_revision);
-    if (last && *last == view.head) co_return Result<void>{};
+    if (last && *last == view.head) co_return {};
     if (!last && last.error().code != ErrorCode::range) co_return std::move(last).error();
     if (!last) {
       // The commit is compacted. In the same history, etcd has the view's writer records or newer ones, and the view
@@ -307,7 +307,7 @@ io::Task<Result<void>> EtcdStore::verify_replaced_view() {
       HANSA_CO_TRY(const bool lost, co_await has_lost(view.writers, view.revision));
       auto find_change = [this]() -> Result<Revision> { return replica_->earliest_loaded_change().value_or(0); };
       HANSA_CO_TRY(const Revision earliest, co_await feed_thread_.run(std::move(find_change)));
-      if (!lost && (earliest == 0 || earliest > view.head_revision)) co_return Result<void>{};
+      if (!lost && (earliest == 0 || earliest > view.head_revision)) co_return {};
     }
   }
   handle_rollback();
@@ -317,7 +317,7 @@ io::Task<Result<void>> EtcdStore::verify_replaced_view() {
 // Reads all pages at one revision. If that revision is compacted in the meantime, the caller starts over.
 io::Task<Result<EtcdStore::Loaded>> EtcdStore::load_from_etcd() {
   auto begin = [this] { return replica_->begin_load(); };
-  HANSA_CO_CHECK(co_await feed_thread_.run(std::move(begin)));
+  HANSA_CO_RETURN_IF_ERROR(co_await feed_thread_.run(std::move(begin)));
   Loaded loaded;
   LoadPages pages(options_.prefix);
   RangeRequest request{.key = {}, .end = {}, .limit = load_page};
@@ -333,7 +333,7 @@ io::Task<Result<EtcdStore::Loaded>> EtcdStore::load_from_etcd() {
         raise_rewound(
             "the etcd cluster id differs from the one that this node's view was loaded from; reloading the "
             "view, and deleting no blob data until the alarm is cleared");
-        HANSA_CO_CHECK(co_await alarms_.persist());
+        HANSA_CO_RETURN_IF_ERROR(co_await alarms_.persist());
       }
       cluster_ = reply.header.cluster;
     }
@@ -344,7 +344,7 @@ io::Task<Result<EtcdStore::Loaded>> EtcdStore::load_from_etcd() {
       health.target = std::max(health.target, reply.header.revision);
     });
     auto work = [this, &reply] { return replica_->load(reply.values); };
-    HANSA_CO_CHECK(co_await feed_thread_.run(std::move(work)));
+    HANSA_CO_RETURN_IF_ERROR(co_await feed_thread_.run(std::move(work)));
     if (!more) co_return loaded;
   }
 }
@@ -372,14 +372,14 @@ Result<EtcdStore::Loaded> EtcdStore::load_copy(const std::string& path) {
   if (theirs.revision <= mine.revision)
     return make_error(ErrorCode::range, "the peer's view is not newer than this node's");
   HANSA_TRY(const auto view, copy->read());
-  HANSA_CHECK(replica_->begin_load());
+  HANSA_RETURN_IF_ERROR(replica_->begin_load());
   std::string after;
   while (true) {
     if (closed_) return make_error(ErrorCode::cancelled, "this node is stopping");
     HANSA_TRY(const auto page, view->range("", after, load_page));
     if (page.empty()) return Loaded{.revision = theirs.revision, .origin = theirs.origin};
     after = page.back().key;
-    HANSA_CHECK(replica_->load(page));
+    HANSA_RETURN_IF_ERROR(replica_->load(page));
     update_health([&page](StoreHealth& health) { health.loaded_keys += page.size(); });
   }
 }

@@ -129,7 +129,7 @@ class GrpcChannel final : public Channel {
     auto reply = co_await unary<pb::LeaseRevokeResponse>(connection_, HANSA_PREPARE(lease_, LeaseRevoke),
                                                          std::move(message), deadline);
     if (!reply && reply.error().code != ErrorCode::not_found) co_return std::move(reply).error();
-    co_return Result<void>{};
+    co_return {};
   }
 
   io::Task<Result<StatusReply>> status(io::Duration deadline) override {

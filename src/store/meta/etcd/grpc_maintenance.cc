@@ -108,8 +108,9 @@ class GrpcMaintenance final : public MaintenanceChannel {
     const auto prepare = std::bind_front(&pb::Cluster::Stub::PrepareAsyncMemberRemove, cluster_);
     pb::MemberRemoveRequest message;
     message.set_id(id);
-    HANSA_CO_CHECK(co_await unary<pb::MemberRemoveResponse>(connection_, prepare, std::move(message), deadline));
-    co_return Result<void>{};
+    HANSA_CO_RETURN_IF_ERROR(
+        co_await unary<pb::MemberRemoveResponse>(connection_, prepare, std::move(message), deadline));
+    co_return {};
   }
 
   io::Task<Result<void>> member_update(std::uint64_t id, std::string peer_url, io::Duration deadline) override {
@@ -117,24 +118,27 @@ class GrpcMaintenance final : public MaintenanceChannel {
     pb::MemberUpdateRequest message;
     message.set_id(id);
     message.add_peerurls(peer_url);
-    HANSA_CO_CHECK(co_await unary<pb::MemberUpdateResponse>(connection_, prepare, std::move(message), deadline));
-    co_return Result<void>{};
+    HANSA_CO_RETURN_IF_ERROR(
+        co_await unary<pb::MemberUpdateResponse>(connection_, prepare, std::move(message), deadline));
+    co_return {};
   }
 
   io::Task<Result<void>> member_promote(std::uint64_t id, io::Duration deadline) override {
     const auto prepare = std::bind_front(&pb::Cluster::Stub::PrepareAsyncMemberPromote, cluster_);
     pb::MemberPromoteRequest message;
     message.set_id(id);
-    HANSA_CO_CHECK(co_await unary<pb::MemberPromoteResponse>(connection_, prepare, std::move(message), deadline));
-    co_return Result<void>{};
+    HANSA_CO_RETURN_IF_ERROR(
+        co_await unary<pb::MemberPromoteResponse>(connection_, prepare, std::move(message), deadline));
+    co_return {};
   }
 
   io::Task<Result<void>> move_leader(std::uint64_t to, io::Duration deadline) override {
     const auto prepare = std::bind_front(&pb::Maintenance::Stub::PrepareAsyncMoveLeader, maintenance_);
     pb::MoveLeaderRequest message;
     message.set_targetid(to);
-    HANSA_CO_CHECK(co_await unary<pb::MoveLeaderResponse>(connection_, prepare, std::move(message), deadline));
-    co_return Result<void>{};
+    HANSA_CO_RETURN_IF_ERROR(
+        co_await unary<pb::MoveLeaderResponse>(connection_, prepare, std::move(message), deadline));
+    co_return {};
   }
 
   io::Task<Result<std::vector<Alarm>>> alarms(io::Duration deadline) override {
@@ -145,8 +149,8 @@ class GrpcMaintenance final : public MaintenanceChannel {
   }
 
   io::Task<Result<void>> disarm(Alarm one, io::Duration deadline) override {
-    HANSA_CO_CHECK(co_await alarm(pb::AlarmRequest::DEACTIVATE, std::move(one), deadline));
-    co_return Result<void>{};
+    HANSA_CO_RETURN_IF_ERROR(co_await alarm(pb::AlarmRequest::DEACTIVATE, std::move(one), deadline));
+    co_return {};
   }
 
   io::Task<Result<void>> compact(Revision revision, io::Duration deadline) override {
@@ -156,13 +160,14 @@ class GrpcMaintenance final : public MaintenanceChannel {
     message.set_physical(true);
     const auto reply = co_await unary<pb::CompactionResponse>(connection_, prepare, std::move(message), deadline);
     if (!reply && reply.error().code != ErrorCode::range) co_return reply.error();
-    co_return Result<void>{};
+    co_return {};
   }
 
   io::Task<Result<void>> defragment(io::Duration deadline) override {
     const auto prepare = std::bind_front(&pb::Maintenance::Stub::PrepareAsyncDefragment, maintenance_);
-    HANSA_CO_CHECK(co_await unary<pb::DefragmentResponse>(connection_, prepare, pb::DefragmentRequest{}, deadline));
-    co_return Result<void>{};
+    HANSA_CO_RETURN_IF_ERROR(
+        co_await unary<pb::DefragmentResponse>(connection_, prepare, pb::DefragmentRequest{}, deadline));
+    co_return {};
   }
 
   io::Task<Result<void>> snapshot(std::function<Result<void>(std::string_view)> take, io::Duration deadline) override {
@@ -186,7 +191,7 @@ class GrpcMaintenance final : public MaintenanceChannel {
     if (!taken) co_return taken;
     if (stream->status.error_code() == grpc::StatusCode::UNAUTHENTICATED) connection_->drop_token(token);
     if (!stream->status.ok()) co_return error_of(stream->status, connection_->endpoint(), stream->cancelled);
-    co_return Result<void>{};
+    co_return {};
   }
 
  private:

@@ -72,7 +72,7 @@ class EtcdLease final : public Lease {
 };
 
 io::Task<Result<std::unique_ptr<Lease>>> EtcdStore::lease(io::Duration ttl) {
-  HANSA_CO_CHECK(co_await wait_until_available());
+  HANSA_CO_RETURN_IF_ERROR(co_await wait_until_available());
   // etcd counts in whole seconds.
   const io::Duration whole =
       std::max<io::Duration>(std::chrono::ceil<std::chrono::seconds>(ttl), std::chrono::seconds(1));

@@ -65,7 +65,7 @@ class PeerViewTest : public ::testing::Test {
     };
   }
   Result<std::string> copy_of_peer() {
-    HANSA_CHECK(peer_->copy_view(copied));
+    HANSA_RETURN_IF_ERROR(peer_->copy_view(copied));
     return std::string(copied);
   }
   void expect_view_matches_etcd() {
@@ -115,7 +115,7 @@ TEST_F(PeerViewTest, InvalidCopyIsIgnored) {
   fall_behind();
   const auto nonsense = [this]() -> Result<std::string> {
     HANSA_TRY(const auto file, disk_.open(copied, io::OpenMode::create));
-    HANSA_CHECK(file->write(0, as_bytes(std::string_view("this is no database, whatever its name says"))));
+    HANSA_RETURN_IF_ERROR(file->write(0, as_bytes(std::string_view("this is no database, whatever its name says"))));
     return std::string(copied);
   };
   mine_ = open("/mine/view.db", giving(nonsense));

@@ -75,7 +75,7 @@ io::Task<Result<void>> EtcdStore::wait_until_available() {
     return health_.reachable;
   };
   HANSA_CO_TRY(const bool reached, co_await health_changed_.wait(is_reachable, options_.fast_fail));
-  if (reached) co_return Result<void>{};
+  if (reached) co_return {};
   co_return make_error(ErrorCode::unavailable, "the metadata store is unreachable; try again later");
 }
 
@@ -109,7 +109,7 @@ io::Task<Result<void>> EtcdStore::wait_for_next_probe(bool healthy) {
     for (int step = 1;; ++step) {
       HANSA_CO_TRY(const bool requested, co_await health_changed_.wait(is_requested, healthy_probe_interval / steps));
       if (requested) break;
-      if (step == steps) co_return Result<void>{};
+      if (step == steps) co_return {};
       const auto channel = endpoints_.current();
       if (const auto status = co_await channel->status(probe_attempt)) space_.record(*status);
     }
@@ -122,7 +122,7 @@ io::Task<Result<void>> EtcdStore::probe() {
   const auto in_use = endpoints_.current();
   auto answered = co_await probe_at(in_use);
   if (answered) record_status(*answered);
-  if (answered) co_return Result<void>{};
+  if (answered) co_return {};
   if (!Endpoints::is_retryable(answered.error())) co_return std::move(answered).error();
   ProbeAll all;
   io::TaskScope scope(executor_);
@@ -133,7 +133,7 @@ io::Task<Result<void>> EtcdStore::probe() {
   if (!all.found) co_return all.last ? *all.last : answered.error();
   endpoints_.use(all.found);
   record_status(all.status);
-  co_return Result<void>{};
+  co_return {};
 }
 
 io::Task<void> EtcdStore::probe_into(std::shared_ptr<Channel> channel, ProbeAll* all, io::TaskScope* scope) {
@@ -156,7 +156,7 @@ io::Task<Result<StatusReply>> EtcdStore::probe_at(std::shared_ptr<Channel> chann
     co_return make_error(ErrorCode::unsupported, "etcd " + status.version + " is too old; Hansa needs 3.4 or newer");
   }
   endpoints_.set_linearizable(channel, reads_are_linearizable(version));
-  HANSA_CO_CHECK(co_await channel->range({.key = key(head_key), .end = {}}, probe_attempt));
+  HANSA_CO_RETURN_IF_ERROR(co_await channel->range({.key = key(head_key), .end = {}}, probe_attempt));
   co_return status;
 }
 

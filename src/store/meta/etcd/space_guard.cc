@@ -23,14 +23,14 @@ io::Task<Result<void>> SpaceGuard::admit(const Commit& commit, std::size_t membe
     const SpaceState now = state();
     io::Duration delay{};
     if (has_space(now, purpose)) {
-      if (charge(growth_by(commit), members)) co_return Result<void>{};
+      if (charge(growth_by(commit), members)) co_return {};
     } else if (is_removal(purpose) && now.managed && clock_.monotonic() - began < max_wait_for_space) {
       delay = space_check_interval;
     } else if (measured || !is_removal(purpose)) {  // A removal often follows the operator's compaction at once.
       co_return space_refusal(space_problem(now));
     }
     const auto call = [this, delay] { return measure(delay); };
-    HANSA_CO_CHECK(co_await measurements_.run(delay, call));
+    HANSA_CO_RETURN_IF_ERROR(co_await measurements_.run(delay, call));
   }
 }
 
@@ -43,7 +43,7 @@ bool SpaceGuard::charge(std::uint64_t bytes, std::size_t members) {
 
 // If etcd does not respond, the last size stays in force, and the commit itself reports the outage.
 io::Task<Result<void>> SpaceGuard::measure(io::Duration delay) {
-  if (delay > io::Duration::zero()) HANSA_CO_CHECK(co_await io::sleep_for(delay));
+  if (delay > io::Duration::zero()) HANSA_CO_RETURN_IF_ERROR(co_await io::sleep_for(delay));
   const auto status = co_await read_status_();
   if (!status && status.error().code == ErrorCode::cancelled) co_return status.error();
   if (status) {
@@ -51,7 +51,7 @@ io::Task<Result<void>> SpaceGuard::measure(io::Duration delay) {
   } else {
     set_size(state().size);
   }
-  co_return Result<void>{};
+  co_return {};
 }
 
 void SpaceGuard::record(const StatusReply& status) {

@@ -42,12 +42,12 @@ EtcdStore::EtcdStore(io::Disk& disk, io::Clock& clock, io::Random& random, Logge
 EtcdStore::~EtcdStore() = default;
 
 Result<void> EtcdStore::start() {
-  HANSA_CHECK(endpoints_.set(options_.endpoints));
+  HANSA_RETURN_IF_ERROR(endpoints_.set(options_.endpoints));
   const auto position = replica_->position();
   feed_->start_at(position.revision);
   if (!position.origin.empty()) cluster_ = std::strtoull(position.origin.c_str(), nullptr, 10);
   update_health([&position](StoreHealth& health) { health.applied = position.revision; });
-  HANSA_CHECK(alarms_.load());
+  HANSA_RETURN_IF_ERROR(alarms_.load());
   executor_.post([this] {
     scope_.spawn("probe", probe_loop());
     scope_.spawn("barrier", barrier_loop());
@@ -74,7 +74,7 @@ io::Task<Result<void>> EtcdStore::ready() {
     if (passed) {
       // The node's first commits must not go to a member of etcd whose data the others lack.
       HANSA_CO_TRY(const bool compared, co_await health_changed_.wait(is_compared, options_.barrier_deadline));
-      if (compared) co_return Result<void>{};
+      if (compared) co_return {};
       continue;
     }
     const ErrorCode code = passed.error().code;
@@ -84,7 +84,7 @@ io::Task<Result<void>> EtcdStore::ready() {
       log_.warn("waiting for the metadata store", {{"endpoint", endpoints}, {"error", passed.error().message}});
       logged = clock_.monotonic();
     }
-    HANSA_CO_CHECK(co_await io::sleep_for(options_.probe_interval));
+    HANSA_CO_RETURN_IF_ERROR(co_await io::sleep_for(options_.probe_interval));
   }
 }
 
@@ -118,9 +118,9 @@ Revision EtcdStore::mod_in_view(const std::string& name) {
 // ---- commits ----------------------------------------------------------------------------------------------------
 
 io::Task<Result<CommitOutcome>> EtcdStore::commit(Commit commit) {
-  HANSA_CO_CHECK(check_limits(commit));
-  HANSA_CO_CHECK(co_await wait_until_available());
-  HANSA_CO_CHECK(co_await space_.admit(commit, options_.members()));
+  HANSA_CO_RETURN_IF_ERROR(check_limits(commit));
+  HANSA_CO_RETURN_IF_ERROR(co_await wait_until_available());
+  HANSA_CO_RETURN_IF_ERROR(co_await space_.admit(commit, options_.members()));
   update_health([](StoreHealth& health) { ++health.commits; });
   HANSA_CO_TRY(const CommitOutcome outcome, co_await commits_.commit(std::move(commit)));
   if (outcome.status == CommitStatus::unknown) update_health([](StoreHealth& health) { ++health.unknown; });
@@ -278,7 +278,7 @@ Result<std::unique_ptr<Store>> Store::open(io::Disk& disk, io::Clock& clock, io:
   HANSA_TRY(auto replica, sqlite::Replica::open(disk, clock, log, options.view, std::move(projections)));
   auto store = std::make_unique<EtcdStore>(disk, clock, random, log, executor, std::move(channels), std::move(options),
                                            std::move(replica));
-  HANSA_CHECK(store->start());
+  HANSA_RETURN_IF_ERROR(store->start());
   return std::unique_ptr<Store>(std::move(store));
 }
 

@@ -83,7 +83,7 @@ Result<std::vector<KeyValue>> decode_part(std::string_view bytes, std::string_vi
 
 io::Task<Result<void>> read_body_into(object_store::ObjectBody body, std::string& out) {
   HANSA_CO_TRY(out, co_await io::read_to_end(std::move(body.bytes), max_checkpoint_object_bytes));
-  co_return Result<void>{};
+  co_return {};
 }
 
 io::Task<Result<void>> read_range_into(object_store::ObjectStore& bucket, const std::string& key,
@@ -104,7 +104,7 @@ io::Task<Result<std::string>> read_in_ranges(object_store::ObjectStore& bucket, 
   for (std::uint64_t offset = min_checkpoint_range; offset < size; offset += length) {
     reads.push_back(read_range_into(bucket, key, {offset, length}, pieces[reads.size()]));
   }
-  HANSA_CO_CHECK(co_await run_all(std::move(reads)));
+  HANSA_CO_RETURN_IF_ERROR(co_await run_all(std::move(reads)));
   std::string bytes;
   bytes.reserve(size);
   for (std::string& piece : pieces) bytes += std::exchange(piece, {});
@@ -192,7 +192,7 @@ io::Task<Result<void>> Checkpoints::write_objects(sqlite::Replica& source, Manif
     if (bytes.empty()) break;
     keys.push_back(part_key(summary.ref.name, manifest.part_hashes.size()));
     manifest.part_hashes.push_back(frame_hash(bytes));
-    HANSA_CO_CHECK(
+    HANSA_CO_RETURN_IF_ERROR(
         co_await ports_.bucket.put(keys.back(), io::share_bytes(std::move(bytes)), object_store::ObjectKind::metadata));
   }
   Encoder out;
@@ -213,7 +213,7 @@ io::Task<Result<void>> Checkpoints::verify(const Manifest& written) {
     HANSA_CO_TRY(const auto part, co_await read_part(stored, i));
     records += part.size();
   }
-  if (records == written.summary.records && stored.summary.state == written.summary.state) co_return Result<void>{};
+  if (records == written.summary.records && stored.summary.state == written.summary.state) co_return {};
   co_return about(manifest_key(written.summary.ref.name), malformed_error());
 }
 
@@ -259,16 +259,16 @@ io::Task<Result<std::vector<KeyValue>>> Checkpoints::read_part(const Manifest& m
 io::Task<Result<CheckpointSummary>> Checkpoints::load(CheckpointRef ref, sqlite::Replica& target, FeedThread& thread) {
   HANSA_CO_TRY(Manifest manifest, co_await read_manifest(std::move(ref)));
   auto begin = [&target] { return target.begin_load(); };
-  HANSA_CO_CHECK(co_await thread.run(std::move(begin)));
+  HANSA_CO_RETURN_IF_ERROR(co_await thread.run(std::move(begin)));
   for (std::size_t i = 0; i < manifest.part_hashes.size(); ++i) {
     auto read_next = [&] { return read_part(manifest, i); };  // A failure would repeat all earlier parts.
     HANSA_CO_TRY(const auto records, co_await io::with_retries(io::RetryPolicy{}, ports_.random, read_next));
     auto add = [&] { return target.load(records); };
-    HANSA_CO_CHECK(co_await thread.run(std::move(add)));
+    HANSA_CO_RETURN_IF_ERROR(co_await thread.run(std::move(add)));
   }
   const State& state = manifest.summary.state;
   auto finish = [&] { return target.finish_load(state.revision, encode_state(options_.cluster_id, state)); };
-  HANSA_CO_CHECK(co_await thread.run(std::move(finish)));
+  HANSA_CO_RETURN_IF_ERROR(co_await thread.run(std::move(finish)));
   co_return std::move(manifest.summary);
 }
 
@@ -288,8 +288,8 @@ io::Task<Result<bool>> Checkpoints::is_complete(CheckpointRef ref, const std::ve
 io::Task<Result<void>> Checkpoints::remove(std::vector<std::string> keys) {
   // The manifest sorts before the parts, so an interrupted removal leaves no checkpoint that seems complete.
   std::ranges::sort(keys);
-  for (const std::string& key : keys) HANSA_CO_CHECK(co_await ports_.bucket.remove(key));
-  co_return Result<void>{};
+  for (const std::string& key : keys) HANSA_CO_RETURN_IF_ERROR(co_await ports_.bucket.remove(key));
+  co_return {};
 }
 
 }  // namespace hansa::meta::log

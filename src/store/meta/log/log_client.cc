@@ -31,7 +31,7 @@ io::Task<LogClient::Slots> LogClient::get_entries(std::vector<std::uint64_t> num
   std::vector<Result<std::optional<std::string>>> results(numbers.size(), stopping_error());
   auto read = [&](std::size_t index) -> io::Task<Result<void>> {
     results[index] = co_await get({Series::entry, numbers[index]});
-    co_return Result<void>{};
+    co_return {};
   };
   std::vector<io::Task<Result<void>>> reads;
   for (std::size_t i = 0; i < numbers.size(); ++i) reads.push_back(read(i));
@@ -55,7 +55,7 @@ io::Task<Result<std::vector<std::uint64_t>>> LogClient::probe_entries(std::vecto
   for (std::size_t first = 0; first < numbers.size(); first += max_parallel_requests) {
     const auto some = std::span(numbers).subspan(first, std::min(max_parallel_requests, numbers.size() - first));
     Slots slots = co_await get_entries(std::vector<std::uint64_t>(some.begin(), some.end()));
-    HANSA_CO_CHECK(std::move(slots.status));
+    HANSA_CO_RETURN_IF_ERROR(std::move(slots.status));
     for (std::size_t i = 0; i < some.size(); ++i) {
       if (slots.items[i]) found.push_back(some[i]);
     }
@@ -125,7 +125,7 @@ io::Task<Result<bool>> LogClient::create_and_confirm(ItemName name, io::SharedBy
     HANSA_CO_TRY(const auto stored, co_await get(name));
     if (stored) co_return *stored == *value;
     if (attempt == max_create_attempts) co_return std::move(created).error();
-    HANSA_CO_CHECK(co_await io::sleep_for(backoff.next()));
+    HANSA_CO_RETURN_IF_ERROR(co_await io::sleep_for(backoff.next()));
   }
 }
 
@@ -173,25 +173,25 @@ Result<void> LogClient::adopt(std::uint64_t number, std::string bytes) {
 
 io::Task<Result<void>> LogClient::refresh_trim_point(std::uint64_t after) {
   HANSA_CO_TRY(auto last, co_await find_last_trim_point(std::max(after, trim_point_.number)));
-  if (last.bytes.empty() || last.number <= trim_point_.number) co_return Result<void>{};
+  if (last.bytes.empty() || last.number <= trim_point_.number) co_return {};
   co_return adopt(last.number, std::move(last.bytes));
 }
 
 io::Task<Result<void>> LogClient::check_trim_point(std::uint64_t after) {
-  if (mutant(Mutant::trim_point_not_checked)) co_return Result<void>{};
+  if (mutant(Mutant::trim_point_not_checked)) co_return {};
   co_return co_await refresh_trim_point(after);
 }
 
 // Every successor of one trim point releases the same entries, so it does not matter whose is stored.
 io::Task<Result<void>> LogClient::keep_trim_point() {
   const ItemName name{Series::trim, trim_point_.number};
-  if (name.number == 0) co_return Result<void>{};
+  if (name.number == 0) co_return {};
   const io::SharedBytes known = io::share_bytes(trim_point_bytes_);
   HANSA_CO_TRY(auto stored, co_await get(name));
-  if (stored == *known || trim_point_.number != name.number) co_return Result<void>{};
+  if (stored == *known || trim_point_.number != name.number) co_return {};
   if (!stored) {
-    HANSA_CO_CHECK(co_await create_and_confirm(name, known));
-    co_return Result<void>{};
+    HANSA_CO_RETURN_IF_ERROR(co_await create_and_confirm(name, known));
+    co_return {};
   }
   if (parse_trim_point(name.number, *stored)) co_return adopt(name.number, *std::move(stored));
   co_return health_.damaged(Damage::loss, fmt::format("trim point {} is damaged", name.number));

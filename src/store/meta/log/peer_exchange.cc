@@ -107,7 +107,7 @@ io::Task<Result<void>> PeerExchange::receive_entries(std::string body) {
     entries.push_back(*std::move(entry));
   });
   if (!in.finished()) co_return make_error(ErrorCode::invalid, "a peer sent entries that this node cannot decode");
-  if (entries.empty() || !view_.ready()) co_return Result<void>{};
+  if (entries.empty() || !view_.ready()) co_return {};
   const std::uint64_t last = entries.back().position.entry;
   auto applied = co_await view_.apply(std::move(entries));
   if (epoch_of(last) == epoch_of(view_.entry())) reader_.expect(last);
@@ -123,7 +123,7 @@ io::Task<Result<std::size_t>> PeerExchange::compare_positions(std::shared_ptr<co
   for (const io::NodeId& node : group->ranked()) {
     if (node != group->self) calls.push_back(compare_position(group, node, answers));
   }
-  HANSA_CO_CHECK(co_await run_all(std::move(calls)));
+  HANSA_CO_RETURN_IF_ERROR(co_await run_all(std::move(calls)));
   co_return answers;
 }
 
@@ -132,11 +132,11 @@ io::Task<Result<void>> PeerExchange::compare_position(std::shared_ptr<const Peer
   std::string body = Encoder().u64(view_.entry()).u8(health_.damage() ? 1 : 0).take();
   const auto response =
       co_await io::with_deadline(options_.timings.forward_timeout, call(group, peer, position_verb, std::move(body)));
-  if (!response) co_return Result<void>{};
+  if (!response) co_return {};
   Decoder in(*response);
   const Position theirs{in.u64(), in.text()};
   const std::string entries(in.rest());
-  if (!in.finished() || epoch_of(theirs.entry) < epoch_of(view_.entry())) co_return Result<void>{};
+  if (!in.finished() || epoch_of(theirs.entry) < epoch_of(view_.entry())) co_return {};
   const auto received = co_await receive_entries(entries);
   reader_.expect(theirs.entry);
   const bool conflicts = !received && received.error().code == ErrorCode::conflict;
@@ -144,7 +144,7 @@ io::Task<Result<void>> PeerExchange::compare_position(std::shared_ptr<const Peer
     co_return health_.damaged(Damage::fork, "node " + peer.value() + " has applied other entries than this node");
   }
   ++answers;
-  co_return Result<void>{};
+  co_return {};
 }
 
 Result<std::string> PeerExchange::serve_position(std::string_view body) {
@@ -164,7 +164,7 @@ Result<std::string> PeerExchange::serve_position(std::string_view body) {
 io::Task<Result<std::string>> PeerExchange::serve(std::string verb, std::string body) {
   if (verb == position_verb) co_return serve_position(body);
   if (verb == entries_verb) {
-    HANSA_CO_CHECK(co_await receive_entries(std::move(body)));
+    HANSA_CO_RETURN_IF_ERROR(co_await receive_entries(std::move(body)));
     co_return std::string();
   }
   if (verb != append_verb) co_return make_error(ErrorCode::unsupported, "the commit log has no verb " + verb);

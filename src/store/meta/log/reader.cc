@@ -110,15 +110,15 @@ io::Task<Result<std::vector<ListedCheckpoint>>> Reader::survey() {
     // The trim point in a checkpoint's name may be unpublished, but the one before it existed.
     const std::uint64_t existed = std::max<std::uint64_t>(one.trim_point, 1) - 1;
     expected_trim_point_ = std::max(expected_trim_point_, existed);
-    if (existed > client_.trim_point().number) HANSA_CO_CHECK(co_await client_.check_trim_point(existed));
-    if (existed > client_.trim_point().number) HANSA_CO_CHECK(co_await client_.check_trim_point(existed - 1));
+    if (existed > client_.trim_point().number) HANSA_CO_RETURN_IF_ERROR(co_await client_.check_trim_point(existed));
+    if (existed > client_.trim_point().number) HANSA_CO_RETURN_IF_ERROR(co_await client_.check_trim_point(existed - 1));
   }
   in_touch_ = began;
   co_return listed;
 }
 
 io::Task<Result<void>> Reader::catch_up(bool for_barrier) {
-  if (!in_touch_ || ports_.clock.boot() - *in_touch_ > timings_.lease_ttl) HANSA_CO_CHECK(co_await survey());
+  if (!in_touch_ || ports_.clock.boot() - *in_touch_ > timings_.lease_ttl) HANSA_CO_RETURN_IF_ERROR(co_await survey());
   bool has_looked_ahead = false;
   while (true) {
     if (view_.ready()) {
@@ -126,15 +126,15 @@ io::Task<Result<void>> Reader::catch_up(bool for_barrier) {
       served_epoch_ = epoch_of(view_.entry());
     }
     if (must_load_ || view_.needs_load() || view_.entry() < client_.trim_point().through) {
-      HANSA_CO_CHECK(co_await load());
+      HANSA_CO_RETURN_IF_ERROR(co_await load());
       must_verify_ = true;
     } else if (!health_.damage() && std::exchange(must_verify_, false)) {
-      HANSA_CO_CHECK(co_await verify());
+      HANSA_CO_RETURN_IF_ERROR(co_await verify());
     } else {
       HANSA_CO_TRY(const bool at_end, co_await advance(for_barrier));
       if (!at_end) continue;
       if ((view_.ready() && rounds_ > 0) || std::exchange(has_looked_ahead, true)) break;
-      HANSA_CO_CHECK(co_await look_ahead());
+      HANSA_CO_RETURN_IF_ERROR(co_await look_ahead());
       if (expected_ <= view_.entry() && !view_.needs_load()) break;
     }
   }
@@ -145,7 +145,7 @@ io::Task<Result<void>> Reader::catch_up(bool for_barrier) {
   }
   expect(view_.entry());
   view_.set_ready();
-  co_return Result<void>{};
+  co_return {};
 }
 
 bool Reader::saw_end_recently() const {
@@ -155,7 +155,7 @@ bool Reader::saw_end_recently() const {
 io::Task<Result<void>> Reader::expect_if_stored(std::uint64_t slot) {
   HANSA_CO_TRY(const auto item, co_await client_.get({Series::entry, slot}));
   if (item) expect(slot);
-  co_return Result<void>{};
+  co_return {};
 }
 
 io::Task<Result<void>> Reader::look_past(std::uint64_t slot) {
@@ -179,10 +179,10 @@ io::Task<Result<bool>> Reader::advance(bool& may_look_past) {
   std::vector<io::Task<Result<void>>> checks;
   checks.push_back(client_.check_trim_point());
   if (looks_past) checks.push_back(look_past(next));
-  HANSA_CO_CHECK(co_await run_all(std::move(checks)));
+  HANSA_CO_RETURN_IF_ERROR(co_await run_all(std::move(checks)));
   if (first <= client_.trim_point().through) co_return false;
   HANSA_CO_TRY(Chain chain, parse_chain(first, std::move(run), expected));
-  HANSA_CO_CHECK(co_await apply(std::move(chain)));
+  HANSA_CO_RETURN_IF_ERROR(co_await apply(std::move(chain)));
   if (!reached_end || must_load_ || view_.needs_load() || view_.entry() + 1 < next) co_return false;
   if (is_certain || looks_past) saw_end(began);
   if (!looks_past) co_return true;
@@ -223,12 +223,12 @@ io::Task<Result<void>> Reader::apply(Chain chain) {
     diverged_ = true;
     co_return health_.damaged(Damage::fork, applied.error().message);
   }
-  HANSA_CO_CHECK(std::move(applied));
+  HANSA_CO_RETURN_IF_ERROR(std::move(applied));
   if (has_entries && view_.entry() > before) diverged_ = false;
-  if (chain.evidence.empty() || view_.state().sealed) co_return Result<void>{};
+  if (chain.evidence.empty() || view_.state().sealed) co_return {};
   const TrimPoint& point = client_.trim_point();
   must_load_ = view_.entry() < point.checkpoint.entry && loaded_trim_point_ != point.number;
-  if (must_load_) co_return Result<void>{};
+  if (must_load_) co_return {};
   co_return health_.damaged(chain.kind, chain.evidence);
 }
 
@@ -237,7 +237,7 @@ io::Task<Result<void>> Reader::look_ahead() {
   const std::uint64_t end = view_.entry();
   const auto listed = co_await client_.list_entries(end + 2, end + max_look_ahead);
   if (listed && !listed->empty()) expect(listed->back());
-  if (listed) co_return Result<void>{};
+  if (listed) co_return {};
   if (listed.error().code != ErrorCode::unsupported) co_return listed.error();
   std::vector<std::uint64_t> numbers;
   for (std::uint64_t step = 2; step <= max_look_ahead; step += step < gap_distance ? 1 : step / 4) {
@@ -273,7 +273,7 @@ io::Task<Result<Reader::Run>> Reader::read_run(std::uint64_t first) {
 }
 
 io::Task<Result<void>> Reader::load() {
-  HANSA_CO_CHECK(co_await client_.refresh_trim_point());
+  HANSA_CO_RETURN_IF_ERROR(co_await client_.refresh_trim_point());
   const TrimPoint point = client_.trim_point();
   if (served_epoch_ && epoch_of(point.checkpoint.entry) != *served_epoch_) {
     co_return health_.stop(
@@ -288,8 +288,8 @@ io::Task<Result<void>> Reader::load() {
   if (point.number > 0) ports_.log.info("loading a checkpoint of the metadata", {{"path", point.checkpoint.name}});
   auto loaded = co_await view_.load(point.checkpoint);
   if (loaded || loaded.error().code != ErrorCode::corrupt) co_return loaded;
-  HANSA_CO_CHECK(co_await client_.refresh_trim_point());
-  if (client_.trim_point().number != point.number) co_return Result<void>{};  // It was replaced, so the caller retries.
+  HANSA_CO_RETURN_IF_ERROR(co_await client_.refresh_trim_point());
+  if (client_.trim_point().number != point.number) co_return {};  // It was replaced, so the caller retries.
   ports_.log.error("failed to load the newest checkpoint; trying the previous one",
                    {{"error", loaded.error().message}});
   // Before the second trim point, no entry has been deleted.
@@ -306,10 +306,10 @@ io::Task<Result<void>> Reader::verify() {
   const std::uint64_t in_view = view_.state().deleted_trim_point;
   const std::uint64_t entry = view_.entry();
   const std::uint64_t listed = expected_trim_point_;
-  HANSA_CO_CHECK(co_await client_.refresh_trim_point());
+  HANSA_CO_RETURN_IF_ERROR(co_await client_.refresh_trim_point());
   // A view from before a restore may know trim points that were lost, but it is about to be replaced.
   const std::uint64_t existed = std::max(listed, entry < client_.trim_point().through ? 0 : in_view);
-  if (client_.trim_point().number < existed) HANSA_CO_CHECK(co_await client_.refresh_trim_point(existed - 1));
+  if (client_.trim_point().number < existed) HANSA_CO_RETURN_IF_ERROR(co_await client_.refresh_trim_point(existed - 1));
   if (const std::uint64_t found = client_.trim_point().number; found < existed) {
     co_return health_.damaged(Damage::loss, fmt::format("trim point {} is missing", found + 1));
   }
@@ -317,7 +317,7 @@ io::Task<Result<void>> Reader::verify() {
   std::vector<Position> positions = sample_before(current.entry);
   positions.push_back(current);
   if (verified_ != current) positions.insert(positions.begin(), verified_);
-  HANSA_CO_CHECK(co_await verify_entries(std::move(positions)));
+  HANSA_CO_RETURN_IF_ERROR(co_await verify_entries(std::move(positions)));
   verified_ = current;
   co_return co_await client_.keep_trim_point();
 }
@@ -336,11 +336,11 @@ void Reader::suspect(Position position) {
 // The newest checkpoint makes up for a missing entry that it covers. But if the view's last entry is missing, those
 // that followed it may be missing too.
 io::Task<Result<void>> Reader::report(Position wanted, bool is_different) {
-  HANSA_CO_CHECK(co_await client_.refresh_trim_point());
+  HANSA_CO_RETURN_IF_ERROR(co_await client_.refresh_trim_point());
   const TrimPoint& point = client_.trim_point();
-  if (wanted.entry <= point.through) co_return Result<void>{};
+  if (wanted.entry <= point.through) co_return {};
   const bool is_last = wanted == view_.state().position;
-  if (!is_different && wanted.entry + (is_last ? 1 : 0) <= point.checkpoint.entry) co_return Result<void>{};
+  if (!is_different && wanted.entry + (is_last ? 1 : 0) <= point.checkpoint.entry) co_return {};
   if (is_different && is_last) diverged_ = true;
   const std::string evidence = fmt::format("entry {}, which this node has applied, is {}", wanted.entry,
                                            is_different ? "different" : "missing or damaged");
@@ -373,13 +373,13 @@ io::Task<Result<void>> Reader::verify_entries(std::vector<Position> positions) {
       const Position& wanted = positions[first + i];
       const auto entry = client_.parse_entry(wanted.entry, std::move(slots.items[i]).value_or(""));
       if (!entry || (!wanted.hash.empty() && entry->position != wanted)) {
-        HANSA_CO_CHECK(co_await report(wanted, entry.has_value()));
+        HANSA_CO_RETURN_IF_ERROR(co_await report(wanted, entry.has_value()));
       }
       sampled_ = std::max(sampled_, wanted.entry);
     }
-    HANSA_CO_CHECK(std::move(slots.status));
+    HANSA_CO_RETURN_IF_ERROR(std::move(slots.status));
   }
-  co_return Result<void>{};
+  co_return {};
 }
 
 }  // namespace hansa::meta::log

@@ -136,7 +136,7 @@ TEST_P(LogRescueTest, ANodeThatLagsNeitherReadsNorWritesAtAGap) {
 TEST_P(LogRescueTest, ADelayedWriteIntoAGapIsNotAcknowledged) {
   b.get("k");
   b.items.next_create = [this](ItemName name, io::SharedBytes value) -> io::Task<Result<void>> {
-    HANSA_CO_CHECK(co_await io::sleep_for(2s));
+    HANSA_CO_RETURN_IF_ERROR(co_await io::sleep_for(2s));
     co_return co_await b.items.real.create(name, value);
   };
   BackgroundCommit late(b, put_commit("late", "x"));

@@ -64,7 +64,7 @@ io::Task<Result<void>> Rescuer::inspect(bool may_save_view) {
   }
   if (parts_.health.stopped() || done.error().code == ErrorCode::cancelled) co_return done;
   // The view is also saved if only the log is away, because the bucket may still be there.
-  if (may_save_view) HANSA_CO_CHECK(co_await save_view());
+  if (may_save_view) HANSA_CO_RETURN_IF_ERROR(co_await save_view());
   co_return done.error().code == ErrorCode::corrupt ? parts_.health.damage().value_or(done.error()) : done.error();
 }
 
@@ -76,12 +76,12 @@ io::Task<Result<void>> Rescuer::repair() {
     co_return parts_.health.damaged(Damage::loss, "a restore has begun, and this node's view is from before it");
   }
   // A peer may have the entries that this node cannot read.
-  if (is_damaged) HANSA_CO_CHECK(co_await parts_.peers.compare_positions());
-  HANSA_CO_CHECK(co_await parts_.reader.sync());
+  if (is_damaged) HANSA_CO_RETURN_IF_ERROR(co_await parts_.peers.compare_positions());
+  HANSA_CO_RETURN_IF_ERROR(co_await parts_.reader.sync());
   const std::uint64_t missing_points = parts_.reader.missing_trim_points();
   HANSA_CO_TRY(std::string loss, co_await find_lost_suspect());
   if (missing_points > 0) {
-    HANSA_CO_CHECK(co_await parts_.client.refresh_trim_point());
+    HANSA_CO_RETURN_IF_ERROR(co_await parts_.client.refresh_trim_point());
     loss = fmt::format("trim point {} is missing", parts_.client.trim_point().number + 1);
     // A new trim point releases the same entries as the first that is missing. Later ones may have released more.
     if (parts_.reader.missing_trim_points() > 1) co_return parts_.health.damaged(Damage::loss, loss);
@@ -93,21 +93,21 @@ io::Task<Result<void>> Rescuer::repair() {
     HANSA_CO_TRY(loss, co_await find_lost_checkpoint(point, listed));
   }
   found_loss_ = !loss.empty();
-  HANSA_CO_CHECK(co_await review_saved_views(listed, loss.empty()));
+  HANSA_CO_RETURN_IF_ERROR(co_await review_saved_views(listed, loss.empty()));
   if (is_damaged || found_loss_) {
     HANSA_CO_TRY(const std::size_t answers, co_await parts_.peers.compare_positions());
-    HANSA_CO_CHECK(co_await parts_.reader.sync());  // Fails if a peer is ahead of the log.
-    HANSA_CO_CHECK(co_await join_end(answers));
+    HANSA_CO_RETURN_IF_ERROR(co_await parts_.reader.sync());  // Fails if a peer is ahead of the log.
+    HANSA_CO_RETURN_IF_ERROR(co_await join_end(answers));
   }
-  HANSA_CO_CHECK(co_await parts_.client.keep_trim_point());
+  HANSA_CO_RETURN_IF_ERROR(co_await parts_.client.keep_trim_point());
   if (found_loss_) {
-    HANSA_CO_CHECK(co_await parts_.trimmer.rescue());
+    HANSA_CO_RETURN_IF_ERROR(co_await parts_.trimmer.rescue());
     parts_.ports.log.warn("repaired the commit log with a checkpoint; remove any rule that deletes its items",
                           {{"url", parts_.ports.commit_log.location()}, {"error", loss}});
   }
   found_loss_ = false;
   parts_.reader.clear_suspects();
-  co_return Result<void>{};
+  co_return {};
 }
 
 io::Task<Result<std::string>> Rescuer::find_lost_suspect() {
@@ -118,7 +118,7 @@ io::Task<Result<std::string>> Rescuer::find_lost_suspect() {
     if (number == 0 || number > parts_.view.entry()) continue;
     HANSA_CO_TRY(const auto stored, co_await parts_.client.get_sound_entry(number));
     if (stored && (hash.empty() || stored->position.hash == hash)) continue;
-    HANSA_CO_CHECK(co_await parts_.client.refresh_trim_point());
+    HANSA_CO_RETURN_IF_ERROR(co_await parts_.client.refresh_trim_point());
     const TrimPoint& point = parts_.client.trim_point();
     if (stored && number > point.through) {
       co_return parts_.health.damaged(Damage::fork, entry_text(number) + ", which this node has applied, is different");
@@ -144,7 +144,7 @@ io::Task<Result<std::string>> Rescuer::find_lost_entry() {
   }
   if (!found) co_return std::move(found).error();
   if (found->size() == last - first + 1) co_return std::string();
-  HANSA_CO_CHECK(co_await parts_.client.refresh_trim_point());
+  HANSA_CO_RETURN_IF_ERROR(co_await parts_.client.refresh_trim_point());
   for (std::uint64_t number = std::max(first, parts_.client.trim_point().checkpoint.entry + 1); number <= last;
        ++number) {
     if (!std::ranges::binary_search(*found, number)) co_return entry_text(number) + " is missing";
@@ -160,7 +160,7 @@ io::Task<Result<std::string>> Rescuer::find_lost_checkpoint(TrimPoint point, con
     if (ref->name.empty()) continue;
     HANSA_CO_TRY(const bool complete, co_await parts_.checkpoints.is_complete(*ref, listed));
     if (complete) continue;
-    HANSA_CO_CHECK(co_await parts_.client.refresh_trim_point());
+    HANSA_CO_RETURN_IF_ERROR(co_await parts_.client.refresh_trim_point());
     if (parts_.client.trim_point().number == point.number) co_return "the checkpoint " + ref->name + " is incomplete";
   }
   co_return std::string();
@@ -171,16 +171,16 @@ io::Task<Result<void>> Rescuer::review_saved_views(const Listed& listed, bool ma
   for (const ListedCheckpoint& one : listed) {
     if (!one.is_view() || epoch_of(one.entry) != epoch_of(parts_.view.entry())) continue;
     HANSA_CO_TRY(const Relation relation, co_await parts_.client.relate(one.entry, one.view_hash));
-    HANSA_CO_CHECK(co_await parts_.client.refresh_trim_point());
+    HANSA_CO_RETURN_IF_ERROR(co_await parts_.client.refresh_trim_point());
     const TrimPoint& point = parts_.client.trim_point();
     if (relation == Relation::off_chain && one.entry > point.through) {
       co_return parts_.health.damaged(Damage::fork, "the saved view " + one.name + " has other entries than the log");
     }
     if (may_remove && relation == Relation::on_chain && one.entry <= point.checkpoint.entry) {
-      HANSA_CO_CHECK(co_await parts_.checkpoints.remove(one.keys));
+      HANSA_CO_RETURN_IF_ERROR(co_await parts_.checkpoints.remove(one.keys));
     }
   }
-  co_return Result<void>{};
+  co_return {};
 }
 
 // Makes the view's last entry a stored one. If the log has lost its end, this puts the missing entries back, but only
@@ -195,7 +195,7 @@ io::Task<Result<void>> Rescuer::join_end(std::size_t answers) {
   while (wanted.entry != 0) {
     HANSA_CO_TRY(const auto stored, co_await parts_.client.get_sound_entry(wanted.entry));
     if (stored && stored->position == wanted) break;
-    HANSA_CO_CHECK(co_await parts_.client.refresh_trim_point());
+    HANSA_CO_RETURN_IF_ERROR(co_await parts_.client.refresh_trim_point());
     if (wanted.entry <= parts_.client.trim_point().through) co_return view_loading_error();
     if (stored) co_return parts_.health.damaged(Damage::fork, entry_text(wanted.entry) + " is different");
     if (recent.empty() || wanted.entry == 1) co_return parts_.health.damaged(Damage::loss, lost_end);
@@ -211,20 +211,20 @@ io::Task<Result<void>> Rescuer::join_end(std::size_t answers) {
     HANSA_CO_TRY(const bool stored, co_await parts_.client.create_and_confirm(slot, missing.back().bytes));
     if (!stored) co_return parts_.health.damaged(Damage::loss, entry_text(slot.number) + " is damaged or different");
   }
-  co_return Result<void>{};
+  co_return {};
 }
 
 io::Task<Result<void>> Rescuer::save_view() {
-  if (parts_.view.needs_load() || parts_.view.entry() == 0 || parts_.view.state().sealed) co_return Result<void>{};
+  if (parts_.view.needs_load() || parts_.view.entry() == 0 || parts_.view.state().sealed) co_return {};
   HANSA_CO_TRY(const Listed listed, co_await find_checkpoints(parts_.ports.bucket, parts_.prefix));
   if (const ListedCheckpoint* saved = find_saved_view(listed, parts_.view.state().position)) {
     parts_.health.view_saved(saved->name);
-    co_return Result<void>{};
+    co_return {};
   }
   HANSA_CO_TRY(std::string name, co_await parts_.trimmer.save_view());
   parts_.ports.log.warn("saved this node's view of the metadata for a restore", {{"path", name}});
   parts_.health.view_saved(std::move(name));
-  co_return Result<void>{};
+  co_return {};
 }
 
 }  // namespace hansa::meta::log

@@ -42,22 +42,22 @@ class Restorer {
   Restorer(const StorePorts& ports, const StoreOptions& options) : ports_(ports), options_(options) {}
 
   io::Task<Result<RestoreReport>> run(RestoreRequest request) {
-    HANSA_CO_CHECK(co_await probe_provider(ports_, options_, client_));
-    for (const std::string& file : request.view_files) HANSA_CO_CHECK(co_await save_view_file(file));
+    HANSA_CO_RETURN_IF_ERROR(co_await probe_provider(ports_, options_, client_));
+    for (const std::string& file : request.view_files) HANSA_CO_RETURN_IF_ERROR(co_await save_view_file(file));
     HANSA_CO_TRY(const auto listed, co_await find_checkpoints(ports_.bucket, options_.prefix));
-    HANSA_CO_CHECK(co_await survey(listed));
-    HANSA_CO_CHECK(co_await load_sources(listed, request.checkpoint));
+    HANSA_CO_RETURN_IF_ERROR(co_await survey(listed));
+    HANSA_CO_RETURN_IF_ERROR(co_await load_sources(listed, request.checkpoint));
     HANSA_CO_TRY(const RestoreLosses losses, co_await find_losses(*chosen_));
     const bool must_choose = losses.diverged && request.checkpoint.empty();
     if (must_choose) co_return co_await divergence_error();
     if (!losses.text.empty() && !request.discard_newer) co_return loss_error(losses);
 
-    HANSA_CO_CHECK(co_await replay(*chosen_, true));
-    HANSA_CO_CHECK(co_await seal_end());
-    HANSA_CO_CHECK(co_await start_epoch());
+    HANSA_CO_RETURN_IF_ERROR(co_await replay(*chosen_, true));
+    HANSA_CO_RETURN_IF_ERROR(co_await seal_end());
+    HANSA_CO_RETURN_IF_ERROR(co_await start_epoch());
     HANSA_CO_TRY(const CheckpointSummary written,
                  co_await checkpoints_.write(*chosen_->replica, chosen_->state, last_trim_point_ + 1));
-    HANSA_CO_CHECK(co_await publish(written.ref));
+    HANSA_CO_RETURN_IF_ERROR(co_await publish(written.ref));
     co_return RestoreReport{.checkpoint = chosen_->name,
                             .replayed = chosen_->replayed,
                             .keys = written.records,
@@ -87,17 +87,17 @@ class Restorer {
   io::Task<Result<void>> save_view_file(std::string path) {
     HANSA_CO_TRY(const auto replica, co_await open_replica(std::move(path), false));
     auto state = decode_state(replica->position().origin, options_.cluster_id);
-    if (!state || state->revision != replica->position().revision || state->sealed) co_return Result<void>{};
+    if (!state || state->revision != replica->position().revision || state->sealed) co_return {};
     HANSA_CO_TRY(const auto listed, co_await find_checkpoints(ports_.bucket, options_.prefix));
     const auto is_newer = [&state](const ListedCheckpoint& one) {
       return one.complete && !one.is_view() && one.entry > state->position.entry;
     };
     if (state->position.entry == 0 || std::ranges::any_of(listed, is_newer) ||
         find_saved_view(listed, state->position)) {
-      co_return Result<void>{};
+      co_return {};
     }
-    HANSA_CO_CHECK(co_await checkpoints_.write(*replica, *std::move(state), 0));
-    co_return Result<void>{};
+    HANSA_CO_RETURN_IF_ERROR(co_await checkpoints_.write(*replica, *std::move(state), 0));
+    co_return {};
   }
 
   io::Task<Result<void>> load_source(std::string name) {
@@ -109,9 +109,9 @@ class Restorer {
     auto loaded = co_await checkpoints_.load({.name = name, .entry = 0, .hash = {}}, *added.replica, thread_);
     if (!loaded) co_return std::move(loaded).error().with_context("failed to load the checkpoint " + name);
     added.state = std::move(loaded->state);
-    HANSA_CO_CHECK(co_await replay(added, false));
+    HANSA_CO_RETURN_IF_ERROR(co_await replay(added, false));
     usable_.push_back(&added);
-    co_return Result<void>{};
+    co_return {};
   }
 
   // Loads the named source, the newest sound checkpoint, and the saved views that are not older than its epoch.
@@ -136,11 +136,12 @@ class Restorer {
       if (is_named) chosen_ = usable_.back();
       if (is_wanted && !one.is_view()) epoch = epoch_of(one.entry);
     }
-    if (usable_.empty() && name.empty() && !leftover_name.empty()) HANSA_CO_CHECK(co_await load_source(leftover_name));
+    if (usable_.empty() && name.empty() && !leftover_name.empty())
+      HANSA_CO_RETURN_IF_ERROR(co_await load_source(leftover_name));
     if (usable_.empty() && damage) co_return *damage;
     if (usable_.empty() || (!name.empty() && chosen_ == nullptr)) co_return no_checkpoint_error(listed, name);
     if (chosen_ == nullptr) chosen_ = newest();
-    co_return Result<void>{};
+    co_return {};
   }
 
   RestoreSource* newest() const {
@@ -270,14 +271,14 @@ class Restorer {
       existed_ = std::max(existed_, point->checkpoint.entry);
       trim_points_.push_back(*std::move(point));
     }
-    co_return Result<void>{};
+    co_return {};
   }
 
   // Applies the entries that follow the source, up to a seal. With `seal`, one takes the first empty slot, so that a
   // node which still runs cannot commit after the last entry that was read.
   io::Task<Result<void>> replay(RestoreSource& source, bool seal) {
     State& state = source.state;
-    if (is_trimmed(state.position.entry + 1)) co_return Result<void>{};
+    if (is_trimmed(state.position.entry + 1)) co_return {};
     while (true) {
       const ItemName slot{Series::entry, state.position.entry + 1};
       HANSA_CO_TRY(auto item, co_await client_.get(slot));
@@ -293,11 +294,11 @@ class Restorer {
       const auto apply = [&](const sqlite::VersionLookup& lookup) {
         return apply_entries(state, {&*entry, 1}, lookup);
       };
-      HANSA_CO_CHECK(co_await source.update(options_.cluster_id, apply));
+      HANSA_CO_RETURN_IF_ERROR(co_await source.update(options_.cluster_id, apply));
       if (state.format > newest_format) co_return newer_format_error(state.format);
       ++source.replayed;
     }
-    co_return Result<void>{};
+    co_return {};
   }
 
   // The replay may have ended long before the entries that running nodes write. So this follows the log from its newest
@@ -324,7 +325,7 @@ class Restorer {
         ++slot;
       }
     }
-    co_return Result<void>{};
+    co_return {};
   }
 
   // Returns the first entry within `gap_distance` after the slot, or 0.
@@ -383,16 +384,16 @@ class Restorer {
         --point.number;
         fills.push_back(fill_gap(point));
       }
-      HANSA_CO_CHECK(co_await run_all(std::move(fills)));
+      HANSA_CO_RETURN_IF_ERROR(co_await run_all(std::move(fills)));
     }
-    co_return Result<void>{};
+    co_return {};
   }
 
   io::Task<Result<void>> remove_checkpoint(std::string name) {
     HANSA_CO_TRY(const auto listed, co_await find_checkpoints(ports_.bucket, options_.prefix));
     const auto found = std::ranges::find(listed, name, &ListedCheckpoint::name);
-    if (found != listed.end()) HANSA_CO_CHECK(co_await checkpoints_.remove(found->keys));
-    co_return Result<void>{};
+    if (found != listed.end()) HANSA_CO_RETURN_IF_ERROR(co_await checkpoints_.remove(found->keys));
+    co_return {};
   }
 
   io::Task<Result<bool>> create_trim_point(const TrimPoint& point) {
@@ -403,8 +404,8 @@ class Restorer {
 
   io::Task<Result<void>> fill_gap(TrimPoint point) {
     HANSA_CO_TRY(const auto item, co_await client_.get({Series::trim, point.number}));
-    if (!item) HANSA_CO_CHECK(co_await create_trim_point(point));
-    co_return Result<void>{};
+    if (!item) HANSA_CO_RETURN_IF_ERROR(co_await create_trim_point(point));
+    co_return {};
   }
 
   const StorePorts& ports_;
@@ -435,7 +436,7 @@ io::Task<Result<std::vector<std::string>>> list_checkpoints(object_store::Object
 }
 
 io::Task<Result<RestoreReport>> restore(StorePorts ports, StoreOptions options, RestoreRequest request) {
-  HANSA_CO_CHECK(check_options(options));
+  HANSA_CO_RETURN_IF_ERROR(check_options(options));
   Restorer restorer(ports, options);
   auto report = co_await restorer.run(std::move(request));
   auto remove = [&restorer] { restorer.remove_files(); };

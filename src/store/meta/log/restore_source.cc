@@ -86,8 +86,8 @@ Result<Difference> compare_sources(const RestoreSource& chosen, const RestoreSou
     if (record.mod > other.state.revision) return;
     if (twin == nullptr || twin->mod != record.mod || twin->value != record.value) difference.contradicts = true;
   };
-  HANSA_CHECK(visit_pairs(other, chosen, count_lost));
-  HANSA_CHECK(visit_pairs(chosen, other, check_past));
+  HANSA_RETURN_IF_ERROR(visit_pairs(other, chosen, count_lost));
+  HANSA_RETURN_IF_ERROR(visit_pairs(chosen, other, check_past));
   return difference;
 }
 
@@ -107,7 +107,7 @@ io::Task<Result<Remainder>> find_remainder(LogClient& client, std::uint64_t afte
   for (std::size_t first = 0; first < numbers.size(); first += max_parallel_requests) {
     const auto some = std::span(numbers).subspan(first, std::min(max_parallel_requests, numbers.size() - first));
     LogClient::Slots slots = co_await client.get_entries(std::vector<std::uint64_t>(some.begin(), some.end()));
-    HANSA_CO_CHECK(std::move(slots.status));
+    HANSA_CO_RETURN_IF_ERROR(std::move(slots.status));
     for (std::size_t i = 0; i < some.size(); ++i) {
       const auto entry = client.parse_entry(some[i], std::move(slots.items[i]).value_or(""));
       if (entry && is_seal(*entry)) continue;

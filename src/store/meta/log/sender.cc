@@ -123,13 +123,13 @@ io::Task<Result<void>> Sender::open_node_lease() {
   const std::string_view operations[] = {open};
   flight_ = {};
   flight_.id = {.lease = 0, .nonce = nonce_, .sequence = 0};
-  HANSA_CO_CHECK(co_await deliver(operations));
+  HANSA_CO_RETURN_IF_ERROR(co_await deliver(operations));
   if (!view_.ready()) co_return view_loading_error();
   node_lease_ = find_node_lease(view_.state(), nonce_);
   if (node_lease_ == 0) co_return make_error(ErrorCode::unavailable, "this node's new lease expired at once");
   renewed_ = sent;
   leases_->renewed(node_lease_, sent);
-  co_return Result<void>{};
+  co_return {};
 }
 
 // A client's parallel uploads commit at almost the same time. If the first took a batch for itself, the others would
@@ -151,7 +151,7 @@ io::Task<Result<void>> Sender::send_batch() {
     operation->finish(ended_lease_error());
     return true;
   });
-  if (operations.empty() && time_to_next_batch() > io::Duration::zero()) co_return Result<void>{};
+  if (operations.empty() && time_to_next_batch() > io::Duration::zero()) co_return {};
   std::vector<std::string_view> encoded;
   for (const auto& operation : operations) encoded.push_back(operation->bytes);
   const io::BootTime sent = ports_.clock.boot();
@@ -208,13 +208,13 @@ io::Task<Result<void>> Sender::deliver(std::span<const std::string_view> operati
   const std::vector<io::NodeId> writers = peers_.preferred_writers();
   for (const io::NodeId& writer : writers) {
     const auto forwarded = co_await peers_.forward(writer, batch, timeout);
-    if (forwarded && !is_decided()) HANSA_CO_CHECK(co_await reader_.sync());
-    if (is_decided()) co_return Result<void>{};
+    if (forwarded && !is_decided()) HANSA_CO_RETURN_IF_ERROR(co_await reader_.sync());
+    if (is_decided()) co_return {};
     timeout *= 2;
   }
   for (int attempt = 0; attempt < max_local_appends; ++attempt) {
-    HANSA_CO_CHECK(co_await writer_.append(flight_.id, batch));
-    if (is_decided()) co_return Result<void>{};
+    HANSA_CO_RETURN_IF_ERROR(co_await writer_.append(flight_.id, batch));
+    if (is_decided()) co_return {};
   }
   co_return view_loading_error();
 }

@@ -35,7 +35,7 @@ io::Task<Result<void>> probe_item(const StorePorts& ports, LogClient& client, It
   if (!created && created.error().code == ErrorCode::unsupported) {
     co_return no_conditional_writes_error(ports, created.error().message);
   }
-  HANSA_CO_CHECK(std::move(created));
+  HANSA_CO_RETURN_IF_ERROR(std::move(created));
   auto again = co_await client.create(name, io::share_bytes("second"));
   if (again) co_return no_conditional_writes_error(ports, "it accepted a second write of an item");
   if (again.error().code != ErrorCode::exists) co_return again;
@@ -53,10 +53,11 @@ io::Task<Result<void>> probe_log(const StorePorts& ports, LogClient& client, Ite
 
 io::Task<Result<void>> probe_checkpoints(const StorePorts& ports, std::string directory, std::uint64_t number) {
   const std::string key = fmt::format("{}probe-{}", directory, number);
-  HANSA_CO_CHECK(co_await ports.bucket.put(key, io::share_bytes("probe"), object_store::ObjectKind::metadata));
+  HANSA_CO_RETURN_IF_ERROR(
+      co_await ports.bucket.put(key, io::share_bytes("probe"), object_store::ObjectKind::metadata));
   auto is_public = co_await ports.bucket.is_public(key);
   auto removed = co_await ports.bucket.remove(key);
-  HANSA_CO_CHECK(require_private(std::move(is_public), ports.bucket.location(directory)));
+  HANSA_CO_RETURN_IF_ERROR(require_private(std::move(is_public), ports.bucket.location(directory)));
   co_return removed;
 }
 

@@ -217,7 +217,7 @@ Result<Effects> apply_entries(State& state, std::span<const Entry> entries, cons
   Machine machine(state, lookup);
   for (const Entry& entry : entries) {
     for (const std::string_view bytes : entry.batches) {
-      if (const auto batch = decode_batch(bytes)) HANSA_CHECK(machine.apply_batch(*batch));
+      if (const auto batch = decode_batch(bytes)) HANSA_RETURN_IF_ERROR(machine.apply_batch(*batch));
     }
     state.position = entry.position;
   }
@@ -226,7 +226,7 @@ Result<Effects> apply_entries(State& state, std::span<const Entry> entries, cons
 
 Result<Effects> begin_epoch(State& state, Position first_entry, const sqlite::VersionLookup& lookup) {
   Machine machine(state, lookup);
-  while (!state.node_leases.empty()) HANSA_CHECK(machine.end_node_lease(state.node_leases.begin()->first));
+  while (!state.node_leases.empty()) HANSA_RETURN_IF_ERROR(machine.end_node_lease(state.node_leases.begin()->first));
   state.position = std::move(first_entry);
   state.sealed = false;
   state.alarm = true;

@@ -26,8 +26,8 @@ class LogStore final : public Store {
   }
 
   io::Task<Result<void>> ready() override {
-    HANSA_CO_CHECK(co_await started_.wait({}));
-    co_return Result<void>{};
+    HANSA_CO_RETURN_IF_ERROR(co_await started_.wait({}));
+    co_return {};
   }
 
   io::Task<Result<void>> join(Peers members) override {
@@ -35,8 +35,8 @@ class LogStore final : public Store {
       members_ = group;
       may_join_.notify();
     });
-    HANSA_CO_CHECK(co_await joined_.wait({}));
-    co_return Result<void>{};
+    HANSA_CO_RETURN_IF_ERROR(co_await joined_.wait({}));
+    co_return {};
   }
 
   Result<std::unique_ptr<sqlite::ReadTransaction>> read() override {
@@ -52,7 +52,7 @@ class LogStore final : public Store {
   }
 
   io::Task<Result<BarrierResult>> barrier() override {
-    HANSA_CO_CHECK(admit(Health::Access::read));
+    HANSA_CO_RETURN_IF_ERROR(admit(Health::Access::read));
     if (reader_.waiting() >= options_.max_waiting) {
       co_return make_error(ErrorCode::too_many, "too many requests wait for the metadata; try again");
     }
@@ -64,8 +64,8 @@ class LogStore final : public Store {
   }
 
   io::Task<Result<CommitOutcome>> commit(Commit commit) override {
-    HANSA_CO_CHECK(check_limits(commit));
-    HANSA_CO_CHECK(admit(Health::Access::write));
+    HANSA_CO_RETURN_IF_ERROR(check_limits(commit));
+    HANSA_CO_RETURN_IF_ERROR(admit(Health::Access::write));
     auto outcome = co_await sender_.queue().submit(std::move(commit), options_.timings.commit_deadline);
     health_.update([&outcome](StoreHealth& health, LogStatus&) {
       ++health.commits;
@@ -75,9 +75,9 @@ class LogStore final : public Store {
   }
 
   io::Task<Result<std::unique_ptr<Lease>>> lease(io::Duration) override {
-    HANSA_CO_CHECK(admit(Health::Access::write));
+    HANSA_CO_RETURN_IF_ERROR(admit(Health::Access::write));
     if (auto granted = sender_.leases().grant()) co_return granted;
-    HANSA_CO_CHECK(co_await execute(op::Renew{}));
+    HANSA_CO_RETURN_IF_ERROR(co_await execute(op::Renew{}));
     if (auto granted = sender_.leases().grant()) co_return granted;
     co_return make_error(ErrorCode::unavailable, "this node's lease on the commit log has expired; try again");
   }
@@ -115,18 +115,19 @@ class LogStore final : public Store {
   }
 
   io::Task<Result<void>> verify() override {
-    HANSA_CO_CHECK(admit(Health::Access::read));
+    HANSA_CO_RETURN_IF_ERROR(admit(Health::Access::read));
     auto verified = co_await tasks_.call<void>([this] { return reader_.verify(); });
     if (!verified) co_return to_unavailable(std::move(verified).error());
-    HANSA_CO_CHECK(co_await barrier());  // Notices a restore, which puts the verified entries below the trim point.
-    co_return Result<void>{};
+    HANSA_CO_RETURN_IF_ERROR(
+        co_await barrier());  // Notices a restore, which puts the verified entries below the trim point.
+    co_return {};
   }
 
   io::Task<Result<std::string>> checkpoint() override {
-    HANSA_CO_CHECK(admit_running());
-    if (!health_.damage()) HANSA_CO_CHECK(admit(Health::Access::write));
-    HANSA_CO_CHECK(co_await tasks_.call<void>([this] { return rescuer_.inspect(); }));
-    HANSA_CO_CHECK(co_await barrier());
+    HANSA_CO_RETURN_IF_ERROR(admit_running());
+    if (!health_.damage()) HANSA_CO_RETURN_IF_ERROR(admit(Health::Access::write));
+    HANSA_CO_RETURN_IF_ERROR(co_await tasks_.call<void>([this] { return rescuer_.inspect(); }));
+    HANSA_CO_RETURN_IF_ERROR(co_await barrier());
     co_return co_await tasks_.call<std::string>([this] { return trimmer_.checkpoint(); });
   }
 
@@ -135,7 +136,7 @@ class LogStore final : public Store {
   io::Task<Result<io::PeerResponse>> handle_peer(io::PeerRequest request) override {
     if (!request.body) co_return make_error(ErrorCode::invalid, "the request " + request.verb + " has no body");
     HANSA_CO_TRY(std::string body, co_await read_peer_body(request.body, request.arguments));
-    HANSA_CO_CHECK(request.verb == append_verb ? admit(Health::Access::write) : admit_running());
+    HANSA_CO_RETURN_IF_ERROR(request.verb == append_verb ? admit(Health::Access::write) : admit_running());
     auto serve = [this, verb = request.verb, body = std::move(body)]() mutable {
       return peers_.serve(std::move(verb), std::move(body));
     };
@@ -167,17 +168,17 @@ class LogStore final : public Store {
     return phase_ == Phase::closed ? stopping_error() : view_loading_error();
   }
   Result<void> admit(Health::Access access) const {
-    HANSA_CHECK(admit_running());
-    HANSA_CHECK(health_.admit(access));
+    HANSA_RETURN_IF_ERROR(admit_running());
+    HANSA_RETURN_IF_ERROR(health_.admit(access));
     if (progress_ >= (access == Health::Access::read ? Progress::checked : Progress::sending)) return {};
     return to_unavailable(make_error(ErrorCode::unavailable, "this node has not reached it since its start"));
   }
 
   io::Task<Result<void>> execute(Operation operation) {
-    HANSA_CO_CHECK(admit(Health::Access::write));
+    HANSA_CO_RETURN_IF_ERROR(admit(Health::Access::write));
     HANSA_CO_TRY(const CommitOutcome outcome,
                  co_await sender_.queue().submit(std::move(operation), options_.timings.commit_deadline));
-    if (outcome.status == CommitStatus::committed) co_return Result<void>{};
+    if (outcome.status == CommitStatus::committed) co_return {};
     if (outcome.status == CommitStatus::conflict) {  // Only RaiseFormat has a condition.
       co_return make_error(ErrorCode::precondition, "a running node does not support this format; upgrade it first");
     }
@@ -244,7 +245,7 @@ class LogStore final : public Store {
         ports_.log.warn("waiting for the metadata store",
                         {{"url", ports_.commit_log.location()}, {"error", done.error().message}});
       }
-      HANSA_CO_CHECK(co_await io::sleep_for(backoff.next()));
+      HANSA_CO_RETURN_IF_ERROR(co_await io::sleep_for(backoff.next()));
     }
   }
 
@@ -260,29 +261,30 @@ class LogStore final : public Store {
     if (progress == Progress::none) {
       // The view loads during the probe. No entry is written and no barrier is admitted before it has succeeded.
       if (!from_view_) start_reader();
-      HANSA_CO_CHECK(co_await probe_provider(ports_, options_, client_));
+      HANSA_CO_RETURN_IF_ERROR(co_await probe_provider(ports_, options_, client_));
       start_reader();
       tasks_.scope().spawn("append to the log", writer_.run());
     } else if (progress == Progress::reading) {
-      HANSA_CO_CHECK(co_await check_log());
+      HANSA_CO_RETURN_IF_ERROR(co_await check_log());
     } else if (progress == Progress::checked) {
-      if (members_) HANSA_CO_CHECK(co_await peers_.compare_positions(members_));
+      if (members_) HANSA_CO_RETURN_IF_ERROR(co_await peers_.compare_positions(members_));
     } else if (progress == Progress::introduced) {
-      HANSA_CO_CHECK(co_await sender_.open_node_lease());
+      HANSA_CO_RETURN_IF_ERROR(co_await sender_.open_node_lease());
       tasks_.scope().spawn("send batches", sender_.run());
     } else if (client_.trim_point().number == 0 && trimmer_.is_responsible()) {
       // From its first checkpoint on, the bucket shows that the cluster has a log, wherever that log is stored.
-      HANSA_CO_CHECK(co_await trimmer_.checkpoint());
+      HANSA_CO_RETURN_IF_ERROR(co_await trimmer_.checkpoint());
     }
     progress_ = static_cast<Progress>(std::to_underlying(progress) + 1);
-    co_return Result<void>{};
+    co_return {};
   }
 
   io::Task<Result<void>> check_log() {
-    HANSA_CO_CHECK(co_await reader_.sync());
+    HANSA_CO_RETURN_IF_ERROR(co_await reader_.sync());
     if (view_.entry() == 0) {
       HANSA_CO_TRY(const bool had_log, co_await has_content(ports_, options_));
-      if (had_log) HANSA_CO_CHECK(co_await reader_.sync());  // Another node may have started the log meanwhile.
+      if (had_log)
+        HANSA_CO_RETURN_IF_ERROR(co_await reader_.sync());  // Another node may have started the log meanwhile.
       if (had_log && view_.entry() == 0) {
         co_return health_.stop(health_.damaged(Damage::loss, "it is empty, although the cluster has stored objects"));
       }
@@ -322,7 +324,7 @@ class LogStore final : public Store {
 
 Result<std::unique_ptr<Store>> Store::open(StorePorts ports, StoreOptions options,
                                            std::vector<sqlite::Projection*> projections) {
-  HANSA_CHECK(check_options(options));
+  HANSA_RETURN_IF_ERROR(check_options(options));
   sqlite::Replica::remove_files(ports.disk, options.view.path + ".checkpoint");
   HANSA_TRY(auto replica,
             sqlite::Replica::open(ports.disk, ports.clock, ports.log, options.view, std::move(projections)));

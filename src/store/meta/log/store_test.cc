@@ -54,7 +54,7 @@ TEST_F(LogStoreTest, AnIdleNodeWritesEvery45SecondsAndUnusedLeasesCostNothing) {
 
 TEST_F(LogStoreTest, ALostAnswerKeepsTheOutcomeOfTheFirstCopy) {
   a.items.next_create = [this](ItemName name, io::SharedBytes value) -> io::Task<Result<void>> {
-    HANSA_CO_CHECK(co_await a.items.real.create(name, value));
+    HANSA_CO_RETURN_IF_ERROR(co_await a.items.real.create(name, value));
     co_return make_error(ErrorCode::exists, "a retry in a proxy met the first write");
   };
   EXPECT_EQ(a.commit(put_commit("k", "1", {{"k", 0}})), CommitStatus::committed);
@@ -117,7 +117,7 @@ TEST_F(LogStoreTest, ASlowCreateIsRepeatedAndItsLateCopyChangesNothingEvenAfterA
 
 TEST_F(LogStoreTest, ASecondCopyThatIsRefusedReadsWhoseEntryIsStored) {
   a.items.next_create = [this](ItemName name, io::SharedBytes value) -> io::Task<Result<void>> {
-    HANSA_CO_CHECK(co_await a.items.real.create(name, value));
+    HANSA_CO_RETURN_IF_ERROR(co_await a.items.real.create(name, value));
     co_return co_await io::sleep_for(1h);
   };
   const io::Duration began = world.now();
@@ -154,7 +154,7 @@ TEST_F(LogCluster, ALargeCheckpointIsReadInRanges) {
   int reads = 0;
   bucket.before = [&reads](std::string, std::string key) -> io::Task<Result<void>> {
     if (key.contains("/part-")) ++reads;
-    co_return Result<void>{};
+    co_return {};
   };
   ASSERT_TRUE(b.start());
   EXPECT_EQ(reads, 3);
@@ -224,7 +224,7 @@ TEST_F(LogStoreTest, AFallbackAfterALostAnswerOfTheWriterDoesNotApplyTheBatchAga
   a.peer = std::make_unique<sim::SimPeer>(network, a.id, a.executor);
   a.peer->serve([this](io::NodeId, io::PeerRequest request) -> io::Task<Result<io::PeerResponse>> {
     auto response = co_await a.store->handle_peer(request);
-    HANSA_CO_CHECK(co_await io::sleep_for(1h));
+    HANSA_CO_RETURN_IF_ERROR(co_await io::sleep_for(1h));
     co_return response;
   });
   b.peer = std::make_unique<sim::SimPeer>(network, b.id, b.executor);

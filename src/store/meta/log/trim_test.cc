@@ -43,7 +43,7 @@ class LogTrimTest : public LogCluster {
   void interrupt_restore(const std::string& name) {
     bucket.before = [](std::string operation, std::string key) -> io::Task<Result<void>> {
       if (operation == "create" && key.contains("/trim/")) co_return make_error(ErrorCode::denied, "interrupted");
-      co_return Result<void>{};
+      co_return {};
     };
     EXPECT_FALSE(restore_from(name));
     bucket.before = nullptr;
@@ -96,7 +96,7 @@ TEST_F(LogTrimTest, CheckpointsComeByThemselvesAndOnlyTheLastTwoStay) {
 TEST_F(LogTrimTest, ACheckpointThatReadsBackWrongIsNotPublished) {
   bucket.after = [this](std::string operation, std::string key) -> io::Task<Result<void>> {
     if (operation == "put" && key.contains("/part-")) flip_a_byte(key);
-    co_return Result<void>{};
+    co_return {};
   };
   EXPECT_EQ(a.run(a.store->checkpoint()).error().code, ErrorCode::corrupt);
   EXPECT_EQ(count("log/trim/"), 1U);
@@ -112,7 +112,7 @@ TEST_F(LogTrimTest, ThePreviousCheckpointReplacesADamagedOne) {
 
 TEST_F(LogTrimTest, AWriteIntoADeletedSlotIsNotAcknowledged) {
   b.items.next_create = [this](ItemName name, io::SharedBytes value) -> io::Task<Result<void>> {
-    HANSA_CO_CHECK(co_await io::sleep_for(40s));
+    HANSA_CO_RETURN_IF_ERROR(co_await io::sleep_for(40s));
     auto created = co_await b.items.real.create(name, value);
     EXPECT_TRUE(created) << "the slot was deleted";
     co_return created;
@@ -209,7 +209,7 @@ TEST_F(LogTrimTest, ALoadRepeatsAFailedPartAndContinuesAfterAFailedLoad) {
   bucket.before = [&](std::string, std::string key) -> io::Task<Result<void>> {
     if (key.ends_with("/part-00000001")) ++loads;
     if (key.ends_with("/part-00000002") && failures-- > 0) co_return make_error(ErrorCode::disconnected, "reset");
-    co_return Result<void>{};
+    co_return {};
   };
   ASSERT_TRUE(c.start());
   bucket.before = nullptr;
@@ -331,7 +331,7 @@ TEST_F(LogTrimTest, ARestoreThatLosesItsTrimPointRemovesItsCheckpoint) {
   const auto before = checkpoints();
   bucket.before = [this](std::string operation, std::string key) -> io::Task<Result<void>> {
     if (operation == "create" && key.contains("/trim/")) bucket.objects[key] = io::share_bytes("another");
-    co_return Result<void>{};
+    co_return {};
   };
   EXPECT_EQ(restore_from("").error().code, ErrorCode::conflict);
   bucket.before = nullptr;

@@ -42,8 +42,8 @@ io::Task<void> Trimmer::run() {
 }
 
 io::Task<Result<void>> Trimmer::work() {
-  if (is_checkpoint_due()) HANSA_CO_CHECK(co_await checkpoint());
-  HANSA_CO_CHECK(co_await delete_entries());
+  if (is_checkpoint_due()) HANSA_CO_RETURN_IF_ERROR(co_await checkpoint());
+  HANSA_CO_RETURN_IF_ERROR(co_await delete_entries());
   co_return co_await remove_obsolete_checkpoints();
 }
 
@@ -71,7 +71,7 @@ io::Task<Result<std::string>> Trimmer::checkpoint() {
     if (attempt == max_checkpoint_attempts) {
       co_return make_error(ErrorCode::unavailable, "other nodes are writing checkpoints; try again");
     }
-    HANSA_CO_CHECK(co_await write_and_publish(false));
+    HANSA_CO_RETURN_IF_ERROR(co_await write_and_publish(false));
   }
   co_return client_.trim_point().checkpoint.name;
 }
@@ -81,9 +81,9 @@ io::Task<Result<void>> Trimmer::rescue() {
   const std::uint64_t before = client_.trim_point().number;
   HANSA_CO_TRY(const auto permit, co_await writing_.take(max_wait_for_checkpoint));
   for (int attempt = 0; attempt < max_checkpoint_attempts; ++attempt) {
-    HANSA_CO_CHECK(co_await write_and_publish(true));
+    HANSA_CO_RETURN_IF_ERROR(co_await write_and_publish(true));
     const TrimPoint& newest = client_.trim_point();
-    if (newest.number > before && newest.checkpoint.entry >= wanted) co_return Result<void>{};
+    if (newest.number > before && newest.checkpoint.entry >= wanted) co_return {};
   }
   co_return make_error(ErrorCode::unavailable, "other nodes are writing checkpoints; try again");
 }
@@ -100,7 +100,7 @@ io::Task<Result<void>> Trimmer::write_and_publish(bool is_rescue) {
   records_ = written.records;
   const bool advances = written.ref.entry > last.checkpoint.entry;
   if (!advances && (!is_rescue || written.ref.entry < last.checkpoint.entry)) co_return view_loading_error();
-  if (!is_rescue) HANSA_CO_CHECK(co_await reader_.verify());
+  if (!is_rescue) HANSA_CO_RETURN_IF_ERROR(co_await reader_.verify());
   const TrimPoint next{.number = last.number + 1,
                        .from = last.through,
                        .through = advances ? last.checkpoint.entry : last.through,
@@ -124,7 +124,7 @@ io::Task<Result<CheckpointSummary>> Trimmer::write_from_copy(std::uint64_t trim_
   std::unique_ptr<sqlite::Replica> copy;
   auto make_copy = [&]() -> Result<State> {
     sqlite::Replica::remove_files(ports_.disk, file.path);
-    HANSA_CHECK(view_.copy_to(file.path));
+    HANSA_RETURN_IF_ERROR(view_.copy_to(file.path));
     HANSA_TRY(copy, sqlite::Replica::open(ports_.disk, ports_.clock, ports_.log, file, {}));
     auto state = decode_state(copy->position().origin, options_.cluster_id);
     if (!state || state->revision != copy->position().revision || state->sealed) return view_loading_error();
@@ -143,17 +143,17 @@ io::Task<Result<CheckpointSummary>> Trimmer::write_from_copy(std::uint64_t trim_
 
 io::Task<Result<void>> Trimmer::remove_obsolete_checkpoints() {
   const TrimPoint newest = client_.trim_point();
-  if (newest.number <= 1 || newest.number == cleaned_trim_point_) co_return Result<void>{};
+  if (newest.number <= 1 || newest.number == cleaned_trim_point_) co_return {};
   // The view's alarm says nothing about a restore that the view does not show.
   const bool alarm = view_.state().alarm || epoch_of(view_.entry()) != epoch_of(newest.checkpoint.entry);
   HANSA_CO_TRY(const auto all, co_await find_checkpoints(ports_.bucket, options_.prefix));
-  HANSA_CO_CHECK(co_await reader_.verify());
-  if (client_.trim_point().number != newest.number) co_return Result<void>{};
+  HANSA_CO_RETURN_IF_ERROR(co_await reader_.verify());
+  if (client_.trim_point().number != newest.number) co_return {};
   for (const ListedCheckpoint& listed : all) {
-    if (is_obsolete(listed, newest, alarm)) HANSA_CO_CHECK(co_await checkpoints_.remove(listed.keys));
+    if (is_obsolete(listed, newest, alarm)) HANSA_CO_RETURN_IF_ERROR(co_await checkpoints_.remove(listed.keys));
   }
   cleaned_trim_point_ = newest.number;
-  co_return Result<void>{};
+  co_return {};
 }
 
 // A missing trim point is replaced by one that releases the entries between its neighbours, but no sooner than its
@@ -178,7 +178,7 @@ io::Task<Result<void>> Trimmer::read_next_to_delete(std::uint64_t number) {
     point.number = number;
   }
   next_to_delete_ = {.point = std::move(point), .since = ports_.clock.monotonic()};
-  co_return Result<void>{};
+  co_return {};
 }
 
 // Deletes the entries of every trim point that is older than the retention time, unless a checkpoint becomes due first.
@@ -188,19 +188,19 @@ io::Task<Result<void>> Trimmer::delete_entries() {
     const std::uint64_t number =
         std::max({deleted_trim_point_, view_.state().deleted_trim_point, std::uint64_t{1}}) + 1;
     if (number > client_.trim_point().number) break;
-    if (next_to_delete_.point.number != number) HANSA_CO_CHECK(co_await read_next_to_delete(number));
+    if (next_to_delete_.point.number != number) HANSA_CO_RETURN_IF_ERROR(co_await read_next_to_delete(number));
     if (!is_older(next_to_delete_, options_.timings.retention)) break;
     for (std::uint64_t entry = next_to_delete_.point.from; entry < next_to_delete_.point.through;) {
       std::vector<io::Task<Result<void>>> removals;
       while (removals.size() < max_parallel_requests && entry < next_to_delete_.point.through) {
         removals.push_back(client_.remove({Series::entry, ++entry}));
       }
-      HANSA_CO_CHECK(co_await run_all(std::move(removals)));
+      HANSA_CO_RETURN_IF_ERROR(co_await run_all(std::move(removals)));
     }
     deleted_trim_point_ = number;
     sender_.queue().post(op::RecordDeletion{number}, false);
   } while (!is_checkpoint_due());
-  co_return Result<void>{};
+  co_return {};
 }
 
 }  // namespace hansa::meta::log

@@ -72,10 +72,10 @@ std::vector<Entry> View::recent_entries(std::uint64_t entry) const {
 }
 
 io::Task<Result<void>> View::apply(std::vector<Entry> entries) {
-  if (needs_load_ || entries.empty()) co_return Result<void>{};
+  if (needs_load_ || entries.empty()) co_return {};
   HANSA_CO_TRY(const auto permit, co_await writing_.take(max_wait_for_view));
   std::erase_if(entries, [this](const Entry& one) { return one.position.entry <= entry(); });
-  if (needs_load_ || entries.empty() || entries.front().position.entry != entry() + 1) co_return Result<void>{};
+  if (needs_load_ || entries.empty() || entries.front().position.entry != entry() + 1) co_return {};
   const Position* last = &state_.position;
   for (const Entry& one : entries) {
     if (one.position.entry != last->entry + 1 || one.previous_hash != last->hash) {
@@ -114,7 +114,7 @@ io::Task<Result<void>> View::apply(std::vector<Entry> entries) {
                                       "the commit log is being restored; start this node again "
                                       "when `hansa restore --log` has finished"));
   }
-  co_return Result<void>{};
+  co_return {};
 }
 
 void View::remember(std::vector<Entry> entries) {
@@ -151,23 +151,23 @@ io::Task<Result<void>> View::replace_content(CheckpointRef checkpoint) {
     auto clear = [this] { return replica_->discard(); };
     auto cleared = co_await thread_.run(std::move(clear));
     if (!cleared) must_discard_ = true;
-    HANSA_CO_CHECK(std::move(cleared));
+    HANSA_CO_RETURN_IF_ERROR(std::move(cleared));
     content_epoch_ = epoch;
   }
   if (checkpoint.name.empty()) {
     auto begin_empty = [this]() -> Result<void> {
-      HANSA_CHECK(replica_->begin_load());
-      HANSA_CHECK(replica_->finish_load(0, encode_state(options_.cluster_id, State{})));
+      HANSA_RETURN_IF_ERROR(replica_->begin_load());
+      HANSA_RETURN_IF_ERROR(replica_->finish_load(0, encode_state(options_.cluster_id, State{})));
       return {};
     };
-    HANSA_CO_CHECK(co_await thread_.run(std::move(begin_empty)));
+    HANSA_CO_RETURN_IF_ERROR(co_await thread_.run(std::move(begin_empty)));
     state_ = State{};
-    co_return Result<void>{};
+    co_return {};
   }
   HANSA_CO_TRY(CheckpointSummary loaded, co_await checkpoints_.load(std::move(checkpoint), *replica_, thread_));
   state_ = std::move(loaded.state);
   health_.update([&loaded](StoreHealth& health, LogStatus&) { health.loaded_keys = loaded.records; });
-  co_return Result<void>{};
+  co_return {};
 }
 
 void View::set_ready() {

@@ -74,7 +74,7 @@ io::Task<Result<void>> Writer::write(const std::vector<Queued>& group) {
     if (const auto damage = health_.damage()) co_return *damage;
     const State& state = view_.state();
     if (!view_.ready() || state.sealed || state.format > newest_format || view_.entry() < reader_.expected()) {
-      HANSA_CO_CHECK(co_await reader_.sync());
+      HANSA_CO_RETURN_IF_ERROR(co_await reader_.sync());
       continue;
     }
     std::vector<std::string_view> batches;
@@ -82,10 +82,11 @@ io::Task<Result<void>> Writer::write(const std::vector<Queued>& group) {
       const BatchStatus status = status_of(state, queued.id);
       if (status == BatchStatus::fresh || status == BatchStatus::lease_unknown) batches.push_back(*queued.bytes);
     }
-    if (batches.empty()) co_return Result<void>{};
+    if (batches.empty()) co_return {};
     if (const std::uint64_t next = view_.entry() + 1; checked_slot_ != next && !reader_.saw_end_recently()) {
       checked_ = ports_.clock.boot();
-      HANSA_CO_CHECK(co_await reader_.look_past(next));  // The slot may be empty because its entry was deleted.
+      HANSA_CO_RETURN_IF_ERROR(
+          co_await reader_.look_past(next));  // The slot may be empty because its entry was deleted.
       checked_slot_ = next;
       continue;
     }
@@ -95,10 +96,10 @@ io::Task<Result<void>> Writer::write(const std::vector<Queued>& group) {
     auto appended = co_await create_and_apply(std::move(entry));
     if (appended) co_return appended;
     checked_slot_ = 0;
-    HANSA_CO_CHECK(co_await reader_.sync());  // Only a read tells what the slot holds.
+    HANSA_CO_RETURN_IF_ERROR(co_await reader_.sync());  // Only a read tells what the slot holds.
     if (view_.entry() >= slot) continue;
     if (is_permanent(appended.error()) || ++failed_creates == max_create_attempts) co_return appended;
-    HANSA_CO_CHECK(co_await io::sleep_for(backoff.next()));
+    HANSA_CO_RETURN_IF_ERROR(co_await io::sleep_for(backoff.next()));
   }
   co_return make_error(ErrorCode::unavailable, "other nodes keep taking the next entry of the commit log");
 }
@@ -106,12 +107,12 @@ io::Task<Result<void>> Writer::write(const std::vector<Queued>& group) {
 // A create that was delayed may have filled a gap. The entry is then removed, so that the gap can be repaired.
 io::Task<Result<void>> Writer::check_successor(Entry entry) {
   const ItemName slot{Series::entry, entry.position.entry};
-  HANSA_CO_CHECK(co_await client_.check_trim_point(client_.trim_point().number + 1));
+  HANSA_CO_RETURN_IF_ERROR(co_await client_.check_trim_point(client_.trim_point().number + 1));
   HANSA_CO_TRY(const auto next, co_await client_.get_sound_entry(slot.number + 1));
-  if (!next || next->previous_hash == entry.position.hash) co_return Result<void>{};
+  if (!next || next->previous_hash == entry.position.hash) co_return {};
   reader_.expect(slot.number + 1);
   HANSA_CO_TRY(const auto stored, co_await client_.get(slot));
-  if (stored == *entry.bytes) HANSA_CO_CHECK(co_await client_.remove(slot));
+  if (stored == *entry.bytes) HANSA_CO_RETURN_IF_ERROR(co_await client_.remove(slot));
   co_return make_error(ErrorCode::unavailable, "the commit log has a gap where this node's view ends");
 }
 
@@ -119,21 +120,21 @@ io::Task<Result<void>> Writer::create_and_apply(Entry entry) {
   const io::MonotonicTime began = ports_.clock.monotonic();
   const io::BootTime began_boot = ports_.clock.boot();
   const std::uint64_t slot = entry.position.entry;
-  HANSA_CO_CHECK(co_await client_.create({Series::entry, slot}, entry.bytes));
+  HANSA_CO_RETURN_IF_ERROR(co_await client_.create({Series::entry, slot}, entry.bytes));
   const bool just_checked = checked_slot_ == slot && ports_.clock.boot() - checked_ < options_.timings.look_ahead_after;
-  if (!just_checked && !reader_.saw_end_recently()) HANSA_CO_CHECK(co_await check_successor(entry));
-  HANSA_CO_CHECK(co_await client_.check_trim_point());
+  if (!just_checked && !reader_.saw_end_recently()) HANSA_CO_RETURN_IF_ERROR(co_await check_successor(entry));
+  HANSA_CO_RETURN_IF_ERROR(co_await client_.check_trim_point());
   if (slot <= client_.trim_point().through) {
     co_return make_error(ErrorCode::unavailable, "the commit log was trimmed beyond this node's view");
   }
   reader_.saw_end(began_boot);
   std::vector<Entry> entries;
   entries.push_back(std::move(entry));
-  HANSA_CO_CHECK(co_await view_.apply(std::move(entries)));
+  HANSA_CO_RETURN_IF_ERROR(co_await view_.apply(std::move(entries)));
   if (view_.entry() < slot) co_return view_loading_error();
   last_append_ended_ = ports_.clock.monotonic();
   last_append_took_ = last_append_ended_ - began;
-  co_return Result<void>{};
+  co_return {};
 }
 
 }  // namespace hansa::meta::log

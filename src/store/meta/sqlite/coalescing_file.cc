@@ -11,29 +11,29 @@ Result<void> CoalescingFile::flush() {
 
 Result<void> CoalescingFile::write(std::uint64_t offset, ConstBytes data) {
   const bool follows = offset == from_ + buffer_.size();
-  if (!follows || buffer_.size() + data.size() > max_coalesced_bytes) HANSA_CHECK(flush());
+  if (!follows || buffer_.size() + data.size() > max_coalesced_bytes) HANSA_RETURN_IF_ERROR(flush());
   if (buffer_.empty()) from_ = offset;
   buffer_.insert(buffer_.end(), data.begin(), data.end());
   return {};
 }
 
 Result<std::size_t> CoalescingFile::read(std::uint64_t offset, Bytes out) {
-  HANSA_CHECK(flush());
+  HANSA_RETURN_IF_ERROR(flush());
   return file_->read(offset, out);
 }
 
 Result<void> CoalescingFile::sync() {
-  HANSA_CHECK(flush());
+  HANSA_RETURN_IF_ERROR(flush());
   return file_->sync();
 }
 
 Result<void> CoalescingFile::truncate(std::uint64_t length) {
-  HANSA_CHECK(flush());
+  HANSA_RETURN_IF_ERROR(flush());
   return file_->truncate(length);
 }
 
 Result<std::uint64_t> CoalescingFile::size() {
-  HANSA_CHECK(flush());
+  HANSA_RETURN_IF_ERROR(flush());
   return file_->size();
 }
 

@@ -221,7 +221,7 @@ class ReaderPool::Transaction final : public ReadTransaction {
   }
 
   Result<void> begin() {
-    HANSA_CHECK(connection_->run("BEGIN"));
+    HANSA_RETURN_IF_ERROR(connection_->run("BEGIN"));
     began_ = true;
     // The first read determines the revision that the transaction sees.
     HANSA_TRY(auto read, connection_->prepare("SELECT v FROM meta WHERE k='revision'"));
@@ -300,7 +300,7 @@ void ReaderPool::release(std::unique_ptr<RealConnection> connection) {
 Result<std::unique_ptr<ReadTransaction>> ReaderPool::begin() {
   HANSA_TRY(auto connection, take());
   auto transaction = std::make_unique<Transaction>(*this, std::move(connection));
-  HANSA_CHECK(transaction->begin());
+  HANSA_RETURN_IF_ERROR(transaction->begin());
   return std::unique_ptr<ReadTransaction>(std::move(transaction));
 }
 

@@ -25,14 +25,14 @@ class LogBacklog::Handle final : public io::File {
     if (log_.holding_) {
       const MutexLock guard(log_.mutex_);
       if (log_.holding_ && offset + out.size() > log_.begin_) {
-        HANSA_CHECK(log_.hold_from(offset));
+        HANSA_RETURN_IF_ERROR(log_.hold_from(offset));
         const ConstBytes rest = ConstBytes(log_.bytes_).subspan(std::min(offset - log_.begin_, log_.bytes_.size()));
         const std::size_t count = std::min(rest.size(), out.size());
         std::copy_n(rest.begin(), count, out.begin());
         return count;
       }
     }
-    HANSA_CHECK(attach());
+    HANSA_RETURN_IF_ERROR(attach());
     return file_->read(offset, out);
   }
 
@@ -43,7 +43,7 @@ class LogBacklog::Handle final : public io::File {
     const MutexLock guard(log_.mutex_);
     const std::uint64_t end = offset + data.size();
     if (end - (log_.holding_ ? std::min(log_.begin_, offset) : offset) > log_.limit_) return written;
-    HANSA_CHECK(log_.hold_from(offset));
+    HANSA_RETURN_IF_ERROR(log_.hold_from(offset));
     log_.bytes_.resize(std::max(log_.bytes_.size(), end - log_.begin_));
     std::ranges::copy(data, Bytes(log_.bytes_).subspan(offset - log_.begin_).begin());
     log_.has_new_header_ = offset == 0 && data.size() == backlog_header_bytes;
@@ -59,7 +59,7 @@ class LogBacklog::Handle final : public io::File {
   }
 
   Result<void> truncate(std::uint64_t length) override {
-    HANSA_CHECK(catch_up());
+    HANSA_RETURN_IF_ERROR(catch_up());
     return file_->truncate(length);
   }
 
@@ -68,12 +68,12 @@ class LogBacklog::Handle final : public io::File {
       const MutexLock guard(log_.mutex_);
       if (log_.holding_) return log_.begin_ + log_.bytes_.size();
     }
-    HANSA_CHECK(attach());
+    HANSA_RETURN_IF_ERROR(attach());
     return file_->size();
   }
 
   Result<std::uint64_t> links() override {
-    HANSA_CHECK(attach());
+    HANSA_RETURN_IF_ERROR(attach());
     return file_->links();
   }
   void start_writeback(std::uint64_t, std::uint64_t) override {}
@@ -90,7 +90,7 @@ class LogBacklog::Handle final : public io::File {
   Result<void> catch_up() {
     if (log_.holding_) {
       const MutexLock guard(log_.mutex_);
-      HANSA_CHECK(log_.drain());
+      HANSA_RETURN_IF_ERROR(log_.drain());
     }
     return attach();
   }
@@ -131,7 +131,7 @@ Result<void> LogBacklog::hold_from(std::uint64_t offset) {
     HANSA_TRY(begin_, file->size());
   }
   std::vector<std::byte> earlier(begin_ - std::min(begin_, offset));
-  HANSA_CHECK(file->read(offset, earlier));
+  HANSA_RETURN_IF_ERROR(file->read(offset, earlier));
   bytes_.insert(bytes_.begin(), earlier.begin(), earlier.end());
   begin_ -= earlier.size();
   holding_ = true;

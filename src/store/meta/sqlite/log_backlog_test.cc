@@ -31,7 +31,7 @@ class LogBacklogTest : public ::testing::Test {
   // Each row makes the database grow.
   Result<void> add_rows(int count) {
     for (int i = 0; i < count; ++i) {
-      HANSA_CHECK(writer->execute("INSERT INTO kv SELECT count(*), zeroblob(5000), 0, 0, 0, 0 FROM kv"));
+      HANSA_RETURN_IF_ERROR(writer->execute("INSERT INTO kv SELECT count(*), zeroblob(5000), 0, 0, 0, 0 FROM kv"));
     }
     return {};
   }

@@ -220,10 +220,10 @@ Result<LogUse> check_log(io::File& log, io::File& database, const std::string& p
 Result<void> empty_log(io::File& log) {
   HANSA_TRY(const std::uint64_t size, log.size());
   if (size >= header_bytes) {
-    HANSA_CHECK(log.write(0, std::as_bytes(std::span(empty_marker))));
-    HANSA_CHECK(log.sync());
+    HANSA_RETURN_IF_ERROR(log.write(0, std::as_bytes(std::span(empty_marker))));
+    HANSA_RETURN_IF_ERROR(log.sync());
   }
-  HANSA_CHECK(log.truncate(0));
+  HANSA_RETURN_IF_ERROR(log.truncate(0));
   return log.sync();
 }
 

@@ -14,7 +14,7 @@ constexpr std::int64_t max_checked_pages = 16'384;
 
 // Passes all records to the projection as change sets, in key order.
 Result<void> rebuild(Connection& connection, Projection& projection, Revision revision) {
-  HANSA_CHECK(projection.create(connection));
+  HANSA_RETURN_IF_ERROR(projection.create(connection));
   std::string after;
   while (true) {
     HANSA_TRY(auto page, records_after(connection, after, rebuild_page));
@@ -22,7 +22,7 @@ Result<void> rebuild(Connection& connection, Projection& projection, Revision re
     after = page.back().key;
     ChangeSet changes{.revision = revision, .changes = {}};
     for (auto& record : page) changes.changes.push_back({.now = std::move(record), .deleted = false});
-    HANSA_CHECK(projection.apply(connection, changes));
+    HANSA_RETURN_IF_ERROR(projection.apply(connection, changes));
   }
 }
 
@@ -33,7 +33,7 @@ Result<void> Projection::history_lost(Connection&, Revision) {
 }
 
 Result<void> create_record_tables(Connection& connection, std::string_view path) {
-  HANSA_CHECK(connection.execute(
+  HANSA_RETURN_IF_ERROR(connection.execute(
       "BEGIN IMMEDIATE;"
       "CREATE TABLE IF NOT EXISTS meta(k TEXT PRIMARY KEY, v INTEGER) WITHOUT ROWID;"
       "CREATE TABLE IF NOT EXISTS kv(k TEXT PRIMARY KEY, v BLOB NOT NULL, c INTEGER NOT NULL, m INTEGER NOT NULL,"
@@ -91,7 +91,7 @@ Result<void> prepare_projections(Connection& connection, std::span<Projection* c
     const std::string key = "projection:" + std::string(projection->name());
     HANSA_TRY(const auto version, get_meta(connection, key));
     if (version == projection->schema_version()) continue;
-    HANSA_CHECK(connection.execute("BEGIN IMMEDIATE"));
+    HANSA_RETURN_IF_ERROR(connection.execute("BEGIN IMMEDIATE"));
     auto rebuilt = rebuild(connection, *projection, revision);
     if (rebuilt) rebuilt = set_meta(connection, key, projection->schema_version());
     if (rebuilt) rebuilt = connection.execute("COMMIT");

@@ -94,8 +94,8 @@ Result<void> RealReplica::open() {
   const auto is_unusable = [](ErrorCode code) { return code == ErrorCode::corrupt || code == ErrorCode::unsupported; };
   if (ready || !is_unusable(ready.error().code)) return ready;
   log_.warn("failed to open this node's view of the metadata; replacing it", {{"error", ready.error().message}});
-  HANSA_CHECK(file_.quarantine());
-  HANSA_CHECK(connect(false));
+  HANSA_RETURN_IF_ERROR(file_.quarantine());
+  HANSA_RETURN_IF_ERROR(connect(false));
   file_.set_complete();  // No reader has seen the old contents, so the empty file may be read.
   return {};
 }
@@ -103,11 +103,11 @@ Result<void> RealReplica::open() {
 Result<void> RealReplica::connect(bool check) {
   HANSA_TRY(connection_, file_.connect(RealConnection::Role::writer));
   const auto ready = [this, check]() -> Result<void> {
-    HANSA_CHECK(create_record_tables(*connection_, file_.path()));
-    if (check) HANSA_CHECK(check_structure(*connection_));
-    HANSA_CHECK(connection_->execute(origin_table));
+    HANSA_RETURN_IF_ERROR(create_record_tables(*connection_, file_.path()));
+    if (check) HANSA_RETURN_IF_ERROR(check_structure(*connection_));
+    HANSA_RETURN_IF_ERROR(connection_->execute(origin_table));
     HANSA_TRY(const auto revision, get_meta(*connection_, "revision"));
-    HANSA_CHECK(prepare_projections(*connection_, projections_, static_cast<Revision>(revision)));
+    HANSA_RETURN_IF_ERROR(prepare_projections(*connection_, projections_, static_cast<Revision>(revision)));
     return publish();
   }();
   if (!ready) connection_.reset();
@@ -118,7 +118,7 @@ Result<void> RealReplica::ensure_connected() {
   abandon_load();
   if (file_.damaged()) {
     connection_.reset();
-    HANSA_CHECK(file_.quarantine());
+    HANSA_RETURN_IF_ERROR(file_.quarantine());
   }
   return connection_ ? Result<void>{} : connect(false);
 }
@@ -136,7 +136,7 @@ void RealReplica::close_after_error(const Error& error) {
 
 template <class Work>
 Result<void> RealReplica::transaction(Work work) {
-  HANSA_CHECK(ensure_connected());
+  HANSA_RETURN_IF_ERROR(ensure_connected());
   auto done = connection_->run("BEGIN IMMEDIATE");
   if (done) done = work();
   if (done) done = connection_->run("COMMIT");
@@ -173,20 +173,20 @@ Result<void> RealReplica::write(const ChangeSet& changes) {
   for (const Change& change : changes.changes) {
     if (change.deleted) {
       HANSA_TRY(auto remove, connection_->prepare("DELETE FROM kv WHERE k=?1"));
-      HANSA_CHECK(remove.bind(1, std::string_view(change.now.key)).run());
+      HANSA_RETURN_IF_ERROR(remove.bind(1, std::string_view(change.now.key)).run());
       continue;
     }
     HANSA_TRY(auto put, connection_->prepare("INSERT OR REPLACE INTO kv(k,v,c,m,n,l) VALUES(?1,?2,?3,?4,?5,0)"));
     put.bind(1, std::string_view(change.now.key)).bind(2, as_bytes(change.now.value));
     put.bind(3, static_cast<std::int64_t>(change.now.create)).bind(4, static_cast<std::int64_t>(change.now.mod));
-    HANSA_CHECK(put.bind(5, static_cast<std::int64_t>(change.now.version)).run());
+    HANSA_RETURN_IF_ERROR(put.bind(5, static_cast<std::int64_t>(change.now.version)).run());
   }
-  for (auto* projection : projections_) HANSA_CHECK(projection->apply(*connection_, changes));
+  for (auto* projection : projections_) HANSA_RETURN_IF_ERROR(projection->apply(*connection_, changes));
   return {};
 }
 
 Result<void> RealReplica::apply(std::span<const ChangeSet> changes) {
-  HANSA_CHECK(ensure_connected());
+  HANSA_RETURN_IF_ERROR(ensure_connected());
   if (!file_.complete()) return make_error(ErrorCode::unavailable, "the view was reset and has not been reloaded yet");
   const Revision from = position().revision;
   const auto is_new = [from](const ChangeSet& set) { return set.revision > from; };
@@ -195,7 +195,7 @@ Result<void> RealReplica::apply(std::span<const ChangeSet> changes) {
     Revision last = from;
     for (const ChangeSet& set : changes) {
       if (set.revision <= last) continue;
-      HANSA_CHECK(write(set));
+      HANSA_RETURN_IF_ERROR(write(set));
       last = set.revision;
     }
     return set_meta(*connection_, "revision", static_cast<std::int64_t>(last));
@@ -203,7 +203,7 @@ Result<void> RealReplica::apply(std::span<const ChangeSet> changes) {
 }
 
 Result<void> RealReplica::update(const std::function<Result<ReplicaUpdate>(const VersionLookup&)>& decide) {
-  HANSA_CHECK(ensure_connected());
+  HANSA_RETURN_IF_ERROR(ensure_connected());
   if (!file_.complete()) return make_error(ErrorCode::unavailable, "the view was reset and has not been reloaded yet");
   const VersionLookup lookup = [this](const std::string& key) -> Result<KeyValue> {
     HANSA_TRY(auto read, connection_->prepare("SELECT c,m,n FROM kv WHERE k=?1"));
@@ -214,8 +214,8 @@ Result<void> RealReplica::update(const std::function<Result<ReplicaUpdate>(const
   };
   return transaction([&]() -> Result<void> {
     HANSA_TRY(const ReplicaUpdate next, decide(lookup));
-    for (const ChangeSet& set : next.changes) HANSA_CHECK(write(set));
-    HANSA_CHECK(write_origin(next.origin));
+    for (const ChangeSet& set : next.changes) HANSA_RETURN_IF_ERROR(write(set));
+    HANSA_RETURN_IF_ERROR(write_origin(next.origin));
     if (next.changes.empty()) return {};
     return set_meta(*connection_, "revision", static_cast<std::int64_t>(next.changes.back().revision));
   });
@@ -224,7 +224,7 @@ Result<void> RealReplica::update(const std::function<Result<ReplicaUpdate>(const
 // ---- reloading --------------------------------------------------------------------------------------------------
 
 Result<void> RealReplica::begin_load() {
-  HANSA_CHECK(ensure_connected());
+  HANSA_RETURN_IF_ERROR(ensure_connected());
   load_after_.clear();
   load_changes_ = {};
   load_records_ = 0;
@@ -257,10 +257,10 @@ Result<void> RealReplica::load_step(Work work) {
 // Commits the part loaded so far. It also clears the origin, so that a process that opens the file after a crash
 // reloads it.
 Result<void> RealReplica::split_load() {
-  HANSA_CHECK(connection_->execute("DELETE FROM origin;COMMIT;"));
+  HANSA_RETURN_IF_ERROR(connection_->execute("DELETE FROM origin;COMMIT;"));
   load_changes_ = {};
   has_unreported_changes_ = true;
-  HANSA_CHECK(publish());
+  HANSA_RETURN_IF_ERROR(publish());
   load_records_ = 0;
   return connection_->run("BEGIN IMMEDIATE");
 }
@@ -307,7 +307,7 @@ Result<void> RealReplica::merge(std::span<const KeyValue> page, bool last) {
   }
   std::ranges::sort(changes.changes, {}, [](const Change& change) -> const std::string& { return change.now.key; });
   if (changes.changes.empty()) return {};
-  HANSA_CHECK(write(changes));
+  HANSA_RETURN_IF_ERROR(write(changes));
   load_records_ += changes.changes.size();
   for (auto& change : changes.changes) load_changes_.changes.push_back(std::move(change));
   return {};
@@ -318,19 +318,19 @@ Result<void> RealReplica::load(std::span<const KeyValue> page) {
   return load_step([&]() -> Result<void> {
     const bool ordered = std::ranges::is_sorted(page, {}, &KeyValue::key) && page.front().key > load_after_;
     if (!ordered) return make_error(ErrorCode::invalid, "the pages of a load must be in key order");
-    HANSA_CHECK(merge(page, false));
+    HANSA_RETURN_IF_ERROR(merge(page, false));
     load_after_ = page.back().key;
     return load_records_ >= load_transaction_limit ? split_load() : Result<void>{};
   });
 }
 
 Result<ChangeSet> RealReplica::finish_load(Revision revision, std::string origin) {
-  HANSA_CHECK(load_step([&]() -> Result<void> {
-    HANSA_CHECK(merge({}, true));
-    for (auto* projection : projections_) HANSA_CHECK(projection->history_lost(*connection_, revision));
-    HANSA_CHECK(write_origin(origin));
-    HANSA_CHECK(set_meta(*connection_, "revision", static_cast<std::int64_t>(revision)));
-    HANSA_CHECK(connection_->run("COMMIT"));
+  HANSA_RETURN_IF_ERROR(load_step([&]() -> Result<void> {
+    HANSA_RETURN_IF_ERROR(merge({}, true));
+    for (auto* projection : projections_) HANSA_RETURN_IF_ERROR(projection->history_lost(*connection_, revision));
+    HANSA_RETURN_IF_ERROR(write_origin(origin));
+    HANSA_RETURN_IF_ERROR(set_meta(*connection_, "revision", static_cast<std::int64_t>(revision)));
+    HANSA_RETURN_IF_ERROR(connection_->run("COMMIT"));
     return publish();
   }));
   loading_ = false;
@@ -355,8 +355,8 @@ Result<void> RealReplica::set_origin(std::string origin) {
 Result<void> RealReplica::discard() {
   earliest_change_.reset();
   return transaction([this]() -> Result<void> {
-    HANSA_CHECK(connection_->execute("DELETE FROM kv;DELETE FROM origin;"));
-    for (auto* projection : projections_) HANSA_CHECK(projection->create(*connection_));
+    HANSA_RETURN_IF_ERROR(connection_->execute("DELETE FROM kv;DELETE FROM origin;"));
+    for (auto* projection : projections_) HANSA_RETURN_IF_ERROR(projection->create(*connection_));
     return set_meta(*connection_, "revision", 0);
   });
 }
@@ -393,7 +393,7 @@ void Replica::remove_files(io::Disk& disk, const std::string& path) {
 Result<std::unique_ptr<Replica>> Replica::open(io::Disk& disk, io::Clock& clock, Logger& log, DatabaseOptions options,
                                                std::vector<Projection*> projections) {
   auto replica = std::make_unique<RealReplica>(disk, clock, log, std::move(options), std::move(projections));
-  HANSA_CHECK(replica->open());
+  HANSA_RETURN_IF_ERROR(replica->open());
   return std::unique_ptr<Replica>(std::move(replica));
 }
 

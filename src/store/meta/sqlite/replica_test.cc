@@ -30,7 +30,7 @@ class Mirror final : public Projection {
                                                               : "INSERT OR REPLACE INTO mirror VALUES(?1,?2)"));
       write.bind(1, std::string_view(change.now.key));
       if (!change.deleted) write.bind(2, as_bytes(change.now.value));
-      HANSA_CHECK(write.run());
+      HANSA_RETURN_IF_ERROR(write.run());
     }
     return {};
   }
@@ -136,10 +136,10 @@ class ReplicaTest : public ::testing::Test {
     EXPECT_EQ(subject.position().head_version, origin.records.contains("head") ? origin.records["head"].version : 0);
   }
   Result<ChangeSet> load_all(std::size_t page) {
-    HANSA_CHECK(replica->begin_load());
+    HANSA_RETURN_IF_ERROR(replica->begin_load());
     const auto records = origin.all();
     for (std::size_t i = 0; i < records.size(); i += page) {
-      HANSA_CHECK(replica->load(std::span(records).subspan(i, std::min(page, records.size() - i))));
+      HANSA_RETURN_IF_ERROR(replica->load(std::span(records).subspan(i, std::min(page, records.size() - i))));
     }
     return replica->finish_load(origin.revision, "origin");
   }

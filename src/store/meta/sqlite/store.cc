@@ -35,15 +35,15 @@ class RealStore final : public Store {
 
   Result<void> open() {
     vfs_.allow_backlog(options_.database.path, 0);  // An acknowledged commit must be on the disk.
-    HANSA_CHECK(lock_database_file());
+    HANSA_RETURN_IF_ERROR(lock_database_file());
     HANSA_TRY(const bool unclean, vfs_.rewrite_wal(options_.database.path));
-    if (unclean && options_.database.full_sync) HANSA_CHECK(check_previous_wal());
-    HANSA_CHECK(writer_.open(unclean));
+    if (unclean && options_.database.full_sync) HANSA_RETURN_IF_ERROR(check_previous_wal());
+    HANSA_RETURN_IF_ERROR(writer_.open(unclean));
     if (auto dropped = writer_.drop_leased_keys(); !dropped) {
       if (dropped.error().code != ErrorCode::out_of_space) return dropped;
       unfinished_leases_.push_back(earlier_leases);  // Reads work without it.
     }
-    if (lock_ == nullptr) HANSA_CHECK(lock_database_file());  // The file did not exist before.
+    if (lock_ == nullptr) HANSA_RETURN_IF_ERROR(lock_database_file());  // The file did not exist before.
     revision_ = writer_.revision();
     feed_->start_at(revision_);
     if (options_.own_thread) thread_ = std::thread([this] { serve(); });
@@ -169,7 +169,7 @@ Result<void> RealStore::enqueue(Waiting waiting) {
 }
 
 io::Task<Result<CommitOutcome>> RealStore::commit(Commit commit) {
-  HANSA_CO_CHECK(check_limits(commit));
+  HANSA_CO_RETURN_IF_ERROR(check_limits(commit));
   io::TaskContext& context = co_await io::current_context();
   auto wait = io::wait_for<Result<CommitOutcome>>(
       [this, &commit, executor = &context.executor()](CommitCompletion completion) -> io::Work {

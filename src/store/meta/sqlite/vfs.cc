@@ -327,10 +327,10 @@ Result<std::uint64_t> rewrite_file(io::File& file) {
   while (true) {
     HANSA_TRY(const std::size_t count, file.read(offset, piece));
     if (count == 0) break;
-    HANSA_CHECK(file.write(offset, ConstBytes(piece).first(count)));
+    HANSA_RETURN_IF_ERROR(file.write(offset, ConstBytes(piece).first(count)));
     offset += count;
   }
-  HANSA_CHECK(file.sync());
+  HANSA_RETURN_IF_ERROR(file.sync());
   return offset;
 }
 
@@ -397,11 +397,11 @@ Result<bool> Vfs::rewrite_wal(const std::string& path) {
   auto size = rewrite_file(**opened);
   // A copy-on-write file system needs space even to overwrite a file.
   if (!size && size.error().code == ErrorCode::out_of_space && backlog_) {
-    HANSA_CHECK(backlog_->hold_all());
+    HANSA_RETURN_IF_ERROR(backlog_->hold_all());
     size = (*opened)->size();
   }
   if (!size) return size.error();
-  HANSA_CHECK(disk_.sync_directory(directory_of(path)));
+  HANSA_RETURN_IF_ERROR(disk_.sync_directory(directory_of(path)));
   return *size > 0;
 }
 

@@ -10,10 +10,10 @@ namespace hansa::meta::sqlite {
 
 Result<void> Writer::open(bool check) {
   HANSA_TRY(connection_, RealConnection::open(vfs_, options_, RealConnection::Role::writer));
-  HANSA_CHECK(create_record_tables(*connection_, options_.path));
+  HANSA_RETURN_IF_ERROR(create_record_tables(*connection_, options_.path));
   HANSA_TRY(const auto revision, get_meta(*connection_, "revision"));
   revision_ = static_cast<Revision>(revision);
-  if (check) HANSA_CHECK(check_structure(*connection_));
+  if (check) HANSA_RETURN_IF_ERROR(check_structure(*connection_));
   return prepare_projections(*connection_, projections_, revision_);
 }
 
@@ -53,7 +53,7 @@ void Writer::roll_back() {
 Result<void> Writer::reopen() {
   HANSA_TRY(auto fresh, RealConnection::open(vfs_, options_, RealConnection::Role::writer));
   connection_ = std::move(fresh);
-  HANSA_CHECK(start_new_wal());
+  HANSA_RETURN_IF_ERROR(start_new_wal());
   HANSA_TRY(const auto revision, get_meta(*connection_, "revision"));
   revision_ = static_cast<Revision>(revision);
   needs_reopen_ = false;
@@ -71,7 +71,7 @@ Result<void> Writer::start_new_wal() {
 }
 
 Result<void> Writer::begin() {
-  if (needs_reopen_) HANSA_CHECK(reopen());
+  if (needs_reopen_) HANSA_RETURN_IF_ERROR(reopen());
   auto begun = connection_->run("BEGIN IMMEDIATE");
   if (!begun) needs_reopen_ = true;
   return begun;
@@ -79,10 +79,10 @@ Result<void> Writer::begin() {
 
 // Commits a dummy transaction that takes the place of the failed one in the WAL.
 Result<void> Writer::overwrite_failed_commit() {
-  HANSA_CHECK(begin());
+  HANSA_RETURN_IF_ERROR(begin());
   auto done = [this]() -> Result<void> {
     HANSA_TRY(const auto count, get_meta(*connection_, "forestalled"));
-    HANSA_CHECK(set_meta(*connection_, "forestalled", count + 1));
+    HANSA_RETURN_IF_ERROR(set_meta(*connection_, "forestalled", count + 1));
     return connection_->run("COMMIT");
   }();
   if (done) return done;
@@ -138,7 +138,7 @@ std::vector<Writer::Outcome> Writer::apply(std::span<const Commit> commits) {
 Result<Writer::Attempt> Writer::try_apply(std::span<const Commit> commits) {
   Attempt attempt;
   attempt.outcomes.reserve(commits.size());
-  HANSA_CHECK(begin());
+  HANSA_RETURN_IF_ERROR(begin());
   Revision next = revision_;
   for (const auto& commit : commits) {
     auto outcome = apply_one(commit, next + 1);
@@ -197,7 +197,7 @@ Result<Writer::Outcome> Writer::apply_one(const Commit& commit, Revision next) {
   HANSA_TRY(auto change, put(std::string(head_key), head, 0, next));
   outcome.changes.changes.push_back(std::move(change));
   std::ranges::sort(outcome.changes.changes, {}, [](const Change& c) -> const std::string& { return c.now.key; });
-  for (auto* projection : projections_) HANSA_CHECK(projection->apply(*connection_, outcome.changes));
+  for (auto* projection : projections_) HANSA_RETURN_IF_ERROR(projection->apply(*connection_, outcome.changes));
   outcome.result = CommitOutcome{.status = CommitStatus::committed, .revision = next};
   return outcome;
 }
@@ -217,13 +217,13 @@ Result<Change> Writer::put(const std::string& key, std::string_view value, Lease
                                                    : "INSERT INTO kv(k,v,c,m,n,l) VALUES(?1,?2,?3,?3,1,?4)"));
   write.bind(1, std::string_view(key)).bind(2, as_bytes(value));
   write.bind(3, static_cast<std::int64_t>(next)).bind(4, static_cast<std::int64_t>(lease));
-  HANSA_CHECK(write.run());
+  HANSA_RETURN_IF_ERROR(write.run());
   return change;
 }
 
 Result<bool> Writer::remove(const std::string& key, ChangeSet& changes) {
   HANSA_TRY(auto write, connection_->prepare("DELETE FROM kv WHERE k=?1"));
-  HANSA_CHECK(write.bind(1, std::string_view(key)).run());
+  HANSA_RETURN_IF_ERROR(write.bind(1, std::string_view(key)).run());
   if (connection_->changes() == 0) return false;
   Change change;
   change.now.key = key;

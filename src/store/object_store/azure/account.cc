@@ -62,7 +62,7 @@ Result<void> apply_connection_string(Account& account, const AzureSettings& sett
   if (settings.service_url.empty()) {
     const std::string usual = field_or("defaultendpointsprotocol", "https") + "://" + account.name + ".blob." +
                               field_or("endpointsuffix", settings.realm);
-    HANSA_CHECK(set_endpoint(account, field_or("blobendpoint", usual), account.origin));
+    HANSA_RETURN_IF_ERROR(set_endpoint(account, field_or("blobendpoint", usual), account.origin));
   }
   if (!fields["accountkey"].empty()) return set_key(account, fields["accountkey"]);
   const std::string& signature = fields["sharedaccesssignature"];
@@ -135,21 +135,22 @@ Result<Account> resolve_account(const cloud::DriverPorts& ports, const AzureSett
   Account account;
   account.name = settings.account;
   if (!settings.service_url.empty()) {
-    HANSA_CHECK(set_endpoint(account, settings.service_url, section + ".serviceurl"));
+    HANSA_RETURN_IF_ERROR(set_endpoint(account, settings.service_url, section + ".serviceurl"));
   } else {
-    HANSA_CHECK(set_endpoint(account, account.name + ".blob." + settings.realm, section + ".accountname and realm"));
+    HANSA_RETURN_IF_ERROR(
+        set_endpoint(account, account.name + ".blob." + settings.realm, section + ".accountname and realm"));
   }
   if (settings.credentials == AzureSettings::Credentials::client_secret) {
     account.origin = section + ".credentials";
     HANSA_TRY(std::string url, entra_token_url(ports, settings.realm, settings.tenant_id));
     account.credentials = Application{std::move(url), settings.client_id, settings.client_secret, {}};
   } else if (settings.credentials == AzureSettings::Credentials::default_chain) {
-    HANSA_CHECK(apply_default_chain(account, ports, settings, section));
+    HANSA_RETURN_IF_ERROR(apply_default_chain(account, ports, settings, section));
   } else if (!settings.connection_string.empty()) {
-    HANSA_CHECK(apply_connection_string(account, settings, section));
+    HANSA_RETURN_IF_ERROR(apply_connection_string(account, settings, section));
   } else {
     account.origin = section + ".accountkey";
-    HANSA_CHECK(set_key(account, settings.account_key));
+    HANSA_RETURN_IF_ERROR(set_key(account, settings.account_key));
   }
   if (account.name.empty()) return bad_setting(section + ".accountname is missing");
   if (settings.credentials != AzureSettings::Credentials::shared_key && account.endpoint.scheme != "https") {

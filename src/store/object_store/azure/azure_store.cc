@@ -39,15 +39,15 @@ class AzureStore final : public ObjectStore {
   io::Task<Result<void>> put(std::string key, io::SharedBytes body, ObjectKind) override {
     Call call = co_await write_call(key, std::move(body));
     call.headers.emplace_back("x-ms-blob-type", "BlockBlob");
-    HANSA_CO_CHECK(co_await service_.fetch(std::move(call)));
-    co_return Result<void>{};
+    HANSA_CO_RETURN_IF_ERROR(co_await service_.fetch(std::move(call)));
+    co_return {};
   }
   io::Task<Result<void>> create(std::string key, io::SharedBytes body) override {
     Call call = co_await write_call(key, std::move(body));
     call.headers.emplace_back("x-ms-blob-type", "BlockBlob");
     call.headers.emplace_back("If-None-Match", "*");
-    HANSA_CO_CHECK(co_await service_.fetch_once(call));
-    co_return Result<void>{};
+    HANSA_CO_RETURN_IF_ERROR(co_await service_.fetch_once(call));
+    co_return {};
   }
   io::Task<Result<ObjectBody>> get(std::string key, std::optional<ByteRange> range) override {
     Call call{.resource = blob(key)};
@@ -67,7 +67,7 @@ class AzureStore final : public ObjectStore {
   io::Task<Result<void>> remove(std::string key) override {
     const auto response = co_await service_.fetch({.method = "DELETE", .resource = blob(key)});
     if (!response && response.error().code != ErrorCode::not_found) co_return response.error();
-    co_return Result<void>{};
+    co_return {};
   }
   io::Task<Result<Page<ObjectInfo>>> list(std::string prefix, std::string token) override {
     Call call{.resource = container_, .query = {{"restype", "container"}, {"comp", "list"}, {"maxresults", "1000"}}};
@@ -86,7 +86,7 @@ class AzureStore final : public ObjectStore {
   io::Task<Result<UploadedPart>> put_part(MultipartUpload upload, std::uint32_t number, io::SharedBytes body) override {
     Call call = co_await write_call(upload.key, std::move(body));
     call.query = {{"comp", "block"}, {"blockid", block_id(upload, number)}};
-    HANSA_CO_CHECK(co_await service_.fetch(std::move(call)));
+    HANSA_CO_RETURN_IF_ERROR(co_await service_.fetch(std::move(call)));
     co_return UploadedPart{number, block_id(upload, number)};
   }
   io::Task<Result<void>> complete_upload(MultipartUpload upload, std::vector<UploadedPart> parts) override {
@@ -95,10 +95,10 @@ class AzureStore final : public ObjectStore {
     for (const UploadedPart& part : parts) list += "<Latest>" + block_id(upload, part.number) + "</Latest>";
     Call call = co_await write_call(upload.key, io::share_bytes(list + "</BlockList>"), "application/xml");
     call.query = {{"comp", "blocklist"}};
-    HANSA_CO_CHECK(co_await service_.fetch(std::move(call)));
-    co_return Result<void>{};
+    HANSA_CO_RETURN_IF_ERROR(co_await service_.fetch(std::move(call)));
+    co_return {};
   }
-  io::Task<Result<void>> abort_upload(MultipartUpload) override { co_return Result<void>{}; }
+  io::Task<Result<void>> abort_upload(MultipartUpload) override { co_return {}; }
   io::Task<Result<Page<MultipartUpload>>> list_uploads(std::string, std::string) override {
     co_return Page<MultipartUpload>{};
   }

@@ -182,7 +182,7 @@ io::Task<Result<void>> Api::insert(std::string name, io::SharedBytes body, bool 
   HANSA_CO_TRY(const std::string answer, co_await std::move(request));
   const auto stored = parse_object(parse_json(answer));
   if (!stored || stored->size != body->size()) co_return foreign_response(location(name), connection_.section);
-  co_return Result<void>{};
+  co_return {};
 }
 
 io::Task<Result<ObjectBody>> Api::download(std::string name, std::optional<ByteRange> range) {
@@ -209,7 +209,7 @@ io::Task<Result<ObjectInfo>> Api::describe(std::string name) {
 io::Task<Result<void>> Api::remove(std::string name) {
   const auto answer = co_await fetch({.method = "DELETE", .name = name, .target = object_target(name)});
   if (!answer && answer.error().code != ErrorCode::not_found) co_return answer.error();
-  co_return Result<void>{};
+  co_return {};
 }
 
 io::Task<Result<Page<ObjectInfo>>> Api::list(std::string prefix, std::string token) {
@@ -231,7 +231,7 @@ io::Task<Result<void>> Api::compose(std::string name, std::vector<std::string> s
             .body = {io::share_bytes(format_json(request))}};
   HANSA_CO_TRY(const std::string answer, co_await fetch(std::move(call)));
   if (!parse_object(parse_json(answer))) co_return foreign_response(location(name), connection_.section);
-  co_return Result<void>{};
+  co_return {};
 }
 
 io::Task<Result<std::string>> Api::signed_url(std::string name, io::Duration lifetime) {

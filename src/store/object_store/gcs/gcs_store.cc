@@ -63,7 +63,8 @@ class GcsStore final : public ObjectStore {
     co_return MultipartUpload{std::move(key), random_.hex(upload_id_bytes)};
   }
   io::Task<Result<UploadedPart>> put_part(MultipartUpload upload, std::uint32_t number, io::SharedBytes body) override {
-    HANSA_CO_CHECK(co_await api_.insert(parts_prefix(upload) + std::to_string(number), std::move(body), false));
+    HANSA_CO_RETURN_IF_ERROR(
+        co_await api_.insert(parts_prefix(upload) + std::to_string(number), std::move(body), false));
     co_return UploadedPart{number, upload.id};
   }
   io::Task<Result<void>> complete_upload(MultipartUpload upload, std::vector<UploadedPart> parts) override {
@@ -77,16 +78,17 @@ class GcsStore final : public ObjectStore {
         const std::size_t end = std::min(first + Api::max_compose_sources, sources.size());
         composed.push_back(parts_prefix(upload) + std::to_string(max_parts + temporary.size()));
         temporary.push_back(composed.back());
-        HANSA_CO_CHECK(co_await api_.compose(composed.back(), {sources.data() + first, sources.data() + end}));
+        HANSA_CO_RETURN_IF_ERROR(
+            co_await api_.compose(composed.back(), {sources.data() + first, sources.data() + end}));
       }
       sources = std::move(composed);
     }
-    HANSA_CO_CHECK(co_await api_.compose(root_ + upload.key, std::move(sources)));
+    HANSA_CO_RETURN_IF_ERROR(co_await api_.compose(root_ + upload.key, std::move(sources)));
     // The object exists now. Parts that remain appear in list_uploads(), so the garbage collector removes them later.
     if (const auto removed = co_await remove_all(std::move(temporary)); !removed) {
       log_.warn("failed to remove the parts of a completed upload", {{"error", removed.error().message}});
     }
-    co_return Result<void>{};
+    co_return {};
   }
   io::Task<Result<void>> abort_upload(MultipartUpload upload) override {
     std::string token;
@@ -94,10 +96,10 @@ class GcsStore final : public ObjectStore {
       HANSA_CO_TRY(auto page, co_await api_.list(parts_prefix(upload), token));
       std::vector<std::string> names;
       for (ObjectInfo& info : page.items) names.push_back(std::move(info.key));
-      HANSA_CO_CHECK(co_await remove_all(std::move(names)));
+      HANSA_CO_RETURN_IF_ERROR(co_await remove_all(std::move(names)));
       token = std::move(page.next);
     } while (!token.empty());
-    co_return Result<void>{};
+    co_return {};
   }
   // An upload whose parts span two pages appears in both.
   io::Task<Result<Page<MultipartUpload>>> list_uploads(std::string prefix, std::string token) override {

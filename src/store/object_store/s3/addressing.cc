@@ -72,7 +72,7 @@ Result<std::string> amazon_host(const S3Settings& s3, const std::string& section
 Result<aws::SessionOptions> session_options(const Settings& settings, const aws::Environment& environment) {
   const auto& s3 = std::get<S3Settings>(settings.driver);
   const std::string& section = settings.section;
-  HANSA_CHECK(check_supported(s3, section));
+  HANSA_RETURN_IF_ERROR(check_supported(s3, section));
   HANSA_TRY(aws::Target target, aws::resolve_target({.service = "s3",
                                                      .region = {s3.region, section + ".region"},
                                                      .endpoint = {s3.endpoint, section + ".regionendpoint"},

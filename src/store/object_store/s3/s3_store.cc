@@ -54,16 +54,16 @@ class S3Store final : public ObjectStore {
 
   io::Task<Result<void>> put(std::string key, io::SharedBytes body, ObjectKind kind) override {
     auto request = co_await with_body(object_request("PUT", key, {}, creation_headers(driver(), kind)), body);
-    HANSA_CO_CHECK(named("write", key, co_await call(std::move(request))));
-    co_return Result<void>{};
+    HANSA_CO_RETURN_IF_ERROR(named("write", key, co_await call(std::move(request))));
+    co_return {};
   }
 
   io::Task<Result<void>> create(std::string key, io::SharedBytes body) override {
     auto headers = creation_headers(driver(), ObjectKind::metadata);
     headers.emplace_back("If-None-Match", "*");
     auto request = co_await with_body(object_request("PUT", key, {}, std::move(headers)), body);
-    HANSA_CO_CHECK(named("create", key, co_await call_once(std::move(request))));
-    co_return Result<void>{};
+    HANSA_CO_RETURN_IF_ERROR(named("create", key, co_await call_once(std::move(request))));
+    co_return {};
   }
 
   io::Task<Result<ObjectBody>> get(std::string key, std::optional<ByteRange> range) override {
@@ -127,7 +127,7 @@ class S3Store final : public ObjectStore {
       // An attempt whose response was lost may have completed the upload. Keys of content are never reused, so an
       // object with this key is the result of this upload.
       auto object = co_await head(upload.key);
-      if (object && could_consist_of(*object, parts.size())) co_return Result<void>{};
+      if (object && could_consist_of(*object, parts.size())) co_return {};
       if (!object && object.error().code != ErrorCode::not_found) co_return std::move(object).error();
     }
     co_return named("complete the upload to", upload.key, std::move(completed));
@@ -259,7 +259,7 @@ class S3Store final : public ObjectStore {
   io::Task<Result<void>> call_delete(aws::Request request) {
     auto response = co_await call(std::move(request));
     if (!response && response.error().code != ErrorCode::not_found) co_return std::move(response).error();
-    co_return Result<void>{};
+    co_return {};
   }
 
   // S3 sends status 200 before it joins the parts, so only the body tells the outcome.
@@ -267,7 +267,7 @@ class S3Store final : public ObjectStore {
     HANSA_CO_TRY(aws::Reply reply, co_await session_.send(request));
     if (reply.error) co_return convert_error(request, reply);
     HANSA_CO_TRY(const auto response, co_await cloud::read_response(reply.answer));
-    if (is_completion_result(response.body)) co_return Result<void>{};
+    if (is_completion_result(response.body)) co_return {};
     reply.error = aws::parse_error(response);
     if (reply.error->code.empty()) co_return make_error(ErrorCode::unavailable, "the response ended without a result");
     if (reply.error->code == "NoSuchUpload") co_return make_error(ErrorCode::not_found, to_string(*reply.error));

@@ -132,9 +132,9 @@ class MemoryStore final : public ObjectStore {
   io::Task<Result<T>> run(std::string operation, std::string key, std::function<Result<T>()> effect) {
     ++requests[operation];
     co_await io::yield();
-    if (const Hook hook = before) HANSA_CO_CHECK(co_await hook(operation, key));
+    if (const Hook hook = before) HANSA_CO_RETURN_IF_ERROR(co_await hook(operation, key));
     Result<T> result = effect();
-    if (const Hook hook = after) HANSA_CO_CHECK(co_await hook(operation, key));
+    if (const Hook hook = after) HANSA_CO_RETURN_IF_ERROR(co_await hook(operation, key));
     co_return result;
   }
   Error missing(const std::string& key) const {

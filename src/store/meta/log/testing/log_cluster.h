@@ -48,10 +48,10 @@ class FaultyLog final : public CommitLog {
 
   std::string location() const override { return real.location(); }
   io::Task<Result<std::optional<std::string>>> get(ItemName name) override {
-    HANSA_CO_CHECK(co_await travel());
+    HANSA_CO_RETURN_IF_ERROR(co_await travel());
     if (name.series == Series::entry && before_next_get) {
       const auto hook = std::exchange(before_next_get, nullptr);
-      HANSA_CO_CHECK(co_await hook());
+      HANSA_CO_RETURN_IF_ERROR(co_await hook());
     }
     if (name.series == Series::entry && entry_reads_per_failure > 0 && ++entry_reads_ % entry_reads_per_failure == 0) {
       co_return make_error(ErrorCode::too_many, "slow down");
@@ -59,30 +59,30 @@ class FaultyLog final : public CommitLog {
     co_return co_await real.get(name);
   }
   io::Task<Result<void>> create(ItemName name, io::SharedBytes value) override {
-    HANSA_CO_CHECK(co_await travel());
-    if (overwrites) HANSA_CO_CHECK(co_await real.remove(name));
+    HANSA_CO_RETURN_IF_ERROR(co_await travel());
+    if (overwrites) HANSA_CO_RETURN_IF_ERROR(co_await real.remove(name));
     if (name.series != Series::entry || !next_create) co_return co_await real.create(name, value);
     const auto hook = std::exchange(next_create, nullptr);
     co_return co_await hook(name, value);
   }
   io::Task<Result<void>> remove(ItemName name) override {
-    HANSA_CO_CHECK(co_await travel());
+    HANSA_CO_RETURN_IF_ERROR(co_await travel());
     co_return co_await real.remove(name);
   }
   io::Task<Result<std::vector<std::uint64_t>>> list_entries(std::uint64_t first, std::uint64_t last) override {
     if (!can_list) co_return co_await CommitLog::list_entries(first, last);
-    HANSA_CO_CHECK(co_await travel());
+    HANSA_CO_RETURN_IF_ERROR(co_await travel());
     co_return co_await real.list_entries(first, last);
   }
   io::Task<Result<bool>> is_public(ItemName name) override { return real.is_public(name); }
 
  private:
   io::Task<Result<void>> travel() {
-    if (credential_fetch > 0s) HANSA_CO_CHECK(co_await io::sleep_for(credential_fetch));
+    if (credential_fetch > 0s) HANSA_CO_RETURN_IF_ERROR(co_await io::sleep_for(credential_fetch));
     credential_fetch = 0s;
-    HANSA_CO_CHECK(co_await io::sleep_for(outage == ErrorCode::timeout ? 1h : latency));
+    HANSA_CO_RETURN_IF_ERROR(co_await io::sleep_for(outage == ErrorCode::timeout ? 1h : latency));
     if (outage) co_return make_error(*outage, "the provider is away");
-    co_return Result<void>{};
+    co_return {};
   }
 
   int entry_reads_ = 0;
