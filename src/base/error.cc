@@ -89,6 +89,7 @@ std::string_view to_string(ErrorCode code) {
     case ErrorCode::disconnected: return "disconnected";
     case ErrorCode::io: return "io";
     case ErrorCode::internal: return "internal";
+    case ErrorCode::wrong_state: return "wrong_state";
   }
   return "unknown";
 }

@@ -40,6 +40,7 @@ enum class ErrorCode : std::uint8_t {
   disconnected,       // The remote side closed or lost the connection.
   io,                 // An I/O call failed.
   internal,           // A bug in Hansa.
+  wrong_state,        // The object's state forbids the change, as for the last administrator. A retry does not help.
 };
 
 // The kind of object that an error is about.

@@ -99,6 +99,7 @@ SpecError spec_error_of(const Error& error) {
   switch (error.code) {
     case ErrorCode::invalid: return invalid(error.subject);
     case ErrorCode::not_found: return not_found(error.subject);
+    case ErrorCode::wrong_state:
     case ErrorCode::exists: return with(about_manifest(error.subject) ? manifest_invalid : unsupported, 409);
     case ErrorCode::precondition: return with(manifest_invalid, 412);
     case ErrorCode::referenced: return with(denied, 405);
