@@ -1,4 +1,4 @@
-# Embeds the GraphQL schema in the module `api/search`. The generated source changes only if the schema does.
+# Embeds the GraphQL schema in the module `extensions/search/api`. The generated source changes only if the schema does.
 set(schema_file ${CMAKE_SOURCE_DIR}/src/extensions/search/api/schema.graphql)
 set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${schema_file})
 file(READ ${schema_file} schema)

@@ -1,5 +1,5 @@
-# Builds the web UI and embeds it in the module `api/ui`, as a generated C++ source. Only programs that link that module
-# need Node.js; the simulator and the fuzz targets do not.
+# Builds the web UI and embeds it in the module `extensions/ui`, as a generated C++ source. Only programs that link that
+# module need Node.js; the simulator and the fuzz targets do not.
 set(ui ${CMAKE_SOURCE_DIR}/ui)
 file(GLOB_RECURSE ui_files CONFIGURE_DEPENDS ${ui}/src/*)
 set(ui_source ${CMAKE_BINARY_DIR}/generated/web_ui.cc)

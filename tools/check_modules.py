@@ -1,5 +1,9 @@
 #!/usr/bin/env python3
-"""Rejects every #include that tools/modules.txt does not allow, and every import in that file that is not used."""
+"""Checks the includes of the sources against tools/modules.txt.
+
+It rejects an #include that the list does not allow, an import that is not used, and a cycle between extensions.
+"""
+import graphlib
 import pathlib
 import re
 import sys
@@ -11,6 +15,7 @@ SYSTEM_HEADER = re.compile(r'(sys|arpa|netinet|linux|sanitizer)/|(ifaddrs|netdb|
                            r'immintrin|nmmintrin|cpuid|pthread|sched|pwd|spawn|dirent|stdlib|string|stdio|stdint|'
                            r'errno|termios|time)\.h|absl/(strings|time)/|fmt/core\.h')
 SETUP = re.compile(r'extensions/\w+/setup/')
+EXTENSION = re.compile(r'extensions/(\w+)/')
 LAYERS = ['base', 'net', 'store', 'catalog', 'bucket', 'cluster', 'registry', 'host', 'extensions', 'app', 'sim']
 TEST_FILE = re.compile(r'_(test|fuzz)\.cc$|/testing/')
 
@@ -38,7 +43,9 @@ def module_of(path, modules):
     """Returns the innermost module that contains `path`, which is written as in an #include."""
     if SETUP.match(path):
         return 'extensions'
-    return max((module for module in modules if path.startswith(module + '/')), key=len, default=None)
+    while path and path not in modules:
+        path = path.rpartition('/')[0]
+    return path or None
 
 
 def dependencies(file, modules):
@@ -53,9 +60,29 @@ def dependencies(file, modules):
             yield number, header, re.sub(r'/.*', '/', header)
 
 
+def extension_cycle(includes):
+    """Describes one cycle between extensions, or returns None. `includes` has (file, line number, header).
+
+    All directories of an extension count as one here. The order of the modules cannot rule such a cycle out, because an
+    extension has several modules, and all setup directories share one.
+    """
+    uses = {}
+    for name, number, header in includes:
+        user, used = EXTENSION.match(name.removeprefix('src/')), EXTENSION.match(header)
+        if user and used and user[1] != used[1]:
+            uses.setdefault(user[1], {}).setdefault(used[1], f'{name}:{number} includes {header}')
+    try:
+        graphlib.TopologicalSorter(uses).prepare()
+    except graphlib.CycleError as error:
+        cycle = error.args[1][::-1]
+        places = ''.join(f'\n  {uses[user][used]}' for user, used in zip(cycle, cycle[1:]))
+        return f'extensions form the cycle {" -> ".join(cycle)}; move what they share to a lower layer:{places}'
+    return None
+
+
 def problems(modules):
     unused = {(module, allowed) for module in modules for allowed in modules[module] - {'*'}}
-    order = list(modules)
+    order, includes = list(modules), []
     for file in sorted([*(ROOT / 'src').rglob('*'), *(ROOT / 'sim').rglob('*')]):
         if file.suffix not in ('.h', '.cc'):
             continue
@@ -65,6 +92,8 @@ def problems(modules):
             yield f'{name}: belongs to no module of tools/modules.txt'
             continue
         for number, header, dependency in dependencies(file, modules):
+            if not TEST_FILE.search(name):
+                includes.append((name, number, header))
             if dependency is None:
                 yield f'{name}:{number}: "{header}" is in no module; include project headers by their path under src/'
             elif dependency != module and not TEST_FILE.search(name):
@@ -72,6 +101,8 @@ def problems(modules):
                 earlier = order[:order.index(module)] if '*' in modules[module] else []
                 if dependency not in modules[module] and dependency not in earlier:
                     yield f'{name}:{number}: module {module} may not include {header}; see tools/modules.txt'
+    if cycle := extension_cycle(includes):
+        yield cycle
     for module, allowed in sorted(unused):
         yield f'tools/modules.txt: module {module} does not use {allowed}; remove it from the list'
 
