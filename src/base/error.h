@@ -21,6 +21,7 @@ enum class ErrorCode : std::uint8_t {
   invalid,            // The input breaks a rule. A retry with the same input fails again.
   not_found,          // The object does not exist according to the metadata. A missing file is no proof.
   exists,             // The object already exists.
+  wrong_state,        // The object's state forbids the change, as for the last administrator. A retry does not help.
   conflict,           // The operation lost a race. It may succeed if it is planned again.
   precondition,       // If-Match or a similar condition failed.
   referenced,         // The object cannot be deleted because another object references it.
@@ -39,8 +40,7 @@ enum class ErrorCode : std::uint8_t {
   ambiguous,          // The outcome is unknown. The operation took effect at most once.
   disconnected,       // The remote side closed or lost the connection.
   io,                 // An I/O call failed.
-  internal,           // A bug in Hansa.
-  wrong_state,        // The object's state forbids the change, as for the last administrator. A retry does not help.
+  internal,           // A bug in Hansa. It must be the last code.
 };
 
 // The kind of object that an error is about.
