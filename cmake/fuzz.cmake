@@ -1,6 +1,21 @@
 # Fuzz targets are stored beside the code as <name>_fuzz.cc, with their corpora in tests/corpora/<name>/. The fuzz preset
 # builds each as the libFuzzer program <name>_fuzz. Other presets build <name>_replay, which runs the corpus as a test.
 
+# Returns the object library of one source file. Many fuzz targets list the same files, and each is compiled only once.
+function(hansa_fuzz_object source out)
+  file(RELATIVE_PATH path ${CMAKE_SOURCE_DIR}/src ${source})
+  string(MAKE_C_IDENTIFIER fuzzed_${path} target)
+  if(NOT TARGET ${target})
+    add_library(${target} OBJECT ${source})
+    target_link_libraries(${target} PUBLIC hansa_base hansa_boost OpenSSL::Crypto simdjson::simdjson yaml-cpp
+                          nlohmann_json::nlohmann_json PkgConfig::RE2 PkgConfig::CRYPT PkgConfig::CBOR)
+    # The linker drops code that a fuzz target never calls, so the dependencies of that code need not be listed.
+    target_compile_options(${target} PRIVATE -ffunction-sections -fdata-sections)
+    target_precompile_headers(${target} REUSE_FROM hansa_base_headers_for_speed)
+  endif()
+  set(${out} ${target} PARENT_SCOPE)
+endfunction()
+
 # Compiles only the sources that tests/corpora/targets.txt lists, because instrumenting whole modules takes minutes.
 function(hansa_add_fuzz_target name file)
   set(list_file ${CMAKE_SOURCE_DIR}/tests/corpora/targets.txt)
@@ -19,11 +34,11 @@ function(hansa_add_fuzz_target name file)
     list(APPEND sources ${matches})
   endforeach()
   list(FILTER sources EXCLUDE REGEX "_(test|fuzz)\\.cc$")
-  add_executable(${name}_fuzz ${file} ${sources})
-  target_link_libraries(${name}_fuzz PRIVATE hansa_base hansa_boost OpenSSL::Crypto simdjson::simdjson yaml-cpp
-                        nlohmann_json::nlohmann_json PkgConfig::RE2 PkgConfig::CRYPT PkgConfig::CBOR)
-  # The linker drops code that the target never calls, so its dependencies need not be listed.
-  target_compile_options(${name}_fuzz PRIVATE -ffunction-sections -fdata-sections)
+  add_executable(${name}_fuzz)
+  foreach(source IN LISTS file sources)
+    hansa_fuzz_object(${source} object)
+    target_link_libraries(${name}_fuzz PRIVATE ${object})
+  endforeach()
   target_link_options(${name}_fuzz PRIVATE -fsanitize=fuzzer LINKER:--gc-sections)
   add_dependencies(fuzz_targets ${name}_fuzz)
 endfunction()
@@ -40,6 +55,8 @@ foreach(module IN LISTS HANSA_MODULES)
     elseif(HANSA_TESTS)
       add_executable(${name}_replay ${file} $<TARGET_OBJECTS:hansa_replay_main>)
       target_link_libraries(${name}_replay PRIVATE ${library})
+      target_compile_options(${name}_replay PRIVATE -O0)
+      target_precompile_headers(${name}_replay REUSE_FROM hansa_test_headers)
       if(module STREQUAL "app")  # Its target has only weak references to the extensions.
         target_link_libraries(${name}_replay PRIVATE $<LINK_LIBRARY:WHOLE_ARCHIVE,hansa_extensions>)
       endif()
