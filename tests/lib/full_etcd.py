@@ -1,5 +1,6 @@
 """What the rows for etcd in cluster/full_resources_test.py share."""
 import base64
+import contextlib
 import json
 import uuid
 
@@ -65,11 +66,30 @@ class Row(fr.Row):
             self.occupy(200, key)
 
     def fill(self):
+        """Fills etcd with live records. The first refusal is not enough, because a compaction can free a tenth."""
         self.occupy(62)
-        try:
-            super().fill()
-        finally:
-            self.occupy(4)  # A compaction alone must not be enough.
+
+        def is_nearly_full():
+            with contextlib.suppress(fr.Refused):
+                fr.Row.fill(self)
+            return self.live_percent() >= 75
+        ht.wait_for(is_nearly_full, 240, 'live records fill etcd')
+        self.occupy(82 - self.live_percent())
+        super().fill()
+
+    def live_percent(self):
+        """Frees what Hansa could free by itself, and returns the part of the quota that is still in use."""
+        cluster = self.deployment
+        if self.kind is not ExternalCluster:
+            revision = cluster.etcd_any('/v3/maintenance/status', {})['header']['revision']
+            try:
+                cluster.nodes[0].etcd_call('/v3/kv/compaction', {'revision': revision, 'physical': True}, timeout=60.0)
+            except OSError as error:
+                self.assertIn('has been compacted', str(error))
+        for node in cluster.nodes:
+            node.etcd_call('/v3/maintenance/defragment', {}, timeout=60.0)
+        sizes = [node.etcd_call('/v3/maintenance/status', {}, timeout=60.0)['dbSizeInUse'] for node in cluster.nodes]
+        return min(map(int, sizes)) * 100 // QUOTA
 
     def delete(self, digests):
         """Repeats a delete whose outcome is unknown, as it may be while a voter is defragmented."""
