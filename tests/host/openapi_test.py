@@ -3,9 +3,11 @@ import contextlib
 import json
 import pathlib
 import re
+import subprocess
 import urllib.parse
 
 import jsonschema
+import pytest
 import yaml
 
 import cluster_testing as ct
@@ -76,7 +78,8 @@ class OpenApi(ht.TestCase):
         errors = jsonschema.Draft4Validator(content['schema']).iter_errors(body)
         self.assertEqual([f'{error.json_path}: {error.message}' for error in errors], [], what)
 
-    def test_the_examples_work_and_responses_have_exactly_the_described_fields(self):
+    def start_node(self):
+        """Starts a cluster of one node with the optional features and a scanned image, and returns its URL."""
         ht.htpasswd(self.directory / 'htpasswd', {'alice': 'secret'})
         config = mt.sync_config({'urls': [f'http://127.0.0.1:{ht.free_port()}'], 'onDemand': True, 'tlsVerify': False})
         ht.merge(config, {'http': {'auth': {'htpasswd': {'path': str(self.directory / 'htpasswd')}, 'apikey': True},
@@ -88,11 +91,27 @@ class OpenApi(ht.TestCase):
         ht.merge(config, {'extensions': {'trust': {'enable': True, 'cosign': True}}})
         stack = self.enterContext(contextlib.ExitStack())
         url = mt.Deployment(stack, self.directory / 'cluster', 'disks', config, nodes=1).urls[0]
-        node, anonymous = Administrator(url, mt.SECONDS), ct.Node(url, mt.SECONDS)
+        node = Administrator(url, mt.SECONDS)
         node.expect(200, 'GET', '/v2/', None, {'X-ZOT-API-CLIENT': 'zot-ui'})  # Starts a session.
         scan_testing.push_databases(node)
         scan_testing.push_image(node, 'app', 'v1', debian={'openssl': '3.0.1-1'})
         scan_testing.wait_scanned(node, 'app', 'v1')
+        return url
+
+    @pytest.mark.nightly
+    def test_schemathesis_finds_no_internal_error_and_no_answer_outside_the_schema(self):
+        program = ht.CLIENTS / 'schemathesis/bin/schemathesis'
+        if not program.exists():
+            ht.missing_tool('schemathesis is not installed; run ./dev test --nightly=openapi')
+        url = self.start_node()
+        subprocess.run([program, '--config-file', ht.ROOT / 'tests/schemathesis/schemathesis.toml', 'run',
+                        ht.ROOT / 'docs/reference/openapi.yaml', '--url', url, '--auth', 'alice:secret'],
+                       cwd=self.directory, check=True)
+        Administrator(url, mt.SECONDS).expect(200, 'GET', '/v2/_hansa/users')  # The run has not locked itself out.
+
+    def test_the_examples_work_and_responses_have_exactly_the_described_fields(self):
+        url = self.start_node()
+        node, anonymous = Administrator(url, mt.SECONDS), ct.Node(url, mt.SECONDS)
         for method in METHOD_ORDER:
             for path, operations in strict(DOCUMENT['paths']).items():
                 if (operation := operations.get(method)) and (example := example_request(path, operation)):

@@ -171,3 +171,15 @@ install_test_tools() {
     say "no Go >= $GO_MINIMUM: the tests with crane, oras, regctl, helm, GCS and the OCI conformance program will be skipped and counted"
   fi
 }
+
+install_schemathesis() {
+  local directory=$CLIENTS/schemathesis requirements=tests/schemathesis/requirements.txt
+  if cmp -s $requirements "$directory.version" && [ -d "$directory" ]; then return; fi
+  need "schemathesis" python3-venv
+  say "installing schemathesis"
+  if /usr/bin/python3 -m venv --clear "$directory" && "$directory/bin/pip" install --quiet -r $requirements; then
+    cp $requirements "$directory.version"
+  else
+    say "pip could not install schemathesis: its test will be skipped and counted"
+  fi
+}

@@ -81,7 +81,7 @@ run_suites() { # preset, pattern
   [ $failed -eq 0 ] && [ $status -eq 0 ]
 }
 
-NIGHTLY_STAGES=fuzz,asan,tsan,full,mutants,seeds,kubernetes,keycloak
+NIGHTLY_STAGES=fuzz,asan,tsan,full,mutants,seeds,kubernetes,keycloak,openapi
 NIGHTLY_STAGES_WITH_PATTERN=asan,tsan,full  # A pattern without stages runs these.
 
 run_tests() {
@@ -135,6 +135,7 @@ run_nightly_stage() { # stage, pattern
       need "the real image" "${IMAGE_PACKAGES[@]}"
       if go_is_new_enough; then zot; fi
       install_keycloak
+      install_schemathesis
       build release
       HANSA_FULL=1 PYTEST_WORKERS=$JOBS run_suites release "$2"
       ;;
@@ -151,6 +152,11 @@ run_nightly_stage() { # stage, pattern
       install_keycloak
       build release hansa
       run_pytest release --nightly tests/extensions/openid/keycloak_test.py -k "${2//[^[:alnum:]_.-]/_}"
+      ;;
+    openapi)
+      install_schemathesis
+      build release hansa
+      run_pytest release --nightly -s tests/host/openapi_test.py -k schemathesis
       ;;
     mutants) mutants ;;
     seeds)
