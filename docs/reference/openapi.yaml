@@ -1149,7 +1149,7 @@ paths:
                   groups: {type: array, items: {type: string}}
                   method:
                     type: string
-                    enum: [anonymous, htpasswd, ldap, api_key, session, bearer, workload, certificate]
+                    enum: [anonymous, htpasswd, local, robot, ldap, api_key, session, bearer, workload, certificate]
                   localUser: {type: boolean, description: Present with http.auth.localUsers.}
                   privileges:
                     type: object

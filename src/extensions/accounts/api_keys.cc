@@ -96,7 +96,8 @@ Result<void> inherit_from_creator(catalog::Snapshot& view, const KeyRequest& req
     key.origin = session->origin;
     return {};
   }
-  if (creator.method != auth::Method::htpasswd && creator.method != auth::Method::ldap) {
+  if (creator.method != auth::Method::htpasswd && creator.method != auth::Method::local &&
+      creator.method != auth::Method::ldap) {
     return refuse_key(ErrorCode::denied,
                       "a certificate or a token cannot create a key, which would outlive it; log in with a password");
   }

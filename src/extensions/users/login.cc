@@ -51,7 +51,7 @@ io::Task<auth::Verdict> LocalLogin::verify(const auth::UserPassword& sent) {
     co_return auth::unauthenticated_error("a restore has suspended the local user; see hansa suspended list");
   }
   if (user->disabled) co_return auth::unauthenticated_error("the local user is disabled");
-  co_return auth::Login{.identity = {.user = user->name, .groups = {}, .method = auth::Method::htpasswd},
+  co_return auth::Login{.identity = {.user = user->name, .groups = {}, .method = auth::Method::local},
                         .password_fingerprint = user->login_stamp,
                         .subject = user->id,
                         .origin = std::string(accounts::local_origin)};
@@ -65,7 +65,7 @@ io::Task<auth::Verdict> LocalLogin::refresh(const auth::Login& proven) {
   HANSA_CO_TRY(const auto record, co_await reader_.read<accounts::UserRecord>(point, key));
   const accounts::Binding* const binding = record != nullptr ? record->enabled_local_user() : nullptr;
   if (binding == nullptr || binding->login_stamp != proven.password_fingerprint) co_return std::nullopt;
-  auth::Login login{.identity = {.user = name, .groups = {}, .method = auth::Method::htpasswd},
+  auth::Login login{.identity = {.user = name, .groups = {}, .method = auth::Method::local},
                     .password_fingerprint = binding->login_stamp,
                     .barrier = point.passed(),
                     .subject = binding->subject,

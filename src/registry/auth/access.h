@@ -19,7 +19,19 @@ enum class Action : std::uint8_t { read, create, update, remove, detect_collisio
 std::string_view to_string(Action action);  // Returns zot's name, such as "delete".
 
 // How a caller proved its identity. A token that Hansa issued has the method of the login that it names.
-enum class Method : std::uint8_t { anonymous, htpasswd, ldap, api_key, session, bearer, workload, certificate, robot };
+// `local` is the password of a local user (registry/auth/stored_users.h).
+enum class Method : std::uint8_t {
+  anonymous,
+  htpasswd,
+  ldap,
+  api_key,
+  session,
+  bearer,
+  workload,
+  certificate,
+  robot,
+  local
+};
 
 // A role in a namespace. Each includes those before it. See registry/auth/namespaces.h.
 enum class Role : std::uint8_t { none, reader, writer, maintainer, owner };

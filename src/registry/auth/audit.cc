@@ -8,6 +8,7 @@ std::string_view to_string(Method method) {
   switch (method) {
     case Method::anonymous: return "anonymous";
     case Method::htpasswd: return "htpasswd";
+    case Method::local: return "local";
     case Method::ldap: return "ldap";
     case Method::api_key: return "api_key";
     case Method::session: return "session";

@@ -290,7 +290,7 @@ class Chain::Methods {
     const Method method = admission.login.identity.method;
     const bool is_login = credentials.from_ui && credentials.target.kind == Target::Kind::ping;
     return is_login && settings.sessions && !admission.own_token &&
-           (method == Method::htpasswd || method == Method::ldap);
+           (method == Method::htpasswd || method == Method::local || method == Method::ldap);
   }
 
   PasswordMethod passwords_;

@@ -41,12 +41,14 @@ Result<TokenClaims> OwnTokens::claims_for(const Admission& caller) const {
       .identity = {}, .password_fingerprint = caller.login.password_fingerprint, .issued = clock_.wall()};
   // The client presents its certificate with every request, so the token need not stand in for it.
   if (identity.method == Method::certificate) return claims;
-  if (identity.method == Method::htpasswd && !is_stored_password(caller.login) &&
+  if (identity.method == Method::htpasswd &&
       (htpasswd_ == nullptr || htpasswd_->fingerprint(identity.user) != claims.password_fingerprint)) {
     return unauthenticated_error("the password was changed while it was being checked");
   }
   claims.identity = {.user = identity.user, .groups = {}, .method = identity.method, .credential = identity.credential};
   if (identity.credential.empty()) claims.identity.credential = caller.login.subject;
+  // A token names a local user by the method htpasswd and a subject, because nodes of earlier versions read it too.
+  if (identity.method == Method::local) claims.identity.method = Method::htpasswd;
   if (identity.method == Method::ldap) claims.identity.groups = groups_for_token(settings_, caller.login);
   return claims;
 }
@@ -92,7 +94,7 @@ io::Task<Verdict> OwnTokens::resolve(const TokenClaims& claims) const {
   }
   Login login{.identity = named};
   login.subject = std::exchange(login.identity.credential, {});
-  if (is_stored_password(login)) {
+  if (named.method == Method::htpasswd && !login.subject.empty()) {  // A local user; see claims_for().
     if (!settings_.stored_users) co_return std::nullopt;
     login.password_fingerprint = claims.password_fingerprint;
     co_return co_await settings_.stored_users->refresh(login);

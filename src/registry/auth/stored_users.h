@@ -1,8 +1,7 @@
 // The interface through which the chain follows users whose password hashes are in the metadata store. Such a user
 // changes without a reload, so the chain asks about every password login and every token again.
 //
-// A PasswordVerifier proves the password. Its Login has Method::htpasswd, because Hansa compares a hash as it does for
-// the file. Unlike a login with the file, it has a `subject`.
+// A PasswordVerifier proves the password. Its Login has Method::local, and the id of the user as its `subject`.
 #pragma once
 
 #include "registry/auth/method.h"
@@ -10,7 +9,7 @@
 namespace hansa::auth {
 
 inline bool is_stored_password(const Login& login) {
-  return login.identity.method == Method::htpasswd && !login.subject.empty();
+  return login.identity.method == Method::local;
 }
 
 // Thread-safe.

@@ -20,7 +20,7 @@ function clientName(userAgent: string): string {
 }
 
 const originName = (origin: string) =>
-  ({ htpasswd: 'Password', ldap: 'LDAP' })[origin] ?? origin.replace('openid:', 'Provider ');
+  ({ htpasswd: 'Password', local: 'Password', ldap: 'LDAP' })[origin] ?? origin.replace('openid:', 'Provider ');
 
 export function SessionTable({
   sessions,
