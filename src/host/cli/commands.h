@@ -1,17 +1,24 @@
-// Commands collects the commands of `hansa` and what extensions add to the commands of the core.
+// Declares the commands of `hansa`. The parser, the help, the manual and docs/reference/cli.md all follow from these
+// declarations (ADR 79).
+//
+//   Command& auth = commands.add(Topic::access, "auth", "Manage sessions and API keys").details(auth_help);
+//   auth.verb("keys", "List the API keys", {text_option("--user", "NAME", "Only those of this user").field("user")})
+//       .anywhere([](Call& call) {
+//         return call.list({.path = keys_path, .query = call.fields()}, "apiKeys", {{"ID", "uuid"}, {"USER", "user"}});
+//       });
 //
 // Thread safety: use it on the main thread.
 #pragma once
 
-#include <CLI/CLI.hpp>
+#include <cstdint>
 #include <functional>
-#include <memory>
-#include <nlohmann/json_fwd.hpp>
-#include <optional>
+#include <list>
 #include <string>
 #include <vector>
 
+#include "host/cli/call.h"
 #include "host/cli/command_parts.h"
+#include "host/cli/options.h"
 #include "host/config/config.h"
 #include "host/server/log.h"
 
@@ -19,6 +26,7 @@ namespace hansa::cli {
 
 // What `hansa serve` is about to do.
 struct ServePlan {
+  const Call& call;  // Has the options that extensions have added to the command.
   std::string file;  // Empty without a configuration file.
   std::string join;  // The option --join, or empty.
   config::Config config;
@@ -27,64 +35,61 @@ struct ServePlan {
   std::function<int(io::Clock&, server::ServerLog&)> run = nullptr;
 };
 
-// The arguments that all commands share whose verbs ask the running server, such as `hansa trust list`.
-struct VerbArguments {
-  CLI::App* command = nullptr;
-  std::string config;
-  bool json = false;
+// The headings of `hansa --help`, in order.
+enum class Topic : std::uint8_t { server, client, access, images, replication, backup };
 
-  CLI::App* add_verb(const char* name, const char* description) {
-    CLI::App* const verb = command->add_subcommand(name, description);
-    verb->add_option("CONFIG", config, "Configuration file of the running server");
-    return verb;
-  }
-  CLI::App* add_json_verb(const char* name, const char* description) {
-    CLI::App* const verb = add_verb(name, description);
-    verb->add_flag("--json", json, "Print JSON");
-    return verb;
-  }
+// Runs a command. An error is printed, and makes the exit code 1.
+using Handler = std::function<Result<void>(Call&)>;
+
+// A command, or a verb below one. It needs verbs, a handler, or both. References to it stay valid.
+struct Command {
+  enum class Reach : std::uint8_t { none, this_machine, anywhere };
+  // Options of which the user must give at least one.
+  struct Choice {
+    std::vector<std::string> names;
+    bool exclusive = false;
+  };
+
+  std::string name;
+  std::string summary;  // One line without a full stop.
+  Options options = {};
+  Topic topic = Topic::server;
+  std::string alias = {};
+  std::string footer = {};
+  std::vector<Choice> choices = {};
+  Reach reach = Reach::none;
+  std::string local_reason = {};
+  Handler handler = nullptr;
+  std::list<Command> verbs = {};
+
+  // Adds a verb and returns it. All other methods return this command.
+  Command& verb(const char* verb_name, const char* verb_summary, Options verb_options = {});
+  Command& with(Options more);
+  // Sets the text below the options. Lines that start with two spaces are examples.
+  Command& details(std::string text);
+  Command& exactly_one_of(Options alternatives);
+  Command& at_least_one_of(Options alternatives);
+
+  // Each of the next three sets the handler. Call it after the arguments are declared, because CONFIG must be the last.
+
+  // The command works through a node's socket and over the network. Adds CONFIG, --root, --json, --registry and the
+  // options for TLS.
+  Command& anywhere(Handler run);
+  // The command needs a node's socket or its files. Adds CONFIG, --root and --json, and refuses --registry. `reason`
+  // completes "This command runs only on a node, because ...".
+  Command& local(std::string reason, Handler run);
+  // The command addresses no registry, like `hansa schema`. Adds no option.
+  Command& standalone(Handler run);
 };
 
-class Commands {
- public:
-  explicit Commands(CLI::App& app) : app_(app) {}
-
-  // `define` adds a command, stores it in Arguments::command, and binds its options. `run` returns the exit code.
-  template <class Arguments, class Run>
-  void add(void (*define)(CLI::App&, Arguments&), Run run) {
-    const auto arguments = std::make_shared<Arguments>();
-    define(app_, *arguments);
-    add(arguments->command, [arguments, run] { return run(*arguments); });
-  }
-  // Like add() for VerbArguments. `run` receives the loaded configuration and the name of the verb.
-  template <class Arguments>
-  void add_verbs(void (*define)(CLI::App&, Arguments&),
-                 Result<void> (*run)(const config::Config&, const std::string&, const Arguments&)) {
-    add(define, [run](const Arguments& arguments) {
-      const std::string verb = arguments.command->get_subcommands().front()->get_name();
-      const auto config = load_or_default(arguments.config);
-      if (!config) return fail(config.error());
-      const auto done = run(*config, verb, arguments);
-      return done ? 0 : fail(done.error());
-    });
-  }
-  void add(const CLI::App* command, std::function<int()> run) { all_.emplace_back(command, std::move(run)); }
-  CLI::App& app() { return app_; }
-
-  // Runs the command that was parsed, if any, and returns its exit code.
-  std::optional<int> run() const {
-    for (const auto& [command, function] : all_) {
-      if (command->parsed()) return function();
-    }
-    return std::nullopt;
-  }
-
+struct Commands {
+  std::list<Command> all;
   std::vector<std::function<Result<void>(ServePlan&)>> before_serving;
-  std::vector<void (*)(const nlohmann::json& status)> status_printers;  // Each adds to `hansa cluster status`.
+  std::vector<void (*)(const Json& status)> status_printers;  // Each adds to `hansa cluster status`.
 
- private:
-  CLI::App& app_;
-  std::vector<std::pair<const CLI::App*, std::function<int()>>> all_;
+  Command& add(Topic topic, const char* name, const char* summary, Options options = {});
+  // Returns a command of the core, to which an extension may add options. REQUIRES: it has been added.
+  Command& find(std::string_view name);
 };
 
 }  // namespace hansa::cli

@@ -1,0 +1,81 @@
+// Call is what the handler of a command receives: the values of its options, the registry that they select, and the
+// choice between text and JSON.
+//
+// Thread safety: use it on the main thread. Requests block.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <memory>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "base/json.h"
+#include "host/cli/client.h"
+#include "host/cli/output.h"
+#include "host/cli/values.h"
+#include "host/config/config.h"
+
+namespace hansa::cli {
+
+struct Command;
+
+// Prints an answer for people, with the functions of host/cli/output.h.
+using Printer = std::function<void(const Json& answer)>;
+
+class Call {
+ public:
+  using Values = std::map<std::string, std::vector<std::string>>;  // Of the options that were given, by their names.
+
+  Call(const Command& command, Values values);
+  // Runs the handler, prints its error, and returns the exit code.
+  int run();
+  // Sets the exit code of a handler that returns no error.
+  void set_exit_code(int code) { exit_code_ = code; }
+
+  // The values. `name` is "NAME" or "--name". The result is empty if the option was not given, or has the value of
+  // Option::or_word().
+  bool has(const std::string& name) const;
+  std::string text(const std::string& name) const;  // As it was written.
+  std::vector<std::string> texts(const std::string& name) const;
+  std::optional<std::uint64_t> number(const std::string& name) const;  // Also the bytes of a size.
+  std::optional<io::Duration> duration(const std::string& name) const;
+  std::optional<io::WallTime> time(const std::string& name) const;
+  // Returns an object with the given options that have an Option::field(). A flag is true, a size is a number of bytes,
+  // a time is RFC 3339 text, a duration is text such as "36h", a repeated option is a list, and or_word() is null.
+  Json fields() const;
+  bool json() const { return has("--json"); }
+
+  // Returns the client of the selected registry (host/cli/target.h). It lives as long as this call.
+  Result<Client*> client();
+  // Returns the configuration that CONFIG or --root selects, or the built-in one. Fails if neither was given and the
+  // user has a default registry, because the user would expect the command to act on that one.
+  Result<config::Config> config() const;
+
+  // These are the methods of client().
+  Result<Json> send(const Request& request);
+  Result<Json> stream(const Request& request, const Printer& on_line);
+  Result<void> for_each_page(Request request, const std::function<bool(const Json& page)>& wants_more);
+  // Returns the objects in the list `name` of all pages.
+  Result<Json> collect(Request request, const char* name);
+
+  // Prints `answer` if --json was given, and otherwise the form for people.
+  void print(const Json& answer, const Printer& for_people) const;
+  void print(const Json& answer, const std::string& line) const;
+  // Sends the request, and prints its answer like print().
+  Result<void> show(const Request& request, const Printer& for_people);
+  Result<void> show(const Request& request, const std::string& line);
+  // Prints the result of collect() as a table, or as {name: [...]}.
+  Result<void> list(Request request, const char* name, const Columns& columns);
+
+ private:
+  const Command& command_;
+  Values values_;
+  io::WallTime began_;  // Relative times count from here.
+  std::unique_ptr<Client> client_;
+  int exit_code_ = 0;
+};
+
+}  // namespace hansa::cli

@@ -1,0 +1,46 @@
+// Prints the output of commands. Names, labels and messages come from other users or from a remote server, so every
+// function escapes the characters that a terminal would interpret.
+//
+// Thread safety: print on the main thread. The other functions are pure.
+#pragma once
+
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "base/json.h"
+
+namespace hansa::cli {
+
+// Returns `text` with JSON's escape, such as \u001b, for each control character but the newline, and for each character
+// that changes the direction of text.
+std::string printable(std::string_view text);
+
+// Prints `text` and a newline on standard output, and flushes it.
+void print_line(std::string_view text = {});
+// Like print_line(), but on standard error, where it does not disturb a script that reads the output.
+void print_note(std::string_view text);
+void print_json(const Json& value);  // In one line.
+
+// Returns "-" for null and for an empty list, "never" for zot's zero time, and the items of a list with spaces between.
+std::string plain_cell(const Json& value);
+// These take a number, and treat any other value like plain_cell().
+std::string size_cell(const Json& bytes);
+std::string seconds_cell(const Json& seconds);
+
+struct Column {
+  const char* heading;
+  const char* field;  // A member of the object. "quota.maxBytes" names a member of a member.
+  std::string (*format)(const Json& value) = plain_cell;
+};
+using Columns = std::vector<Column>;
+using Rows = std::vector<std::vector<std::string>>;
+
+// Both return aligned lines, without a newline after the last. `items` is a list of objects.
+std::string format_rows(Rows rows);
+std::string format_table(const Json& items, const Columns& columns);
+void print_table(const Json& items, const Columns& columns);
+// Prints a line "heading: value" for each column.
+void print_labelled(const Json& object, const Columns& columns);
+
+}  // namespace hansa::cli
