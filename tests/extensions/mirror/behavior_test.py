@@ -5,6 +5,7 @@ import http.client
 import json
 import os
 import threading
+import time
 
 import pytest
 
@@ -176,9 +177,17 @@ class BadInput:
         self.mirror.configure(self.entry(responseHeaderTimeout='10m'))
         mt.pull(self.one.url, self.repository, 'v1')
         self.wait_complete('v1')
+
+        def timed_pull(url):
+            started = time.monotonic()
+            return mt.pull(url, self.repository, 'v1'), time.monotonic() - started
+
         with self.proxy.failing(store_proxy.hang):
-            # Without a limit on the check, these would run into the client's timeout.
-            self.assertEqual(mt.together(lambda url: mt.pull(url, self.repository, 'v1'), [n.url for n in self.nodes]), [digest] * 3)
+            digests, seconds = zip(*mt.together(timed_pull, [n.url for n in self.nodes]))
+        self.assertEqual(digests, (digest,) * 3)
+        # A node waits five seconds for the check of a tag. The lower bound shows that a check did hang.
+        self.assertGreater(max(seconds), 4)
+        self.assertLess(max(seconds), 10)
 
     def test_wrong_blob_bytes_are_neither_stored_nor_delivered_completely(self):
         self.mirror.configure(self.entry())
