@@ -58,7 +58,7 @@ class BucketCluster final : public SimMembers {
   void heal();
   // Restarts the members whose start has failed, as a service manager would do.
   void restart_failed();
-  // Runs `hansa restore --log` on the first machine. REQUIRES: no member is running.
+  // Runs `hansa metadata restore-log` on the first machine. REQUIRES: no member is running.
   Result<meta::log::RestoreReport> restore_log(meta::log::RestoreRequest request);
   std::string newest_checkpoint();  // It may be a saved view.
 

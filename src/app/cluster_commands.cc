@@ -334,7 +334,7 @@ int refuse_on_bucket(const ClusterArguments& arguments) {
   }
   return fail(make_error(ErrorCode::unsupported,
                          "a cluster on a bucket has no quorum to lose; start new nodes with this file. If its "
-                         "commit log is damaged, run hansa restore --log latest CONFIG"));
+                         "commit log is damaged, run hansa metadata restore-log latest CONFIG"));
 }
 
 int show_mirrors(const ClusterArguments& arguments, const config::Config& config) {

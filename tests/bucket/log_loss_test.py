@@ -11,7 +11,7 @@ import hansa_testing as ht
 import store_servers
 
 TAGS = 6
-RESTORE = ('restore', '--log', 'latest')
+RESTORE = ('metadata', 'restore-log', 'latest')
 
 
 def status_of(server):
@@ -76,7 +76,7 @@ class LogInBucket(bt.TestCase):
         def loses_its_end():
             """If the node appends an entry meanwhile, the log has an end again, and the node repairs it."""
             self.delete(self.items('entry') + self.items('trim'))
-            return 'hansa restore --log latest' in bt.hansa(self.first, 'cluster', 'checkpoint', check=False).stderr
+            return 'hansa metadata restore-log latest' in bt.hansa(self.first, 'cluster', 'checkpoint', check=False).stderr
         ht.wait_for(loses_its_end, 120, 'a read-only node')
         self.assertIn('has saved its view', json.dumps(status_of(self.first)))
         self.assertNotEqual(status_of(self.first)['health'], 'healthy')
@@ -172,7 +172,7 @@ class LostRevocation(bt.TestCase):
         server = self.server(config=self.store.config())
         bt.client(server).push_image('app', 'v1')
         server.stop()
-        mistaken = ('restore', '--log', 'absent', '--credentials', 'suspend')
+        mistaken = ('metadata', 'restore-log', 'absent', '--credentials', 'suspend')
         self.assertIn('no checkpoint', bt.hansa(server, *mistaken, check=False).stderr)
         server.start()  # A refusal leaves no marker.
         server.stop()
@@ -180,7 +180,7 @@ class LostRevocation(bt.TestCase):
         self.store.put(f'_hansa/{cluster}/unfinished-restore', b'left by a killed restore')
         self.assertIn('no checkpoint', bt.hansa(server, *mistaken, check=False).stderr)
         self.assertIn('--credentials', bt.hansa(server, *RESTORE, check=False).stderr)
-        self.assertIn('run `hansa restore --log` again', self.refused_start(self.store.config()))
+        self.assertIn('run `hansa metadata restore-log` again', self.refused_start(self.store.config()))
         bt.hansa(server, *RESTORE, '--credentials', 'suspend')
         server.start()
 

@@ -20,7 +20,7 @@ def move(node):
     config['cluster']['metadata']['managed'].update(clientPort=node.ports['etcd'], peerPort=node.ports['etcd_peer'])
     node.config.write_text(json.dumps(config))
 
-SNAPSHOT = ('--snapshot', '--discard-newer', '--credentials', 'keep')
+SNAPSHOT = ('restore-snapshot', '--discard-newer', '--credentials', 'keep')
 
 
 class AnotherAddress(ct.TestCase):
@@ -173,7 +173,7 @@ class SameMachine(ct.TestCase):
         cluster = self.cluster(nodes=1)
         node, client = cluster.nodes[0], cluster.clients(30.0)[0]
         digest, blobs = client.push_image('same/app', 'v1')
-        cluster.hansa('backup', '--snapshot', self.directory / 'backup', node.config)
+        cluster.hansa('metadata', 'snapshot', self.directory / 'backup', node.config)
         cluster.terminate(1)
         cluster.start(1)
         former = node.id
@@ -183,7 +183,7 @@ class SameMachine(ct.TestCase):
         aside.mkdir()
         for name in ('cluster', 'etcd'):  # `restore` requires these directories to be moved away
             (node.data / name).rename(aside / name)
-        restored = cluster.hansa('restore', *SNAPSHOT, self.directory / 'backup', node.config)
+        restored = cluster.hansa('metadata', *SNAPSHOT, self.directory / 'backup', node.config)
         self.assertIn(f'hansa cluster forget {former}', restored.stdout + restored.stderr)
         cluster.tool.up(bootstrap=False)
         cluster.wait(lambda: cluster.hansa('cluster', 'forget', former, node.config), 30, "the node's former id is forgotten")
@@ -256,7 +256,7 @@ class AllMachinesLost(ct.TestCase):
         again = ct.TestCluster(self.directory / 'again', nodes=1)
         self.addCleanup(again.stop)
         again.tool.prepare(1)
-        again.hansa('restore', *SNAPSHOT, copy, again.nodes[0].config)
+        again.hansa('metadata', *SNAPSHOT, copy, again.nodes[0].config)
         again.start(1)  # the restored liveness leases of the former members have not expired yet
         self.assertEqual([m['id'] for m in again.nodes[0].members() if m['alive']], [again.nodes[0].id])
         client = again.clients(30.0)[0]

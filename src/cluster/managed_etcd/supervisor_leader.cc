@@ -290,7 +290,7 @@ io::Task<void> ManagedEtcd::snapshot_loop() {
                    {ports_.log, LogLevel::error, "failed to take a periodic snapshot of the metadata"});
 }
 
-// Takes a snapshot in the format of a manual backup, so that `hansa restore` accepts it, and deletes the oldest
+// Takes a snapshot in the format that `hansa metadata restore-snapshot` accepts, and deletes the oldest
 // ones.
 io::Task<Result<void>> ManagedEtcd::snapshot_once() {
   const std::string& directory = options_.snapshot_directory;

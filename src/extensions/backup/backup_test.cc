@@ -218,7 +218,7 @@ TEST_P(BackupPlaneTest, InterruptedRestoreIsNotServedAndCanBeRepeatedWithAnother
   to.options().restoring = true;
   to.start();
   ASSERT_TRUE(restore_into(to, GetParam(), first));
-  EXPECT_TRUE(fails_with(restore_into(to, GetParam(), first), ErrorCode::exists));
+  EXPECT_TRUE(fails_with(restore_into(to, GetParam(), first), ErrorCode::wrong_state));
   to.restart(options_of(GetParam()));
   EXPECT_EQ(to.pull("app", "kept"), kept);
   EXPECT_EQ(to.pull_blob("app", digest("one")), "one");

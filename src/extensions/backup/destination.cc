@@ -111,7 +111,7 @@ io::Task<Result<void>> Destination::open_for_writing() {
   if (!opened) {
     HANSA_CO_TRY(const bool empty, co_await storage_.is_empty());
     if (!empty) {
-      co_return make_error(ErrorCode::exists, Subject::file,
+      co_return make_error(ErrorCode::wrong_state, Subject::file,
                            storage_.location("") + " is not empty and holds no backups of Hansa; choose a new place");
     }
     HANSA_CO_RETURN_IF_ERROR(co_await put_text(storage_, format_file, Json{{"format", backup_format}}.dump() + "\n"));

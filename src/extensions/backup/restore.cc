@@ -37,9 +37,10 @@ Result<void> check_empty(catalog::Snapshot& view, bool on_bucket) {
     HANSA_TRY(const auto page, view.range("", after, records_per_commit));
     if (page.empty()) break;
     if (const auto found = std::ranges::find_if(page, is_registry_data); found != page.end()) {
-      return make_error(ErrorCode::exists, "the registry is not empty (it has the record " + found->key +
-                                               "), and nothing was changed; restore into a new " +
-                                               (on_bucket ? "storageDriver.rootdirectory" : "storage.rootDirectory"));
+      return make_error(ErrorCode::wrong_state,
+                        "the registry is not empty (it has the record " + found->key +
+                            "), and nothing was changed; restore into a new " +
+                            (on_bucket ? "storageDriver.rootdirectory" : "storage.rootDirectory"));
     }
     after = page.back().key;
   }

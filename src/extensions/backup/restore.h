@@ -27,8 +27,8 @@ struct RestorePorts {
   std::optional<std::set<std::string>> bucket_routes = std::nullopt;  // On a bucket, the routes of storage.subPaths.
 };
 
-// Fails with ErrorCode::exists unless the registry is empty or that of an unfinished restore. On a bucket it then waits
-// for stopped_nodes_wait until no node is registered, and otherwise fails with ErrorCode::conflict.
+// Fails with ErrorCode::wrong_state unless the registry is empty or that of an unfinished restore. On a bucket it then
+// waits for stopped_nodes_wait until no node is registered, and otherwise fails with ErrorCode::conflict.
 io::Task<Result<void>> await_empty_registry(RestorePorts ports);
 
 // What a restore does with the grants (access/grants.h), some of which may have been revoked since.

@@ -57,14 +57,14 @@ io::Task<void> join_existing_cluster(std::map<std::string, object_store::ObjectS
   if (co_await node::register_stores(**found, std::move(stores))) *joined = *std::move(found);
 }
 
-// `hansa restore --log` keeps this object in the bucket until it has ended the access that it brings back.
+// `hansa metadata restore-log` keeps this object in the bucket until it has ended the access that it brings back.
 io::Task<Result<void>> check_no_log_restore(object_store::ObjectStore& bucket, std::string cluster) {
   const auto marker = co_await bucket.head(node::cluster_prefix(cluster) + "unfinished-restore");
   if (!marker && marker.error().code == ErrorCode::not_found) co_return {};
   if (!marker) co_return marker.error();
   co_return make_error(ErrorCode::precondition,
                        "a restore of the commit log has not finished, so revoked access may be valid; wait for it, or "
-                       "run `hansa restore --log` again with the same arguments, including --credentials");
+                       "run `hansa metadata restore-log` again with the same arguments, including --credentials");
 }
 
 }  // namespace

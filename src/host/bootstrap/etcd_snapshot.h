@@ -1,4 +1,4 @@
-// Implements `hansa backup --snapshot`. The command asks etcd and writes the file itself, because a path may lead
+// Implements `hansa metadata snapshot`. The command asks etcd and writes the file itself, because a path may lead
 // elsewhere for the server, as /tmp does under systemd's PrivateTmp=.
 #pragma once
 

@@ -1,5 +1,5 @@
 // What the commands and the server need when a cluster on disks continues from older metadata, after
-// `hansa restore --snapshot` or `hansa cluster recover`.
+// `hansa metadata restore-snapshot` or `hansa cluster recover`.
 //
 // Thread safety: the functions block. Call them with the data directory `root` locked.
 #pragma once

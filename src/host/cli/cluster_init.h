@@ -1,5 +1,5 @@
-// Implements `hansa cluster init`, `hansa cluster recover` and `hansa restore --snapshot`, which make this machine the
-// first member of a new cluster.
+// Implements `hansa cluster init`, `hansa cluster recover` and `hansa metadata restore-snapshot`, which make this
+// machine the first member of a new cluster.
 #pragma once
 
 #include <cstdint>

@@ -55,7 +55,7 @@ class Backup(ct.TestCase):
         client.push_image('app', 'old')
         cache.create(node.config, 'site')
         # This path leads elsewhere for the server, as /tmp does under the systemd unit.
-        ht.run('env', '-C', self.directory, ht.BINARY, 'backup', '--snapshot', '/proc/self/cwd/snapshot', node.config)
+        ht.run('env', '-C', self.directory, ht.BINARY, 'metadata', 'snapshot', '/proc/self/cwd/snapshot', node.config)
         self.assertTrue(snapshot.exists())
         for tag in ('a', 'b'):
             client.push_image('app', tag)
@@ -65,9 +65,9 @@ class Backup(ct.TestCase):
         for name in ('cluster', 'etcd'):
             (node.data / name).rename(self.directory / f'old-{name}')
         for flags in ([], ['--discard-newer'], ['--credentials', 'keep']):
-            self.assertRegex(refusal('restore', '--snapshot', *flags, snapshot, node.config),
+            self.assertRegex(refusal('metadata', 'restore-snapshot', *flags, snapshot, node.config),
                              '2 tags pushed since(.|\n)*hansa cluster recover')
-        hansa('restore', '--snapshot', '--discard-newer', '--credentials', 'suspend', snapshot, node.config)
+        hansa('metadata', 'restore-snapshot', '--discard-newer', '--credentials', 'suspend', snapshot, node.config)
         cluster.tool.up(bootstrap=False)
         self.assertTrue(json.loads(hansa('cache', 'list', '--json', node.config).stdout)['credentials'][0]['suspended'])
 

@@ -111,7 +111,7 @@ class OnDisks(Scenario, ct.TestCase):
         cluster = self.cluster(nodes=1, extra=self.settings())
         node, snapshot = cluster.nodes[0], self.directory / 'snapshot'
         self.grant(cluster.urls[0], node.config)
-        hansa('backup', '--snapshot', snapshot, node.config)
+        hansa('metadata', 'snapshot', snapshot, node.config)
         cluster.stop()
         self.assertIn('--credentials suspend', refusal('cluster', 'recover', '--discard-newer', node.config))
         hansa('cluster', 'recover', '--discard-newer', '--credentials', 'suspend', node.config)
@@ -120,7 +120,7 @@ class OnDisks(Scenario, ct.TestCase):
         cluster.stop()
         for name in ('cluster', 'etcd'):
             (node.data / name).rename(self.directory / f'old-{name}')
-        hansa('restore', '--snapshot', '--discard-newer', '--credentials', 'suspend', snapshot, node.config)
+        hansa('metadata', 'restore-snapshot', '--discard-newer', '--credentials', 'suspend', snapshot, node.config)
         cluster.tool.up(bootstrap=False)
         self.assert_closed_until_resumed()
 
@@ -131,6 +131,6 @@ class OnBucket(Scenario, bt.TestCase):
         self.grant(f'http://127.0.0.1:{node.port}', node.config_file)
         node.stop(signal.SIGKILL)
         shutil.rmtree(node.root)
-        bt.hansa(node, 'restore', '--log', 'latest', '--discard-newer', '--credentials', 'suspend')
+        bt.hansa(node, 'metadata', 'restore-log', 'latest', '--discard-newer', '--credentials', 'suspend')
         node.start()
         self.assert_closed_until_resumed()

@@ -5,9 +5,6 @@
 #include "extensions/accounts/setup/account_service.h"
 #include "extensions/accounts/setup/commands.h"
 #include "extensions/accounts/setup/config.h"
-#include "extensions/accounts/suspension.h"
-#include "extensions/backup/access/review.h"
-#include "host/bootstrap/metadata_restore.h"
 #include "host/server/extension.h"
 
 namespace hansa::server {
@@ -101,13 +98,6 @@ api::UserSources AccountService::user_sources(const config::Http& http, const au
 Result<void> AccountService::prepare_logins(const config::Config& config, auth::AuthSettings& settings) {
   const config::Auth& configured = config.http.auth;
   const auto& own = configured.settings.get<config::Accounts>();
-  if (next_ == nullptr && !config.storage.bucket) {
-    HANSA_RETURN_IF_ERROR(end_logins_of_restore(host_.disk, config.storage.root, [this](bool suspend) -> Result<void> {
-      if (suspend)
-        HANSA_RETURN_IF_ERROR(wait_for_result(host_.loops.executor(0), backup::suspend_grants(accounts_.catalog())));
-      return wait_for_result(host_.loops.executor(0), accounts::end_restored_logins(accounts_));
-    }));
-  }
   api_keys_ = configured.api_keys;
   browsers_.set_always_secure(own.secure_session);
   // The node owns the keys, and outlives all requests.

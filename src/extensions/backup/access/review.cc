@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "base/json.h"
+#include "extensions/accounts/suspension.h"
 #include "extensions/backup/access/grants.h"
 #include "registry/auth/audited_change.h"
 
@@ -44,6 +45,11 @@ io::Task<Result<void>> suspend_grants(catalog::Catalog& catalog) {
     HANSA_CO_TRY(page, co_await toggle_page(catalog, page.next, is_valid));
   } while (!page.next.empty());
   co_return {};
+}
+
+io::Task<Result<void>> end_restored_access(accounts::Accounts& accounts, bool suspend) {
+  if (suspend) HANSA_CO_RETURN_IF_ERROR(co_await suspend_grants(accounts.catalog()));
+  co_return co_await accounts::end_restored_logins(accounts);
 }
 
 io::Task<Result<std::string>> review_grants(catalog::Catalog& catalog, auth::Audit audit, std::string request) {

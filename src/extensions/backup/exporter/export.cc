@@ -32,10 +32,11 @@ Result<std::unique_ptr<io::DirectoryLock>> claim_directory(io::Disk& disk, const
     return std::ranges::find(entries, name, &io::DirectoryEntry::name) != entries.end();
   };
   if (!has(export_marker) && entries.size() > (has("lost+found") ? 1U : 0U)) {
-    return make_error(ErrorCode::exists, directory + " is neither empty nor an earlier export; name a new directory");
+    return make_error(ErrorCode::wrong_state,
+                      directory + " is neither empty nor an earlier export; name a new directory");
   }
   if (has("cache.db") || has("meta.db") || has("disk.json")) {
-    return make_error(ErrorCode::exists,
+    return make_error(ErrorCode::wrong_state,
                       directory + " has been used by a registry, whose pushes would be lost; name a new directory");
   }
   HANSA_RETURN_IF_ERROR(disk.open(directory + "/" + std::string(export_marker), io::OpenMode::create));

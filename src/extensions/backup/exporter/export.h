@@ -41,8 +41,9 @@ struct ExportReport {
   std::vector<std::string> problems;  // Each names a manifest or a repository that was omitted.
 };
 
-// Fails with ErrorCode::exists unless the directory is absent, empty or an earlier export that no registry has used.
-// Fails if the directory cannot be written or the source is gone. Content that the registry has lost is only a problem.
+// Fails with ErrorCode::wrong_state unless the directory is absent, empty or an earlier export that no registry has
+// used. Fails if the directory cannot be written or the source is gone. Content that the registry has lost is only a
+// problem.
 io::Task<Result<ExportReport>> export_layouts(ExportPorts ports, ExportOptions options);
 
 }  // namespace hansa::exporter

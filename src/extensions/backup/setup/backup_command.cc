@@ -11,7 +11,6 @@
 #include "extensions/backup/prune.h"
 #include "extensions/backup/setup/backup_parts.h"
 #include "extensions/backup/setup/commands.h"
-#include "host/bootstrap/etcd_snapshot.h"
 #include "host/cli/command_parts.h"
 #include "host/cli/commands.h"
 #include "host/server/data_directory.h"
@@ -27,16 +26,12 @@ A backup contains private images and the records of API keys, so keep it private
 DESTINATION is a directory, a URL (s3://, gs://, azure://) whose query sets keys of storageDriver,
 or a configuration file with storage.storageDriver.
 
-With --snapshot, the command writes only a snapshot of a member's etcd, to the files
-DESTINATION and DESTINATION.json.
-
 Examples:
   hansa backup /mnt/backup config.json
   hansa backup --keep 14 's3://backups/registry?region=eu-central-1' config.json
   hansa backup --list /mnt/backup
   hansa backup --verify /mnt/backup
-  hansa backup --prune --keep 7 /mnt/backup
-  hansa backup --snapshot /backup/metadata.db config.json)";
+  hansa backup --prune --keep 7 /mnt/backup)";
 
 struct BackupArguments {
   CLI::App* command = nullptr;
@@ -47,10 +42,7 @@ struct BackupArguments {
   bool list = false;
   bool verify = false;
   bool prune = false;
-  bool snapshot = false;  // `destination` is the file for a snapshot of etcd.
 };
-
-constexpr mode_t owner_only_umask = 077;
 
 // Returns false if the generation is incomplete.
 Result<bool> add_generation(const config::Config& config, OfflineNode& offline, backup::Destination& destination) {
@@ -111,20 +103,7 @@ Result<void> verify_generation(OfflineNode& host, backup::Destination& destinati
                         "registry still has them");
 }
 
-Result<void> save_snapshot(const BackupArguments& arguments, Logger& log) {
-  HANSA_TRY(const auto config, load_or_default(arguments.config));
-  OfflineNode offline(config, log);
-  Result<std::string> answer = std::string();
-  with_stop_signals([&](const auto& stop) {
-    answer = bootstrap::save_etcd_snapshot(offline.ports(), config, absolute_path(arguments.destination), stop);
-  });
-  if (!answer) return answer.error();
-  std::printf("%s\n", answer->c_str());
-  return {};
-}
-
 Result<void> run_backup(const BackupArguments& arguments, Logger& log) {
-  if (arguments.snapshot) return save_snapshot(arguments, log);
   const bool reads_registry = !arguments.list && !arguments.verify && !arguments.prune;
   HANSA_TRY(const auto config, reads_registry ? load_or_default(arguments.config) : config::Config());
   if (reads_registry) {
@@ -156,8 +135,6 @@ void define_backup_command(CLI::App& app, BackupArguments& arguments) {
   auto* verify = command->add_flag("--verify", arguments.verify, "Only read a generation and check it");
   verify->excludes(keep, list);
   command->add_flag("--prune", arguments.prune, "Only remove generations")->needs(keep);
-  command->add_flag("--snapshot", arguments.snapshot, "Only write a snapshot of the managed etcd to this file")
-      ->excludes(keep, list, verify);
   command->add_option("--generation", arguments.generation, "Generation to verify (default: the newest)")
       ->check(CLI::PositiveNumber)
       ->needs(verify);
@@ -165,7 +142,7 @@ void define_backup_command(CLI::App& app, BackupArguments& arguments) {
 }
 
 int run_backup_command(const BackupArguments& arguments) {
-  ::umask(owner_only_umask);  // A backup contains private images and the records of API keys.
+  ::umask(owner_only_umask);
   const auto clock = io::asio::real_clock();
   const auto log = quiet_log(*clock);
   if (!log) return fail(log.error());

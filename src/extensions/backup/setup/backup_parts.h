@@ -14,6 +14,9 @@
 
 namespace hansa::cli {
 
+// A backup contains private images and the records of API keys, so only its owner may read its files.
+inline constexpr unsigned owner_only_umask = 077;
+
 // The directory or bucket that a command's argument names.
 class BackupPlace {
  public:

@@ -7,6 +7,7 @@ namespace hansa::cli {
 
 void add_backup_command(Commands& commands);
 void add_export_command(Commands& commands);
+void add_metadata_command(Commands& commands);
 void add_restore_command(Commands& commands);
 void add_suspended_command(Commands& commands);
 

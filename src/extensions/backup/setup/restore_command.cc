@@ -1,6 +1,4 @@
-// `hansa restore` writes a generation of `hansa backup` into an empty registry of any kind. With an option it restores
-// only the metadata, from a snapshot of etcd or from a checkpoint of the commit log.
-#include <csignal>
+// `hansa restore` writes a generation of `hansa backup` into an empty registry of any kind.
 #include <cstdint>
 #include <cstdio>
 #include <filesystem>
@@ -11,13 +9,10 @@
 
 #include "base/io/asio/posix_disk.h"
 #include "cluster/managed_etcd/bootstrap.h"
-#include "extensions/accounts/node_part.h"
-#include "extensions/accounts/suspension.h"
-#include "extensions/backup/access/review.h"
 #include "extensions/backup/restore.h"
 #include "extensions/backup/setup/backup_parts.h"
 #include "extensions/backup/setup/commands.h"
-#include "host/admin/admin_socket.h"
+#include "extensions/backup/setup/credentials_choice.h"
 #include "host/bootstrap/cluster_creation.h"
 #include "host/bootstrap/cluster_settings.h"
 #include "host/cli/cluster_init.h"
@@ -35,39 +30,24 @@ constexpr const char* backup_restore_help =
 That may be another kind of deployment than the one that was backed up. In a cluster, run this on one
 machine and follow the printed instructions. After an interruption, run it again.
 
-Two options restore only the metadata, for blobs that still exist. --snapshot makes this machine the
-first member of a new cluster on disks. --log continues the damaged commit log of a bucket, after all
-its nodes have stopped.
+If the blobs still exist and only the metadata is lost, see `hansa metadata`.
 
 Examples:
   hansa restore /mnt/backup config.json
   hansa restore --generation 12 's3://backups/registry?region=eu-central-1' config.json
-  hansa restore --credentials suspend /mnt/backup config.json
-  hansa restore --snapshot /backup/metadata.db config.json
-  hansa restore --log latest config.json)";
+  hansa restore --credentials suspend /mnt/backup config.json)";
 
 struct RestoreArguments {
   CLI::App* command = nullptr;
   std::string source;
   std::string config;
   std::uint64_t generation = 0;  // 0 selects the newest.
-  std::string credentials;       // "keep", "suspend" or empty.
+  CredentialsChoice credentials;
   bool allow_missing = false;
-  bool snapshot = false;       // `source` is a snapshot of etcd.
-  bool log = false;            // `source` names a checkpoint of the commit log.
-  bool discard_newer = false;  // The operator accepts the loss of acknowledged changes.
 };
 
 bool is_disk_cluster(const config::Config& config) {
   return config.cluster.configured && !config.storage.bucket;
-}
-
-bool suspends(const RestoreArguments& arguments) {
-  return arguments.credentials == "suspend";
-}
-
-std::string logins_note(const RestoreArguments& arguments) {
-  return arguments.credentials.empty() ? "Users must log in again." : restored_access_note(suspends(arguments));
 }
 
 bool has_file(const std::string& path) {
@@ -79,9 +59,9 @@ Result<void> check_machine(const config::Config& config) {
   if (config.storage.bucket) return {};
   const std::string& root = config.storage.root;
   if (has_file(pki::cluster_paths(root).state) || (has_file(root + "/view.db") && !has_file(root + "/hansa.db"))) {
-    return make_error(ErrorCode::exists, root +
-                                             " is not empty, because it belongs to a cluster member; nothing was "
-                                             "changed. Restore into a new storage.rootDirectory");
+    return make_error(ErrorCode::wrong_state, root +
+                                                  " is not empty, because it belongs to a cluster member; nothing was "
+                                                  "changed. Restore into a new storage.rootDirectory");
   }
   if (!config.cluster.configured || !config.cluster.peer.empty()) return {};
   return make_error(ErrorCode::invalid, Subject::config,
@@ -142,7 +122,7 @@ Result<void> check_damage(const backup::VerifiedGeneration& verified, bool allow
 // Reads only the metadata, so that the operator is not asked after a verification of hours.
 Result<void> check_credentials_choice(const RestoreArguments& arguments, OfflineNode& offline,
                                       backup::Destination& from, const backup::Generation& generation) {
-  if (!arguments.credentials.empty()) return {};
+  if (arguments.credentials.is_made()) return {};
   HANSA_TRY(const auto count, run_interruptible(offline.executor(), backup::count_credentials(from, generation)));
   if (count == 0) return {};
   return make_error(ErrorCode::precondition, "nothing was restored, because the generation has " +
@@ -176,7 +156,7 @@ Result<void> restore_content(const RestoreArguments& arguments, const config::Co
   HANSA_RETURN_IF_ERROR(check_damage(verified, arguments.allow_missing));
   if (!ports) HANSA_RETURN_IF_ERROR(start());
   const auto after = is_disk_cluster(config) ? backup::AfterRestore::copy_to_etcd : backup::AfterRestore::serve;
-  const auto credentials = suspends(arguments) ? backup::Credentials::suspend : backup::Credentials::keep;
+  const auto credentials = arguments.credentials.suspends() ? backup::Credentials::suspend : backup::Credentials::keep;
   HANSA_RETURN_IF_ERROR(
       run_interruptible(offline.executor(), backup::restore(*ports, from, verified, after, credentials)));
   if (is_disk_cluster(config)) progress.begin("copying the metadata to etcd", 0);
@@ -210,111 +190,11 @@ Result<std::string> finish_deployment(const config::Config& config) {
          " CONFIG\nThe URL is valid for one day; hansa cluster token prints a new one.";
 }
 
-Result<std::vector<std::string>> restore_snapshot(const RestoreArguments& arguments, const config::Config& config) {
-  if (config.storage.bucket) {
-    return make_error(ErrorCode::unsupported,
-                      "nodes on a bucket have no managed etcd. If their commit log is damaged, run hansa restore "
-                      "--log latest CONFIG");
-  }
-  Consent consent{.discard_newer = arguments.discard_newer};
-  if (!arguments.credentials.empty()) consent.suspend_credentials = suspends(arguments);
-  HANSA_TRY(auto notes, restore_cluster(config, absolute_path(arguments.source), consent));
-  notes.push_back(logins_note(arguments));
-  return notes;
-}
-
-// An object in the bucket that makes bootstrap::BucketConnection refuse every node. It is not a record, because it must
-// exist before the log is usable again.
-class LogRestoreMarker {
- public:
-  LogRestoreMarker(const config::Config& config, Logger& log) : config_(config), offline_(config, log) {}
-
-  // Returns whether an earlier restore has left the marker.
-  Result<bool> open() {
-    using bootstrap::BucketConnection;
-    std::signal(SIGPIPE, SIG_IGN);
-    node::Ports ports = offline_.ports();
-    const BucketConnection::Ports system{
-        .disk = ports.disk, .clock = ports.clock, .random = ports.random, .loops = offline_.loops(), .log = ports.log};
-    HANSA_TRY(connection_,
-              BucketConnection::open(system, config_, BucketConnection::Purpose::restore, [] { return false; }));
-    node::Options options;
-    connection_->configure(ports, options);
-    bucket_ = ports.stores.at(std::string(node::default_store));
-    key_ = node::cluster_prefix(options.cluster->cluster) + "unfinished-restore";
-    const auto found = server::wait_for_result(offline_.executor(), bucket_->head(key_));
-    if (!found && found.error().code != ErrorCode::not_found) return found.error();
-    return found.has_value();
-  }
-
-  Result<void> set() {
-    const auto body = io::share_bytes(std::string("hansa restore --log\n"));
-    return server::wait_for_result(offline_.executor(), bucket_->put(key_, body, object_store::ObjectKind::metadata));
-  }
-
-  Result<void> clear() { return server::wait_for_result(offline_.executor(), bucket_->remove(key_)); }
-
- private:
-  const config::Config& config_;
-  OfflineNode offline_;
-  std::unique_ptr<bootstrap::BucketConnection> connection_;
-  object_store::ObjectStore* bucket_ = nullptr;
-  std::string key_;
-};
-
-// After such a refusal nodes must be able to start, because one of them may repair the log.
-bool left_log_unchanged(ErrorCode code) {
-  return code == ErrorCode::precondition || code == ErrorCode::not_found || code == ErrorCode::corrupt ||
-         code == ErrorCode::unsupported;
-}
-
-Result<void> end_restored_access(const RestoreArguments& arguments, const config::Config& config, Logger& log) {
-  OfflineNode offline(config, log);
-  HANSA_RETURN_IF_ERROR(offline.start());
-  if (suspends(arguments)) {
-    HANSA_RETURN_IF_ERROR(run_interruptible(offline.executor(), backup::suspend_grants(offline.node().catalog())));
-  }
-  return run_interruptible(offline.executor(), accounts::end_restored_logins(accounts::of(offline.node())));
-}
-
-Result<std::vector<std::string>> restore_commit_log(const RestoreArguments& arguments, const config::Config& config,
-                                                    Logger& log) {
-  if (!config.storage.bucket) {
-    return make_error(ErrorCode::unsupported,
-                      "only nodes on a bucket have a commit log, and this configuration has no storage.storageDriver");
-  }
-  if (admin::request_answer(server::node_directory(config), "cluster status")) {
-    return make_error(ErrorCode::conflict,
-                      "the node of this configuration is running, and a restore would stop every node of the "
-                      "cluster; stop all nodes first");
-  }
-  LogRestoreMarker marker(config, log);
-  HANSA_TRY(const bool unfinished, marker.open());
-  if ((arguments.discard_newer || unfinished) && arguments.credentials.empty()) {
-    const std::string reason =
-        unfinished ? "an earlier restore has not finished" : "the discarded changes may include revocations";
-    return make_error(ErrorCode::precondition,
-                      "nothing was restored, because " + reason + ".\n" + credentials_question);
-  }
-  if (arguments.credentials.empty()) return OfflineNode(config, log).restore_log(arguments.source, false);
-  HANSA_RETURN_IF_ERROR(marker.set());
-  auto notes = OfflineNode(config, log).restore_log(arguments.source, arguments.discard_newer);
-  if (!notes && !unfinished && left_log_unchanged(notes.error().code)) {
-    HANSA_RETURN_IF_ERROR(marker.clear());
-    return notes;
-  }
-  auto ended = notes ? end_restored_access(arguments, config, log) : Result<void>(notes.error());
-  if (ended) ended = marker.clear();
-  if (!ended) return std::move(ended).error().with_context("no node starts until you have run this command again");
-  notes->push_back(logins_note(arguments));
-  return notes;
-}
-
 Result<void> restore_generation(const RestoreArguments& arguments, const config::Config& config, Logger& log) {
   HANSA_RETURN_IF_ERROR(check_machine(config));
   HANSA_RETURN_IF_ERROR(restore_content(arguments, config, log));
   HANSA_TRY(const std::string next, finish_deployment(config));
-  std::printf("%s\n%s\n", next.c_str(), logins_note(arguments).c_str());
+  std::printf("%s\n%s\n", next.c_str(), arguments.credentials.note().c_str());
   return {};
 }
 
@@ -322,18 +202,10 @@ void define_restore_command(CLI::App& app, RestoreArguments& arguments) {
   auto* command = app.add_subcommand("restore", "Restore a backup into an empty registry")->footer(backup_restore_help);
   command->add_option("SOURCE", arguments.source, "Directory or bucket that holds the backups")->required();
   command->add_option("CONFIG", arguments.config, "Configuration file of the new registry");
-  auto* generation =
-      command->add_option("--generation", arguments.generation, "Generation to restore (default: the newest)")
-          ->check(CLI::PositiveNumber);
-  auto* allow_missing =
-      command->add_flag("--allow-missing", arguments.allow_missing, "Restore even if blobs are missing or damaged");
-  command->add_option("--credentials", arguments.credentials, "What becomes of users, roles, robots and keys")
-      ->check(CLI::IsMember({"keep", "suspend"}));
-  auto* snapshot = command->add_flag("--snapshot", arguments.snapshot, "SOURCE is a snapshot of etcd, without blobs");
-  snapshot->excludes(generation, allow_missing);
-  command->add_flag("--log", arguments.log, "SOURCE is a checkpoint of the bucket's commit log, or \"latest\"")
-      ->excludes(generation, allow_missing, snapshot);
-  command->add_flag("--discard-newer", arguments.discard_newer, "Go on even if acknowledged changes would be lost");
+  command->add_option("--generation", arguments.generation, "Generation to restore (default: the newest)")
+      ->check(CLI::PositiveNumber);
+  command->add_flag("--allow-missing", arguments.allow_missing, "Restore even if blobs are missing or damaged");
+  arguments.credentials.add_to(*command);
   arguments.command = command;
 }
 
@@ -343,8 +215,6 @@ int run_restore_command(const RestoreArguments& arguments) {
   if (!log) return fail(log.error());
   const auto config = load_or_default(arguments.config);
   if (!config) return fail(config.error());
-  if (arguments.snapshot) return print_notes(restore_snapshot(arguments, *config));
-  if (arguments.log) return print_notes(restore_commit_log(arguments, *config, **log));
   const auto done = restore_generation(arguments, *config, **log);
   return done ? 0 : fail(done.error());
 }

@@ -179,7 +179,7 @@ TEST_F(EtcdStoreTest, AlarmsReachMembersThatDidNotRaiseThemAndAreClearedOnAll) {
   }
 }
 
-// After `hansa restore --snapshot`, revisions start far ahead and all earlier ones count as compacted.
+// After `hansa metadata restore-snapshot`, revisions start far ahead and all earlier ones count as compacted.
 TEST_F(EtcdStoreTest, RestoredClusterRaisesAlarmEvenIfAheadOfTheView) {
   start();
   committed("a", "kept");

@@ -91,7 +91,7 @@ std::optional<Error> Health::describe_damage() const {
                     damage_ + saved +
                         ". Keep running nodes up, and keep their disks: where it is safe, one of them repairs the log "
                         "within a minute, or at once with `hansa cluster checkpoint CONFIG`. If that fails or no node "
-                        "runs, stop all nodes and run `hansa restore --log latest CONFIG`, which asks before it "
+                        "runs, stop all nodes and run `hansa metadata restore-log latest CONFIG`, which asks before it "
                         "discards anything");
 }
 

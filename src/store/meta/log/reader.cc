@@ -141,7 +141,7 @@ io::Task<Result<void>> Reader::catch_up(bool for_barrier) {
   if (view_.state().sealed) {
     co_return health_.stop(make_error(ErrorCode::corrupt,
                                       "a restore of the commit log has not finished; wait for it, "
-                                      "or run `hansa restore --log latest CONFIG` again"));
+                                      "or run `hansa metadata restore-log latest CONFIG` again"));
   }
   expect(view_.entry());
   view_.set_ready();

@@ -268,7 +268,7 @@ TEST_P(LogRescueTest, ARestoreOfAnOlderCheckpointNamesTheNewest) {
   lose(gap);
   const std::string refusal = restore_log({.checkpoint = old}).error().message;
   EXPECT_THAT(refusal, HasSubstr("2 tags"));
-  EXPECT_THAT(refusal, HasSubstr("hansa restore --log latest"));
+  EXPECT_THAT(refusal, HasSubstr("hansa metadata restore-log latest"));
   ASSERT_TRUE(restore_log());
   expect_a_new_node_has_all_tags();
 }

@@ -205,7 +205,7 @@ class Restorer {
           "its view for this command. You can also put the missing entries back from a version of the bucket or "
           "a backup of the table. ";
     }
-    if (chosen_ != newest()) text += "`hansa restore --log latest CONFIG` keeps the newest state. ";
+    if (chosen_ != newest()) text += "`hansa metadata restore-log latest CONFIG` keeps the newest state. ";
     return make_error(ErrorCode::precondition,
                       text + "To accept the loss, add --discard-newer and --credentials keep|suspend");
   }
@@ -213,7 +213,7 @@ class Restorer {
   io::Task<Error> divergence_error() {
     std::string text =
         "the commit log has forked, and no state has everything that was acknowledged. Choose one with "
-        "`hansa restore --log NAME --discard-newer --credentials keep|suspend CONFIG`, and push the other "
+        "`hansa metadata restore-log NAME --discard-newer --credentials keep|suspend CONFIG`, and push the other "
         "images again:";
     std::vector<Position> seen;
     for (const RestoreSource* source : usable_) {

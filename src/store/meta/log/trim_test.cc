@@ -54,7 +54,7 @@ class LogTrimTest : public LogCluster {
   }
   void expect_went_back(const Error& error) {
     EXPECT_EQ(error.code, ErrorCode::corrupt);
-    EXPECT_THAT(error.message, HasSubstr("hansa restore --log latest"));
+    EXPECT_THAT(error.message, HasSubstr("hansa metadata restore-log latest"));
   }
 };
 

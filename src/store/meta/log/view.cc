@@ -112,7 +112,7 @@ io::Task<Result<void>> View::apply(std::vector<Entry> entries) {
   if (state_.sealed && ready_) {
     co_return health_.stop(make_error(ErrorCode::corrupt,
                                       "the commit log is being restored; start this node again "
-                                      "when `hansa restore --log` has finished"));
+                                      "when `hansa metadata restore-log` has finished"));
   }
   co_return {};
 }

@@ -1,0 +1,28 @@
+// The option --credentials, with which the operator decides what becomes of the access that a restore brings back.
+#pragma once
+
+#include <string>
+
+#include "host/cli/cluster_init.h"
+#include "host/cli/commands.h"
+
+namespace hansa::cli {
+
+class CredentialsChoice {
+ public:
+  // This object must outlive the parsing of the command line.
+  void add_to(CLI::App& command) {
+    command.add_option("--credentials", word_, "What becomes of users, roles, robots and keys")
+        ->check(CLI::IsMember({"keep", "suspend"}));
+  }
+
+  bool is_made() const { return !word_.empty(); }
+  bool suspends() const { return word_ == "suspend"; }
+  // Returns what the operator should know about logins once the restore has finished.
+  std::string note() const { return is_made() ? restored_access_note(suspends()) : "Users must log in again."; }
+
+ private:
+  std::string word_;
+};
+
+}  // namespace hansa::cli
