@@ -78,7 +78,7 @@ io::Task<void> ClientUrlMonitor::probe_once(io::NodeId id, std::string url, UrlP
   const io::Duration max_age = scaled_interval(max_fresh_probe_age, ports_.members.members().size());
   {
     const MutexLock guard(mutex_);
-    Target& target = targets_.at(id);
+    ProbedMember& target = targets_.at(id);
     waiters.swap(target.waiters);
     const io::MonotonicTime now = ports_.clock.monotonic();
     target.probing_since = now;
@@ -104,7 +104,7 @@ void ClientUrlMonitor::record(const io::NodeId& id, const ProbeVerdict& verdict,
   std::string url;
   {
     const MutexLock guard(mutex_);
-    Target& target = targets_.at(id);
+    ProbedMember& target = targets_.at(id);
     was_reported = target.reported();
     target.probing_since.reset();
     target.ready = verdict.ready;
@@ -132,7 +132,7 @@ io::Duration ClientUrlMonitor::pause_after_probe(const io::NodeId& id) const {
   const std::size_t members = ports_.members.members().size();
   const bool member_responds = ports_.heartbeats.fresh(id).has_value();
   const MutexLock guard(mutex_);
-  const Target& target = targets_.at(id);
+  const ProbedMember& target = targets_.at(id);
   if (target.reported()) return scaled_interval(reported_probe_interval, members);
   if (!target.ready && member_responds) return probe_interval;
   // All targets begin together. Pauses of different lengths keep their probes from staying together.
@@ -143,7 +143,7 @@ io::Duration ClientUrlMonitor::pause_after_probe(const io::NodeId& id) const {
 
 io::Task<Result<bool>> ClientUrlMonitor::wait_for_request(const io::NodeId& id, io::Duration limit) {
   const MutexLock guard(mutex_);  // The wait begins only when the task is awaited.
-  Target& target = targets_.at(id);
+  ProbedMember& target = targets_.at(id);
   return target.requested.wait([&target] { return !target.waiters.empty(); }, limit);
 }
 

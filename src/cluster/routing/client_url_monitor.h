@@ -88,8 +88,8 @@ class ClientUrlMonitor {
 
  private:
   using Waiter = io::Completion<Result<void>>;
-  struct Target {
-    explicit Target(Mutex& mutex) : requested(mutex, "the next probe") {}
+  struct ProbedMember {
+    explicit ProbedMember(Mutex& mutex) : requested(mutex, "the next probe") {}
     std::string url;
     bool ready = false;
     std::optional<io::MonotonicTime> probing_since;
@@ -112,7 +112,7 @@ class ClientUrlMonitor {
 
   const Ports ports_;
   mutable Mutex mutex_;
-  std::map<io::NodeId, Target> targets_ HANSA_GUARDED_BY(mutex_);  // An entry exists while its watch() runs.
+  std::map<io::NodeId, ProbedMember> targets_ HANSA_GUARDED_BY(mutex_);  // An entry exists while its watch() runs.
 };
 
 }  // namespace hansa::cluster

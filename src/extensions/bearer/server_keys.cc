@@ -28,7 +28,7 @@ class FixedKeys final : public ServerKeys {
 
 class SecretKeys final : public ServerKeys {
  public:
-  SecretKeys(const cloud::DriverPorts& ports, aws::Target target, const SecretSettings& settings)
+  SecretKeys(const cloud::DriverPorts& ports, aws::ServiceEndpoint target, const SecretSettings& settings)
       : log_(ports.log),
         name_(settings.name),
         service_(ports, {.target = std::move(target)},
@@ -91,7 +91,8 @@ Result<std::shared_ptr<ServerKeys>> fixed_keys(std::string_view text) {
 Result<std::shared_ptr<ServerKeys>> secret_keys(const cloud::DriverPorts& ports, const SecretSettings& settings) {
   HANSA_TRY(const auto environment, aws::Environment::load(ports));
   const aws::Setting region{settings.region, "http.auth.bearer.awsSecretsManager.region"};
-  HANSA_TRY(aws::Target target, aws::resolve_target({.service = "secretsmanager", .region = region}, environment));
+  HANSA_TRY(aws::ServiceEndpoint target,
+            aws::resolve_target({.service = "secretsmanager", .region = region}, environment));
   return std::make_shared<SecretKeys>(ports, std::move(target), settings);
 }
 

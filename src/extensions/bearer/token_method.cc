@@ -55,7 +55,7 @@ io::Task<auth::Verdict> TokenMethod::authenticate(const auth::Credentials& crede
     ++counts_.verified;
   }
   auth::Login login = entry->verified.login;
-  if (credentials.target.kind == auth::Target::Kind::catalog && entry->verified.catalog_policy) {
+  if (credentials.target.kind == auth::Resource::Kind::catalog && entry->verified.catalog_policy) {
     login.policy = entry->verified.catalog_policy;
   }
   co_return login;

@@ -42,7 +42,7 @@ void Context::count(const std::string& upstream, std::uint64_t Counters::* count
   counters_[upstream].*counter += amount;
 }
 
-void Context::note_failure(const Target& target, const Error& error) {
+void Context::note_failure(const MirroredRepository& target, const Error& error) {
   if (error.code == ErrorCode::not_found || error.code == ErrorCode::cancelled) return;
   count(target.name(), &Counters::failures);
   ports.log.warn("failed to fetch from an upstream",

@@ -17,7 +17,7 @@
 namespace hansa::mirror {
 
 // A repository at an upstream, and the local repository that mirrors it.
-struct Target {
+struct MirroredRepository {
   std::shared_ptr<const Upstream> upstream;
   oci::RepositoryName local;
   upstream::Source source;
@@ -44,7 +44,7 @@ class Context {
 
   void count(const std::string& upstream, std::uint64_t Counters::* counter, std::uint64_t amount = 1);
   // Counts and logs a failure of an upstream. Ignores ErrorCode::not_found and cancellation.
-  void note_failure(const Target& target, const Error& error);
+  void note_failure(const MirroredRepository& target, const Error& error);
   std::map<std::string, Counters> counters() const;
 
  private:

@@ -29,7 +29,7 @@ class AssembledMirror final : public Mirror {
   }
 
   io::Task<Result<CopyOutcome>> copy(CopyRequest request) override {
-    const Target target{
+    const MirroredRepository target{
         request.upstream, request.local, {.repository = request.remote, .via = via(), .background = true}};
     ImageCopy image(context_, manifests_, target, request.on_progress);
     image.listed_tags = request.listed_tags;
@@ -39,7 +39,7 @@ class AssembledMirror final : public Mirror {
   }
 
   io::Task<Result<bool>> remove(CopyRequest request, bool if_gone) override {
-    const Target target{
+    const MirroredRepository target{
         request.upstream, request.local, {.repository = request.remote, .via = via(), .background = true}};
     if (if_gone) {
       // A list that changes while it is read can omit a tag.

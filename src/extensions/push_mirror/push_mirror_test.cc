@@ -18,7 +18,7 @@ oci::Digest digest_of(const std::string& text) {
 struct TagModel {
   Item item{
       .id = {*oci::RepositoryName::parse("app"), *oci::Tag::parse("v1")}, .removal = Removal::client, .selected = true};
-  Value target = {};
+  ItemValue target = {};
   catalog::Revision revision = 0;
 
   State state() { return item.state = state_of(item, true); }
@@ -26,7 +26,7 @@ struct TagModel {
     item.record_mod = record ? ++revision : 0;
     item.record = record.value_or(ItemRecord());
   }
-  void set_source(const Value& value) {
+  void set_source(const ItemValue& value) {
     item.local.reset();
     if (value) item.local = Local{.digest = *value, .pushed = ++revision, .is_new = true};
   }
@@ -48,7 +48,7 @@ struct TagModel {
 };
 
 void explore(TagModel model, int depth, const std::string& history) {
-  static const std::array<Value, 4> values{Value(), digest_of("a"), digest_of("b"), digest_of("c")};
+  static const std::array<ItemValue, 4> values{ItemValue(), digest_of("a"), digest_of("b"), digest_of("c")};
   ASSERT_NE(model.state(), State::conflict) << history;
   ASSERT_TRUE(model.state() != State::replicated || model.target == model.item.value()) << history;
   TagModel finished = model;

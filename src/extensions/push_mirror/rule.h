@@ -49,7 +49,7 @@ struct Rule {
   RuleSettings settings;
   // The content is copied from this registry, so it is what these rules call the upstream.
   mirror::ContentRules content;
-  std::unique_ptr<upstream::remote::Target> target;
+  std::unique_ptr<upstream::remote::TargetRegistry> target;
 
   std::optional<oci::RepositoryName> destination(const oci::RepositoryName& repository) const {
     return content.local_name(repository);

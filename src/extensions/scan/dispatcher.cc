@@ -27,7 +27,7 @@ Result<TargetPage> list_needed(catalog::Catalog& catalog, const std::string& aft
                                const Rules& rules) {
   HANSA_TRY(auto view, catalog.snapshot());
   HANSA_TRY(TargetPage page, list_targets(view, after));
-  for (Target& target : std::exchange(page.targets, {})) {
+  for (ImageToScan& target : std::exchange(page.targets, {})) {
     HANSA_TRY(const auto due, scan_due(view, target, basis, rules));
     if (due) page.targets.push_back(std::move(target));
   }
@@ -128,21 +128,21 @@ io::Task<Result<void>> Dispatcher::continue_walk() {
   co_return {};
 }
 
-std::optional<Target> Dispatcher::take_next() {
+std::optional<ImageToScan> Dispatcher::take_next() {
   const io::MonotonicTime now = ports_.clock.monotonic();
   if (running_.size() >= settings_.concurrency || now < paused_until_) return std::nullopt;
   if (!deferred_.empty() && deferred_.begin()->first <= now) {
-    Target target = std::move(deferred_.extract(deferred_.begin()).mapped());
+    ImageToScan target = std::move(deferred_.extract(deferred_.begin()).mapped());
     is_deferred_.erase(target);
     return target;
   }
   if (walked_.empty()) return std::nullopt;
-  Target target = std::move(walked_.back());
+  ImageToScan target = std::move(walked_.back());
   walked_.pop_back();
   return target;
 }
 
-Result<void> Dispatcher::consider(Target target, io::TaskScope& scope) {
+Result<void> Dispatcher::consider(ImageToScan target, io::TaskScope& scope) {
   if (!basis_) return {};
   HANSA_TRY(auto view, ports_.catalog.snapshot());
   HANSA_TRY(const auto due, scan_due(view, target, *basis_, rules()));
@@ -159,7 +159,7 @@ Result<void> Dispatcher::consider(Target target, io::TaskScope& scope) {
   return {};
 }
 
-io::Task<void> Dispatcher::scan(Target target) {
+io::Task<void> Dispatcher::scan(ImageToScan target) {
   const auto outcome = co_await runner_.run(target, trivy_, rules());
   running_.erase(target.digest);
   --ports_.statistics.running;
@@ -173,7 +173,7 @@ io::Task<void> Dispatcher::scan(Target target) {
   if (!outcome || *outcome == RunOutcome::unfinished) defer(std::move(target), claim_poll_interval);
 }
 
-void Dispatcher::defer(Target target, io::Duration delay) {
+void Dispatcher::defer(ImageToScan target, io::Duration delay) {
   if (deferred_.size() >= max_deferred_scans) {
     walk_again_ = true;
   } else if (is_deferred_.insert(target).second) {

@@ -33,11 +33,11 @@ class Dispatcher {
   io::Task<Result<void>> step(io::TaskScope& scope);
   Result<void> read_feed();
   io::Task<Result<void>> continue_walk();
-  std::optional<Target> take_next();
+  std::optional<ImageToScan> take_next();
   // Starts the scan, defers it, or drops it if it is not needed.
-  Result<void> consider(Target target, io::TaskScope& scope);
-  io::Task<void> scan(Target target);
-  void defer(Target target, io::Duration delay);
+  Result<void> consider(ImageToScan target, io::TaskScope& scope);
+  io::Task<void> scan(ImageToScan target);
+  void defer(ImageToScan target, io::Duration delay);
   io::Duration idle_time() const;
   Rules rules() const;
 
@@ -52,9 +52,9 @@ class Dispatcher {
   // A manifest may have been missed, so another walk follows the current one.
   bool walk_again_ = false;
   std::optional<std::string> walk_position_;  // Unset while there is no walk.
-  std::vector<Target> walked_;                // What the last page of the walk needs, in random order.
-  std::multimap<io::MonotonicTime, Target> deferred_;
-  std::set<Target> is_deferred_;
+  std::vector<ImageToScan> walked_;           // What the last page of the walk needs, in random order.
+  std::multimap<io::MonotonicTime, ImageToScan> deferred_;
+  std::set<ImageToScan> is_deferred_;
   std::set<oci::Digest> running_;
   std::uint32_t faults_ = 0;  // Consecutive pauses of this node.
   io::MonotonicTime paused_until_;

@@ -32,13 +32,13 @@ ImageAnalyzer::ImageAnalyzer(const Ports& ports, Workspace& workspace, Gateway& 
     : ports_(ports), workspace_(workspace), gateway_(gateway), addresses_(std::move(addresses)) {}
 
 // The errors of storage name repositories and paths, which a reader of the image may not be allowed to see.
-Error ImageAnalyzer::hide_detail(const Target& target, const Error& error, std::string reason) const {
+Error ImageAnalyzer::hide_detail(const ImageToScan& target, const Error& error, std::string reason) const {
   if (error.code == ErrorCode::cancelled) return error;
   ports_.log.warn("failed to prepare a scan", {{"digest", target.digest.text()}, {"error", error.message}});
   return make_error(ErrorCode::unavailable, std::move(reason));
 }
 
-io::Task<Result<GrantedImage>> ImageAnalyzer::load_image(const Target& target) {
+io::Task<Result<GrantedImage>> ImageAnalyzer::load_image(const ImageToScan& target) {
   std::optional<catalog::ManifestState> state;
   {
     HANSA_CO_TRY(auto view, ports_.catalog.snapshot());

@@ -29,7 +29,7 @@ class ImageAnalyzer {
   ImageAnalyzer(const Ports& ports, Workspace& workspace, Gateway& gateway, Addresses addresses);
 
   struct Request {
-    Target target;
+    ImageToScan target;
     std::shared_ptr<const Trivy> trivy;
     std::string directory;  // From Workspace::prepare().
     std::optional<SbomFormat> sbom;
@@ -39,9 +39,9 @@ class ImageAnalyzer {
   io::Task<Result<Analysis>> analyze(const Request& request);
 
  private:
-  io::Task<Result<GrantedImage>> load_image(const Target& target);
+  io::Task<Result<GrantedImage>> load_image(const ImageToScan& target);
   io::Task<Result<std::string>> make_sbom(const Request& request, const TrivyRun& run, const std::string& report);
-  Error hide_detail(const Target& target, const Error& error, std::string reason) const;
+  Error hide_detail(const ImageToScan& target, const Error& error, std::string reason) const;
 
   const Ports& ports_;
   Workspace& workspace_;

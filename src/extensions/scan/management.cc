@@ -42,7 +42,7 @@ class Census {
   Result<bool> step() {
     HANSA_TRY(auto view, catalog_.snapshot());
     HANSA_TRY(const TargetPage page, list_targets(view, after_));
-    for (const Target& target : page.targets) HANSA_RETURN_IF_ERROR(add(view, target));
+    for (const ImageToScan& target : page.targets) HANSA_RETURN_IF_ERROR(add(view, target));
     after_ = page.next.value_or("");
     return !page.next;
   }
@@ -51,7 +51,7 @@ class Census {
   json failures = json::array();
 
  private:
-  Result<void> add(catalog::Snapshot& view, const Target& target) {
+  Result<void> add(catalog::Snapshot& view, const ImageToScan& target) {
     HANSA_TRY(const auto manifest, view.manifest(target.repository, target.digest));
     if (!manifest || manifest->kind != oci::ManifestKind::image) return {};
     HANSA_TRY(const Status status, read_status(view, target.repository, target.digest));

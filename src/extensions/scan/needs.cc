@@ -18,13 +18,13 @@ std::string claim_name(const oci::Digest& manifest) {
   return "scan/" + manifest.text();
 }
 
-std::optional<Target> target_of_key(std::string_view key) {
+std::optional<ImageToScan> target_of_key(std::string_view key) {
   const catalog::KeyParts parts = catalog::split_key(key);
   if (parts.kind != catalog::KeyKind::manifest || catalog::is_internal(parts.repository)) return std::nullopt;
   auto repository = oci::RepositoryName::parse(parts.repository);
   const auto digest = oci::Digest::parse(parts.rest);
   if (!repository || !digest) return std::nullopt;
-  return Target{*std::move(repository), *digest};
+  return ImageToScan{*std::move(repository), *digest};
 }
 
 Result<TargetPage> list_targets(catalog::Snapshot& view, std::string_view after) {
@@ -48,7 +48,7 @@ Result<std::optional<Basis>> read_basis(catalog::Snapshot& view, const Rules& ru
                              .retry = retry});
 }
 
-Result<std::optional<std::int64_t>> scan_due(catalog::Snapshot& view, const Target& target, const Basis& basis,
+Result<std::optional<std::int64_t>> scan_due(catalog::Snapshot& view, const ImageToScan& target, const Basis& basis,
                                              const Rules& rules) {
   const std::optional<std::int64_t> never;
   HANSA_TRY(const auto result, read_result(view, target.digest));

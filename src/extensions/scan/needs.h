@@ -25,10 +25,10 @@ struct Rules {
 // Returns the name of the task (jobs::TaskLeader) whose leader scans the manifest.
 std::string claim_name(const oci::Digest& manifest);
 // Returns the manifest that a key of the catalog names, unless it is in the internal repository.
-std::optional<Target> target_of_key(std::string_view key);
+std::optional<ImageToScan> target_of_key(std::string_view key);
 
 struct TargetPage {
-  std::vector<Target> targets;
+  std::vector<ImageToScan> targets;
   std::optional<std::string> next;  // The value of `after` for the next page; nullopt at the end.
 };
 // Lists the manifests of all repositories, including indexes and artifacts. The first page is after "".
@@ -38,7 +38,7 @@ Result<TargetPage> list_targets(catalog::Snapshot& view, std::string_view after)
 Result<std::optional<Basis>> read_basis(catalog::Snapshot& view, const Rules& rules);
 // Like next_scan(), but also returns nullopt for anything but a container image in the repository, and considers a
 // missing SBOM.
-Result<std::optional<std::int64_t>> scan_due(catalog::Snapshot& view, const Target& target, const Basis& basis,
+Result<std::optional<std::int64_t>> scan_due(catalog::Snapshot& view, const ImageToScan& target, const Basis& basis,
                                              const Rules& rules);
 
 // Records that these options prevail (Basis::options_prevail). The plan is empty if they do.

@@ -15,7 +15,7 @@ namespace hansa::scan {
 namespace {
 
 struct ListedImage {
-  Target target;
+  ImageToScan target;
   Counts counts;
   std::string doubt;  // Why the counts may be incomplete.
 
@@ -48,7 +48,7 @@ class Overview {
   Result<bool> step() {
     HANSA_TRY(auto view, catalog_.snapshot());
     HANSA_TRY(const TargetPage page, list_targets(view, after_));
-    for (const Target& target : page.targets) {
+    for (const ImageToScan& target : page.targets) {
       if (may_read_(target.repository)) HANSA_RETURN_IF_ERROR(add(view, target));
     }
     std::ranges::sort(listed_, [](const ListedImage& a, const ListedImage& b) {
@@ -79,7 +79,7 @@ class Overview {
   }
 
  private:
-  Result<void> add(catalog::Snapshot& view, const Target& target) {
+  Result<void> add(catalog::Snapshot& view, const ImageToScan& target) {
     HANSA_TRY(const auto manifest, view.manifest_record(target.repository, target.digest));
     if (!manifest || manifest->record.kind != oci::ManifestKind::image) return {};
     HANSA_TRY(const Status status, read_status(view, target.repository, target.digest));
@@ -92,7 +92,7 @@ class Overview {
   }
 
   // Includes the tags of the indexes that list it.
-  static Result<Json> tags_of(catalog::Snapshot& view, const Target& image) {
+  static Result<Json> tags_of(catalog::Snapshot& view, const ImageToScan& image) {
     HANSA_TRY(auto owners, catalog::Reachability(view).indexes_of(image.repository, image.digest, max_overview_tags));
     owners.insert(owners.begin(), image.digest);
     Json all = Json::array();

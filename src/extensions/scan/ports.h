@@ -50,10 +50,10 @@ struct Ports {
 };
 
 // An image manifest, and a repository from which it can be read.
-struct Target {
+struct ImageToScan {
   oci::RepositoryName repository;
   oci::Digest digest;
-  auto operator<=>(const Target&) const = default;
+  auto operator<=>(const ImageToScan&) const = default;
 };
 
 }  // namespace hansa::scan

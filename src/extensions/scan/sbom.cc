@@ -21,14 +21,14 @@ nlohmann::json descriptor_json(std::string_view media_type, const oci::Digest& d
   return {{"mediaType", media_type}, {"digest", digest.text()}, {"size", size}};
 }
 
-Result<catalog::ManifestRecord> read_subject(catalog::Snapshot& view, const Target& image) {
+Result<catalog::ManifestRecord> read_subject(catalog::Snapshot& view, const ImageToScan& image) {
   HANSA_TRY(auto stored, view.manifest_record(image.repository, image.digest));
   if (!stored) return make_error(ErrorCode::not_found, Subject::manifest, "the image has been deleted");
   return std::move(stored->record);
 }
 
 // The SBOM of a mirrored image counts as mirrored, because a pushed referrer would outlast the image's eviction.
-Result<catalog::Plan> plan_sbom(const catalog::Planning& planning, const Target& image, catalog::ManifestPut put) {
+Result<catalog::Plan> plan_sbom(const catalog::Planning& planning, const ImageToScan& image, catalog::ManifestPut put) {
   HANSA_TRY(const auto subject, read_subject(planning.view, image));
   if (subject.upstream.empty()) return catalog::plan_put_manifest(planning, put);
   const catalog::MirrorChange change{
@@ -39,13 +39,13 @@ Result<catalog::Plan> plan_sbom(const catalog::Planning& planning, const Target&
 
 }  // namespace
 
-Result<bool> has_sbom(catalog::Snapshot& view, const Target& image, SbomFormat format) {
+Result<bool> has_sbom(catalog::Snapshot& view, const ImageToScan& image, SbomFormat format) {
   HANSA_TRY(const auto page,
             view.list_referrers(image.repository, image.digest, {sbom_media_type(format)}, std::nullopt, 1, 1));
   return !page.referrers.empty();
 }
 
-io::Task<Result<void>> attach_sbom(const Ports& ports, Target image, SbomFormat format, std::string document) {
+io::Task<Result<void>> attach_sbom(const Ports& ports, ImageToScan image, SbomFormat format, std::string document) {
   catalog::ManifestRecord subject;
   {
     HANSA_CO_TRY(auto view, ports.catalog.snapshot());

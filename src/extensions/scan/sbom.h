@@ -9,8 +9,8 @@
 namespace hansa::scan {
 
 // Returns true if the image has a referrer of this format, also if a client pushed it.
-Result<bool> has_sbom(catalog::Snapshot& view, const Target& image, SbomFormat format);
+Result<bool> has_sbom(catalog::Snapshot& view, const ImageToScan& image, SbomFormat format);
 // Fails with ErrorCode::not_found if the repository no longer has the image.
-io::Task<Result<void>> attach_sbom(const Ports& ports, Target image, SbomFormat format, std::string document);
+io::Task<Result<void>> attach_sbom(const Ports& ports, ImageToScan image, SbomFormat format, std::string document);
 
 }  // namespace hansa::scan

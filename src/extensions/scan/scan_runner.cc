@@ -33,7 +33,7 @@ Result<std::optional<Content>> draft_outcome(const catalog::Planning& planning, 
 
 }  // namespace
 
-io::Task<Result<RunOutcome>> ScanRunner::run(Target target, std::shared_ptr<const Trivy> trivy, Rules rules) {
+io::Task<Result<RunOutcome>> ScanRunner::run(ImageToScan target, std::shared_ptr<const Trivy> trivy, Rules rules) {
   Job job{.request = {std::move(target), std::move(trivy), {}, {}}, .rules = std::move(rules), .databases = {}};
   {
     HANSA_CO_TRY(auto view, ports_.catalog.snapshot());
@@ -47,7 +47,7 @@ io::Task<Result<RunOutcome>> ScanRunner::run(Target target, std::shared_ptr<cons
 }
 
 Result<bool> ScanRunner::confirm(Job& job) {
-  const Target& target = job.request.target;
+  const ImageToScan& target = job.request.target;
   HANSA_TRY(auto view, ports_.catalog.snapshot());
   HANSA_TRY(const auto basis, read_basis(view, job.rules));
   if (!basis || basis->databases != job.databases.fingerprint()) return false;
@@ -62,7 +62,7 @@ Result<bool> ScanRunner::confirm(Job& job) {
 }
 
 io::Task<Result<RunOutcome>> ScanRunner::claim_and_scan(Job& job) {
-  const Target& target = job.request.target;
+  const ImageToScan& target = job.request.target;
   HANSA_CO_TRY(bool due, confirm(job));
   if (!due) co_return RunOutcome::unfinished;
   jobs::TaskLeader leader(ports_.store, ports_.catalog, claim_name(target.digest));
@@ -98,7 +98,7 @@ io::Task<Result<RunOutcome>> ScanRunner::claim_and_scan(Job& job) {
 }
 
 io::Task<Result<void>> ScanRunner::store_result(const Job& job, Analysis analysis) {
-  const Target& target = job.request.target;
+  const ImageToScan& target = job.request.target;
   if (analysis.sbom) {
     const auto attached = co_await attach_sbom(ports_, target, *job.request.sbom, *std::move(analysis.sbom));
     if (!attached && attached.error().code == ErrorCode::cancelled) co_return attached;

@@ -25,7 +25,7 @@ class ScanRunner {
 
   // Fails if the fault is not the image's, for example if this node cannot unpack the databases or reach the metadata
   // store. That does not count as an attempt.
-  io::Task<Result<RunOutcome>> run(Target target, std::shared_ptr<const Trivy> trivy, Rules rules);
+  io::Task<Result<RunOutcome>> run(ImageToScan target, std::shared_ptr<const Trivy> trivy, Rules rules);
 
  private:
   struct Job {

@@ -162,13 +162,13 @@ TEST_F(ApiTest, AuthenticatorReceivesAllCredentials) {
   EXPECT_EQ(fixture.users.last.authorization, "alice");
   EXPECT_EQ(fixture.users.last.user_agent, "docker/1");
   EXPECT_EQ(fixture.users.last.certificate->common_name, "carol");
-  EXPECT_EQ(fixture.users.last.target.kind, auth::Target::Kind::ping);
+  EXPECT_EQ(fixture.users.last.target.kind, auth::Resource::Kind::ping);
   EXPECT_FALSE(fixture.users.last.several);
   fixture.get("/v2/a/tags/list", {{"Authorization", "alice"}, {"Authorization", "bob"}});
   EXPECT_TRUE(fixture.users.last.several);
   EXPECT_EQ(scope_for(fixture.users.last.target), "repository:a:pull");
   fixture.get("/metrics");
-  EXPECT_EQ(fixture.users.last.target.kind, auth::Target::Kind::metrics);
+  EXPECT_EQ(fixture.users.last.target.kind, auth::Resource::Kind::metrics);
 }
 
 TEST_F(ApiTest, PreflightNeedsNoLogin) {

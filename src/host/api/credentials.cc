@@ -14,8 +14,8 @@ bool asks_only_to_pull(const http::Request& request) {
   return !scopes.empty() && std::ranges::all_of(scopes, [](std::string_view one) { return one.ends_with(":pull"); });
 }
 
-auth::Target target_of(const http::Request& request, Need need, const oci::RepositoryName& repository) {
-  using Kind = auth::Target::Kind;
+auth::Resource target_of(const http::Request& request, Need need, const oci::RepositoryName& repository) {
+  using Kind = auth::Resource::Kind;
   if (!repository.text().empty()) {
     const auth::Action action = need == Need::push     ? auth::Action::create
                                 : need == Need::remove ? auth::Action::remove

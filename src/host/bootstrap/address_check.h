@@ -45,7 +45,7 @@ class AddressCheck {
   io::Task<Result<void>> run_to_end();
 
  private:
-  struct Target {  // An address at which the other members must reach this node.
+  struct CheckedAddress {  // An address at which the other members must reach this node.
     std::string setting;
     std::string address;
   };
@@ -69,7 +69,7 @@ class AddressCheck {
   const RosterQuery query_;
   const std::string listen_;
   const bool unattended_;
-  std::vector<Target> targets_;
+  std::vector<CheckedAddress> targets_;
   std::vector<std::unique_ptr<http::Server>> listeners_;  // They answer on etcd's ports during the check.
   std::string etcd_error_;                                // Why etcd last failed to respond.
   int roster_failures_ = 0;

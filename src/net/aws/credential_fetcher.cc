@@ -160,7 +160,8 @@ class Fetcher {
   }
 
   io::Task<Fetched> call_sts(std::string action, Role role, cloud::Query form, std::optional<Credentials> caller) {
-    HANSA_CO_TRY(const Target sts, resolve_target({.service = "sts", .region = {region_, "the region"}}, environment_));
+    HANSA_CO_TRY(const ServiceEndpoint sts,
+                 resolve_target({.service = "sts", .region = {region_, "the region"}}, environment_));
     form.emplace_back("Action", action);
     form.emplace_back("Version", "2011-06-15");
     form.emplace_back("RoleArn", role.arn);

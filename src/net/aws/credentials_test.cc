@@ -193,7 +193,7 @@ TEST_F(SignedCall, ErrorOmitsTheRequestThatTheServiceRepeats) {
   EXPECT_EQ(service.requests().size(), 1U);
 }
 
-TEST(Target, OwnSettingsComeBeforeTheEnvironment) {
+TEST(ServiceEndpoint, OwnSettingsComeBeforeTheEnvironment) {
   std::map<std::string, std::string> variables;
   const Environment environment{.variable = [&](const std::string& name) { return variables[name]; }, .profiles = {}};
   TargetSettings settings{.service = "dynamodb", .region = {"", "cache.region"}, .endpoint = {"", "cache.endpoint"}};

@@ -30,7 +30,7 @@ class JsonClient {
   // Returns the result of the operation, which is an object. Repeats it after transient faults as `retries` allows.
   io::Task<Result<nlohmann::json>> call(std::string operation, nlohmann::json input, io::RetryPolicy retries);
 
-  const Target& target() const { return session_.target(); }
+  const ServiceEndpoint& target() const { return session_.target(); }
 
  private:
   io::Task<Result<nlohmann::json>> attempt(Request request);

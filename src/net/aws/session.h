@@ -19,7 +19,7 @@
 namespace hansa::aws {
 
 struct SessionOptions {
-  Target target;
+  ServiceEndpoint target;
   std::optional<Credentials> keys = {};  // Without keys, the session uses the credential chain.
   std::string user_agent = {};
   bool log_requests = false;
@@ -43,7 +43,7 @@ class Session {
 
   // Converts the error of a reply, and names the setting to check. REQUIRES: reply.error.
   Error explain(const Reply& reply) const;
-  const Target& target() const { return options_.target; }
+  const ServiceEndpoint& target() const { return options_.target; }
 
  private:
   io::Task<Result<Credentials>> credentials();

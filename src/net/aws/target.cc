@@ -43,10 +43,10 @@ std::string standard_host(const Scope& scope, bool fips) {
 
 }  // namespace
 
-Result<Target> resolve_target(const TargetSettings& settings, const Environment& environment) {
+Result<ServiceEndpoint> resolve_target(const TargetSettings& settings, const Environment& environment) {
   const Setting region = choose_region(settings, environment);
   const Setting endpoint = choose_endpoint(settings, environment);
-  Target target;
+  ServiceEndpoint target;
   target.custom_endpoint = !endpoint.value.empty();
   if (region.value.empty() && !target.custom_endpoint) {
     return make_error(ErrorCode::invalid, "no AWS region is set; set " + region.name + " or AWS_REGION");

@@ -19,7 +19,7 @@ struct TargetSettings {
   std::string default_scheme = "https";
 };
 
-struct Target {
+struct ServiceEndpoint {
   Scope scope;
   cloud::Endpoint endpoint;
   bool custom_endpoint = false;  // The operator chose the endpoint.
@@ -32,7 +32,7 @@ struct Target {
 // Hansa's own settings take precedence over AWS_REGION, AWS_ENDPOINT_URL_<SERVICE>, AWS_ENDPOINT_URL and the profile.
 // With a custom endpoint, the region defaults to us-east-1. Also applies AWS_CA_BUNDLE and AWS_USE_FIPS_ENDPOINT.
 // Fails with ErrorCode::invalid.
-Result<Target> resolve_target(const TargetSettings& settings, const Environment& environment);
+Result<ServiceEndpoint> resolve_target(const TargetSettings& settings, const Environment& environment);
 
 // Returns the domain of the region's partition, such as "amazonaws.com.cn".
 std::string dns_suffix(std::string_view region);

@@ -58,7 +58,7 @@ class NarrowedPolicy final : public AccessPolicy {
 };
 
 // `configured` is the policy of the configuration for this request.
-NamespaceCaller namespace_caller(const AuthSettings& settings, const Target& target, const Login& login,
+NamespaceCaller namespace_caller(const AuthSettings& settings, const Resource& target, const Login& login,
                                  const Identity& caller, const AccessPolicy& configured) {
   const bool is_open = admits_anonymous(settings, target);
   if (caller.anonymous()) return {.principal = {}, .elsewhere = is_open ? Elsewhere::fully : Elsewhere::not_at_all};
@@ -130,20 +130,20 @@ Privileges privileges_of(const AuthSettings& settings, const Admission& admissio
 
 }  // namespace
 
-bool admits_anonymous(const AuthSettings& settings, const Target& target) {
+bool admits_anonymous(const AuthSettings& settings, const Resource& target) {
   if (!settings.has_methods()) return true;
   return settings.policy && (settings.policy->admits_anonymous() ||
-                             (target.kind == Target::Kind::metrics && settings.policy->metrics_anonymous()));
+                             (target.kind == Resource::Kind::metrics && settings.policy->metrics_anonymous()));
 }
 
 Admission admit(const AuthSettings& settings, const Credentials& credentials, Login login, const TablePtr& namespaces,
                 std::shared_ptr<const TokenScope> scope) {
-  const Target& target = credentials.target;
+  const Resource& target = credentials.target;
   const bool covered = !scope || scope->covers(target);
   Identity caller = with_configured_groups(settings, login);
   PolicyPtr policy = policy_for(settings, credentials, login, caller, namespaces);
   // The scope of the catalog names no repositories. It lists those that the user may read.
-  if (scope && !(covered && target.kind == Target::Kind::catalog)) {
+  if (scope && !(covered && target.kind == Resource::Kind::catalog)) {
     policy = std::make_shared<NarrowedPolicy>(std::move(policy), scope);
   }
   Admission admission{.access = Access(std::move(caller), std::move(policy))};

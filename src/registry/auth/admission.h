@@ -10,7 +10,7 @@
 namespace hansa::auth {
 
 // Returns true if the configuration lets a caller that proved no identity go on to the policy.
-bool admits_anonymous(const AuthSettings& settings, const Target& target);
+bool admits_anonymous(const AuthSettings& settings, const Resource& target);
 
 // `scope` is that of the request's own token, or null if it has none.
 Admission admit(const AuthSettings& settings, const Credentials& credentials, Login login, const TablePtr& namespaces,

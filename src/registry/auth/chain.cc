@@ -33,7 +33,7 @@ struct AdmissionRules {
   bool has_namespaces() const { return namespaces != nullptr && !namespaces->empty(); }
   bool has_public_namespace() const { return namespaces != nullptr && namespaces->has_public(); }
   bool has_passwords() const { return settings.has_passwords() || has_namespaces(); }  // Robots have some.
-  bool admits_anonymous_to(const Target& target) const {
+  bool admits_anonymous_to(const Resource& target) const {
     return has_public_namespace() || admits_anonymous(settings, target);
   }
   // Returns true if some rights are granted anonymously and others only after a login.
@@ -56,9 +56,9 @@ bool logs_in_by_ping(std::string_view user_agent) {
 // send the login that it has. This concerns the /v2/ ping under a policy that mixes anonymous and authenticated rights.
 bool must_be_asked_to_log_in(const AdmissionRules& rules, const Credentials& credentials) {
   const AuthSettings& settings = rules.settings;
-  const bool ping = credentials.target.kind == Target::Kind::ping;
+  const bool ping = credentials.target.kind == Resource::Kind::ping;
   // A client that has a password would ask for the catalog anonymously and get an incomplete list without noticing.
-  const bool catalog = credentials.target.kind == Target::Kind::catalog && settings.own_token_service;
+  const bool catalog = credentials.target.kind == Resource::Kind::catalog && settings.own_token_service;
   if ((!ping && !catalog) || !rules.is_mixed()) return false;
   if (settings.token_service) return ping && !credentials.from_ui;
   return rules.has_passwords() && logs_in_by_ping(credentials.user_agent);
@@ -66,9 +66,9 @@ bool must_be_asked_to_log_in(const AdmissionRules& rules, const Credentials& cre
 
 // Returns true if a request without any credentials goes on to the policy.
 bool passes_without_credentials(const AdmissionRules& rules, const Credentials& credentials) {
-  const Target& target = credentials.target;
+  const Resource& target = credentials.target;
   // A public namespace must not change how the clients of all others find out that they have to log in.
-  const bool probes = target.kind == Target::Kind::ping || target.kind == Target::Kind::catalog;
+  const bool probes = target.kind == Resource::Kind::ping || target.kind == Resource::Kind::catalog;
   const bool admitted = probes ? admits_anonymous(rules.settings, target) : rules.admits_anonymous_to(target);
   return admitted && !must_be_asked_to_log_in(rules, credentials);
 }
@@ -191,7 +191,7 @@ class Chain::Methods {
   // docker's ping says how it logs in for all that follows.
   bool needs_current_namespaces(const Credentials& credentials, const Login& login) const {
     if (!credentials.target.operational) return settings.has_methods();
-    return settings.has_methods() && credentials.target.kind == Target::Kind::ping && login.identity.anonymous() &&
+    return settings.has_methods() && credentials.target.kind == Resource::Kind::ping && login.identity.anonymous() &&
            logs_in_by_ping(credentials.user_agent);
   }
 
@@ -288,7 +288,7 @@ class Chain::Methods {
   // sends it with every request, and those must not start a session each.
   bool starts_session(const Credentials& credentials, const Admission& admission) const {
     const Method method = admission.login.identity.method;
-    const bool is_login = credentials.from_ui && credentials.target.kind == Target::Kind::ping;
+    const bool is_login = credentials.from_ui && credentials.target.kind == Resource::Kind::ping;
     return is_login && settings.sessions && !admission.own_token &&
            (method == Method::htpasswd || method == Method::local || method == Method::ldap);
   }
@@ -335,7 +335,7 @@ io::Task<Result<Admission>> Chain::authenticate(const Credentials& credentials) 
   }
   const AuthSettings& settings = methods->settings;
   const TablePtr namespaces = methods->known_namespaces();
-  if (settings.anonymous_fallback && credentials.target.kind == Target::Kind::pull_token &&
+  if (settings.anonymous_fallback && credentials.target.kind == Resource::Kind::pull_token &&
       AdmissionRules{settings, namespaces.get()}.admits_anonymous_to(credentials.target)) {
     co_return admit(settings, credentials, {}, namespaces);
   }

@@ -13,7 +13,7 @@ namespace {
 using ChainTest = ChainFixture;
 
 Credentials ping_by(std::string user_agent) {
-  return {.target = {.kind = Target::Kind::ping}, .user_agent = std::move(user_agent)};
+  return {.target = {.kind = Resource::Kind::ping}, .user_agent = std::move(user_agent)};
 }
 
 Credentials with_certificate(ClientCertificate certificate) {
@@ -86,7 +86,7 @@ TEST_F(ChainTest, AnonymousMetricsGrantNoOtherAccess) {
   settings.policy = make_policy(false, options);
   apply();
   EXPECT_EQ(ask({}), "unauthenticated");
-  const auto scraper = admit({.target = {.kind = Target::Kind::metrics}});
+  const auto scraper = admit({.target = {.kind = Resource::Kind::metrics}});
   ASSERT_TRUE(scraper);
   EXPECT_TRUE(scraper->privileges.metrics);
   EXPECT_FALSE(scraper->privileges.status);
@@ -142,7 +142,7 @@ TEST_F(ChainTest, OnlyAPasswordFromTheWebInterfaceStartsASession) {
   apply();
   const auto cookies = [this](Credentials credentials, bool from_ui) {
     credentials.from_ui = from_ui;
-    credentials.target.kind = Target::Kind::ping;
+    credentials.target.kind = Resource::Kind::ping;
     return admit(credentials).value().set_cookies;
   };
   EXPECT_EQ(cookies(basic("alice:secret"), true), std::vector<std::string>{"session=of-alice"});

@@ -13,7 +13,7 @@
 namespace hansa::auth {
 
 // What a request asks for. It selects the scope of a challenge, and a token must cover it.
-struct Target {
+struct Resource {
   enum class Kind : std::uint8_t { other, ping, catalog, metrics, repository, pull_token };
   Kind kind = Kind::other;
   std::string repository = {};   // A valid name if `kind` is repository, otherwise empty.
@@ -30,7 +30,7 @@ struct Credentials {
   bool from_ui = false;                                            // The request has "X-ZOT-API-CLIENT: zot-ui".
   std::shared_ptr<const ClientCertificate> certificate = nullptr;  // Null if the client sent none.
   std::string client = {};  // The caller's network (http::client_network), if known. Limits are counted by it.
-  Target target = {};
+  Resource target = {};
   std::string address = {};  // The caller's IP address, for the audit log.
   std::string user_agent = {};
   bool tls = false;  // The client uses TLS, to this server or, according to X-Forwarded-Proto, to a proxy.

@@ -25,9 +25,9 @@ std::string_view take_until(std::string_view& text, char separator) {
 
 }  // namespace
 
-std::string scope_for(const Target& target) {
-  if (target.kind == Target::Kind::catalog) return std::string(catalog_scope);
-  if (target.kind != Target::Kind::repository) return {};
+std::string scope_for(const Resource& target) {
+  if (target.kind == Resource::Kind::catalog) return std::string(catalog_scope);
+  if (target.kind != Resource::Kind::repository) return {};
   return "repository:" + target.repository + ":" + std::string(scope_actions[scope_action_of(target.action)]);
 }
 
@@ -66,9 +66,9 @@ std::string TokenScope::text() const {
   return list;
 }
 
-bool TokenScope::covers(const Target& target) const {
-  if (target.kind == Target::Kind::repository) return includes(target.repository, target.action);
-  return target.kind == Target::Kind::ping || (target.kind == Target::Kind::catalog && catalog_);
+bool TokenScope::covers(const Resource& target) const {
+  if (target.kind == Resource::Kind::repository) return includes(target.repository, target.action);
+  return target.kind == Resource::Kind::ping || (target.kind == Resource::Kind::catalog && catalog_);
 }
 
 bool TokenScope::allows(const Identity&, Action action, const oci::RepositoryName& repository) const {

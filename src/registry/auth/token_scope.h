@@ -14,7 +14,7 @@
 namespace hansa::auth {
 
 // Returns the scope that a token needs for `target`, such as "repository:team/app:pull", or an empty string.
-std::string scope_for(const Target& target);
+std::string scope_for(const Resource& target);
 
 class TokenScope final : public AccessPolicy {
  public:
@@ -24,7 +24,7 @@ class TokenScope final : public AccessPolicy {
   // Returns a list that add() accepts.
   std::string text() const;
   // Returns true if the scope includes `target`. Every scope includes the ping.
-  bool covers(const Target& target) const;
+  bool covers(const Resource& target) const;
 
   bool allows(const Identity& caller, Action action, const oci::RepositoryName& repository) const override;
   bool is_admin(const Identity&) const override { return false; }

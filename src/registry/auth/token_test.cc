@@ -77,17 +77,17 @@ TEST_F(OwnTokenTest, AllowsWhatBothItsScopeAndThePolicyAllow) {
 TEST_F(OwnTokenTest, CatalogScopeListsRepositoriesButDoesNotOpenThem) {
   Credentials listing = token_for(basic("alice:secret"), "registry:catalog:*");
   EXPECT_FALSE(may(listing, repository("a")));
-  listing.target.kind = Target::Kind::catalog;
+  listing.target.kind = Resource::Kind::catalog;
   const Access access = admit(listing).value().access;
   EXPECT_TRUE(access.may_list_catalog() && access.may(Action::read, *oci::RepositoryName::parse("a")));
   Credentials other = token_for(basic("alice:secret"));
-  other.target.kind = Target::Kind::catalog;
+  other.target.kind = Resource::Kind::catalog;
   EXPECT_FALSE(admit(other).value().access.may_list_catalog());
 }
 
 TEST_F(OwnTokenTest, AnonymousTokenPassesThePingOnlyWhileThePolicyAdmitsAnonymousCallers) {
   Credentials token = token_for({});
-  token.target.kind = Target::Kind::ping;
+  token.target.kind = Resource::Kind::ping;
   token.user_agent = "docker/24";
   EXPECT_EQ(ask(token), "anonymous:");
   settings.policy = make_policy(false);

@@ -72,7 +72,7 @@ io::Task<Result<std::vector<TrustEntry>>> read_trust_secrets(const cloud::Driver
                                                              aws::Setting endpoint, trust::Store store) {
   HANSA_CO_TRY(const auto environment, aws::Environment::load(ports));
   const aws::TargetSettings settings{.service = "secretsmanager", .region = region, .endpoint = endpoint};
-  HANSA_CO_TRY(aws::Target target, aws::resolve_target(settings, environment));
+  HANSA_CO_TRY(aws::ServiceEndpoint target, aws::resolve_target(settings, environment));
   aws::JsonClient service(ports, {.target = std::move(target)},
                           {.version = "1.1", .target_prefix = "secretsmanager", .exceptions = {}});
   HANSA_CO_TRY(const auto names, co_await list_trust_secrets(service, store));

@@ -19,7 +19,7 @@ constexpr std::size_t staged_id_bytes = 16;
 
 // Returns the mount that would give the repository a stored copy to which it may be entitled.
 Result<std::optional<catalog::Mount>> find_reusable(const Ports& ports, const BlobRequest& request) {
-  const Target& target = request.target;
+  const MirroredRepository& target = request.target;
   HANSA_TRY(auto view, ports.catalog.snapshot());
   HANSA_TRY(const auto sources, view.repositories_with_blob(request.digest, registry::max_mount_candidates));
   for (const oci::RepositoryName& source : sources) {
@@ -206,7 +206,7 @@ io::Task<Result<void>> BlobLoader::load_past_cache(const Attempt& attempt) {
 
 io::Task<Result<void>> BlobLoader::store_from(const BlobRequest& request, blob::BlobOrigin& origin) {
   registry::BlobPlane& plane = context_.ports.plane;
-  const Target& target = request.target;
+  const MirroredRepository& target = request.target;
   const std::string id = "mirror-" + context_.ports.random.hex(staged_id_bytes);
   HANSA_CO_TRY(const auto staged, co_await plane.stage(id, target.local, request.digest.algorithm()));
   auto stored = co_await fill_staged(plane, *staged, request.digest, origin);

@@ -57,7 +57,7 @@ class ForwardedReader final : public blob::BlobReader {
     body_.reset();  // It may hold the last range that the upstream's client allows at a time.
     unread_ = {};
     const std::uint64_t end = end_of_request(spans_, offset, size());
-    const Target& target = request_.target;
+    const MirroredRepository& target = request_.target;
     HANSA_CO_TRY(auto download,
                  co_await target.client().open_range(target.source, request_.digest, offset, end - offset));
     if (download.size.value_or(size()) != size()) {

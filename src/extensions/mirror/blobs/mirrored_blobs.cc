@@ -18,7 +18,7 @@ constexpr io::Duration peer_poll_interval = std::chrono::seconds(25);
 constexpr io::Duration failure_memory = std::chrono::hours(1);
 
 std::string arrival_key(const BlobRequest& request) {
-  const Target& target = request.target;
+  const MirroredRepository& target = request.target;
   return target.local.text() + "@" + request.digest.text() + " " + target.client().identity() +
          (request.separate ? joined(target.source.via) : "");
 }

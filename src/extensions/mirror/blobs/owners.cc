@@ -48,7 +48,7 @@ class OwnerBody final : public io::ByteSource {
 };
 
 std::string encode_owner_request(const BlobRequest& request, std::uint64_t offset) {
-  const Target& target = request.target;
+  const MirroredRepository& target = request.target;
   Json json = {{"identity", target.client().identity()},
                {"local", target.local.text()},
                {"remote", target.source.repository.text()},
@@ -73,7 +73,7 @@ Result<OwnerRequest> decode_owner_request(std::string_view arguments, const Upst
   const auto json = parse_json(arguments);
   if (!json.is_object()) return make_error(ErrorCode::invalid, "the arguments of a mirror request are malformed");
   OwnerRequest request;
-  Target& target = request.blob.target;
+  MirroredRepository& target = request.blob.target;
   HANSA_TRY(target.local, oci::RepositoryName::parse(json_string(json, "local")));
   HANSA_TRY(target.source.repository, oci::RepositoryName::parse(json_string(json, "remote")));
   HANSA_TRY(request.blob.digest, oci::Digest::parse(json_string(json, "digest")));

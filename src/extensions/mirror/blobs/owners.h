@@ -24,7 +24,7 @@ namespace hansa::mirror {
 
 // A request to bring one blob from an upstream into a local repository.
 struct BlobRequest {
-  Target target;
+  MirroredRepository target;
   oci::Digest digest;
   std::optional<std::uint64_t> size = std::nullopt;  // As a manifest declares it. Another size is rejected.
   bool separate = false;                             // Share a download only with requests that have the same Via.

@@ -109,7 +109,7 @@ io::Task<Result<blob::Transfer>> UpstreamOrigin::open_first_source(std::uint64_t
 }
 
 io::Task<Result<blob::Transfer>> UpstreamOrigin::open_upstream(std::uint64_t offset) {
-  const Target& target = request_.target;
+  const MirroredRepository& target = request_.target;
   HANSA_CO_TRY(auto download, co_await target.client().open_blob(target.source, request_.digest, offset));
   if (!download.size) download.size = request_.size;
   if (!download.size) {

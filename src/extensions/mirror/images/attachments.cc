@@ -45,7 +45,7 @@ std::vector<oci::Digest> selected_children(const Document& index, const Platform
   return children;
 }
 
-io::Task<Result<bool>> is_signed(Target target, oci::Digest digest) {
+io::Task<Result<bool>> is_signed(MirroredRepository target, oci::Digest digest) {
   const auto referrers = co_await target.client().list_referrers(target.source, digest);
   if (!referrers && referrers.error().code != ErrorCode::not_found) co_return referrers.error();
   std::vector<upstream::ListedReferrer> listed = referrers.value_or(std::vector<upstream::ListedReferrer>());

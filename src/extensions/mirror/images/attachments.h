@@ -21,6 +21,6 @@ inline bool lacks_type(const upstream::ListedReferrer& entry) {
 }
 
 // Returns true if the upstream has a cosign or notation signature of the manifest. As in zot, it is not verified.
-io::Task<Result<bool>> is_signed(Target target, oci::Digest digest);
+io::Task<Result<bool>> is_signed(MirroredRepository target, oci::Digest digest);
 
 }  // namespace hansa::mirror

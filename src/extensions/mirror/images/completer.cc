@@ -98,7 +98,8 @@ io::Task<Result<void>> Completer::complete(catalog::IncompleteId id) {
   for (const auto& upstream : *upstreams) {
     const auto remote = upstream->rules.upstream_name(id.repository);
     if (!remote || upstream->client->name() != record.upstream) continue;
-    const Target target{upstream, id.repository, {.repository = *remote, .via = {context_.id}, .background = true}};
+    const MirroredRepository target{
+        upstream, id.repository, {.repository = *remote, .via = {context_.id}, .background = true}};
     done = co_await io::with_deadline(upstream->settings.sync_timeout, manifests_.complete(target, document));
     if (done || done.error().code == ErrorCode::precondition || done.error().code == ErrorCode::cancelled) break;
     // The checks of a push have rejected the manifest, and always will.

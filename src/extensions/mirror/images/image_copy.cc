@@ -31,13 +31,13 @@ class PartFailures {
   Result<void> first_;
 };
 
-Result<std::optional<catalog::ManifestState>> stored_manifest(Context& context, const Target& target,
+Result<std::optional<catalog::ManifestState>> stored_manifest(Context& context, const MirroredRepository& target,
                                                               const oci::Digest& digest) {
   HANSA_TRY(auto view, context.ports.catalog.snapshot());
   return view.manifest(target.local, digest);
 }
 
-Result<bool> belongs_to_local_manifest(Context& context, const Target& target, const Document& document) {
+Result<bool> belongs_to_local_manifest(Context& context, const MirroredRepository& target, const Document& document) {
   HANSA_TRY(auto view, context.ports.catalog.snapshot());
   HANSA_TRY(const bool child, view.is_child(target.local, document.digest));
   if (child || !document.manifest->subject) return child;
@@ -48,7 +48,7 @@ Result<bool> belongs_to_local_manifest(Context& context, const Target& target, c
 }
 
 // Returns true if the upstream named `other` mirrors the same repository as `target`, and is configured before it.
-bool is_earlier_upstream(const Upstreams& upstreams, const std::string& other, const Target& target) {
+bool is_earlier_upstream(const Upstreams& upstreams, const std::string& other, const MirroredRepository& target) {
   for (const auto& upstream : upstreams) {
     if (!upstream->rules.upstream_name(target.local)) continue;
     if (upstream->client->name() == target.name()) return false;
@@ -59,7 +59,7 @@ bool is_earlier_upstream(const Upstreams& upstreams, const std::string& other, c
 
 }  // namespace
 
-io::Task<Result<bool>> is_allowed_by_digest(Context& context, Target target, Document document) {
+io::Task<Result<bool>> is_allowed_by_digest(Context& context, MirroredRepository target, Document document) {
   if (!target.upstream->settings.only_signed) co_return true;
   HANSA_CO_TRY(const bool belongs, belongs_to_local_manifest(context, target, document));
   if (belongs) co_return true;

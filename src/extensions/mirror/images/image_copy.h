@@ -22,7 +22,7 @@ inline constexpr std::size_t max_index_depth = 8;
 
 class ImageCopy {
  public:
-  ImageCopy(Context& context, MirroredManifests& manifests, Target target,
+  ImageCopy(Context& context, MirroredManifests& manifests, MirroredRepository target,
             MirroredManifests::Progress on_progress = nullptr)
       : context_(context), manifests_(manifests), target_(std::move(target)), on_progress_(std::move(on_progress)) {}
 
@@ -55,7 +55,7 @@ class ImageCopy {
 
   Context& context_;
   MirroredManifests& manifests_;
-  const Target target_;
+  const MirroredRepository target_;
   const MirroredManifests::Progress on_progress_;
   std::set<oci::Digest> visited_;
   std::vector<oci::Digest> present_;  // The visited manifests that the repository contains, children first.
@@ -66,6 +66,6 @@ class ImageCopy {
 
 // Returns true if `only_signed` allows a manifest that a client asks for by its digest: one that is signed, is the
 // child of an index in the repository, or refers to a manifest in it.
-io::Task<Result<bool>> is_allowed_by_digest(Context& context, Target target, Document document);
+io::Task<Result<bool>> is_allowed_by_digest(Context& context, MirroredRepository target, Document document);
 
 }  // namespace hansa::mirror

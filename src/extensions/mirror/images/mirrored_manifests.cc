@@ -22,7 +22,7 @@ struct BlobBatch {
   std::optional<Error> error = std::nullopt;
 };
 
-io::Task<void> work_on_batch(MirroredBlobs& blobs, const Target& target, BlobBatch& batch,
+io::Task<void> work_on_batch(MirroredBlobs& blobs, const MirroredRepository& target, BlobBatch& batch,
                              const MirroredManifests::Progress& on_progress) {
   while (!batch.error && batch.next < batch.wanted.size()) {
     const oci::Descriptor& wanted = batch.wanted[batch.next++];
@@ -67,7 +67,7 @@ io::Task<Result<Document>> parse_document(oci::Digest digest, std::string media_
   co_return document;
 }
 
-io::Task<Result<Document>> MirroredManifests::fetch(Target target, oci::Reference reference) {
+io::Task<Result<Document>> MirroredManifests::fetch(MirroredRepository target, oci::Reference reference) {
   HANSA_CO_TRY(auto fetched, co_await target.client().get_manifest(target.source, reference));
   context_.count(target.name(), &Counters::fetched_bytes, fetched.body.size());
   ResourceBudget::Handle reservation;
@@ -104,7 +104,8 @@ io::Task<Result<Document>> MirroredManifests::read(oci::RepositoryName repositor
   co_return co_await parse_document(state.digest, std::move(state.media_type), *body);
 }
 
-Result<std::vector<oci::Descriptor>> MirroredManifests::missing_blobs(const Target& target, const Document& document) {
+Result<std::vector<oci::Descriptor>> MirroredManifests::missing_blobs(const MirroredRepository& target,
+                                                                      const Document& document) {
   HANSA_TRY(auto view, context_.ports.catalog.snapshot());
   std::vector<oci::Descriptor> missing;
   std::set<oci::Digest> seen;
@@ -116,7 +117,7 @@ Result<std::vector<oci::Descriptor>> MirroredManifests::missing_blobs(const Targ
 }
 
 // Returns false if no blob is missing, or if the catalog refuses the record because of a limit.
-io::Task<Result<bool>> MirroredManifests::add_incomplete(const Target& target, const Document& document,
+io::Task<Result<bool>> MirroredManifests::add_incomplete(const MirroredRepository& target, const Document& document,
                                                          const Claim& claim) {
   HANSA_CO_TRY(const auto missing, missing_blobs(target, document));
   if (missing.empty()) co_return false;
@@ -131,7 +132,7 @@ io::Task<Result<bool>> MirroredManifests::add_incomplete(const Target& target, c
   co_return added.has_value();
 }
 
-io::Task<Result<void>> MirroredManifests::fetch_blobs(const Target& target, const Document& document,
+io::Task<Result<void>> MirroredManifests::fetch_blobs(const MirroredRepository& target, const Document& document,
                                                       const Progress& on_progress) {
   HANSA_CO_TRY(auto missing, missing_blobs(target, document));
   BlobBatch batch{.wanted = std::move(missing)};
@@ -147,8 +148,8 @@ io::Task<Result<void>> MirroredManifests::fetch_blobs(const Target& target, cons
   co_return {};
 }
 
-io::Task<Result<void>> MirroredManifests::store(const Target& target, const Document& document, const Claim& claim,
-                                                bool if_incomplete) {
+io::Task<Result<void>> MirroredManifests::store(const MirroredRepository& target, const Document& document,
+                                                const Claim& claim, bool if_incomplete) {
   registry::BlobPlane& plane = context_.ports.plane;
   HANSA_CO_TRY(auto stored, co_await plane.put(target.local, document.digest, *document.body));
   const catalog::MirrorChange change{target.local, document.digest, target.name(), claim};
@@ -171,7 +172,7 @@ io::Task<Result<void>> MirroredManifests::store(const Target& target, const Docu
   co_return co_await plane.commit(std::move(stored), std::move(make_planner), weight);
 }
 
-io::Task<Result<bool>> MirroredManifests::admit(Target target, Document document, Claim claim) {
+io::Task<Result<bool>> MirroredManifests::admit(MirroredRepository target, Document document, Claim claim) {
   HANSA_CO_TRY(const bool incomplete, co_await add_incomplete(target, document, claim));
   if (incomplete) co_return true;
   HANSA_CO_RETURN_IF_ERROR(co_await fetch_blobs(target, document, nullptr));
@@ -179,19 +180,19 @@ io::Task<Result<bool>> MirroredManifests::admit(Target target, Document document
   co_return false;
 }
 
-io::Task<Result<void>> MirroredManifests::copy(Target target, Document document, Progress on_progress) {
+io::Task<Result<void>> MirroredManifests::copy(MirroredRepository target, Document document, Progress on_progress) {
   // The record protects the blobs that have arrived, however long the others take.
   HANSA_CO_RETURN_IF_ERROR(co_await add_incomplete(target, document, std::nullopt));
   HANSA_CO_RETURN_IF_ERROR(co_await fetch_blobs(target, document, on_progress));
   co_return co_await store(target, document, std::nullopt, false);
 }
 
-io::Task<Result<void>> MirroredManifests::complete(Target target, Document document) {
+io::Task<Result<void>> MirroredManifests::complete(MirroredRepository target, Document document) {
   HANSA_CO_RETURN_IF_ERROR(co_await fetch_blobs(target, document, nullptr));
   co_return co_await store(target, document, std::nullopt, true);
 }
 
-io::Task<Result<bool>> MirroredManifests::set_tag(Target target, oci::Digest digest, Claim claim) {
+io::Task<Result<bool>> MirroredManifests::set_tag(MirroredRepository target, oci::Digest digest, Claim claim) {
   const catalog::MirrorChange change{target.local, digest, target.name(), std::move(claim)};
   catalog::Planner plan = [change](const catalog::Planning& planning) { return plan_mirror_tag(planning, change); };
   plan = with_mirror_hook(context_.ports, {target.local, digest}, std::move(plan));
@@ -199,7 +200,7 @@ io::Task<Result<bool>> MirroredManifests::set_tag(Target target, oci::Digest dig
   co_return submitted.changed;
 }
 
-io::Task<Result<bool>> MirroredManifests::remove_tag(Target target, oci::Tag tag) {
+io::Task<Result<bool>> MirroredManifests::remove_tag(MirroredRepository target, oci::Tag tag) {
   const catalog::Planner plan = [&](const catalog::Planning& planning) {
     return plan_remove_mirrored_tag(planning, target.local, tag, target.name());
   };
@@ -210,7 +211,7 @@ io::Task<Result<bool>> MirroredManifests::remove_tag(Target target, oci::Tag tag
   co_return true;
 }
 
-io::Task<Result<void>> MirroredManifests::remove_attachment(Target target, oci::Digest digest) {
+io::Task<Result<void>> MirroredManifests::remove_attachment(MirroredRepository target, oci::Digest digest) {
   std::vector<oci::Digest> doomed;
   {
     HANSA_CO_TRY(auto view, context_.ports.catalog.snapshot());

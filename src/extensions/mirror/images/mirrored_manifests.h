@@ -41,31 +41,33 @@ class MirroredManifests {
   MirroredManifests(Context& context, MirroredBlobs& blobs) : context_(context), blobs_(blobs) {}
 
   // Fails with ErrorCode::too_many if the documents of the upstream would exceed max_held_manifest_bytes.
-  io::Task<Result<Document>> fetch(Target target, oci::Reference reference);
+  io::Task<Result<Document>> fetch(MirroredRepository target, oci::Reference reference);
   // Returns the manifest from the repository's incomplete record, or nullopt if there is none.
   io::Task<Result<std::optional<Document>>> find_incomplete(oci::RepositoryName repository, oci::Digest digest);
   // Returns a manifest that the repository contains.
   io::Task<Result<Document>> read(oci::RepositoryName repository, catalog::ManifestState state);
 
   // Makes the manifest available to clients as early as possible. Returns true if it is incomplete.
-  io::Task<Result<bool>> admit(Target target, Document document, Claim claim);
+  io::Task<Result<bool>> admit(MirroredRepository target, Document document, Claim claim);
   // Fetches the missing blobs and stores the manifest. `on_progress` may be null.
-  io::Task<Result<void>> copy(Target target, Document document, Progress on_progress);
+  io::Task<Result<void>> copy(MirroredRepository target, Document document, Progress on_progress);
   // Works like copy(), but fails with ErrorCode::precondition if the incomplete manifest is deleted in the meantime.
-  io::Task<Result<void>> complete(Target target, Document document);
+  io::Task<Result<void>> complete(MirroredRepository target, Document document);
   // Points a tag at a manifest that the repository contains, and returns true if that changed anything.
-  io::Task<Result<bool>> set_tag(Target target, oci::Digest digest, Claim claim);
+  io::Task<Result<bool>> set_tag(MirroredRepository target, oci::Digest digest, Claim claim);
 
   // These remove what came from the target's upstream, and leave anything else alone. An attachment goes with the
   // untagged indexes that list it, which are former versions of an index of referrers.
-  io::Task<Result<bool>> remove_tag(Target target, oci::Tag tag);
-  io::Task<Result<void>> remove_attachment(Target target, oci::Digest digest);
+  io::Task<Result<bool>> remove_tag(MirroredRepository target, oci::Tag tag);
+  io::Task<Result<void>> remove_attachment(MirroredRepository target, oci::Digest digest);
 
  private:
-  Result<std::vector<oci::Descriptor>> missing_blobs(const Target& target, const Document& document);
-  io::Task<Result<bool>> add_incomplete(const Target& target, const Document& document, const Claim& claim);
-  io::Task<Result<void>> fetch_blobs(const Target& target, const Document& document, const Progress& on_progress);
-  io::Task<Result<void>> store(const Target& target, const Document& document, const Claim& claim, bool if_incomplete);
+  Result<std::vector<oci::Descriptor>> missing_blobs(const MirroredRepository& target, const Document& document);
+  io::Task<Result<bool>> add_incomplete(const MirroredRepository& target, const Document& document, const Claim& claim);
+  io::Task<Result<void>> fetch_blobs(const MirroredRepository& target, const Document& document,
+                                     const Progress& on_progress);
+  io::Task<Result<void>> store(const MirroredRepository& target, const Document& document, const Claim& claim,
+                               bool if_incomplete);
 
   Context& context_;
   MirroredBlobs& blobs_;

@@ -17,7 +17,7 @@ bool is_worth_retrying(const Error& error) {
 }
 
 // Returns null if a reload has removed the target's upstream, changed its credentials or renamed the repository.
-std::shared_ptr<const Upstream> current_upstream(const Upstreams& upstreams, const Target& target) {
+std::shared_ptr<const Upstream> current_upstream(const Upstreams& upstreams, const MirroredRepository& target) {
   for (const auto& upstream : upstreams) {
     const bool same = upstream->client->identity() == target.client().identity();
     if (same && upstream->rules.upstream_name(target.local) == target.source.repository) return upstream;
@@ -29,7 +29,7 @@ std::shared_ptr<const Upstream> current_upstream(const Upstreams& upstreams, con
 
 AttachmentRetries::Group::Group() : running("fetching attachments again", max_running_jobs) {}
 
-void AttachmentRetries::add(const Target& target, std::string key, const Error& error, Fetch fetch) {
+void AttachmentRetries::add(const MirroredRepository& target, std::string key, const Error& error, Fetch fetch) {
   if (!is_worth_retrying(error)) return;
   const MutexLock guard(mutex_);
   Group& group = groups_[target.name()];
@@ -38,7 +38,8 @@ void AttachmentRetries::add(const Target& target, std::string key, const Error& 
                                        running = &group.running] { return repeat(target, key, fetch, *running); });
 }
 
-io::Task<void> AttachmentRetries::repeat(Target target, std::string key, Fetch fetch, io::Semaphore& running) {
+io::Task<void> AttachmentRetries::repeat(MirroredRepository target, std::string key, Fetch fetch,
+                                         io::Semaphore& running) {
   io::Backoff backoff(first_attachment_retry_delay, max_attachment_retry_delay, &context_.ports.random);
   for (int retry = 0; retry < max_attachment_retries; ++retry) {
     if (!co_await io::sleep_for(backoff.next())) break;

@@ -24,12 +24,12 @@ inline constexpr std::size_t max_retried_fetches = 1024;  // Per upstream.
 class AttachmentRetries {
  public:
   // Gets the target with the current settings of its upstream, and reports its own failures.
-  using Fetch = std::function<io::Task<Result<void>>(Target)>;
+  using Fetch = std::function<io::Task<Result<void>>(MirroredRepository)>;
   explicit AttachmentRetries(Context& context) : context_(context) {}
 
   // Repeats a fetch that has failed with `error` until it succeeds, fails for good, or its upstream is removed. Does
   // nothing if a fetch with this key is being repeated, or if the upstream has max_retried_fetches.
-  void add(const Target& target, std::string key, const Error& error, Fetch fetch);
+  void add(const MirroredRepository& target, std::string key, const Error& error, Fetch fetch);
 
  private:
   struct Group {
@@ -37,7 +37,7 @@ class AttachmentRetries {
     std::set<std::string> keys;
     io::Semaphore running;
   };
-  io::Task<void> repeat(Target target, std::string key, Fetch fetch, io::Semaphore& running);
+  io::Task<void> repeat(MirroredRepository target, std::string key, Fetch fetch, io::Semaphore& running);
 
   Context& context_;
   Mutex mutex_;

@@ -35,8 +35,8 @@ Result<BlobSources> find_blob_sources(Context& context, const Route& route, cons
   HANSA_TRY(const auto present, view.blob(route.local, digest));
   BlobSources sources{.awaited = std::move(awaited), .present = present.has_value()};
   const bool one_upstream = sources.awaited && std::ranges::find(route.targets, sources.awaited->upstream,
-                                                                 &Target::name) != route.targets.end();
-  for (const Target& target : route.targets) {
+                                                                 &MirroredRepository::name) != route.targets.end();
+  for (const MirroredRepository& target : route.targets) {
     if (one_upstream && target.name() != sources.awaited->upstream) continue;
     // containerd asks for a manifest as a blob after a 404, which must not get around onlySigned.
     const bool restricted = route.background || target.upstream->settings.only_signed;

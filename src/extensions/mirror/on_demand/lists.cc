@@ -83,7 +83,7 @@ io::Task<Result<void>> Lists::fetch_tags(Route route) {
   std::set<std::string> names;
   bool answered = false;
   bool partial = false;
-  for (const Target& target : route.targets) {
+  for (const MirroredRepository& target : route.targets) {
     const auto listed = co_await target.client().list_tags(target.source);
     if (!listed && listed.error().code == ErrorCode::cancelled) co_return listed.error();
     if (!listed) {
@@ -153,8 +153,8 @@ io::Task<Result<registry::ReferrerList>> Lists::referrers(auth::Access who, Rout
 io::Task<Result<void>> Lists::copy_referrers(Route route, oci::Digest subject, std::vector<std::string> types,
                                              std::string key) {
   Failures failures;
-  const Target* answered = nullptr;
-  for (const Target& target : route.targets) {
+  const MirroredRepository* answered = nullptr;
+  for (const MirroredRepository& target : route.targets) {
     ImageCopy copy(context_, manifests_, target);
     const auto listed =
         co_await io::with_deadline(target.upstream->settings.sync_timeout, copy.copy_referrers(subject, types));
@@ -174,7 +174,7 @@ io::Task<Result<void>> Lists::copy_referrers(Route route, oci::Digest subject, s
 }
 
 io::Task<void> Lists::copy_referrers_unawaited(Route route, oci::Digest subject, std::string key) {
-  for (Target& target : route.targets) target.source.background = true;
+  for (MirroredRepository& target : route.targets) target.source.background = true;
   [[maybe_unused]] const auto logged = co_await copy_referrers(std::move(route), subject, {}, std::move(key));
 }
 

@@ -26,15 +26,15 @@ Error not_signed_error(const oci::Digest& digest) {
 
 // Returns true if the upstreams in `later` must not be asked after `failed`. A tag never passes to a later upstream,
 // where the same name may belong to someone else.
-bool ends_search(const catalog::MirrorTag& tag, const Target& failed, const Error& error,
-                 std::span<const Target> later) {
+bool ends_search(const catalog::MirrorTag& tag, const MirroredRepository& failed, const Error& error,
+                 std::span<const MirroredRepository> later) {
   if (is_outage(error)) return true;
   return tag.digest && tag.upstream == failed.name() &&
-         std::ranges::find(later, tag.upstream, &Target::name) == later.end();
+         std::ranges::find(later, tag.upstream, &MirroredRepository::name) == later.end();
 }
 
 // The client's request is not at fault if the upstream's content cannot be stored.
-Error as_storing_error(const Target& target, Error error) {
+Error as_storing_error(const MirroredRepository& target, Error error) {
   if (error.code == ErrorCode::cancelled || error.code == ErrorCode::out_of_space) return error;
   return make_error(ErrorCode::unavailable, Subject::manifest,
                     "cannot store a manifest of the upstream " + target.name() + ": " + error.message);
@@ -77,7 +77,7 @@ io::Task<Result<void>> ManifestRefresher::check_tag(const Route& route, const oc
   if (before.state.pushed) co_return {};
   Failures failures;
   for (std::size_t i = 0; i < route.targets.size(); ++i) {
-    const Target& target = route.targets[i];
+    const MirroredRepository& target = route.targets[i];
     const io::Duration interval = target.upstream->settings.manifest_check_interval;
     auto answer = co_await ask_for_tag(target, tag, before.state);
     const UpstreamSettings& settings = target.upstream->settings;
@@ -104,7 +104,8 @@ io::Task<Result<void>> ManifestRefresher::check_tag(const Route& route, const oc
   co_return failures.for_client(Subject::manifest, manifest_text(route, tag));
 }
 
-io::Task<Result<ManifestRefresher::Answer>> ManifestRefresher::ask_for_tag(const Target& target, const oci::Tag& tag,
+io::Task<Result<ManifestRefresher::Answer>> ManifestRefresher::ask_for_tag(const MirroredRepository& target,
+                                                                           const oci::Tag& tag,
                                                                            const catalog::MirrorTag& before) {
   Answer answer;
   oci::Reference wanted = tag;
@@ -127,7 +128,8 @@ io::Task<Result<ManifestRefresher::Answer>> ManifestRefresher::ask_for_tag(const
   co_return answer;
 }
 
-io::Task<Result<void>> ManifestRefresher::record_tag(const Target& target, Answer answer, const LocalTag& before) {
+io::Task<Result<void>> ManifestRefresher::record_tag(const MirroredRepository& target, Answer answer,
+                                                     const LocalTag& before) {
   if (answer.digest == before.state.digest) co_return {};
   const catalog::TagClaim claim{before.name, before.state.version};
   if (answer.document) co_return co_await admit(target, *std::move(answer.document), claim);
@@ -135,7 +137,7 @@ io::Task<Result<void>> ManifestRefresher::record_tag(const Target& target, Answe
   co_return {};
 }
 
-io::Task<Result<void>> ManifestRefresher::admit(const Target& target, Document document,
+io::Task<Result<void>> ManifestRefresher::admit(const MirroredRepository& target, Document document,
                                                 MirroredManifests::Claim claim) {
   const catalog::IncompleteId id{target.local, document.digest};
   auto admission = manifests_.admit(target, std::move(document), std::move(claim));
@@ -147,7 +149,7 @@ io::Task<Result<void>> ManifestRefresher::admit(const Target& target, Document d
 
 io::Task<Result<void>> ManifestRefresher::fetch_digest(Route route, oci::Digest digest) {
   Failures failures;
-  for (const Target& target : route.targets) {
+  for (const MirroredRepository& target : route.targets) {
     auto document = co_await manifests_.fetch(target, digest);
     if (document) {
       const auto allowed = co_await is_allowed_by_digest(context_, target, *document);
@@ -186,7 +188,7 @@ io::Task<void> ManifestRefresher::copy(Route route, oci::Reference reference) {
     if (!local || local->state.digest) co_return;
     local_tag = local->name;
   }
-  for (Target& target : route.targets) {
+  for (MirroredRepository& target : route.targets) {
     target.source.background = true;
     ImageCopy image(context_, manifests_, target);
     auto task =
@@ -197,14 +199,15 @@ io::Task<void> ManifestRefresher::copy(Route route, oci::Reference reference) {
     context_.note_failure(target, outcome.error());
     // A client's next request finds the image, and so would not ask for its attachments again.
     if (const auto digest = image.copied_root()) {
-      retries_.add(target, target.local.text() + " " + digest->text(), outcome.error(),
-                   [this, digest](Target current) { return copy_attachments(std::move(current), *digest); });
+      retries_.add(
+          target, target.local.text() + " " + digest->text(), outcome.error(),
+          [this, digest](MirroredRepository current) { return copy_attachments(std::move(current), *digest); });
     }
     if (local_tag && is_outage(outcome.error())) co_return;
   }
 }
 
-io::Task<Result<void>> ManifestRefresher::copy_attachments(Target target, oci::Digest digest) {
+io::Task<Result<void>> ManifestRefresher::copy_attachments(MirroredRepository target, oci::Digest digest) {
   {
     HANSA_CO_TRY(auto view, context_.ports.catalog.snapshot());
     HANSA_CO_TRY(const auto stored, view.manifest(target.local, digest));

@@ -42,12 +42,13 @@ class ManifestRefresher {
 
   io::Task<Result<void>> refresh_tag(Route route, oci::Tag tag);
   io::Task<Result<void>> check_tag(const Route& route, const oci::Tag& tag);
-  io::Task<Result<Answer>> ask_for_tag(const Target& target, const oci::Tag& tag, const catalog::MirrorTag& before);
-  io::Task<Result<void>> record_tag(const Target& target, Answer answer, const LocalTag& before);
+  io::Task<Result<Answer>> ask_for_tag(const MirroredRepository& target, const oci::Tag& tag,
+                                       const catalog::MirrorTag& before);
+  io::Task<Result<void>> record_tag(const MirroredRepository& target, Answer answer, const LocalTag& before);
   io::Task<Result<void>> fetch_digest(Route route, oci::Digest digest);
-  io::Task<Result<void>> admit(const Target& target, Document document, MirroredManifests::Claim claim);
+  io::Task<Result<void>> admit(const MirroredRepository& target, Document document, MirroredManifests::Claim claim);
   io::Task<void> copy(Route route, oci::Reference reference);
-  io::Task<Result<void>> copy_attachments(Target target, oci::Digest digest);
+  io::Task<Result<void>> copy_attachments(MirroredRepository target, oci::Digest digest);
 
   Context& context_;
   MirroredManifests& manifests_;

@@ -76,7 +76,7 @@ class MirroredRegistry final : public registry::Registry {
   io::Task<Result<registry::ManifestPushed>> put_manifest(auth::Access who, oci::RepositoryName repository,
                                                           registry::ManifestPush push) override {
     auto route = route_of(who, repository);
-    const auto may_lack_blobs = [](const Target& target) {
+    const auto may_lack_blobs = [](const MirroredRepository& target) {
       return target.upstream->settings.forward_ranges || target.upstream->settings.max_bytes != 0;
     };
     if (route && route->local == repository && std::ranges::any_of(route->targets, may_lack_blobs)) {
@@ -133,7 +133,7 @@ class MirroredRegistry final : public registry::Registry {
     auto route = find_route(*context_.upstreams(), repository, who.mirror_hints(), context_.id);
     if (!route || !who.mirror_hints().registry.empty()) return route;
     // An upstream without content rules matches every name, but must not learn those of local repositories.
-    const auto matches_all = [](const Target& target) { return target.upstream->settings.content.empty(); };
+    const auto matches_all = [](const MirroredRepository& target) { return target.upstream->settings.content.empty(); };
     if (std::ranges::none_of(route->targets, matches_all)) return route;
     auto view = context_.ports.catalog.snapshot();
     if (view && catalog::has_only_pushed_manifests(*view, repository).value_or(false)) {

@@ -80,13 +80,13 @@ oci::Tag scoped_tag(const std::string& upstream, const oci::Tag& tag) {
 
 std::string Route::key() const {
   std::string text = local.text();
-  for (const Target& target : targets) text += " " + target.client().identity();
+  for (const MirroredRepository& target : targets) text += " " + target.client().identity();
   return targets.empty() ? text : text + joined(targets.front().source.via);
 }
 
 std::string Route::group() const {
   std::string names;
-  for (const Target& target : targets) names += target.name() + " ";
+  for (const MirroredRepository& target : targets) names += target.name() + " ";
   return names;
 }
 
@@ -116,7 +116,7 @@ std::optional<Route> find_route(const Upstreams& upstreams, const oci::Repositor
   if (!on_demand && route.local == requested) return std::nullopt;
   const auto via = extend_via(hints.via, self);
   if (!via) return std::nullopt;
-  for (Target& target : route.targets) target.source.via = *via;
+  for (MirroredRepository& target : route.targets) target.source.via = *via;
   return route;
 }
 
@@ -143,7 +143,7 @@ bool is_outage(const Error& error) {
   return error.code != ErrorCode::not_found && error.code != ErrorCode::denied;
 }
 
-void Failures::add(const Target& target, const Error& error) {
+void Failures::add(const MirroredRepository& target, const Error& error) {
   outage_ = outage_ || is_outage(error);
   details_ += (details_.empty() ? ": " : "; ") + (error.message.contains(target.name()) ? "" : target.name() + ": ") +
               error.message;

@@ -18,9 +18,10 @@ inline constexpr std::string_view scoped_tag_prefix = "_ns.";
 inline constexpr std::size_t max_via_ids = 8;
 
 struct Route {
-  oci::RepositoryName local;    // Differs from the requested name if `?ns=` selects an upstream with a destination.
-  std::vector<Target> targets;  // The on-demand upstreams to ask, in order. May be empty if `narrowed` is set.
-  bool background = false;      // One of them has on_demand_in_background.
+  oci::RepositoryName local;  // Differs from the requested name if `?ns=` selects an upstream with a destination.
+  std::vector<MirroredRepository>
+      targets;              // The on-demand upstreams to ask, in order. May be empty if `narrowed` is set.
+  bool background = false;  // One of them has on_demand_in_background.
   // `?ns=` excludes some upstreams of the repository. `selected` names the others, including periodic ones.
   bool narrowed = false;
   bool selects_first = true;
@@ -53,7 +54,7 @@ bool is_outage(const Error& error);
 // Collects the failures of the upstreams that were asked, and chooses the error for the client.
 class Failures {
  public:
-  void add(const Target& target, const Error& error);
+  void add(const MirroredRepository& target, const Error& error);
   // One upstream's outage outranks another's "not found". A refusal is reported as not found, because public
   // registries refuse unknown names, and because the client's own credentials are not at fault.
   Error for_client(Subject subject, const std::string& what) const;

@@ -9,7 +9,7 @@
 namespace hansa::mirror {
 namespace {
 
-std::string signatures_key(const Target& target, const oci::Digest& digest) {
+std::string signatures_key(const MirroredRepository& target, const oci::Digest& digest) {
   return target.local.text() + " " + digest.text() + " " + target.client().identity() + joined(target.source.via);
 }
 
@@ -26,7 +26,7 @@ io::Task<Result<void>> Signatures::fetch_signatures(registry::ManifestRead read)
       co_return {};
     origin = stored->record.upstream;
   }
-  for (const Target& target : route->targets) {
+  for (const MirroredRepository& target : route->targets) {
     std::string key = signatures_key(target, read.digest);
     if ((!origin.empty() && target.name() != origin) || checks_.contains(key)) continue;
     auto call = calls_.run(target.name(), std::move(key),
@@ -36,14 +36,14 @@ io::Task<Result<void>> Signatures::fetch_signatures(registry::ManifestRead read)
   co_return {};
 }
 
-void Signatures::request(Target target, oci::Digest digest) {
+void Signatures::request(MirroredRepository target, oci::Digest digest) {
   std::string key = signatures_key(target, digest);
   if (checks_.contains(key)) return;
   target.source.background = true;
   queue_.add(target.name(), std::move(key), [this, target, digest] { return fetch_unawaited(target, digest); });
 }
 
-io::Task<Result<void>> Signatures::fetch(Target target, oci::Digest digest) {
+io::Task<Result<void>> Signatures::fetch(MirroredRepository target, oci::Digest digest) {
   const UpstreamSettings& settings = target.upstream->settings;
   ImageCopy copy(context_, manifests_, target);
   const auto done = co_await io::with_deadline(settings.sync_timeout, copy.copy_signatures(digest));
@@ -52,11 +52,11 @@ io::Task<Result<void>> Signatures::fetch(Target target, oci::Digest digest) {
   co_return done;
 }
 
-io::Task<void> Signatures::fetch_unawaited(Target target, oci::Digest digest) {
+io::Task<void> Signatures::fetch_unawaited(MirroredRepository target, oci::Digest digest) {
   const auto done = co_await fetch(target, digest);
   if (done) co_return;
   retries_.add(target, signatures_key(target, digest), done.error(),
-               [this, digest](Target current) { return fetch(std::move(current), digest); });
+               [this, digest](MirroredRepository current) { return fetch(std::move(current), digest); });
 }
 
 }  // namespace hansa::mirror

@@ -29,11 +29,11 @@ class Signatures final : public registry::SignatureSource {
 
   io::Task<Result<void>> fetch_signatures(registry::ManifestRead read) override;
   // Queues the same, and does not wait for it. A fetch that fails is repeated.
-  void request(Target target, oci::Digest digest);
+  void request(MirroredRepository target, oci::Digest digest);
 
  private:
-  io::Task<Result<void>> fetch(Target target, oci::Digest digest);
-  io::Task<void> fetch_unawaited(Target target, oci::Digest digest);
+  io::Task<Result<void>> fetch(MirroredRepository target, oci::Digest digest);
+  io::Task<void> fetch_unawaited(MirroredRepository target, oci::Digest digest);
 
   Context& context_;
   MirroredManifests& manifests_;

@@ -99,7 +99,7 @@ io::Task<Result<http::Response>> get_status(Service service, api::Call& /*call*/
 
 io::Task<Result<http::Response>> get_arrival(Service service, api::Call& call) {
   HANSA_CO_TRY(auto reference, oci::parse_reference(call.parameter));
-  Value expected;
+  ItemValue expected;
   if (const auto digest = call.request.query.get("digest")) {
     HANSA_CO_TRY(expected, oci::Digest::parse(*digest));
   }
@@ -128,7 +128,7 @@ Result<ImageName> parse_image_name(std::string_view text) {
     return bad_request("the image must be REPOSITORY:TAG or REPOSITORY@DIGEST, without the registry");
   }
   if (!tag) return ImageName{{*repository, *digest}};
-  return ImageName{{*repository, *tag}, digest ? Value(*digest) : std::nullopt};
+  return ImageName{{*repository, *tag}, digest ? ItemValue(*digest) : std::nullopt};
 }
 
 io::Task<Result<Json>> run_operation(Service service, std::string operation, Json request, std::string user) {

@@ -26,7 +26,7 @@ io::Task<Result<Json>> run_operation(Service service, std::string operation, Jso
 // "REPOSITORY:TAG", "REPOSITORY@DIGEST" or "REPOSITORY:TAG@DIGEST".
 struct ImageName {
   ItemId id;
-  Value expected = {};  // The digest that follows a tag.
+  ItemValue expected = {};  // The digest that follows a tag.
 };
 Result<ImageName> parse_image_name(std::string_view text);
 

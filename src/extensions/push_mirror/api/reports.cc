@@ -28,11 +28,12 @@ Result<Json> describe_problems(catalog::Snapshot& view, const PushMirror& mirror
     for (const ItemId& id : mirror.backlog.find(has_state, max_reported_problems - problems.size())) {
       HANSA_TRY(const Item item, ItemReader(view, mirror.rule).read(id));
       if (item.state != state) continue;
-      problems.push_back({{"image", id.text()},
-                          {"state", to_string(state)},
-                          {"source", json_of(item.value())},
-                          {"target", json_of(state == State::conflict ? item.record.theirs : item.record.shared)},
-                          {"error", item.record.error}});
+      problems.push_back(
+          {{"image", id.text()},
+           {"state", to_string(state)},
+           {"source", json_of(item.value())},
+           {"target", json_of(state == State::conflict ? item.record.conflicting_value : item.record.last_synced)},
+           {"error", item.record.error}});
     }
   }
   return problems;
@@ -68,7 +69,7 @@ struct ImageArrival {
   std::vector<Item> items = {};  // The image and its attachments.
 };
 
-Result<ImageArrival> read_image_arrival(ItemReader& reader, const ItemId& id, const Value& expected) {
+Result<ImageArrival> read_image_arrival(ItemReader& reader, const ItemId& id, const ItemValue& expected) {
   HANSA_TRY(const Item image, reader.read(id));
   if (!image.local || image.state == State::ignored || (expected && image.value() != expected)) return ImageArrival{};
   ImageArrival arrival{image.state, {image}};
@@ -82,7 +83,7 @@ Result<ImageArrival> read_image_arrival(ItemReader& reader, const ItemId& id, co
 }
 
 // A manifest has arrived if any of the tags above it has.
-Result<ImageArrival> read_arrival(const Rule& rule, const ItemId& id, const Value& expected) {
+Result<ImageArrival> read_arrival(const Rule& rule, const ItemId& id, const ItemValue& expected) {
   HANSA_TRY(auto view, rule.ports.catalog.snapshot());
   ItemReader reader(view, rule);
   if (id.tag() != nullptr) return read_image_arrival(reader, id, expected);
@@ -102,9 +103,9 @@ io::Task<Result<bool>> confirm_arrival(PushMirror& mirror, const std::vector<Ite
   LossFinder losses(mirror.rule);
   std::vector<ItemId> incomplete;
   const auto confirm = [&](std::size_t i) -> io::Task<Result<void>> {
-    HANSA_CO_TRY(const Value theirs, co_await value_at_target(mirror.rule, items[i]));
-    Value lost = items[i].value();
-    if (theirs == lost) {
+    HANSA_CO_TRY(const ItemValue at_target, co_await value_at_target(mirror.rule, items[i]));
+    ItemValue lost = items[i].value();
+    if (at_target == lost) {
       HANSA_CO_TRY(lost, co_await losses.find_lost_part(items[i]));
     }
     if (lost) incomplete.push_back(items[i].id);
@@ -138,7 +139,7 @@ io::Task<Result<Json>> report_status(const Mirrors& mirrors) {
   co_return Json{{"mirrors", std::move(all)}};
 }
 
-io::Task<Result<Json>> report_arrival(const Mirrors& mirrors, ItemId image, Value expected) {
+io::Task<Result<Json>> report_arrival(const Mirrors& mirrors, ItemId image, ItemValue expected) {
   Json all = Json::array();
   const Mirrors::List list = mirrors.all();
   if (!list.empty()) HANSA_CO_RETURN_IF_ERROR(co_await list.front()->rule.ports.catalog.barrier());
@@ -161,8 +162,8 @@ io::Task<Result<Json>> report_repositories(const Rule& rule) {
   HANSA_CO_TRY(std::set<oci::RepositoryName> names, co_await list_repositories(rule));
   const auto listed = co_await rule.target->reads().list_repositories({});
   if (!listed && listed.error().code == ErrorCode::cancelled) co_return listed.error();
-  for (const oci::RepositoryName& theirs : listed.value_or(std::vector<oci::RepositoryName>())) {
-    if (const auto name = rule.content.upstream_name(theirs)) names.insert(*name);
+  for (const oci::RepositoryName& at_target : listed.value_or(std::vector<oci::RepositoryName>())) {
+    if (const auto name = rule.content.upstream_name(at_target)) names.insert(*name);
   }
   co_return Json{{"repositories", json_of(names)}, {"catalogError", listed ? "" : listed.error().message}};
 }
@@ -183,14 +184,15 @@ io::Task<Result<Json>> report_differences(const Rule& rule, oci::RepositoryName 
   std::map<ItemId, Json> differences;
   const auto compare = [&](const Item& item) -> io::Task<Result<void>> {
     if (!item.selected) co_return {};
-    HANSA_CO_TRY(const Value theirs, co_await value_at_target(rule, item));
-    Value lost;
-    if (theirs && theirs == item.value()) {
+    HANSA_CO_TRY(const ItemValue at_target, co_await value_at_target(rule, item));
+    ItemValue lost;
+    if (at_target && at_target == item.value()) {
       HANSA_CO_TRY(lost, co_await losses.find_lost_part(item));
       if (!lost) ++equal;
     }
-    if (theirs == item.value() && !lost) co_return {};
-    differences[item.id] = {{"image", item.id.text()}, {"source", json_of(item.value())}, {"target", json_of(theirs)}};
+    if (at_target == item.value() && !lost) co_return {};
+    differences[item.id] = {
+        {"image", item.id.text()}, {"source", json_of(item.value())}, {"target", json_of(at_target)}};
     if (lost) differences[item.id]["error"] = "the target lacks its part " + lost->text();
     co_return {};
   };

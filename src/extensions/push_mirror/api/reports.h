@@ -20,7 +20,7 @@ io::Task<Result<Json>> report_status(const Mirrors& mirrors);
 // Returns for each rule that selects an image whether it has arrived with all its attachments. With `expected`, a tag
 // with another value counts as absent. It names no target, no error and no digest, because any reader may ask.
 // An image that is recorded as replicated is looked up at the target, and is "unconfirmed" if that fails.
-io::Task<Result<Json>> report_arrival(const Mirrors& mirrors, ItemId image, Value expected);
+io::Task<Result<Json>> report_arrival(const Mirrors& mirrors, ItemId image, ItemValue expected);
 
 // Returns the repositories that the rule selects at either site, by their names here.
 io::Task<Result<Json>> report_repositories(const Rule& rule);

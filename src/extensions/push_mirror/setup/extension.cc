@@ -92,7 +92,7 @@ class PushMirrorExtension final : public Extension {
   Result<std::shared_ptr<push_mirror::PushMirror>> make_mirror(const push_mirror::RuleSettings& settings) {
     if (!http_) http_ = http::curl::make_client(host_.loops);
     const auto drivers = system_driver_ports(*http_, host_.disk, host_.clock, host_.random, host_.log);
-    HANSA_TRY(auto target, upstream::remote::Target::make(drivers, settings.connection));
+    HANSA_TRY(auto target, upstream::remote::TargetRegistry::make(drivers, settings.connection));
     HANSA_TRY(auto content, mirror::ContentRules::compile(settings.content, {}));
     const node::Components& parts = host_.node.components();
     push_mirror::Ports ports{host_.node.metadata(),

@@ -149,10 +149,11 @@ io::Task<Result<void>> Backlog::scan(const oci::RepositoryName& repository) {
 }
 
 void Backlog::update(const Item& item, bool is_fresh) {
-  Entry entry{.state = item.state, .pushed = item.pushed(), .shared = item.record.shared, .since_ms = rule_.now_ms()};
+  Entry entry{
+      .state = item.state, .pushed = item.pushed(), .last_synced = item.record.last_synced, .since_ms = rule_.now_ms()};
   if (item.local) entry.order = item.local->order;
   if (item.local) entry.manifests = item.local->manifests;
-  if (item.local && (item.record.shared != item.value() || item.record.seen != item.pushed())) {
+  if (item.local && (item.record.last_synced != item.value() || item.record.source_push != item.pushed())) {
     entry.since_ms = std::max(item.local->pushed_ms, epoch_.record.started_ms);
   }
   if (item.record.since_ms != 0) entry.since_ms = std::min(entry.since_ms, item.record.since_ms);
@@ -171,7 +172,7 @@ void Backlog::update(const Item& item, bool is_fresh) {
     if (const auto found = entries_.find(item.id); found != entries_.end()) {
       const Entry& old = found->second;
       // A tag that is pushed again and again has been waiting since the first of these pushes.
-      if (old.shared == entry.shared) entry.since_ms = std::min(entry.since_ms, old.since_ms);
+      if (old.last_synced == entry.last_synced) entry.since_ms = std::min(entry.since_ms, old.since_ms);
       const bool is_outcome = entry.state == State::failed || entry.state == State::conflict;
       needs_work =
           old.pushed != entry.pushed || old.manifests != entry.manifests || (old.state != entry.state && !is_outcome);

@@ -33,7 +33,7 @@ class Backlog {
     State state = State::pending;
     catalog::Revision pushed = 0;  // 0 if it was deleted.
     std::uint64_t manifests = 0;
-    Value shared = {};
+    ItemValue last_synced = {};
     std::int64_t since_ms = 0;
     catalog::PushOrder order = {};
   };

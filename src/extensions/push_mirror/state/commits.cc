@@ -93,7 +93,7 @@ io::Task<Result<void>> end_silent_leadership(const Rule& rule, catalog::TaskLead
     HANSA_TRY(const auto stored, read_rule_record(planning.view, rule.settings.name));
     HANSA_TRY(const auto task, planning.view.get(leadership.key));
     catalog::Plan plan;
-    if (!task || task->create != leadership.create || stored.record.answered >= challenge) return plan;
+    if (!task || task->create != leadership.create || stored.record.answered_challenges >= challenge) return plan;
     add_write(plan, planning, task->key, task->mod, std::optional<RuleRecord>());
     plan.commit->compares.push_back({.key = rule_key(rule.settings.name), .equals = stored.mod});
     return plan;

@@ -14,45 +14,45 @@ namespace {
 // west to north, east's retention removes it at all three, and west's only at west.
 bool has_expired_copy(const Item& item) {
   const ItemRecord& record = item.record;
-  if (record.seen == 0 || item.removal == Removal::client) return false;
+  if (record.source_push == 0 || item.removal == Removal::client) return false;
   // After an unconfirmed write, the target may still have the earlier value, which may be its own.
-  if (!record.sent || (record.shared && !record.sending.empty())) return true;
+  if (!record.written_by_source || (record.last_synced && !record.unconfirmed_writes.empty())) return true;
   if (item.removal == Removal::relayed_retention || item.removal == Removal::relayed_unknown) return false;
-  return record.forwarded || (item.expired && item.expired->from_site);
+  return record.from_other_site || (item.expired && item.expired->from_site);
 }
 
 State state_after_deletion(const Item& item, bool deletes) {
   const ItemRecord& record = item.record;
   if (item.record_mod == 0) return State::ignored;
-  if (!record.shared && record.sending.empty()) return State::obsolete;
+  if (!record.last_synced && record.unconfirmed_writes.empty()) return State::obsolete;
   // What the other site has now was pushed after that delete, even if it is the same digest.
-  if (item.deleted_by_target && record.sending.empty()) return State::obsolete;
+  if (item.deleted_by_target && record.unconfirmed_writes.empty()) return State::obsolete;
   // Such a referrer was collected with its image, and the target decides for itself when that is garbage.
   if (item.id.tag() == nullptr && !item.subject_exists) return State::obsolete;
-  if (record.skipped) return State::kept;
+  if (record.keeps_target) return State::kept;
   if (has_expired_copy(item)) return State::expired;
   if (!deletes || !item.selected) return State::kept;
-  if (record.seen != 0) return State::held;
+  if (record.source_push != 0) return State::held;
   if (record.conflict) return State::conflict;
-  if (!record.removable) return State::held;
+  if (!record.delete_approved) return State::held;
   return record.error.empty() ? State::deleting : State::failed;
 }
 
 ItemRecord without_problem(ItemRecord record) {
-  record.conflict = record.skipped = false;
-  record.theirs.reset();
+  record.conflict = record.keeps_target = false;
+  record.conflicting_value.reset();
   record.error.clear();
   record.since_ms = 0;
   return record;
 }
 
 // Makes the value that the target had in the conflict the one that this site may replace.
-ItemRecord accept_theirs(const Item& item) {
+ItemRecord accept_target_value(const Item& item) {
   ItemRecord record = without_problem(current_record(item));
-  record.shared = item.record.theirs;
-  record.sent = false;
-  record.sending.clear();
-  record.manifests = 0;
+  record.last_synced = item.record.conflicting_value;
+  record.written_by_source = false;
+  record.unconfirmed_writes.clear();
+  record.synced_manifests = 0;
   return record;
 }
 
@@ -82,71 +82,75 @@ State state_of(const Item& item, bool deletes) {
   if (!item.local) return state_after_deletion(item, deletes);
   const ItemRecord& record = item.record;
   if (!item.selected) return State::ignored;
-  if (record.seen != item.local->pushed) return State::pending;
-  if (record.skipped) return State::skipped;
+  if (record.source_push != item.local->pushed) return State::pending;
+  if (record.keeps_target) return State::skipped;
   if (record.conflict) return State::conflict;
   if (!record.error.empty()) return State::failed;
-  const bool arrived = record.shared == item.local->digest && record.manifests >= item.local->manifests;
-  return arrived && record.sending.empty() ? State::replicated : State::pending;
+  const bool arrived = record.last_synced == item.local->digest && record.synced_manifests >= item.local->manifests;
+  return arrived && record.unconfirmed_writes.empty() ? State::replicated : State::pending;
 }
 
 ItemRecord current_record(const Item& item) {
-  if (item.record.seen == item.pushed()) return item.record;
+  if (item.record.source_push == item.pushed()) return item.record;
   ItemRecord record = without_problem(item.record);
-  record.seen = item.pushed();
+  record.source_push = item.pushed();
   if (item.id.tag() == nullptr) record.subject = item.subject;
-  if (item.local) record.forwarded = item.local->from_site || (record.forwarded && record.shared == item.value());
+  if (item.local)
+    record.from_other_site = item.local->from_site || (record.from_other_site && record.last_synced == item.value());
   if (item.local && item.local->from_target) {
     // Both sites had this value, even if the target has changed or deleted it before this site could look.
-    record.shared = item.local->digest;
-    record.sending.clear();
-    record.manifests = 0;
-    record.removable = record.sent = false;
+    record.last_synced = item.local->digest;
+    record.unconfirmed_writes.clear();
+    record.synced_manifests = 0;
+    record.delete_approved = record.written_by_source = false;
   }
   return record;
 }
 
-Action decide(const Item& item, const Value& theirs, bool overwrite) {
-  if (theirs == item.value()) return Action::none;
+Action decide(const Item& item, const ItemValue& at_target, bool overwrite) {
+  if (at_target == item.value()) return Action::none;
   const ItemRecord record = current_record(item);
-  const bool is_own_write = theirs ? std::ranges::count(record.sending, *theirs) > 0 : record.removable;
-  if (theirs == record.shared || is_own_write) return Action::write;
+  const bool is_own_write =
+      at_target ? std::ranges::count(record.unconfirmed_writes, *at_target) > 0 : record.delete_approved;
+  if (at_target == record.last_synced || is_own_write) return Action::write;
   if (!overwrite || !item.local) return Action::report_conflict;
   // Without a push since the last shared value, this site may be the one that was set back by a restore.
-  const bool was_pushed = item.local->is_new && record.shared != item.local->digest;
+  const bool was_pushed = item.local->is_new && record.last_synced != item.local->digest;
   // The target's retention may have removed it, and would take it for the newest image if it came back unasked.
-  const bool has_changed = item.record.seen != item.pushed() || record.shared != item.local->digest;
-  return was_pushed || (!theirs && has_changed) ? Action::write : Action::report_conflict;
+  const bool has_changed = item.record.source_push != item.pushed() || record.last_synced != item.local->digest;
+  return was_pushed || (!at_target && has_changed) ? Action::write : Action::report_conflict;
 }
 
-ItemRecord before_write(const Item& item, const Value& theirs) {
+ItemRecord before_write(const Item& item, const ItemValue& at_target) {
   ItemRecord record = current_record(item);
-  record.shared = theirs;
-  record.sent = true;
-  record.conflict = record.removable = false;
-  record.theirs.reset();
-  std::erase(record.sending, item.local->digest);
-  if (record.sending.size() >= max_unconfirmed_writes) record.sending.erase(record.sending.begin());
-  record.sending.push_back(item.local->digest);
+  record.last_synced = at_target;
+  record.written_by_source = true;
+  record.conflict = record.delete_approved = false;
+  record.conflicting_value.reset();
+  std::erase(record.unconfirmed_writes, item.local->digest);
+  if (record.unconfirmed_writes.size() >= max_unconfirmed_writes)
+    record.unconfirmed_writes.erase(record.unconfirmed_writes.begin());
+  record.unconfirmed_writes.push_back(item.local->digest);
   return record;
 }
 
 ItemRecord after_arrival(const Item& item) {
   ItemRecord record = without_problem(current_record(item));
-  if (record.shared != item.value() && std::ranges::count(record.sending, item.local->digest) == 0) record.sent = false;
-  record.shared = item.local->digest;
-  record.sending.clear();
-  record.manifests = item.local->manifests;
-  record.removable = false;
+  if (record.last_synced != item.value() && std::ranges::count(record.unconfirmed_writes, item.local->digest) == 0)
+    record.written_by_source = false;
+  record.last_synced = item.local->digest;
+  record.unconfirmed_writes.clear();
+  record.synced_manifests = item.local->manifests;
+  record.delete_approved = false;
   return record;
 }
 
-ItemRecord after_conflict(const Item& item, const Value& theirs, std::int64_t now_ms) {
+ItemRecord after_conflict(const Item& item, const ItemValue& at_target, std::int64_t now_ms) {
   ItemRecord record = current_record(item);
   if (!record.conflict) record.since_ms = now_ms;
   record.conflict = true;
-  record.theirs = theirs;
-  record.removable = false;
+  record.conflicting_value = at_target;
+  record.delete_approved = false;
   record.error.clear();
   return record;
 }
@@ -164,38 +168,38 @@ ItemRecord after_conflict_ended(const Item& item) {
 
 ItemRecord after_loss(const Item& item) {
   ItemRecord record = current_record(item);
-  if (record.shared != item.value()) return item.record;
+  if (record.last_synced != item.value()) return item.record;
   record = without_problem(std::move(record));
-  record.shared.reset();
-  record.sending = {item.local->digest};  // The target may still have it.
+  record.last_synced.reset();
+  record.unconfirmed_writes = {item.local->digest};  // The target may still have it.
   return record;
 }
 
 ItemRecord after_keeping(const Item& item) {
   ItemRecord record = without_problem(current_record(item));
-  record.skipped = true;
-  record.removable = false;
+  record.keeps_target = true;
+  record.delete_approved = false;
   return record;
 }
 
 std::optional<ItemRecord> allow_deletion(const Item& item) {
   if (item.state != State::held) return std::nullopt;
   ItemRecord record = current_record(item);
-  record.removable = true;
+  record.delete_approved = true;
   return record;
 }
 
 std::optional<ItemRecord> keep_source(const Item& item) {
   if (item.state != State::conflict) return std::nullopt;
-  ItemRecord record = accept_theirs(item);
-  record.removable = !item.local;
+  ItemRecord record = accept_target_value(item);
+  record.delete_approved = !item.local;
   return record;
 }
 
 std::optional<ItemRecord> keep_target(const Item& item) {
   if (item.state != State::conflict && item.state != State::held && item.state != State::failed) return std::nullopt;
-  ItemRecord record = item.state == State::conflict ? accept_theirs(item) : without_problem(current_record(item));
-  record.skipped = true;
+  ItemRecord record = item.state == State::conflict ? accept_target_value(item) : without_problem(current_record(item));
+  record.keeps_target = true;
   return record;
 }
 
@@ -207,15 +211,15 @@ std::optional<ItemRecord> keep_expired(const Item& item) {
 std::optional<ItemRecord> complete_again(const Item& item) {
   if (item.state != State::replicated) return std::nullopt;
   ItemRecord record = item.record;
-  record.manifests = 0;
+  record.synced_manifests = 0;
   return record;
 }
 
 void admit_deletes(RuleRecord& rule, const Deletes& deletes, std::int64_t now_ms) {
   if (deletes.waiting == 0) rule.holds_deletes = false;
   if (deletes.waiting == 0 || rule.holds_deletes) return;
-  if (now_ms - rule.window_ms >= delete_window.count()) {
-    rule.window_ms = now_ms;
+  if (now_ms - rule.window_start_ms >= delete_window.count()) {
+    rule.window_start_ms = now_ms;
     rule.recent_deletes = 0;
   }
   const std::uint64_t total = rule.recent_deletes + deletes.waiting;

@@ -12,7 +12,7 @@
 
 namespace hansa::push_mirror {
 
-inline constexpr std::size_t max_unconfirmed_writes = 4;  // The length of ItemRecord::sending.
+inline constexpr std::size_t max_unconfirmed_writes = 4;  // The length of ItemRecord::unconfirmed_writes.
 inline constexpr std::chrono::milliseconds delete_window = std::chrono::hours(1);
 
 // An item as this registry has it.
@@ -63,7 +63,7 @@ struct Item {
   std::optional<Local> expired = {};   // The tag that retention has removed, for as long as the catalog knows it.
   Removal removal = Removal::unknown;  // Only without `local`.
   bool deleted_by_target = false;      // The history says that the other site has deleted it here.
-  Value subject = {};                  // Set for an attachment: a referrer, or one of cosign's tags.
+  ItemValue subject = {};              // Set for an attachment: a referrer, or one of cosign's tags.
   bool subject_exists = false;
   bool selected = false;
   bool has_tag_above = true;  // False for an attachment that no tag keeps, which the target may collect at any time.
@@ -71,7 +71,7 @@ struct Item {
   catalog::Revision record_mod = 0;  // Also of a void record.
   State state = State::ignored;
 
-  Value value() const { return local ? Value(local->digest) : std::nullopt; }
+  ItemValue value() const { return local ? ItemValue(local->digest) : std::nullopt; }
   catalog::Revision pushed() const { return local ? local->pushed : 0; }
 };
 
@@ -86,12 +86,12 @@ enum class Action : std::uint8_t {
   write,  // Give the target this site's value, which may mean deleting the item.
   report_conflict,
 };
-Action decide(const Item& item, const Value& theirs, bool overwrite);
+Action decide(const Item& item, const ItemValue& at_target, bool overwrite);
 
 // The records before a write, once both sites are equal, and after a conflict or an error was found.
-ItemRecord before_write(const Item& item, const Value& theirs);
+ItemRecord before_write(const Item& item, const ItemValue& at_target);
 ItemRecord after_arrival(const Item& item);
-ItemRecord after_conflict(const Item& item, const Value& theirs, std::int64_t now_ms);
+ItemRecord after_conflict(const Item& item, const ItemValue& at_target, std::int64_t now_ms);
 ItemRecord after_error(const Item& item, std::string error, std::int64_t now_ms);
 ItemRecord after_conflict_ended(const Item& item);  // Of a deleted item, whose deletion must be allowed again.
 // The record of an attachment whose image the target lacks. If the two went together, it may get both again.

@@ -34,7 +34,7 @@ bool is_site_user(const RuleSettings& settings, const std::string& user) {
 
 // Adds who made the item's last change, unless its record already covers that change.
 Result<void> read_last_change(catalog::Snapshot& view, const RuleSettings& settings, Item& item) {
-  if (item.local ? item.record.seen == item.pushed() : item.record_mod == 0) return {};
+  if (item.local ? item.record.source_push == item.pushed() : item.record_mod == 0) return {};
   HANSA_TRY(const auto entry, last_change_of(view, item.id));
   const catalog::Author& author = entry.record.author;
   if (item.local) {
@@ -45,7 +45,8 @@ Result<void> read_last_change(catalog::Snapshot& view, const RuleSettings& setti
   if (!entry.record.changes.empty() && entry.record.changes.front().to) return {};
   item.deleted_by_target = !settings.reverse_user.empty() && author.user == settings.reverse_user;
   // An entry that precedes the last known push describes an earlier value.
-  if (entry.create > item.record.seen) item.removal = removal_of(entry.record, is_site_user(settings, author.user));
+  if (entry.create > item.record.source_push)
+    item.removal = removal_of(entry.record, is_site_user(settings, author.user));
   return {};
 }
 
@@ -116,7 +117,7 @@ Result<bool> ItemReader::is_referrers_index(const oci::RepositoryName& repositor
 Result<void> ItemReader::read_record(Item& item) {
   HANSA_TRY(const auto rule, read_rule_record(view_, rule_.settings.name));
   item.record.epoch = rule.create;
-  new_after_ = std::max(rule.create, rule.record.remapped);
+  new_after_ = std::max(rule.create, rule.record.remapped_at);
   if (const auto destination = rule_.destination(item.id.repository)) {
     item.destination = *destination;
     item.record.location = rule_.target->location(*destination);
@@ -151,10 +152,10 @@ Result<void> ItemReader::read_local(Item& item, bool& is_mirrored) {
   if (const oci::Tag* tag = item.id.tag()) {
     HANSA_TRY(const auto visible, view_.tag(repository, *tag));
     HANSA_TRY(const auto stored, view_.tag_record(repository, *tag));
-    const oci::Digest target = visible ? visible->manifest.digest : item.record.shared.value_or(oci::Digest());
+    const oci::Digest target = visible ? visible->manifest.digest : item.record.last_synced.value_or(oci::Digest());
     if (is_cosign_tag(*tag)) item.subject = oci::subject_of(tag->text(), target);
     if (visible && stored) take(visible->manifest.digest, *stored);
-    if (!item.local && item.record.seen != 0) {
+    if (!item.local && item.record.source_push != 0) {
       HANSA_TRY(const auto expired, view_.expired_tag(repository, *tag));
       if (expired) item.expired = describe(expired->record.digest, *expired);
     }

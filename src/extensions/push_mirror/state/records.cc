@@ -7,15 +7,15 @@ namespace hansa::push_mirror {
 void for_fields(Is<RuleRecord> auto& record, auto field) {
   field("started", record.started_ms);
   field.sparse("mapping", record.mapping);
-  field.sparse("remapped", record.remapped);
+  field.sparse("remapped", record.remapped_at);
   field("node", record.node);
   field.sparse("error", record.error);
   field.sparse("challenges", record.challenges);
-  field.sparse("answered", record.answered);
+  field.sparse("answered", record.answered_challenges);
   field.sparse("checked", record.checked_ms);
   field.sparse("checksRequested", record.checks_requested);
   field.sparse("checksDone", record.checks_done);
-  field.sparse("window", record.window_ms);
+  field.sparse("window", record.window_start_ms);
   field.sparse("recentDeletes", record.recent_deletes);
   field.sparse("holdsDeletes", record.holds_deletes);
 }
@@ -23,17 +23,17 @@ void for_fields(Is<RuleRecord> auto& record, auto field) {
 void for_fields(Is<ItemRecord> auto& record, auto field) {
   field.required("epoch", record.epoch);
   field.required("location", record.location);
-  field.sparse("shared", record.shared);
-  field.sparse("sending", record.sending);
-  field.sparse("sent", record.sent);
-  field.sparse("forwarded", record.forwarded);
-  field.sparse("manifests", record.manifests);
-  field.sparse("seen", record.seen);
+  field.sparse("shared", record.last_synced);
+  field.sparse("sending", record.unconfirmed_writes);
+  field.sparse("sent", record.written_by_source);
+  field.sparse("forwarded", record.from_other_site);
+  field.sparse("manifests", record.synced_manifests);
+  field.sparse("seen", record.source_push);
   field.sparse("subject", record.subject);
   field.sparse("conflict", record.conflict);
-  field.sparse("theirs", record.theirs);
-  field.sparse("skipped", record.skipped);
-  field.sparse("removable", record.removable);
+  field.sparse("theirs", record.conflicting_value);
+  field.sparse("skipped", record.keeps_target);
+  field.sparse("removable", record.delete_approved);
   field.sparse("error", record.error);
   field.sparse("since", record.since_ms);
 }

@@ -24,44 +24,58 @@ struct ItemId {
   std::string text() const { return repository.text() + (tag() != nullptr ? ":" : "@") + oci::to_string(reference); }
 };
 
-// The value of an item at one site. It is unset if the site does not have the item.
-using Value = std::optional<oci::Digest>;
+// The digest that an item has at one site, or nullopt if the site does not have the item.
+using ItemValue = std::optional<oci::Digest>;
 
-// The create revision of this record is the rule's *epoch*. Deleting the record voids all ItemRecords at once.
+// What all nodes need to know about one rule. The create revision of this record is the rule's *epoch*. An ItemRecord
+// of another epoch is ignored, so `hansa push-mirrors reset` only has to delete this record. Times are Unix times.
 struct RuleRecord : catalog::RecordBase {
-  std::int64_t started_ms = 0;
-  std::string mapping;             // What the rule sends where, as the last node that worked on it had it.
-  catalog::Revision remapped = 0;  // When that last changed, or 0.
-  std::string node;                // The last one that worked on the rule.
-  std::string error;               // Why the target cannot be reached, or empty.
-  // Other nodes count their doubts that it is alive, and it answers by copying the count.
+  std::int64_t started_ms = 0;        // When the epoch began.
+  std::string mapping;                // A hash of the settings that decide which tags go where.
+  catalog::Revision remapped_at = 0;  // The revision at which `mapping` last changed, or 0.
+  std::string node;                   // The node that last worked on the rule.
+  std::string error;                  // Why the target cannot be reached, or empty.
+
+  // A member that cannot reach `node` increments `challenges`. The node shows that it is alive by copying the number
+  // to `answered_challenges`. If it does not, another member takes over.
   std::uint64_t challenges = 0;
-  std::uint64_t answered = 0;
-  std::int64_t checked_ms = 0;         // The start of the last complete check of the target.
+  std::uint64_t answered_challenges = 0;
+
+  std::int64_t checked_ms = 0;         // When the last complete check of the target began.
   std::uint64_t checks_requested = 0;  // A check is due while this is greater than `checks_done`.
   std::uint64_t checks_done = 0;
-  std::int64_t window_ms = 0;  // The start of the time in which `recent_deletes` were allowed.
-  std::uint64_t recent_deletes = 0;
-  bool holds_deletes = false;  // They wait for a confirmation.
+
+  std::int64_t window_start_ms = 0;
+  std::uint64_t recent_deletes = 0;  // The deletes that were approved automatically since `window_start_ms`.
+  bool holds_deletes = false;        // There were too many, so all further deletes wait for an administrator.
 };
 
+// What this site, the source, knows about one item at the target (docs/design/push-mirrors.md).
 struct ItemRecord : catalog::RecordBase {
+  // The record is ignored unless both of these match the rule as it is now.
   catalog::Revision epoch = 0;
-  std::string location;  // Of the repository at the target. The record is void for another one.
-  Value shared;          // The last value that both sites had.
-  // Values that this site may have written since. Each is recorded before the write, whose outcome can be lost.
-  std::vector<oci::Digest> sending;
-  bool sent = false;            // This site wrote the value there. Otherwise the target had it first.
-  bool forwarded = false;       // This site got the value from another site.
-  std::uint64_t manifests = 0;  // How many manifests of `shared` were sent. An index can get its children later.
-  catalog::Revision seen = 0;   // The push at this site to which the members below apply, or 0 for its deletion.
-  Value subject;                // Of a referrer.
+  std::string location;  // The URL of the repository at the target.
+
+  // The source may replace these values at the target, and any other value there is a conflict. The first is the last
+  // value that both sites had. The others are recorded before they are written, because the answer can be lost.
+  ItemValue last_synced;
+  std::vector<oci::Digest> unconfirmed_writes;
+
+  bool written_by_source = false;  // False if the target had the value before the source could send it.
+  bool from_other_site = false;    // The push mirror of another site brought the value to the source.
+  // How many manifests of `last_synced` have arrived. If an index gets more children later, it is sent again.
+  std::uint64_t synced_manifests = 0;
+  ItemValue subject;  // The subject of a referrer, which is needed after the referrer was deleted here.
+
+  // The revision of the push that the record describes, or 0 if it describes the item's deletion. The next push or
+  // deletion clears the conflict, the error and `keeps_target`.
+  catalog::Revision source_push = 0;
   bool conflict = false;
-  Value theirs;            // The target's value in a conflict.
-  bool skipped = false;    // It was decided that the target keeps what it has.
-  bool removable = false;  // The deletion at the target is allowed, and may have happened.
-  std::string error;
-  std::int64_t since_ms = 0;  // When the conflict or the first of the errors was found.
+  ItemValue conflicting_value;   // What the target had when the conflict was found.
+  bool keeps_target = false;     // The target keeps what it has, by an administrator's choice or after retention.
+  bool delete_approved = false;  // The source may delete the item at the target, and may have done so already.
+  std::string error;             // Why the last attempt failed, or empty.
+  std::int64_t since_ms = 0;     // The Unix time at which the conflict or the first error was found.
 };
 
 std::string rule_key(std::string_view rule);

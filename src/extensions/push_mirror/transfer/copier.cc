@@ -13,7 +13,7 @@ namespace hansa::push_mirror {
 namespace {
 
 // Most registries have no conditional write. This limits the time in which a push there can be overwritten.
-constexpr io::Duration max_age_of_look = std::chrono::seconds(1);
+constexpr io::Duration max_lookup_age = std::chrono::seconds(1);
 constexpr std::size_t parallel_attachments = 8;
 constexpr int max_attachment_rounds = 3;  // More may be pushed while the first ones are sent.
 
@@ -39,19 +39,19 @@ io::Task<Result<void>> Copier::copy_alone(ItemId id, bool distrusts_record) {
   }
   if (item.local) co_return co_await outcomes_.finish(item, co_await make_equal(item));
   // A deletion that came from the target needs no confirmation, and one that it has made too needs no record.
-  const auto theirs = co_await value_at_target(rule_, item);
-  if (!theirs) co_return co_await outcomes_.finish(item, theirs.error());
-  co_return *theirs ? Result<void>{} : co_await writer_.save(item, std::nullopt);
+  const auto at_target = co_await value_at_target(rule_, item);
+  if (!at_target) co_return co_await outcomes_.finish(item, at_target.error());
+  co_return *at_target ? Result<void>{} : co_await writer_.save(item, std::nullopt);
 }
 
 io::Task<Result<void>> Copier::make_equal(Item& item) {
   HANSA_CO_RETURN_IF_ERROR(co_await remover_.await_deletion(item.id.repository));
   const io::MonotonicTime looked = rule_.ports.clock.monotonic();
-  HANSA_CO_TRY(const Value theirs, co_await value_at_target(rule_, item));
-  const Action action = decide(item, theirs, rule_.settings.overwrite);
-  if (action == Action::report_conflict) co_return co_await outcomes_.report_conflict(item, theirs);
+  HANSA_CO_TRY(const ItemValue at_target, co_await value_at_target(rule_, item));
+  const Action action = decide(item, at_target, rule_.settings.overwrite);
+  if (action == Action::report_conflict) co_return co_await outcomes_.report_conflict(item, at_target);
   if (action == Action::write) {
-    HANSA_CO_RETURN_IF_ERROR(co_await write(item, theirs, looked));
+    HANSA_CO_RETURN_IF_ERROR(co_await write(item, at_target, looked));
   } else if (item.state != State::replicated) {
     HANSA_CO_RETURN_IF_ERROR(
         co_await sender_.send_references(item, item.local->digest));  // It may lack children or blobs.
@@ -59,10 +59,10 @@ io::Task<Result<void>> Copier::make_equal(Item& item) {
   co_return co_await writer_.save(item, after_arrival(item));
 }
 
-io::Task<Result<void>> Copier::write(Item& item, const Value& theirs, io::MonotonicTime looked) {
+io::Task<Result<void>> Copier::write(Item& item, const ItemValue& at_target, io::MonotonicTime looked) {
   Sender::Manifest manifest;
   const auto prepare = [&](std::size_t step) -> io::Task<Result<void>> {
-    if (step == 0) co_return co_await writer_.save(item, before_write(item, theirs));
+    if (step == 0) co_return co_await writer_.save(item, before_write(item, at_target));
     // Some registries refuse an attachment without its image, and others never collect it.
     if (item.subject_exists && item.has_tag_above)
       HANSA_CO_RETURN_IF_ERROR(co_await sender_.send_if_absent(item, *item.subject));
@@ -74,11 +74,11 @@ io::Task<Result<void>> Copier::write(Item& item, const Value& theirs, io::Monoto
   // These include the attachments of attachments, so no copy waits for one that waits for it.
   if (!item.subject) HANSA_CO_RETURN_IF_ERROR(co_await send_attachments(item, manifest));
   if (!item.subject) HANSA_CO_RETURN_IF_ERROR(co_await await_turn_(item.id));
-  if (rule_.ports.clock.monotonic() - looked > max_age_of_look) {
-    HANSA_CO_TRY(const Value now, co_await value_at_target(rule_, item));
-    if (now != theirs) co_return make_error(ErrorCode::precondition, "the tag has changed at the target");
+  if (rule_.ports.clock.monotonic() - looked > max_lookup_age) {
+    HANSA_CO_TRY(const ItemValue now, co_await value_at_target(rule_, item));
+    if (now != at_target) co_return make_error(ErrorCode::precondition, "the tag has changed at the target");
   }
-  const upstream::remote::TagWrite tag{*item.id.tag(), theirs};
+  const upstream::remote::TagWrite tag{*item.id.tag(), at_target};
   co_return co_await rule_.target->put_manifest(item.destination, manifest, tag);
 }
 

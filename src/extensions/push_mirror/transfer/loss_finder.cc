@@ -46,10 +46,10 @@ io::Task<Result<bool>> target_has(const Rule& rule, const oci::RepositoryName& n
 
 }  // namespace
 
-io::Task<Result<Value>> LossFinder::find_lost_part(const Item& item) {
+io::Task<Result<ItemValue>> LossFinder::find_lost_part(const Item& item) {
   const auto read = [&] { return read_image_parts(rule_, item); };
   HANSA_CO_TRY(const std::vector<ImagePart> parts, co_await io::blocking(io::Pool::metadata, read));
-  Value lost;
+  ItemValue lost;
   const auto ask = [&](std::size_t i) -> io::Task<Result<void>> {
     if (lost || present_.contains(parts[i].digest)) co_return {};
     HANSA_CO_TRY(const bool present, co_await target_has(rule_, item.destination, parts[i]));

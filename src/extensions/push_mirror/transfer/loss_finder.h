@@ -16,7 +16,7 @@ class LossFinder {
   explicit LossFinder(const Rule& rule) : rule_(rule) {}
 
   // Returns a child or a blob of the item that the target lacks, if there is one. REQUIRES: this site has the item.
-  io::Task<Result<Value>> find_lost_part(const Item& item);
+  io::Task<Result<ItemValue>> find_lost_part(const Item& item);
 
  private:
   const Rule& rule_;

@@ -10,14 +10,14 @@ namespace {
 
 constexpr std::size_t max_recorded_error_bytes = 600;
 
-io::Task<Result<Value>> look_up_item(const Rule& rule, const Item& item) {
+io::Task<Result<ItemValue>> look_up_item(const Rule& rule, const Item& item) {
   HANSA_CO_TRY(const auto found, co_await rule.target->find_manifest(item.destination, item.id.reference));
-  if (!found) co_return Value();
-  if (item.id.tag() != nullptr) co_return Value(found->digest);
+  if (!found) co_return ItemValue();
+  if (item.id.tag() != nullptr) co_return ItemValue(found->digest);
   HANSA_CO_TRY(const auto listed,
                co_await rule.target->reads().list_referrers({item.destination, {}, true}, *item.subject));
   const auto digest_of = [](const upstream::ListedReferrer& referrer) { return referrer.descriptor.digest; };
-  co_return std::ranges::count(listed, found->digest, digest_of) > 0 ? Value(found->digest) : Value();
+  co_return std::ranges::count(listed, found->digest, digest_of) > 0 ? ItemValue(found->digest) : ItemValue();
 }
 
 }  // namespace
@@ -53,18 +53,18 @@ io::Task<Result<void>> Outcomes::finish(Item& item, Result<void> result) {
   co_return result;
 }
 
-io::Task<Result<void>> Outcomes::report_conflict(Item& item, const Value& theirs) {
+io::Task<Result<void>> Outcomes::report_conflict(Item& item, const ItemValue& at_target) {
   if (item.state != State::conflict) {
     rule_.ports.log.warn("found a conflict with a push mirror", {{"mirror", rule_.settings.name},
                                                                  {"repository", item.id.repository.text()},
                                                                  {"tag", oci::to_string(item.id.reference)}});
   }
-  return writer_.save(item, after_conflict(item, theirs, rule_.now_ms()));
+  return writer_.save(item, after_conflict(item, at_target, rule_.now_ms()));
 }
 
-io::Task<Result<Value>> value_at_target(const Rule& rule, const Item& item) {
-  HANSA_CO_TRY(const Value theirs, co_await look_up_item(rule, item));
-  if (theirs || (item.local && !item.record.shared)) co_return theirs;
+io::Task<Result<ItemValue>> value_at_target(const Rule& rule, const Item& item) {
+  HANSA_CO_TRY(const ItemValue at_target, co_await look_up_item(rule, item));
+  if (at_target || (item.local && !item.record.last_synced)) co_return at_target;
   // A proxy without its registry may answer 404 to everything, and may have got it back before the ping.
   HANSA_CO_RETURN_IF_ERROR(co_await rule.target->ping());
   co_return co_await look_up_item(rule, item);

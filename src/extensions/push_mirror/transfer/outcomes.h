@@ -22,7 +22,7 @@ class Outcomes {
   // Records a failure in the item's record, unless it is a lost race, the target is away, or it is the item's first
   // transient one. Returns `result`.
   io::Task<Result<void>> finish(Item& item, Result<void> result);
-  io::Task<Result<void>> report_conflict(Item& item, const Value& theirs);
+  io::Task<Result<void>> report_conflict(Item& item, const ItemValue& at_target);
 
   // Asks the target, and returns true if it answers.
   io::Task<bool> probe();
@@ -41,6 +41,6 @@ class Outcomes {
 
 // Returns the value of an item at the target. A referrer counts only if the target lists it for its subject. Fails
 // if an item seems to be gone from a target that is away.
-io::Task<Result<Value>> value_at_target(const Rule& rule, const Item& item);
+io::Task<Result<ItemValue>> value_at_target(const Rule& rule, const Item& item);
 
 }  // namespace hansa::push_mirror

@@ -18,7 +18,7 @@ constexpr io::Duration max_deletion_wait = std::chrono::minutes(10);
 constexpr io::Duration min_lifetime_of_uses = std::chrono::seconds(1);
 
 // Returns a manifest of the target and its children at any depth.
-io::Task<Result<std::set<oci::Digest>>> manifests_at_target(upstream::remote::Target& target,
+io::Task<Result<std::set<oci::Digest>>> manifests_at_target(upstream::remote::TargetRegistry& target,
                                                             const oci::RepositoryName& repository,
                                                             oci::Descriptor root) {
   std::set<oci::Digest> found;
@@ -84,12 +84,12 @@ io::Task<Result<void>> Remover::remove(std::vector<ItemId> ids) {
 }
 
 io::Task<Result<void>> Remover::remove_one(Item& item, std::optional<Uses>& uses) {
-  upstream::remote::Target& target = *rule_.target;
-  HANSA_CO_TRY(const Value theirs, co_await value_at_target(rule_, item));
-  const Action action = decide(item, theirs, false);
-  if (action == Action::report_conflict) co_return co_await outcomes_.report_conflict(item, theirs);
+  upstream::remote::TargetRegistry& target = *rule_.target;
+  HANSA_CO_TRY(const ItemValue at_target, co_await value_at_target(rule_, item));
+  const Action action = decide(item, at_target, false);
+  if (action == Action::report_conflict) co_return co_await outcomes_.report_conflict(item, at_target);
   if (action == Action::none) co_return co_await writer_.save(item, std::nullopt);
-  if (!item.record.removable) co_return co_await writer_.save(item, after_conflict_ended(item));
+  if (!item.record.delete_approved) co_return co_await writer_.save(item, after_conflict_ended(item));
   if (item.subject && !item.subject_exists) {
     // It went with its image here. An image that the target still has keeps its signatures.
     HANSA_CO_TRY(const auto image, co_await target.find_manifest(item.destination, *item.subject));
@@ -104,11 +104,12 @@ io::Task<Result<void>> Remover::remove_one(Item& item, std::optional<Uses>& uses
     const ErrorCode code = deleted ? ErrorCode::not_found : deleted.error().code;
     if (code != ErrorCode::not_found && code != ErrorCode::unsupported && code != ErrorCode::invalid) co_return deleted;
     // A registry that knows only digests may answer 404, too.
-    HANSA_CO_TRY(const Value left, co_await value_at_target(rule_, item));
+    HANSA_CO_TRY(const ItemValue left, co_await value_at_target(rule_, item));
     if (!left) co_return co_await writer_.save(item, std::nullopt);
-    if (deleted || left != theirs) co_return make_error(ErrorCode::precondition, "the tag has changed at the target");
+    if (deleted || left != at_target)
+      co_return make_error(ErrorCode::precondition, "the tag has changed at the target");
   }
-  HANSA_CO_RETURN_IF_ERROR(co_await remove_by_digest(item, *theirs, uses));
+  HANSA_CO_RETURN_IF_ERROR(co_await remove_by_digest(item, *at_target, uses));
   co_return co_await writer_.save(item, std::nullopt);
 }
 
@@ -151,7 +152,7 @@ io::Task<Result<void>> Remover::remove_by_digest(const Item& item, const oci::Di
 
 io::Task<Result<Remover::Uses>> Remover::list_uses(const oci::RepositoryName& destination) {
   const io::MonotonicTime began = rule_.ports.clock.monotonic();
-  upstream::remote::Target& target = *rule_.target;
+  upstream::remote::TargetRegistry& target = *rule_.target;
   HANSA_CO_TRY(const auto tags, co_await target.reads().list_tags({destination, {}, true}));
   Uses uses{};
   const auto examine = [&](std::size_t i) -> io::Task<Result<void>> {
@@ -180,9 +181,10 @@ Result<void> Remover::check_unused(const Item& item, const oci::Digest& digest, 
     const auto& [tag, value] = entry->second;
     if (item.id.tag() == nullptr && tag == oci::attachment_tag(*item.subject, "")) continue;  // Its index of referrers.
     HANSA_TRY(const Item other, reader.read({item.id.repository, tag}));
-    const bool goes_too = !other.local && other.record.seen == 0 && other.record.removable && !other.record.skipped &&
-                          value == digest && decide(other, value, false) == Action::write;
-    if (!goes_too) return still_needed(digest, tag);
+    const bool is_deleted_too = !other.local && other.record.source_push == 0 && other.record.delete_approved &&
+                                !other.record.keeps_target && value == digest &&
+                                decide(other, value, false) == Action::write;
+    if (!is_deleted_too) return still_needed(digest, tag);
   }
   // Such a tag may be on its way to the target.
   HANSA_TRY(const auto tags, reader.tags_above(item.id.repository, digest));

@@ -215,9 +215,9 @@ class WorkerTerm {
   // Most items are as recorded, and cost no barrier.
   io::Task<Result<void>> check(const Item& item, LossFinder& losses) {
     if (item.state != State::kept && (item.state != State::replicated || !item.has_tag_above)) co_return {};
-    const auto theirs = co_await value_at_target(rule_, item);
-    if (theirs && item.local && *theirs == item.value()) co_return co_await check_parts(item, losses);
-    if (theirs && !item.local && *theirs) co_return {};
+    const auto at_target = co_await value_at_target(rule_, item);
+    if (at_target && item.local && *at_target == item.value()) co_return co_await check_parts(item, losses);
+    if (at_target && !item.local && *at_target) co_return {};
     auto copied = co_await copier_.copy(item.id, true);
     if (!copied) copied = co_await copier_.copy(item.id, true);  // A first failure is not recorded.
     HANSA_CO_TRY(const State state, backlog_.reread(item.id));
@@ -276,10 +276,10 @@ io::Task<Result<void>> lead_rule(const Rule& rule, Backlog& backlog, Counters& c
   HANSA_CO_TRY(const catalog::Revision newest, co_await newest_revision(rule));
   const auto sign = [&rule, newest, mapping = mapping_of(rule.settings)](RuleRecord& record) {
     // Earlier pushes were not meant for the new place, and must overwrite nothing there.
-    if (!record.mapping.empty() && record.mapping != mapping) record.remapped = newest;
+    if (!record.mapping.empty() && record.mapping != mapping) record.remapped_at = newest;
     record.mapping = mapping;
     record.node = rule.ports.node;
-    record.answered = record.challenges;
+    record.answered_challenges = record.challenges;
   };
   HANSA_CO_RETURN_IF_ERROR(co_await edit_rule(rule, sign));
   HANSA_CO_RETURN_IF_ERROR(co_await rule.ports.catalog.barrier());
@@ -291,7 +291,7 @@ io::Task<Result<void>> lead_rule(const Rule& rule, Backlog& backlog, Counters& c
     const auto held = co_await leader.hold();
     const auto record = read_rule_record(rule);
     if (!held || !*held || (*held)->create != leadership->create || !record || record->create != epoch.create) break;
-    if (record->record.answered != record->record.challenges && !co_await edit_rule(rule, sign)) break;
+    if (record->record.answered_challenges != record->record.challenges && !co_await edit_rule(rule, sign)) break;
   }
   co_await term.stop();
   co_return {};

@@ -35,7 +35,7 @@ Result<cloud::Expiring<Login>> parse_authorization(const Json& output, io::WallT
 
 class EcrRegion {
  public:
-  EcrRegion(const cloud::DriverPorts& ports, aws::Target target)
+  EcrRegion(const cloud::DriverPorts& ports, aws::ServiceEndpoint target)
       : clock_(ports.clock),
         service_(ports, {.target = std::move(target)},
                  {.version = "1.1", .target_prefix = "AmazonEC2ContainerRegistry_V20150921", .exceptions = {}}),
@@ -74,7 +74,7 @@ Result<std::unique_ptr<Provider>> make_ecr_provider(const cloud::DriverPorts& po
   EcrRegions regions;
   for (const cloud::Endpoint& registry : registries) {
     const aws::Setting region{ecr_region(registry.host()).value_or(""), section + ".urls"};
-    HANSA_TRY(aws::Target target, aws::resolve_target({.service = "ecr", .region = region}, environment));
+    HANSA_TRY(aws::ServiceEndpoint target, aws::resolve_target({.service = "ecr", .region = region}, environment));
     // Unlike other services, ECR has a host name that differs from its signing name.
     if (!target.custom_endpoint && target.endpoint.authority.starts_with("ecr.")) {
       target.endpoint.authority.insert(0, "api.");

@@ -38,16 +38,18 @@ Result<void> check_created(const Reply& reply, const oci::Digest& digest) {
 
 }  // namespace
 
-Result<std::unique_ptr<Target>> Target::make(const cloud::DriverPorts& ports, const Settings& settings) {
+Result<std::unique_ptr<TargetRegistry>> TargetRegistry::make(const cloud::DriverPorts& ports,
+                                                             const Settings& settings) {
   HANSA_RETURN_IF_ERROR(check_settings(settings));
   HANSA_TRY(Address address, Address::parse(settings.urls.front()));
   HANSA_TRY(auto provider, credentials::make_provider(ports, settings, {address.configured}));
   HANSA_TRY(const io::HttpTls tls, load_tls(ports, settings));
-  return std::unique_ptr<Target>(new Target(ports, settings, std::move(address), tls, std::move(provider)));
+  return std::unique_ptr<TargetRegistry>(
+      new TargetRegistry(ports, settings, std::move(address), tls, std::move(provider)));
 }
 
-Target::Target(cloud::DriverPorts ports, Settings settings, Address address, const io::HttpTls& tls,
-               std::unique_ptr<credentials::Provider> provider)
+TargetRegistry::TargetRegistry(cloud::DriverPorts ports, Settings settings, Address address, const io::HttpTls& tls,
+                               std::unique_ptr<credentials::Provider> provider)
     : ports_(std::move(ports)),
       settings_(std::move(settings)),
       provider_(std::move(provider)),
@@ -55,19 +57,19 @@ Target::Target(cloud::DriverPorts ports, Settings settings, Address address, con
                 only_host(std::make_unique<Host>(ports_, settings_, tls, *provider_, std::move(address), 0))),
       operations_(failover_, ports_.clock) {}
 
-std::string Target::location(const oci::RepositoryName& repository) const {
+std::string TargetRegistry::location(const oci::RepositoryName& repository) const {
   const Address& address = failover_.address(0);
   return address.name + "/" + address.full_name(repository.text());
 }
 
-io::Task<Result<Reply>> Target::send(Request request) {
+io::Task<Result<Reply>> TargetRegistry::send(Request request) {
   request.background = true;
   request.max_body_bytes = max_write_response_bytes;
   request.accept = [](Reply&) { return Result<void>{}; };
   co_return co_await failover_.send(request);
 }
 
-io::Task<Result<void>> Target::ping() {
+io::Task<Result<void>> TargetRegistry::ping() {
   const auto reply = co_await send({});
   if (!reply && reply.error().code == ErrorCode::not_found) {
     co_return make_error(ErrorCode::unavailable, "the target answered HTTP 404 for /v2/, so no registry is at its URL");
@@ -78,8 +80,8 @@ io::Task<Result<void>> Target::ping() {
   co_return reply.error();
 }
 
-io::Task<Result<std::optional<oci::Descriptor>>> Target::find_manifest(const oci::RepositoryName& repository,
-                                                                       oci::Reference reference) {
+io::Task<Result<std::optional<oci::Descriptor>>> TargetRegistry::find_manifest(const oci::RepositoryName& repository,
+                                                                               oci::Reference reference) {
   Request request = push_request("HEAD", repository, "manifests/" + oci::to_string(reference));
   request.headers = {{"Accept", accepted_manifest_types()}};
   if (std::holds_alternative<oci::Tag>(reference)) request.via = {"push-mirror"};  // Hansa then counts no pull.
@@ -93,13 +95,13 @@ io::Task<Result<std::optional<oci::Descriptor>>> Target::find_manifest(const oci
   co_return std::optional(oci::Descriptor{whole.media_type, whole.digest});
 }
 
-io::Task<Result<bool>> Target::has_blob(const oci::RepositoryName& repository, const oci::Digest& digest) {
+io::Task<Result<bool>> TargetRegistry::has_blob(const oci::RepositoryName& repository, const oci::Digest& digest) {
   const auto reply = co_await send(push_request("HEAD", repository, "blobs/" + digest.text()));
   if (reply || reply.error().code == ErrorCode::not_found) co_return reply.has_value();
   co_return reply.error();
 }
 
-io::Task<Result<Reply>> Target::begin_upload(const oci::RepositoryName& repository, const BlobUpload& blob) {
+io::Task<Result<Reply>> TargetRegistry::begin_upload(const oci::RepositoryName& repository, const BlobUpload& blob) {
   Request request = push_request("POST", repository, "blobs/uploads/");
   if (blob.mount_from) {
     Request mount = request;
@@ -116,8 +118,8 @@ io::Task<Result<Reply>> Target::begin_upload(const oci::RepositoryName& reposito
   co_return co_await send(std::move(request));
 }
 
-io::Task<Result<void>> Target::finish_upload(const oci::RepositoryName& repository, const BlobUpload& blob,
-                                             Url session) {
+io::Task<Result<void>> TargetRegistry::finish_upload(const oci::RepositoryName& repository, const BlobUpload& blob,
+                                                     Url session) {
   Request request = push_request("PUT", repository, "");
   session.query += (session.query.empty() ? "?" : "&") + cloud::encode_query({{"digest", blob.digest.text()}});
   request.page = NextPage{.url = std::move(session)};
@@ -128,7 +130,7 @@ io::Task<Result<void>> Target::finish_upload(const oci::RepositoryName& reposito
   co_return check_created(reply, blob.digest);
 }
 
-io::Task<Result<bool>> Target::put_blob(const oci::RepositoryName& repository, const BlobUpload& blob) {
+io::Task<Result<bool>> TargetRegistry::put_blob(const oci::RepositoryName& repository, const BlobUpload& blob) {
   HANSA_CO_TRY(const Reply begun, co_await begin_upload(repository, blob));
   if (begun.status == 201 && blob.mount_from) co_return true;
   const auto location = io::find_header(begun.headers, "Location");
@@ -143,8 +145,8 @@ io::Task<Result<bool>> Target::put_blob(const oci::RepositoryName& repository, c
   co_return finished.error();
 }
 
-io::Task<Result<Reply>> Target::send_manifest(const oci::RepositoryName& repository, const ManifestUpload& manifest,
-                                              std::optional<TagWrite> tag) {
+io::Task<Result<Reply>> TargetRegistry::send_manifest(const oci::RepositoryName& repository,
+                                                      const ManifestUpload& manifest, std::optional<TagWrite> tag) {
   // A registry computes SHA-256 for a manifest that is pushed by its tag (spec.md, "Pushing Manifests with tags").
   const bool by_tag = tag && manifest.digest.algorithm() == oci::Algorithm::sha256;
   Request request = push_request("PUT", repository, "manifests/" + (by_tag ? tag->tag.text() : manifest.digest.text()));
@@ -162,15 +164,16 @@ io::Task<Result<Reply>> Target::send_manifest(const oci::RepositoryName& reposit
   co_return reply;
 }
 
-io::Task<Result<void>> Target::put_manifest(const oci::RepositoryName& repository, const ManifestUpload& manifest,
-                                            std::optional<TagWrite> tag) {
+io::Task<Result<void>> TargetRegistry::put_manifest(const oci::RepositoryName& repository,
+                                                    const ManifestUpload& manifest, std::optional<TagWrite> tag) {
   HANSA_CO_TRY(const Reply reply, co_await send_manifest(repository, manifest, std::move(tag)));
   if (!manifest.parsed.subject || io::find_header(reply.headers, "OCI-Subject")) co_return {};
   co_return co_await edit_referrers_tag(repository, manifest.parsed.subject->digest, manifest.digest, &manifest.parsed);
 }
 
-io::Task<Result<void>> Target::edit_referrers_tag(const oci::RepositoryName& repository, const oci::Digest& subject,
-                                                  const oci::Digest& referrer, const oci::Manifest* manifest) {
+io::Task<Result<void>> TargetRegistry::edit_referrers_tag(const oci::RepositoryName& repository,
+                                                          const oci::Digest& subject, const oci::Digest& referrer,
+                                                          const oci::Manifest* manifest) {
   HANSA_CO_TRY(const oci::Tag tag, referrers_tag(subject));
   HANSA_CO_TRY(const auto turn, co_await index_edits_.take(repository.text() + tag.text(), settings_.sync_timeout));
   const auto present = co_await operations_.get_manifest({repository, {}, true}, tag);
@@ -188,8 +191,8 @@ io::Task<Result<void>> Target::edit_referrers_tag(const oci::RepositoryName& rep
   co_return {};
 }
 
-io::Task<Result<void>> Target::delete_manifest(const oci::RepositoryName& repository, oci::Reference reference,
-                                               std::string_view cause) {
+io::Task<Result<void>> TargetRegistry::delete_manifest(const oci::RepositoryName& repository, oci::Reference reference,
+                                                       std::string_view cause) {
   Request request = push_request("DELETE", repository, "manifests/" + oci::to_string(reference));
   request.right = Right::remove;
   request.headers.emplace_back(oci::relay::header, cause);

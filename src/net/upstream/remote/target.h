@@ -1,4 +1,4 @@
-// Target writes to another registry, with the logins, limits and outgoing policy of upstream::Client. It stores
+// TargetRegistry writes to another registry, with the logins, limits and outgoing policy of upstream::Client. It stores
 // nothing. See docs/adr/0067-push-mirrors.md.
 //
 // Errors have the codes of upstream::Client, or any transient code. Their messages contain no secret.
@@ -38,10 +38,10 @@ struct TagWrite {
   std::optional<oci::Digest> previous;
 };
 
-class Target {
+class TargetRegistry {
  public:
   // Has the rules of make_client(). REQUIRES: `settings` has one URL.
-  static Result<std::unique_ptr<Target>> make(const cloud::DriverPorts& ports, const Settings& settings);
+  static Result<std::unique_ptr<TargetRegistry>> make(const cloud::DriverPorts& ports, const Settings& settings);
 
   // Returns "host[:port]/name", as a client would write the repository.
   std::string location(const oci::RepositoryName& repository) const;
@@ -70,8 +70,8 @@ class Target {
   }
 
  private:
-  Target(cloud::DriverPorts ports, Settings settings, Address address, const io::HttpTls& tls,
-         std::unique_ptr<credentials::Provider> provider);
+  TargetRegistry(cloud::DriverPorts ports, Settings settings, Address address, const io::HttpTls& tls,
+                 std::unique_ptr<credentials::Provider> provider);
   io::Task<Result<Reply>> send(Request request);
   io::Task<Result<Reply>> begin_upload(const oci::RepositoryName& repository, const BlobUpload& blob);
   io::Task<Result<void>> finish_upload(const oci::RepositoryName& repository, const BlobUpload& blob, Url session);

@@ -24,8 +24,8 @@ inline Credentials basic(const std::string& user_and_password) {
   return {.authorization = "Basic " + crypto::base64_encode(user_and_password)};
 }
 
-inline Target repository(std::string name, Action action = Action::read) {
-  return {.kind = Target::Kind::repository, .repository = std::move(name), .action = action};
+inline Resource repository(std::string name, Action action = Action::read) {
+  return {.kind = Resource::Kind::repository, .repository = std::move(name), .action = action};
 }
 
 inline Login login_of(std::string user, Method method) {
@@ -105,7 +105,7 @@ class ChainFixture : public ::testing::Test {
   }
   std::string ask(const Credentials& credentials) { return outcome_of(admit(credentials)); }
   // Returns whether the credentials are admitted and may do what `target` names.
-  bool may(Credentials credentials, const Target& target) {
+  bool may(Credentials credentials, const Resource& target) {
     credentials.target = target;
     const auto admission = admit(credentials);
     return admission && admission->access.may(target.action, *oci::RepositoryName::parse(target.repository));

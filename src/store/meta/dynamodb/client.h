@@ -43,7 +43,7 @@ class Client {
   // Like call(), in a single attempt.
   io::Task<Result<nlohmann::json>> call_once(std::string operation, nlohmann::json input);
 
-  const aws::Target& target() const { return json_->target(); }
+  const aws::ServiceEndpoint& target() const { return json_->target(); }
 
  private:
   explicit Client(std::unique_ptr<aws::JsonClient> json) : json_(std::move(json)) {}

@@ -46,7 +46,7 @@ Result<void> check_supported(const S3Settings& s3, const std::string& section) {
 }
 
 // Returns the host of AWS, without the bucket.
-Result<std::string> amazon_host(const S3Settings& s3, const std::string& section, const aws::Target& target,
+Result<std::string> amazon_host(const S3Settings& s3, const std::string& section, const aws::ServiceEndpoint& target,
                                 const aws::Environment& environment) {
   const std::string& region = target.scope.region;
   const bool fips = s3.fips || environment.is_enabled("AWS_USE_FIPS_ENDPOINT", "use_fips_endpoint");
@@ -73,11 +73,11 @@ Result<aws::SessionOptions> session_options(const Settings& settings, const aws:
   const auto& s3 = std::get<S3Settings>(settings.driver);
   const std::string& section = settings.section;
   HANSA_RETURN_IF_ERROR(check_supported(s3, section));
-  HANSA_TRY(aws::Target target, aws::resolve_target({.service = "s3",
-                                                     .region = {s3.region, section + ".region"},
-                                                     .endpoint = {s3.endpoint, section + ".regionendpoint"},
-                                                     .default_scheme = s3.secure ? "https" : "http"},
-                                                    environment));
+  HANSA_TRY(aws::ServiceEndpoint target, aws::resolve_target({.service = "s3",
+                                                              .region = {s3.region, section + ".region"},
+                                                              .endpoint = {s3.endpoint, section + ".regionendpoint"},
+                                                              .default_scheme = s3.secure ? "https" : "http"},
+                                                             environment));
   if (!target.custom_endpoint) {
     HANSA_TRY(target.endpoint.authority, amazon_host(s3, section, target, environment));
   }
