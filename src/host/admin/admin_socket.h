@@ -35,6 +35,7 @@
 
 #include "base/log.h"
 #include "base/result.h"
+#include "host/admin/paths.h"
 #include "host/node/node.h"
 
 namespace hansa::admin {
@@ -54,8 +55,6 @@ class Descriptor {
  private:
   int fd_;
 };
-
-inline constexpr std::string_view socket_name = "hansa.sock";
 
 // The listening socket.
 class AdminSocket {

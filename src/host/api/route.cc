@@ -34,6 +34,8 @@ std::string_view to_string(Need need) {
     case Need::user: return "user";
     case Need::status: return "status";
     case Need::admin: return "admin";
+    case Need::full_admin: return "full_admin";
+    case Need::local: return "local";
   }
   return "undeclared";
 }

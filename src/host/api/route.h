@@ -37,10 +37,13 @@ enum class Need : std::uint8_t {
   read_or_ticket,
   push,  // Create or update permission on {name}.
   remove,
-  metrics,  // Permission to read the metrics.
-  user,     // A user with an account (auth::Privileges). An anonymous caller gets 401.
-  status,   // Permission to see the status of the cluster.
-  admin,    // An administrator, by adminPolicy or as a local user. It is never anonymous.
+  metrics,     // Permission to read the metrics.
+  user,        // A user with an account (auth::Privileges). An anonymous caller gets 401.
+  status,      // Permission to see the status of the cluster.
+  admin,       // An administrator, by adminPolicy or as a local user. It is never anonymous.
+  full_admin,  // Like `admin`, but an API key with scopes does not suffice, not even with the scope "admin".
+  // The local operator. The route exists only on the admin socket, because it hands out secrets or recovers access.
+  local,
 };
 
 // Returns the name of the enumerator, or "delete" for `remove`.
@@ -75,7 +78,8 @@ struct Route {
   bool implies_existence = true;  // Whether success implies that the repository exists.
   bool audited = true;            // Whether a successful POST, PUT, PATCH or DELETE appears in the audit log.
   bool rate_limited = true;       // Whether http.ratelimit applies.
-  bool mirrored = false;  // Whether the permission to read is needed for Registry::local_name() instead of the name.
+  bool mirrored = false;    // Whether the permission to read is needed for Registry::local_name() instead of the name.
+  bool own_account = true;  // For Need::user: whether the local operator is refused, because it has no account.
 };
 
 // Thread safety: immutable after construction.

@@ -21,6 +21,7 @@ struct Privileges {
   bool trusted_with_names = false;  // Is an administrator, or reads the metrics under accessControl.
   bool status = false;              // May see the status of the cluster.
   bool admin = false;  // Is named by adminPolicy, or is a local administrator. Never true for an anonymous caller.
+  bool local = false;  // Is the local operator (registry/auth/local_operator.h), who also has all of the above.
 };
 
 // An admitted request.

@@ -45,6 +45,7 @@ class Query {
   std::optional<std::string_view> get(std::string_view name) const;  // Returns the first value.
   std::vector<std::string_view> all(std::string_view name) const;
   bool has(std::string_view name) const { return get(name).has_value(); }
+  const std::vector<std::pair<std::string, std::string>>& fields() const { return fields_; }
 
  private:
   std::vector<std::pair<std::string, std::string>> fields_;
