@@ -140,7 +140,7 @@ bool ClusterPushPull::has_left(const std::string& id) {
   const auto& keys = cluster_.etcd().state().keys;
   const auto found = keys.find(std::string(etcd_prefix) + catalog::keys::node(id));
   if (found == keys.end()) return true;
-  const auto node = catalog::decode_node(found->second.value);
+  const auto node = catalog::decode<catalog::NodeRecord>(found->second.value);
   return !node || node->state != catalog::NodeState::draining;
 }
 

@@ -128,6 +128,20 @@ Result<Snapshot> Catalog::snapshot() {
   return Snapshot(std::move(read), decoded_);
 }
 
+io::Task<Result<void>> detail::visit_view(Catalog& catalog, io::Pool pool, const ViewVisitor& visitor) {
+  return io::blocking(pool, [&catalog, &visitor]() -> Result<void> {
+    HANSA_TRY(Snapshot view, catalog.snapshot());
+    visitor(view);
+    return {};
+  });
+}
+
+io::Task<Result<void>> detail::visit_current(Catalog& catalog, io::Pool pool, const ViewVisitor& visitor) {
+  HANSA_CO_RETURN_IF_ERROR(co_await catalog.barrier());
+  HANSA_CO_RETURN_IF_ERROR(co_await visit_view(catalog, pool, visitor));
+  co_return co_await catalog.await_stable();
+}
+
 io::Task<Result<meta::BarrierResult>> Catalog::barrier() {
   const std::int64_t began = clock_.boot().since_boot.count();
   auto passed = co_await store_.barrier();

@@ -1,5 +1,6 @@
 // The catalog stores the registry's metadata: repositories, manifests, tags, blob links and cluster members. Callers
-// read through snapshot() and write through submit(), which turns a planner into exactly one commit or one rejection.
+// read through read_current(), read_view() or read(), and write through submit(), which turns a planner into exactly
+// one commit or one rejection.
 //
 //   auto plan = [=](const Planning& p) { return plan_delete_blob(p, name, digest); };
 //   HANSA_CO_TRY(auto done, co_await catalog.submit(plan));
@@ -12,14 +13,19 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string_view>
+#include <type_traits>
+#include <utility>
 
 #include "base/io/clock.h"
+#include "base/io/executor.h"
 #include "base/io/random.h"
 #include "base/io/task.h"
 #include "base/log.h"
 #include "base/result.h"
 #include "catalog/plan/plan.h"
+#include "catalog/plan/record_writes.h"
 #include "catalog/plan/speculation.h"
 #include "catalog/query/snapshot.h"
 #include "catalog/view/view.h"
@@ -86,6 +92,24 @@ struct Submitted {
   std::string operation;
 };
 
+class Catalog;
+
+// The implementation of Catalog::read_view() and read_current(). It compiles one small coroutine per type of answer.
+namespace detail {
+using ViewVisitor = std::function<void(Snapshot&)>;
+io::Task<Result<void>> visit_view(Catalog& catalog, io::Pool pool, const ViewVisitor& visitor);
+io::Task<Result<void>> visit_current(Catalog& catalog, io::Pool pool, const ViewVisitor& visitor);
+
+template <class Answer>
+io::Task<Answer> answer_of(decltype(&visit_view) visit, Catalog& catalog, io::Pool pool,
+                           std::function<Answer(Snapshot&)> query) {
+  std::optional<Answer> answer;
+  const ViewVisitor visitor = [&](Snapshot& view) { answer.emplace(query(view)); };
+  HANSA_CO_RETURN_IF_ERROR(co_await visit(catalog, pool, visitor));
+  co_return *std::move(answer);
+}
+}  // namespace detail
+
 class Catalog {
  public:
   using Read = Speculation::Read;
@@ -100,10 +124,32 @@ class Catalog {
 
   // Returns a snapshot of the current view, which must not outlive the catalog. Blocks for at most a short read.
   Result<Snapshot> snapshot();
+
+  // A query is a function that takes a Snapshot& and returns a Result, which must not refer to the snapshot.
+  //
+  // Runs a short query on the caller's thread, on a view that may lag behind the store. The snapshot ends with the
+  // call, so a coroutine may suspend afterwards. Example: `catalog.read(&Snapshot::blob, repository, digest)`.
+  template <class Query, class... Arguments>
+  std::invoke_result_t<Query, Snapshot&, Arguments...> read(Query&& query, Arguments&&... arguments) {
+    HANSA_TRY(Snapshot view, snapshot());
+    return std::invoke(std::forward<Query>(query), view, std::forward<Arguments>(arguments)...);
+  }
+  // Like read(), on a thread of `pool`. Even a cancelled task waits for the query, so it may capture by reference.
+  template <class Query, class Answer = std::invoke_result_t<Query&, Snapshot&>>
+  io::Task<Answer> read_view(io::Pool pool, Query query) {
+    return detail::answer_of<Answer>(detail::visit_view, *this, pool, std::move(query));
+  }
+  // Runs barrier(), read_view() and await_stable(). The query sees every acknowledged commit, and no node answers from
+  // an older state afterwards. That also holds if the query fails, because "not found" is an answer too.
+  template <class Query, class Answer = std::invoke_result_t<Query&, Snapshot&>>
+  io::Task<Answer> read_current(io::Pool pool, Query query) {
+    return detail::answer_of<Answer>(detail::visit_current, *this, pool, std::move(query));
+  }
+
   // Waits for the view to catch up. A snapshot taken afterwards includes every commit acknowledged before the call.
   io::Task<Result<meta::BarrierResult>> barrier();
   // Like barrier(), but returns at once if this node has a read lease. The view may then lack what no client has seen
-  // yet, and also new blobs, new repositories and the records of background work (cluster/read_lease/rules.cc). It is
+  // yet, and also new blobs, new repositories and the records of background work (records/record_kinds.cc). It is
   // meant for answers about the content or the credential that `scope` names, and for nothing else. See ReadLeases.
   io::Task<Result<meta::BarrierResult>> begin_read(std::string_view scope) {
     ReadLeases* const leases = leases_;

@@ -161,8 +161,7 @@ class Year : public ::testing::Test {
       record.name = team.name;
       record.quota = {{"maxBytes", team.quota}};
       record.retention = retention_of(team);
-      meta::Commit commit{
-          p.operation, {}, {{namespaces::keys::name_space(team.name), accounts::encode(record), 0}}, {}};
+      meta::Commit commit{p.operation, {}, {{namespaces::keys::name_space(team.name), catalog::encode(record), 0}}, {}};
       return catalog::Plan{std::move(commit), std::nullopt};
     })));
   }

@@ -168,7 +168,7 @@ Result<std::shared_ptr<const Placement>> PlacementCache::of(Snapshot& view) {
   }
   const MutexLock lock(mutex_);
   if (stored->value != text_) {
-    HANSA_TRY(ClusterLayout layout, decode_layout(stored->value));
+    HANSA_TRY(ClusterLayout layout, decode<ClusterLayout>(stored->value));
     placement_ = std::make_shared<const Placement>(std::move(layout));
     text_ = stored->value;
   }

@@ -253,7 +253,7 @@ TEST_F(PullPages, EveryReferenceIsRecordedAndOnePullRewritesOnePage) {
   for (const auto& [id, count] : recorded()) ASSERT_EQ(count.pulls - before.at(id).pulls, id[0] == ':' ? 1U : 100U);
   std::size_t entries = 0;
   for (const auto& page : fixture.now().range("pulled/", "", 2020).value()) {
-    const std::size_t size = decode_pull_page(page.value).value().entries.size();
+    const std::size_t size = decode<PullPageRecord>(page.value).value().entries.size();
     EXPECT_LE(size, max_pull_page_entries);
     entries += size;
   }

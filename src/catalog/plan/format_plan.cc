@@ -25,7 +25,7 @@ void put_format(const Planning& planning, std::uint32_t format, Revision mod, Dr
 Result<std::uint32_t> format_of(Snapshot& view) {
   HANSA_TRY(const auto stored, view.get(format_key));
   if (stored == nullptr) return first_format;
-  HANSA_TRY(const FormatRecord record, decode_format(stored->value));
+  HANSA_TRY(const FormatRecord record, decode<FormatRecord>(stored->value));
   return record.number;
 }
 

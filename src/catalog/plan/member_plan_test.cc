@@ -341,7 +341,7 @@ TEST_F(Members, ReferencedSinceIsRevisionOfFirstReference) {
 }
 
 TEST(MemberRecords, UnknownRoleAndStateAreWrittenBackUnchanged) {
-  const auto record = decode_node(R"({"f":1,"op":"o","role":"cache","state":"paused"})");
+  const auto record = decode<NodeRecord>(R"({"f":1,"op":"o","role":"cache","state":"paused"})");
   ASSERT_TRUE(record);
   EXPECT_EQ(record->role, NodeRole::unknown);
   EXPECT_EQ(record->state, NodeState::unknown);
@@ -356,7 +356,7 @@ TEST(MemberRecords, WatermarkRoundTripsWithUnknownFields) {
   watermark.at = {{3, 17}, {4, 20}};
   watermark.exceptions = {digest("a")};
   watermark.extra = R"({"new":1})";
-  const auto back = decode_watermark(encode(watermark));
+  const auto back = decode<ReplicationWatermark>(encode(watermark));
   ASSERT_TRUE(back);
   EXPECT_EQ(back->at, watermark.at);
   EXPECT_EQ(back->exceptions, watermark.exceptions);

@@ -35,14 +35,14 @@ Result<Plan> put_adoption_record(const Planning& planning, const std::string& ke
 Result<std::optional<AdoptionState>> adoption_state(Snapshot& view, std::string_view store) {
   HANSA_TRY(const auto stored, view.get(keys::adoption(store)));
   if (stored == nullptr) return std::optional<AdoptionState>();
-  HANSA_TRY(const AdoptionRecord record, decode_adoption(stored->value));
+  HANSA_TRY(const AdoptionRecord record, decode<AdoptionRecord>(stored->value));
   return std::optional(record.state);
 }
 
 Result<std::optional<std::string>> unfinished_adoption(Snapshot& view) {
   HANSA_TRY(const auto rows, view.range(keys::adoptions, {}, max_adoptions));
   for (const meta::KeyValue& row : rows) {
-    HANSA_TRY(const AdoptionRecord record, decode_adoption(row.value));
+    HANSA_TRY(const AdoptionRecord record, decode<AdoptionRecord>(row.value));
     HANSA_TRY(StoreKey parts, split_store_key(row.key));
     if (record.state == AdoptionState::running) return std::optional(std::move(parts.store));
   }
@@ -53,7 +53,7 @@ Result<std::optional<AdoptedRecord>> adopted_repository(Snapshot& view, std::str
                                                         const oci::RepositoryName& name) {
   HANSA_TRY(const auto stored, view.get(keys::adopted(store, name)));
   if (stored == nullptr) return std::optional<AdoptedRecord>();
-  HANSA_TRY(AdoptedRecord record, decode_adopted(stored->value));
+  HANSA_TRY(AdoptedRecord record, decode<AdoptedRecord>(stored->value));
   return std::optional(std::move(record));
 }
 

@@ -61,7 +61,7 @@ class ChangeFinder {
     for (const meta::Put& put : commit.puts) {
       const KeyParts parts = split_key(put.key);
       if (parts.kind != KeyKind::tag) continue;
-      HANSA_TRY(const TagRecord tag, decode_tag(put.value));
+      HANSA_TRY(const TagRecord tag, decode<TagRecord>(put.value));
       HANSA_RETURN_IF_ERROR(add_tag(parts, tag.digest));
     }
     for (const meta::Put& put : commit.puts) {
@@ -150,7 +150,7 @@ class ChangeFinder {
     adds_manifest_ = true;
     const auto deleted = view_.tombstone(name_, digest).value_or(std::nullopt);
     if (deleted && deleted->record.swept) return {};
-    HANSA_TRY(const ManifestRecord manifest, decode_manifest(value));
+    HANSA_TRY(const ManifestRecord manifest, decode<ManifestRecord>(value));
     if (!deleted && (!manifest.subject || !manifest.upstream.empty())) return {};
     record_.changes.push_back({.to = digest, .subject = manifest.subject});
     return follow_last_change(std::string(deleted_manifest_mark) + digest.text());
@@ -198,7 +198,7 @@ Result<void> draft_release(const Planning& planning, const std::string& key,
                            const std::function<bool(const TagChange&)>& ends, Revision until, Draft& draft) {
   HANSA_TRY(const auto stored, planning.view.get(key));
   if (stored == nullptr || stored->create > until) return {};
-  HANSA_TRY(ActivityRecord record, decode_activity(stored->value));
+  HANSA_TRY(ActivityRecord record, decode<ActivityRecord>(stored->value));
   bool changed = false;
   for (TagChange& change : record.changes) {
     if (change.keeps && ends(change)) changed = std::exchange(change.keeps, false);
@@ -448,12 +448,12 @@ Result<Plan> plan_drop_entries(const Planning& planning, std::span<const std::st
     HANSA_TRY(const auto stored, planning.view.get(key));
     if (stored == nullptr) continue;
     draft.same(key, stored->mod).remove(key);
-    const ActivityRecord record = decode_activity(stored->value).value_or(ActivityRecord{});
+    const ActivityRecord record = decode<ActivityRecord>(stored->value).value_or(ActivityRecord{});
     if (!record.changes.empty()) lost_until_ms = std::max(lost_until_ms, record.time_ms);
   }
   if (what == Dropping::whole_history || lost_until_ms == 0) return history_plan(std::move(draft));
   HANSA_TRY(const auto stored, planning.view.get(activity_dropped_key));
-  HANSA_TRY(DroppedActivity dropped, stored ? decode_dropped_activity(stored->value) : DroppedActivity{});
+  HANSA_TRY(DroppedActivity dropped, stored ? decode<DroppedActivity>(stored->value) : DroppedActivity{});
   dropped.operation = planning.operation;
   dropped.until_ms = std::max(dropped.until_ms, lost_until_ms);
   const std::string key(activity_dropped_key);

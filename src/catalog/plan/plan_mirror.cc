@@ -24,7 +24,7 @@ Result<std::vector<PendingEntry>> pending_tags_for(Snapshot& view, const oci::Re
   HANSA_TRY(const auto rows, view.range(prefix, {}, max_incomplete_scanned));
   std::vector<PendingEntry> entries;
   for (const meta::KeyValue& row : rows) {
-    HANSA_TRY(PendingTag record, decode_pending_tag(row.value));
+    HANSA_TRY(PendingTag record, decode<PendingTag>(row.value));
     if (record.digest != digest) continue;
     HANSA_TRY(oci::Tag tag, oci::Tag::parse(std::string_view(row.key).substr(prefix.size())));
     entries.push_back({std::move(tag), std::move(record), row.mod});

@@ -5,10 +5,11 @@
 #include <vector>
 
 #include "catalog/plan/plan.h"
+#include "catalog/plan/record_writes.h"
 
 namespace hansa::catalog {
 
-// Builds one commit. REQUIRES: each key is written at most once.
+// Builds one commit and counts its size. REQUIRES: each key is written at most once.
 class Draft {
  public:
   explicit Draft(const std::string& operation) { commit_.operation = operation; }
@@ -27,6 +28,16 @@ class Draft {
     commit_.puts.push_back({std::move(key), std::move(value), lease});
     return *this;
   }
+  // These three work like put_record(), replace_record() and erase_record().
+  template <HasCodec Record>
+  Draft& put(std::string key, const Record& record, meta::LeaseId lease = 0) {
+    return put(std::move(key), Record::codec.write(record, commit_.operation), lease);
+  }
+  template <HasCodec Record>
+  Draft& replace(std::string_view key, Revision expected, const Record& record, meta::LeaseId lease = 0) {
+    return same(std::string(key), expected).put(std::string(key), record, lease);
+  }
+  Draft& erase(const std::string& key, Revision expected) { return same(key, expected).remove(key); }
   Draft& remove(std::string key) {
     bytes_ += key.size();
     commit_.deletes.push_back(std::move(key));

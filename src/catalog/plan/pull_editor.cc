@@ -85,7 +85,7 @@ Result<PullEditor> PullEditor::open(const Planning& planning, const oci::Reposit
 Result<PullEditor::Page*> PullEditor::load(const meta::KeyValue& stored) {
   const auto [page, is_new] = pages_.try_emplace(stored.key);
   if (is_new) {
-    HANSA_TRY(page->second.record, decode_pull_page(stored.value));
+    HANSA_TRY(page->second.record, decode<PullPageRecord>(stored.value));
   }
   return &page->second;
 }

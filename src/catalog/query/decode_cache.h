@@ -47,11 +47,11 @@ class DecodeCache {
 };
 
 struct DecodeCaches {
-  DecodeCache<TickRecord, decode_tick> tick;
-  DecodeCache<ClusterLayout, decode_layout> layout;
-  DecodeCache<NodeRecord, decode_node> node;
-  DecodeCache<AliveRecord, decode_alive> alive;
-  DecodeCache<ReplicationWatermark, decode_watermark> watermark;
+  DecodeCache<TickRecord, decode<TickRecord>> tick;
+  DecodeCache<ClusterLayout, decode<ClusterLayout>> layout;
+  DecodeCache<NodeRecord, decode<NodeRecord>> node;
+  DecodeCache<AliveRecord, decode<AliveRecord>> alive;
+  DecodeCache<ReplicationWatermark, decode<ReplicationWatermark>> watermark;
 };
 
 }  // namespace hansa::catalog

@@ -49,7 +49,7 @@ Result<MirroredPage> list_mirrored(Snapshot& view, const oci::RepositoryName& na
     MirroredManifest manifest;
     HANSA_TRY(manifest.digest, oci::Digest::parse(split_key(row.key).rest));
     if (rows.size() == scan) page.next = manifest.digest;
-    HANSA_TRY(const ManifestRecord record, decode_manifest(row.value));
+    HANSA_TRY(const ManifestRecord record, decode<ManifestRecord>(row.value));
     if (record.upstream.empty()) continue;
     manifest.upstream = record.upstream;
     manifest.kind = record.kind;
@@ -118,7 +118,7 @@ Result<MirrorTag> mirror_tag(Snapshot& view, const oci::RepositoryName& name, co
   HANSA_TRY(const auto row, view.get(keys::pending_tag(name, tag)));
   if (!row) return state;
   state.version.pending = row->mod;
-  HANSA_TRY(PendingTag pending, decode_pending_tag(row->value));
+  HANSA_TRY(PendingTag pending, decode<PendingTag>(row->value));
   if (pending.replaces != state.version.tag || state.pushed) return state;
   state.digest = pending.digest;
   state.upstream = std::move(pending.upstream);
@@ -130,7 +130,7 @@ Result<std::optional<Stored<IncompleteManifest>>> incomplete_manifest(Snapshot& 
                                                                       const oci::Digest& digest) {
   HANSA_TRY(const auto row, view.get(keys::incomplete(name, digest)));
   if (!row) return std::optional<Stored<IncompleteManifest>>();
-  HANSA_TRY(IncompleteManifest record, decode_incomplete(row->value));
+  HANSA_TRY(IncompleteManifest record, decode<IncompleteManifest>(row->value));
   if (oci::Digest::compute(digest.algorithm(), as_bytes(record.body)) != digest) {
     return make_error(
         ErrorCode::corrupt, Subject::manifest,
@@ -168,7 +168,7 @@ Result<std::optional<AwaitedBlob>> find_awaited_blob(Snapshot& view, const oci::
     // Most records are ruled out without being parsed. A digest that is written with JSON escapes is missed, and its
     // blob may then have to be fetched again.
     if (!row.value.contains(hex)) continue;
-    HANSA_TRY(IncompleteManifest record, decode_incomplete(row.value));
+    HANSA_TRY(IncompleteManifest record, decode<IncompleteManifest>(row.value));
     const Stored<IncompleteManifest> stored{std::move(record), row.create, row.mod};
     HANSA_TRY(const bool expired, has_expired(view, stored));
     const auto manifest = oci::parse_manifest(stored.record.media_type, as_bytes(stored.record.body));

@@ -9,7 +9,7 @@ namespace {
 Result<ObjectEntry> object_entry(const meta::KeyValue& stored) {
   HANSA_TRY(StoreKey parts, split_store_key(stored.key));
   HANSA_TRY(const oci::Digest digest, oci::Digest::parse(parts.rest));
-  HANSA_TRY(ObjectRecord record, decode_object(stored.value));
+  HANSA_TRY(ObjectRecord record, decode<ObjectRecord>(stored.value));
   return ObjectEntry{std::move(parts.store), digest, std::move(record), stored.mod};
 }
 
@@ -60,7 +60,7 @@ Result<std::vector<TrashEntry>> list_trash(Snapshot& view, std::string_view afte
   std::vector<TrashEntry> entries;
   for (const meta::KeyValue& row : rows) {
     HANSA_TRY(StoreKey parts, split_store_key(row.key));
-    HANSA_TRY(TrashRecord record, decode_trash(row.value));
+    HANSA_TRY(TrashRecord record, decode<TrashRecord>(row.value));
     entries.push_back({std::move(parts.store), std::move(record), row.mod});
   }
   return entries;
@@ -69,7 +69,7 @@ Result<std::vector<TrashEntry>> list_trash(Snapshot& view, std::string_view afte
 Result<Stored<HorizonRecord>> object_horizon(Snapshot& view) {
   HANSA_TRY(const auto stored, view.get(keys::horizon));
   if (stored == nullptr) return Stored<HorizonRecord>{};
-  HANSA_TRY(HorizonRecord record, decode_horizon(stored->value));
+  HANSA_TRY(HorizonRecord record, decode<HorizonRecord>(stored->value));
   return Stored<HorizonRecord>{std::move(record), stored->create, stored->mod};
 }
 

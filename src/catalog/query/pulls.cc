@@ -24,7 +24,7 @@ Result<PullCounts> folded_pulls(Snapshot& view, const oci::RepositoryName& name)
   HANSA_TRY(const auto stats, view.stats(name));
   if (stats) merge_pulls(pulls, stats->record.entries);
   const auto add_page = [&pulls](std::string_view value) -> Result<void> {
-    HANSA_TRY(const PullPageRecord page, decode_pull_page(value));
+    HANSA_TRY(const PullPageRecord page, decode<PullPageRecord>(value));
     merge_pulls(pulls, page.entries);
     return {};
   };
@@ -37,7 +37,7 @@ Result<PullCounts> committed_pulls(Snapshot& view, const oci::RepositoryName& na
   const auto add_batch = [&](std::string_view value) -> Result<void> {
     // A collection asks for each repository in turn, and must not decode all batches each time.
     if (!value.contains(name.text())) return {};
-    HANSA_TRY(const PullBatchRecord batch, decode_pull_batch(value));
+    HANSA_TRY(const PullBatchRecord batch, decode<PullBatchRecord>(value));
     const auto found = batch.repositories.find(name.text());
     if (found != batch.repositories.end()) merge_pulls(pulls, found->second);
     return {};

@@ -31,14 +31,6 @@ static_assert(static_cast<int>(ReferenceKind::config) == 0 && static_cast<int>(R
 
 // ---- records ----------------------------------------------------------------------------------------------------
 
-template <class Record, class Decode>
-Result<std::optional<Stored<Record>>> Snapshot::stored(std::string_view key, Decode decode) {
-  HANSA_TRY(const std::unique_ptr<meta::KeyValue> found, read_->get(key));
-  if (found == nullptr) return std::optional<Stored<Record>>();
-  HANSA_TRY(Record record, decode(found->value));
-  return std::optional(Stored<Record>{std::move(record), found->create, found->mod});
-}
-
 Result<Revision> Snapshot::mod_of(std::string_view key) {
   HANSA_TRY(const std::unique_ptr<meta::KeyValue> found, read_->get(key));
   return found == nullptr ? Revision{0} : found->mod;
@@ -46,29 +38,29 @@ Result<Revision> Snapshot::mod_of(std::string_view key) {
 
 Result<std::optional<Stored<TickRecord>>> Snapshot::tick() {
   if (!tick_) {
-    HANSA_TRY(tick_, stored<TickRecord>(keys::tick, std::ref(decoded_->tick)));
+    HANSA_TRY(tick_, find_stored<TickRecord>(*this, keys::tick, std::ref(decoded_->tick)));
   }
   return tick_;
 }
 Result<std::optional<Stored<ClusterLayout>>> Snapshot::layout() {
-  return stored<ClusterLayout>(keys::layout, std::ref(decoded_->layout));
+  return find_stored<ClusterLayout>(*this, keys::layout, std::ref(decoded_->layout));
 }
 Result<std::optional<Stored<NodeRecord>>> Snapshot::node(std::string_view id) {
-  return stored<NodeRecord>(keys::node(id), std::ref(decoded_->node));
+  return find_stored<NodeRecord>(*this, keys::node(id), std::ref(decoded_->node));
 }
 Result<std::optional<Stored<RepositoryRecord>>> Snapshot::repository(const oci::RepositoryName& name) {
-  return stored<RepositoryRecord>(keys::delete_guard(name), decode_repository);
+  return find_stored<RepositoryRecord>(*this, keys::delete_guard(name));
 }
 Result<std::optional<Stored<ManifestRecord>>> Snapshot::manifest_record(const oci::RepositoryName& name,
                                                                         const oci::Digest& d) {
-  return stored<ManifestRecord>(keys::manifest(name, d), decode_manifest);
+  return find_stored<ManifestRecord>(*this, keys::manifest(name, d));
 }
 Result<std::optional<Stored<ManifestTombstone>>> Snapshot::tombstone(const oci::RepositoryName& name,
                                                                      const oci::Digest& d) {
-  return stored<ManifestTombstone>(keys::tombstone(name, d), decode_tombstone);
+  return find_stored<ManifestTombstone>(*this, keys::tombstone(name, d));
 }
 Result<std::optional<Stored<LinkRecord>>> Snapshot::link(const oci::RepositoryName& name, const oci::Digest& d) {
-  return stored<LinkRecord>(keys::link(name, d), decode_link);
+  return find_stored<LinkRecord>(*this, keys::link(name, d));
 }
 
 // Returns a pointer because sweeps call this for every row and the tick history is expensive to copy.

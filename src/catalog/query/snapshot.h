@@ -24,18 +24,12 @@
 
 #include "base/result.h"
 #include "catalog/query/decode_cache.h"
+#include "catalog/query/record_reads.h"
 #include "catalog/records/member_records.h"
 #include "catalog/records/records.h"
 #include "store/meta/sqlite/database.h"
 
 namespace hansa::catalog {
-
-template <class Record>
-struct Stored {  // A record with the revisions at which it was created and last modified.
-  Record record;
-  Revision create = 0;
-  Revision mod = 0;
-};
 
 struct RepositoryState {
   std::uint64_t manifests = 0;
@@ -177,15 +171,17 @@ struct DigestPage {
   std::optional<std::int64_t> next;  // Cursor for the next page; nullopt at the end.
 };
 
-class Snapshot {
+// record_reads.h reads the records that have no method here.
+class Snapshot final : public meta::Snapshot {
  public:
   // `decoded` must outlive the snapshot.
   Snapshot(std::unique_ptr<meta::sqlite::ReadTransaction> read, DecodeCaches& decoded)
       : read_(std::move(read)), decoded_(&decoded) {}
 
-  Revision revision() const { return read_->revision(); }
-  Result<std::unique_ptr<meta::KeyValue>> get(std::string_view key) { return read_->get(key); }
-  Result<std::vector<meta::KeyValue>> range(std::string_view prefix, std::string_view after, std::size_t limit) {
+  Revision revision() const override { return read_->revision(); }
+  Result<std::unique_ptr<meta::KeyValue>> get(std::string_view key) override { return read_->get(key); }
+  Result<std::vector<meta::KeyValue>> range(std::string_view prefix, std::string_view after,
+                                            std::size_t limit) override {
     return read_->range(prefix, after, limit);
   }
   Result<Revision> mod_of(std::string_view key);  // Returns 0 if the key is absent.
@@ -337,14 +333,11 @@ class Snapshot {
     Id digest = 0;
   };
   Result<std::vector<SweepRow>> sweep_rows(Id repo, const SweepCursor& from, std::size_t limit);
-  Result<std::optional<Stored<TagRecord>>> tag_at(std::string_view key);
   Result<std::size_t> scan_expired(const oci::RepositoryName& name, SweepCursor& from, std::size_t limit,
                                    const SweepRules& rules, SweepPage& page);
   Result<std::size_t> scan_tags(Id repo, SweepCursor& from, std::size_t limit, SweepPage& page);
   Result<std::size_t> scan_rows(Id repo, SweepCursor& from, std::size_t limit, const SweepRules& rules,
                                 SweepPage& page);
-  template <class Record, class Decode>  // Result<Record> decode(std::string_view)
-  Result<std::optional<Stored<Record>>> stored(std::string_view key, Decode decode);
 
   std::unique_ptr<meta::sqlite::ReadTransaction> read_;
   DecodeCaches* decoded_;

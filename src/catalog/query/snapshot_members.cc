@@ -40,18 +40,11 @@ Result<std::vector<Member>> Snapshot::nodes() {
 }
 
 Result<std::optional<Stored<ReplicationWatermark>>> Snapshot::watermark(std::string_view id) {
-  HANSA_TRY(const auto found, read_->get(keys::watermark(id)));
-  if (found == nullptr) return std::optional<Stored<ReplicationWatermark>>();
-  auto record = decoded_->watermark(found->value);
-  if (!record) return std::move(record).error();
-  return std::optional(Stored<ReplicationWatermark>{*std::move(record), found->create, found->mod});
+  return find_stored<ReplicationWatermark>(*this, keys::watermark(id), std::ref(decoded_->watermark));
 }
 
 Result<std::optional<Stored<AliveRecord>>> Snapshot::alive(std::string_view id) {
-  HANSA_TRY(const auto found, read_->get(keys::alive(id)));
-  if (found == nullptr) return std::optional<Stored<AliveRecord>>();
-  HANSA_TRY(AliveRecord record, decoded_->alive(found->value));
-  return std::optional(Stored<AliveRecord>{std::move(record), found->create, found->mod});
+  return find_stored<AliveRecord>(*this, keys::alive(id), std::ref(decoded_->alive));
 }
 
 Result<std::vector<PullBatch>> Snapshot::pull_batches(std::size_t limit) {
@@ -62,7 +55,7 @@ Result<std::vector<PullBatch>> Snapshot::pull_batches(std::size_t limit) {
     const std::string_view rest = std::string_view(entry.key).substr(prefix.size());
     const std::size_t slash = rest.rfind('/');
     if (slash == std::string_view::npos) continue;
-    HANSA_TRY(PullBatchRecord record, decode_pull_batch(entry.value));
+    HANSA_TRY(PullBatchRecord record, decode<PullBatchRecord>(entry.value));
     batches.push_back(
         {std::string(rest.substr(0, slash)), std::string(rest.substr(slash + 1)), std::move(record), entry.mod});
   }
@@ -70,17 +63,11 @@ Result<std::vector<PullBatch>> Snapshot::pull_batches(std::size_t limit) {
 }
 
 Result<std::optional<Stored<FoldedRecord>>> Snapshot::folded(std::string_view id) {
-  HANSA_TRY(const auto found, read_->get(keys::folded(id)));
-  if (found == nullptr) return std::optional<Stored<FoldedRecord>>();
-  HANSA_TRY(FoldedRecord record, decode_folded(found->value));
-  return std::optional(Stored<FoldedRecord>{std::move(record), found->create, found->mod});
+  return find_stored<FoldedRecord>(*this, keys::folded(id));
 }
 
 Result<std::optional<Stored<StatsRecord>>> Snapshot::stats(const oci::RepositoryName& name) {
-  HANSA_TRY(const auto found, read_->get(keys::stats(name)));
-  if (found == nullptr) return std::optional<Stored<StatsRecord>>();
-  HANSA_TRY(StatsRecord record, decode_stats(found->value));
-  return std::optional(Stored<StatsRecord>{std::move(record), found->create, found->mod});
+  return find_stored<StatsRecord>(*this, keys::stats(name));
 }
 
 Result<Revision> Snapshot::referenced_since(const oci::Digest& d) {

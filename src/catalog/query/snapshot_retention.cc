@@ -5,18 +5,11 @@
 namespace hansa::catalog {
 
 Result<std::optional<Stored<TagRecord>>> Snapshot::tag_record(const oci::RepositoryName& name, const oci::Tag& tag) {
-  return tag_at(keys::tag(name, tag));
+  return find_stored<TagRecord>(*this, keys::tag(name, tag));
 }
 
 Result<std::optional<Stored<TagRecord>>> Snapshot::expired_tag(const oci::RepositoryName& name, const oci::Tag& tag) {
-  return tag_at(keys::expired(name, tag));
-}
-
-Result<std::optional<Stored<TagRecord>>> Snapshot::tag_at(std::string_view key) {
-  HANSA_TRY(const auto found, read_->get(key));
-  if (found == nullptr) return std::optional<Stored<TagRecord>>();
-  HANSA_TRY(TagRecord record, decode_tag(found->value));
-  return std::optional(Stored<TagRecord>{std::move(record), found->create, found->mod});
+  return find_stored<TagRecord>(*this, keys::expired(name, tag));
 }
 
 Result<std::vector<TagDetail>> Snapshot::tag_details(const oci::RepositoryName& name, std::string_view after,
@@ -40,7 +33,7 @@ Result<std::vector<TagDetail>> Snapshot::expired_tags(const oci::RepositoryName&
   HANSA_TRY(const auto rows, read_->range(prefix, from, limit));
   for (const meta::KeyValue& row : rows) {
     HANSA_TRY(oci::Tag tag, oci::Tag::parse(std::string_view(row.key).substr(prefix.size())));
-    HANSA_TRY(TagRecord record, decode_tag(row.value));
+    HANSA_TRY(TagRecord record, decode<TagRecord>(row.value));
     tags.push_back({std::move(tag), std::move(record), row.mod});
   }
   return tags;

@@ -39,25 +39,13 @@ void for_fields(Is<DroppedActivity> auto& record, auto field) {
   field("until", record.until_ms);
 }
 
-std::string encode(const DroppedActivity& record) {
-  return json::encode(record);
-}
-
-Result<DroppedActivity> decode_dropped_activity(std::string_view value) {
-  return json::decode<DroppedActivity>("dropped activity", value);
-}
+constinit const Codec<DroppedActivity> DroppedActivity::codec = json::codec<DroppedActivity>("dropped activity");
 
 std::string activity_key_at(std::int64_t time_ms) {
   constexpr std::int64_t latest_ms = 99'999'999'999'999;
   return fmt::format("{}{:014}", activity_prefix, std::clamp<std::int64_t>(time_ms, 0, latest_ms));
 }
 
-std::string encode(const ActivityRecord& record) {
-  return json::encode(record);
-}
-
-Result<ActivityRecord> decode_activity(std::string_view value) {
-  return json::decode<ActivityRecord>("activity", value);
-}
+constinit const Codec<ActivityRecord> ActivityRecord::codec = json::codec<ActivityRecord>("activity");
 
 }  // namespace hansa::catalog

@@ -54,6 +54,7 @@ struct TagChange {
 };
 
 struct ActivityRecord : RecordBase {
+  static const Codec<ActivityRecord> codec;
   std::int64_t time_ms = 0;  // Wall-clock time, raised by a few seconds if the last change of a tag had a later one.
   Author author;
   std::string action;
@@ -66,6 +67,7 @@ struct ActivityRecord : RecordBase {
 // Stored at activity_dropped_key. The history may lack earlier values of tags up to this time.
 inline constexpr std::string_view activity_dropped_key = "activity-dropped";
 struct DroppedActivity : RecordBase {
+  static const Codec<DroppedActivity> codec;
   std::int64_t until_ms = 0;
 };
 
@@ -76,10 +78,5 @@ inline std::string_view history_group_of(std::string_view repository) {
 
 // Returns the lowest key that an entry of that time can have.
 std::string activity_key_at(std::int64_t time_ms);
-
-std::string encode(const ActivityRecord& record);
-std::string encode(const DroppedActivity& record);
-Result<ActivityRecord> decode_activity(std::string_view value);
-Result<DroppedActivity> decode_dropped_activity(std::string_view value);
 
 }  // namespace hansa::catalog

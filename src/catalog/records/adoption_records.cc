@@ -22,25 +22,13 @@ void for_fields(Is<AdoptionRecord> auto& record, auto field) {
   }
 }
 
-std::string encode(const AdoptionRecord& record) {
-  return json::encode(record);
-}
-
-Result<AdoptionRecord> decode_adoption(std::string_view value) {
-  return json::decode<AdoptionRecord>("adoption", value);
-}
+constinit const Codec<AdoptionRecord> AdoptionRecord::codec = json::codec<AdoptionRecord>("adoption");
 
 void for_fields(Is<AdoptedRecord> auto& record, auto field) {
   field("index", record.index_version);
   field("problems", record.problems);
 }
 
-std::string encode(const AdoptedRecord& record) {
-  return json::encode(record);
-}
-
-Result<AdoptedRecord> decode_adopted(std::string_view value) {
-  return json::decode<AdoptedRecord>("adopted repository", value);
-}
+constinit const Codec<AdoptedRecord> AdoptedRecord::codec = json::codec<AdoptedRecord>("adopted repository");
 
 }  // namespace hansa::catalog

@@ -17,11 +17,13 @@ enum class AdoptionState : std::uint8_t {
 
 // The adoption of one store. Stored at adoption/<store>/.
 struct AdoptionRecord : RecordBase {
+  static const Codec<AdoptionRecord> codec;
   AdoptionState state = AdoptionState::running;
 };
 
 // A repository that has been adopted. Stored at adopted/<store>/<name>.
 struct AdoptedRecord : RecordBase {
+  static const Codec<AdoptedRecord> codec;
   std::string index_version;   // The bucket's version of the index.json that was read.
   std::uint64_t problems = 0;  // The number of items that could not be adopted.
 };
@@ -31,10 +33,5 @@ inline constexpr std::string_view adoptions = "adoption/";  // The prefix of all
 std::string adoption(std::string_view store);
 std::string adopted(std::string_view store, const oci::RepositoryName& name);
 }  // namespace keys
-
-std::string encode(const AdoptionRecord& record);
-std::string encode(const AdoptedRecord& record);
-Result<AdoptionRecord> decode_adoption(std::string_view value);
-Result<AdoptedRecord> decode_adopted(std::string_view value);
 
 }  // namespace hansa::catalog

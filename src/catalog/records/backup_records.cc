@@ -19,13 +19,7 @@ void for_fields(Is<RestoreRecord> auto& record, auto field) {
   field("complete", record.complete);
 }
 
-std::string encode(const RestoreRecord& record) {
-  return json::encode(record);
-}
-
-Result<RestoreRecord> decode_restore(std::string_view value) {
-  return json::decode<RestoreRecord>("restore", value);
-}
+constinit const Codec<RestoreRecord> RestoreRecord::codec = json::codec<RestoreRecord>("restore");
 
 Error unfinished_restore() {
   return make_error(ErrorCode::precondition,

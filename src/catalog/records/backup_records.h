@@ -19,11 +19,10 @@ inline constexpr std::string_view restore_key = "restore";
 
 // Exists from the first write of a restore to its last. No node serves a catalog that has it.
 struct RestoreRecord : RecordBase {
+  static const Codec<RestoreRecord> codec;
   std::string run;        // A random id of the command. A later command takes the record over.
   bool complete = false;  // All records are written, but they must still be copied to etcd.
 };
-std::string encode(const RestoreRecord& record);
-Result<RestoreRecord> decode_restore(std::string_view value);
 
 // Returns the error for a catalog that has a RestoreRecord.
 Error unfinished_restore();

@@ -10,13 +10,7 @@ void for_fields(Is<FormatRecord> auto& record, auto field) {
   field("number", record.number);
 }
 
-std::string encode(const FormatRecord& record) {
-  return json::encode(record);
-}
-
-Result<FormatRecord> decode_format(std::string_view value) {
-  return json::decode<FormatRecord>("format", value);
-}
+constinit const Codec<FormatRecord> FormatRecord::codec = json::codec<FormatRecord>("format");
 
 Result<void> check_format(std::string_view what, std::uint64_t format, std::uint32_t supported) {
   if (format <= supported) return {};

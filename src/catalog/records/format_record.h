@@ -16,11 +16,9 @@ inline constexpr std::string_view format_key = "format";
 
 // Every version must be able to read this record, so its layout never changes.
 struct FormatRecord : RecordBase {
+  static const Codec<FormatRecord> codec;
   std::uint32_t number = first_format;
 };
-
-std::string encode(const FormatRecord& record);
-Result<FormatRecord> decode_format(std::string_view value);
 
 // Fails with ErrorCode::unsupported if `format` is newer than `supported`. `what` names the data in the message.
 Result<void> check_format(std::string_view what, std::uint64_t format, std::uint32_t supported = newest_format);

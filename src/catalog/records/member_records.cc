@@ -69,13 +69,7 @@ void for_fields(Is<NodeRecord> auto& record, auto field) {
   }
 }
 
-std::string encode(const NodeRecord& record) {
-  return json::encode(record);
-}
-
-Result<NodeRecord> decode_node(std::string_view value) {
-  return json::decode<NodeRecord>("node", value);
-}
+constinit const Codec<NodeRecord> NodeRecord::codec = json::codec<NodeRecord>("node");
 
 void for_fields(Is<AliveRecord> auto& record, auto field) {
   field("boot", record.boot);
@@ -96,13 +90,7 @@ void for_fields(Is<AliveRecord> auto& record, auto field) {
   field.sparse("surplus_bytes", record.surplus_bytes);
 }
 
-std::string encode(const AliveRecord& record) {
-  return json::encode(record);
-}
-
-Result<AliveRecord> decode_alive(std::string_view value) {
-  return json::decode<AliveRecord>("liveness lease", value);
-}
+constinit const Codec<AliveRecord> AliveRecord::codec = json::codec<AliveRecord>("liveness lease");
 
 void for_fields(Is<ReplicationWatermark> auto& record, auto field) {
   field("disk", record.disk);
@@ -116,13 +104,8 @@ void for_fields(Is<ReplicationWatermark> auto& record, auto field) {
   }
 }
 
-std::string encode(const ReplicationWatermark& record) {
-  return json::encode(record);
-}
-
-Result<ReplicationWatermark> decode_watermark(std::string_view value) {
-  return json::decode<ReplicationWatermark>("replication watermark", value);
-}
+constinit const Codec<ReplicationWatermark> ReplicationWatermark::codec =
+    json::codec<ReplicationWatermark>("replication watermark");
 
 auto for_items(Is<PullCount> auto& count) {
   return std::tie(count.pulls, count.last_ms, count.measured_ms);
@@ -132,25 +115,13 @@ void for_fields(Is<PullBatchRecord> auto& record, auto field) {
   field("repos", record.repositories);
 }
 
-std::string encode(const PullBatchRecord& record) {
-  return json::encode(record);
-}
-
-Result<PullBatchRecord> decode_pull_batch(std::string_view value) {
-  return json::decode<PullBatchRecord>("pull batch", value);
-}
+constinit const Codec<PullBatchRecord> PullBatchRecord::codec = json::codec<PullBatchRecord>("pull batch");
 
 void for_fields(Is<FoldedRecord> auto& record, auto field) {
   field("batches", record.batches);
 }
 
-std::string encode(const FoldedRecord& record) {
-  return json::encode(record);
-}
-
-Result<FoldedRecord> decode_folded(std::string_view value) {
-  return json::decode<FoldedRecord>("folded batches", value);
-}
+constinit const Codec<FoldedRecord> FoldedRecord::codec = json::codec<FoldedRecord>("folded batches");
 
 void for_fields(Is<StatsRecord> auto& record, auto field) {
   field("pulls", record.pulls);
@@ -159,25 +130,13 @@ void for_fields(Is<StatsRecord> auto& record, auto field) {
   field("of", record.entries);
 }
 
-std::string encode(const StatsRecord& record) {
-  return json::encode(record);
-}
-
-Result<StatsRecord> decode_stats(std::string_view value) {
-  return json::decode<StatsRecord>("pull statistics", value);
-}
+constinit const Codec<StatsRecord> StatsRecord::codec = json::codec<StatsRecord>("pull statistics");
 
 void for_fields(Is<PullPageRecord> auto& record, auto field) {
   field("of", record.entries);
 }
 
-std::string encode(const PullPageRecord& record) {
-  return json::encode(record);
-}
-
-Result<PullPageRecord> decode_pull_page(std::string_view value) {
-  return json::decode<PullPageRecord>("last pulls", value);
-}
+constinit const Codec<PullPageRecord> PullPageRecord::codec = json::codec<PullPageRecord>("last pulls");
 
 bool counts_for_pushes(std::string_view id, const NodeRecord& node, const ClusterLayout& layout) {
   return node.state == NodeState::active && std::ranges::find(layout.members, id) != layout.members.end();
@@ -201,30 +160,25 @@ void for_fields(Is<ReaderRecord> auto& record, auto field) {
   if constexpr (field.reads) record.span = std::chrono::milliseconds(span_ms);
 }
 
-std::string encode(const ReaderRecord& record) {
-  return json::encode(record);
-}
-
-Result<ReaderRecord> decode_reader(std::string_view value) {
-  HANSA_TRY(auto record, json::decode<ReaderRecord>("reader", value));
+static Result<void> check_stored_reader(const ReaderRecord& record) {
   if (record.span == record.span.zero() || record.span > max_read_lease)
     return json::damaged("reader", "its span is out of range");
-  return record;
+  return {};
 }
+
+constinit const Codec<ReaderRecord> ReaderRecord::codec = json::codec<ReaderRecord, check_stored_reader>("reader");
 
 void for_fields(Is<BucketClusterRecord> auto& record, auto field) {
   field("id", record.id);
   field("secret", record.secret);
 }
 
-std::string encode(const BucketClusterRecord& record) {
-  return json::encode(record);
+static Result<void> check_stored_bucket_cluster(const BucketClusterRecord& record) {
+  if (record.id.empty() || record.secret.empty()) return json::damaged("cluster", "it lacks the id or the secret");
+  return {};
 }
 
-Result<BucketClusterRecord> decode_bucket_cluster(std::string_view value) {
-  HANSA_TRY(auto record, json::decode<BucketClusterRecord>("cluster", value));
-  if (record.id.empty() || record.secret.empty()) return json::damaged("cluster", "it lacks the id or the secret");
-  return record;
-}
+constinit const Codec<BucketClusterRecord> BucketClusterRecord::codec =
+    json::codec<BucketClusterRecord, check_stored_bucket_cluster>("cluster");
 
 }  // namespace hansa::catalog

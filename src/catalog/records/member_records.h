@@ -17,6 +17,7 @@ namespace hansa::catalog {
 // The liveness lease of a node, stored at alive/<id>. The figures are hints for peer selection and for operators; no
 // safety decision depends on them.
 struct AliveRecord : RecordBase {
+  static const Codec<AliveRecord> codec;
   std::string boot;            // NodeRecord::boot of the run that wrote the record.
   std::uint64_t requests = 0;  // Requests in progress.
   std::uint64_t uploads = 0;   // Open upload sessions.
@@ -44,6 +45,7 @@ inline constexpr std::size_t max_exceptions = 500;
 // A node's claim that every blob which the catalog references at a given revision, and which the layout assigns to the
 // node, is fsynced on `disk`, apart from `exceptions`. Stored at holds/<id>. See docs/design/replication.md.
 struct ReplicationWatermark : RecordBase {
+  static const Codec<ReplicationWatermark> codec;
   std::string disk;
   // Sequence number of this disk's watermarks. It is saved on the disk first (host/node/identity.h).
   std::uint64_t number = 0;
@@ -60,11 +62,13 @@ struct PullCount {
 using PullCounts = std::map<std::string, PullCount>;
 // The pulls that one node counted since its previous batch. Stored at pulls/<node>/<batch>.
 struct PullBatchRecord : RecordBase {
+  static const Codec<PullBatchRecord> codec;
   std::map<std::string, PullCounts> repositories;
 };
 // The node's most recent batches that were folded (merged) into the statistics. This prevents a batch whose commit had
 // an unknown outcome from being counted twice. Stored at folded/<node>.
 struct FoldedRecord : RecordBase {
+  static const Codec<FoldedRecord> codec;
   std::vector<std::string> batches;
 };
 
@@ -74,23 +78,13 @@ inline constexpr std::size_t max_stats_entries = 800;
 
 // Pull statistics of a repository. Stored at stats/<name>.
 struct StatsRecord : RecordBase {
+  static const Codec<StatsRecord> codec;
   std::uint64_t pulls = 0;  // Total, including evicted entries.
   std::int64_t last_ms = 0;
   // GC clock time after which no existing tag or manifest without an entry was pulled; 0 if none was ever pulled.
   std::int64_t forgotten_ms = 0;
   PullCounts entries;
 };
-
-std::string encode(const AliveRecord& record);
-std::string encode(const ReplicationWatermark& record);
-std::string encode(const PullBatchRecord& record);
-std::string encode(const FoldedRecord& record);
-std::string encode(const StatsRecord& record);
-Result<AliveRecord> decode_alive(std::string_view value);
-Result<ReplicationWatermark> decode_watermark(std::string_view value);
-Result<PullBatchRecord> decode_pull_batch(std::string_view value);
-Result<FoldedRecord> decode_folded(std::string_view value);
-Result<StatsRecord> decode_stats(std::string_view value);
 
 // Returns true if the node's receipts count toward the write quorum: it is active and in the layout (H4).
 bool counts_for_pushes(std::string_view id, const NodeRecord& node, const ClusterLayout& layout);
@@ -111,24 +105,20 @@ inline constexpr io::Duration min_read_lease = std::chrono::milliseconds(100);
 inline constexpr io::Duration max_read_lease = std::chrono::seconds(10);
 
 struct ReaderRecord : RecordBase {
+  static const Codec<ReaderRecord> codec;
   std::string node;
   io::Duration span{};   // The length of each lease. It is stored in milliseconds, rounded up, and never changes.
   bool revoked = false;  // The reader may not renew its lease.
 };
-
-std::string encode(const ReaderRecord& record);
-Result<ReaderRecord> decode_reader(std::string_view value);
 
 // The record that marks a catalog as that of a cluster on a bucket. Such a catalog has no layout.
 
 inline constexpr std::string_view bucket_cluster_key = "bucket-cluster";
 
 struct BucketClusterRecord : RecordBase {
+  static const Codec<BucketClusterRecord> codec;
   std::string id;      // The cluster id in the bucket's descriptor.
   std::string secret;  // Random. The nodes derive the cluster secret from it and from cluster.secretFile.
 };
-
-std::string encode(const BucketClusterRecord& record);
-Result<BucketClusterRecord> decode_bucket_cluster(std::string_view value);
 
 }  // namespace hansa::catalog

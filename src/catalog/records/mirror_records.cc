@@ -27,13 +27,8 @@ void for_fields(Is<IncompleteManifest> auto& record, auto field) {
   field("body", record.body);  // A manifest that parses is valid UTF-8, so every byte is preserved.
 }
 
-std::string encode(const IncompleteManifest& record) {
-  return json::encode(record);
-}
-
-Result<IncompleteManifest> decode_incomplete(std::string_view value) {
-  return json::decode<IncompleteManifest>("incomplete manifest", value);
-}
+constinit const Codec<IncompleteManifest> IncompleteManifest::codec =
+    json::codec<IncompleteManifest>("incomplete manifest");
 
 void for_fields(Is<PendingTag> auto& record, auto field) {
   field("from", record.upstream);
@@ -41,12 +36,6 @@ void for_fields(Is<PendingTag> auto& record, auto field) {
   field("replaces", record.replaces);
 }
 
-std::string encode(const PendingTag& record) {
-  return json::encode(record);
-}
-
-Result<PendingTag> decode_pending_tag(std::string_view value) {
-  return json::decode<PendingTag>("pending tag", value);
-}
+constinit const Codec<PendingTag> PendingTag::codec = json::codec<PendingTag>("pending tag");
 
 }  // namespace hansa::catalog

@@ -30,6 +30,7 @@ std::string pending_tag(const oci::RepositoryName& name, const oci::Tag& tag);
 
 // A manifest that may be served, and whose arrived blobs are safe from garbage collection.
 struct IncompleteManifest : RecordBase {
+  static const Codec<IncompleteManifest> codec;
   std::string upstream;  // Its name.
   std::string media_type;
   std::string body;
@@ -37,14 +38,10 @@ struct IncompleteManifest : RecordBase {
 
 // A tag that points to an incomplete manifest. It takes the place of the tag's record until that record changes.
 struct PendingTag : RecordBase {
+  static const Codec<PendingTag> codec;
   std::string upstream;
   oci::Digest digest;
   Revision replaces = 0;  // The mod revision of the tag's record, or 0 if there was none.
 };
-
-std::string encode(const IncompleteManifest& record);
-std::string encode(const PendingTag& record);
-Result<IncompleteManifest> decode_incomplete(std::string_view value);
-Result<PendingTag> decode_pending_tag(std::string_view value);
 
 }  // namespace hansa::catalog

@@ -59,15 +59,12 @@ void for_fields(Is<ObjectRecord> auto& record, auto field) {
   for_fields(record.object, field);
 }
 
-std::string encode(const ObjectRecord& record) {
-  return json::encode(record);
+static Result<void> check_stored_object(const ObjectRecord& record) {
+  if (record.object.key.empty()) return json::damaged("object", "it has no key");
+  return {};
 }
 
-Result<ObjectRecord> decode_object(std::string_view value) {
-  HANSA_TRY(auto record, json::decode<ObjectRecord>("object", value));
-  if (record.object.key.empty()) return json::damaged("object", "it has no key");
-  return record;
-}
+constinit const Codec<ObjectRecord> ObjectRecord::codec = json::codec<ObjectRecord, check_stored_object>("object");
 
 void for_fields(Is<TrashRecord> auto& record, auto field) {
   field.required("d", record.digest);
@@ -75,26 +72,17 @@ void for_fields(Is<TrashRecord> auto& record, auto field) {
   for_fields(record.object, field);
 }
 
-std::string encode(const TrashRecord& record) {
-  return json::encode(record);
+static Result<void> check_stored_trash(const TrashRecord& record) {
+  if (record.object.key.empty()) return json::damaged("object", "it has no key");
+  return {};
 }
 
-Result<TrashRecord> decode_trash(std::string_view value) {
-  HANSA_TRY(auto record, json::decode<TrashRecord>("trash", value));
-  if (record.object.key.empty()) return json::damaged("object", "it has no key");
-  return record;
-}
+constinit const Codec<TrashRecord> TrashRecord::codec = json::codec<TrashRecord, check_stored_trash>("trash");
 
 void for_fields(Is<HorizonRecord> auto& record, auto field) {
   field("tick", record.tick);
 }
 
-std::string encode(const HorizonRecord& record) {
-  return json::encode(record);
-}
-
-Result<HorizonRecord> decode_horizon(std::string_view value) {
-  return json::decode<HorizonRecord>("horizon", value);
-}
+constinit const Codec<HorizonRecord> HorizonRecord::codec = json::codec<HorizonRecord>("horizon");
 
 }  // namespace hansa::catalog

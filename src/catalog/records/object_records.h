@@ -28,6 +28,7 @@ struct BucketObject {
 
 // The current object of a digest in one store. Stored at object/<store>/<digest>.
 struct ObjectRecord : RecordBase {
+  static const Codec<ObjectRecord> codec;
   BucketObject object;
   bool damaged = false;  // A read found the object missing or wrong. The next upload replaces it.
 };
@@ -35,6 +36,7 @@ struct ObjectRecord : RecordBase {
 // An object that was replaced or is no longer referenced. Stored at trash/<store>/<object key>. The record outlives the
 // object until the key is below the horizon, so that no commit can name the key again.
 struct TrashRecord : RecordBase {
+  static const Codec<TrashRecord> codec;
   oci::Digest digest;
   BucketObject object;   // Without checksums.
   bool deleted = false;  // The bucket has confirmed the delete.
@@ -43,6 +45,7 @@ struct TrashRecord : RecordBase {
 // Commits refuse new objects whose tick is below `tick`. The sweeper raises the horizon before it deletes objects that
 // no record names. Stored at horizon.
 struct HorizonRecord : RecordBase {
+  static const Codec<HorizonRecord> codec;
   TickNumber tick = 0;
 };
 
@@ -62,12 +65,5 @@ struct StoreKey {
 };
 // Splits a key that begins with the result of keys::in_store(). Fails with ErrorCode::corrupt for any other key.
 Result<StoreKey> split_store_key(std::string_view key);
-
-std::string encode(const ObjectRecord& record);
-std::string encode(const TrashRecord& record);
-std::string encode(const HorizonRecord& record);
-Result<ObjectRecord> decode_object(std::string_view value);
-Result<TrashRecord> decode_trash(std::string_view value);
-Result<HorizonRecord> decode_horizon(std::string_view value);
 
 }  // namespace hansa::catalog

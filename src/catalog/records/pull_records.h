@@ -4,7 +4,7 @@
 // the first page whose bound is greater than its id. With the pages "@:v5" and "@~", the first has ":v4" and the second
 // has ":v5". Every commit that changes a page also compares and writes stats/<name>.
 //
-// Thread safety: the functions are pure. decode_pull_page() fails like the functions of records.h.
+// Thread safety: the functions are pure. decode<PullPageRecord>() fails like the functions of records.h.
 #pragma once
 
 #include <cstdint>
@@ -23,10 +23,9 @@ inline constexpr std::string_view last_pull_bound = "~";  // Greater than every 
 inline constexpr std::string_view any_reference = "*";
 
 struct PullPageRecord : RecordBase {
+  static const Codec<PullPageRecord> codec;
   PullCounts entries;  // By pull_id().
 };
-std::string encode(const PullPageRecord& record);
-Result<PullPageRecord> decode_pull_page(std::string_view value);
 
 // Returns the prefix of the keys of a repository's pages.
 std::string pull_pages_of(const oci::RepositoryName& name);

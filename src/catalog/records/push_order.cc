@@ -46,24 +46,24 @@ Result<std::optional<RankedRecord>> with_ranks(std::string_view key, std::string
   Ranker ranker(rank_base);
   const KeyKind kind = split_key(key).kind;
   if (kind == KeyKind::tag || key.starts_with("expired/")) {
-    HANSA_TRY(TagRecord tag, decode_tag(value));
+    HANSA_TRY(TagRecord tag, decode<TagRecord>(value));
     set_push_order(tag, ranker.convert(push_order_of(tag, mod)));
     if (history_restore_revision(tag) != 0) set_history_restore_revision(tag, 0);
     return ranker.finish(tag);
   }
   if (kind == KeyKind::manifest) {
-    HANSA_TRY(ManifestRecord manifest, decode_manifest(value));
+    HANSA_TRY(ManifestRecord manifest, decode<ManifestRecord>(value));
     ranker.convert(manifest, mod);
     return ranker.finish(manifest);
   }
   if (kind == KeyKind::tombstone) {
-    HANSA_TRY(ManifestTombstone tombstone, decode_tombstone(value));
+    HANSA_TRY(ManifestTombstone tombstone, decode<ManifestTombstone>(value));
     ranker.convert(tombstone.manifest, tombstone.deleted_at(mod));
     tombstone.deleted_mod = 0;
     return ranker.finish(tombstone);
   }
   if (!key.starts_with(activity_prefix)) return std::optional<RankedRecord>();
-  ActivityRecord entry = decode_activity(value).value_or(ActivityRecord{});
+  ActivityRecord entry = decode<ActivityRecord>(value).value_or(ActivityRecord{});
   bool has_orders = false;
   for (TagChange& change : entry.changes) {
     for (PushOrder& order : change.pushed) order = ranker.convert(order);

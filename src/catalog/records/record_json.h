@@ -4,6 +4,7 @@
 
 #include <string>
 #include <string_view>
+#include <type_traits>
 #include <utility>
 
 #include "base/json_fields.h"
@@ -18,20 +19,20 @@ inline Error damaged(std::string_view what, std::string_view detail) {
 }
 
 // Returns an object with the record's preserved unknown fields, the format number and the operation id.
-inline Json begin(const RecordBase& base) {
+inline Json begin(std::string_view operation, const std::string& unknown_fields = {}) {
   Json json = Json::object();
-  if (!base.extra.empty()) {
-    Json extra = parse_json(base.extra);
+  if (!unknown_fields.empty()) {
+    Json extra = parse_json(unknown_fields);
     if (extra.is_object()) json = std::move(extra);
   }
   json["f"] = record_format;
-  json["op"] = base.operation;
+  json["op"] = operation;
   return json;
 }
 
 template <class Record>
-std::string encode(const Record& record) {
-  return format_json(with_fields(begin(record), record));
+std::string write_record(const Record& record, std::string_view operation) {
+  return format_json(with_fields(begin(operation, record.extra), record));
 }
 
 // Saves the fields that are not in the record's list in RecordBase::extra.
@@ -55,9 +56,20 @@ Result<Record> decode_parsed(std::string_view what, Json json) {
   return record;
 }
 
-template <class Record>
-Result<Record> decode(std::string_view what, std::string_view value) {
-  return decode_parsed<Record>(what, parse_json(value));
+template <class Record, auto Finish>
+Result<Record> read_record(std::string_view value) {
+  auto record = decode_parsed<Record>(Record::codec.name, parse_json(value));
+  if constexpr (!std::is_null_pointer_v<decltype(Finish)>) {
+    if (record) HANSA_RETURN_IF_ERROR(Finish(*record));
+  }
+  return record;
+}
+
+// Returns the usual codec. `Finish` is a function Result<void>(Record&) that checks a decoded record or fills in the
+// members that are not stored.
+template <class Record, auto Finish = nullptr>
+constexpr Codec<Record> codec(std::string_view name) {
+  return {name, write_record<Record>, read_record<Record, Finish>};
 }
 
 }  // namespace hansa::catalog::json

@@ -4,8 +4,7 @@
 // ("f") and the id of the operation that wrote them ("op"). Fields added by newer versions are preserved when a record
 // is rewritten. Wall-clock times are in milliseconds and are informational; no safety decision reads them (P10).
 //
-// The decode functions fail with ErrorCode::corrupt if the value is malformed, and with ErrorCode::unsupported if it
-// has a newer format.
+// codec.h has the functions that encode and decode them.
 #pragma once
 
 #include <cstdint>
@@ -20,6 +19,7 @@
 #include "base/oci/manifest.h"
 #include "base/oci/name.h"
 #include "base/result.h"
+#include "catalog/records/codec.h"
 #include "store/meta/store.h"
 
 namespace hansa::catalog {
@@ -85,7 +85,13 @@ struct RecordBase {
   std::string extra;      // Fields unknown to this version, as a JSON object; empty if there are none.
 };
 
+// A record without fields. Its existence or its revision is the information.
+struct Marker : RecordBase {
+  static const Codec<Marker> codec;
+};
+
 struct RepositoryRecord : RecordBase {
+  static const Codec<RepositoryRecord> codec;
   std::int64_t created_ms = 0;
   std::string settings;  // A JSON object that the catalog does not interpret; may be empty.
 };
@@ -104,6 +110,7 @@ struct ReferenceItem {
 std::vector<ReferenceItem> references_of(const oci::Manifest& manifest);
 
 struct ManifestRecord : RecordBase {
+  static const Codec<ManifestRecord> codec;
   oci::ManifestKind kind = oci::ManifestKind::image;
   std::string media_type;
   std::uint64_t size = 0;  // Size of the manifest body in bytes.
@@ -141,6 +148,7 @@ enum class TombstoneState : std::uint8_t {
 
 // Records that a manifest was deleted.
 struct ManifestTombstone : RecordBase {
+  static const Codec<ManifestTombstone> codec;
   ManifestRecord manifest;  // The deleted record, including the operation that wrote it (H8).
   // True if garbage collection, not a client, deleted the manifest. Only then can it be restored (plan_retention.h).
   bool swept = false;
@@ -150,6 +158,7 @@ struct ManifestTombstone : RecordBase {
 };
 
 struct TagRecord : RecordBase {
+  static const Codec<TagRecord> codec;
   oci::Digest digest;
   std::string media_type;
   std::int64_t pushed_ms = 0;
@@ -170,6 +179,7 @@ struct ReplicaReceipt {
 
 // Makes a blob part of a repository, whether or not a manifest references it.
 struct LinkRecord : RecordBase {
+  static const Codec<LinkRecord> codec;
   std::uint64_t size = 0;  // In bytes.
   // True if a client deleted the blob. Such a link overrides older tombstones and is swept later (H8, H14).
   bool gone = false;
@@ -188,6 +198,7 @@ struct TickEntry {
 };
 // The GC clock. The current tick began at this record's mod revision.
 struct TickRecord : RecordBase {
+  static const Codec<TickRecord> codec;
   TickNumber number = 0;
   std::int64_t wall_ms = 0;
   std::int64_t length_ms = 0;  // Length of one tick: an eighth of the shortest grace period.
@@ -219,6 +230,7 @@ using AttributesByMember = std::map<std::string, MemberAttributes, std::less<>>;
 
 // The set of members that store replicas.
 struct ClusterLayout : RecordBase {
+  static const Codec<ClusterLayout> codec;
   // Increases with every change.
   std::uint64_t number = 0;
   std::vector<std::string> members;       // Node ids.
@@ -250,6 +262,7 @@ NodeState parse_node_state(std::string_view text);
 
 // The registration of a node, stored at node/<id>.
 struct NodeRecord : RecordBase {
+  static const Codec<NodeRecord> codec;
   std::string disk;  // Random id of the node's disk (H4).
   std::string boot;  // Random id of the node's current run.
   NodeAddresses addresses;
@@ -271,24 +284,7 @@ struct NodeRecord : RecordBase {
   std::string state_name() const;
 };
 
-std::string encode(const RepositoryRecord& record);
-std::string encode(const ManifestRecord& record);
-std::string encode(const ManifestTombstone& record);
-std::string encode(const TagRecord& record);
-std::string encode(const LinkRecord& record);
-std::string encode(const TickRecord& record);
-std::string encode(const ClusterLayout& record);
-std::string encode(const NodeRecord& record);
-Result<RepositoryRecord> decode_repository(std::string_view value);
-Result<ManifestRecord> decode_manifest(std::string_view value);
-Result<ManifestTombstone> decode_tombstone(std::string_view value);
-Result<TagRecord> decode_tag(std::string_view value);
-Result<LinkRecord> decode_link(std::string_view value);
-Result<TickRecord> decode_tick(std::string_view value);
-Result<ClusterLayout> decode_layout(std::string_view value);
-Result<NodeRecord> decode_node(std::string_view value);
-
-// Returns a value that contains only an operation id, as stored at in/<name> and task/<name>.
+// Returns the value of a Marker, as stored at in/<name> and task/<name>.
 std::string encode_operation_id(std::string_view operation);
 // Returns true if `operation` wrote `value`, which may be any record or the value of `head`. For a tombstone, the
 // operation that wrote the deleted manifest also matches.

@@ -16,13 +16,7 @@ void for_fields(Is<RepositoryRecord> auto& record, auto field) {
   }
 }
 
-std::string encode(const RepositoryRecord& record) {
-  return json::encode(record);
-}
-
-Result<RepositoryRecord> decode_repository(std::string_view value) {
-  return json::decode<RepositoryRecord>("repository", value);
-}
+constinit const Codec<RepositoryRecord> RepositoryRecord::codec = json::codec<RepositoryRecord>("repository");
 
 auto for_items(Is<ReferenceItem> auto& item) {
   return std::tie(item.kind, item.descriptor.digest, item.descriptor.size, item.descriptor.media_type);
@@ -50,21 +44,15 @@ void for_fields(Is<ManifestRecord> auto& record, auto field) {
   if constexpr (field.reads) record.kind = index ? oci::ManifestKind::index : oci::ManifestKind::image;
 }
 
-static Result<ManifestRecord> decode_parsed_manifest(std::string_view what, Json json) {
-  HANSA_TRY(auto record, json::decode_parsed<ManifestRecord>(what, std::move(json)));
+static Result<void> check_stored_manifest(const ManifestRecord& record) {
   for (const ReferenceItem& item : record.references) {
     if (item.kind > ReferenceKind::foreign) return json::damaged("manifest", "unknown reference");
   }
-  return record;
+  return {};
 }
 
-std::string encode(const ManifestRecord& record) {
-  return json::encode(record);
-}
-
-Result<ManifestRecord> decode_manifest(std::string_view value) {
-  return decode_parsed_manifest("manifest", parse_json(value));
-}
+constinit const Codec<ManifestRecord> ManifestRecord::codec =
+    json::codec<ManifestRecord, check_stored_manifest>("manifest");
 
 // The field "was" is a record of its own, with its operation id and unknown fields.
 void for_fields(Is<ManifestTombstone> auto& record, auto field) {
@@ -73,13 +61,13 @@ void for_fields(Is<ManifestTombstone> auto& record, auto field) {
   field.sparse("buried", record.deleted_mod);  // Stored name.
 }
 
-std::string encode(const ManifestTombstone& record) {
-  Json object = with_fields(json::begin(record), record);
-  object["was"] = with_fields(json::begin(record.manifest), record.manifest);
+static std::string write_tombstone(const ManifestTombstone& record, std::string_view operation) {
+  Json object = with_fields(json::begin(operation, record.extra), record);
+  object["was"] = with_fields(json::begin(record.manifest.operation, record.manifest.extra), record.manifest);
   return format_json(object);
 }
 
-Result<ManifestTombstone> decode_tombstone(std::string_view value) {
+static Result<ManifestTombstone> read_tombstone(std::string_view value) {
   Json object = parse_json(value);
   Json was;
   if (object.contains("was")) {
@@ -87,9 +75,17 @@ Result<ManifestTombstone> decode_tombstone(std::string_view value) {
     object.erase("was");
   }
   HANSA_TRY(auto record, json::decode_parsed<ManifestTombstone>("manifest tombstone", std::move(object)));
-  HANSA_TRY(record.manifest, decode_parsed_manifest("manifest tombstone", std::move(was)));
+  HANSA_TRY(record.manifest, json::decode_parsed<ManifestRecord>("manifest tombstone", std::move(was)));
+  HANSA_RETURN_IF_ERROR(check_stored_manifest(record.manifest));
   return record;
 }
+
+constinit const Codec<ManifestTombstone> ManifestTombstone::codec{"manifest tombstone", write_tombstone,
+                                                                  read_tombstone};
+
+void for_fields(Is<Marker> auto&, auto) {}
+
+constinit const Codec<Marker> Marker::codec = json::codec<Marker>("marker");
 
 void for_fields(Is<TagRecord> auto& record, auto field) {
   field.required("d", record.digest);
@@ -100,13 +96,7 @@ void for_fields(Is<TagRecord> auto& record, auto field) {
   field.sparse("from", record.upstream);
 }
 
-std::string encode(const TagRecord& record) {
-  return json::encode(record);
-}
-
-Result<TagRecord> decode_tag(std::string_view value) {
-  return json::decode<TagRecord>("tag", value);
-}
+constinit const Codec<TagRecord> TagRecord::codec = json::codec<TagRecord>("tag");
 
 void for_fields(Is<LinkRecord> auto& record, auto field) {
   field("size", record.size);
@@ -115,13 +105,7 @@ void for_fields(Is<LinkRecord> auto& record, auto field) {
   field.sparse("from", record.upstream);
 }
 
-std::string encode(const LinkRecord& record) {
-  return json::encode(record);
-}
-
-Result<LinkRecord> decode_link(std::string_view value) {
-  return json::decode<LinkRecord>("link", value);
-}
+constinit const Codec<LinkRecord> LinkRecord::codec = json::codec<LinkRecord>("link");
 
 auto for_items(Is<TickEntry> auto& entry) {
   return std::tie(entry.number, entry.mod, entry.wall_ms, entry.measured_ms);
@@ -135,13 +119,7 @@ void for_fields(Is<TickRecord> auto& record, auto field) {
   field("past", record.past);
 }
 
-std::string encode(const TickRecord& record) {
-  return json::encode(record);
-}
-
-Result<TickRecord> decode_tick(std::string_view value) {
-  return json::decode<TickRecord>("tick", value);
-}
+constinit const Codec<TickRecord> TickRecord::codec = json::codec<TickRecord>("tick");
 
 auto for_items(Is<MemberAttributes> auto& member) {
   return std::tie(member.zone, member.weight);
@@ -160,18 +138,10 @@ void for_fields(Is<ClusterLayout> auto& record, auto field) {
   field.sparse("previous_r", record.previous_replicas, all_replicas);
 }
 
-std::string encode(const ClusterLayout& record) {
-  return json::encode(record);
-}
-
-Result<ClusterLayout> decode_layout(std::string_view value) {
-  return json::decode<ClusterLayout>("layout", value);
-}
+constinit const Codec<ClusterLayout> ClusterLayout::codec = json::codec<ClusterLayout>("layout");
 
 std::string encode_operation_id(std::string_view operation) {
-  RecordBase base;
-  base.operation = operation;
-  return format_json(json::begin(base));
+  return Marker::codec.write({}, operation);
 }
 
 bool written_by(std::string_view value, std::string_view operation) {

@@ -31,7 +31,7 @@ TEST(Records, ManifestRecordRoundTrips) {
   record.operation = "op1";
   record.pushed_by = "me";
   record.pushed_ms = 5;
-  const auto again = decode_manifest(encode(record));
+  const auto again = decode<ManifestRecord>(encode(record));
   ASSERT_TRUE(again) << describe(again.error());
   EXPECT_EQ(again->operation, "op1");
   EXPECT_EQ(again->annotations, manifest->annotations);
@@ -42,7 +42,7 @@ TEST(Records, ManifestRecordRoundTrips) {
 }
 
 TEST(Records, UnknownFieldsArePreserved) {
-  const auto link = decode_link(R"({"f":1,"op":"a","size":7,"later":{"x":[1]}})");
+  const auto link = decode<LinkRecord>(R"({"f":1,"op":"a","size":7,"later":{"x":[1]}})");
   ASSERT_TRUE(link);
   LinkRecord changed = *link;
   changed.size = 8;
@@ -50,19 +50,19 @@ TEST(Records, UnknownFieldsArePreserved) {
 }
 
 TEST(Records, RewrittenTombstoneKeepsDeleteRevision) {
-  const auto old = decode_tombstone(R"({"f":1,"op":"a","was":{"f":1,"op":"b","mt":"x","size":1}})");
+  const auto old = decode<ManifestTombstone>(R"({"f":1,"op":"a","was":{"f":1,"op":"b","mt":"x","size":1}})");
   ASSERT_TRUE(old) << describe(old.error());
   EXPECT_EQ(old->deleted_at(7), 7u);
   ManifestTombstone again = *old;
   again.deleted_mod = 7;
-  EXPECT_EQ(decode_tombstone(encode(again))->deleted_at(9), 7u);
+  EXPECT_EQ(decode<ManifestTombstone>(encode(again))->deleted_at(9), 7u);
 }
 
 TEST(Records, RejectsNewerFormatAndMalformedValues) {
-  EXPECT_EQ(decode_link(R"({"f":2,"op":"a"})").error().code, ErrorCode::unsupported);
-  EXPECT_EQ(decode_link("nonsense").error().code, ErrorCode::corrupt);
-  EXPECT_EQ(decode_tag(R"({"f":1,"d":3})").error().code, ErrorCode::corrupt);
-  EXPECT_EQ(decode_manifest(R"({"f":1,"refs":[[9,"x",1,""]]})").error().code, ErrorCode::corrupt);
+  EXPECT_EQ(decode<LinkRecord>(R"({"f":2,"op":"a"})").error().code, ErrorCode::unsupported);
+  EXPECT_EQ(decode<LinkRecord>("nonsense").error().code, ErrorCode::corrupt);
+  EXPECT_EQ(decode<TagRecord>(R"({"f":1,"d":3})").error().code, ErrorCode::corrupt);
+  EXPECT_EQ(decode<ManifestRecord>(R"({"f":1,"refs":[[9,"x",1,""]]})").error().code, ErrorCode::corrupt);
 }
 
 TEST(Records, LargeReferenceListIsNotStoredInline) {

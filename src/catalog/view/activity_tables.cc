@@ -89,7 +89,7 @@ Result<void> apply_activity(meta::sqlite::Connection& connection, const meta::Ch
   HANSA_RETURN_IF_ERROR(remove_entry_rows(connection, key));
   if (change.deleted) return {};
   // An unreadable entry still gets a row, so that it is dropped when it is old.
-  const ActivityRecord record = decode_activity(change.now.value).value_or(ActivityRecord{});
+  const ActivityRecord record = decode<ActivityRecord>(change.now.value).value_or(ActivityRecord{});
   std::int64_t weight = 0;
   std::string names;
   std::string digests;

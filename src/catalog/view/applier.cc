@@ -83,7 +83,7 @@ Result<void> Applier::finish() {
 
 Result<void> Applier::manifest(const meta::Change& change, std::int64_t repository, const oci::Digest& digest) {
   if (change.deleted) return manifest_removed(repository, digest);
-  const ManifestRecord record = decode_manifest(change.now.value).value_or(unreadable_manifest());
+  const ManifestRecord record = decode<ManifestRecord>(change.now.value).value_or(unreadable_manifest());
   HANSA_TRY(const ParentRow parent, ensure_parent(repository, digest, change.now.key, record));
   const bool rebuilding = change.now.mod < revision_;  // The view is being built from existing records.
   HANSA_TRY(auto update,
@@ -132,7 +132,7 @@ Result<void> Applier::tombstone(const meta::Change& change, std::int64_t reposit
   } else {
     ManifestTombstone unreadable;
     unreadable.manifest = unreadable_manifest();
-    const ManifestTombstone record = decode_tombstone(change.now.value).value_or(std::move(unreadable));
+    const ManifestTombstone record = decode<ManifestTombstone>(change.now.value).value_or(std::move(unreadable));
     std::string manifest_key("manifest");
     manifest_key.append(std::string_view(change.now.key).substr(std::string_view("grave").size()));  // Stored name.
     HANSA_TRY(parent, ensure_parent(repository, digest, manifest_key, record.manifest));
@@ -314,7 +314,7 @@ Result<void> Applier::tag(const meta::Change& change, std::int64_t repository, s
     HANSA_RETURN_IF_ERROR(remove.run());
     return tag_lost(repository, old_digest, old_mod);
   }
-  const auto record = decode_tag(change.now.value);
+  const auto record = decode<TagRecord>(change.now.value);
   if (!record) return skip_unreadable(repository);
   HANSA_TRY(const std::int64_t digest, intern_digest(record->digest));
   if (old_digest == 0) deltas_[repository].tags += 1;
@@ -355,7 +355,7 @@ Result<void> Applier::link(const meta::Change& change, std::int64_t repository, 
     return remove.run();
   }
   // An unreadable link still protects its blob.
-  const LinkRecord record = decode_link(change.now.value).value_or(LinkRecord{});
+  const LinkRecord record = decode<LinkRecord>(change.now.value).value_or(LinkRecord{});
   if (!record.gone) deltas_[repository].links += 1;
   HANSA_TRY(auto put,
             connection_.prepare("INSERT OR REPLACE INTO catalog_link(digest, repo, mod, size, gone, mirrored) "

@@ -25,7 +25,7 @@ constexpr std::string_view tag_prefix = "tag/";
 // Returns the value to store in the cluster. Revisions inside a record refer to the old store, so they are reset.
 Result<std::string> migrated_value(const meta::KeyValue& record, std::uint64_t rank_base) {
   if (catalog::split_key(record.key).kind == catalog::KeyKind::tick) {
-    HANSA_TRY(auto clock, catalog::decode_tick(record.value));
+    HANSA_TRY(auto clock, catalog::decode<catalog::TickRecord>(record.value));
     clock.past.clear();
     return catalog::encode(clock);
   }
@@ -169,7 +169,7 @@ io::Task<Result<void>> RecordCopier::tags() {
       if (page.empty()) co_return {};
       after = page.back().key;
       for (const auto& record : page) {
-        HANSA_CO_TRY(const auto tag, catalog::decode_tag(record.value));
+        HANSA_CO_TRY(const auto tag, catalog::decode<catalog::TagRecord>(record.value));
         HANSA_CO_TRY(const bool visible, is_visible(*view, record, tag));
         HANSA_CO_TRY(auto value, migrated_value(record, rank_base_));
         if (visible) batch.push_back({.key = record.key, .value = std::move(value), .lease = 0});
@@ -184,7 +184,7 @@ Result<std::unique_ptr<meta::KeyValue>> complete_restore_of(meta::MetadataStore&
   HANSA_TRY(const auto view, from.snapshot());
   HANSA_TRY(auto stored, view->get(catalog::restore_key));
   if (stored == nullptr) return stored;
-  HANSA_TRY(const auto restore, catalog::decode_restore(stored->value));
+  HANSA_TRY(const auto restore, catalog::decode<catalog::RestoreRecord>(stored->value));
   if (!restore.complete) return catalog::unfinished_restore();
   return stored;
 }

@@ -40,7 +40,7 @@ TEST_F(BootstrapTest, TagsKeepTheirPushOrder) {
     for (const std::string& tag : pushed) {
       const auto& stored = etcd.state().keys.at("hansa/tag/" + repository + ":" + tag);
       EXPECT_GT(stored.mod, mod("manifest/" + repository + "@" + catalog::testing::digest("image " + tag).text()));
-      const auto now = catalog::push_order_of(catalog::decode_tag(stored.value).value(), stored.mod);
+      const auto now = catalog::push_order_of(catalog::decode<catalog::TagRecord>(stored.value).value(), stored.mod);
       EXPECT_GT(now, last) << repository << ":" << tag;
       last = now;
     }

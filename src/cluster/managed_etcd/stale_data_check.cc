@@ -61,9 +61,9 @@ io::Task<Result<DataVerdict>> check_once(Channels others, std::string prefix, Lo
 Result<DataVerdict> classify_data(const LocalIdentity& own, const NodeRecords& seen) {
   if (seen.alive) return DataVerdict::in_use;
   if (!seen.node) return DataVerdict::current;
-  HANSA_TRY(const auto record, catalog::decode_node(seen.node->value));
+  HANSA_TRY(const auto record, catalog::decode<catalog::NodeRecord>(seen.node->value));
   if (seen.watermark) {
-    HANSA_TRY(const auto watermark, catalog::decode_watermark(seen.watermark->value));
+    HANSA_TRY(const auto watermark, catalog::decode<catalog::ReplicationWatermark>(seen.watermark->value));
     if (watermark.disk == own.disk && watermark.number > own.marks) return DataVerdict::old_copy;
   }
   const bool known = record.disk == own.disk && (record.boot == own.boot || record.boot == own.next);

@@ -1,6 +1,6 @@
 #include "cluster/managed_etcd/voter_registration.h"
 
-#include "base/json_fields.h"
+#include "catalog/records/record_json.h"
 
 namespace hansa::managed_etcd {
 namespace {
@@ -30,7 +30,7 @@ RegistrationState parse_state(std::string_view text) {
 Result<RegistrationEntry> parse_entry(const meta::KeyValue& record) {
   RegistrationEntry registration{
       .node = record.key.substr(registration_prefix.size()), .record = {}, .mod = record.mod};
-  HANSA_TRY(registration.record, decode_registration(record.value));
+  HANSA_TRY(registration.record, catalog::decode<VoterRegistration>(record.value));
   return registration;
 }
 
@@ -59,15 +59,20 @@ void for_fields(Is<VoterRegistration> auto& record, auto field) {
   if constexpr (field.reads) record.state = parse_state(state);
 }
 
-std::string encode(const VoterRegistration& record) {
-  return format_json(with_fields({{"f", catalog::record_format}}, record));
+static std::string write_voter_record(const VoterRegistration& record, std::string_view operation) {
+  Json object = json_of(record);
+  object.update(catalog::json::begin(operation));
+  return format_json(object);
 }
 
-Result<VoterRegistration> decode_registration(std::string_view value) {
+static Result<VoterRegistration> read_voter_record(std::string_view value) {
   auto record = decode_fields<VoterRegistration>(value, Strictness::complete);
   if (!record) return make_error(ErrorCode::corrupt, "failed to parse a stored voter registration");
   return record;
 }
+
+constinit const catalog::Codec<VoterRegistration> VoterRegistration::codec{"voter registration", write_voter_record,
+                                                                           read_voter_record};
 
 Result<std::vector<RegistrationEntry>> read_registrations(catalog::Snapshot& view) {
   std::vector<RegistrationEntry> out;

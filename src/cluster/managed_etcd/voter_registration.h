@@ -21,6 +21,7 @@ enum class RegistrationState : std::uint8_t {
 };
 
 struct VoterRegistration : catalog::RecordBase {
+  static const catalog::Codec<VoterRegistration> codec;
   RegistrationState state = RegistrationState::unknown;
   std::string disk;      // The nonce of the node's disk.
   std::string peer_url;  // The URLs of the node's etcd.
@@ -42,8 +43,6 @@ std::string member_text(std::uint64_t id);
 // Returns the key under which the registration of `node` is stored.
 std::string registration_key(const std::string& node);
 
-std::string encode(const VoterRegistration& record);
-Result<VoterRegistration> decode_registration(std::string_view value);
 Result<std::vector<RegistrationEntry>> read_registrations(catalog::Snapshot& view);
 Result<std::optional<RegistrationEntry>> read_registration(catalog::Snapshot& view, const std::string& node);
 

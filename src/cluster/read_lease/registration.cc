@@ -48,7 +48,7 @@ io::Task<Result<meta::BarrierResult>> Registration::renew() {
   HANSA_CO_TRY(auto view, ports_.catalog.snapshot());
   HANSA_CO_TRY(const auto stored, view.get(reader_key(ports_.boot)));
   if (stored == nullptr) co_return passed;
-  const auto record = catalog::decode_reader(stored->value);
+  const auto record = catalog::decode<catalog::ReaderRecord>(stored->value);
   HANSA_CO_TRY(const Revision last_commit, view.mod_of(meta::head_key));
   if (record && !record->revoked) lease_.grant(renewal, record->span, last_commit, stored->create);
   co_return passed;
@@ -205,7 +205,8 @@ Result<catalog::Plan> plan_revoke(const catalog::Planning& planning, const Reade
   const std::string key = reader_key(reader.boot);
   HANSA_TRY(const auto stored, planning.view.get(key));
   if (stored == nullptr || stored->create != reader.create) return catalog::Plan{};
-  catalog::ReaderRecord record = catalog::decode_reader(stored->value).value_or(catalog::ReaderRecord());
+  catalog::ReaderRecord record =
+      catalog::decode<catalog::ReaderRecord>(stored->value).value_or(catalog::ReaderRecord());
   if (record.revoked) return catalog::Plan{};
   record.operation = planning.operation;
   record.span = reader.span;

@@ -161,7 +161,7 @@ TEST(Plans, LateRevocationOrRemovalSparesANewerRegistration) {
   };
   const Reader first = enroll();
   EXPECT_TRUE(changes(first, plan_revoke));
-  EXPECT_TRUE(catalog::decode_reader(fixture.now().get("reader/boot").value()->value).value().revoked);
+  EXPECT_TRUE(catalog::decode<catalog::ReaderRecord>(fixture.now().get("reader/boot").value()->value).value().revoked);
   EXPECT_FALSE(changes(first, plan_revoke));
   EXPECT_TRUE(changes(first, plan_remove));
   enroll();

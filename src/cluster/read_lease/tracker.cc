@@ -17,7 +17,7 @@ Reader reader_of(const meta::KeyValue& stored, io::MonotonicTime now) {
                 .span = catalog::max_read_lease,
                 .create = stored.create,
                 .mod = stored.mod};
-  if (const auto record = catalog::decode_reader(stored.value)) {
+  if (const auto record = catalog::decode<catalog::ReaderRecord>(stored.value)) {
     reader.node = record->node;
     reader.span = record->span;
     if (record->revoked) reader.revoked_at = now;

@@ -47,16 +47,16 @@ Result<RecordReferences> references_of(std::string_view key, std::string_view va
   HANSA_TRY(oci::Digest own, oci::Digest::parse(parts.rest));
   RecordReferences references;
   if (parts.kind == catalog::KeyKind::link) {
-    HANSA_TRY(const auto link, catalog::decode_link(value));
+    HANSA_TRY(const auto link, catalog::decode<catalog::LinkRecord>(value));
     if (!link.gone) references.digests.push_back(std::move(own));
     return references;
   }
   references.digests.push_back(std::move(own));
   catalog::ManifestRecord record;
   if (parts.kind == catalog::KeyKind::manifest) {
-    HANSA_TRY(record, catalog::decode_manifest(value));
+    HANSA_TRY(record, catalog::decode<catalog::ManifestRecord>(value));
   } else {
-    HANSA_TRY(auto tombstone, catalog::decode_tombstone(value));
+    HANSA_TRY(auto tombstone, catalog::decode<catalog::ManifestTombstone>(value));
     record = std::move(tombstone.manifest);
   }
   references.more_in_body = record.details_in_body;

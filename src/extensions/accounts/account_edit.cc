@@ -5,7 +5,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "extensions/accounts/stored.h"
+#include "catalog/catalog.h"
 
 namespace hansa::accounts {
 namespace {
@@ -15,7 +15,7 @@ Result<std::vector<Record>> records_with_ids(catalog::Snapshot& view, std::strin
                                              const std::vector<std::string>& ids) {
   std::vector<Record> records;
   for (const std::string& id : ids) {
-    HANSA_TRY(auto record, find_record<Record>(view, std::string(prefix) + id));
+    HANSA_TRY(auto record, catalog::find_record<Record>(view, std::string(prefix) + id));
     if (record) records.push_back(*std::move(record));
   }
   return records;
@@ -31,13 +31,13 @@ Error registry_is_full(std::string_view what, std::size_t limit, std::string_vie
 }  // namespace
 
 AccountEdit::AccountEdit(const catalog::Planning& planning, std::string user)
-    : view_(&planning.view), user_(std::move(user)), commit_(empty_commit(planning)) {}
+    : view_(&planning.view), user_(std::move(user)), commit_(catalog::empty_commit(planning)) {}
 
 Result<AccountEdit> AccountEdit::begin(const catalog::Planning& planning, std::string user) {
   HANSA_RETURN_IF_ERROR(check_user_name(user));
   AccountEdit edit(planning, std::move(user));
-  HANSA_TRY(auto record, find_for_update<UserRecord>(planning.view, keys::user(edit.user_), edit.commit_));
-  HANSA_TRY(auto totals, find_for_update<TotalsRecord>(planning.view, keys::totals(edit.user_), edit.commit_));
+  HANSA_TRY(auto record, catalog::find_for_update<UserRecord>(planning.view, keys::user(edit.user_), edit.commit_));
+  HANSA_TRY(auto totals, catalog::find_for_update<TotalsRecord>(planning.view, keys::totals(edit.user_), edit.commit_));
   edit.record_ = std::move(record).value_or(UserRecord{});
   edit.totals_ = std::move(totals).value_or(TotalsRecord{});
   return edit;
@@ -113,7 +113,7 @@ Result<void> AccountEdit::add(SessionRecord session) {
   ++totals_.sessions;
   record_.sessions.push_back(session.id);
   std::string key = keys::session(session.id);
-  put_record(commit_, std::move(key), std::move(session));
+  catalog::put_record(commit_, std::move(key), std::move(session));
   return {};
 }
 
@@ -126,8 +126,8 @@ Result<void> AccountEdit::add(ApiKeyRecord key) {
   link.id = key.id;
   commit_.compares.push_back({.key = keys::key_hash(key.hash), .equals = 0});
   commit_.compares.push_back({.key = keys::api_key(key.id), .equals = 0});
-  put_record(commit_, keys::key_hash(key.hash), link);
-  put_record(commit_, keys::api_key(link.id), std::move(key));
+  catalog::put_record(commit_, keys::key_hash(key.hash), link);
+  catalog::put_record(commit_, keys::api_key(link.id), std::move(key));
   return {};
 }
 
@@ -144,13 +144,13 @@ void AccountEdit::remove(const ApiKeyRecord& key) {
 
 catalog::Plan AccountEdit::finish() && {
   if (commit_.puts.empty() && commit_.deletes.empty() && !record_changed_) return {};
-  put_record(commit_, keys::totals(user_), std::move(totals_));
+  catalog::put_record(commit_, keys::totals(user_), std::move(totals_));
   if (record_.sessions.empty() && record_.api_keys.empty() && record_.bindings.empty()) {
     commit_.deletes.push_back(keys::user(user_));
   } else {
-    put_record(commit_, keys::user(user_), std::move(record_));
+    catalog::put_record(commit_, keys::user(user_), std::move(record_));
   }
-  return plan_of(std::move(commit_));
+  return catalog::plan_of(std::move(commit_));
 }
 
 }  // namespace hansa::accounts

@@ -24,14 +24,14 @@ bool is_newer_use(const ApiKeyRecord& key, std::int64_t used_ms) {
 // The comparison of each record keeps this from restoring a key that was revoked meanwhile.
 Result<catalog::Plan> plan_store_uses(const catalog::Planning& planning,
                                       const std::map<std::string, std::int64_t>& uses) {
-  meta::Commit commit = empty_commit(planning);
+  meta::Commit commit = catalog::empty_commit(planning);
   for (const auto& [id, used_ms] : uses) {
-    HANSA_TRY(auto key, find_for_update<ApiKeyRecord>(planning.view, keys::api_key(id), commit));
+    HANSA_TRY(auto key, catalog::find_for_update<ApiKeyRecord>(planning.view, keys::api_key(id), commit));
     if (!key || !is_newer_use(*key, used_ms)) continue;
     key->last_used_ms = used_ms;
-    put_record(commit, keys::api_key(id), *std::move(key));
+    catalog::put_record(commit, keys::api_key(id), *std::move(key));
   }
-  return plan_of(std::move(commit));
+  return catalog::plan_of(std::move(commit));
 }
 
 constexpr std::string_view secret_prefix = "zak_";
@@ -63,7 +63,7 @@ Error creator_revoked() {
 }
 
 Result<void> inherit_from_key(catalog::Snapshot& view, const std::string& parent_id, ApiKeyRecord& key) {
-  HANSA_TRY(const auto parent, find_record<ApiKeyRecord>(view, keys::api_key(parent_id)));
+  HANSA_TRY(const auto parent, catalog::find_record<ApiKeyRecord>(view, keys::api_key(parent_id)));
   if (!parent) return creator_revoked();
   if (!parent->scopes.empty()) return refuse_key(ErrorCode::denied, "a key with scopes cannot create keys");
   if (key.expires_ms == 0) key.expires_ms = parent->expires_ms;
@@ -90,7 +90,7 @@ Result<void> inherit_from_creator(catalog::Snapshot& view, const KeyRequest& req
   const auth::Identity& creator = request.creator;
   if (creator.method == auth::Method::api_key) return inherit_from_key(view, creator.credential, key);
   if (creator.method == auth::Method::session) {
-    HANSA_TRY(const auto session, find_record<SessionRecord>(view, keys::session(creator.credential)));
+    HANSA_TRY(const auto session, catalog::find_record<SessionRecord>(view, keys::session(creator.credential)));
     if (!session) return creator_revoked();
     if (session->origin == local_origin) return inherit_from_local_user(edit, session->password_fingerprint, key);
     key.origin = session->origin;
@@ -276,7 +276,7 @@ io::Task<Result<Page<ApiKeyRecord>>> ApiKeys::list(ListQuery query) {
   auto complete = [&]() -> Result<void> {
     HANSA_TRY(auto view, catalog_.snapshot());
     for (ApiKeyRecord& key : page.records) {
-      HANSA_TRY(const auto owner, find_record<UserRecord>(view, keys::user(key.user)));
+      HANSA_TRY(const auto owner, catalog::find_record<UserRecord>(view, keys::user(key.user)));
       key.suspends_ms = owner ? suspension_time(*owner, key.origin) : 0;
       key.expires_ms = expiry_of(key);
       key.last_used_ms = usage_.last_use(key);
@@ -292,7 +292,7 @@ io::Task<Result<std::vector<ApiKeyRecord>>> ApiKeys::revoke(std::string id, std:
   std::optional<std::string> owner;
   {
     HANSA_CO_TRY(auto view, catalog_.snapshot());
-    HANSA_CO_TRY(const auto key, find_record<ApiKeyRecord>(view, keys::api_key(id)));
+    HANSA_CO_TRY(const auto key, catalog::find_record<ApiKeyRecord>(view, keys::api_key(id)));
     if (key && (user.empty() || key->user == user)) owner = key->user;
   }
   if (owner) co_return co_await revoke_tree(*std::move(owner), std::move(id));

@@ -6,9 +6,9 @@
 #include "base/crypto/aead.h"
 #include "base/crypto/base64.h"
 #include "base/crypto/mac.h"
+#include "catalog/catalog.h"
 #include "extensions/accounts/account_edit.h"
 #include "extensions/accounts/api_keys.h"
-#include "extensions/accounts/stored.h"
 
 namespace hansa::accounts {
 namespace {
@@ -69,7 +69,7 @@ Bindings::Bindings(catalog::Catalog& catalog, RecordReader& reader, io::Random& 
 io::Task<Result<UserRecord>> Bindings::current(std::string user) {
   HANSA_CO_RETURN_IF_ERROR(co_await catalog_.barrier());
   HANSA_CO_TRY(auto view, catalog_.snapshot());
-  HANSA_CO_TRY(auto record, find_record<UserRecord>(view, keys::user(user)));
+  HANSA_CO_TRY(auto record, catalog::find_record<UserRecord>(view, keys::user(user)));
   co_return std::move(record).value_or(UserRecord{});
 }
 

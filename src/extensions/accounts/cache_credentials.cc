@@ -7,7 +7,7 @@
 #include "base/crypto/digest.h"
 #include "base/crypto/mac.h"
 #include "base/io/wait.h"
-#include "extensions/accounts/stored.h"
+#include "catalog/catalog.h"
 #include "extensions/accounts/suspension.h"
 
 namespace hansa::accounts {
@@ -31,21 +31,21 @@ Result<catalog::Plan> plan_cache_credential(const catalog::Planning& planning, c
     return make_error(ErrorCode::too_many, Subject::request,
                       fmt::format("there are {} cache credentials; revoke unused ones", max_cache_credentials));
   }
-  meta::Commit commit = empty_commit(planning);
+  meta::Commit commit = catalog::empty_commit(planning);
   commit.compares.push_back({.key = cache_key(record.id), .equals = 0});
-  put_record(commit, cache_key(record.id), record);
-  return plan_of(std::move(commit));
+  catalog::put_record(commit, cache_key(record.id), record);
+  return catalog::plan_of(std::move(commit));
 }
 
 Result<catalog::Plan> plan_cache_revocation(const catalog::Planning& planning, const std::string& id) {
   const std::string key = cache_key(id);
-  meta::Commit commit = empty_commit(planning);
-  HANSA_TRY(const auto stored, find_for_update<CacheCredentialRecord>(planning.view, key, commit));
+  meta::Commit commit = catalog::empty_commit(planning);
+  HANSA_TRY(const auto stored, catalog::find_for_update<CacheCredentialRecord>(planning.view, key, commit));
   if (!stored) {
     return make_error(ErrorCode::not_found, Subject::request, "no cache credential has this id; see hansa cache list");
   }
   commit.deletes.push_back(key);
-  return plan_of(std::move(commit));
+  return catalog::plan_of(std::move(commit));
 }
 
 }  // namespace
@@ -76,7 +76,7 @@ io::Task<Result<std::vector<CacheCredentialRecord>>> CacheCredentials::list() {
     HANSA_TRY(const auto stored, view.range(keys::cache_credential_prefix, "", 2 * max_cache_credentials));
     std::vector<CacheCredentialRecord> records;
     for (const auto& entry : stored) {
-      HANSA_TRY(records.emplace_back(), decode<CacheCredentialRecord>(entry.value));
+      HANSA_TRY(records.emplace_back(), catalog::decode<CacheCredentialRecord>(entry.value));
     }
     return records;
   };

@@ -1,6 +1,6 @@
 #include "extensions/accounts/descriptions.h"
 
-#include "base/json.h"
+#include "catalog/records/record_json.h"
 
 namespace hansa::accounts {
 namespace {
@@ -12,6 +12,12 @@ std::string text_in_description(const meta::KeyValue& stored) {
 }
 
 }  // namespace
+
+void for_fields(Is<Description> auto& record, auto field) {
+  field("text", record.text);
+}
+
+constinit const catalog::Codec<Description> Description::codec = catalog::json::codec<Description>("description");
 
 Result<std::string> description_text(catalog::Snapshot& view, std::string_view repository) {
   HANSA_TRY(const auto stored, view.get(std::string(description_prefix).append(repository)));

@@ -7,7 +7,6 @@
 #include <string_view>
 #include <vector>
 
-#include "base/json_fields.h"
 #include "catalog/query/snapshot.h"
 
 namespace hansa::accounts {
@@ -15,11 +14,9 @@ namespace hansa::accounts {
 inline constexpr std::string_view description_prefix = "description/";  // The name of the repository follows.
 
 struct Description : catalog::RecordBase {
+  static const catalog::Codec<Description> codec;
   std::string text;
 };
-void for_fields(Is<Description> auto& record, auto field) {
-  field("text", record.text);
-}
 
 // Returns empty text if the repository has none.
 Result<std::string> description_text(catalog::Snapshot& view, std::string_view repository);

@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "base/io/wait.h"
-#include "extensions/accounts/stored.h"
+#include "catalog/catalog.h"
 
 namespace hansa::accounts {
 namespace {
@@ -16,7 +16,7 @@ Result<std::vector<meta::KeyValue>> listed_values(catalog::Snapshot& view, const
   const std::string prefix(sessions ? keys::session_prefix : keys::api_key_prefix);
   if (query.user.empty()) return view.range(prefix, query.after.empty() ? "" : prefix + query.after, limit);
   std::vector<meta::KeyValue> values;
-  HANSA_TRY(auto user, find_record<UserRecord>(view, keys::user(query.user)));
+  HANSA_TRY(auto user, catalog::find_record<UserRecord>(view, keys::user(query.user)));
   if (!user) return values;
   std::vector<std::string>& ids = sessions ? user->sessions : user->api_keys;
   std::ranges::sort(ids);
@@ -41,7 +41,7 @@ io::Task<Result<Page<Record>>> list_records(catalog::Catalog& catalog, ListQuery
       page.next = values.back().key.substr(values.back().key.rfind('/') + 1);
     }
     for (const meta::KeyValue& stored : values) {
-      if (auto record = decode<Record>(stored.value)) page.records.push_back(*std::move(record));
+      if (auto record = catalog::decode<Record>(stored.value)) page.records.push_back(*std::move(record));
     }
     return page;
   };

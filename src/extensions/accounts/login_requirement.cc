@@ -3,7 +3,7 @@
 #include <string>
 #include <utility>
 
-#include "extensions/accounts/stored.h"
+#include "catalog/catalog.h"
 
 namespace hansa::accounts {
 namespace {
@@ -11,14 +11,14 @@ namespace {
 io::Task<Result<void>> store_requirement(catalog::Catalog& catalog, bool waive) {
   catalog::Planner planner = [waive](const catalog::Planning& planning) -> Result<catalog::Plan> {
     const std::string key(keys::login_requirement);
-    meta::Commit commit = empty_commit(planning);
-    HANSA_TRY(const auto stored, find_for_update<LoginRequirementRecord>(planning.view, key, commit));
+    meta::Commit commit = catalog::empty_commit(planning);
+    HANSA_TRY(const auto stored, catalog::find_for_update<LoginRequirementRecord>(planning.view, key, commit));
     const std::int64_t now_ms = io::unix_ms(planning.wall);
     if (!waive && stored && (stored->waived_until_ms == 0 || now_ms < stored->waived_until_ms)) return catalog::Plan{};
     LoginRequirementRecord record = stored.value_or(LoginRequirementRecord{});
     record.waived_until_ms = waive ? now_ms + io::milliseconds_in(login_waiver_time) : 0;
-    put_record(commit, key, std::move(record));
-    return plan_of(std::move(commit));
+    catalog::put_record(commit, key, std::move(record));
+    return catalog::plan_of(std::move(commit));
   };
   HANSA_CO_RETURN_IF_ERROR(co_await catalog.submit(std::move(planner)));
   co_return {};
@@ -28,7 +28,7 @@ io::Task<Result<void>> store_requirement(catalog::Catalog& catalog, bool waive) 
 
 Result<bool> are_logins_required(catalog::Catalog& catalog) {
   HANSA_TRY(auto view, catalog.snapshot());
-  HANSA_TRY(const auto record, find_record<LoginRequirementRecord>(view, keys::login_requirement));
+  HANSA_TRY(const auto record, catalog::find_record<LoginRequirementRecord>(view, keys::login_requirement));
   return record && record->waived_until_ms == 0;
 }
 

@@ -18,7 +18,7 @@ class MarksEdit {
  public:
   static Result<MarksEdit> begin(const catalog::Planning& planning, std::string_view user, Mark mark) {
     MarksEdit edit(planning, user, mark);
-    HANSA_TRY(auto record, find_for_update<MarksRecord>(planning.view, edit.key_, edit.commit_));
+    HANSA_TRY(auto record, catalog::find_for_update<MarksRecord>(planning.view, edit.key_, edit.commit_));
     edit.record_ = std::move(record).value_or(MarksRecord{});
     return edit;
   }
@@ -41,26 +41,26 @@ class MarksEdit {
 
   // The record stays even if it is empty, because its operation id settles a commit with an unknown outcome.
   catalog::Plan finish() && {
-    if (changed_) put_record(commit_, key_, std::move(record_));
-    return plan_of(std::move(commit_));
+    if (changed_) catalog::put_record(commit_, key_, std::move(record_));
+    return catalog::plan_of(std::move(commit_));
   }
 
  private:
   MarksEdit(const catalog::Planning& planning, std::string_view user, Mark mark)
-      : view_(&planning.view), key_(keys::marks(user)), mark_(mark), commit_(empty_commit(planning)) {}
+      : view_(&planning.view), key_(keys::marks(user)), mark_(mark), commit_(catalog::empty_commit(planning)) {}
 
   std::vector<std::string>& names() { return mark_ == Mark::star ? record_.stars : record_.bookmarks; }
 
   Result<void> count_star(const std::string& repository, bool set) {
     const std::string key = std::string(star_count_prefix) + repository;
-    HANSA_TRY(const auto stored, find_for_update<StarCountRecord>(*view_, key, commit_));
+    HANSA_TRY(const auto stored, catalog::find_for_update<StarCountRecord>(*view_, key, commit_));
     StarCountRecord stars = stored.value_or(StarCountRecord{});
     if (!set && stars.count <= 1) {
       commit_.deletes.push_back(key);
       return {};
     }
     stars.count = set ? stars.count + 1 : stars.count - 1;
-    put_record(commit_, key, std::move(stars));
+    catalog::put_record(commit_, key, std::move(stars));
     return {};
   }
 
@@ -87,7 +87,7 @@ Result<catalog::Plan> plan_add_marks(const catalog::Planning& planning, std::str
 }  // namespace
 
 std::uint64_t decode_star_count(std::string_view value) {
-  return decode<StarCountRecord>(value).value_or(StarCountRecord{}).count;
+  return catalog::decode<StarCountRecord>(value).value_or(StarCountRecord{}).count;
 }
 
 io::Task<Result<bool>> Preferences::toggle(std::string user, Mark mark, oci::RepositoryName repository) {
@@ -122,7 +122,7 @@ io::Task<Result<std::size_t>> Preferences::add(std::string user, Marks marks) {
 
 Result<Marks> Preferences::marks_of(std::string_view user) {
   HANSA_TRY(auto view, catalog_.snapshot());
-  HANSA_TRY(auto record, find_record<MarksRecord>(view, keys::marks(user)));
+  HANSA_TRY(auto record, catalog::find_record<MarksRecord>(view, keys::marks(user)));
   return record ? Marks{std::move(record->stars), std::move(record->bookmarks)} : Marks{};
 }
 

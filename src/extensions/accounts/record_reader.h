@@ -117,7 +117,7 @@ class RecordReader {
 
   template <class Record>
   static Untyped decode_untyped(std::string_view value) {
-    HANSA_TRY(Record record, decode<Record>(value));
+    HANSA_TRY(Record record, catalog::decode<Record>(value));
     return std::shared_ptr<const void>(std::make_shared<const Record>(std::move(record)));
   }
   Entry& entry_for(const std::string& key) { return entries_[std::hash<std::string>{}(key) % cached_records]; }

@@ -76,12 +76,12 @@ TEST_F(Outage, ALogoutStillHoldsAfterMoreDeletionsThanAreRemembered) {
   std::vector<std::string> others;
   for (std::size_t i = 0; i < max_reported_deletions; ++i) others.push_back("other" + std::to_string(i));
   const auto plan = [](const catalog::Planning& planning, std::span<const std::string> ids, std::size_t&) {
-    meta::Commit commit = empty_commit(planning);
+    meta::Commit commit = catalog::empty_commit(planning);
     for (const std::string& other : ids) {
       commit.compares.push_back({.key = keys::session(other), .equals = 0});
-      put_record(commit, keys::session(other), SessionRecord{});
+      catalog::put_record(commit, keys::session(other), SessionRecord{});
     }
-    return plan_of(std::move(commit));
+    return catalog::plan_of(std::move(commit));
   };
   ASSERT_TRUE(run(add_in_batches<std::string>(*local.catalog, others, 100, plan)));
   EXPECT_FALSE(find(id).value());

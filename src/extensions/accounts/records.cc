@@ -2,8 +2,6 @@
 
 #include <fmt/core.h>
 
-#include <type_traits>
-
 #include "base/bytes.h"
 #include "base/crypto/digest.h"
 #include "catalog/records/record_json.h"
@@ -149,43 +147,32 @@ std::string keys::totals(std::string_view name) {
   return "account/totals/" + crypto::sha256_hex(name).substr(0, 1);
 }
 
-template <class Record>
-std::string encode(const Record& record) {
-  return catalog::json::encode(record);
+static Result<void> compile_stored_scopes(ApiKeyRecord& record) {
+  record.policy = ScopePolicy::of_stored(record.scopes);
+  return {};
 }
 
-template <class Record>
-Result<Record> decode(std::string_view value) {
-  HANSA_TRY(auto record, catalog::json::decode<Record>("account", value));
-  if constexpr (std::is_same_v<Record, ApiKeyRecord>) record.policy = ScopePolicy::of_stored(record.scopes);
-  if constexpr (std::is_same_v<Record, SigningKeysRecord>) {
-    if (record.keys.empty()) return catalog::json::damaged("account", "it lists no signing key");
-  }
-  return record;
+static Result<void> check_stored_signing_keys(const SigningKeysRecord& record) {
+  if (record.keys.empty()) return catalog::json::damaged("account", "it lists no signing key");
+  return {};
 }
 
-template std::string encode(const UserRecord&);
-template Result<UserRecord> decode(std::string_view);
-template std::string encode(const TotalsRecord&);
-template Result<TotalsRecord> decode(std::string_view);
-template std::string encode(const SessionRecord&);
-template Result<SessionRecord> decode(std::string_view);
-template std::string encode(const ApiKeyRecord&);
-template Result<ApiKeyRecord> decode(std::string_view);
-template std::string encode(const KeyHashRecord&);
-template Result<KeyHashRecord> decode(std::string_view);
-template std::string encode(const SigningKeysRecord&);
-template Result<SigningKeysRecord> decode(std::string_view);
-template std::string encode(const CacheCredentialRecord&);
-template Result<CacheCredentialRecord> decode(std::string_view);
-template std::string encode(const RobotRecord&);
-template Result<RobotRecord> decode(std::string_view);
-template std::string encode(const LoginRequirementRecord&);
-template Result<LoginRequirementRecord> decode(std::string_view);
-template std::string encode(const MarksRecord&);
-template Result<MarksRecord> decode(std::string_view);
-template std::string encode(const StarCountRecord&);
-template Result<StarCountRecord> decode(std::string_view);
+constinit const catalog::Codec<UserRecord> UserRecord::codec = catalog::json::codec<UserRecord>("account");
+constinit const catalog::Codec<TotalsRecord> TotalsRecord::codec = catalog::json::codec<TotalsRecord>("account");
+constinit const catalog::Codec<SessionRecord> SessionRecord::codec = catalog::json::codec<SessionRecord>("account");
+constinit const catalog::Codec<ApiKeyRecord> ApiKeyRecord::codec =
+    catalog::json::codec<ApiKeyRecord, compile_stored_scopes>("account");
+constinit const catalog::Codec<KeyHashRecord> KeyHashRecord::codec = catalog::json::codec<KeyHashRecord>("account");
+constinit const catalog::Codec<SigningKeysRecord> SigningKeysRecord::codec =
+    catalog::json::codec<SigningKeysRecord, check_stored_signing_keys>("account");
+constinit const catalog::Codec<CacheCredentialRecord> CacheCredentialRecord::codec =
+    catalog::json::codec<CacheCredentialRecord>("account");
+constinit const catalog::Codec<RobotRecord> RobotRecord::codec = catalog::json::codec<RobotRecord>("account");
+constinit const catalog::Codec<LoginRequirementRecord> LoginRequirementRecord::codec =
+    catalog::json::codec<LoginRequirementRecord>("account");
+constinit const catalog::Codec<MarksRecord> MarksRecord::codec = catalog::json::codec<MarksRecord>("account");
+constinit const catalog::Codec<StarCountRecord> StarCountRecord::codec =
+    catalog::json::codec<StarCountRecord>("account");
 
 Result<void> check_user_name(std::string_view name) {
   // The encoder replaces invalid UTF-8, which would turn the name into that of another user.

@@ -1,5 +1,5 @@
 // Keys and values of the account records in the metadata store (docs/design/accounts.md). The values have the format of
-// the catalog's records, and the decode functions fail like theirs. Times are wall-clock milliseconds since 1970.
+// the catalog's records (catalog/records/codec.h). Times are wall-clock milliseconds since 1970.
 #pragma once
 
 #include <cstdint>
@@ -70,6 +70,7 @@ struct Binding {
 // Exists while the name has a binding, a session or a key. Every commit that adds or removes one compares and writes
 // this record.
 struct UserRecord : catalog::RecordBase {
+  static const catalog::Codec<UserRecord> codec;
   std::map<std::string, std::vector<std::string>> groups;  // By origin, as of the latest login.
   std::vector<std::string> sessions;                       // Ids, oldest first.
   std::vector<std::string> api_keys;                       // Ids, oldest first.
@@ -94,12 +95,14 @@ struct UserRecord : catalog::RecordBase {
 };
 
 struct TotalsRecord : catalog::RecordBase {
+  static const catalog::Codec<TotalsRecord> codec;
   std::uint64_t sessions = 0;
   std::uint64_t api_keys = 0;
   std::uint64_t bindings = 0;
 };
 
 struct SessionRecord : catalog::RecordBase {
+  static const catalog::Codec<SessionRecord> codec;
   std::string id;  // A hash of the secret in the cookie.
   std::string user;
   std::string origin;
@@ -113,6 +116,7 @@ struct SessionRecord : catalog::RecordBase {
 };
 
 struct ApiKeyRecord : catalog::RecordBase {
+  static const catalog::Codec<ApiKeyRecord> codec;
   std::string id;    // A UUID.
   std::string hash;  // See hash_of_api_key().
   std::string user;
@@ -140,10 +144,12 @@ struct ApiKeyRecord : catalog::RecordBase {
 
 // Leads from the hash of a key to its id. That of an imported key outlives the key, so that no import restores it.
 struct KeyHashRecord : catalog::RecordBase {
+  static const catalog::Codec<KeyHashRecord> codec;
   std::string id;
 };
 
 struct SigningKeysRecord : catalog::RecordBase {
+  static const catalog::Codec<SigningKeysRecord> codec;
   struct Key {
     std::string id;
     std::string salt;  // The key is derived from it and the node's secret.
@@ -155,6 +161,7 @@ struct SigningKeysRecord : catalog::RecordBase {
 };
 
 struct CacheCredentialRecord : catalog::RecordBase {
+  static const catalog::Codec<CacheCredentialRecord> codec;
   std::string id;
   std::string hash;  // The SHA-256 of the secret, in hexadecimal.
   std::string site;
@@ -165,6 +172,7 @@ struct CacheCredentialRecord : catalog::RecordBase {
 
 // The extension `namespaces` writes it.
 struct RobotRecord : catalog::RecordBase {
+  static const catalog::Codec<RobotRecord> codec;
   std::string id;  // NAMESPACE/NAME.
   std::string role;
   std::string description;
@@ -181,23 +189,20 @@ struct RobotRecord : catalog::RecordBase {
 
 // See login_requirement.h.
 struct LoginRequirementRecord : catalog::RecordBase {
+  static const catalog::Codec<LoginRequirementRecord> codec;
   std::int64_t waived_until_ms = 0;  // 0 while logins are required.
 };
 
 struct MarksRecord : catalog::RecordBase {
+  static const catalog::Codec<MarksRecord> codec;
   std::vector<std::string> stars;
   std::vector<std::string> bookmarks;
 };
 
 struct StarCountRecord : catalog::RecordBase {
+  static const catalog::Codec<StarCountRecord> codec;
   std::uint64_t count = 0;
 };
-
-// Both are defined for each of the records above.
-template <class Record>
-std::string encode(const Record& record);
-template <class Record>
-Result<Record> decode(std::string_view value);
 
 // Fails with ErrorCode::invalid if a record cannot hold the name unchanged.
 Result<void> check_user_name(std::string_view name);

@@ -3,8 +3,8 @@
 #include <utility>
 
 #include "base/crypto/digest.h"
+#include "catalog/catalog.h"
 #include "extensions/accounts/account_edit.h"
-#include "extensions/accounts/stored.h"
 
 namespace hansa::accounts {
 namespace {
@@ -86,7 +86,7 @@ io::Task<Result<Page<SessionRecord>>> Sessions::list(ListQuery query) {
 io::Task<Result<std::vector<SessionRecord>>> Sessions::revoke(std::string id, std::string user) {
   std::vector<SessionRecord> ended;
   catalog::Planner planner = [&](const catalog::Planning& planning) -> Result<catalog::Plan> {
-    HANSA_TRY(const auto session, find_record<SessionRecord>(planning.view, keys::session(id)));
+    HANSA_TRY(const auto session, catalog::find_record<SessionRecord>(planning.view, keys::session(id)));
     if (!session || (!user.empty() && session->user != user)) {
       return make_error(ErrorCode::not_found, Subject::request, "there is no session with this id");
     }

@@ -3,7 +3,7 @@
 #include <algorithm>
 
 #include "base/crypto/mac.h"
-#include "extensions/accounts/stored.h"
+#include "catalog/catalog.h"
 
 namespace hansa::accounts {
 namespace {
@@ -30,8 +30,8 @@ bool rotation_is_due(const SigningKeysRecord* record, std::int64_t now_ms) {
 Result<catalog::Plan> plan_rotation(const catalog::Planning& planning, Rotation rotation, KeyEntry fresh) {
   const std::int64_t now_ms = io::unix_ms(planning.wall);
   const std::string key(keys::signing_keys);
-  meta::Commit commit = empty_commit(planning);
-  HANSA_TRY(const auto stored, find_for_update<SigningKeysRecord>(planning.view, key, commit));
+  meta::Commit commit = catalog::empty_commit(planning);
+  HANSA_TRY(const auto stored, catalog::find_for_update<SigningKeysRecord>(planning.view, key, commit));
   const SigningKeysRecord* const before = stored ? &*stored : nullptr;
   if (rotation == Rotation::if_due && !rotation_is_due(before, now_ms)) return catalog::Plan{};
   SigningKeysRecord record = stored.value_or(SigningKeysRecord{});
@@ -43,8 +43,8 @@ Result<catalog::Plan> plan_rotation(const catalog::Planning& planning, Rotation 
   if (rotation == Rotation::revoke_old) record.revoked_until.clear();
   fresh.created_ms = now_ms;
   record.keys.push_back(std::move(fresh));
-  put_record(commit, key, std::move(record));
-  return plan_of(std::move(commit));
+  catalog::put_record(commit, key, std::move(record));
+  return catalog::plan_of(std::move(commit));
 }
 
 }  // namespace
@@ -111,8 +111,8 @@ io::Task<Result<void>> StoredSigningKeys::revoke_tokens(std::string user) {
   catalog::Planner planner = [&](const catalog::Planning& planning) -> Result<catalog::Plan> {
     const std::int64_t now_ms = io::unix_ms(planning.wall);
     const std::string key(keys::signing_keys);
-    meta::Commit commit = empty_commit(planning);
-    HANSA_TRY(const auto stored, find_for_update<SigningKeysRecord>(planning.view, key, commit));
+    meta::Commit commit = catalog::empty_commit(planning);
+    HANSA_TRY(const auto stored, catalog::find_for_update<SigningKeysRecord>(planning.view, key, commit));
     SigningKeysRecord record = stored.value_or(SigningKeysRecord{});
     record.keys = entries_of(stored ? &*stored : nullptr);
     const std::int64_t obsolete_ms = now_ms - io::milliseconds_in(retired_key_lifetime);
@@ -121,8 +121,8 @@ io::Task<Result<void>> StoredSigningKeys::revoke_tokens(std::string user) {
     std::size_t bytes = 0;
     for (const auto& [name, until] : record.revoked_until) bytes += name.size();
     if (bytes > max_revoked_name_bytes) return plan_rotation(planning, Rotation::revoke_old, fresh);
-    put_record(commit, key, std::move(record));
-    return plan_of(std::move(commit));
+    catalog::put_record(commit, key, std::move(record));
+    return catalog::plan_of(std::move(commit));
   };
   HANSA_CO_RETURN_IF_ERROR(co_await catalog_.submit(std::move(planner)));
   co_return {};

@@ -1,4 +1,4 @@
-// Helpers with which planners read and write account records. For this module and for the extension `users`.
+// Changes more account records than fit in one commit. The functions fail as Catalog::submit() does.
 #pragma once
 
 #include <algorithm>
@@ -17,52 +17,6 @@
 #include "extensions/accounts/records.h"
 
 namespace hansa::accounts {
-
-// Returns nullopt if the key is absent.
-template <class Record>
-Result<std::optional<Record>> find_record(catalog::Snapshot& view, std::string_view key) {
-  HANSA_TRY(const auto stored, view.get(key));
-  if (stored == nullptr) return std::optional<Record>();
-  HANSA_TRY(Record record, decode<Record>(stored->value));
-  return std::optional(std::move(record));
-}
-
-// Like find_record(), but `commit` then applies only if the key has not changed since.
-template <class Record>
-Result<std::optional<Record>> find_for_update(catalog::Snapshot& view, const std::string& key, meta::Commit& commit) {
-  HANSA_TRY(const meta::Revision mod, view.mod_of(key));
-  commit.compares.push_back({.key = key, .equals = mod});
-  return find_record<Record>(view, key);
-}
-
-// Like find_for_update(), for a record that one commit changes several times. If `commit` already writes the key, that
-// value is removed from it and returned.
-template <class Record>
-Result<std::optional<Record>> take_for_update(catalog::Snapshot& view, const std::string& key, meta::Commit& commit) {
-  const auto written = std::ranges::find(commit.puts, key, &meta::Put::key);
-  if (written == commit.puts.end()) return find_for_update<Record>(view, key, commit);
-  HANSA_TRY(Record record, decode<Record>(written->value));
-  commit.puts.erase(written);
-  return std::optional(std::move(record));
-}
-
-template <class Record>
-void put_record(meta::Commit& commit, std::string key, Record record) {
-  record.operation = commit.operation;
-  commit.puts.push_back({.key = std::move(key), .value = encode(record)});
-}
-
-inline meta::Commit empty_commit(const catalog::Planning& planning) {
-  return {.operation = planning.operation, .compares = {}, .puts = {}, .deletes = {}};
-}
-
-// Returns an empty plan if `commit` writes nothing.
-inline catalog::Plan plan_of(meta::Commit commit) {
-  if (commit.puts.empty() && commit.deletes.empty()) return {};
-  return {.commit = std::move(commit), .supply = std::nullopt};
-}
-
-// Adds more items than fit in one commit. Private to this module.
 
 // Submits `plan(planning, batch, added)` for each batch of at most `size` items, and returns the sum of the numbers
 // that the committed plans stored in `added`. After an error, the earlier batches stay committed.
@@ -93,15 +47,15 @@ io::Task<Result<std::vector<std::string>>> update_records(catalog::Catalog& cata
     HANSA_TRY(const auto page, planning.view.range(prefix, after, max_keys_per_edit));
     last_in_page = page.size() < max_keys_per_edit ? "" : page.back().key;
     in_page.clear();
-    meta::Commit commit = empty_commit(planning);
+    meta::Commit commit = catalog::empty_commit(planning);
     for (const meta::KeyValue& stored : page) {
-      HANSA_TRY(Record record, decode<Record>(stored.value));
+      HANSA_TRY(Record record, catalog::decode<Record>(stored.value));
       if (!change(record)) continue;
       in_page.push_back(record.id);
       commit.compares.push_back({.key = stored.key, .equals = stored.mod});
-      put_record(commit, stored.key, std::move(record));
+      catalog::put_record(commit, stored.key, std::move(record));
     }
-    return plan_of(std::move(commit));
+    return catalog::plan_of(std::move(commit));
   };
   do {
     HANSA_CO_RETURN_IF_ERROR(co_await catalog.submit(planner, catalog::Weight::heavy));

@@ -151,7 +151,9 @@ TEST_P(BackupPlaneTest, ContentMovesToTheOtherKindOfStorageAndDeletedContentStay
   EXPECT_EQ(to->pull_blob("team/app", digest("two")), "not_found");
   EXPECT_EQ(value_of(*to, "future/kind"), "any\nbytes");
   EXPECT_EQ(value_of(*to, "event/1"), "absent");
-  const auto tag = [](Fixture& of) { return catalog::decode_tag(value_of(of, "tag/team/app:all")).value(); };
+  const auto tag = [](Fixture& of) {
+    return catalog::decode<catalog::TagRecord>(value_of(of, "tag/team/app:all")).value();
+  };
   EXPECT_EQ(tag(*to).pushed_by, "alice");
   EXPECT_EQ(tag(*to).pushed_ms, tag(from).pushed_ms);
   to->push_image("team/app", "new", {"one", "four"});

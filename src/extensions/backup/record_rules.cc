@@ -12,21 +12,21 @@ namespace {
 
 Result<RestoredRecord> without_sessions(const RecordEntry& record) {
   if (record.key.starts_with("account/user/")) {
-    HANSA_TRY(auto user, accounts::decode<accounts::UserRecord>(record.value));
+    HANSA_TRY(auto user, catalog::decode<accounts::UserRecord>(record.value));
     if (user.api_keys.empty() && user.bindings.empty()) return RestoredRecord{};
     user.sessions.clear();
-    return RestoredRecord{.value = accounts::encode(user)};
+    return RestoredRecord{.value = catalog::encode(user)};
   }
   if (record.key.starts_with("account/totals/")) {
-    HANSA_TRY(auto totals, accounts::decode<accounts::TotalsRecord>(record.value));
+    HANSA_TRY(auto totals, catalog::decode<accounts::TotalsRecord>(record.value));
     totals.sessions = 0;
-    return RestoredRecord{.value = accounts::encode(totals)};
+    return RestoredRecord{.value = catalog::encode(totals)};
   }
   return RestoredRecord{.value = record.value};
 }
 
 Result<RestoredRecord> settings_of_layout(const RecordEntry& record) {
-  HANSA_TRY(const auto layout, catalog::decode_layout(record.value));
+  HANSA_TRY(const auto layout, catalog::decode<catalog::ClusterLayout>(record.value));
   if (layout.replicas == catalog::all_replicas) return RestoredRecord{};
   return RestoredRecord{.replicas = layout.replicas};
 }
@@ -53,19 +53,19 @@ Result<RestoredRecord> restored_record(const RecordEntry& record, std::uint64_t 
     case catalog::InBackup::data: break;
   }
   if (record.key == catalog::format_key) {
-    HANSA_TRY(const auto format, catalog::decode_format(record.value));
+    HANSA_TRY(const auto format, catalog::decode<catalog::FormatRecord>(record.value));
     HANSA_RETURN_IF_ERROR(catalog::check_format("the registry in the backup", format.number));
     if (format.number < catalog::newest_format) return RestoredRecord{};  // The new registry keeps its own format.
   }
   HANSA_TRY(auto ranked, catalog::with_ranks(record.key, record.value, record.revision, rank_base));
   switch (catalog::split_key(record.key).kind) {
     case catalog::KeyKind::link: {
-      HANSA_TRY(auto link, catalog::decode_link(record.value));
+      HANSA_TRY(auto link, catalog::decode<catalog::LinkRecord>(record.value));
       link.on.clear();
       return RestoredRecord{.value = catalog::encode(link)};
     }
     case catalog::KeyKind::tombstone: {
-      HANSA_TRY(auto tombstone, catalog::decode_tombstone(ranked->value));
+      HANSA_TRY(auto tombstone, catalog::decode<catalog::ManifestTombstone>(ranked->value));
       tombstone.state = catalog::TombstoneState::kept;  // The backup lacks the links that say which blobs were deleted.
       return RestoredRecord{.value = catalog::encode(tombstone), .earlier_rank = ranked->earlier_rank};
     }

@@ -135,7 +135,8 @@ class RecordRestorer {
     catalog::Planner plan = [this, &edit, then](const catalog::Planning& planning) -> Result<catalog::Plan> {
       const std::string key(catalog::restore_key);
       HANSA_TRY(const auto stored, planning.view.get(key));
-      if (!stored || catalog::decode_restore(stored->value).value_or(catalog::RestoreRecord{}).run != run_) {
+      if (!stored ||
+          catalog::decode<catalog::RestoreRecord>(stored->value).value_or(catalog::RestoreRecord{}).run != run_) {
         return make_error(ErrorCode::conflict, "another restore into this registry has taken over");
       }
       catalog::Draft draft(planning.operation);

@@ -11,8 +11,8 @@ namespace {
 constexpr std::size_t snapshot_page = 100;  // Records that are read and written at a time.
 
 Result<catalog::ManifestRecord> manifest_in(const meta::KeyValue& record, catalog::KeyKind kind) {
-  if (kind != catalog::KeyKind::tombstone) return catalog::decode_manifest(record.value);
-  HANSA_TRY(auto tombstone, catalog::decode_tombstone(record.value));
+  if (kind != catalog::KeyKind::tombstone) return catalog::decode<catalog::ManifestRecord>(record.value);
+  HANSA_TRY(auto tombstone, catalog::decode<catalog::ManifestTombstone>(record.value));
   return std::move(tombstone.manifest);
 }
 
@@ -39,7 +39,8 @@ class EntryEncoder {
     if (key.rest.empty() || key.repository.empty()) return true;
     HANSA_TRY(const auto name, oci::RepositoryName::parse(key.repository));
     if (key.kind == catalog::KeyKind::tag) {
-      HANSA_RETURN_IF_ERROR(catalog::decode_tag(record.value));  // The view would hide an unreadable tag.
+      HANSA_RETURN_IF_ERROR(
+          catalog::decode<catalog::TagRecord>(record.value));  // The view would hide an unreadable tag.
       HANSA_TRY(const auto tag, oci::Tag::parse(key.rest));
       HANSA_TRY(const auto visible, view_.tag(name, tag));
       if (visible) ++contents_.tags;
@@ -47,7 +48,7 @@ class EntryEncoder {
     }
     HANSA_TRY(const auto digest, oci::Digest::parse(key.rest));
     if (key.kind == catalog::KeyKind::link) {
-      HANSA_TRY(const auto link, catalog::decode_link(record.value));
+      HANSA_TRY(const auto link, catalog::decode<catalog::LinkRecord>(record.value));
       if (!link.gone) add_blob({name, digest, link.size});
       return !link.gone;
     }

@@ -29,23 +29,4 @@ Result<void> require_history(const Caller& caller, const oci::RepositoryName& re
 // Returns true for administrators and for the owners of `scope`.
 Result<bool> manages(const Manager& manager, catalog::Snapshot& view, const Caller& caller, std::string_view scope);
 
-// Runs `query` on a pool thread.
-template <class Query>
-io::Task<std::invoke_result_t<Query, catalog::Snapshot&>> read_view(catalog::Catalog& catalog, Query query) {
-  auto read = [&]() -> std::invoke_result_t<Query, catalog::Snapshot&> {
-    HANSA_TRY(auto view, catalog.snapshot());
-    return query(view);
-  };
-  co_return co_await io::blocking(io::Pool::query, std::move(read));
-}
-
-// The same, with all acknowledged changes and none that a client could see undone.
-template <class Query>
-io::Task<std::invoke_result_t<Query, catalog::Snapshot&>> read_current(catalog::Catalog& catalog, Query query) {
-  HANSA_CO_RETURN_IF_ERROR(co_await catalog.barrier());
-  auto result = co_await read_view(catalog, std::move(query));
-  HANSA_CO_RETURN_IF_ERROR(co_await catalog.await_stable());
-  co_return result;
-}
-
 }  // namespace hansa::history

@@ -71,7 +71,7 @@ Result<Json> activity_page(const Manager& manager, catalog::Snapshot& view, cons
       query.filter.before_key = row.key;
       if (!shown) continue;
       HANSA_TRY(const auto stored, view.get(row.key));
-      const auto entry = catalog::decode_activity(stored->value);
+      const auto entry = catalog::decode<catalog::ActivityRecord>(stored->value);
       if (!entry) continue;  // One entry of a newer version must not hide the others.
       bytes += stored->value.size();
       const bool own = entry->author.user == caller.access.identity().user;
@@ -114,7 +114,7 @@ io::Task<Result<Json>> list_activity(const Manager& manager, const Caller& calle
                           {"mayPurge", may_purge}};
     return page;
   };
-  co_return co_await read_current(manager.catalog(), std::move(read));
+  co_return co_await manager.catalog().read_current(io::Pool::query, std::move(read));
 }
 
 io::Task<Result<Json>> list_untagged(const Manager& manager, const Caller& caller, UntaggedQuery query) {
@@ -130,7 +130,7 @@ io::Task<Result<Json>> list_untagged(const Manager& manager, const Caller& calle
     if (found.next) page["next"] = std::to_string(*found.next);
     return page;
   };
-  co_return co_await read_current(manager.catalog(), std::move(read));
+  co_return co_await manager.catalog().read_current(io::Pool::query, std::move(read));
 }
 
 }  // namespace hansa::history

@@ -199,13 +199,14 @@ class Purge {
 
   io::Task<Result<Json>> run() {
     catalog::Catalog& catalog = manager_.catalog();
-    HANSA_CO_TRY(const auto repositories, co_await read_current(catalog, std::bind_front(&Purge::begin, this)));
+    HANSA_CO_TRY(const auto repositories,
+                 co_await catalog.read_current(io::Pool::query, std::bind_front(&Purge::begin, this)));
     Selection sum;
     std::set<std::string> targets;
     for (const std::string& repository : repositories) {
       HANSA_CO_TRY(const auto name, oci::RepositoryName::parse(repository));
       auto find = [&](catalog::Snapshot& view) { return select(view, name); };
-      HANSA_CO_TRY(Selection selection, co_await read_view(catalog, std::move(find)));
+      HANSA_CO_TRY(Selection selection, co_await catalog.read_view(io::Pool::query, std::move(find)));
       sum.manifests += selection.manifests;
       sum.bytes += selection.bytes;
       sum.protected_holds += selection.protected_holds;

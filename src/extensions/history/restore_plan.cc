@@ -115,7 +115,7 @@ class ChangeScan {
     if (present && present->record.first_push_ms() <= times_.to_ms) add_missing_parts(name, digest);
     if (present || (tombstone && tombstone->record.manifest.first_push_ms() > times_.to_ms)) return {};
     HANSA_TRY(const auto stored, view_.get(deletion.key));
-    HANSA_TRY(const auto entry, catalog::decode_activity(stored->value));
+    HANSA_TRY(const auto entry, catalog::decode<catalog::ActivityRecord>(stored->value));
     const std::vector<oci::Tag>& last_tags = entry.changes.front().tags;
     if (!tombstone && !last_tags.empty()) return {};  // Its age is unknown, and their steps say whether it is missed.
     // A tag beyond this limit only causes a step that has nothing to do.
@@ -226,7 +226,7 @@ Result<void> require_not_restored(Snapshot& view, const oci::RepositoryName& nam
   HANSA_TRY(const auto last, History(view).changes_of(name, tag.text(), 1));
   if (last.empty()) return {};
   HANSA_TRY(const auto stored, view.get(last.front().key));
-  HANSA_TRY(const auto entry, catalog::decode_activity(stored->value));
+  HANSA_TRY(const auto entry, catalog::decode<catalog::ActivityRecord>(stored->value));
   if (entry.action != catalog::cause::restore) return {};
   const std::string image = name.text() + ":" + tag.text();
   return make_error(ErrorCode::exists, Subject::request,

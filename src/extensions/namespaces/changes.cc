@@ -33,14 +33,14 @@ Error only_for_administrators(const char* what) {
 
 Result<std::vector<Member>> members_in_view(catalog::Catalog& catalog, const std::string& name) {
   HANSA_TRY(auto view, catalog.snapshot());
-  HANSA_TRY(auto record, accounts::find_record<Namespace>(view, keys::name_space(name)));
+  HANSA_TRY(auto record, catalog::find_record<Namespace>(view, keys::name_space(name)));
   return record ? std::move(record->members) : std::vector<Member>();
 }
 
 // The limits concern all restrictions together, so those that the edit leaves alone count too.
 Result<void> check_restrictions(const Ports& ports, const Edit& edit) {
   HANSA_TRY(auto view, ports.catalog.snapshot());
-  HANSA_TRY(auto stored, accounts::find_record<Namespace>(view, keys::name_space(edit.name)));
+  HANSA_TRY(auto stored, catalog::find_record<Namespace>(view, keys::name_space(edit.name)));
   const Namespace record = std::move(stored).value_or(Namespace{});
   const bool only_quota = !edit.retention && !edit.rules;
   const Json document = restrictions_document(edit.quota.value_or(Json()),
@@ -179,7 +179,7 @@ Result<std::vector<accounts::RobotRecord>> suspended_robots(catalog::Catalog& ca
   while (true) {
     HANSA_TRY(const auto page, view.range(prefix, after, max_page_size));
     for (const meta::KeyValue& stored : page) {
-      HANSA_TRY(auto robot, accounts::decode<accounts::RobotRecord>(stored.value));
+      HANSA_TRY(auto robot, catalog::decode<accounts::RobotRecord>(stored.value));
       if (!robot.suspended) continue;
       HANSA_TRY(const Namespace record, require_namespace(view, catalog::history_group_of(robot.id)));
       if (!record.is_deleted()) found.push_back(std::move(robot));

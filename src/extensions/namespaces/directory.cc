@@ -16,7 +16,7 @@ constexpr std::size_t namespaces_per_range = 500;
 
 // A namespace that cannot be read stays closed to all but administrators.
 std::shared_ptr<const auth::NamespaceRules> rules_in(const meta::KeyValue& stored, Logger& log) {
-  const auto record = accounts::decode<Namespace>(stored.value);
+  const auto record = catalog::decode<Namespace>(stored.value);
   if (record) return compile(*record);
   log.error("failed to read a namespace", {{"key", stored.key}, {"error", record.error().message}});
   return std::make_shared<const auth::NamespaceRules>("", false);
@@ -81,7 +81,7 @@ io::Task<Result<auth::TablePtr>> Directory::load(bool only_forward, std::string 
 Result<auth::TablePtr> Directory::load_now(bool only_forward) {
   auth::TablePtr old = known();
   HANSA_TRY(auto view, catalog_.snapshot());
-  HANSA_TRY(const auto index, accounts::find_record<Index>(view, index_key_));
+  HANSA_TRY(const auto index, catalog::find_record<Index>(view, index_key_));
   if (old && only_forward && (!index || index->serial <= old->serial())) return old;
   if (old && index && index->operation == old->version()) return old;
   auth::TablePtr table;
@@ -160,11 +160,11 @@ io::Task<Result<auth::TablePtr>> Directory::during_outage(const accounts::ReadPo
 io::Task<Result<void>> Directory::announce() {
   bool is_first = false;
   catalog::Planner planner = [&](const catalog::Planning& planning) -> Result<catalog::Plan> {
-    meta::Commit commit = accounts::empty_commit(planning);
-    HANSA_TRY(const auto index, accounts::find_for_update<Index>(planning.view, index_key_, commit));
+    meta::Commit commit = catalog::empty_commit(planning);
+    HANSA_TRY(const auto index, catalog::find_for_update<Index>(planning.view, index_key_, commit));
     is_first = !index || index->serial == 0;
-    if (!index) accounts::put_record(commit, index_key_, Index{});
-    return accounts::plan_of(std::move(commit));
+    if (!index) catalog::put_record(commit, index_key_, Index{});
+    return catalog::plan_of(std::move(commit));
   };
   HANSA_CO_RETURN_IF_ERROR(co_await catalog_.submit(std::move(planner)));
   if (is_first) HANSA_CO_RETURN_IF_ERROR(co_await io::sleep_for(wait_for_first_namespace));

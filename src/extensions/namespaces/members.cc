@@ -11,7 +11,7 @@ namespace {
 
 Result<accounts::UserRecord> account_of(catalog::Catalog& catalog, const std::string& name) {
   HANSA_TRY(auto view, catalog.snapshot());
-  HANSA_TRY(auto record, accounts::find_record<accounts::UserRecord>(view, accounts::keys::user(name)));
+  HANSA_TRY(auto record, catalog::find_record<accounts::UserRecord>(view, accounts::keys::user(name)));
   return std::move(record).value_or(accounts::UserRecord{});
 }
 
@@ -106,7 +106,7 @@ Result<bool> People::is_stale(catalog::Snapshot& view, const Member& member) con
   if (member.source != auth::file_group_source && !sources_.has(member.source)) return true;
   if (member.is_group) return false;
   if (member.source == accounts::htpasswd_origin) return !file_.password_fingerprint(member.name);
-  HANSA_TRY(const auto account, accounts::find_record<accounts::UserRecord>(view, accounts::keys::user(member.name)));
+  HANSA_TRY(const auto account, catalog::find_record<accounts::UserRecord>(view, accounts::keys::user(member.name)));
   const accounts::Binding* const binding = account ? account->binding_of(member.source) : nullptr;
   // Only a local user always has a binding.
   return binding != nullptr ? binding->subject != member.subject : member.source == accounts::local_origin;

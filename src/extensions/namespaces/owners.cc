@@ -6,9 +6,9 @@
 namespace hansa::namespaces {
 
 Result<std::optional<history::Terms>> NamespaceOwners::terms_of(catalog::Snapshot& view, std::string_view group) const {
-  HANSA_TRY(const auto record, accounts::find_record<Namespace>(view, keys::name_space(group)));
+  HANSA_TRY(const auto record, catalog::find_record<Namespace>(view, keys::name_space(group)));
   if (!record) return std::optional<history::Terms>();
-  HANSA_TRY(const auto pending, accounts::find_record<Pending>(view, keys::pending(group)));
+  HANSA_TRY(const auto pending, catalog::find_record<Pending>(view, keys::pending(group)));
   return std::optional(history::Terms{.keep_for = std::chrono::milliseconds(record->keep_content_ms),
                                       .quota = record->max_bytes(),
                                       .exempt_bytes = pending ? pending->exempt_bytes : 0});

@@ -34,7 +34,7 @@ Result<std::optional<DuePending>> next_due(catalog::Catalog& catalog, const hist
     if (page.empty()) return std::optional<DuePending>();
     after = page[0].key;
     const std::string name = after.substr(keys::pending_prefix.size());
-    HANSA_TRY(const auto record, accounts::find_record<Namespace>(view, keys::name_space(name)));
+    HANSA_TRY(const auto record, catalog::find_record<Namespace>(view, keys::name_space(name)));
     if (!record) return std::optional(DuePending{page[0]});
     HANSA_TRY(const std::int64_t age_ms, view.measured_age(page[0].mod));
     if (age_ms < io::milliseconds_in(settings.minimum_of(std::chrono::milliseconds(record->keep_content_ms)))) continue;

@@ -69,10 +69,10 @@ Result<void> exempt_stored_bytes(catalog::Snapshot& view, const Namespace& recor
   HANSA_TRY(const catalog::NamespaceUsage usage, catalog::Usage(view).of(record.name));
   HANSA_TRY(const std::uint64_t kept, catalog::Usage(view).kept_by(record.name));
   if (usage.bytes + kept <= record.max_bytes()) return {};
-  HANSA_TRY(auto stored, accounts::find_for_update<Pending>(view, keys::pending(record.name), commit));
+  HANSA_TRY(auto stored, catalog::find_for_update<Pending>(view, keys::pending(record.name), commit));
   Pending pending = std::move(stored).value_or(Pending{});
   pending.exempt_bytes = usage.bytes + kept;
-  accounts::put_record(commit, keys::pending(record.name), std::move(pending));
+  catalog::put_record(commit, keys::pending(record.name), std::move(pending));
   return {};
 }
 
@@ -174,7 +174,7 @@ Result<void> check_robot_edit(const RobotEdit& edit, const std::optional<RobotRe
 Result<void> edit_robot(const catalog::Planning& planning, const RobotEdit& edit, meta::Commit& commit, Outcome& out) {
   const std::string key = keys::robot(out.record.name, edit.name);
   const std::int64_t now_ms = io::unix_ms(planning.wall);
-  HANSA_TRY(const auto stored, accounts::find_for_update<RobotRecord>(planning.view, key, commit));
+  HANSA_TRY(const auto stored, catalog::find_for_update<RobotRecord>(planning.view, key, commit));
   HANSA_RETURN_IF_ERROR(check_robot_edit(edit, stored, now_ms));
   Outcome::Robot& result = out.robots.emplace_back(stored.value_or(RobotRecord{}));
   RobotRecord& robot = result.record;
@@ -200,7 +200,7 @@ Result<void> edit_robot(const catalog::Planning& planning, const RobotEdit& edit
     out.changes.push_back({'~', "robot_changed", label, changed});
   }
   robot.operation = planning.operation;
-  accounts::put_record(commit, key, robot);
+  catalog::put_record(commit, key, robot);
   return {};
 }
 
@@ -228,7 +228,7 @@ Result<void> check_lifetimes(catalog::Snapshot& view, const Edit& edit, std::int
   };
   for (std::size_t i = 0; i < edit.robots.size(); ++i) {
     const RobotRecord& after = out.robots[i].record;
-    HANSA_TRY(const auto before, accounts::find_record<RobotRecord>(view, keys::robot(edit.name, edit.robots[i].name)));
+    HANSA_TRY(const auto before, catalog::find_record<RobotRecord>(view, keys::robot(edit.name, edit.robots[i].name)));
     const bool gains = !before || before->secret_id != after.secret_id || end_of(after) > end_of(*before) ||
                        (before->disabled && !after.disabled);
     if (!gains || end_of(after) <= latest_ms) continue;
@@ -242,7 +242,7 @@ Result<void> check_lifetimes(catalog::Snapshot& view, const Edit& edit, std::int
 
 Result<void> begin_edit(const catalog::Planning& planning, const Edit& edit, const Editor& editor, meta::Commit& commit,
                         Outcome& out) {
-  HANSA_TRY(auto stored, accounts::find_for_update<Namespace>(planning.view, keys::name_space(edit.name), commit));
+  HANSA_TRY(auto stored, catalog::find_for_update<Namespace>(planning.view, keys::name_space(edit.name), commit));
   if (stored) {
     out.record = *std::move(stored);
     if (out.record.is_deleted()) HANSA_RETURN_IF_ERROR(undo_deletion(edit, editor, out));
@@ -286,7 +286,7 @@ std::string Change::line() const {
 Result<catalog::Plan> plan_edit(const catalog::Planning& planning, const Edit& edit, const Editor& editor,
                                 Outcome& outcome) {
   outcome = {};
-  meta::Commit commit = accounts::empty_commit(planning);
+  meta::Commit commit = catalog::empty_commit(planning);
   HANSA_RETURN_IF_ERROR(begin_edit(planning, edit, editor, commit, outcome));
   const std::uint64_t former_quota = outcome.record.max_bytes();
   HANSA_RETURN_IF_ERROR(edit_settings(edit, editor, outcome));
@@ -294,7 +294,7 @@ Result<catalog::Plan> plan_edit(const catalog::Planning& planning, const Edit& e
   HANSA_RETURN_IF_ERROR(edit_members(edit, outcome));
   if (!outcome.changes.empty()) {
     outcome.record.operation = planning.operation;
-    accounts::put_record(commit, keys::name_space(edit.name), outcome.record);
+    catalog::put_record(commit, keys::name_space(edit.name), outcome.record);
     if (commit.puts.back().value.size() > max_record_bytes) {
       return field_error(ErrorCode::invalid, "members",
                          fmt::format("with the other settings they exceed {} bytes", max_record_bytes));
@@ -307,11 +307,11 @@ Result<catalog::Plan> plan_edit(const catalog::Planning& planning, const Edit& e
   HANSA_TRY(const meta::Revision open, planning.view.mod_of(catalog::open_marker_key(edit.name)));
   if (open == 0) {
     commit.compares.push_back({.key = catalog::open_marker_key(edit.name), .equals = 0});
-    accounts::put_record(commit, catalog::open_marker_key(edit.name), OpenMarker{});
+    catalog::put_record(commit, catalog::open_marker_key(edit.name), OpenMarker{});
   }
   if (commit.puts.empty() && commit.deletes.empty()) return catalog::Plan{};
   HANSA_RETURN_IF_ERROR(note_change(planning, edit.name, outcome.created ? 1 : 0, commit));
-  catalog::Plan plan = accounts::plan_of(std::move(commit));
+  catalog::Plan plan = catalog::plan_of(std::move(commit));
   add_activities(planning, editor, outcome, plan);
   return plan;
 }
@@ -331,14 +331,14 @@ Result<std::vector<RobotRecord>> robots_in(catalog::Snapshot& view, std::string_
   HANSA_TRY(const auto stored, view.range(keys::robots_of(name), "", max_robots));
   std::vector<RobotRecord> robots;
   for (const meta::KeyValue& one : stored) {
-    HANSA_TRY(RobotRecord robot, accounts::decode<RobotRecord>(one.value));
+    HANSA_TRY(RobotRecord robot, catalog::decode<RobotRecord>(one.value));
     robots.push_back(std::move(robot));
   }
   return robots;
 }
 
 Result<Namespace> require_namespace(catalog::Snapshot& view, std::string_view name, std::string_view version) {
-  HANSA_TRY(auto record, accounts::find_record<Namespace>(view, keys::name_space(name)));
+  HANSA_TRY(auto record, catalog::find_record<Namespace>(view, keys::name_space(name)));
   if (!record) return no_such_namespace(name);
   if (!version.empty() && version != record->operation) return outdated_version();
   return *std::move(record);
@@ -346,7 +346,7 @@ Result<Namespace> require_namespace(catalog::Snapshot& view, std::string_view na
 
 Result<void> note_change(const catalog::Planning& planning, const std::string& name, int added, meta::Commit& commit) {
   const std::string key(keys::index);
-  HANSA_TRY(auto stored, accounts::take_for_update<Index>(planning.view, key, commit));
+  HANSA_TRY(auto stored, catalog::take_for_update<Index>(planning.view, key, commit));
   Index index = std::move(stored).value_or(Index{});
   if (added > 0 && ++index.count > max_namespaces) {
     return field_error(ErrorCode::invalid, "name", fmt::format("there may be at most {} namespaces", max_namespaces));
@@ -355,7 +355,7 @@ Result<void> note_change(const catalog::Planning& planning, const std::string& n
   ++index.serial;
   if (index.recent.size() >= remembered_changes) index.recent.erase(index.recent.begin());
   index.recent.push_back({.after = index.operation, .name = name});
-  accounts::put_record(commit, key, std::move(index));
+  catalog::put_record(commit, key, std::move(index));
   return {};
 }
 

@@ -67,7 +67,7 @@ Result<Json> page_of_namespaces(const Request& request, const auth::NamespaceTab
   const SpaceReport* const space = request.ports.space;
   const UploadsByNamespace uploads = space != nullptr ? space->uploads().here() : UploadsByNamespace{};
   for (const auto& [name, role] : visible) {
-    HANSA_TRY(const auto record, accounts::find_record<Namespace>(view, keys::name_space(name)));
+    HANSA_TRY(const auto record, catalog::find_record<Namespace>(view, keys::name_space(name)));
     if (!record || (role == Role::none && !record->is_public)) continue;
     page["namespaces"].push_back(summary_json(*record, role));
     if (space == nullptr || role == Role::none) continue;
@@ -167,7 +167,7 @@ Json refusal_json(const std::string& reason) {
 Result<std::optional<auth::Login>> login_of_robot(catalog::Catalog& catalog, const std::string& user) {
   HANSA_TRY(auto view, catalog.snapshot());
   const std::string key = std::string(accounts::keys::robot_prefix) + user.substr(auth::robot_prefix.size());
-  HANSA_TRY(const auto robot, accounts::find_record<accounts::RobotRecord>(view, key));
+  HANSA_TRY(const auto robot, catalog::find_record<accounts::RobotRecord>(view, key));
   if (!robot) return field_error(ErrorCode::invalid, "as", "there is no such robot");
   if (robot->disabled || robot->suspended || robot->expired_at(io::unix_ms(catalog.wall_time()))) {
     return std::nullopt;

@@ -81,53 +81,8 @@ void for_fields(Is<Index> auto& record, auto field) {
   field("recent", record.recent);
 }
 
+constinit const catalog::Codec<Namespace> Namespace::codec = catalog::json::codec<Namespace>("namespace");
+constinit const catalog::Codec<Pending> Pending::codec = catalog::json::codec<Pending>("pending namespace");
+constinit const catalog::Codec<Index> Index::codec = catalog::json::codec<Index>("namespace index");
+
 }  // namespace hansa::namespaces
-
-namespace hansa::accounts {
-
-template <>
-std::string encode(const namespaces::Namespace& record) {
-  return catalog::json::encode(record);
-}
-
-template <>
-Result<namespaces::Namespace> decode(std::string_view value) {
-  return catalog::json::decode<namespaces::Namespace>("namespace", value);
-}
-
-template <>
-std::string encode(const namespaces::Pending& record) {
-  return catalog::json::encode(record);
-}
-
-template <>
-Result<namespaces::Pending> decode(std::string_view value) {
-  return catalog::json::decode<namespaces::Pending>("pending namespace", value);
-}
-
-template <>
-std::string encode(const namespaces::Index& record) {
-  return catalog::json::encode(record);
-}
-
-template <>
-Result<namespaces::Index> decode(std::string_view value) {
-  return catalog::json::decode<namespaces::Index>("namespace index", value);
-}
-
-template <>
-std::string encode(const namespaces::Description& record) {
-  return catalog::json::encode(record);
-}
-
-template <>
-Result<namespaces::Description> decode(std::string_view value) {
-  return catalog::json::decode<namespaces::Description>("description", value);
-}
-
-template <>
-std::string encode(const namespaces::OpenMarker& record) {
-  return format_json(catalog::json::begin(record));
-}
-
-}  // namespace hansa::accounts

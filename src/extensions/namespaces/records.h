@@ -1,5 +1,5 @@
 // Keys and values of the records of namespaces (docs/design/namespaces.md). They have the format of the account
-// records, and accounts::encode() and accounts::decode() accept them. A robot is an accounts::RobotRecord.
+// records, and catalog::encode() and catalog::decode() accept them. A robot is an accounts::RobotRecord.
 #pragma once
 
 #include <chrono>
@@ -48,6 +48,7 @@ struct Member {
 
 // The id of the commit that wrote it is its version.
 struct Namespace : catalog::RecordBase {
+  static const catalog::Codec<Namespace> codec;
   std::string name;
   bool is_public = false;
   bool public_suspended = false;  // A restore has made it private until the operator resumes it.
@@ -68,12 +69,14 @@ struct Namespace : catalog::RecordBase {
 // Written when a namespace is deleted, and when it gets a quota below what it stores. settle_pending() reads only the
 // namespaces that have this record, and takes the age of the state from it.
 struct Pending : catalog::RecordBase {
+  static const catalog::Codec<Pending> codec;
   std::uint64_t exempt_bytes = 0;  // See history::Terms.
 };
 
 // Every commit that changes a namespace or a robot compares and writes this record. A request reads only this one to
 // learn that its node's table is current. It is absent until shortly before the first namespace is created.
 struct Index : catalog::RecordBase {
+  static const catalog::Codec<Index> codec;
   struct Change {
     std::string after;  // The operation that had written the previous version of this record.
     std::string name;
@@ -83,7 +86,7 @@ struct Index : catalog::RecordBase {
   std::vector<Change> recent;  // The last remembered_changes, oldest first.
 };
 
-struct OpenMarker : catalog::RecordBase {};
+using OpenMarker = catalog::Marker;
 
 using accounts::Description;
 
@@ -93,26 +96,3 @@ std::string short_name_of(const accounts::RobotRecord& robot);  // Without the n
 std::string user_name_of(const accounts::RobotRecord& robot);
 
 }  // namespace hansa::namespaces
-
-namespace hansa::accounts {
-
-template <>
-std::string encode(const namespaces::Namespace& record);
-template <>
-Result<namespaces::Namespace> decode(std::string_view value);
-template <>
-std::string encode(const namespaces::Pending& record);
-template <>
-Result<namespaces::Pending> decode(std::string_view value);
-template <>
-std::string encode(const namespaces::Index& record);
-template <>
-Result<namespaces::Index> decode(std::string_view value);
-template <>
-std::string encode(const namespaces::Description& record);
-template <>
-Result<namespaces::Description> decode(std::string_view value);
-template <>
-std::string encode(const namespaces::OpenMarker& record);
-
-}  // namespace hansa::accounts

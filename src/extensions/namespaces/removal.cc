@@ -40,12 +40,12 @@ Result<void> require_no_manifests(catalog::Snapshot& view, const std::string& na
 Result<catalog::Plan> plan_close(const catalog::Planning& planning, const Removal& removal) {
   HANSA_RETURN_IF_ERROR(require_namespace(planning.view, removal.name, removal.version));
   HANSA_RETURN_IF_ERROR(require_no_manifests(planning.view, removal.name));
-  meta::Commit commit = accounts::empty_commit(planning);
+  meta::Commit commit = catalog::empty_commit(planning);
   // If an earlier attempt has closed it, the commit still brings the view up to date.
   if (catalog::require_open(planning.view, removal.name, commit))
     commit.deletes.push_back(catalog::open_marker_key(removal.name));
   HANSA_RETURN_IF_ERROR(note_change(planning, removal.name, 0, commit));
-  return accounts::plan_of(std::move(commit));
+  return catalog::plan_of(std::move(commit));
 }
 
 // Leaves `deleted_ms` at 0 if the namespace is to be removed at once.
@@ -64,11 +64,11 @@ Result<catalog::Plan> plan_mark_deleted(const catalog::Planning& planning, const
                       "restored; run `hansa cluster raise-format` first, or remove them too with purge (--purge)");
   }
   meta::Commit& commit = *plan.commit;
-  HANSA_RETURN_IF_ERROR(accounts::find_for_update<Namespace>(planning.view, keys::name_space(removal.name), commit));
-  HANSA_TRY(auto pending, accounts::find_for_update<Pending>(planning.view, keys::pending(removal.name), commit));
+  HANSA_RETURN_IF_ERROR(catalog::find_for_update<Namespace>(planning.view, keys::name_space(removal.name), commit));
+  HANSA_TRY(auto pending, catalog::find_for_update<Pending>(planning.view, keys::pending(removal.name), commit));
   deleted_ms = record.deleted_ms = std::max<std::int64_t>(io::unix_ms(planning.wall), 1);
-  accounts::put_record(commit, keys::name_space(removal.name), std::move(record));
-  accounts::put_record(commit, keys::pending(removal.name), std::move(pending).value_or(Pending{}));
+  catalog::put_record(commit, keys::name_space(removal.name), std::move(record));
+  catalog::put_record(commit, keys::pending(removal.name), std::move(pending).value_or(Pending{}));
   catalog::add_activity(planning, {removal.author, "namespace_deleted", "", "namespace " + removal.name}, plan);
   return plan;
 }
@@ -80,7 +80,7 @@ Result<void> require_closed(const Removal& removal, catalog::Snapshot& view, met
   if (open != 0)
     return make_error(ErrorCode::exists, Subject::request, "the namespace was changed during its deletion");
   commit.compares.push_back({.key = catalog::open_marker_key(removal.name), .equals = 0});
-  HANSA_RETURN_IF_ERROR(accounts::find_for_update<Namespace>(view, keys::name_space(removal.name), commit));
+  HANSA_RETURN_IF_ERROR(catalog::find_for_update<Namespace>(view, keys::name_space(removal.name), commit));
   return {};
 }
 
@@ -94,7 +94,7 @@ Result<void> draft_blob_deletions(const catalog::Planning& planning, const oci::
   while (true) {
     HANSA_TRY(const auto page, planning.view.range(prefix, after, leftovers_per_commit));
     for (const meta::KeyValue& stored : page) {
-      HANSA_TRY(catalog::LinkRecord link, catalog::decode_link(stored.value));
+      HANSA_TRY(catalog::LinkRecord link, catalog::decode<catalog::LinkRecord>(stored.value));
       if (link.gone) continue;
       link.operation = planning.operation;
       link.gone = true;
@@ -117,7 +117,7 @@ Result<void> draft_removal(catalog::Snapshot& view, const std::string& key, cata
 Result<catalog::Plan> plan_removal_step(const catalog::Planning& planning, const Removal& removal, bool& is_last) {
   is_last = false;
   catalog::Snapshot& view = planning.view;
-  meta::Commit closed = accounts::empty_commit(planning);
+  meta::Commit closed = catalog::empty_commit(planning);
   HANSA_RETURN_IF_ERROR(require_closed(removal, view, closed));
   catalog::Draft draft(planning.operation);
   for (const meta::Compare& compare : closed.compares) draft.same(compare.key, compare.equals);

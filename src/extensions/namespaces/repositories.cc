@@ -82,7 +82,7 @@ Result<std::vector<oci::RepositoryName>> described_in(catalog::Snapshot& view, c
 }
 
 Result<Description> description_of(catalog::Snapshot& view, const oci::RepositoryName& repository) {
-  HANSA_TRY(auto stored, accounts::find_record<Description>(view, keys::description(repository.text())));
+  HANSA_TRY(auto stored, catalog::find_record<Description>(view, keys::description(repository.text())));
   if (stored) return *std::move(stored);
   Description none;
   none.operation = no_description;
@@ -94,7 +94,7 @@ Result<catalog::Plan> plan_describe(const catalog::Planning& planning, const Des
   HANSA_TRY(result, description_of(planning.view, edit.repository));
   if (!edit.version.empty() && edit.version != result.operation) return outdated_version();
   if (edit.text == result.text) return catalog::Plan{};
-  meta::Commit commit = accounts::empty_commit(planning);
+  meta::Commit commit = catalog::empty_commit(planning);
   HANSA_RETURN_IF_ERROR(catalog::require_open(planning.view, auth::namespace_of(edit.repository), commit));
   const std::string key = keys::description(edit.repository.text());
   HANSA_TRY(const meta::Revision mod, planning.view.mod_of(key));
@@ -106,9 +106,9 @@ Result<catalog::Plan> plan_describe(const catalog::Planning& planning, const Des
   } else {
     HANSA_TRY(const auto state, planning.view.repository_state(edit.repository));
     if (!state || !state->populated()) return field_error(ErrorCode::not_found, "repository", "push to it first");
-    accounts::put_record(commit, key, result);
+    catalog::put_record(commit, key, result);
   }
-  catalog::Plan plan = accounts::plan_of(std::move(commit));
+  catalog::Plan plan = catalog::plan_of(std::move(commit));
   catalog::add_activity(
       planning, {author, std::string(history::description_action), edit.repository.text(), "description", edit.text},
       plan);

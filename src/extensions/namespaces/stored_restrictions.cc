@@ -19,7 +19,7 @@ Result<std::shared_ptr<const StoredRestrictions::Compiled>> StoredRestrictions::
     if (next.table_version.empty()) return known;
     next.restrictions = known->restrictions;
   } else {
-    HANSA_TRY(const auto stored, accounts::find_record<Namespace>(view, key));
+    HANSA_TRY(const auto stored, catalog::find_record<Namespace>(view, key));
     const Namespace record = stored.value_or(Namespace{});
     auto compiled = compile_(name, restrictions_document(record.quota, record.retention, record.rules));
     if (!compiled) {

@@ -84,7 +84,7 @@ class UpdateBuilder {
     change.digest = *digest;
     change.attempts = attempts;
     if (!stored) return {};
-    auto record = catalog::decode_manifest(stored->value);
+    auto record = catalog::decode<catalog::ManifestRecord>(stored->value);
     if (!record) return {};
     change.push = {.stamp = stamp_of(*stored),
                    .created = stored->create,
@@ -106,7 +106,7 @@ class UpdateBuilder {
     update_.repositories.emplace(parts.repository);
     auto& change = update_.tags.emplace_back(std::string(parts.repository), std::string(parts.rest), std::nullopt);
     if (!stored) return {};
-    const auto record = catalog::decode_tag(stored->value);
+    const auto record = catalog::decode<catalog::TagRecord>(stored->value);
     const auto repository = oci::RepositoryName::parse(parts.repository);
     if (!record || !repository) return {};
     change.row = TagRow{.name = change.name,
@@ -154,7 +154,7 @@ Result<PullLedger> PullLedger::refreshed(catalog::Snapshot& view) const {
   if (ledger.batches_ == batches_) return *this;
   Sums sums;
   for (const meta::KeyValue& record : records) {
-    const auto batch = catalog::decode_pull_batch(record.value);
+    const auto batch = catalog::decode<catalog::PullBatchRecord>(record.value);
     if (!batch) continue;  // A newer version wrote it.
     for (const auto& [repository, counts] : batch->repositories) catalog::merge_pulls(sums[repository], counts);
   }

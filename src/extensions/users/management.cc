@@ -35,19 +35,6 @@ Result<catalog::Plan> logged(Result<catalog::Plan> plan, const catalog::Planning
   return plan;
 }
 
-// Runs `query` on a pool thread, with all acknowledged changes.
-template <class Query>
-io::Task<std::invoke_result_t<Query, catalog::Snapshot&>> read_current(catalog::Catalog& catalog, Query query) {
-  HANSA_CO_RETURN_IF_ERROR(co_await catalog.barrier());
-  auto read = [&]() -> std::invoke_result_t<Query, catalog::Snapshot&> {
-    HANSA_TRY(auto view, catalog.snapshot());
-    return query(view);
-  };
-  auto result = co_await io::blocking(io::Pool::query, std::move(read));
-  HANSA_CO_RETURN_IF_ERROR(co_await catalog.await_stable());
-  co_return result;
-}
-
 // Returns the values that a change sets, for the audit log.
 std::string summary_of(const Change& change) {
   std::string text;
@@ -71,13 +58,13 @@ Result<ImportWork> work_of_import(catalog::Snapshot& view, const PasswordHashes&
                                   const api::UserSources& sources) {
   ImportWork work;
   for (const auto& [name, hash] : hashes) {
-    HANSA_TRY(const auto user, accounts::find_record<User>(view, key_of(name)));
+    HANSA_TRY(const auto user, catalog::find_record<User>(view, key_of(name)));
     if (hash.empty()) {
       if (user && (!user->disabled || user->suspended))
         work.changes.push_back({.name = name, .change = {.disabled = true}});
       work.names["locked"].push_back(name);
     } else if (!user) {
-      HANSA_TRY(const auto record, accounts::find_record<accounts::UserRecord>(view, accounts::keys::user(name)));
+      HANSA_TRY(const auto record, catalog::find_record<accounts::UserRecord>(view, accounts::keys::user(name)));
       if (auto free = check_name_is_free(view, name, record.value_or(accounts::UserRecord{}), sources); !free) {
         if (free.error().code != ErrorCode::exists) return std::move(free).error();
         return field_error(ErrorCode::exists, "htpasswd", "nothing was imported; " + free.error().message);
@@ -98,7 +85,7 @@ Result<ImportWork> work_of_import(catalog::Snapshot& view, const PasswordHashes&
 Result<std::vector<Edit>> edits_for_file(catalog::Snapshot& view, const PasswordHashes& hashes) {
   std::vector<Edit> edits;
   for (const auto& [name, hash] : hashes) {
-    HANSA_TRY(const auto user, accounts::find_record<User>(view, key_of(name)));
+    HANSA_TRY(const auto user, catalog::find_record<User>(view, key_of(name)));
     if (!user || (!hash.empty() && (!user->hash_imported || user->password_hash == hash))) continue;
     const unsigned cost = bcrypt_cost_of(hash);
     const unsigned rounds = sha_rounds_of(hash);
@@ -164,17 +151,17 @@ io::Task<Result<Json>> Management::list(PageQuery query) {
       json["next"] = page.back().key.substr(user_prefix.size());
     }
     for (const meta::KeyValue& stored : page) {
-      HANSA_TRY(const User user, accounts::decode<User>(stored.value));
+      HANSA_TRY(const User user, catalog::decode<User>(stored.value));
       json["users"].push_back(describe(user));
     }
     return json;
   };
-  co_return co_await read_current(ports_.catalog, std::move(read));
+  co_return co_await ports_.catalog.read_current(io::Pool::query, std::move(read));
 }
 
 io::Task<Result<Json>> Management::get(std::string name) {
-  auto read = [&](catalog::Snapshot& view) { return accounts::find_record<User>(view, key_of(name)); };
-  HANSA_CO_TRY(const auto user, co_await read_current(ports_.catalog, std::move(read)));
+  auto read = [&](catalog::Snapshot& view) { return catalog::find_record<User>(view, key_of(name)); };
+  HANSA_CO_TRY(const auto user, co_await ports_.catalog.read_current(io::Pool::query, std::move(read)));
   if (!user) co_return no_such_user(name);
   co_return describe(*user);
 }
@@ -273,7 +260,7 @@ io::Task<void> Management::remove_ended_keys(const std::string& name, const acco
 io::Task<Result<void>> Management::follow_file(const PasswordHashes& hashes) {
   const accounts::Actor actor{.identity = {}, .address = "htpasswd file"};
   auto read = [&](catalog::Snapshot& view) { return edits_for_file(view, hashes); };
-  HANSA_CO_TRY(std::vector<Edit> edits, co_await read_current(ports_.catalog, std::move(read)));
+  HANSA_CO_TRY(std::vector<Edit> edits, co_await ports_.catalog.read_current(io::Pool::query, std::move(read)));
   Result<void> outcome;
   for (Edit& edit : edits) {
     edit.stamp = ports_.random.hex(stamp_bytes);
@@ -297,7 +284,7 @@ io::Task<Result<Json>> Management::import_hashes(PasswordHashes hashes, accounts
   HANSA_CO_RETURN_IF_ERROR(check_may_set_password(ports_.catalog, actor));
   const api::UserSources sources = ports_.sources();
   auto read = [&](catalog::Snapshot& view) { return work_of_import(view, hashes, sources); };
-  HANSA_CO_TRY(ImportWork work, co_await read_current(ports_.catalog, std::move(read)));
+  HANSA_CO_TRY(ImportWork work, co_await ports_.catalog.read_current(io::Pool::query, std::move(read)));
   const Error cancelled = make_error(ErrorCode::cancelled, "the import was cancelled");
   for (Edit& edit : work.changes) {
     edit.stamp = ports_.random.hex(stamp_bytes);

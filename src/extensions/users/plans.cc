@@ -43,7 +43,7 @@ Result<void> require_other_administrator(catalog::Snapshot& view, const std::str
   for (std::string after;;) {
     HANSA_TRY(const auto page, view.range(user_prefix, after, page_size));
     for (const meta::KeyValue& stored : page) {
-      const auto user = accounts::decode<User>(stored.value);
+      const auto user = catalog::decode<User>(stored.value);
       if (user && user->administers() && user->name != name && !sources.file_has_line(user->name)) return {};
     }
     if (page.size() < page_size) break;
@@ -55,10 +55,10 @@ Result<void> require_other_administrator(catalog::Snapshot& view, const std::str
 Result<void> count_administrators(catalog::Snapshot& view, bool before, bool after, meta::Commit& commit) {
   if (before == after) return {};
   const std::string key(administrators_key);
-  HANSA_TRY(const auto stored, accounts::take_for_update<Administrators>(view, key, commit));
+  HANSA_TRY(const auto stored, catalog::take_for_update<Administrators>(view, key, commit));
   Administrators record = stored.value_or(Administrators{});
   record.count = after ? record.count + 1 : record.count - 1;
-  accounts::put_record(commit, key, std::move(record));
+  catalog::put_record(commit, key, std::move(record));
   return {};
 }
 
@@ -84,12 +84,12 @@ Result<void> put_user(const catalog::Planning& planning, const User& user, const
   HANSA_RETURN_IF_ERROR(account.set_groups(local, std::move(groups)));
   HANSA_RETURN_IF_ERROR(end_other_sessions(account, user.login_stamp));
   append_commit(commit, *std::move(account).finish().commit);
-  accounts::put_record(commit, key_of(user.name), user);
+  catalog::put_record(commit, key_of(user.name), user);
   return {};
 }
 
 Result<User> find_to_edit(catalog::Snapshot& view, const Edit& edit, meta::Commit& commit) {
-  HANSA_TRY(auto user, accounts::find_for_update<User>(view, key_of(edit.name), commit));
+  HANSA_TRY(auto user, catalog::find_for_update<User>(view, key_of(edit.name), commit));
   if (!user) return no_such_user(edit.name);
   if (!edit.change.version.empty() && edit.change.version != user->operation) {
     return field_error(ErrorCode::exists, "version", "the user has been changed since; load it and repeat the change");
@@ -110,7 +110,7 @@ Error no_such_user(const std::string& name) {
 Result<void> check_name_is_free(catalog::Snapshot& view, const std::string& name, const accounts::UserRecord& record,
                                 const api::UserSources& sources) {
   for (const std::string& id : record.api_keys) {
-    HANSA_TRY(const auto key, accounts::find_record<accounts::ApiKeyRecord>(view, accounts::keys::api_key(id)));
+    HANSA_TRY(const auto key, catalog::find_record<accounts::ApiKeyRecord>(view, accounts::keys::api_key(id)));
     if (!key || record.source_of(key->origin) != accounts::zot_origin) continue;
     return field_error(ErrorCode::exists, "name",
                        "\"" + name + "\" has API keys from zot; `hansa auth release --user` revokes them and frees it");
@@ -124,8 +124,8 @@ Result<void> check_name_is_free(catalog::Snapshot& view, const std::string& name
 
 Result<catalog::Plan> plan_create(const catalog::Planning& planning, const Edit& edit, const api::UserSources& sources,
                                   User& result) {
-  meta::Commit commit = accounts::empty_commit(planning);
-  HANSA_TRY(const auto existing, accounts::find_for_update<User>(planning.view, key_of(edit.name), commit));
+  meta::Commit commit = catalog::empty_commit(planning);
+  HANSA_TRY(const auto existing, catalog::find_for_update<User>(planning.view, key_of(edit.name), commit));
   if (existing) return field_error(ErrorCode::exists, "name", "the user \"" + edit.name + "\" already exists");
   result = with_edit({}, edit, planning);
   result.name = edit.name;
@@ -133,12 +133,12 @@ Result<catalog::Plan> plan_create(const catalog::Planning& planning, const Edit&
   result.created_ms = io::unix_ms(planning.wall);
   HANSA_RETURN_IF_ERROR(count_administrators(planning.view, false, result.administers(), commit));
   HANSA_RETURN_IF_ERROR(put_user(planning, result, sources, commit));
-  return accounts::plan_of(std::move(commit));
+  return catalog::plan_of(std::move(commit));
 }
 
 Result<catalog::Plan> plan_update(const catalog::Planning& planning, const Edit& edit, const api::UserSources& sources,
                                   User& result) {
-  meta::Commit commit = accounts::empty_commit(planning);
+  meta::Commit commit = catalog::empty_commit(planning);
   HANSA_TRY(const User before, find_to_edit(planning.view, edit, commit));
   result = with_edit(before, edit, planning);
   if (before.administers() && !result.administers() && !edit.follows_file) {
@@ -147,12 +147,12 @@ Result<catalog::Plan> plan_update(const catalog::Planning& planning, const Edit&
   }
   HANSA_RETURN_IF_ERROR(count_administrators(planning.view, before.administers(), result.administers(), commit));
   HANSA_RETURN_IF_ERROR(put_user(planning, result, sources, commit));
-  return accounts::plan_of(std::move(commit));
+  return catalog::plan_of(std::move(commit));
 }
 
 Result<catalog::Plan> plan_delete(const catalog::Planning& planning, const Edit& edit, const api::UserSources& sources,
                                   User& result) {
-  meta::Commit commit = accounts::empty_commit(planning);
+  meta::Commit commit = catalog::empty_commit(planning);
   HANSA_TRY(result, find_to_edit(planning.view, edit, commit));
   if (result.administers())
     HANSA_RETURN_IF_ERROR(require_other_administrator(planning.view, edit.name, sources, "name"));
@@ -162,18 +162,18 @@ Result<catalog::Plan> plan_delete(const catalog::Planning& planning, const Edit&
   HANSA_RETURN_IF_ERROR(end_other_sessions(account, ""));
   if (auto unbound = std::move(account).finish().commit) append_commit(commit, *std::move(unbound));
   commit.deletes.push_back(key_of(edit.name));
-  return accounts::plan_of(std::move(commit));
+  return catalog::plan_of(std::move(commit));
 }
 
 Result<catalog::Plan> plan_import(const catalog::Planning& planning, std::span<const Edit> edits,
                                   const api::UserSources& sources) {
-  meta::Commit commit = accounts::empty_commit(planning);
+  meta::Commit commit = catalog::empty_commit(planning);
   for (const Edit& edit : edits) {
     User created;
     HANSA_TRY(catalog::Plan plan, plan_create(planning, edit, sources, created));
     append_commit(commit, *std::move(plan.commit));
   }
-  return accounts::plan_of(std::move(commit));
+  return catalog::plan_of(std::move(commit));
 }
 
 Result<void> put_suspended(catalog::Snapshot& view, User user, bool suspended, meta::Commit& commit) {
@@ -181,12 +181,12 @@ Result<void> put_suspended(catalog::Snapshot& view, User user, bool suspended, m
   user.suspended = user.disabled = suspended;
   HANSA_RETURN_IF_ERROR(count_administrators(view, administered, user.administers(), commit));
   const std::string account_key = accounts::keys::user(user.name);
-  HANSA_TRY(auto account, accounts::find_for_update<accounts::UserRecord>(view, account_key, commit));
+  HANSA_TRY(auto account, catalog::find_for_update<accounts::UserRecord>(view, account_key, commit));
   if (account && account->bindings.contains(local)) {
     account->bindings[local].disabled = suspended;
-    accounts::put_record(commit, account_key, *std::move(account));
+    catalog::put_record(commit, account_key, *std::move(account));
   }
-  accounts::put_record(commit, key_of(user.name), user);
+  catalog::put_record(commit, key_of(user.name), user);
   return {};
 }
 

@@ -23,28 +23,8 @@ void for_fields(Is<Administrators> auto& record, auto field) {
   field("n", record.count);
 }
 
+constinit const catalog::Codec<User> User::codec = catalog::json::codec<User>("user");
+constinit const catalog::Codec<Administrators> Administrators::codec =
+    catalog::json::codec<Administrators>("administrators");
+
 }  // namespace hansa::users
-
-namespace hansa::accounts {
-
-template <>
-std::string encode(const users::User& record) {
-  return catalog::json::encode(record);
-}
-
-template <>
-Result<users::User> decode(std::string_view value) {
-  return catalog::json::decode<users::User>("user", value);
-}
-
-template <>
-std::string encode(const users::Administrators& record) {
-  return catalog::json::encode(record);
-}
-
-template <>
-Result<users::Administrators> decode(std::string_view value) {
-  return catalog::json::decode<users::Administrators>("administrators", value);
-}
-
-}  // namespace hansa::accounts

@@ -1,5 +1,5 @@
 // Keys and values of the records of local users (docs/design/accounts.md). They have the format of the account records,
-// and accounts::encode() and accounts::decode() accept them.
+// and catalog::encode() and catalog::decode() accept them.
 #pragma once
 
 #include <cstdint>
@@ -24,6 +24,7 @@ inline constexpr std::string_view administrators_group = "hansa:administrators";
 // The commit that writes this record also copies what a request needs to the name's accounts::UserRecord. The id of
 // that commit is the user's version.
 struct User : catalog::RecordBase {
+  static const catalog::Codec<User> codec;
   std::string name;
   std::string id;             // The subject. No later user of the same name has it.
   std::string password_hash;  // In the format of crypt(3).
@@ -43,20 +44,8 @@ struct User : catalog::RecordBase {
 // Every commit that changes User::administers() compares and writes this record, so two commits cannot each remove one
 // of the last two administrators.
 struct Administrators : catalog::RecordBase {
+  static const catalog::Codec<Administrators> codec;
   std::uint64_t count = 0;
 };
 
 }  // namespace hansa::users
-
-namespace hansa::accounts {
-
-template <>
-std::string encode(const users::User& record);
-template <>
-Result<users::User> decode(std::string_view value);
-template <>
-std::string encode(const users::Administrators& record);
-template <>
-Result<users::Administrators> decode(std::string_view value);
-
-}  // namespace hansa::accounts

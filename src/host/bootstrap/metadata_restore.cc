@@ -39,7 +39,7 @@ Result<std::optional<ViewSummary>> summarize_view(io::Disk& disk, io::Clock& clo
     HANSA_TRY(const auto page, view->range("tag/", after, summary_page));
     if (page.empty()) return std::optional(summary);
     for (const meta::KeyValue& record : page) {
-      HANSA_TRY(const auto tag, catalog::decode_tag(record.value));
+      HANSA_TRY(const auto tag, catalog::decode<catalog::TagRecord>(record.value));
       if (record.mod > since_revision) ++summary.newer_tags;
       summary.last_push_ms = std::max(summary.last_push_ms, tag.pushed_ms);
     }

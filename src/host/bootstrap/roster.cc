@@ -34,7 +34,7 @@ io::Task<Result<bool>> has_known_etcd_addresses(const RosterQuery& query, meta::
   meta::etcd::RangeRequest request{.key = query.prefix + managed_etcd::registration_key(query.node), .end = {}};
   HANSA_CO_TRY(const auto found, co_await channel.range(std::move(request), deadline));
   if (found.values.empty()) co_return false;
-  HANSA_CO_TRY(const auto registration, managed_etcd::decode_registration(found.values.front().value));
+  HANSA_CO_TRY(const auto registration, catalog::decode<managed_etcd::VoterRegistration>(found.values.front().value));
   co_return registration.peer_url == peer&& registration.client_url == client;
 }
 
@@ -47,7 +47,7 @@ io::Task<Result<Roster>> read_roster_at(const RosterQuery& query, meta::etcd::Ch
                co_await read_keys_under(*channel, query.prefix + catalog::keys::alive(""), deadline));
   Roster roster;
   for (const auto& entry : nodes.values) {
-    HANSA_CO_TRY(const auto record, catalog::decode_node(entry.value));
+    HANSA_CO_TRY(const auto record, catalog::decode<catalog::NodeRecord>(entry.value));
     if (record.state == catalog::NodeState::gone) continue;
     const std::string id = entry.key.substr(node_prefix.size());
     if (id == query.node) {

@@ -27,7 +27,7 @@ using GrantRecord = std::variant<accounts::CacheCredentialRecord, accounts::ApiK
 
 template <class Record>
 Result<std::optional<GrantRecord>> decode_as(std::string_view value) {
-  auto record = accounts::decode<Record>(value);
+  auto record = catalog::decode<Record>(value);
   if (record) return std::optional<GrantRecord>(*std::move(record));
   if (record.error().code == ErrorCode::corrupt) return std::nullopt;
   return std::move(record).error();
@@ -106,7 +106,7 @@ struct GrantToggler {
 class GrantWriter {
  public:
   explicit GrantWriter(const catalog::Planning& planning)
-      : planning_(planning), commit_(accounts::empty_commit(planning)) {}
+      : planning_(planning), commit_(catalog::empty_commit(planning)) {}
 
   Result<void> write(const meta::KeyValue& stored, const GrantRecord& record) {
     commit_.compares.push_back({.key = stored.key, .equals = stored.mod});
@@ -120,24 +120,24 @@ class GrantWriter {
   }
   Result<catalog::Plan> finish() && {
     if (!trusted_.empty()) return trust::plan_suspension(planning_, trusted_);
-    return accounts::plan_of(std::move(commit_));
+    return catalog::plan_of(std::move(commit_));
   }
 
  private:
   template <class Record>
   Result<void> put(const std::string& key, const Record& record) {
-    accounts::put_record(commit_, key, record);
+    catalog::put_record(commit_, key, record);
     return {};
   }
   Result<void> put(const std::string& /*key*/, const users::User& user) {
     return users::put_suspended(planning_.view, user, user.suspended, commit_);
   }
   Result<void> put(const std::string& key, const accounts::RobotRecord& robot) {
-    accounts::put_record(commit_, key, robot);
+    catalog::put_record(commit_, key, robot);
     return namespaces::note_change(planning_, namespace_of(robot), 0, commit_);
   }
   Result<void> put(const std::string& key, const namespaces::Namespace& record) {
-    accounts::put_record(commit_, key, record);
+    catalog::put_record(commit_, key, record);
     return namespaces::note_change(planning_, record.name, 0, commit_);
   }
   Result<void> put(const std::string& /*key*/, const trust::Key& key) {

@@ -69,12 +69,12 @@ class InventoryBuilder {
     HANSA_TRY(const auto name, oci::RepositoryName::parse(key.repository));
     if (!is_selected(name)) return {};
     if (key.kind == catalog::KeyKind::tag) {
-      HANSA_TRY(const auto tag, catalog::decode_tag(record.value));
+      HANSA_TRY(const auto tag, catalog::decode<catalog::TagRecord>(record.value));
       inventory_[name].manifests[tag.digest].tags.emplace_back(key.rest);
       return {};
     }
     HANSA_TRY(const auto digest, oci::Digest::parse(key.rest));
-    HANSA_TRY(auto stored, catalog::decode_manifest(record.value));
+    HANSA_TRY(auto stored, catalog::decode<catalog::ManifestRecord>(record.value));
     ListedManifest& manifest = inventory_[name].manifests[digest];
     manifest.media_type = std::move(stored.media_type);
     manifest.artifact_type = std::move(stored.artifact_type);

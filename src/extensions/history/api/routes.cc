@@ -22,7 +22,7 @@ Result<std::set<std::string>> cache_sites(catalog::Snapshot& view) {
   for (std::string after;;) {
     HANSA_TRY(const auto records, view.range(accounts::keys::cache_credential_prefix, after, caches_per_range));
     for (const meta::KeyValue& stored : records) {
-      HANSA_TRY(auto record, accounts::decode<accounts::CacheCredentialRecord>(stored.value));
+      HANSA_TRY(auto record, catalog::decode<accounts::CacheCredentialRecord>(stored.value));
       sites.insert(std::move(record.site));
     }
     if (records.size() < caches_per_range) return sites;
@@ -94,7 +94,7 @@ io::Task<Result<Json>> Operations::run(std::string operation, const Caller& call
 io::Task<Result<Json>> Operations::purge_and_name_copies(const Caller& caller, const Json& fields) {
   HANSA_CO_TRY(const PurgeRequest request, parse_purge_request(fields));
   HANSA_CO_TRY(Json answer, co_await purge(manager_, caller, request));
-  HANSA_CO_TRY(answer["caches"], co_await read_view(manager_.catalog(), cache_sites));
+  HANSA_CO_TRY(answer["caches"], co_await manager_.catalog().read_view(io::Pool::query, cache_sites));
   co_return answer;
 }
 

@@ -19,7 +19,7 @@ void add_write(catalog::Plan& plan, const catalog::Planning& planning, std::stri
   plan.commit->compares.push_back({.key = key, .equals = mod});
   if (record) {
     record->operation = planning.operation;
-    plan.commit->puts.push_back({.key = std::move(key), .value = encode_record(*record)});
+    plan.commit->puts.push_back({.key = std::move(key), .value = catalog::encode(*record)});
   } else {
     plan.commit->deletes.push_back(std::move(key));
   }
@@ -28,7 +28,7 @@ void add_write(catalog::Plan& plan, const catalog::Planning& planning, std::stri
 }  // namespace
 
 io::Task<Result<void>> ItemWriter::save(Item& item, std::optional<ItemRecord> record) const {
-  if (record ? encode_record(*record) == encode_record(item.record) : item.record_mod == 0) co_return {};
+  if (record ? catalog::encode(*record) == catalog::encode(item.record) : item.record_mod == 0) co_return {};
   const std::string key = item_key(rule_.settings.name, item.id);
   const auto planner = [&](const catalog::Planning& planning) -> Result<catalog::Plan> {
     HANSA_TRY(const auto leader, planning.view.get(leadership_.key));
@@ -78,7 +78,7 @@ io::Task<Result<RuleRecord>> edit_rule(const Rule& rule, std::function<void(Rule
     if (stored.mod == 0) record.started_ms = io::unix_ms(planning.wall);
     edit(record);
     catalog::Plan plan;
-    if (stored.mod == 0 || encode_record(record) != encode_record(stored.record)) {
+    if (stored.mod == 0 || catalog::encode(record) != catalog::encode(stored.record)) {
       add_write(plan, planning, key, stored.mod, std::optional(record));
     }
     return plan;

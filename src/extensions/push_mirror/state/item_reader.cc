@@ -24,7 +24,7 @@ Result<catalog::Stored<catalog::ActivityRecord>> last_change_of(catalog::Snapsho
   if (changes.empty()) return Entry();
   HANSA_TRY(const auto stored, view.get(changes.front().key));
   if (stored == nullptr) return Entry();
-  auto record = catalog::decode_activity(stored->value);
+  auto record = catalog::decode<catalog::ActivityRecord>(stored->value);
   return record ? Entry{*std::move(record), stored->create, stored->mod} : Entry();
 }
 
@@ -97,7 +97,7 @@ bool is_cosign_tag(const oci::Tag& tag) {
 Result<catalog::Stored<RuleRecord>> read_rule_record(catalog::Snapshot& view, std::string_view rule) {
   HANSA_TRY(const auto row, view.get(rule_key(rule)));
   if (!row) return catalog::Stored<RuleRecord>();
-  HANSA_TRY(RuleRecord record, decode_rule(row->value));
+  HANSA_TRY(RuleRecord record, catalog::decode<RuleRecord>(row->value));
   return catalog::Stored<RuleRecord>{std::move(record), row->create, row->mod};
 }
 
@@ -125,7 +125,7 @@ Result<void> ItemReader::read_record(Item& item) {
   HANSA_TRY(const auto row, view_.get(item_key(rule_.settings.name, item.id)));
   if (!row) return {};
   item.record_mod = row->mod;
-  HANSA_TRY(ItemRecord stored, decode_item(row->value));
+  HANSA_TRY(ItemRecord stored, catalog::decode<ItemRecord>(row->value));
   if (stored.epoch == item.record.epoch && stored.location == item.record.location) item.record = std::move(stored);
   return {};
 }
@@ -320,7 +320,7 @@ io::Task<Result<std::set<ItemId>>> list_items(const Rule& rule, const oci::Repos
     return {};
   };
   const auto add_referrer = [&](std::string_view digest, std::string_view value) -> Result<void> {
-    HANSA_TRY(const auto manifest, catalog::decode_manifest(value));
+    HANSA_TRY(const auto manifest, catalog::decode<catalog::ManifestRecord>(value));
     return manifest.subject ? add(digest, value) : Result<void>{};
   };
   catalog::Catalog& catalog = rule.ports.catalog;

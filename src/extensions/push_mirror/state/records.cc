@@ -57,20 +57,7 @@ Result<ItemId> parse_item_key(std::string_view rest) {
   return ItemId{std::move(repository), std::move(reference)};
 }
 
-std::string encode_record(const RuleRecord& record) {
-  return catalog::json::encode(record);
-}
-
-std::string encode_record(const ItemRecord& record) {
-  return catalog::json::encode(record);
-}
-
-Result<RuleRecord> decode_rule(std::string_view value) {
-  return catalog::json::decode<RuleRecord>("push mirror", value);
-}
-
-Result<ItemRecord> decode_item(std::string_view value) {
-  return catalog::json::decode<ItemRecord>("replicated tag", value);
-}
+constinit const catalog::Codec<RuleRecord> RuleRecord::codec = catalog::json::codec<RuleRecord>("push mirror");
+constinit const catalog::Codec<ItemRecord> ItemRecord::codec = catalog::json::codec<ItemRecord>("replicated tag");
 
 }  // namespace hansa::push_mirror

@@ -30,6 +30,7 @@ using ItemValue = std::optional<oci::Digest>;
 // What all nodes need to know about one rule. The create revision of this record is the rule's *epoch*. An ItemRecord
 // of another epoch is ignored, so `hansa push-mirrors reset` only has to delete this record. Times are Unix times.
 struct RuleRecord : catalog::RecordBase {
+  static const catalog::Codec<RuleRecord> codec;
   std::int64_t started_ms = 0;        // When the epoch began.
   std::string mapping;                // A hash of the settings that decide which tags go where.
   catalog::Revision remapped_at = 0;  // The revision at which `mapping` last changed, or 0.
@@ -52,6 +53,7 @@ struct RuleRecord : catalog::RecordBase {
 
 // What this site, the source, knows about one item at the target (docs/design/push-mirrors.md).
 struct ItemRecord : catalog::RecordBase {
+  static const catalog::Codec<ItemRecord> codec;
   // The record is ignored unless both of these match the rule as it is now.
   catalog::Revision epoch = 0;
   std::string location;  // The URL of the repository at the target.
@@ -83,10 +85,5 @@ std::string items_prefix(std::string_view rule);
 std::string item_key(std::string_view rule, const ItemId& id);
 // Takes the part of a key that follows items_prefix().
 Result<ItemId> parse_item_key(std::string_view rest);
-
-std::string encode_record(const RuleRecord& record);
-std::string encode_record(const ItemRecord& record);
-Result<RuleRecord> decode_rule(std::string_view value);
-Result<ItemRecord> decode_item(std::string_view value);
 
 }  // namespace hansa::push_mirror

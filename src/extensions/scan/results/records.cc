@@ -56,7 +56,7 @@ namespace {
 
 template <class Record>
 std::string encode_with_id(const Record& record, std::string_view operation) {
-  return format_json(with_fields(catalog::json::begin({.operation = std::string(operation), .extra = {}}), record));
+  return format_json(with_fields(catalog::json::begin(operation), record));
 }
 
 template <class Record>

@@ -40,7 +40,7 @@ Result<std::optional<catalog::BucketClusterRecord>> read_cluster_record(catalog:
     if (tick) return other_cluster("a cluster that stores its blobs on local disks");
     return std::optional<catalog::BucketClusterRecord>();
   }
-  HANSA_TRY(auto record, catalog::decode_bucket_cluster(stored->value));
+  HANSA_TRY(auto record, catalog::decode<catalog::BucketClusterRecord>(stored->value));
   if (record.id != id) return other_cluster("the cluster " + record.id);
   return std::optional(std::move(record));
 }

@@ -133,13 +133,13 @@ struct CountersFixture {
     const auto& now = change.now;
     if (change.deleted || !now.key.starts_with("pulls/") || now.version != 1) return;
     EXPECT_TRUE(batches.insert(now.key).second) << now.key << " was created twice";
-    put += pulls_in(catalog::decode_pull_batch(now.value).value());
+    put += pulls_in(catalog::decode<catalog::PullBatchRecord>(now.value).value());
   }
   std::uint64_t folded() {
     auto view = shared.snapshot().value();
     std::uint64_t pulls = 0;
     for (const auto& entry : view->range("stats/", "", 2 * max_counted).value()) {
-      pulls += catalog::decode_stats(entry.value).value().pulls;
+      pulls += catalog::decode<catalog::StatsRecord>(entry.value).value().pulls;
     }
     return pulls;
   }
