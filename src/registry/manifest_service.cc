@@ -223,6 +223,7 @@ io::Task<Result<ManifestPushed>> ManifestService::put(auth::Access who, oci::Rep
                               .check_sizes = push.check_sizes};
   change.credential = credential_of(who.identity());
   change.from_history = push.from_history;
+  change.origin_ms = push.origin_ms;
   set_permission_checks(change, who);
   PlannerFactory make_planner = [change = std::move(change), amendment, allowed = allowed_by(who, repository),
                                  author = author_of_request(who)](const Durability& durability) {

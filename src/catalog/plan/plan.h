@@ -129,6 +129,7 @@ struct ManifestPut {
   // If the manifest is absent, the history must keep it, or the push fails with ErrorCode::not_found. Its tombstone
   // then stands in for its blobs.
   bool from_history = false;
+  std::int64_t origin_ms = 0;  // When the tags were pushed at another site (base/oci/push_time.h), or 0.
 };
 Result<Plan> plan_put_manifest(const Planning& planning, const ManifestPut& put);
 

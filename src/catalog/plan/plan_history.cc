@@ -103,6 +103,7 @@ class ChangeFinder {
       // A record that cannot be read must remain replaceable.
       const auto stored = view_.tag_record(name_, tag).value_or(std::nullopt);
       change.pushed.push_back(stored ? push_order_of(stored->record, stored->mod) : PushOrder{view_.revision(), 0});
+      change.push_times.push_back(stored ? push_time_of(stored->record) : PushTime{});
     }
     change.tags.push_back(std::move(tag));
   }

@@ -275,7 +275,11 @@ Result<void> draft_tag(const Planning& planning, const ManifestPut& put, const s
   if (put.from_history && !oci::subject_of(tag.text(), put.digest) && !mutant(Mutant::restored_tag_is_newest)) {
     HANSA_TRY(const PushOrder order, former_order(planning.view, put.repository, put.digest, tag));
     set_push_order(record, order);
+    HANSA_TRY(const PushTime time, former_push_time(planning.view, put.repository, put.digest, tag));
+    set_push_time(record, time);
   }
+  // Any client can state a time. One in the future would outrank the pushes that are still to come.
+  if (put.origin_ms > 0) set_push_time(record, {.wall_ms = std::min(put.origin_ms, record.pushed_ms), .is_copied = true});
   if (put.from_history) set_history_restore_revision(record, planning.view.revision() + 1);
   const bool unchecked = (mutant(Mutant::tag_not_compared) && mod != 0) || mutant(Mutant::nemesis_control);
   if (!unchecked) draft.same(key, mod);

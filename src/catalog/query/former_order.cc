@@ -31,4 +31,21 @@ Result<PushOrder> former_order(Snapshot& view, const oci::RepositoryName& name, 
   return std::min(of_manifest, PushOrder{setting->create, 0});
 }
 
+Result<PushTime> former_push_time(Snapshot& view, const oci::RepositoryName& name, const oci::Digest& digest,
+                                  const oci::Tag& tag) {
+  HANSA_TRY(const auto changes, History(view).last_loss(name, tag.text(), digest));
+  if (!changes.empty()) {
+    HANSA_TRY(const auto loss, view.get(changes.front().key));
+    HANSA_TRY(const ActivityRecord entry, decode_activity(loss->value));
+    for (const TagChange& change : entry.changes) {
+      const auto position = static_cast<std::size_t>(std::ranges::find(change.tags, tag) - change.tags.begin());
+      if (position < change.push_times.size()) return change.push_times[position];
+    }
+  }
+  HANSA_TRY(const auto present, view.manifest_record(name, digest));
+  if (present) return PushTime{.wall_ms = present->record.pushed_ms};
+  HANSA_TRY(const auto deleted, view.tombstone(name, digest));
+  return PushTime{.wall_ms = deleted ? deleted->record.manifest.pushed_ms : 0};
+}
+
 }  // namespace hansa::catalog

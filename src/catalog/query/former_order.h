@@ -14,4 +14,9 @@ Result<PushOrder> former_order(Snapshot& view, const oci::RepositoryName& name, 
 Result<PushOrder> former_order(Snapshot& view, const oci::RepositoryName& name, const oci::Digest& digest,
                                const oci::Tag& tag);
 
+// Returns when `tag` was pushed, before it last lost the manifest. If the history does not say, returns the time of the
+// manifest's last push, or 0.
+Result<PushTime> former_push_time(Snapshot& view, const oci::RepositoryName& name, const oci::Digest& digest,
+                                  const oci::Tag& tag);
+
 }  // namespace hansa::catalog

@@ -12,6 +12,10 @@ auto for_items(Is<PushOrder> auto& order) {
   return std::tie(order.revision, order.rank);
 }
 
+auto for_items(Is<PushTime> auto& time) {
+  return std::tie(time.wall_ms, time.is_copied);
+}
+
 void for_fields(Is<TagChange> auto& change, auto field) {
   field.sparse("from", change.from);
   field.sparse("to", change.to);
@@ -19,6 +23,7 @@ void for_fields(Is<TagChange> auto& change, auto field) {
   field.sparse("manifest", change.deletes_manifest);
   field.sparse("keeps", change.keeps);
   field.sparse("pushed", change.pushed);
+  field.sparse("times", change.push_times);
   field.sparse("subject", change.subject);
 }
 

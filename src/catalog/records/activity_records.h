@@ -42,6 +42,12 @@ struct PushOrder {
   auto operator<=>(const PushOrder&) const = default;
 };
 
+// When a client pushed a tag. Unlike a PushOrder, it has a meaning at other sites (ADR 82).
+struct PushTime {
+  std::int64_t wall_ms = 0;  // By the clock of the site that received the push.
+  bool is_copied = false;    // That is another site, whose push mirror has stated the time.
+};
+
 // Tags that one commit changed in the same way.
 struct TagChange {
   std::optional<oci::Digest> from = {};  // Unset if the tags are new.
@@ -50,6 +56,7 @@ struct TagChange {
   bool deletes_manifest = false;            // `from` was deleted too. If not, empty `tags` mean that `to` has arrived.
   bool keeps = false;                       // The entry keeps `from` and its parts from garbage collection.
   std::vector<PushOrder> pushed = {};       // When each of the first `tags` was set to `from`.
+  std::vector<PushTime> push_times = {};  // Parallel to `pushed`, or empty.
   std::optional<oci::Digest> subject = {};  // Of a manifest that has arrived or was deleted.
 };
 

@@ -8,6 +8,8 @@ namespace hansa::catalog {
 namespace {
 
 constexpr const char* history_restore_field = "restored";
+constexpr const char* push_time_field = "origin";
+constexpr const char* copied_field = "copied";
 
 // Converts the orders in one record.
 class Ranker {
@@ -39,6 +41,20 @@ void set_history_restore_revision(RecordBase& record, Revision revision) {
 
 Revision history_restore_revision(const RecordBase& record) {
   return record.extra.empty() ? 0 : json_number(parse_json(record.extra), history_restore_field);
+}
+
+PushTime push_time_of(const TagRecord& record) {
+  if (record.extra.empty()) return {.wall_ms = record.pushed_ms};
+  const Json extra = parse_json(record.extra);
+  const auto stated = static_cast<std::int64_t>(json_number(extra, push_time_field));
+  return {.wall_ms = stated != 0 ? stated : record.pushed_ms, .is_copied = json_flag(extra, copied_field)};
+}
+
+void set_push_time(TagRecord& record, PushTime time) {
+  Json extra = record.extra.empty() ? Json::object() : parse_json(record.extra);
+  extra[push_time_field] = time.wall_ms;
+  if (time.is_copied) extra[copied_field] = true;
+  record.extra = format_json(extra);
 }
 
 Result<std::optional<RankedRecord>> with_ranks(std::string_view key, std::string_view value, Revision mod,

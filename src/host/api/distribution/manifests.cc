@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "base/oci/push_time.h"
 #include "base/oci/relay.h"
 #include "base/strings.h"
 #include "host/api/api.h"
@@ -78,6 +79,7 @@ Result<registry::ManifestPush> push_of(const Call& call) {
   HANSA_RETURN_IF_ERROR(oci::manifest_kind(push.media_type));
   HANSA_TRY(push.tags, tags_of(call.request.query));
   HANSA_RETURN_IF_ERROR(add_conditions(call.request.headers, push));
+  push.origin_ms = parse_number<std::int64_t>(call.request.headers.get(oci::push_time_header).value_or("")).value_or(0);
   return push;
 }
 

@@ -6,6 +6,7 @@
 
 #include "base/io/http_retry.h"
 #include "base/io/wait.h"
+#include "base/oci/push_time.h"
 #include "base/oci/relay.h"
 #include "net/upstream/remote/documents.h"
 #include "net/upstream/remote/remote_client.h"
@@ -152,6 +153,7 @@ io::Task<Result<Reply>> TargetRegistry::send_manifest(const oci::RepositoryName&
   Request request = push_request("PUT", repository, "manifests/" + (by_tag ? tag->tag.text() : manifest.digest.text()));
   request.headers = {{"Content-Type", manifest.parsed.media_type}};
   request.headers.emplace_back(oci::relay::header, oci::relay::copy);
+  if (tag && tag->pushed_ms > 0) request.headers.emplace_back(oci::push_time_header, std::to_string(tag->pushed_ms));
   request.body = manifest.body;
   if (tag && !by_tag) request.query = "?tag=" + tag->tag.text();
   if (tag && tag->previous) request.headers.emplace_back("If-Match", '"' + tag->previous->text() + '"');

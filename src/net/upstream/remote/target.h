@@ -36,6 +36,7 @@ struct ManifestUpload {
 struct TagWrite {
   oci::Tag tag;
   std::optional<oci::Digest> previous;
+  std::int64_t pushed_ms = 0;  // See base/oci/push_time.h. It is not sent if it is 0.
 };
 
 class TargetRegistry {

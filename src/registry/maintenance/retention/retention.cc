@@ -29,6 +29,10 @@ bool pushed_later(const Candidate& a, const Candidate& b) {
          std::tie(b.ranks_last, b.pushed_ago, a.mod, a.rank, b.name);
 }
 
+bool pushed_later_at_origin(const Candidate& a, const Candidate& b) {
+  return a.push_time.wall_ms != b.push_time.wall_ms ? a.push_time.wall_ms > b.push_time.wall_ms : pushed_later(a, b);
+}
+
 bool pulled_later(const Candidate& a, const Candidate& b) {
   constexpr io::Duration never = io::Duration::max();
   const auto key = [never](const Candidate& one) { return one.pulled_ago.value_or(never); };
@@ -113,6 +117,7 @@ class RuleEvaluator {
     }
     const std::size_t left = count - std::clamp(manifests.size(), ranks, count);
     keep_top({others.begin(), others.end()}, left, pulled_later, rule);
+    keep_newest_at_origin({others.begin(), others.end()}, left, rule);
     return left == 0 ? last->pulled_ago.value_or(io::Duration::max()) : io::Duration::max();
   }
 
@@ -131,6 +136,13 @@ class RuleEvaluator {
       return oci::compare_versions(a.name, b.name) > 0;
     };
     keep_top({of.begin(), others.begin()}, version_ranks, is_higher, rule);
+    keep_newest_at_origin(of, count, rule);
+  }
+
+  // The times come from wall clocks and from clients, so they add to what the order of arrival keeps.
+  void keep_newest_at_origin(std::span<std::size_t> of, std::size_t count, const std::string& rule) {
+    if (std::ranges::none_of(of, [&](std::size_t i) { return all_[i].push_time.is_copied; })) return;
+    keep_top(of, count, pushed_later_at_origin, rule);
   }
 
   void keep_top(std::span<std::size_t> of, std::size_t count, bool (*before)(const Candidate&, const Candidate&),

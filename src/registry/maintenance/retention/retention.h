@@ -6,6 +6,8 @@
 //  - Count rules rank by the GC clock and then by revision, so the wall clock cannot expire anything (P10). Content
 //    that was never pulled ranks last, but is kept while its repository is new to this registry. The tags of one pulled
 //    manifest count as one.
+//  - If a push mirror has copied tags, their arrival may not be the order of their pushes. A count rule then also keeps
+//    the newest by the times of the pushes, so at most twice its count.
 //  - A pull that may have happened keeps what it would keep, but displaces nothing.
 //
 // Thread safety: the functions are pure, and the values may be shared between threads.
@@ -23,6 +25,7 @@
 #include "base/oci/glob.h"
 #include "base/oci/name.h"
 #include "base/result.h"
+#include "catalog/records/activity_records.h"
 #include "catalog/records/member_records.h"
 
 namespace re2 {
@@ -103,6 +106,7 @@ struct Candidate {
   // Lower bounds on the age of a pull that may have gone unrecorded, and of the last pull of a platform of this index.
   io::Duration maybe_pulled_ago = io::Duration::max();
   io::Duration child_pulled_ago = io::Duration::max();
+  catalog::PushTime push_time = {};  // Only of a tag.
 };
 
 struct Decision {

@@ -69,6 +69,7 @@ class TagScan {
     }
     Candidate candidate{.name = entry.tag.text(), .pushed_ago = ago, .pulled_ago = {}, .pulled_ms = 0, .mod = pushed};
     candidate.rank = catalog::restored_rank(entry.record);
+    candidate.push_time = catalog::push_time_of(entry.record);
     candidate.is_version = !entry.record.upstream.empty() && oci::is_version(candidate.name);
     HANSA_RETURN_IF_ERROR(pulls_.describe(view, entry.record.digest, &entry.tag, candidate));
     candidates_.push_back(std::move(candidate));

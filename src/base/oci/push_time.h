@@ -1,0 +1,11 @@
+// How a push mirror tells its target when a client pushed the tag that it copies (ADR 82). The value of the header is
+// in milliseconds since the Unix epoch. Any client can send it, so it only ever makes retention keep more.
+#pragma once
+
+#include <string_view>
+
+namespace hansa::oci {
+
+inline constexpr std::string_view push_time_header = "Hansa-Pushed";
+
+}  // namespace hansa::oci
