@@ -153,7 +153,7 @@ class Bucket(Deployment):
             Row('bucket_refuses_one_node', ONE_BROKEN), Row('bucket_hangs', ALL_BROKEN),
             Row('peers_cut', 'degraded degraded degraded', checks_fail=False),
             Row('peers_cannot_call', 'degraded degraded degraded*'),
-            Row('disk_full', ONE_BROKEN, True), Row('disk_read_only', ONE_BROKEN)]
+            Row('disk_full', 'degraded degraded degraded*', True), Row('disk_read_only', ONE_BROKEN)]
     refusal = staticmethod(store_proxy.only(lambda request: request.kind in store_proxy.WRITES,
                                             store_proxy.error(403, 'AccessDenied')))
 
@@ -258,12 +258,12 @@ class Table:
         self.cluster.wait(agree, seconds, f'the reports of {row.fault}', pause=0.5)
         return unready
 
-    def check_requests(self, words, old, all_push):
+    def check_requests(self, words, old):
         """A push works exactly through the nodes that are not down, and every ready node serves what was pushed."""
         ready = [node for node, word in zip(self.nodes, words) if not word.endswith('*')]
         for node, word in zip(self.nodes, words):
             pushed = push(node, 10 if word.startswith('down') else SECONDS)
-            self.assertEqual(isinstance(pushed, str), word.startswith('down') and not all_push, f'node {node.number}: {pushed}')
+            self.assertEqual(isinstance(pushed, str), word.startswith('down'), f'node {node.number}: {pushed}')
             self.assertNotIn(str(self.directory), str(pushed))
             for other in ready:
                 pull(other, old if isinstance(pushed, str) else pushed)
@@ -286,8 +286,7 @@ class Table:
                     print(f'{self.kind.__name__}, {row.fault}: reported after {time.monotonic() - began:.1f} s')
                 if 'healthy' in row.health:  # Nothing had to change, so etcd may still be electing a leader.
                     self.cluster.wait(lambda: not any(isinstance(push(node, 10), str) for node in self.nodes), SECONDS, 'pushes')
-                # A node on a bucket reports its full disk at once, but takes pushes while the changes of its view fit in memory.
-                self.check_requests(row.health.split(), old, all_push=self.kind is Bucket and row.fault == 'disk_full')
+                self.check_requests(row.health.split(), old)
                 unready |= self.wait_reports(row, SECONDS)
                 self.assertEqual(unready, self.expected(row)[2], f'{row.fault} made other nodes unready for a while')
 

@@ -31,7 +31,8 @@ constexpr AbilityWords ability_words[] = {
     {Ability::commit, "commit", "cannot change the metadata"},
     {Ability::vote, "vote", "has an etcd voter that does not vote"},
     {Ability::call_peers, "call_peers", "cannot reach any other member"},
-    {Ability::be_called, "be_called", "cannot be reached by the other members"}};
+    {Ability::be_called, "be_called", "cannot be reached by the other members"},
+    {Ability::use_disk, "use_disk", "has no space for its view and its caches"}};
 
 constexpr std::uint64_t max_age_ms = 365ULL * 24 * 3600 * 1000;  // Keeps the conversion from overflowing.
 

@@ -21,6 +21,7 @@ enum class Ability : std::uint8_t {
   vote,        // Participate in a managed etcd that has a quorum, if the node is a voter.
   call_peers,  // Reach a live member, without which it cannot replicate.
   be_called,   // Be reached by most of the members that reach any other.
+  use_disk,  // On a bucket, find free space on its disk. Pushes work without it while the view's changes fit in memory.
 };
 
 // Returns the name that the peer protocol, the status and the metrics use.

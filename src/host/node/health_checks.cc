@@ -97,6 +97,21 @@ cluster::HealthCheck view_check(io::Disk& disk, std::string root) {
           .schedule = disk_schedule};
 }
 
+std::vector<cluster::HealthCheck> stateless_view_checks(io::Disk& disk, const std::string& root) {
+  std::vector<cluster::HealthCheck> checks;
+  for (const cluster::Ability ability : {cluster::Ability::write_view, cluster::Ability::use_disk}) {
+    auto write = [&disk, root, ability] {
+      const auto written = write_like_the_view(disk, root);
+      const bool is_full = !written && written.error().code == ErrorCode::out_of_space;
+      return is_full == (ability == cluster::Ability::use_disk) ? written : Result<void>();
+    };
+    checks.push_back({.ability = ability,
+                      .probe = [write] { return io::blocking(io::Pool::disk, write); },
+                      .schedule = disk_schedule});
+  }
+  return checks;
+}
+
 cluster::HealthCheck disk_blobs_check(io::Disk& disk, std::string root, std::uint64_t headroom,
                                       std::function<std::uint64_t()> further) {
   const blob::disk::Headroom kept(disk, root, headroom, std::move(further));

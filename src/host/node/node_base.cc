@@ -211,7 +211,11 @@ cluster::PeerDispatch NodeBase::peer_verbs() {
 void NodeBase::start_health(meta::ReplicatedStore* store, cluster::HealthMonitor::Peers peers,
                             std::vector<cluster::HealthCheck> checks) {
   if (!options_.check_health) return;
-  checks.push_back(view_check(ports_.disk, options_.root));
+  if (options_.bucket) {
+    for (auto& check : stateless_view_checks(ports_.disk, options_.root)) checks.push_back(std::move(check));
+  } else {
+    checks.push_back(view_check(ports_.disk, options_.root));
+  }
   if (store != nullptr) {
     checks.push_back(barrier_check(*store, *observed_store_));
     checks.push_back(commit_check(*store, *observed_store_, ports_.random));
