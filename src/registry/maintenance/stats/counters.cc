@@ -36,23 +36,9 @@ std::string saved_path(const std::string& directory) {
 
 // Skips damaged lines.
 Result<std::set<std::string>> read_names(io::Disk& disk, const std::string& directory) {
-  constexpr std::size_t max_line = 4096;  // Longer than any name.
-  HANSA_TRY(const auto file, disk.open(saved_path(directory), io::OpenMode::read));
-  std::set<std::string> names;
-  std::string line;
-  std::array<char, max_line> buffer{};
-  for (std::uint64_t offset = 0;; offset += buffer.size()) {
-    HANSA_TRY(const std::size_t count, file->read(offset, std::as_writable_bytes(std::span(buffer))));
-    for (const char c : std::string_view(buffer.data(), count)) {
-      if (c == '\n') {
-        if (oci::RepositoryName::parse(line)) names.insert(line);
-        line.clear();
-      } else if (line.size() < max_line) {
-        line += c;
-      }
-    }
-    if (count < buffer.size()) return names;
-  }
+  HANSA_TRY(auto lines, read_complete_lines(disk, saved_path(directory)));
+  std::erase_if(lines, [](const std::string& line) { return !oci::RepositoryName::parse(line); });
+  return std::set<std::string>(lines.begin(), lines.end());
 }
 
 Result<void> append_names(io::Disk& disk, const std::string& directory, const std::set<std::string>& names) {
@@ -72,7 +58,9 @@ std::size_t Counters::Hash::operator()(const PullKeyView& key) const noexcept {
   return std::hash<oci::Digest>{}(key.digest) ^ (text(key.repository) * 31) ^ (text(key.tag) * 17);
 }
 
-Counters::Counters(Ports ports) : ports_(std::move(ports)), leader_(ports_.store, ports_.catalog, "pulls") {}
+Counters::Counters(Ports ports) : ports_(std::move(ports)), leader_(ports_.store, ports_.catalog, "pulls") {
+  if (ports_.disk != nullptr) journal_.emplace(*ports_.disk, ports_.clock, ports_.log, ports_.directory);
+}
 
 void Counters::add(const oci::RepositoryName& repository, const oci::Digest& digest, const oci::Tag* tag,
                    std::uint64_t pulls) {
@@ -84,10 +72,13 @@ void Counters::add(const oci::RepositoryName& repository, const oci::Digest& dig
   if (found == shard.counts.end()) {
     if (shard.counts.size() >= cache_size_within_limit(max_counted)) {
       not_counted_ += pulls;
-      shard.overflow[repository.text()] = now;
+      const bool is_first = shard.overflow.insert_or_assign(repository.text(), now).second;
+      if (is_first && journal_) journal_->note({now, repository, std::nullopt, ""});
       return;
     }
     found = shard.counts.emplace(PullKey{repository.text(), digest, std::string(key.tag)}, PullEntry{}).first;
+    // Retention allows for the later pulls of a reference with max_report_delay, so only this one can change a decision.
+    if (journal_) journal_->note({now, repository, digest, std::string(key.tag)});
   }
   found->second.count.pulls += pulls;
   ++found->second.uses;
@@ -199,6 +190,24 @@ std::set<std::string> Counters::unsaved_repositories() {
   return names;
 }
 
+// A pull gets the time of its commit. After a long stop it would thus displace later pulls, so it then counts as one that
+// may have happened.
+io::Task<Result<void>> Counters::load_journal() {
+  const auto pulls = co_await journal_->load();
+  if (pulls.empty()) co_return {};
+  const std::int64_t earliest_ms = io::unix_ms(ports_.clock.wall()) - io::milliseconds_in(report_interval);
+  for (const auto& [wall_ms, repository, digest, tag] : pulls) {
+    if (digest && wall_ms >= earliest_ms) {
+      catalog::add_pulls(pending_, repository.text(), digest->text(), tag, {.last_ms = wall_ms});
+    } else {
+      catalog::add_pulls(pending_, repository.text(), std::string(catalog::any_reference), "", {.last_ms = wall_ms});
+    }
+    if (digest && tag.empty() && ports_.recent_pulls != nullptr) ports_.recent_pulls->note(repository, *digest);
+  }
+  // At once, because another member may be about to apply retention.
+  co_return co_await put_gathered(max_flush_batches);
+}
+
 io::Task<Result<void>> Counters::load_saved() {
   auto read = [this] { return read_names(*ports_.disk, ports_.directory); };
   auto names = co_await io::blocking(io::Pool::disk, std::move(read));
@@ -227,6 +236,7 @@ io::Task<Result<void>> Counters::save_uncommitted() {
 io::Task<void> Counters::update_saved(bool flushed) {
   if (ports_.disk == nullptr) co_return;
   const io::OnFailure failure{ports_.log, LogLevel::warn, "failed to update the file of uncommitted pulls"};
+  if (flushed) co_await journal_->discard_before(committed_until_);
   if (!flushed) {
     failure.report(co_await save_uncommitted());
   } else if (loaded_ && saved_at_ && committed_until_.load() > *saved_at_) {
@@ -272,14 +282,16 @@ io::Task<Result<bool>> Counters::fold() {
 }
 
 void Counters::run(io::TaskScope& scope) {
-  committed_until_ = ports_.clock.monotonic();
+  committed_until_ = gathered_at_ = ports_.clock.monotonic();
   scope.spawn("put pulls", flush_loop());
   scope.spawn("fold pulls", fold_loop());
+  if (journal_) scope.spawn("journal pulls", journal_->run());
 }
 
 io::Task<void> Counters::flush_loop() {
   const io::OnFailure failure{ports_.log, LogLevel::debug, "failed to commit pull counts; retrying"};
   const io::OnFailure load_failure{ports_.log, LogLevel::warn, "failed to commit the saved pulls; retrying"};
+  if (journal_) failure.report(co_await load_journal());
   while (true) {
     if (ports_.disk != nullptr && !loaded_) load_failure.report(co_await load_saved());
     const auto slept = co_await io::sleep_for(pause_between_flushes(ports_.catalog));

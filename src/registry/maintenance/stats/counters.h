@@ -1,6 +1,7 @@
 // Counters counts manifest pulls in memory and commits them in batches every `flush_interval`. The leader of the task
 // "pulls" folds the batches of all nodes into the records stats/<name> (see catalog/plan/counter_plan.h). Each batch is
 // counted exactly once, whatever the outcome of a commit. A crash loses at most the counts that were not committed yet.
+// The next process learns from a PullJournal which references those were, and commits a use of each.
 // While commits fail, the names of the pulled repositories are saved in a file. The next process commits a pull of
 // catalog::any_reference for each, so that retention keeps what may be in use.
 //
@@ -32,6 +33,7 @@
 #include "catalog/jobs/task_leader.h"
 #include "catalog/plan/counter_plan.h"
 #include "catalog/recent_pulls.h"
+#include "registry/maintenance/stats/pull_journal.h"
 
 namespace hansa::maintenance {
 
@@ -60,8 +62,9 @@ class Counters final : public catalog::PullCounter {
     std::string node;
     std::string boot;               // The nonce of this process start, which makes batch ids unique.
     std::size_t early_reports = 0;  // How many references per hour may be committed before they are due.
-    io::Disk* disk = nullptr;       // Null means that nothing is saved while commits fail.
-    std::string directory = {};     // Of that file.
+    io::Disk* disk = nullptr;       // Null means that no pull is saved in a file.
+    std::string directory = {};     // Of those files.
+    catalog::RecentPulls* recent_pulls = nullptr;  // Gets the pulls by digest of the previous process. May be null.
   };
   explicit Counters(Ports ports);
 
@@ -141,6 +144,7 @@ class Counters final : public catalog::PullCounter {
   void next_batch();
   io::Task<Result<void>> put_gathered(std::size_t batches);
   std::set<std::string> unsaved_repositories();
+  io::Task<Result<void>> load_journal();
   io::Task<Result<void>> load_saved();
   io::Task<Result<void>> save_uncommitted();
   io::Task<void> update_saved(bool flushed);
@@ -149,6 +153,7 @@ class Counters final : public catalog::PullCounter {
 
   Ports ports_;
   jobs::TaskLeader leader_;
+  std::optional<PullJournal> journal_;  // Set with Ports::disk.
   std::array<Shard, 16> shards_;
   std::atomic<std::uint64_t> not_counted_ = 0;
   catalog::PullsByRepository pending_;  // Gathered counts that are not in a batch yet.

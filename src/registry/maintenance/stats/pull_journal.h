@@ -1,0 +1,69 @@
+// PullJournal keeps the first pulls of references on the node's disk until Counters has committed them, so that
+// retention sees them after the process was killed (ADR 82). A task writes each one at once, without a sync, and no
+// pull waits for it. Two files take turns, so that one can be emptied while pulls keep arriving.
+//
+// Thread safety: note() is thread-safe. Call the others on one executor. The ports must outlive this object.
+#pragma once
+
+#include <array>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "base/io/clock.h"
+#include "base/io/disk.h"
+#include "base/io/wakeup.h"
+#include "base/log.h"
+#include "base/mutex.h"
+#include "base/oci/digest.h"
+#include "base/oci/name.h"
+
+namespace hansa::maintenance {
+
+// While the disk hangs, this many bytes wait for it. Further pulls are only committed.
+inline constexpr std::size_t max_unwritten_pull_bytes = 4 * MiB;
+
+// Returns the complete lines of a file that is only appended to. It blocks, and fails with the errors of the disk.
+Result<std::vector<std::string>> read_complete_lines(io::Disk& disk, const std::string& path);
+
+class PullJournal {
+ public:
+  struct Pull {
+    std::int64_t wall_ms = 0;
+    oci::RepositoryName repository;
+    std::optional<oci::Digest> digest;  // Unset if it may have been any image of the repository.
+    std::string tag;                    // Empty for a pull by digest.
+  };
+
+  PullJournal(io::Disk& disk, io::Clock& clock, Logger& log, std::string directory)
+      : disk_(disk), clock_(clock), log_(log), directory_(std::move(directory)) {}
+
+  void note(const Pull& pull);
+  // Writes what is noted, until the task is cancelled.
+  io::Task<void> run();
+  // Returns the pulls that earlier processes have left, which count as noted now. It skips what is unreadable.
+  io::Task<std::vector<Pull>> load();
+  // Empties the files whose pulls were all noted before `committed`. REQUIRES: load() has returned.
+  io::Task<void> discard_before(io::MonotonicTime committed);
+
+ private:
+  std::string path_of(std::size_t file) const;
+  std::string take_unwritten();
+  void report(const Result<void>& outcome);
+
+  io::Disk& disk_;
+  io::Clock& clock_;
+  Logger& log_;
+  const std::string directory_;
+  Mutex mutex_;
+  std::string unwritten_ HANSA_GUARDED_BY(mutex_);
+  io::Wakeup wakeup_;
+  std::array<std::optional<io::MonotonicTime>, 2> written_at_;  // Of each file. Unset while it is empty.
+  std::size_t current_ = 0;                                     // The file that gets new pulls.
+  bool has_warned_ = false;
+};
+
+}  // namespace hansa::maintenance
