@@ -48,6 +48,24 @@ class Reachability::SizeWalk {
       HANSA_TRY(pushed, id_of(push_->digest));
       if (std::ranges::any_of(push_->tags, [&](const oci::Tag& tag) { return counts(tag.text()); })) reach(pushed);
     }
+    return sum_reached(pushed);
+  }
+
+  Result<std::uint64_t> run_over_all() {
+    HANSA_TRY(const Id pushed, push_ != nullptr ? id_of(push_->digest) : Result<Id>(Id{0}));
+    if (pushed != 0) reach(pushed);
+    HANSA_TRY(auto list, view_.read_->connection().prepare("SELECT digest FROM catalog_holder "
+                                                           "WHERE repo=?1 AND manifest_create>0 AND origin<>1"));
+    list.bind(1, repo_);
+    while (true) {
+      HANSA_TRY(const bool row, list.step());
+      if (!row) return sum_reached(pushed);
+      reach(list.column_int(0));
+    }
+  }
+
+ private:
+  Result<std::uint64_t> sum_reached(Id pushed) {
     while (!pending_.empty()) {
       const Id manifest = pending_.back();
       pending_.pop_back();
@@ -59,7 +77,6 @@ class Reachability::SizeWalk {
     return total;
   }
 
- private:
   // Gives a negative id to a digest that the view does not know.
   Result<Id> id_of(const oci::Digest& digest) {
     HANSA_TRY(const Id known, view_.digest_id(digest));
@@ -240,6 +257,11 @@ Result<std::uint64_t> Reachability::tagged_bytes(const oci::RepositoryName& name
                                                  const Push* push) {
   HANSA_TRY(const Snapshot::Id repo, view_.repo_id(name));
   return SizeWalk(view_, name, repo, push).run(counts);
+}
+
+Result<std::uint64_t> Reachability::pushed_bytes(const oci::RepositoryName& name, const Push* push) {
+  HANSA_TRY(const Snapshot::Id repo, view_.repo_id(name));
+  return SizeWalk(view_, name, repo, push).run_over_all();
 }
 
 Result<std::uint64_t> Reachability::repositories_with_manifests() {

@@ -54,6 +54,9 @@ class Reachability {
   Result<std::uint64_t> tagged_bytes(const oci::RepositoryName& name, const TagFilter& counts,
                                      const Push* push = nullptr);
 
+  // Does the same for all manifests that clients have pushed, with or without a tag.
+  Result<std::uint64_t> pushed_bytes(const oci::RepositoryName& name, const Push* push = nullptr);
+
   // Counts the clients' repositories with a manifest that is not mirrored. It reads one row for each repository.
   Result<std::uint64_t> repositories_with_manifests();
 

@@ -89,6 +89,29 @@ Result<void> limit_bytes(catalog::Snapshot& view, const registry::ManifestWrite&
                                  {.current = current, .projected = projected, .limit = limit});
 }
 
+// Relies on the compare of limit_bytes(). A restore is exempt, because it stores no new byte.
+Result<void> limit_pushed_bytes(catalog::Snapshot& view, const registry::ManifestWrite& write, std::uint64_t quota) {
+  if (write.is_restore || write.preview || quota > UINT64_MAX / pushed_bytes_per_quota) return {};
+  const std::uint64_t limit = std::max(quota * pushed_bytes_per_quota, min_pushed_limit);
+  // The view has the sum of the namespace, which often saves reading the repository.
+  const std::string_view name_space = catalog::namespace_of(write.repository.text());
+  HANSA_TRY(const catalog::NamespaceUsage usage, catalog::Usage(view).of(name_space));
+  HANSA_TRY(const std::uint64_t added, catalog::Usage(view).added_by(name_space, write.digest, *write.manifest));
+  if (usage.complete && usage.bytes + added <= limit) return {};
+  catalog::Reachability reachability(view);
+  const catalog::Reachability::Push push{.digest = write.digest, .manifest = *write.manifest, .tags = write.tags};
+  HANSA_TRY(const std::uint64_t projected, reachability.pushed_bytes(write.repository, &push));
+  if (projected <= limit) return {};
+  HANSA_TRY(const std::uint64_t current, reachability.pushed_bytes(write.repository));
+  if (projected <= current) return {};
+  return registry::quota_refusal(
+      fmt::format("with its untagged images and attachments, repository {} would exceed {} times its quota; delete "
+                  "untagged images with `hansa space prune --untagged --namespace {}`, which needs --force for recent "
+                  "ones, delete attachments, or ask to raise maxRepoBytes",
+                  write.repository.text(), pushed_bytes_per_quota, name_space),
+      {.current = current, .projected = projected, .limit = limit});
+}
+
 // Every push that makes the namespace larger writes and compares one key, so the snapshot has all the earlier ones.
 Result<void> limit_namespace(const catalog::Planning& planning, const registry::ManifestWrite& write,
                              std::uint64_t limit, meta::Commit& commit) {
@@ -135,6 +158,7 @@ io::Task<Result<registry::Amendment>> Quotas::before_push(registry::ManifestWrit
     if (repositories != 0)
       HANSA_RETURN_IF_ERROR(limit_repositories(planning, write.repository, repositories, *plan.commit));
     if (bytes != 0) HANSA_RETURN_IF_ERROR(limit_bytes(planning.view, write, bytes, *plan.commit));
+    if (bytes != 0) HANSA_RETURN_IF_ERROR(limit_pushed_bytes(planning.view, write, bytes));
     if (namespace_bytes != 0) HANSA_RETURN_IF_ERROR(limit_namespace(planning, write, namespace_bytes, *plan.commit));
     return {};
   });

@@ -11,10 +11,16 @@
 #include <string>
 #include <string_view>
 
+#include "base/bytes.h"
 #include "extensions/policy/current_settings.h"
 #include "registry/hooks.h"
 
 namespace hansa::policy {
+
+// As in zot, maxRepoBytes counts only tagged images. All images of a repository together may take this multiple of it,
+// which leaves space for the replaced builds that wait for collection.
+inline constexpr std::uint64_t pushed_bytes_per_quota = 10;
+inline constexpr std::uint64_t min_pushed_limit = 1 * MiB;
 
 // Returns the conflict key of the pushes that add manifests to a namespace with a quota.
 inline std::string namespace_quota_guard(std::string_view name) {
