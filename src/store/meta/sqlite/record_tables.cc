@@ -2,6 +2,8 @@
 
 #include <fmt/core.h>
 
+#include "store/meta/sqlite/vfs.h"
+
 namespace hansa::meta::sqlite {
 namespace {
 
@@ -24,6 +26,16 @@ Result<void> rebuild(Connection& connection, Projection& projection, Revision re
     for (auto& record : page) changes.changes.push_back({.now = std::move(record), .deleted = false});
     HANSA_RETURN_IF_ERROR(projection.apply(connection, changes));
   }
+}
+
+// The new tables are first written to the WAL and then to the database, and may be as large as the database is now.
+std::string advice_for_rebuild(Connection& connection) {
+  auto count = connection.prepare("PRAGMA page_count");
+  const std::int64_t pages = count && count->step().value_or(false) ? count->column_int(0) : 0;
+  return fmt::format(
+      "; the database is unchanged, so either free {} MiB on its disk and start again, or start the "
+      "version of Hansa that ran before and delete images there",
+      2 * static_cast<std::uint64_t>(pages * page_size) / MiB + 1);
 }
 
 }  // namespace
@@ -97,8 +109,9 @@ Result<void> prepare_projections(Connection& connection, std::span<Projection* c
     if (rebuilt) rebuilt = connection.execute("COMMIT");
     if (rebuilt) continue;
     static_cast<void>(connection.execute("ROLLBACK").has_value());  // The error may already have caused a rollback.
-    return std::move(rebuilt).error().with_context("failed to rebuild the tables of " +
-                                                   std::string(projection->name()));
+    Error error = std::move(rebuilt).error();
+    if (error.code == ErrorCode::out_of_space && version != 0) error.message += advice_for_rebuild(connection);
+    return std::move(error).with_context("failed to rebuild the tables of " + std::string(projection->name()));
   }
   return {};
 }
