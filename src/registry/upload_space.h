@@ -25,7 +25,7 @@ struct UploadBytes {
 struct UploadGrowth {
   const oci::RepositoryName& repository;
   std::uint64_t size = 0;  // What the upload has received or declared.
-  // The same for the other open uploads on this node.
+  // What the other open uploads on this node have received.
   std::uint64_t others_in_repository = 0;
   std::uint64_t others_in_namespace = 0;
   std::optional<oci::Digest> digest = std::nullopt;  // Known only in the last request.
@@ -34,7 +34,7 @@ struct UploadGrowth {
 class UploadHook {
  public:
   virtual ~UploadHook() = default;
-  // Called on any executor, before a body with a declared length, and otherwise every few MiB and at its end. An error
+  // Called on any executor, before a body with a declared length, every few MiB of any body, and at its end. An error
   // refuses the request, and ErrorCode::too_large also ends the upload.
   virtual io::Task<Result<void>> before_growth(UploadGrowth growth) = 0;
 };

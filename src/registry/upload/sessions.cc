@@ -195,7 +195,6 @@ void UploadSessions::release(UploadSession& session) {
     session.usage_.last_used = deps_.catalog.newest_tick();
     session.usage_.idle_since = deps_.catalog.boot_time();
   }
-  session.usage_.announced_bytes = 0;
   session.usage_.size_at_release = session.size();
   const auto entry = sessions_.find(session.id());
   if (entry != sessions_.end() && entry->second.get() == &session) {
@@ -240,15 +239,14 @@ Result<void> UploadSessions::charge(UploadSession& session, std::uint64_t bytes)
   return outcome;
 }
 
-UploadGrowth UploadSessions::announce(UploadSession& session, const oci::RepositoryName& repository,
-                                      std::uint64_t size) {
+UploadGrowth UploadSessions::growth_of(const UploadSession& session, const oci::RepositoryName& repository,
+                                      std::uint64_t size) const {
   UploadGrowth growth{.repository = repository, .size = size};
   const MutexLock guard(mutex_);
-  session.usage_.announced_bytes = size;
   for (const auto& [id, other] : sessions_) {
     const UploadSession::Usage& usage = other->usage_;
     if (other.get() == &session || !usage.repository) continue;
-    const std::uint64_t bytes = std::max(usage.charged_bytes, usage.announced_bytes);
+    const std::uint64_t bytes = usage.charged_bytes;
     if (*usage.repository == repository) growth.others_in_repository += bytes;
     if (auth::namespace_of(*usage.repository) == auth::namespace_of(repository)) growth.others_in_namespace += bytes;
   }

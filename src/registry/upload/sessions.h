@@ -176,8 +176,9 @@ class UploadSessions {
   // size. Fails with ErrorCode::too_large if this session alone would exceed a limit, and with ErrorCode::too_many if
   // it would do so together with others.
   Result<void> charge(UploadSession& session, std::uint64_t bytes);
-  // Records that the current request takes the session to `size` bytes, and returns what the other sessions have.
-  UploadGrowth announce(UploadSession& session, const oci::RepositoryName& repository, std::uint64_t size);
+  // Describes the growth of a session to `size` bytes. The other sessions count with what they have received, because a
+  // slow client could otherwise block its namespace by declaring a length.
+  UploadGrowth growth_of(const UploadSession& session, const oci::RepositoryName& repository, std::uint64_t size) const;
   // Resets the charge of a session whose bytes were deleted.
   void refund(UploadSession& session);
   // Moves a session from the open ones to the recently finished ones.

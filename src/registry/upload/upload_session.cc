@@ -23,7 +23,7 @@ io::Task<void> finish_relay(std::shared_ptr<cluster::Relay> relay, oci::Digest d
 
 }  // namespace
 
-// Charges a request body to the quotas as it is read. Its declared size has been checked already.
+// Charges a request body to the quotas as it is read. A declared size reserves nothing, so it is checked repeatedly.
 class UploadSession::ChargedBody final : public io::ByteSource {
  public:
   ChargedBody(UploadSession& session, const AppendOptions& options, io::ByteSource& body)
@@ -31,15 +31,14 @@ class UploadSession::ChargedBody final : public io::ByteSource {
         options_(options),
         body_(body),
         size_(session.size()),
-        checked_(size_ + options.declared_size) {}
+        checked_(size_),
+ declared_end_(size_ + options.declared_size) {}
 
   io::Task<Result<std::size_t>> read(Bytes out) override {
     HANSA_CO_TRY(const std::size_t count, co_await session_.read_within_quota(body_, out));
     size_ += count;
-    const bool due =
-        count == 0 ? options_.declared_size == 0 || size_ > checked_ : size_ >= checked_ + growth_check_step;
-    if (!due) co_return count;
-    HANSA_CO_RETURN_IF_ERROR(co_await session_.check_growth(options_, size_));
+    if (count != 0 && size_ < checked_ + growth_check_step) co_return count;
+    HANSA_CO_RETURN_IF_ERROR(co_await session_.check_growth(options_, std::max(size_, declared_end_)));
     checked_ = size_;
     co_return count;
   }
@@ -50,6 +49,7 @@ class UploadSession::ChargedBody final : public io::ByteSource {
   io::ByteSource& body_;
   std::uint64_t size_;  // Of the upload, with the bytes that were read but are not staged yet.
   std::uint64_t checked_;
+  const std::uint64_t declared_end_;
 };
 
 void UploadSession::open(std::shared_ptr<StagedContent> staged) {
@@ -116,7 +116,7 @@ io::Task<Result<void>> UploadSession::check_growth(const AppendOptions& options,
   UploadHook* const hook = deps_.hooks != nullptr ? deps_.hooks->upload_hook() : nullptr;
   if (hook == nullptr) co_return {};
   const auto ask = [&] {
-    UploadGrowth growth = table_.announce(*this, options.repository, size);
+    UploadGrowth growth = table_.growth_of(*this, options.repository, size);
     growth.digest = options.final_digest;
     return hook->before_growth(std::move(growth));
   };

@@ -130,7 +130,6 @@ class UploadSession {
     blob::TickNumber last_used = 0;
     std::uint64_t size_at_release = 0;
     std::uint64_t charged_bytes = 0;    // The bytes that count against the quotas.
-    std::uint64_t announced_bytes = 0;  // The size that the current request has announced to the UploadHook.
     io::BootTime idle_since;
     std::optional<oci::RepositoryName> repository;  // Unknown until the first request on this node.
   };
