@@ -107,18 +107,20 @@ Result<std::uint64_t> Usage::added_by(std::string_view name, const oci::Digest& 
   return added;
 }
 
+std::string Usage::loose_items_query(Loose kind) {
+  return std::string("SELECT r.name, i.name FROM catalog_repo r CROSS JOIN ") +
+         (kind == Loose::blob ? "catalog_unattached" : "catalog_untagged") +
+         " i ON i.repo=r.id AND i.name>(CASE WHEN r.name=?3 THEN ?4 ELSE x'' END) "
+         "WHERE r.name>=max(?1, ?3) AND r.name<?2 AND (?1='' OR r.name=?1 OR r.name>?1||'/') "
+         "ORDER BY r.name, i.name LIMIT ?5";
+}
+
 Result<std::vector<Usage::Item>> Usage::loose_items(Loose kind, std::string_view name, const std::optional<Item>& after,
                                                     std::size_t limit) {
-  const std::string sql =
-      std::string("SELECT r.name, d.name FROM catalog_repo r CROSS JOIN ") +
-      (kind == Loose::blob ? "catalog_unattached i ON "
-                           : "catalog_holder i INDEXED BY catalog_holder_untagged ON i.counted=10 AND ") +
-      "i.repo=r.id CROSS JOIN catalog_digest d ON d.id=i.digest WHERE r.name>=max(?1, ?3) AND r.name<?2 "
-      "AND (?1='' OR r.name=?1 OR r.name>?1||'/') AND (r.name>?3 OR d.name>?4) ORDER BY r.name, d.name LIMIT ?5";
   const std::string end = name.empty() ? "~" : std::string(name) + "0";  // '0' follows '/'.
   const std::string repository = after ? after->first.text() : "";
   const std::string digest = after ? digest_blob(after->second) : "";
-  HANSA_TRY(auto list, view_.read_->connection().prepare(sql));
+  HANSA_TRY(auto list, view_.read_->connection().prepare(loose_items_query(kind)));
   list.bind(1, name).bind(2, end).bind(3, repository).bind(4, as_bytes(digest)).bind(5, signed_of(limit));
   std::vector<Item> items;
   while (true) {

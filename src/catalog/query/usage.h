@@ -65,9 +65,10 @@ class Usage {
   // A pushed manifest to which no tag leads, or a blob of unattached_in().
   enum class Loose : std::uint8_t { manifest, blob };
   using Item = std::pair<oci::RepositoryName, oci::Digest>;
-  // Lists them in order. It reads a row for each repository that it passes, and all items of the last one.
+  // Lists them in order. It reads a row for each repository that it passes, and for each item that it returns.
   Result<std::vector<Item>> loose_items(Loose kind, std::string_view name, const std::optional<Item>& after,
                                         std::size_t limit);
+  static std::string loose_items_query(Loose kind);  // Returns its SQL, whose plan a test checks.
   Result<bool> is_untagged(const Item& manifest);
   // Returns true if the manifest has lost a tag, an index or its subject since its record was last written.
   Result<bool> is_left_over(const Item& manifest);

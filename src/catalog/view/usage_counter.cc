@@ -16,7 +16,7 @@ constexpr std::size_t max_unwritten_uses = 10'000;  // More are written early, t
 // `counted` in catalog_holder says what a parent has added to the tables, so that exactly that is taken away again. It
 // is 0 for nothing. Otherwise it is 1 + the BlobUse, plus this if the references were loaded.
 constexpr std::int64_t counted_with_references = 8;
-static_assert(1 + std::to_underlying(BlobUse::untagged) + counted_with_references == 10, "see catalog_holder_untagged");
+constexpr std::int64_t counted_as_untagged = 1 + std::to_underlying(BlobUse::untagged) + counted_with_references;
 
 }  // namespace
 
@@ -142,6 +142,14 @@ Result<void> UsageCounter::recount(std::int64_t id, bool is_removed) {
   find.reset();
   HANSA_RETURN_IF_ERROR(count_parent(parent, before, -1));
   HANSA_RETURN_IF_ERROR(count_parent(parent, after, 1));
+  if (before == counted_as_untagged || after == counted_as_untagged) {
+    const std::string_view sql =
+        after == counted_as_untagged
+            ? "INSERT OR REPLACE INTO catalog_untagged VALUES(?1, (SELECT name FROM catalog_digest WHERE id=?2))"
+            : "DELETE FROM catalog_untagged WHERE repo=?1 AND name=(SELECT name FROM catalog_digest WHERE id=?2)";
+    HANSA_TRY(auto row, connection_.prepare(sql));
+    HANSA_RETURN_IF_ERROR(row.bind(1, parent.repo).bind(2, parent.digest).run());
+  }
   HANSA_TRY(auto mark, connection_.prepare("UPDATE catalog_holder SET counted=?2 WHERE id=?1"));
   return mark.bind(1, id).bind(2, after).run();
 }
@@ -216,7 +224,8 @@ Result<void> UsageCounter::write_unattached(std::int64_t repo, std::int64_t dige
   sizes.reset();
   if (before == after) return {};
   HANSA_TRY(auto row, connection_.prepare(after == 0 ? "DELETE FROM catalog_unattached WHERE repo=?1 AND digest=?2"
-                                                     : "INSERT OR REPLACE INTO catalog_unattached VALUES(?1, ?2, ?3)"));
+                                                     : "INSERT OR REPLACE INTO catalog_unattached "
+ "VALUES(?1, ?2, ?3, (SELECT name FROM catalog_digest WHERE id=?2))"));
   if (after != 0) row.bind(3, after);
   HANSA_RETURN_IF_ERROR(row.bind(1, repo).bind(2, digest).run());
   HANSA_TRY(auto sum, connection_.prepare("UPDATE catalog_repo SET unattached=unattached+?2 WHERE id=?1"));

@@ -21,11 +21,13 @@ namespace hansa::catalog {
 
 // catalog_usage has a Space for each namespace, and one with an empty name for the registry. catalog_usage_blob has
 // their BlobUses. The size is part of its key, because a descriptor of absent content can declare any size for any
-// digest. catalog_unattached lists the pushed links that no parent in their repository references.
+// digest. catalog_unattached lists the pushed links that no parent in their repository references, and
+// catalog_untagged the loaded manifests that count as untagged. Both repeat the digest's name, to be listed by it.
 inline constexpr std::string_view usage_schema = R"sql(
 DROP TABLE IF EXISTS catalog_usage;
 DROP TABLE IF EXISTS catalog_usage_blob;
 DROP TABLE IF EXISTS catalog_unattached;
+DROP TABLE IF EXISTS catalog_untagged;
 CREATE TABLE catalog_usage(id INTEGER PRIMARY KEY, name TEXT NOT NULL UNIQUE, tagged INTEGER NOT NULL DEFAULT 0,
   untagged INTEGER NOT NULL DEFAULT 0, kept INTEGER NOT NULL DEFAULT 0, mirrored INTEGER NOT NULL DEFAULT 0,
   waiting INTEGER NOT NULL DEFAULT 0, unattached INTEGER NOT NULL DEFAULT 0, unloaded INTEGER NOT NULL DEFAULT 0);
@@ -36,7 +38,9 @@ CREATE TABLE catalog_usage_blob(digest INTEGER NOT NULL, usage INTEGER NOT NULL,
   mirrored INTEGER NOT NULL, waiting INTEGER NOT NULL, unattached INTEGER NOT NULL, deleted INTEGER NOT NULL,
   PRIMARY KEY(digest, usage, size)) WITHOUT ROWID;
 CREATE TABLE catalog_unattached(repo INTEGER NOT NULL, digest INTEGER NOT NULL, size INTEGER NOT NULL,
-  PRIMARY KEY(repo, digest)) WITHOUT ROWID;
+  name BLOB NOT NULL, PRIMARY KEY(repo, digest)) WITHOUT ROWID;
+CREATE INDEX catalog_unattached_name ON catalog_unattached(repo, name);
+CREATE TABLE catalog_untagged(repo INTEGER NOT NULL, name BLOB NOT NULL, PRIMARY KEY(repo, name)) WITHOUT ROWID;
 )sql";
 
 struct UsageKey {  // Of catalog_usage_blob.
