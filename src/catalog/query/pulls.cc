@@ -17,6 +17,19 @@ Result<void> for_each_pull_record(Snapshot& view, std::string_view prefix,
   }
 }
 
+Result<PullCounts> with_unfolded_pulls(Snapshot& view, const oci::RepositoryName& name, PullCounts pulls) {
+  const auto add_batch = [&](std::string_view value) -> Result<void> {
+    // A collection asks for each repository in turn, and must not decode all batches each time.
+    if (!value.contains(name.text())) return {};
+    HANSA_TRY(const PullBatchRecord batch, decode<PullBatchRecord>(value));
+    const auto found = batch.repositories.find(name.text());
+    if (found != batch.repositories.end()) merge_pulls(pulls, found->second);
+    return {};
+  };
+  HANSA_RETURN_IF_ERROR(for_each_pull_record(view, "pulls/", add_batch));
+  return pulls;
+}
+
 }  // namespace
 
 Result<PullCounts> folded_pulls(Snapshot& view, const oci::RepositoryName& name) {
@@ -34,16 +47,20 @@ Result<PullCounts> folded_pulls(Snapshot& view, const oci::RepositoryName& name)
 
 Result<PullCounts> committed_pulls(Snapshot& view, const oci::RepositoryName& name) {
   HANSA_TRY(PullCounts pulls, folded_pulls(view, name));
-  const auto add_batch = [&](std::string_view value) -> Result<void> {
-    // A collection asks for each repository in turn, and must not decode all batches each time.
-    if (!value.contains(name.text())) return {};
-    HANSA_TRY(const PullBatchRecord batch, decode<PullBatchRecord>(value));
-    const auto found = batch.repositories.find(name.text());
-    if (found != batch.repositories.end()) merge_pulls(pulls, found->second);
-    return {};
-  };
-  HANSA_RETURN_IF_ERROR(for_each_pull_record(view, "pulls/", add_batch));
-  return pulls;
+  return with_unfolded_pulls(view, name, std::move(pulls));
+}
+
+Result<PullCount> committed_pulls_of(Snapshot& view, const oci::RepositoryName& name, const oci::Digest& digest) {
+  const std::string id = pull_id(digest.text());
+  HANSA_TRY(PullCounts pulls, with_unfolded_pulls(view, name, {}));
+  HANSA_TRY(const auto stats, view.stats(name));
+  if (stats) merge_pulls(pulls, stats->record.entries);
+  HANSA_TRY(const auto rows, view.range(pull_pages_of(name), pull_pages_of(name) + id, 1));
+  if (!rows.empty()) {
+    HANSA_TRY(const PullPageRecord page, decode<PullPageRecord>(rows.front().value));
+    merge_pulls(pulls, page.entries);
+  }
+  return pulls[id];
 }
 
 }  // namespace hansa::catalog

@@ -60,10 +60,8 @@ Result<bool> was_pulled_without_tag(catalog::Snapshot& view, const LooseItem& it
   HANSA_TRY(const auto loss, catalog::History(view).last_loss(name, tag, digest));
   HANSA_TRY(const bool is_child, view.was_child(name, digest));
   if (loss.empty() && is_child) return false;
-  HANSA_TRY(const auto pulls, catalog::committed_pulls(view, name));
-  const auto last = pulls.find(catalog::pull_id(digest.text()));
-  if (last == pulls.end()) return false;
-  return loss.empty() ? last->second.pulls > 0 : last->second.last_ms > loss.front().time_ms;
+  HANSA_TRY(const catalog::PullCount last, catalog::committed_pulls_of(view, name, digest));
+  return loss.empty() ? last.pulls > 0 : last.last_ms > loss.front().time_ms;
 }
 
 // Fails with ErrorCode::referenced if an untagged manifest shows signs of use. For example, the platforms of an image
