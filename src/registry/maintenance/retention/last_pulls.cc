@@ -7,6 +7,7 @@
 #include "base/mutant.h"
 #include "catalog/plan/format_plan.h"
 #include "catalog/query/pulls.h"
+#include "catalog/records/backup_records.h"
 #include "catalog/records/format_record.h"
 #include "registry/maintenance/stats/counters.h"
 
@@ -71,6 +72,10 @@ Result<void> LastPulls::describe(catalog::Snapshot& view, const oci::Digest& dig
   candidate.pulls_known = complete_ || candidate.pulled_ms != 0;
   if (const auto any = pulls_.find(std::string(catalog::any_reference)); any != pulls_.end()) {
     candidate.maybe_pulled_ago = age_of(any->second);
+  }
+  // The pulls between a backup and its restore are unknown, and the age of a restored push begins at the restore.
+  if (candidate.mod == catalog::restored_revision) {
+    candidate.maybe_pulled_ago = std::min(candidate.maybe_pulled_ago, candidate.pushed_ago);
   }
   if (!candidate.pulled_ago) {
     HANSA_TRY(const bool evicted, may_be_evicted(view, digest, tag, candidate.mod));
