@@ -1,5 +1,8 @@
 #include "registry/maintenance/gc/gc_restore.h"
 
+#include <algorithm>
+#include <set>
+
 #include "base/io/wait.h"
 #include "catalog/plan/plan_retention.h"
 
@@ -8,6 +11,33 @@ namespace {
 
 constexpr std::size_t tag_page = 500;
 constexpr std::size_t max_manifests = 100'000;  // The most manifests that one call restores per repository.
+
+struct Restorable {
+  std::set<oci::Digest> manifests;
+  TagEdits tags;
+};
+
+// Retention removes nothing from a repository with more than max_scanned tags, so further ones do not matter.
+Result<Restorable> find_restorable(catalog::Catalog& catalog, const oci::RepositoryName& name) {
+  Restorable found;
+  for (std::string after; found.tags.size() <= max_scanned;) {
+    HANSA_TRY(auto view, catalog.snapshot());
+    if (after.empty()) {
+      HANSA_TRY(const auto swept, view.swept_manifests(name, max_manifests));
+      found.manifests.insert(swept.begin(), swept.end());
+    }
+    HANSA_TRY(const auto page, view.expired_tags(name, after, tag_page));
+    for (const catalog::TagDetail& entry : page) {
+      after = entry.tag.text();
+      HANSA_TRY(const catalog::Revision pushed_again, view.mod_of(catalog::keys::tag(name, entry.tag)));
+      HANSA_TRY(const auto present, view.manifest(name, entry.record.digest));
+      if (pushed_again != 0 || (!present && !found.manifests.contains(entry.record.digest))) continue;
+      found.tags.emplace(entry.tag, entry.record);
+    }
+    if (page.size() < tag_page) break;
+  }
+  return found;
+}
 
 }  // namespace
 
@@ -34,8 +64,9 @@ io::Task<Result<RestoreReport>> GcRestore::restore(std::optional<oci::Repository
 
 io::Task<Result<void>> GcRestore::restore_repository(oci::RepositoryName name, const PrintLine& print,
                                                      RestoreReport& report) {
+  RestoreReport foreseen;
+  HANSA_CO_RETURN_IF_ERROR(co_await foresee(name, print, foreseen));
   HANSA_CO_RETURN_IF_ERROR(co_await restore_manifests(name, print, report));
-  const std::uint64_t earlier_tags = report.tags;
   std::string after;
   while (true) {
     auto query = [this, &name, &after]() -> Result<std::vector<catalog::TagDetail>> {
@@ -58,18 +89,42 @@ io::Task<Result<void>> GcRestore::restore_repository(oci::RepositoryName name, c
     }
     if (page.size() < tag_page) break;
   }
-  if (report.tags > earlier_tags) HANSA_CO_RETURN_IF_ERROR(co_await warn_of_retention(name, print));
   co_return {};
 }
 
 // Restored tags keep their age, so unchanged rules remove them again.
-io::Task<Result<void>> GcRestore::warn_of_retention(const oci::RepositoryName& name, const PrintLine& print) {
+io::Task<Result<std::vector<Expiring>>> GcRestore::foresee(const oci::RepositoryName& name, const PrintLine& print, RestoreReport& report) {
+  auto query = [this, &name] { return find_restorable(deps_.catalog, name); };
+  HANSA_CO_TRY(Restorable found, co_await io::blocking(io::Pool::metadata, std::move(query)));
+  report.manifests += found.manifests.size();
+  report.tags += found.tags.size();
+  if (found.tags.empty()) co_return std::vector<Expiring>();
+  HANSA_CO_TRY(auto expiring, co_await deps_.retention.find_expiring_after(name, std::move(found.tags)));
+  // The evaluation does not know that the subject of an attachment returns too.
+  std::erase_if(expiring, [&](const Expiring& one) { return one.tag.subject && found.manifests.contains(*one.tag.subject); });
+  if (!expiring.empty()) {
+    print("warning: the retention in force would remove " + std::to_string(expiring.size()) + " of the tags of " +
+          name.text() + " again; change its rules to keep them");
+  }
+  co_return expiring;
+}
+
+io::Task<Result<RestoreReport>> GcRestore::dry_run(std::optional<oci::RepositoryName> only, PrintLine print) {
+  const TryLock lock = deps_.lock.try_acquire();
+  if (!lock.owns_lock()) co_return CollectionLock::busy_error();
   HANSA_CO_RETURN_IF_ERROR(co_await deps_.catalog.barrier());
-  HANSA_CO_TRY(const auto expiring, co_await deps_.retention.find_expiring_tags(name));
-  if (expiring.empty()) co_return {};
-  print("warning: the retention in force would remove " + std::to_string(expiring.size()) + " of the tags of " +
-        name.text() + " again; `hansa gc --dry-run` lists them");
-  co_return {};
+  RestoreReport report;
+  const auto examine = [&](oci::RepositoryName name) -> io::Task<Result<void>> {
+    HANSA_CO_TRY(auto expiring, co_await foresee(name, print, report));
+    expiring.resize(std::min(expiring.size(), RetentionEnforcer::max_reported_removals));
+    for (const Expiring& one : expiring) {
+      print("would then remove tag " + name.text() + ":" + one.tag.tag.text() + " (" + one.reason + ")");
+    }
+    co_return {};
+  };
+  auto task = only ? examine(*std::move(only)) : for_each_repository(deps_.catalog, examine);
+  HANSA_CO_RETURN_IF_ERROR(co_await std::move(task));
+  co_return report;
 }
 
 // A manifest may use the body of another as a blob. The list is in no particular order, so the remaining manifests are

@@ -36,14 +36,19 @@ class GcRestore {
   explicit GcRestore(Dependencies deps) : deps_(deps) {}
 
   // Restores all repositories, or `only` that one, and prints a line for each manifest or tag that cannot be restored.
+  // Before it changes a repository, it warns if retention would remove tags again.
   // Fails with ErrorCode::conflict if the CollectionLock is taken.
   io::Task<Result<RestoreReport>> restore(std::optional<oci::RepositoryName> only, PrintLine print);
+  // Changes nothing, and also prints each tag that retention would remove again. The report has the manifests and tags
+  // that restore() would attempt, and no files.
+  io::Task<Result<RestoreReport>> dry_run(std::optional<oci::RepositoryName> only, PrintLine print);
 
  private:
   io::Task<Result<void>> restore_repository(oci::RepositoryName name, const PrintLine& print, RestoreReport& report);
   io::Task<Result<void>> restore_manifests(const oci::RepositoryName& name, const PrintLine& print,
                                            RestoreReport& report);
-  io::Task<Result<void>> warn_of_retention(const oci::RepositoryName& name, const PrintLine& print);
+  // Counts what is restorable in `report`, prints the warning, and returns the tags that it is about.
+  io::Task<Result<std::vector<Expiring>>> foresee(const oci::RepositoryName& name, const PrintLine& print, RestoreReport& report);
 
   Dependencies deps_;
 };

@@ -139,6 +139,11 @@ io::Task<Result<std::vector<Expiring>>> RetentionEnforcer::find_expiring_tags(oc
   co_return co_await find_expiring_under(std::move(name), std::move(retention));
 }
 
+io::Task<Result<std::vector<Expiring>>> RetentionEnforcer::find_expiring_after(oci::RepositoryName name, TagEdits assumed) {
+  HANSA_CO_TRY(RepositoryRetention retention, options_.retention_of(name));
+  co_return co_await scan_tags(std::move(name), std::move(retention), std::move(assumed));
+}
+
 io::Task<Result<std::vector<Expiring>>> RetentionEnforcer::find_expiring_under(oci::RepositoryName name,
                                                                                RepositoryRetention retention) {
   const RetentionPolicy* const policy = retention.policy.get();
@@ -158,7 +163,7 @@ io::Task<Result<std::vector<Expiring>>> RetentionEnforcer::find_expiring_under(o
 }
 
 io::Task<Result<std::vector<Expiring>>> RetentionEnforcer::scan_tags(oci::RepositoryName name,
-                                                                     RepositoryRetention retention) {
+                                                                     RepositoryRetention retention, TagEdits assumed) {
   const RetentionPolicy* policy = policy_in(retention, name);
   if (policy == nullptr ||
       (policy->keep_tags.empty() && !policy->delete_referrers && !policy->referrers_follow_subject)) {
@@ -166,8 +171,8 @@ io::Task<Result<std::vector<Expiring>>> RetentionEnforcer::scan_tags(oci::Reposi
   }
   // A client may verify a signature through a cache without pulling the image.
   const io::Duration grace = policy->only_mirrored ? cache_lifetime : options_.of(name).grace;
-  auto query = [this, &name, policy, grace] {
-    auto found = expiring_tags(deps_.catalog, name, *policy, grace);
+  auto query = [this, &name, policy, grace, &assumed] {
+    auto found = expiring_tags(deps_.catalog, name, *policy, grace, assumed);
     if (found && options_.is_immutable) {
       std::erase_if(*found, [&](const Expiring& one) { return options_.is_immutable(name, one.tag.tag, one.digest); });
     }

@@ -60,7 +60,10 @@ class RetentionEnforcer {
   // Returns the tags that the repository's policy would remove now.
   io::Task<Result<std::vector<Expiring>>> find_expiring_tags(oci::RepositoryName name);
 
-  // Removes those tags. Stops early if this node loses the leadership or makes no progress against concurrent pushes.
+  // Returns those that it would remove after the changes `assumed`. It does not wait for uncommitted pulls.
+  io::Task<Result<std::vector<Expiring>>> find_expiring_after(oci::RepositoryName name, TagEdits assumed);
+
+  // Removes the expiring tags. Stops early if this node loses the leadership or makes no progress against concurrent pushes.
   io::Task<Result<void>> expire_tags(oci::RepositoryName name);
 
   // Evaluates the repository's policy for untagged manifests and referrers.
@@ -75,7 +78,7 @@ class RetentionEnforcer {
   // Returns the policy of `retention`, or that of a cache, or null.
   const RetentionPolicy* policy_in(const RepositoryRetention& retention, const oci::RepositoryName& name) const;
   io::Task<Result<std::vector<Expiring>>> find_expiring_under(oci::RepositoryName name, RepositoryRetention retention);
-  io::Task<Result<std::vector<Expiring>>> scan_tags(oci::RepositoryName name, RepositoryRetention retention);
+  io::Task<Result<std::vector<Expiring>>> scan_tags(oci::RepositoryName name, RepositoryRetention retention, TagEdits assumed = {});
   io::Task<Result<std::size_t>> remove_tags(oci::RepositoryName name, std::vector<Expiring> expiring,
                                             RepositoryRetention retention);
 
