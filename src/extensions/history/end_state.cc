@@ -131,6 +131,8 @@ Result<void> EndState::add_edit(Snapshot& view, const oci::RepositoryName& name,
   catalog::TagRecord& record = edits[tag].emplace();
   record.digest = *target;
   set_push_order(record, order);
+  HANSA_TRY(const catalog::PushTime time, former_push_time(view, name, *target, tag));
+  set_push_time(record, time);
   return {};
 }
 
