@@ -124,7 +124,7 @@ struct ManifestPush {
   bool check_sizes = true;    // Reject descriptors whose size is not that of the content. An import does not.
   bool from_history = false;  // See catalog::ManifestPut. No client's request may set it.
   std::optional<EndBytes> end_state = std::nullopt;  // Only with `from_history`.
-  std::int64_t origin_ms = 0;  // See catalog::ManifestPut.
+  std::int64_t origin_ms = 0;                        // See catalog::ManifestPut.
 };
 
 struct ManifestPushed {

@@ -279,7 +279,8 @@ Result<void> draft_tag(const Planning& planning, const ManifestPut& put, const s
     set_push_time(record, time);
   }
   // Any client can state a time. One in the future would outrank the pushes that are still to come.
-  if (put.origin_ms > 0) set_push_time(record, {.wall_ms = std::min(put.origin_ms, record.pushed_ms), .is_copied = true});
+  if (put.origin_ms > 0)
+    set_push_time(record, {.wall_ms = std::min(put.origin_ms, record.pushed_ms), .is_copied = true});
   if (put.from_history) set_history_restore_revision(record, planning.view.revision() + 1);
   const bool unchecked = (mutant(Mutant::tag_not_compared) && mod != 0) || mutant(Mutant::nemesis_control);
   if (!unchecked) draft.same(key, mod);

@@ -56,7 +56,7 @@ struct TagChange {
   bool deletes_manifest = false;            // `from` was deleted too. If not, empty `tags` mean that `to` has arrived.
   bool keeps = false;                       // The entry keeps `from` and its parts from garbage collection.
   std::vector<PushOrder> pushed = {};       // When each of the first `tags` was set to `from`.
-  std::vector<PushTime> push_times = {};  // Parallel to `pushed`, or empty.
+  std::vector<PushTime> push_times = {};    // Parallel to `pushed`, or empty.
   std::optional<oci::Digest> subject = {};  // Of a manifest that has arrived or was deleted.
 };
 

@@ -223,9 +223,10 @@ Result<void> UsageCounter::write_unattached(std::int64_t repo, std::int64_t dige
   const std::int64_t after = sizes.column_int(1);
   sizes.reset();
   if (before == after) return {};
-  HANSA_TRY(auto row, connection_.prepare(after == 0 ? "DELETE FROM catalog_unattached WHERE repo=?1 AND digest=?2"
-                                                     : "INSERT OR REPLACE INTO catalog_unattached "
- "VALUES(?1, ?2, ?3, (SELECT name FROM catalog_digest WHERE id=?2))"));
+  HANSA_TRY(auto row,
+            connection_.prepare(after == 0 ? "DELETE FROM catalog_unattached WHERE repo=?1 AND digest=?2"
+                                           : "INSERT OR REPLACE INTO catalog_unattached "
+                                             "VALUES(?1, ?2, ?3, (SELECT name FROM catalog_digest WHERE id=?2))"));
   if (after != 0) row.bind(3, after);
   HANSA_RETURN_IF_ERROR(row.bind(1, repo).bind(2, digest).run());
   HANSA_TRY(auto sum, connection_.prepare("UPDATE catalog_repo SET unattached=unattached+?2 WHERE id=?1"));

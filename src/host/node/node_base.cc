@@ -160,7 +160,7 @@ void NodeBase::open_registry(const std::string& id, const std::string& boot,
                                    .early_reports = early_pull_reports(options_),
                                    .disk = options_.check_health ? &ports_.disk : nullptr,
                                    .directory = options_.root,
- .recent_pulls = &recent_pulls_});
+                                   .recent_pulls = &recent_pulls_});
   registry::RegistryOptions options;
   options.pulls = counters_.get();
   options.recent_pulls = &recent_pulls_;

@@ -240,7 +240,7 @@ Result<void> UploadSessions::charge(UploadSession& session, std::uint64_t bytes)
 }
 
 UploadGrowth UploadSessions::growth_of(const UploadSession& session, const oci::RepositoryName& repository,
-                                      std::uint64_t size) const {
+                                       std::uint64_t size) const {
   UploadGrowth growth{.repository = repository, .size = size};
   const MutexLock guard(mutex_);
   for (const auto& [id, other] : sessions_) {

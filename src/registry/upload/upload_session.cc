@@ -32,7 +32,7 @@ class UploadSession::ChargedBody final : public io::ByteSource {
         body_(body),
         size_(session.size()),
         checked_(size_),
- declared_end_(size_ + options.declared_size) {}
+        declared_end_(size_ + options.declared_size) {}
 
   io::Task<Result<std::size_t>> read(Bytes out) override {
     HANSA_CO_TRY(const std::size_t count, co_await session_.read_within_quota(body_, out));

@@ -129,7 +129,7 @@ class UploadSession {
     bool for_handover = false;  // The session is not acquired for a request, so its idle time continues.
     blob::TickNumber last_used = 0;
     std::uint64_t size_at_release = 0;
-    std::uint64_t charged_bytes = 0;    // The bytes that count against the quotas.
+    std::uint64_t charged_bytes = 0;  // The bytes that count against the quotas.
     io::BootTime idle_since;
     std::optional<oci::RepositoryName> repository;  // Unknown until the first request on this node.
   };

@@ -25,7 +25,7 @@ struct Local {
   bool from_target = false;       // It is new, and the target pushed it.
   bool from_site = false;         // The push mirror of any site pushed it. Once the record has it, this may be false.
   catalog::PushOrder order = {};  // It precedes `pushed` if the item was restored.
-  std::int64_t origin_ms = 0;  // For a tag, when a client pushed it at any site (catalog::PushTime).
+  std::int64_t origin_ms = 0;     // For a tag, when a client pushed it at any site (catalog::PushTime).
 };
 
 // Why this registry no longer has an item.

@@ -155,9 +155,9 @@ Result<void> ItemReader::read_local(Item& item, bool& is_mirrored) {
     const oci::Digest target = visible ? visible->manifest.digest : item.record.last_synced.value_or(oci::Digest());
     if (is_cosign_tag(*tag)) item.subject = oci::subject_of(tag->text(), target);
     if (visible && stored) {
- take(visible->manifest.digest, *stored);
- item.local->origin_ms = catalog::push_time_of(stored->record).wall_ms;
-}
+      take(visible->manifest.digest, *stored);
+      item.local->origin_ms = catalog::push_time_of(stored->record).wall_ms;
+    }
     if (!item.local && item.record.source_push != 0) {
       HANSA_TRY(const auto expired, view_.expired_tag(repository, *tag));
       if (expired) item.expired = describe(expired->record.digest, *expired);

@@ -93,7 +93,8 @@ io::Task<Result<void>> GcRestore::restore_repository(oci::RepositoryName name, c
 }
 
 // Restored tags keep their age, so unchanged rules remove them again.
-io::Task<Result<std::vector<Expiring>>> GcRestore::foresee(const oci::RepositoryName& name, const PrintLine& print, RestoreReport& report) {
+io::Task<Result<std::vector<Expiring>>> GcRestore::foresee(const oci::RepositoryName& name, const PrintLine& print,
+                                                           RestoreReport& report) {
   auto query = [this, &name] { return find_restorable(deps_.catalog, name); };
   HANSA_CO_TRY(Restorable found, co_await io::blocking(io::Pool::metadata, std::move(query)));
   report.manifests += found.manifests.size();
@@ -101,7 +102,8 @@ io::Task<Result<std::vector<Expiring>>> GcRestore::foresee(const oci::Repository
   if (found.tags.empty()) co_return std::vector<Expiring>();
   HANSA_CO_TRY(auto expiring, co_await deps_.retention.find_expiring_after(name, std::move(found.tags)));
   // The evaluation does not know that the subject of an attachment returns too.
-  std::erase_if(expiring, [&](const Expiring& one) { return one.tag.subject && found.manifests.contains(*one.tag.subject); });
+  std::erase_if(expiring,
+                [&](const Expiring& one) { return one.tag.subject && found.manifests.contains(*one.tag.subject); });
   if (!expiring.empty()) {
     print("warning: the retention in force would remove " + std::to_string(expiring.size()) + " of the tags of " +
           name.text() + " again; change its rules to keep them");

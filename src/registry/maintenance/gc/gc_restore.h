@@ -48,7 +48,8 @@ class GcRestore {
   io::Task<Result<void>> restore_manifests(const oci::RepositoryName& name, const PrintLine& print,
                                            RestoreReport& report);
   // Counts what is restorable in `report`, prints the warning, and returns the tags that it is about.
-  io::Task<Result<std::vector<Expiring>>> foresee(const oci::RepositoryName& name, const PrintLine& print, RestoreReport& report);
+  io::Task<Result<std::vector<Expiring>>> foresee(const oci::RepositoryName& name, const PrintLine& print,
+                                                  RestoreReport& report);
 
   Dependencies deps_;
 };

@@ -139,7 +139,8 @@ io::Task<Result<std::vector<Expiring>>> RetentionEnforcer::find_expiring_tags(oc
   co_return co_await find_expiring_under(std::move(name), std::move(retention));
 }
 
-io::Task<Result<std::vector<Expiring>>> RetentionEnforcer::find_expiring_after(oci::RepositoryName name, TagEdits assumed) {
+io::Task<Result<std::vector<Expiring>>> RetentionEnforcer::find_expiring_after(oci::RepositoryName name,
+                                                                               TagEdits assumed) {
   HANSA_CO_TRY(RepositoryRetention retention, options_.retention_of(name));
   co_return co_await scan_tags(std::move(name), std::move(retention), std::move(assumed));
 }

@@ -78,7 +78,8 @@ class RetentionEnforcer {
   // Returns the policy of `retention`, or that of a cache, or null.
   const RetentionPolicy* policy_in(const RepositoryRetention& retention, const oci::RepositoryName& name) const;
   io::Task<Result<std::vector<Expiring>>> find_expiring_under(oci::RepositoryName name, RepositoryRetention retention);
-  io::Task<Result<std::vector<Expiring>>> scan_tags(oci::RepositoryName name, RepositoryRetention retention, TagEdits assumed = {});
+  io::Task<Result<std::vector<Expiring>>> scan_tags(oci::RepositoryName name, RepositoryRetention retention,
+                                                    TagEdits assumed = {});
   io::Task<Result<std::size_t>> remove_tags(oci::RepositoryName name, std::vector<Expiring> expiring,
                                             RepositoryRetention retention);
 

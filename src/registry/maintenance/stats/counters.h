@@ -60,10 +60,10 @@ class Counters final : public catalog::PullCounter {
     io::Clock& clock;
     Logger& log;
     std::string node;
-    std::string boot;               // The nonce of this process start, which makes batch ids unique.
-    std::size_t early_reports = 0;  // How many references per hour may be committed before they are due.
-    io::Disk* disk = nullptr;       // Null means that no pull is saved in a file.
-    std::string directory = {};     // Of those files.
+    std::string boot;                              // The nonce of this process start, which makes batch ids unique.
+    std::size_t early_reports = 0;                 // How many references per hour may be committed before they are due.
+    io::Disk* disk = nullptr;                      // Null means that no pull is saved in a file.
+    std::string directory = {};                    // Of those files.
     catalog::RecentPulls* recent_pulls = nullptr;  // Gets the pulls by digest of the previous process. May be null.
   };
   explicit Counters(Ports ports);

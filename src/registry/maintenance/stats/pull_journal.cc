@@ -119,7 +119,8 @@ std::string PullJournal::take_unwritten() {
 // One warning is enough, because the health checks report the fault of the disk for as long as it lasts.
 void PullJournal::report(const Result<void>& outcome) {
   if (outcome || std::exchange(has_warned_, true)) return;
-  log_.warn("failed to use the journal of pulls; a crash may lose the latest pulls", {{"error", outcome.error().message}});
+  log_.warn("failed to use the journal of pulls; a crash may lose the latest pulls",
+            {{"error", outcome.error().message}});
 }
 
 }  // namespace hansa::maintenance
