@@ -10,8 +10,7 @@ constexpr const char* rank_field = "rank";
 }  // namespace
 
 Result<bool> backup_is_running(Snapshot& view) {
-  HANSA_TRY(const auto tasks, view.range(keys::task(backup_task_prefix), "", 1));
-  return !tasks.empty();
+  return has_records(view, keys::task(backup_task_prefix));
 }
 
 void for_fields(Is<RestoreRecord> auto& record, auto field) {

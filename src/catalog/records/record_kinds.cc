@@ -5,110 +5,115 @@
 namespace hansa::catalog {
 namespace {
 
-struct RecordKind {
-  std::string_view key;  // A text that ends with '/' is a prefix.
-  InBackup rule;
-};
+constexpr bool created_by_uploads = true;
 
 constexpr RecordKind record_kinds[] = {
     // Repositories and their content.
-    {"link/", InBackup::data},
-    {"manifest/", InBackup::data},
-    {"tag/", InBackup::data},
-    {"repo/", InBackup::data},
-    {"format", InBackup::data},
-    // The activity log and the history of tags.
-    {"activity/", InBackup::data},
-    {"activity-dropped", InBackup::data},
-    {"grave/", InBackup::data},  // Only the tombstones that the history keeps.
-    // Download counts.
-    {"pulls/", InBackup::data},
-    {"pulled/", InBackup::data},
-    {"stats/", InBackup::data},
-    {"imported-pulls/", InBackup::data},
-    {"folded/", InBackup::omitted},
+    {"link/", InBackup::data, LeaseScope::repository, KeyKind::link, created_by_uploads},
+    {"manifest/", InBackup::data, LeaseScope::repository, KeyKind::manifest},
+    {"tag/", InBackup::data, LeaseScope::repository, KeyKind::tag},
+    {"repo/", InBackup::data, LeaseScope::repository, KeyKind::delete_guard, created_by_uploads},
+    {"format", InBackup::data, LeaseScope::none},
+    // The activity log, whose readers pass a barrier, and the history of tags.
+    {"activity/", InBackup::data, LeaseScope::none},
+    {"activity-dropped", InBackup::data, LeaseScope::none},
+    {"grave/", InBackup::data, LeaseScope::repository,
+     KeyKind::tombstone},  // Only the tombstones that the history keeps.
+    // Download counts, which only search shows.
+    {"pulls/", InBackup::data, LeaseScope::none},
+    {"pulled/", InBackup::data, LeaseScope::none},
+    {"stats/", InBackup::data, LeaseScope::none},
+    {"imported-pulls/", InBackup::data, LeaseScope::key},
+    {"folded/", InBackup::omitted, LeaseScope::none},
     // Conflict keys and work in progress.
-    {"in/", InBackup::omitted},
-    {"quota/", InBackup::omitted},
-    {"task/", InBackup::omitted},
-    {"restore", InBackup::omitted},
-    {"sync/", InBackup::omitted},
-    {"incomplete/", InBackup::omitted},
-    {"pending/", InBackup::omitted},
-    {"event/", InBackup::omitted},
-    {"event-progress", InBackup::omitted},
+    {"in/", InBackup::omitted, LeaseScope::none, KeyKind::push_guard},
+    {"quota/", InBackup::omitted, LeaseScope::none},
+    {"task/", InBackup::omitted, LeaseScope::none},
+    {"restore", InBackup::omitted, LeaseScope::key},
+    {"sync/", InBackup::omitted, LeaseScope::none},
+    {"incomplete/", InBackup::omitted, LeaseScope::repository},
+    {"pending/", InBackup::omitted, LeaseScope::repository},
+    {"event/", InBackup::omitted, LeaseScope::none},
+    {"event-progress", InBackup::omitted, LeaseScope::none},
     // What a target shares with this registry. A restored one must not claim to have replaced any of it.
-    {"push-mirror/", InBackup::omitted},
+    {"push-mirror/", InBackup::omitted, LeaseScope::none},
     // Deleted content.
-    {"expired/", InBackup::omitted},
+    {"expired/", InBackup::omitted, LeaseScope::repository},
     // The metadata store and its members. Of the layout, only the number of replicas applies to other members.
-    {"layout", InBackup::settings},
-    {"head", InBackup::omitted},
-    {"writer/", InBackup::omitted},
-    {"alarm/", InBackup::omitted},
-    {"tick", InBackup::omitted},
-    {"addresses", InBackup::omitted},
-    {"bucket-cluster", InBackup::omitted},
-    {"node/", InBackup::omitted},
-    {"alive/", InBackup::omitted},
-    {"holds/", InBackup::omitted},
-    {"seat/", InBackup::omitted},
-    {"reader/", InBackup::omitted},
+    {"layout", InBackup::settings, LeaseScope::none, KeyKind::layout},
+    {"head", InBackup::omitted, LeaseScope::none, KeyKind::head},
+    {"writer/", InBackup::omitted, LeaseScope::none},
+    {"alarm/", InBackup::omitted, LeaseScope::none},
+    {"tick", InBackup::omitted, LeaseScope::none, KeyKind::tick},
+    {"addresses", InBackup::omitted, LeaseScope::none},
+    {"bucket-cluster", InBackup::omitted, LeaseScope::none},
+    {"node/", InBackup::omitted, LeaseScope::none, KeyKind::node},
+    {"alive/", InBackup::omitted, LeaseScope::none, KeyKind::alive},
+    {"holds/", InBackup::omitted, LeaseScope::none, KeyKind::watermark},
+    {"seat/", InBackup::omitted, LeaseScope::none},
+    {"reader/", InBackup::omitted, LeaseScope::none},
     // Where the blobs are in a bucket.
-    {"object/", InBackup::omitted},
-    {"trash/", InBackup::omitted},
-    {"horizon", InBackup::omitted},
-    {"scrubbed", InBackup::omitted},
-    {"adoption/", InBackup::omitted},
-    {"adopted/", InBackup::omitted},
+    {"object/", InBackup::omitted, LeaseScope::key, KeyKind::other, created_by_uploads},
+    {"trash/", InBackup::omitted, LeaseScope::none},
+    {"horizon", InBackup::omitted, LeaseScope::none},
+    {"scrubbed", InBackup::omitted, LeaseScope::none},
+    {"adoption/", InBackup::omitted, LeaseScope::none},
+    {"adopted/", InBackup::omitted, LeaseScope::none},
     // Accounts. The signing keys depend on the secret of the deployment.
-    {"account/key/", InBackup::credential},
-    {"account/cache/", InBackup::credential},
-    {"account/key-hash/", InBackup::data},
-    {"account/user/", InBackup::data},
-    {"account/local-user/", InBackup::credential},
-    {"account/local-admins", InBackup::data},
-    {"account/totals/", InBackup::data},
-    {"account/marks/", InBackup::data},
-    {"account/stars/", InBackup::data},
-    {"account/imported/", InBackup::data},
-    {"account/session/", InBackup::omitted},
-    {"account/signing-keys", InBackup::omitted},
-    {"account/logins-required", InBackup::omitted},
+    {"account/key/", InBackup::credential, LeaseScope::key},
+    {"account/cache/", InBackup::credential, LeaseScope::key},
+    {"account/key-hash/", InBackup::data, LeaseScope::key},
+    {"account/user/", InBackup::data, LeaseScope::key},
+    {"account/local-user/", InBackup::credential, LeaseScope::key},
+    {"account/local-admins", InBackup::data, LeaseScope::key},
+    {"account/totals/", InBackup::data, LeaseScope::key},
+    {"account/marks/", InBackup::data, LeaseScope::key},
+    {"account/stars/", InBackup::data, LeaseScope::key},
+    {"account/imported/", InBackup::data, LeaseScope::key},
+    {"account/session/", InBackup::omitted, LeaseScope::key},
+    {"account/signing-keys", InBackup::omitted, LeaseScope::key},
+    {"account/logins-required", InBackup::omitted, LeaseScope::key},
     // Namespaces.
-    {"namespace/", InBackup::credential},
-    {"namespace-open/", InBackup::data},
-    {"namespace-pending/", InBackup::data},
-    {"account/namespaces", InBackup::data},
-    {"account/robot/", InBackup::credential},
-    {"description/", InBackup::data},
+    {"namespace/", InBackup::credential, LeaseScope::key},
+    {"namespace-open/", InBackup::data, LeaseScope::key},
+    {"namespace-pending/", InBackup::data, LeaseScope::key},
+    {"account/namespaces", InBackup::data, LeaseScope::key},
+    {"account/robot/", InBackup::credential, LeaseScope::key},
+    {"description/", InBackup::data, LeaseScope::key},
     // Keys for signatures.
-    {"trust/key/", InBackup::credential},
-    {"trust/removed/", InBackup::data},
-    {"trust/imported/", InBackup::data},
-    {"trust/version", InBackup::data},
-    {"trust/keyless/", InBackup::omitted},
+    {"trust/key/", InBackup::credential, LeaseScope::key},
+    {"trust/removed/", InBackup::data, LeaseScope::key},
+    {"trust/imported/", InBackup::data, LeaseScope::key},
+    {"trust/version", InBackup::data, LeaseScope::key},
+    {"trust/keyless/", InBackup::omitted, LeaseScope::key},
     // Vulnerability scans.
-    {"scan/result/", InBackup::data},
-    {"scan/database/", InBackup::data},
-    {"scan/options", InBackup::data},
-    {"scan/retry", InBackup::data},
-    {"scan/update", InBackup::data},
+    {"scan/result/", InBackup::data, LeaseScope::key},
+    {"scan/database/", InBackup::data, LeaseScope::key},
+    {"scan/options", InBackup::data, LeaseScope::key},
+    {"scan/retry", InBackup::data, LeaseScope::key},
+    {"scan/update", InBackup::data, LeaseScope::key},
 };
 
 }  // namespace
 
-std::optional<InBackup> backup_rule_of(std::string_view key) {
+const RecordKind* kind_of_key(std::string_view key) {
   for (const RecordKind& kind : record_kinds) {
-    if (kind.key.ends_with('/') ? key.starts_with(kind.key) : key == kind.key) return kind.rule;
+    // Every change of the store is looked up, and the first character rules out most rows cheaply.
+    if (!key.starts_with(kind.key.front())) continue;
+    if (kind.key.ends_with('/') ? key.starts_with(kind.key) : key == kind.key) return &kind;
   }
-  return std::nullopt;
+  return nullptr;
+}
+
+std::optional<InBackup> backup_rule_of(std::string_view key) {
+  const RecordKind* const kind = kind_of_key(key);
+  return kind != nullptr ? std::optional(kind->backup) : std::nullopt;
 }
 
 std::vector<std::string_view> credential_prefixes() {
   std::vector<std::string_view> prefixes;
   for (const RecordKind& kind : record_kinds) {
-    if (kind.rule == InBackup::credential) prefixes.push_back(kind.key);
+    if (kind.backup == InBackup::credential) prefixes.push_back(kind.key);
   }
   std::ranges::sort(prefixes);
   return prefixes;

@@ -1,6 +1,6 @@
-// Declares every kind of record in the metadata store, and what a backup and a restore do with it. The catalog refuses
-// to write a key of any other kind, so a new kind cannot be added without that decision. docs/design/commit-table.md
-// and the design documents of the features describe the values.
+// Declares every kind of record in the metadata store: its key, what a backup does with it, and which read leases a
+// write of it concerns. The catalog refuses to write a key of any other kind, so a new kind cannot be added without
+// these decisions. docs/design/commit-table.md and the design documents of the features describe the values.
 //
 // Thread safety: the functions keep no state.
 #pragma once
@@ -9,6 +9,8 @@
 #include <optional>
 #include <string_view>
 #include <vector>
+
+#include "catalog/records/records.h"
 
 namespace hansa::catalog {
 
@@ -19,6 +21,26 @@ enum class InBackup : std::uint8_t {
   omitted,     // It describes a deployment, work in progress, a login or deleted content.
 };
 
+// Says which answers under a read lease a write can change (docs/design/read-leases.md). A commit waits for the readers
+// of that scope. `none` is wrong for a record that any request reads after Catalog::begin_read().
+enum class LeaseScope : std::uint8_t {
+  none,
+  repository,  // The repository whose name follows the prefix, such as team/app in tag/team/app:v1.
+  key,         // The record alone.
+};
+
+struct RecordKind {
+  std::string_view key;  // A text that ends with '/' is a prefix.
+  InBackup backup;
+  LeaseScope lease;
+  KeyKind parsed_as = KeyKind::other;  // See split_key().
+  // True if the upload of a new blob creates the record. Its creation then need not wait for readers, because a node
+  // passes a barrier before it reports that a blob or a repository is absent.
+  bool from_upload = false;
+};
+
+// Returns null if this version knows no such kind of record.
+const RecordKind* kind_of_key(std::string_view key);
 // Returns nullopt if this version knows no such kind of record.
 std::optional<InBackup> backup_rule_of(std::string_view key);
 // Returns the key prefixes of the kinds with InBackup::credential, in key order.

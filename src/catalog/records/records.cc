@@ -1,9 +1,10 @@
 #include "catalog/records/records.h"
 
 #include <algorithm>
-#include <array>
 #include <set>
 #include <utility>
+
+#include "catalog/records/record_kinds.h"
 
 namespace hansa::catalog {
 
@@ -64,38 +65,25 @@ std::string task(std::string_view name) {
 
 }  // namespace keys
 
-namespace {
-
-struct Shape {
-  std::string_view prefix;
-  KeyKind kind;
-  // Separates the repository from the rest. 0 means that the key has no repository, 1 that it has nothing else.
-  char separator;
-};
-constexpr std::array shapes = {
-    Shape{"repo/", KeyKind::delete_guard, 1},   Shape{"in/", KeyKind::push_guard, 1},
-    Shape{"manifest/", KeyKind::manifest, '@'}, Shape{"tag/", KeyKind::tag, ':'},
-    Shape{"link/", KeyKind::link, '@'},         Shape{"grave/", KeyKind::tombstone, '@'},  // Stored name.
-    Shape{"node/", KeyKind::node, 0},           Shape{"alive/", KeyKind::alive, 0},
-    Shape{"holds/", KeyKind::watermark, 0},
-};
-
-}  // namespace
-
 KeyParts split_key(std::string_view key) {
-  if (key == meta::head_key) return {KeyKind::head, {}, {}};
-  if (key == keys::tick) return {KeyKind::tick, {}, {}};
-  if (key == keys::layout) return {KeyKind::layout, {}, {}};
-  for (const Shape& shape : shapes) {
-    if (!key.starts_with(shape.prefix)) continue;
-    const std::string_view body = key.substr(shape.prefix.size());
-    if (shape.separator == 0) return {shape.kind, {}, body};
-    if (shape.separator == 1) return {shape.kind, body, {}};
-    const std::size_t at = body.find(shape.separator);
-    if (at == std::string_view::npos) return {};
-    return {shape.kind, body.substr(0, at), body.substr(at + 1)};
+  const RecordKind* const row = kind_of_key(key);
+  if (row == nullptr) return {};
+  const KeyKind kind = row->parsed_as;
+  const std::string_view body = key.substr(row->key.size());
+  const auto split_at = [&](char separator) {
+    const std::size_t at = body.find(separator);
+    return at == std::string_view::npos ? KeyParts{} : KeyParts{kind, body.substr(0, at), body.substr(at + 1)};
+  };
+  switch (kind) {
+    case KeyKind::other: return {};
+    case KeyKind::delete_guard:
+    case KeyKind::push_guard: return {kind, body, {}};
+    case KeyKind::manifest:
+    case KeyKind::link:
+    case KeyKind::tombstone: return split_at('@');
+    case KeyKind::tag: return split_at(':');
+    default: return {kind, {}, body};
   }
-  return {};
 }
 
 std::vector<ReferenceItem> references_of(const oci::Manifest& manifest) {

@@ -3,39 +3,13 @@
 #include <algorithm>
 
 #include "base/mutant.h"
+#include "catalog/records/record_kinds.h"
 
 namespace hansa::read_lease {
 namespace {
 
-// The first path components of the keys that no request reads under a lease. A kind that is not listed makes its
-// writers wait, which is slower but never wrong.
-constexpr std::string_view unleased_kinds[] = {
-    // The metadata store, its members and its readers.
-    "head", "writer", "alarm", "tick", "layout", "addresses", "format", "bucket-cluster", "node", "alive", "holds",
-    "reader",
-    "seat",  // Stored name.
-    // Conflict keys.
-    "in", "quota",
-    // Background work.
-    "task", "sync", "event", "event-progress", "trash", "horizon", "scrubbed", "adoption", "adopted", "push-mirror",
-    // The activity log, whose readers pass a barrier.
-    "activity", "activity-dropped",
-    // Pull counts, which only search shows.
-    "pulls", "pulled", "folded", "stats"};
-// The kinds whose keys continue with the name of a repository.
-constexpr std::string_view repository_kinds[] = {"repo",  "manifest", "tag",     "link",
-                                                 "grave", "expired",  "pending", "incomplete"};  // Stored names.
-// The kinds that the upload of a new blob creates. A node that lacks them finds no blob or no repository, and it
-// reports neither without a barrier.
-constexpr std::string_view upload_kinds[] = {"link", "repo", "object"};
-
 // A node that cannot call its peers also revokes healthy readers, so the pause must stay short.
 constexpr unsigned max_pause_doublings = 4;
-
-template <class Kinds>
-bool is_among(const Kinds& kinds, std::string_view kind) {
-  return std::ranges::find(kinds, kind) != std::ranges::end(kinds);
-}
 
 }  // namespace
 
@@ -45,10 +19,11 @@ io::Duration with_margin(io::Duration span) {
 }
 
 std::optional<std::string_view> scope_of_write(std::string_view key, bool created) {
-  const std::string_view kind = key.substr(0, key.find('/'));
-  if (is_among(unleased_kinds, kind) || (created && is_among(upload_kinds, kind))) return std::nullopt;
-  if (kind == key || !is_among(repository_kinds, kind)) return key;
-  const std::string_view rest = key.substr(kind.size() + 1);
+  const catalog::RecordKind* const kind = catalog::kind_of_key(key);
+  if (kind == nullptr) return key;  // The writer of an unknown kind waits, which is slower but never wrong.
+  if (kind->lease == catalog::LeaseScope::none || (created && kind->from_upload)) return std::nullopt;
+  if (kind->lease == catalog::LeaseScope::key) return key;
+  const std::string_view rest = key.substr(kind->key.size());
   return rest.substr(0, rest.find_first_of(":@"));
 }
 

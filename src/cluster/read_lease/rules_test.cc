@@ -1,9 +1,11 @@
 // Tests of the parts that perform no I/O. sim/lease_protocol_test.cc tests the protocol between whole nodes.
 #include "cluster/read_lease/rules.h"
 
+#include <absl/strings/str_split.h>
 #include <gtest/gtest.h>
 
 #include "catalog/records/member_records.h"
+#include "catalog/records/record_kinds.h"
 #include "catalog/testing/fixture.h"
 #include "cluster/read_lease/lease.h"
 #include "cluster/read_lease/ledger.h"
@@ -27,6 +29,39 @@ TEST(Scopes, KeysOfARepositoryHaveItsNameAndUnknownKeysHaveTheirOwn) {
   EXPECT_EQ(scope_of_write("account/session/1", true), "account/session/1");
   EXPECT_EQ(scope_of_write("unknown", true), "unknown");
   EXPECT_EQ(scope_of_write("alive/n1", false), std::nullopt);
+}
+
+// Nodes of different versions must agree on these, so a changed row of the table of kinds has to fail here.
+TEST(Scopes, EveryKindKeepsItsScope) {
+  using Scope = std::optional<std::string_view>;
+  const auto expect = [](std::string_view key, Scope when_created, Scope when_changed) {
+    EXPECT_NE(catalog::kind_of_key(key), nullptr) << key;
+    EXPECT_EQ(scope_of_write(key, true), when_created) << key;
+    EXPECT_EQ(scope_of_write(key, false), when_changed) << key;
+  };
+  const auto words = [](const char* text) -> std::vector<std::string> { return absl::StrSplit(text, ' '); };
+  for (const std::string& key :
+       words("head writer/x alarm/x tick layout addresses format bucket-cluster node/x alive/x holds/x reader/x seat/x "
+             "in/x quota/x task/x sync/x event/x event-progress trash/x horizon scrubbed adoption/x adopted/x "
+             "push-mirror/x activity/x activity-dropped pulls/x pulled/x folded/x stats/x")) {
+    expect(key, std::nullopt, std::nullopt);
+  }
+  for (const std::string& key :
+       words("manifest/a/b@d:0 tag/a/b:t grave/a/b@d:0 expired/a/b:t pending/a/b:t incomplete/a/b@d:0")) {
+    expect(key, "a/b", "a/b");
+  }
+  for (const std::string& key :
+       words("imported-pulls/x restore account/key/x account/cache/x account/key-hash/x account/user/x "
+             "account/local-user/x account/local-admins account/totals/x account/marks/x account/stars/x "
+             "account/imported/x account/session/x account/signing-keys account/logins-required namespace/x "
+             "namespace-open/x namespace-pending/x account/namespaces account/robot/x description/x trust/key/x "
+             "trust/removed/x trust/imported/x trust/version trust/keyless/x scan/result/x scan/database/x "
+             "scan/options scan/retry scan/update")) {
+    expect(key, key, key);
+  }
+  expect("link/a/b@d:0", std::nullopt, "a/b");
+  expect("repo/a/b", std::nullopt, "a/b");
+  expect("object/x", std::nullopt, "object/x");
 }
 
 TEST(Scopes, OnlyTheFirstUploadOfABlobDoesNotConcernReaders) {
