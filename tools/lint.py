@@ -16,7 +16,7 @@ MAX_LINE_WIDTH = 120
 MAX_CLASS_METHODS = 30  # Methods that are defined outside the class body.
 
 # Classes that were too large when the limit was introduced. These numbers may only go down.
-LARGE_CLASSES = {'blob::disk::Store': 69, 'catalog::Snapshot': 69, 'managed_etcd::ManagedEtcd': 42,
+LARGE_CLASSES = {'blob::disk::Store': 69, 'catalog::Snapshot': 67, 'managed_etcd::ManagedEtcd': 42,
                  'meta::etcd::EtcdStore': 66}
 
 # Each entry is (pattern, path prefixes where it is allowed, what to use instead).

@@ -14,8 +14,7 @@ io::Task<Result<std::optional<Object>>> handle_damage(catalog::Catalog& catalog,
   const catalog::ObjectId id{.store = object.store, .digest = object.digest, .key = object.key};
   catalog::Planner planner = [id](const catalog::Planning& now) { return catalog::plan_mark_damaged(now, id); };
   HANSA_CO_RETURN_IF_ERROR(co_await catalog.submit(std::move(planner)));
-  HANSA_CO_TRY(auto view, catalog.snapshot());
-  HANSA_CO_TRY(const auto entry, catalog::find_object(view, object.store, object.digest));
+  HANSA_CO_TRY(const auto entry, catalog.read(catalog::find_object, object.store, object.digest));
   if (!entry || entry->record.damaged) co_return std::optional<Object>();
   co_return std::optional(object_of(*entry));
 }

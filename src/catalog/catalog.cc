@@ -64,11 +64,6 @@ Result<void> check_record_kinds(const meta::Commit& commit) {
                                              " does not declare what a backup does with it (record_kinds.cc)");
 }
 
-bool has_advanced(Catalog& catalog, Revision since) {
-  const auto now = catalog.snapshot();
-  return now && now->revision() > since;
-}
-
 }  // namespace
 
 Catalog::Catalog(meta::MetadataStore& store, Read read, View& view, io::Clock& clock, io::Random& random, Logger& log)
@@ -128,6 +123,11 @@ Result<Snapshot> Catalog::snapshot() {
   return Snapshot(std::move(read), decoded_);
 }
 
+Result<Revision> Catalog::revision() {
+  HANSA_TRY(const Snapshot now, snapshot());
+  return now.revision();
+}
+
 io::Task<Result<void>> detail::visit_view(Catalog& catalog, io::Pool pool, const ViewVisitor& visitor) {
   return io::blocking(pool, [&catalog, &visitor]() -> Result<void> {
     HANSA_TRY(Snapshot view, catalog.snapshot());
@@ -160,12 +160,8 @@ io::Task<Result<void>> Catalog::await_stable(std::string_view scope, Revision re
 
 io::Task<Result<void>> Catalog::await_stable(std::string_view scope) {
   if (leases_ == nullptr) co_return {};
-  Revision revision = 0;
-  {
-    HANSA_CO_TRY(const Snapshot now, snapshot());
-    revision = now.revision();
-  }
-  co_return co_await await_stable(scope, revision);
+  HANSA_CO_TRY(const Revision shown, revision());
+  co_return co_await await_stable(scope, shown);
 }
 
 bool Catalog::passed_within(io::Duration span) const {
@@ -234,7 +230,7 @@ io::Task<Result<Submitted>> Catalog::submit(Planner planner, Weight weight, std:
     }
     if (outcome.status == meta::CommitStatus::unknown) co_return ambiguous();
     // The next commit compares again. A commit log decides conflicts in the view, so the view already shows the cause.
-    if (attempt++ == 0 && changes_ == nullptr && has_advanced(*this, planned_at)) continue;
+    if (attempt++ == 0 && changes_ == nullptr && revision().value_or(0) > planned_at) continue;
     HANSA_CO_RETURN_IF_ERROR(co_await backoff(attempt - 1));
     HANSA_CO_RETURN_IF_ERROR(co_await barrier());
     barrier_passed = true;

@@ -124,6 +124,8 @@ class Catalog {
 
   // Returns a snapshot of the current view, which must not outlive the catalog. Blocks for at most a short read.
   Result<Snapshot> snapshot();
+  // Returns the revision that a snapshot would have now.
+  Result<Revision> revision();
 
   // A query is a function that takes a Snapshot& and returns a Result, which must not refer to the snapshot.
   //

@@ -37,17 +37,14 @@ io::Task<Result<FoundBlob>> find_blob(ConsistentReader& reader, const auth::Acce
 }
 
 bool view_lacks_blob(catalog::Catalog& catalog, const oci::RepositoryName& repository, const oci::Digest& digest) {
-  auto view = catalog.snapshot();
-  if (!view) return false;
-  const auto blob = view->blob(repository, digest);
+  const auto blob = catalog.read(&catalog::Snapshot::blob, repository, digest);
   return blob && !*blob;
 }
 
 // Returns 0 if the repository lacks the blob.
 Result<std::uint64_t> size_in(catalog::Catalog& catalog, const oci::RepositoryName& repository,
                               const oci::Digest& digest) {
-  HANSA_TRY(auto view, catalog.snapshot());
-  HANSA_TRY(const auto blob, view.blob(repository, digest));
+  HANSA_TRY(const auto blob, catalog.read(&catalog::Snapshot::blob, repository, digest));
   return blob ? blob->size : 0;
 }
 

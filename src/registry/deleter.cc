@@ -16,11 +16,7 @@ io::Task<Result<void>> Deleter::submit(oci::RepositoryName repository, catalog::
 
 io::Task<Result<bool>> Deleter::load_missing_references(oci::RepositoryName repository) {
   constexpr std::size_t batch_size = 20;
-  std::vector<catalog::Snapshot::Unloaded> missing;
-  {
-    HANSA_CO_TRY(auto snapshot, catalog_.snapshot());
-    HANSA_CO_TRY(missing, snapshot.unloaded(batch_size, repository));
-  }
+  HANSA_CO_TRY(const auto missing, catalog_.read(&catalog::Snapshot::unloaded, batch_size, repository));
   bool any = false;
   for (const auto& entry : missing) {
     const auto loaded = co_await load_references(entry);

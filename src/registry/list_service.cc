@@ -95,8 +95,8 @@ io::Task<Result<ReferrerList>> ListService::referrers(auth::Access who, oci::Rep
   ReferrerList list;
   catalog::ReferrerPage found;
   if (mutant(Mutant::referrers_without_barrier)) {
-    HANSA_CO_TRY(auto snapshot, catalog_.snapshot());
-    HANSA_CO_TRY(found, snapshot.list_referrers(repository, subject, types, after, limit, max_annotation_bytes));
+    HANSA_CO_TRY(found, catalog_.read(&catalog::Snapshot::list_referrers, repository, subject, types, after, limit,
+                                      max_annotation_bytes));
   } else {
     auto query = [&](ReadView& view) {
       list.stale = view.outage.has_value();

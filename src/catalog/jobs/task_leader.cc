@@ -10,19 +10,15 @@ catalog::Planner plan_acquire(std::string key, meta::LeaseId lease) {
   return [key = std::move(key), lease](const catalog::Planning& planning) -> Result<catalog::Plan> {
     HANSA_TRY(const auto present, planning.view.mod_of(key));
     if (present != 0) return make_error(ErrorCode::exists, "another node leads " + key);
-    meta::Commit commit{.operation = planning.operation, .compares = {}, .puts = {}, .deletes = {}};
-    commit.compares.push_back({.key = key, .equals = 0});
-    commit.puts.push_back({.key = key, .value = catalog::encode_operation_id(planning.operation), .lease = lease});
-    return catalog::Plan{.commit = std::move(commit), .supply = std::nullopt};
+    return catalog::plan_replace(planning, key, 0, catalog::Marker{}, lease);
   };
 }
 
 }  // namespace
 
 bool TaskLeader::view_confirms_hold() const {
-  auto view = catalog_.snapshot();
-  if (!view) return true;  // Without a view, assume that nothing has changed.
-  const auto record = view->get(key_);
+  // If the view cannot be read, this node assumes that the record is unchanged.
+  const auto record = catalog_.read(&catalog::Snapshot::get, key_);
   return !record || (*record != nullptr && (*record)->create == held_->create);
 }
 
@@ -44,8 +40,7 @@ io::Task<Result<std::optional<catalog::TaskLeadership>>> TaskLeader::hold() {
     if (not_leader) co_return std::optional<catalog::TaskLeadership>{};
     co_return acquired.error();
   }
-  HANSA_CO_TRY(auto view, catalog_.snapshot());
-  HANSA_CO_TRY(const auto record, view.get(key_));
+  HANSA_CO_TRY(const auto record, catalog_.read(&catalog::Snapshot::get, key_));
   // If the view lags and does not show the record yet, its create revision is that of the commit.
   const bool visible = record != nullptr && catalog::written_by(record->value, acquired->operation);
   held_ = catalog::TaskLeadership{.key = key_, .create = visible ? record->create : acquired->revision};

@@ -41,8 +41,7 @@ class Fold {
     const std::string key = keys::pulls(batch.node, batch.batch);
     draft_.same(key, batch.mod);
     if (!repositories.empty()) {
-      batch.record.operation = planning_.operation;
-      draft_.put(key, encode(batch.record));
+      draft_.put(key, batch.record);
       return false;
     }
     draft_.remove(key);
@@ -53,8 +52,7 @@ class Fold {
   Result<Plan> plan() && {
     for (auto& [name, editor] : editors_) HANSA_RETURN_IF_ERROR(std::move(editor).finish(draft_));
     for (auto& [node, entry] : folded_) {
-      entry.record.operation = planning_.operation;
-      draft_.same(keys::folded(node), entry.mod).put(keys::folded(node), encode(entry.record));
+      draft_.replace(keys::folded(node), entry.mod, entry.record);
     }
     return std::move(draft_).plan();
   }
@@ -207,14 +205,11 @@ Result<Plan> plan_import_pulls(const Planning& planning, const oci::RepositoryNa
 Result<Plan> plan_finish_pull_import(const Planning& planning, std::string_view source) {
   HANSA_TRY(const bool finished, pulls_were_imported(planning.view, source));
   if (finished) return Plan{};
-  Draft draft(planning.operation);
-  draft.same(pull_import_key(source), 0).put(pull_import_key(source), encode_operation_id(planning.operation));
-  return std::move(draft).plan();
+  return plan_replace(planning, pull_import_key(source), 0, Marker{});
 }
 
 Result<bool> pulls_were_imported(Snapshot& view, std::string_view source) {
-  HANSA_TRY(const Revision mod, view.mod_of(pull_import_key(source)));
-  return mod != 0;
+  return has_record(view, pull_import_key(source));
 }
 
 }  // namespace hansa::catalog

@@ -13,20 +13,17 @@
 namespace hansa::catalog {
 namespace {
 
-void put_format(const Planning& planning, std::uint32_t format, Revision mod, Draft& draft) {
+void put_format(std::uint32_t format, Revision mod, Draft& draft) {
   FormatRecord record;
-  record.operation = planning.operation;
   record.number = format;
-  draft.same(std::string(format_key), mod).put(std::string(format_key), encode(record));
+  draft.replace(format_key, mod, record);
 }
 
 }  // namespace
 
 Result<std::uint32_t> format_of(Snapshot& view) {
-  HANSA_TRY(const auto stored, view.get(format_key));
-  if (stored == nullptr) return first_format;
-  HANSA_TRY(const FormatRecord record, decode<FormatRecord>(stored->value));
-  return record.number;
+  HANSA_TRY(const auto record, find_record<FormatRecord>(view, format_key));
+  return record ? record->number : first_format;
 }
 
 Result<void> require_format(const Planning& planning, const NodeRecord& node, Draft& draft) {
@@ -37,8 +34,8 @@ Result<void> require_format(const Planning& planning, const NodeRecord& node, Dr
   return {};
 }
 
-void put_initial_format(const Planning& planning, std::uint32_t format, Draft& draft) {
-  put_format(planning, format, 0, draft);
+void put_initial_format(std::uint32_t format, Draft& draft) {
+  put_format(format, 0, draft);
 }
 
 Result<Plan> plan_raise_format(const Planning& planning, std::uint32_t format) {
@@ -61,7 +58,7 @@ Result<Plan> plan_raise_format(const Planning& planning, std::uint32_t format) {
   HANSA_TRY(const Revision guard, planning.view.mod_of(address_guard));
   draft.same(std::string(address_guard), guard);
   HANSA_TRY(const Revision mod, planning.view.mod_of(format_key));
-  put_format(planning, format, mod, draft);
+  put_format(format, mod, draft);
   return std::move(draft).plan();
 }
 

@@ -44,15 +44,12 @@ Result<Plan> plan_set_replicas(const Planning& planning, std::uint64_t replicas,
   if (layout.record.replicas == replicas) return Plan{};
   if (too_few == TooFewMembers::refuse) HANSA_RETURN_IF_ERROR(check_enough_members(planning, layout.record, replicas));
   HANSA_TRY(const ClusterLayout next, next_layout(planning, layout.record, layout.record.members, replicas));
-  Draft draft(planning.operation);
-  draft.same(std::string(keys::layout), layout.mod).put(std::string(keys::layout), encode(next));
-  return std::move(draft).plan();
+  return plan_replace(planning, keys::layout, layout.mod, next);
 }
 
 Result<ClusterLayout> next_layout(const Planning& planning, const ClusterLayout& layout,
                                   std::vector<std::string> members, std::uint64_t replicas) {
   ClusterLayout next = layout;
-  next.operation = planning.operation;
   next.number += 1;
   next.previous = layout.members;
   next.previous_attributes = layout.attributes;

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "catalog/plan/plan_parts.h"
+#include "catalog/plan/record_writes.h"
 
 namespace hansa::catalog {
 
@@ -27,12 +28,10 @@ void add_activity_record(const Planning& planning, ActivityRecord record, Plan& 
     if (text->size() > max_activity_text)
       text->replace(max_activity_text - cut_mark.size(), std::string::npos, cut_mark);
   }
-  record.operation = planning.operation;
   // The position among the writes keeps the entries of one commit apart and in order.
   std::string key = fmt::format("{}-{}-{:02x}", activity_key_at(std::max(record.time_ms, order_ms)), planning.operation,
                                 plan.commit->puts.size());
-  plan.commit->compares.push_back({.key = key, .equals = 0});
-  plan.commit->puts.push_back({.key = std::move(key), .value = encode(record)});
+  replace_record(*plan.commit, std::move(key), 0, record);
 }
 
 }  // namespace hansa::catalog

@@ -24,19 +24,14 @@ template <class Record>
 Result<Plan> put_adoption_record(const Planning& planning, const std::string& key, Record record,
                                  const TaskLeadership& task) {
   HANSA_TRY(const Revision mod, planning.view.mod_of(key));
-  record.operation = planning.operation;
-  Draft draft(planning.operation);
-  draft.same(key, mod).put(key, encode(record));
-  return led_by(planning, task, std::move(draft).plan());
+  return led_by(planning, task, plan_replace(planning, key, mod, record));
 }
 
 }  // namespace
 
 Result<std::optional<AdoptionState>> adoption_state(Snapshot& view, std::string_view store) {
-  HANSA_TRY(const auto stored, view.get(keys::adoption(store)));
-  if (stored == nullptr) return std::optional<AdoptionState>();
-  HANSA_TRY(const AdoptionRecord record, decode<AdoptionRecord>(stored->value));
-  return std::optional(record.state);
+  HANSA_TRY(const auto record, find_record<AdoptionRecord>(view, keys::adoption(store)));
+  return record ? std::optional(record->state) : std::nullopt;
 }
 
 Result<std::optional<std::string>> unfinished_adoption(Snapshot& view) {
@@ -51,10 +46,7 @@ Result<std::optional<std::string>> unfinished_adoption(Snapshot& view) {
 
 Result<std::optional<AdoptedRecord>> adopted_repository(Snapshot& view, std::string_view store,
                                                         const oci::RepositoryName& name) {
-  HANSA_TRY(const auto stored, view.get(keys::adopted(store, name)));
-  if (stored == nullptr) return std::optional<AdoptedRecord>();
-  HANSA_TRY(AdoptedRecord record, decode<AdoptedRecord>(stored->value));
-  return std::optional(std::move(record));
+  return find_record<AdoptedRecord>(view, keys::adopted(store, name));
 }
 
 Result<Plan> plan_adoption_state(const Planning& planning, std::string_view store, AdoptionState state,
@@ -81,10 +73,8 @@ Result<Plan> plan_adopt_blobs(const Planning& planning, std::string_view store, 
     if (usable && link && !link->record.gone) continue;
     HANSA_RETURN_IF_ERROR(guard_object(planning, name, blob.digest, {std::string(store), blob.object}, draft));
     LinkRecord record;
-    record.operation = planning.operation;
     record.size = usable ? entry->record.object.size : blob.object.size;
-    const std::string key = keys::link(name, blob.digest);
-    draft.same(key, link ? link->mod : 0).put(key, encode(record));
+    draft.replace(keys::link(name, blob.digest), link ? link->mod : 0, record);
   }
   if (draft.writes() == 0) return Plan{};
   HANSA_RETURN_IF_ERROR(compare_tick(planning, draft));

@@ -204,8 +204,7 @@ Result<void> draft_release(const Planning& planning, const std::string& key,
   for (TagChange& change : record.changes) {
     if (change.keeps && ends(change)) changed = std::exchange(change.keeps, false);
   }
-  record.operation = planning.operation;
-  if (changed) draft.same(key, stored->mod).put(key, encode(record));
+  if (changed) draft.replace(key, stored->mod, record);
   return {};
 }
 
@@ -349,11 +348,9 @@ Result<void> draft_purged_tombstone(const Planning& planning, const oci::Reposit
   HANSA_TRY(auto tombstone, planning.view.tombstone(name, digest));
   if (!tombstone || tombstone->record.state == TombstoneState::purged) return {};
   if (tombstone->record.deleted_at(tombstone->mod) > until) return {};
-  tombstone->record.operation = planning.operation;
   tombstone->record.deleted_mod = tombstone->record.deleted_at(tombstone->mod);
   tombstone->record.state = TombstoneState::purged;
-  const std::string key = keys::tombstone(name, digest);
-  draft.same(key, tombstone->mod).put(key, encode(tombstone->record));
+  draft.replace(keys::tombstone(name, digest), tombstone->mod, tombstone->record);
   return {};
 }
 
@@ -448,17 +445,14 @@ Result<Plan> plan_drop_entries(const Planning& planning, std::span<const std::st
   for (const std::string& key : keys | std::views::take(max_entries_per_commit)) {
     HANSA_TRY(const auto stored, planning.view.get(key));
     if (stored == nullptr) continue;
-    draft.same(key, stored->mod).remove(key);
+    draft.erase(key, stored->mod);
     const ActivityRecord record = decode<ActivityRecord>(stored->value).value_or(ActivityRecord{});
     if (!record.changes.empty()) lost_until_ms = std::max(lost_until_ms, record.time_ms);
   }
   if (what == Dropping::whole_history || lost_until_ms == 0) return history_plan(std::move(draft));
-  HANSA_TRY(const auto stored, planning.view.get(activity_dropped_key));
-  HANSA_TRY(DroppedActivity dropped, stored ? decode<DroppedActivity>(stored->value) : DroppedActivity{});
-  dropped.operation = planning.operation;
-  dropped.until_ms = std::max(dropped.until_ms, lost_until_ms);
-  const std::string key(activity_dropped_key);
-  draft.same(key, stored ? stored->mod : 0).put(key, encode(dropped));
+  HANSA_TRY(auto dropped, find_or_default<DroppedActivity>(planning.view, activity_dropped_key));
+  dropped.record.until_ms = std::max(dropped.record.until_ms, lost_until_ms);
+  draft.replace(activity_dropped_key, dropped.mod, dropped.record);
   return history_plan(std::move(draft));
 }
 

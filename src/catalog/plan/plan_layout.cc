@@ -52,11 +52,9 @@ bool may_join(const Member& node, const ClusterLayout& layout) {
 Result<Plan> plan_alive(const Planning& planning, std::string_view id, const AliveRecord& alive, meta::LeaseId lease) {
   HANSA_TRY(const auto node, require_own_run(planning, id, alive.boot));
   HANSA_TRY(const Revision before, planning.view.mod_of(keys::alive(id)));
-  AliveRecord record = alive;
-  record.operation = planning.operation;
   Draft draft(planning.operation);
   draft.same(keys::node(id), node.mod);
-  draft.same(keys::alive(id), before).put(keys::alive(id), encode(record), lease);
+  draft.replace(keys::alive(id), before, alive, lease);
   return std::move(draft).plan();
 }
 
@@ -65,10 +63,7 @@ Result<Plan> plan_node_settings(const Planning& planning, std::string_view id, c
   HANSA_TRY(auto stored, planning.view.node(id));
   if (!stored || stored->record.boot != node.boot || stored->record.settings == node.settings) return Plan{};
   stored->record.settings = node.settings;
-  stored->record.operation = planning.operation;
-  Draft draft(planning.operation);
-  draft.same(keys::node(id), stored->mod).put(keys::node(id), encode(stored->record), lease);
-  return std::move(draft).plan();
+  return plan_replace(planning, keys::node(id), stored->mod, stored->record, lease);
 }
 
 Result<Plan> plan_put_watermark(const Planning& planning, std::string_view id, std::string_view boot,
@@ -84,11 +79,10 @@ Result<Plan> plan_put_watermark(const Planning& planning, std::string_view id, s
   }
   HANSA_TRY(const auto before, planning.view.watermark(id));
   ReplicationWatermark record = watermark;
-  record.operation = planning.operation;
   if (before && record.extra.empty()) record.extra = before->record.extra;
   Draft draft(planning.operation);
   draft.same(keys::node(id), node.mod);
-  draft.same(keys::watermark(id), before ? before->mod : 0).put(keys::watermark(id), encode(record));
+  draft.replace(keys::watermark(id), before ? before->mod : 0, record);
   return std::move(draft).plan();
 }
 
@@ -120,8 +114,7 @@ Result<Plan> plan_drain(const Planning& planning, std::string_view id) {
                                   id, needed));
   }
   node.record.state = NodeState::draining;
-  node.record.operation = planning.operation;
-  draft.same(keys::node(id), node.mod).put(keys::node(id), encode(node.record));
+  draft.replace(keys::node(id), node.mod, node.record);
   return std::move(draft).plan();
 }
 
@@ -132,10 +125,7 @@ Result<Plan> plan_undrain(const Planning& planning, std::string_view id) {
   // Write the record even if the view shows it as active, because a drain commit may still be in transit (H8).
   if (!has_left) node->record.state = NodeState::active;  // A node that has left becomes active at its next start.
   node->record.drained = false;
-  node->record.operation = planning.operation;
-  Draft draft(planning.operation);
-  draft.same(keys::node(id), node->mod).put(keys::node(id), encode(node->record));
-  return std::move(draft).plan();
+  return plan_replace(planning, keys::node(id), node->mod, node->record);
 }
 
 namespace {
@@ -200,11 +190,10 @@ Result<Plan> plan_leave(const Planning& planning, std::string_view id, const Tas
   HANSA_RETURN_IF_ERROR(check_exceptions(planning, id, layout.record, watermarks));
   node.record.state = NodeState::gone;
   node.record.drained = true;
-  node.record.operation = planning.operation;
-  draft.same(keys::node(id), node.mod).put(keys::node(id), encode(node.record));
+  draft.replace(keys::node(id), node.mod, node.record);
   for (const std::string& key : {keys::watermark(id), keys::alive(id)}) {
     HANSA_TRY(const Revision mod, planning.view.mod_of(key));
-    if (mod != 0) draft.same(key, mod).remove(key);
+    if (mod != 0) draft.erase(key, mod);
   }
   return std::move(draft).plan();
 }
@@ -233,11 +222,10 @@ Result<Plan> plan_forget(const Planning& planning, std::string_view id) {
   }
   if (!other) return make_error(ErrorCode::referenced, "node " + std::string(id) + " is the only member left");
   node.record.state = NodeState::gone;
-  node.record.operation = planning.operation;
-  draft.same(keys::node(id), node.mod).put(keys::node(id), encode(node.record));
+  draft.replace(keys::node(id), node.mod, node.record);
   draft.same(keys::alive(id), 0);
   HANSA_TRY(const Revision watermark, planning.view.mod_of(keys::watermark(id)));
-  if (watermark != 0) draft.same(keys::watermark(id), watermark).remove(keys::watermark(id));
+  if (watermark != 0) draft.erase(keys::watermark(id), watermark);
   return std::move(draft).plan();
 }
 
@@ -347,7 +335,7 @@ Result<Plan> plan_layout_change(const Planning& planning, const TaskLeadership& 
     HANSA_TRY(const Revision mod, planning.view.mod_of(keys::node(id)));
     draft.same(keys::node(id), mod);
   }
-  draft.same(std::string(keys::layout), layout.mod).put(std::string(keys::layout), encode(next));
+  draft.replace(keys::layout, layout.mod, next);
   return std::move(draft).plan();
 }
 

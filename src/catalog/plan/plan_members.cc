@@ -35,7 +35,7 @@ Result<void> claim_addresses(const Planning& planning, std::string_view id, cons
   }
   const std::string guard(address_guard);
   HANSA_TRY(const Revision mod, planning.view.mod_of(guard));
-  draft.same(guard, mod).put(guard, encode_operation_id(planning.operation));
+  draft.replace(guard, mod, Marker{});
   return {};
 }
 
@@ -50,22 +50,18 @@ Result<Plan> plan_bootstrap(const Planning& planning, std::string_view id, const
     return make_error(ErrorCode::exists, "the catalog is already bootstrapped; join the cluster instead");
   HANSA_RETURN_IF_ERROR(check_replicas(replicas));
   TickRecord first;
-  first.operation = planning.operation;
   first.number = 1;
   first.wall_ms = wall_ms(planning);
   first.length_ms = io::milliseconds_in(tick_length);
   ClusterLayout alone;
-  alone.operation = planning.operation;
   alone.number = 1;
   alone.members.emplace_back(id);
   alone.replicas = replicas;
-  NodeRecord record = node;
-  record.operation = planning.operation;
   Draft draft(planning.operation);
-  draft.same(std::string(keys::tick), 0).put(std::string(keys::tick), encode(first));
-  draft.same(std::string(keys::layout), 0).put(std::string(keys::layout), encode(alone));
-  draft.same(keys::node(id), 0).put(keys::node(id), encode(record));
-  put_initial_format(planning, node.format, draft);
+  draft.replace(keys::tick, 0, first);
+  draft.replace(keys::layout, 0, alone);
+  draft.replace(keys::node(id), 0, node);
+  put_initial_format(node.format, draft);
   return std::move(draft).plan();
 }
 
@@ -89,23 +85,21 @@ Result<Plan> plan_node_start(const Planning& planning, std::string_view id, cons
                           std::string(id) + "` on a member, then start it");
   }
   NodeRecord record = node;
-  record.operation = planning.operation;
   if (before && record.extra.empty()) record.extra = before->record.extra;
   // A restart does not end a drain.
   if (before && before->record.state == NodeState::draining) record.state = before->record.state;
   Draft draft(planning.operation);
   HANSA_RETURN_IF_ERROR(require_format(planning, node, draft));
-  draft.same(keys::node(id), before ? before->mod : 0).put(keys::node(id), encode(record));
+  draft.replace(keys::node(id), before ? before->mod : 0, record);
   HANSA_RETURN_IF_ERROR(claim_addresses(planning, id, node.addresses, draft));
   AliveRecord first;
-  first.operation = planning.operation;
   first.boot = node.boot;
   if (record.state == NodeState::draining) first.may_leave_at = 0;  // This process has not consented to leave yet.
-  draft.same(keys::alive(id), 0).put(keys::alive(id), encode(first), lease);
+  draft.replace(keys::alive(id), 0, first, lease);
   // A node that left, or has a new disk, returns as a new member, so its old watermark is invalid.
   if (!before || before->record.disk != node.disk || before->record.state == NodeState::gone) {
     HANSA_TRY(const Revision watermark, planning.view.mod_of(keys::watermark(id)));
-    if (watermark != 0) draft.same(keys::watermark(id), watermark).remove(keys::watermark(id));
+    if (watermark != 0) draft.erase(keys::watermark(id), watermark);
   }
   return std::move(draft).plan();
 }
@@ -117,14 +111,11 @@ Result<Plan> plan_tick(const Planning& planning, TickNumber current, io::Duratio
   next.past.push_back({next.number, tick.mod, next.wall_ms, next.measured_ms});
   // The caller waited for its own tick length, which differs from the recorded one after a configuration change.
   next.measured_ms += std::min(next.length_ms, io::milliseconds_in(tick_length));
-  next.operation = planning.operation;
   next.number += 1;
   next.wall_ms = wall_ms(planning);
   next.length_ms = io::milliseconds_in(tick_length);
   next.past = thinned(next.past, next.number);
-  Draft draft(planning.operation);
-  draft.same(std::string(keys::tick), tick.mod).put(std::string(keys::tick), encode(next));
-  return std::move(draft).plan();
+  return plan_replace(planning, keys::tick, tick.mod, next);
 }
 
 }  // namespace hansa::catalog

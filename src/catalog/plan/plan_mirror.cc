@@ -48,13 +48,11 @@ bool is_as_claimed(const MirrorTag& state, const MirrorChange& change) {
 void draft_mirrored_tag(const Planning& planning, const MirrorChange& change, const std::string& media_type,
                         const oci::Tag& tag, Revision mod, Draft& draft) {
   TagRecord record;
-  record.operation = planning.operation;
   record.digest = change.digest;
   record.media_type = media_type;
   record.pushed_ms = wall_ms(planning);
   record.upstream = change.upstream;
-  const std::string key = keys::tag(change.repository, tag);
-  draft.same(key, mod).put(key, encode(record));
+  draft.replace(keys::tag(change.repository, tag), mod, record);
 }
 
 // Removes the incomplete manifest, and sets its pending tags and the claimed tag.
@@ -68,8 +66,7 @@ Result<void> draft_completion(const Planning& planning, const MirrorChange& chan
   HANSA_TRY(const auto entries, pending_tags_for(planning.view, name, change.digest));
   for (const PendingEntry& entry : entries) {
     if (change.claim && entry.tag == change.claim->tag) continue;
-    const std::string pending_key = keys::pending_tag(name, entry.tag);
-    draft.same(pending_key, entry.mod).remove(pending_key);
+    draft.erase(keys::pending_tag(name, entry.tag), entry.mod);
     HANSA_TRY(const MirrorTag state, mirror_tag(planning.view, name, entry.tag));
     if (!state.pending) continue;
     const MirrorChange own{name, change.digest, entry.record.upstream};
@@ -106,13 +103,12 @@ Result<void> draft_pending_tag(const Planning& planning, const MirrorChange& cha
   HANSA_TRY(const auto others, pending_tags_for(planning.view, name, change.digest));
   if (others.size() >= max_tags_per_incomplete) return mirror_limit(name);
   PendingTag record;
-  record.operation = planning.operation;
   record.upstream = change.upstream;
   record.digest = change.digest;
   record.replaces = state.version.tag;
   const std::string key = keys::pending_tag(name, change.claim->tag);
   draft.same(keys::tag(name, change.claim->tag), state.version.tag);
-  draft.same(key, state.version.pending).put(key, encode(record));
+  draft.replace(key, state.version.pending, record);
   return {};
 }
 
@@ -140,11 +136,10 @@ Result<Plan> plan_add_incomplete(const Planning& planning, const MirrorChange& c
   if (change.claim) HANSA_RETURN_IF_ERROR(draft_pending_tag(planning, change, draft));
   if (mod != 0 && draft.writes() == 0) return Plan{};
   IncompleteManifest record;
-  record.operation = planning.operation;
   record.upstream = change.upstream;
   record.media_type = media_type;
   record.body = body;
-  draft.same(keys::manifest(name, change.digest), 0).same(key, mod).put(key, encode(record));
+  draft.same(keys::manifest(name, change.digest), 0).replace(key, mod, record);
   HANSA_RETURN_IF_ERROR(
       add_push_guards(planning, name, draft));  // A concurrent sweep must see which links are protected.
   return mirror_plan(std::move(draft));
@@ -185,11 +180,10 @@ Result<Plan> plan_remove_incomplete(const Planning& planning, const oci::Reposit
   HANSA_TRY(const Revision mod, planning.view.mod_of(key));
   if (mod == 0) return Plan{};
   Draft draft(planning.operation);
-  draft.same(key, mod).remove(key);
+  draft.erase(key, mod);
   HANSA_TRY(const auto entries, pending_tags_for(planning.view, name, digest));
   for (const PendingEntry& entry : entries) {
-    const std::string pending_key = keys::pending_tag(name, entry.tag);
-    draft.same(pending_key, entry.mod).remove(pending_key);
+    draft.erase(keys::pending_tag(name, entry.tag), entry.mod);
   }
   return mirror_plan(std::move(draft));
 }
@@ -198,7 +192,7 @@ Result<Plan> plan_remove_pending_tag(const Planning& planning, const oci::Reposi
   const std::string key = keys::pending_tag(name, tag);
   HANSA_TRY(const Revision mod, planning.view.mod_of(key));
   Draft draft(planning.operation);
-  if (mod != 0) draft.same(key, mod).remove(key);
+  if (mod != 0) draft.erase(key, mod);
   return mirror_plan(std::move(draft));
 }
 
@@ -230,9 +224,7 @@ Result<Plan> plan_note_blob_use(const Planning& planning, const oci::RepositoryN
   if (awaited) return Plan{};
   Draft draft(planning.operation);
   HANSA_RETURN_IF_ERROR(compare_tick(planning, draft));
-  link->record.operation = planning.operation;
-  const std::string key = keys::link(name, digest);
-  draft.same(key, link->mod).put(key, encode(link->record));
+  draft.replace(keys::link(name, digest), link->mod, link->record);
   return std::move(draft).plan();
 }
 
@@ -263,7 +255,7 @@ Result<Plan> plan_forget_expired(const Planning& planning, const oci::Repository
   for (std::size_t i = 0; i < tags.size() && i < max_sweep_records; ++i) {
     const std::string key = keys::expired(name, tags[i]);
     HANSA_TRY(const Revision mod, planning.view.mod_of(key));
-    if (mod != 0) draft.same(key, mod).remove(key);
+    if (mod != 0) draft.erase(key, mod);
   }
   return mirror_plan(std::move(draft));
 }

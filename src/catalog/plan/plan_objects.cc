@@ -17,21 +17,18 @@ Error upload_again(const oci::Digest& digest, const std::string& reason) {
                     "the content of " + digest.text() + " " + reason + "; upload it again");
 }
 
-void draft_object(const Planning& planning, ObjectEntry entry, Draft& draft) {
-  const std::string key = keys::object(entry.store, entry.digest);
-  entry.record.operation = planning.operation;
-  draft.same(key, entry.mod).put(key, encode(entry.record));
+void draft_object(const ObjectEntry& entry, Draft& draft) {
+  draft.replace(keys::object(entry.store, entry.digest), entry.mod, entry.record);
 }
 
 Result<void> draft_trash(const Planning& planning, const ObjectEntry& entry, Draft& draft) {
   TrashRecord record;
-  record.operation = planning.operation;
   record.digest = entry.digest;
   record.object = entry.record.object;
   record.object.checksums.clear();
   const std::string key = keys::trash(entry.store, record.object.key);
   HANSA_TRY(const Revision mod, planning.view.mod_of(key));
-  draft.same(key, mod).put(key, encode(record));
+  draft.replace(key, mod, record);
   return {};
 }
 
@@ -60,7 +57,7 @@ Result<void> keep_object(const Planning& planning, const oci::RepositoryName& na
     draft.same(keys::object(entry.store, entry.digest), entry.mod);
     return {};
   }
-  draft_object(planning, std::move(entry), draft);
+  draft_object(entry, draft);
   return {};
 }
 
@@ -72,7 +69,7 @@ Result<void> require_undeleted(const Planning& planning, const oci::Digest& dige
   const std::string trash_key = keys::trash(source.store, object.key);
   HANSA_TRY(const Revision trashed, planning.view.mod_of(trash_key));
   if (object.adopted) {  // No adopted object is deleted while an adoption is still possible.
-    if (trashed != 0) draft.same(trash_key, trashed).remove(trash_key);
+    if (trashed != 0) draft.erase(trash_key, trashed);
     return {};
   }
   if (trashed != 0) return upload_again(digest, "was garbage collected during the push");
@@ -123,7 +120,7 @@ Result<void> guard_object(const Planning& planning, const oci::RepositoryName& n
   entry.record.object = *source.uploaded;
   // Without checksums the object is still readable, like an adopted one.
   if (entry.record.object.checksums.size() > max_object_checksum_bytes) entry.record.object.checksums.clear();
-  draft_object(planning, std::move(entry), draft);
+  draft_object(entry, draft);
   if (current) HANSA_RETURN_IF_ERROR(draft_trash(planning, *current, draft));
   return {};
 }
@@ -133,7 +130,7 @@ Result<Plan> plan_mark_damaged(const Planning& planning, const ObjectId& id) {
   if (!entry || entry->record.damaged) return Plan{};
   entry->record.damaged = true;
   Draft draft(planning.operation);
-  draft_object(planning, *std::move(entry), draft);
+  draft_object(*entry, draft);
   return finish_object_plan(std::move(draft));
 }
 
@@ -146,7 +143,7 @@ Result<Plan> plan_mark_verified(const Planning& planning, const ObjectId& id, st
   if (learned) stored = checksums;
   entry->record.damaged = false;
   Draft draft(planning.operation);
-  draft_object(planning, *std::move(entry), draft);
+  draft_object(*entry, draft);
   return finish_object_plan(std::move(draft));
 }
 
@@ -159,8 +156,7 @@ Result<Plan> plan_trash_objects(const Planning& planning, const std::vector<Obje
     HANSA_TRY(const auto entry, object_with_key(planning, id));
     HANSA_TRY(const bool referenced, planning.view.is_referenced(id.digest));
     if (!entry || referenced) continue;
-    const std::string key = keys::object(id.store, id.digest);
-    draft.same(key, entry->mod).remove(key);
+    draft.erase(keys::object(id.store, id.digest), entry->mod);
     HANSA_RETURN_IF_ERROR(draft_trash(planning, *entry, draft));
   }
   return finish_object_plan(std::move(draft), task);
@@ -176,12 +172,11 @@ Result<Plan> plan_trash_deleted(const Planning& planning, const std::vector<Tras
     if (mod != entry.mod) continue;
     // Only an adoption names adopted keys, and it is complete before any of them is deleted.
     if (entry.record.object.adopted || entry.record.object.tick < horizon.record.tick) {
-      draft.same(key, mod).remove(key);
+      draft.erase(key, mod);
     } else if (!entry.record.deleted) {
       TrashRecord record = entry.record;
-      record.operation = planning.operation;
       record.deleted = true;
-      draft.same(key, mod).put(key, encode(record));
+      draft.replace(key, mod, record);
     }
   }
   return finish_object_plan(std::move(draft), task);
@@ -190,10 +185,9 @@ Result<Plan> plan_trash_deleted(const Planning& planning, const std::vector<Tras
 Result<Plan> plan_raise_horizon(const Planning& planning, TickNumber tick, const std::optional<TaskLeadership>& task) {
   HANSA_TRY(auto horizon, object_horizon(planning.view));
   if (horizon.record.tick >= tick) return Plan{};
-  horizon.record.operation = planning.operation;
   horizon.record.tick = tick;
   Draft draft(planning.operation);
-  draft.same(std::string(keys::horizon), horizon.mod).put(std::string(keys::horizon), encode(horizon.record));
+  draft.replace(keys::horizon, horizon.mod, horizon.record);
   return finish_object_plan(std::move(draft), task);
 }
 

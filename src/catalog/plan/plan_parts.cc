@@ -93,9 +93,8 @@ Result<bool> compare_or_create_repository(const Planning& planning, const oci::R
   draft.same(keys::delete_guard(name), mod);
   if (mod != 0) return false;
   RepositoryRecord record;
-  record.operation = planning.operation;
   record.created_ms = wall_ms(planning);
-  draft.put(keys::delete_guard(name), encode(record));
+  draft.put(keys::delete_guard(name), record);
   return true;
 }
 
@@ -111,8 +110,7 @@ Result<void> create_repository_if_absent(const Planning& planning, const oci::Re
 Result<void> add_push_guards(const Planning& planning, const oci::RepositoryName& name, Draft& draft) {
   if (mutant(Mutant::nemesis_control)) return create_repository_if_absent(planning, name, draft);
   HANSA_RETURN_IF_ERROR(compare_or_create_repository(planning, name, draft));
-  if (!mutant(Mutant::push_guard_not_written))
-    draft.put(keys::push_guard(name), encode_operation_id(planning.operation));
+  if (!mutant(Mutant::push_guard_not_written)) draft.put(keys::push_guard(name), Marker{});
   return {};
 }
 
@@ -124,8 +122,7 @@ Result<void> add_delete_guards(const Planning& planning, const oci::RepositoryNa
     draft.same(keys::delete_guard(name), repository->mod);
     if (!mutant(Mutant::push_guard_not_compared)) draft.same(keys::push_guard(name), push_guard_mod);
   }
-  repository->record.operation = planning.operation;
-  draft.put(keys::delete_guard(name), encode(repository->record));
+  draft.put(keys::delete_guard(name), repository->record);
   return {};
 }
 

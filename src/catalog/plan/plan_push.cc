@@ -27,7 +27,6 @@ Result<std::string> link_upstream(const Planning& planning, const oci::Repositor
 Result<Plan> plan_link(const Planning& planning, const LinkUpload& upload) {
   Draft draft(planning.operation);
   LinkRecord record;
-  record.operation = planning.operation;
   record.size = upload.size;
   HANSA_TRY(record.upstream, link_upstream(planning, upload.repository, upload.digest, upload.upstream));
   if (upload.object) {
@@ -43,7 +42,7 @@ Result<Plan> plan_link(const Planning& planning, const LinkUpload& upload) {
     HANSA_TRY(const auto existing, planning.view.link(upload.repository, upload.digest));
     if (existing && !existing->record.gone) return Plan{};
   }
-  draft.same(key, mod).put(key, encode(record));
+  draft.replace(key, mod, record);
   HANSA_RETURN_IF_ERROR(create_repository_if_absent(planning, upload.repository, draft));
   return std::move(draft).plan();
 }
@@ -85,11 +84,10 @@ Result<Plan> plan_mount(const Planning& planning, const Mount& mount) {
     draft.same(parent_key, mod);
   }
   LinkRecord record;
-  record.operation = planning.operation;
   record.size = source->size;
   HANSA_TRY(record.upstream, link_upstream(planning, mount.repository, mount.digest, mount.upstream));
   HANSA_TRY(const Revision mod, planning.view.mod_of(key));
-  draft.same(key, mod).put(key, encode(record));
+  draft.replace(key, mod, record);
   HANSA_RETURN_IF_ERROR(create_repository_if_absent(planning, mount.repository, draft));
   return std::move(draft).plan();
 }
@@ -111,9 +109,7 @@ Result<Plan> plan_renew_blob(const Planning& planning, const oci::RepositoryName
   if (age < renew_age) return Plan{};
   Draft draft(planning.operation);
   HANSA_RETURN_IF_ERROR(compare_tick(planning, draft));
-  link->record.operation = planning.operation;
-  const std::string key = keys::link(name, digest);
-  draft.same(key, link->mod).put(key, encode(link->record));
+  draft.replace(keys::link(name, digest), link->mod, link->record);
   return repeatable(std::move(draft).plan());
 }
 
@@ -129,15 +125,13 @@ Result<Plan> plan_renew_manifest(const Planning& planning, const oci::Repository
   if (age < renew_age) return Plan{};
   Draft draft(planning.operation);
   HANSA_RETURN_IF_ERROR(compare_tick(planning, draft));
-  manifest->record.operation = planning.operation;
   HANSA_TRY(const bool retained, planning.view.is_manifest_retained(name, digest));
   if (manifest->record.alone && !retained) {
     HANSA_TRY(const bool deleted, planning.view.subject_deleted_since(name, *manifest));
     manifest->record.alone = !deleted;  // The subject's tombstone will be gone by the time this manifest is old again.
   }
   manifest->record.pushed_mod = manifest->record.pushed_at(manifest->mod);
-  const std::string key = keys::manifest(name, digest);
-  draft.same(key, manifest->mod).put(key, encode(manifest->record));
+  draft.replace(keys::manifest(name, digest), manifest->mod, manifest->record);
   return repeatable(std::move(draft).plan());
 }
 
@@ -266,7 +260,6 @@ Result<void> draft_tag(const Planning& planning, const ManifestPut& put, const s
   const std::string key = keys::tag(put.repository, tag);
   HANSA_TRY(const Revision mod, planning.view.mod_of(key));  // An invisible tag also has a record.
   TagRecord record;
-  record.operation = planning.operation;
   record.digest = put.digest;
   record.media_type = media_type;
   record.pushed_ms = wall_ms(planning);
@@ -284,7 +277,7 @@ Result<void> draft_tag(const Planning& planning, const ManifestPut& put, const s
   if (put.from_history) set_history_restore_revision(record, planning.view.revision() + 1);
   const bool unchecked = (mutant(Mutant::tag_not_compared) && mod != 0) || mutant(Mutant::nemesis_control);
   if (!unchecked) draft.same(key, mod);
-  draft.put(key, encode(record));
+  draft.put(key, record);
   return {};
 }
 
@@ -320,7 +313,6 @@ Result<Plan> plan_put_manifest(const Planning& planning, const ManifestPut& put)
   }
   HANSA_RETURN_IF_ERROR(add_push_guards(planning, put.repository, draft));
   ManifestRecord record = record_for_push(planning, put);
-  record.operation = planning.operation;
   if (record.subject) {
     HANSA_TRY(const auto subject, planning.view.manifest(put.repository, *record.subject));
     HANSA_TRY(const auto before, planning.view.manifest_record(put.repository, put.digest));
@@ -338,7 +330,7 @@ Result<Plan> plan_put_manifest(const Planning& planning, const ManifestPut& put)
   record.pushed_by = put.user;
   record.upstream = put.upstream;
   if (put.from_history && !record.subject) HANSA_RETURN_IF_ERROR(keep_former_push(planning.view, put, record));
-  draft.same(key, mod).put(key, encode(record));
+  draft.replace(key, mod, record);
   for (const oci::Tag& tag : tags) HANSA_RETURN_IF_ERROR(draft_tag(planning, put, record.media_type, tag, draft));
 
   Plan plan = std::move(draft).plan(put.from_history ? cause::restore : cause::push);
@@ -354,17 +346,13 @@ Result<Plan> plan_load_references(const Planning& planning, const oci::Repositor
   Draft draft(planning.operation);
   HANSA_TRY(auto record, planning.view.manifest_record(name, digest));
   if (record) {
-    record->record.operation = planning.operation;
     record->record.pushed_mod = record->record.pushed_at(record->mod);
-    draft.same(keys::manifest(name, digest), record->mod);
-    draft.put(keys::manifest(name, digest), encode(record->record));
+    draft.replace(keys::manifest(name, digest), record->mod, record->record);
   } else {
     HANSA_TRY(auto tombstone, planning.view.tombstone(name, digest));
     if (!tombstone) return Plan{};
-    tombstone->record.operation = planning.operation;
     tombstone->record.deleted_mod = tombstone->record.deleted_at(tombstone->mod);
-    draft.same(keys::tombstone(name, digest), tombstone->mod);
-    draft.put(keys::tombstone(name, digest), encode(tombstone->record));
+    draft.replace(keys::tombstone(name, digest), tombstone->mod, tombstone->record);
   }
   Plan plan = std::move(draft).plan();
   plan.supply = Plan::Supply{name, digest, std::move(manifest)};

@@ -20,24 +20,21 @@ Result<void> draft_tombstone(const Planning& planning, const oci::RepositoryName
   const std::string tombstone_key = keys::tombstone(name, digest);
   HANSA_TRY(const Revision tombstone_mod, planning.view.mod_of(tombstone_key));
   ManifestTombstone tombstone;
-  tombstone.operation = planning.operation;
   tombstone.manifest = std::move(manifest.record);
   // A referrer is not ranked, and its return must count as later than the deletion of its subject.
   if (!tombstone.manifest.subject) tombstone.manifest.pushed_mod = tombstone.manifest.pushed_at(manifest.mod);
   tombstone.swept = swept;
-  draft.same(manifest_key, manifest.mod).same(tombstone_key, tombstone_mod);
-  draft.put(tombstone_key, encode(tombstone)).remove(manifest_key);
+  draft.erase(manifest_key, manifest.mod).replace(tombstone_key, tombstone_mod, tombstone);
   return {};
 }
 
 // Deletes a tag permanently. Its expired/ record is deleted too, so that an earlier value cannot be restored (P8).
 Result<void> draft_tag_removal(const Planning& planning, const oci::RepositoryName& name, const oci::Tag& tag,
                                Revision mod, Draft& draft) {
-  const std::string key = keys::tag(name, tag);
-  draft.same(key, mod).remove(key);
+  draft.erase(keys::tag(name, tag), mod);
   const std::string expired_key = keys::expired(name, tag);
   HANSA_TRY(const Revision expired_mod, planning.view.mod_of(expired_key));
-  if (expired_mod != 0) draft.same(expired_key, expired_mod).remove(expired_key);
+  if (expired_mod != 0) draft.erase(expired_key, expired_mod);
   return {};
 }
 
@@ -114,11 +111,9 @@ Result<Plan> plan_delete_blob(const Planning& planning, const oci::RepositoryNam
   if (!mutant(Mutant::blob_delete_unguarded)) HANSA_RETURN_IF_ERROR(add_delete_guards(planning, name, draft));
   LinkRecord record;
   if (link) record = link->record;
-  record.operation = planning.operation;
   record.gone = true;
   record.on.clear();
-  const std::string key = keys::link(name, digest);
-  draft.same(key, link ? link->mod : 0).put(key, encode(record));
+  draft.replace(keys::link(name, digest), link ? link->mod : 0, record);
   return std::move(draft).plan(cause::deletion);
 }
 
@@ -136,10 +131,9 @@ Result<void> draft_tombstone_sweep(const Planning& planning, const oci::Reposito
     return {};
   }
   HANSA_TRY(auto tombstone, planning.view.tombstone(name, digest));
-  tombstone->record.operation = planning.operation;
   tombstone->record.deleted_mod = tombstone->record.deleted_at(mod);
   tombstone->record.state = TombstoneState::kept;
-  draft.put(key, encode(tombstone->record));
+  draft.put(key, tombstone->record);
   return {};
 }
 
@@ -161,7 +155,7 @@ Result<void> draft_sweep(const Planning& planning, const oci::RepositoryName& na
     }
   }
   HANSA_TRY(const Revision mod, planning.view.mod_of(key));
-  draft.same(key, mod).remove(key);
+  draft.erase(key, mod);
   return {};
 }
 

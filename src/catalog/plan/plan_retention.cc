@@ -22,12 +22,10 @@ Result<void> draft_expiry(const Planning& planning, const oci::RepositoryName& n
   }
   TagRecord record = std::move(stored->record);
   record.pushed_mod = record.pushed_at(stored->mod);
-  record.operation = planning.operation;
   const std::string key = keys::tag(name, expiring.tag);
   const std::string expired_key = keys::expired(name, expiring.tag);
   HANSA_TRY(const Revision expired_mod, planning.view.mod_of(expired_key));
-  draft.same(key, stored->mod).same(expired_key, expired_mod);
-  draft.remove(key).put(expired_key, encode(record));
+  draft.erase(key, stored->mod).replace(expired_key, expired_mod, record);
   return {};
 }
 
@@ -72,10 +70,9 @@ Result<Plan> plan_restore_manifest(const Planning& planning, const oci::Reposito
   Draft draft(planning.operation);
   HANSA_RETURN_IF_ERROR(add_push_guards(planning, name, draft));
   ManifestRecord record = std::move(tombstone->record.manifest);
-  record.operation = planning.operation;
   // Keep the tombstone. It protects the blobs until this commit applies, and is swept by age later.
   draft.same(keys::tombstone(name, digest), tombstone->mod);
-  draft.same(key, 0).put(key, encode(record));
+  draft.replace(key, 0, record);
   return std::move(draft).plan();
 }
 
@@ -93,15 +90,13 @@ Result<Plan> plan_restore_tag(const Planning& planning, const oci::RepositoryNam
     return make_error(ErrorCode::missing_reference, Subject::manifest,
                       "its manifest " + record.digest.text() + " was removed and pushed again since; push the tag too");
   }
-  record.operation = planning.operation;
   Draft draft(planning.operation);
   HANSA_RETURN_IF_ERROR(add_push_guards(planning, name, draft));
   const std::string key = keys::tag(name, tag);
   const std::string expired_key = keys::expired(name, tag);
   HANSA_TRY(const Revision mod, planning.view.mod_of(key));
   if (mod != 0) return Plan{};  // The tag was pushed again, and a client then deleted its manifest.
-  draft.same(manifest, target->mod).same(key, 0).same(expired_key, expired->mod);
-  draft.put(key, encode(record)).remove(expired_key);
+  draft.same(manifest, target->mod).replace(key, 0, record).erase(expired_key, expired->mod);
   return std::move(draft).plan(cause::undo);
 }
 

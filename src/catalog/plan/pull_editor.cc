@@ -152,15 +152,13 @@ Result<std::string> PullEditor::sweep_page(const std::string& after) {
 
 // The parts have equal sizes, so each is at least half full. The last one keeps the key.
 void PullEditor::put_split(const std::string& key, PullPageRecord page, Draft& draft) const {
-  page.operation = planning_.operation;
   PullCounts& rest = page.entries;
   for (std::size_t parts = (rest.size() - 1) / max_pull_page_entries + 1; parts > 1; --parts) {
     PullPageRecord part;
-    part.operation = planning_.operation;
     for (std::size_t left = rest.size() / parts; left > 0; --left) part.entries.insert(rest.extract(rest.begin()));
-    draft.put(pull_pages_of(name_) + rest.begin()->first, encode(part));
+    draft.put(pull_pages_of(name_) + rest.begin()->first, part);
   }
-  draft.put(key, encode(page));
+  draft.put(key, page);
 }
 
 Result<void> PullEditor::finish(Draft& draft) && {
@@ -173,8 +171,7 @@ Result<void> PullEditor::finish(Draft& draft) && {
     }
   }
   HANSA_RETURN_IF_ERROR(trim_statistics(planning_.view, name_, stats_.record));
-  stats_.record.operation = planning_.operation;
-  draft.same(keys::stats(name_), stats_.mod).put(keys::stats(name_), encode(stats_.record));
+  draft.replace(keys::stats(name_), stats_.mod, stats_.record);
   return {};
 }
 

@@ -59,11 +59,17 @@ Plan plan_replace(const Planning& planning, std::string_view key, Revision expec
   return plan_of(std::move(commit));
 }
 
+// Makes `commit` apply only if `key` is still as `view` shows it.
+inline Result<void> compare_unchanged(Snapshot& view, std::string_view key, meta::Commit& commit) {
+  HANSA_TRY(const Revision mod, view.mod_of(key));
+  commit.compares.push_back({.key = std::string(key), .equals = mod});
+  return {};
+}
+
 // Like find_record(), but `commit` then applies only if the key has not changed since.
 template <class Record>
 Result<std::optional<Record>> find_for_update(Snapshot& view, const std::string& key, meta::Commit& commit) {
-  HANSA_TRY(const Revision mod, view.mod_of(key));
-  commit.compares.push_back({.key = key, .equals = mod});
+  HANSA_RETURN_IF_ERROR(compare_unchanged(view, key, commit));
   return find_record<Record>(view, key);
 }
 

@@ -43,7 +43,7 @@ Result<void> check_same_secret_file(const NodeRecord& own, const Member& other) 
 }
 
 void remove_registration(Draft& draft, std::string_view id, Revision mod) {
-  draft.same(keys::node(id), mod).remove(keys::node(id)).remove(keys::alive(id));
+  draft.erase(keys::node(id), mod).remove(keys::alive(id));
 }
 
 }  // namespace
@@ -52,15 +52,13 @@ Result<Plan> plan_bucket_bootstrap(const Planning& planning, BucketClusterRecord
   HANSA_TRY(const Revision tick, planning.view.mod_of(keys::tick));
   if (tick != 0) return Plan{};
   TickRecord first;
-  first.operation = planning.operation;
   first.number = 1;
   first.wall_ms = wall_ms(planning);
   first.length_ms = io::milliseconds_in(tick_length);
-  cluster.operation = planning.operation;
   Draft draft(planning.operation);
-  draft.same(std::string(keys::tick), 0).put(std::string(keys::tick), encode(first));
-  draft.same(std::string(bucket_cluster_key), 0).put(std::string(bucket_cluster_key), encode(cluster));
-  put_initial_format(planning, newest_format, draft);
+  draft.replace(keys::tick, 0, first);
+  draft.replace(bucket_cluster_key, 0, cluster);
+  put_initial_format(newest_format, draft);
   return std::move(draft).plan();
 }
 
@@ -84,12 +82,10 @@ Result<Plan> plan_register(const Planning& planning, std::string_view id, NodeRe
   }
   // The guard orders concurrent registrations, so that each one is checked against the others.
   HANSA_TRY(const Revision guard, planning.view.mod_of(address_guard));
-  draft.same(std::string(address_guard), guard)
-      .put(std::string(address_guard), encode_operation_id(planning.operation));
+  draft.replace(address_guard, guard, Marker{});
   AliveRecord alive;
-  alive.operation = node.operation = planning.operation;
   alive.boot = node.boot;
-  draft.put(keys::node(id), encode(node), lease).put(keys::alive(id), encode(alive), lease);
+  draft.put(keys::node(id), node, lease).put(keys::alive(id), alive, lease);
   return std::move(draft).plan();
 }
 
@@ -125,7 +121,7 @@ Result<Plan> plan_remove_former_nodes(const Planning& planning, const std::vecto
   for (const std::string& id : former) {
     if (std::ranges::find(ids, id) == ids.end()) continue;
     HANSA_TRY(const Revision mod, planning.view.mod_of(keys::folded(id)));
-    draft.same(keys::folded(id), mod).remove(keys::folded(id));
+    draft.erase(keys::folded(id), mod);
   }
   return draft.writes() == 0 ? Plan{} : std::move(draft).plan();
 }

@@ -115,10 +115,10 @@ Result<MirrorTag> mirror_tag(Snapshot& view, const oci::RepositoryName& name, co
     state.upstream = stored->record.upstream;
     state.pushed = is_pushed(stored->record);
   }
-  HANSA_TRY(const auto row, view.get(keys::pending_tag(name, tag)));
+  HANSA_TRY(auto row, find_stored<PendingTag>(view, keys::pending_tag(name, tag)));
   if (!row) return state;
   state.version.pending = row->mod;
-  HANSA_TRY(PendingTag pending, decode<PendingTag>(row->value));
+  PendingTag& pending = row->record;
   if (pending.replaces != state.version.tag || state.pushed) return state;
   state.digest = pending.digest;
   state.upstream = std::move(pending.upstream);
@@ -128,15 +128,13 @@ Result<MirrorTag> mirror_tag(Snapshot& view, const oci::RepositoryName& name, co
 
 Result<std::optional<Stored<IncompleteManifest>>> incomplete_manifest(Snapshot& view, const oci::RepositoryName& name,
                                                                       const oci::Digest& digest) {
-  HANSA_TRY(const auto row, view.get(keys::incomplete(name, digest)));
-  if (!row) return std::optional<Stored<IncompleteManifest>>();
-  HANSA_TRY(IncompleteManifest record, decode<IncompleteManifest>(row->value));
-  if (oci::Digest::compute(digest.algorithm(), as_bytes(record.body)) != digest) {
+  HANSA_TRY(auto stored, find_stored<IncompleteManifest>(view, keys::incomplete(name, digest)));
+  if (stored && oci::Digest::compute(digest.algorithm(), as_bytes(stored->record.body)) != digest) {
     return make_error(
         ErrorCode::corrupt, Subject::manifest,
         "the incomplete manifest " + digest.text() + " in repository " + name.text() + " is damaged; delete it");
   }
-  return std::optional(Stored<IncompleteManifest>{std::move(record), row->create, row->mod});
+  return stored;
 }
 
 Result<bool> has_expired(Snapshot& view, const Stored<IncompleteManifest>& manifest) {

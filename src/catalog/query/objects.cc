@@ -67,10 +67,7 @@ Result<std::vector<TrashEntry>> list_trash(Snapshot& view, std::string_view afte
 }
 
 Result<Stored<HorizonRecord>> object_horizon(Snapshot& view) {
-  HANSA_TRY(const auto stored, view.get(keys::horizon));
-  if (stored == nullptr) return Stored<HorizonRecord>{};
-  HANSA_TRY(HorizonRecord record, decode<HorizonRecord>(stored->value));
-  return Stored<HorizonRecord>{std::move(record), stored->create, stored->mod};
+  return find_or_default<HorizonRecord>(view, keys::horizon);
 }
 
 }  // namespace hansa::catalog

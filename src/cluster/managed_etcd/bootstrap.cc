@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "base/io/wait.h"
+#include "catalog/plan/record_writes.h"
 #include "catalog/records/push_order.h"
 #include "catalog/records/records.h"
 #include "store/meta/etcd/rules.h"
@@ -97,8 +98,7 @@ io::Task<Result<void>> RecordCopier::begin_restore(std::string record) {
     for (const meta::KeyValue& found : page.values) {
       const std::string key = found.key.substr(prefix_.size());
       if (key == meta::head_key || key == catalog::restore_key) continue;
-      removal.compares.push_back({.key = key, .equals = found.mod});
-      removal.deletes.push_back(key);
+      catalog::erase_record(removal, key, found.mod);
     }
     if (removal.deletes.empty()) co_return {};
     HANSA_CO_RETURN_IF_ERROR(co_await commit(std::move(removal)));
@@ -147,27 +147,25 @@ Result<bool> RecordCopier::is_visible(meta::Snapshot& view, const meta::KeyValue
 }
 
 io::Task<Result<void>> RecordCopier::find_rank_base() {
-  for (std::string after;;) {
+  for (catalog::RecordScan pages("", batch_records); !pages.done();) {
     co_await io::yield();
     HANSA_CO_TRY(const auto view, from_.snapshot());
-    HANSA_CO_TRY(const auto page, view->range("", after, batch_records));
-    if (page.empty()) co_return {};
-    after = page.back().key;
+    HANSA_CO_TRY(const auto page, pages.next(*view));
     for (const auto& record : page) {
       HANSA_CO_TRY(const auto ranked, catalog::with_ranks(record.key, record.value, record.mod, 0));
       if (ranked) rank_base_ = std::max(rank_base_, ranked->earlier_rank);
     }
   }
+  co_return {};
 }
 
 io::Task<Result<void>> RecordCopier::tags() {
-  for (std::string after;;) {
+  for (catalog::RecordScan pages(tag_prefix, batch_records);;) {
     std::vector<meta::Put> batch;
     {
       HANSA_CO_TRY(const auto view, from_.snapshot());
-      HANSA_CO_TRY(const auto page, view->range(tag_prefix, after, batch_records));
+      HANSA_CO_TRY(const auto page, pages.next(*view));
       if (page.empty()) co_return {};
-      after = page.back().key;
       for (const auto& record : page) {
         HANSA_CO_TRY(const auto tag, catalog::decode<catalog::TagRecord>(record.value));
         HANSA_CO_TRY(const bool visible, is_visible(*view, record, tag));

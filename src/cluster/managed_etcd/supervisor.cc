@@ -238,11 +238,7 @@ io::Task<Result<void>> ManagedEtcd::reconcile_local_voter() {
       co_return co_await archive_stuck_voter(process_, ports_.log);
     }
   }
-  std::optional<RegistrationEntry> registration;
-  {
-    HANSA_CO_TRY(auto view, catalog_->snapshot());
-    HANSA_CO_TRY(registration, read_registration(view, options_.node));
-  }
+  HANSA_CO_TRY(auto registration, catalog_->read(read_registration, options_.node));
   const bool granted = registration && registration->record.state == RegistrationState::granted &&
                        registration->record.disk == options_.disk;
   const bool same = granted && state.marker && registration->record.member == state.marker->member;

@@ -1,12 +1,12 @@
 #include "cluster/managed_etcd/voter_registration.h"
 
+#include "catalog/plan/record_writes.h"
 #include "catalog/records/record_json.h"
 
 namespace hansa::managed_etcd {
 namespace {
 
 constexpr std::string_view registration_prefix = "seat/";
-constexpr std::size_t registrations_per_page = 1000;
 
 // The stored name of each state.
 constexpr std::pair<RegistrationState, std::string_view> state_names[] = {{RegistrationState::requested, "asked"},
@@ -25,13 +25,6 @@ RegistrationState parse_state(std::string_view text) {
     if (name == text) return value;
   }
   return RegistrationState::unknown;
-}
-
-Result<RegistrationEntry> parse_entry(const meta::KeyValue& record) {
-  RegistrationEntry registration{
-      .node = record.key.substr(registration_prefix.size()), .record = {}, .mod = record.mod};
-  HANSA_TRY(registration.record, catalog::decode<VoterRegistration>(record.value));
-  return registration;
 }
 
 }  // namespace
@@ -76,22 +69,18 @@ constinit const catalog::Codec<VoterRegistration> VoterRegistration::codec{"vote
 
 Result<std::vector<RegistrationEntry>> read_registrations(catalog::Snapshot& view) {
   std::vector<RegistrationEntry> out;
-  while (true) {
-    const std::string after = out.empty() ? std::string() : registration_key(out.back().node);
-    HANSA_TRY(const auto records, view.range(registration_prefix, after, registrations_per_page));
-    for (const auto& record : records) {
-      HANSA_TRY(auto registration, parse_entry(record));
-      out.push_back(std::move(registration));
-    }
-    if (records.size() < registrations_per_page) return out;
-  }
+  const auto add = [&out](const meta::KeyValue& stored, VoterRegistration record) -> Result<void> {
+    out.push_back({stored.key.substr(registration_prefix.size()), std::move(record), stored.mod});
+    return {};
+  };
+  HANSA_RETURN_IF_ERROR(catalog::for_each_record<VoterRegistration>(view, registration_prefix, add));
+  return out;
 }
 
 Result<std::optional<RegistrationEntry>> read_registration(catalog::Snapshot& view, const std::string& node) {
-  HANSA_TRY(const auto record, view.get(registration_key(node)));
-  if (record == nullptr) return std::optional<RegistrationEntry>{};
-  HANSA_TRY(auto registration, parse_entry(*record));
-  return std::optional<RegistrationEntry>(std::move(registration));
+  HANSA_TRY(auto stored, catalog::find_stored<VoterRegistration>(view, registration_key(node)));
+  if (!stored) return std::nullopt;
+  return RegistrationEntry{node, std::move(stored->record), stored->mod};
 }
 
 Result<catalog::Plan> plan_registration(const catalog::Planning& planning, const std::string& node,
@@ -99,11 +88,7 @@ Result<catalog::Plan> plan_registration(const catalog::Planning& planning, const
   HANSA_TRY(const auto now, planning.view.mod_of(registration_key(node)));
   if (now != mod)
     return make_error(ErrorCode::conflict, "the voter registration of node " + node + " changed concurrently");
-  record.operation = planning.operation;
-  meta::Commit commit{.operation = planning.operation, .compares = {}, .puts = {}, .deletes = {}};
-  commit.compares.push_back({.key = registration_key(node), .equals = mod});
-  commit.puts.push_back({.key = registration_key(node), .value = encode(record), .lease = 0});
-  return catalog::Plan{.commit = std::move(commit), .supply = std::nullopt};
+  return catalog::plan_replace(planning, registration_key(node), mod, record);
 }
 
 }  // namespace hansa::managed_etcd

@@ -103,25 +103,20 @@ io::Task<Result<void>> MemberDriver::try_start() {
 // Returns true if the store was rolled back to before this run registered. Without a rollback, the node record never
 // disappears or gets older.
 bool MemberDriver::was_rolled_back() const {
-  auto view = catalog_.snapshot();
-  if (!view) return false;
-  const auto node = view->node(id_);
+  const auto node = catalog_.read(&catalog::Snapshot::node, id_);
   if (!node) return false;
   return !*node || ((*node)->mod < started_at_ && (*node)->record.boot != record_.get().boot);
 }
 
 bool MemberDriver::has_left() const {
-  auto view = catalog_.snapshot();
-  if (!view) return false;
-  const auto node = view->node(id_);
+  const auto node = catalog_.read(&catalog::Snapshot::node, id_);
   return node && *node && (*node)->record.state == catalog::NodeState::gone;
 }
 
 // A restored store may lack the liveness record of this run although the lease is still valid.
 bool MemberDriver::has_liveness_record() const {
-  auto view = catalog_.snapshot();
-  if (!view) return true;  // Assume that the record exists.
-  const auto alive = view->alive(id_);
+  // If the view cannot be read, this node assumes that the record is unchanged.
+  const auto alive = catalog_.read(&catalog::Snapshot::alive, id_);
   return !alive || (*alive && (*alive)->record.boot == record_.get().boot);
 }
 
@@ -171,9 +166,7 @@ io::Task<void> MemberDriver::alive_loop() {
 
 // Every member applies every commit, so each one publishes less often in a large cluster.
 io::Duration MemberDriver::figures_interval() const {
-  auto view = catalog_.snapshot();
-  if (!view) return alive_interval;
-  const auto layout = view->layout();
+  const auto layout = catalog_.read(&catalog::Snapshot::layout);
   return layout && *layout ? scaled_interval(alive_interval, (*layout)->record.members.size()) : alive_interval;
 }
 

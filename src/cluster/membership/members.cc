@@ -9,11 +9,7 @@ namespace hansa::cluster {
 
 Result<std::unique_ptr<Members>> Members::open(meta::MetadataStore& store, catalog::Catalog& catalog, io::NodeId self) {
   std::unique_ptr<Members> members(new Members(catalog, std::move(self)));
-  meta::Revision revision = 0;
-  {
-    HANSA_TRY(auto view, catalog.snapshot());
-    revision = view.revision();
-  }
+  HANSA_TRY(const meta::Revision revision, catalog.revision());
   const auto listener = [raw = members.get()](const meta::ChangeSet& set) { raw->note(set); };
   HANSA_TRY(members->subscription_, store.follow(revision, listener));
   return members;

@@ -76,12 +76,8 @@ io::Task<void> StatelessMember::registration_loop() {
 // A node that has only lost its lease for a moment still needs its record to avoid counting pulls twice. So a record is
 // removed only if it was a candidate at the previous cleanup too.
 io::Task<Result<void>> StatelessMember::remove_former_nodes() {
-  std::vector<std::string> due;
-  {
-    HANSA_CO_TRY(auto view, ports_.catalog.snapshot());
-    HANSA_CO_TRY(auto now, catalog::former_nodes(view));
-    due = std::exchange(former_, std::move(now));
-  }
+  HANSA_CO_TRY(auto now, ports_.catalog.read(catalog::former_nodes));
+  const std::vector<std::string> due = std::exchange(former_, std::move(now));
   // One member is enough. If two act, the second commit fails its compares.
   const auto members = ports_.members.members();
   const auto responds = [this](const MemberState& member) { return ports_.heartbeats.fresh(member.id).has_value(); };

@@ -85,11 +85,7 @@ io::Task<void> ReplicaSetting::loop() {
 }
 
 io::Task<Result<void>> ReplicaSetting::apply_configured() {
-  std::optional<std::uint64_t> pending;
-  {
-    HANSA_CO_TRY(auto view, catalog_.snapshot());
-    HANSA_CO_TRY(pending, pending_replicas(view));
-  }
+  HANSA_CO_TRY(const auto pending, catalog_.read(pending_replicas));
   if (!pending) co_return {};
   catalog::Planner plan = plan_configured_replicas;
   HANSA_CO_RETURN_IF_ERROR(co_await catalog_.submit(std::move(plan)));
@@ -105,8 +101,7 @@ io::Task<Result<std::string>> ReplicaSetting::set(std::uint64_t replicas) {
   HANSA_CO_RETURN_IF_ERROR(co_await catalog_.submit(std::move(plan)));
   std::string answer = "each blob is now assigned to " + replicas_text(replicas) +
                        " members; `hansa cluster status` shows how far they have rebalanced";
-  HANSA_CO_TRY(auto view, catalog_.snapshot());
-  HANSA_CO_TRY(const auto layout, view.layout());
+  HANSA_CO_TRY(const auto layout, catalog_.read(&catalog::Snapshot::layout));
   if (!layout) co_return answer;
   for (const std::string& problem : catalog::placement_problems(layout->record)) answer += ". Note: " + problem;
   co_return answer;

@@ -95,8 +95,7 @@ io::Task<Result<std::vector<SurplusDropper::Candidate>>> SurplusDropper::select(
     const auto file = co_await ports_.replication.blobs.stat(digest);
     if (!file && file.error().code == ErrorCode::cancelled) co_return file.error();
     if (file) attempt.blob.size = file->size;
-    HANSA_CO_TRY(auto view, ports_.replication.catalog.snapshot());
-    HANSA_CO_TRY(const bool referenced, view.is_referenced(digest));
+    HANSA_CO_TRY(const bool referenced, ports_.replication.catalog.read(&catalog::Snapshot::is_referenced, digest));
     std::vector<std::string> to_ask = placement.members_of(digest);
     // stat() also reports an unreadable file as absent. Such a file is dropped like any other while it is referenced.
     const bool absent = !file && file.error().code == ErrorCode::not_found;

@@ -193,12 +193,9 @@ Result<catalog::Plan> plan_enroll(const catalog::Planning& planning, const std::
   HANSA_TRY(const Revision mod, planning.view.mod_of(key));
   if (mod != 0) return catalog::Plan{};
   catalog::ReaderRecord record;
-  record.operation = planning.operation;
   record.node = node;
   record.span = span;
-  catalog::Draft draft(planning.operation);
-  draft.same(key, 0).put(key, encode(record));
-  return std::move(draft).plan();
+  return catalog::plan_replace(planning, key, 0, record);
 }
 
 Result<catalog::Plan> plan_revoke(const catalog::Planning& planning, const Reader& reader) {
@@ -208,12 +205,9 @@ Result<catalog::Plan> plan_revoke(const catalog::Planning& planning, const Reade
   catalog::ReaderRecord record =
       catalog::decode<catalog::ReaderRecord>(stored->value).value_or(catalog::ReaderRecord());
   if (record.revoked) return catalog::Plan{};
-  record.operation = planning.operation;
   record.span = reader.span;
   record.revoked = true;
-  catalog::Draft draft(planning.operation);
-  draft.same(key, stored->mod).put(key, encode(record));
-  return std::move(draft).plan();
+  return catalog::plan_replace(planning, key, stored->mod, record);
 }
 
 Result<catalog::Plan> plan_remove(const catalog::Planning& planning, const Reader& reader) {
@@ -221,7 +215,7 @@ Result<catalog::Plan> plan_remove(const catalog::Planning& planning, const Reade
   HANSA_TRY(const auto stored, planning.view.get(key));
   if (stored == nullptr || stored->create != reader.create) return catalog::Plan{};
   catalog::Draft draft(planning.operation);
-  draft.same(key, stored->mod).remove(key);
+  draft.erase(key, stored->mod);
   return std::move(draft).plan();
 }
 

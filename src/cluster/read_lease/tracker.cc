@@ -8,8 +8,6 @@
 namespace hansa::read_lease {
 namespace {
 
-constexpr std::size_t readers_per_page = 200;
-
 // An unreadable record counts as a reader with the longest lease, which never confirms.
 Reader reader_of(const meta::KeyValue& stored, io::MonotonicTime now) {
   Reader reader{.boot = stored.key.substr(catalog::reader_prefix.size()),
@@ -27,11 +25,11 @@ Reader reader_of(const meta::KeyValue& stored, io::MonotonicTime now) {
 
 Result<std::vector<meta::KeyValue>> read_reader_records(catalog::Snapshot& view) {
   std::vector<meta::KeyValue> all;
-  while (true) {
-    HANSA_TRY(const auto page, view.range(catalog::reader_prefix, all.empty() ? "" : all.back().key, readers_per_page));
+  for (catalog::RecordScan pages(catalog::reader_prefix); !pages.done();) {
+    HANSA_TRY(const auto page, pages.next(view));
     all.insert(all.end(), page.begin(), page.end());
-    if (page.size() < readers_per_page) return all;
   }
+  return all;
 }
 
 }  // namespace

@@ -16,8 +16,7 @@ bool must_fetch(const Error& error) {
 
 // Returns 0 if the local view does not know the blob.
 std::uint64_t known_size(catalog::Catalog& catalog, const oci::Digest& digest) {
-  auto view = catalog.snapshot();
-  return view ? view->size_of(digest).value_or(0) : 0;
+  return catalog.read(&catalog::Snapshot::size_of, digest).value_or(0);
 }
 
 }  // namespace

@@ -298,11 +298,7 @@ io::Task<Result<void>> Replicator::scan() {
   const std::uint64_t assignments = assignments_;
   std::optional<std::int64_t> after = 0;
   while (after && assignments == assignments_) {
-    catalog::DigestPage page;
-    {
-      HANSA_CO_TRY(auto view, ports_.catalog.snapshot());
-      HANSA_CO_TRY(page, view.referenced_digests(*after, scan_page));
-    }
+    HANSA_CO_TRY(const auto page, ports_.catalog.read(&catalog::Snapshot::referenced_digests, *after, scan_page));
     after = page.next;
     for (const oci::Digest& digest : page.digests) {
       HANSA_CO_RETURN_IF_ERROR(co_await check_blob(digest, began));
@@ -411,13 +407,12 @@ io::Task<Result<void>> Replicator::check_blob(oci::Digest digest, catalog::Revis
   const ErrorCode code = info.error().code;
   if (code != ErrorCode::not_found && code != ErrorCode::io) co_return info.error();
   // The query visits every manifest that references the blob, which may be all of them, so it runs off the executor.
-  auto query = [this, &digest]() -> Result<MissingBlobs::Blob> {
-    HANSA_TRY(auto view, ports_.catalog.snapshot());
+  auto query = [&digest](catalog::Snapshot& view) -> Result<MissingBlobs::Blob> {
     HANSA_TRY(const auto first, view.referenced_since(digest));
     HANSA_TRY(const auto size, view.size_of(digest));
     return MissingBlobs::Blob{.digest = digest, .since = first, .size = size};
   };
-  HANSA_CO_TRY(MissingBlobs::Blob blob, co_await io::blocking(io::Pool::metadata, std::move(query)));
+  HANSA_CO_TRY(MissingBlobs::Blob blob, co_await ports_.catalog.read_view(io::Pool::metadata, std::move(query)));
   // Use the earliest revision. Otherwise a watermark between the two revisions would wrongly claim the blob.
   const catalog::Revision since = blob.since == 0 ? revision : std::min(blob.since, revision);
   blob.since = since;
@@ -479,13 +474,10 @@ io::Task<void> Replicator::backfill_loop() {
 }
 
 io::Task<Result<void>> Replicator::backfill(oci::Digest digest) {
-  {
-    HANSA_CO_TRY(auto view, ports_.catalog.snapshot());
-    HANSA_CO_TRY(const bool referenced, view.is_referenced(digest));
-    if (!referenced) {
-      missing_.remove(digest);
-      co_return {};
-    }
+  HANSA_CO_TRY(const bool referenced, ports_.catalog.read(&catalog::Snapshot::is_referenced, digest));
+  if (!referenced) {
+    missing_.remove(digest);
+    co_return {};
   }
   const std::uint64_t assignments = assignments_;
   const bool needed = co_await is_needed_here(digest);

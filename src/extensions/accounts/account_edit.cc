@@ -113,7 +113,7 @@ Result<void> AccountEdit::add(SessionRecord session) {
   ++totals_.sessions;
   record_.sessions.push_back(session.id);
   std::string key = keys::session(session.id);
-  catalog::put_record(commit_, std::move(key), std::move(session));
+  catalog::put_record(commit_, std::move(key), session);
   return {};
 }
 
@@ -124,10 +124,8 @@ Result<void> AccountEdit::add(ApiKeyRecord key) {
   record_.api_keys.push_back(key.id);
   KeyHashRecord link;
   link.id = key.id;
-  commit_.compares.push_back({.key = keys::key_hash(key.hash), .equals = 0});
-  commit_.compares.push_back({.key = keys::api_key(key.id), .equals = 0});
-  catalog::put_record(commit_, keys::key_hash(key.hash), link);
-  catalog::put_record(commit_, keys::api_key(link.id), std::move(key));
+  catalog::replace_record(commit_, keys::key_hash(key.hash), 0, link);
+  catalog::replace_record(commit_, keys::api_key(key.id), 0, key);
   return {};
 }
 
@@ -144,11 +142,11 @@ void AccountEdit::remove(const ApiKeyRecord& key) {
 
 catalog::Plan AccountEdit::finish() && {
   if (commit_.puts.empty() && commit_.deletes.empty() && !record_changed_) return {};
-  catalog::put_record(commit_, keys::totals(user_), std::move(totals_));
+  catalog::put_record(commit_, keys::totals(user_), totals_);
   if (record_.sessions.empty() && record_.api_keys.empty() && record_.bindings.empty()) {
     commit_.deletes.push_back(keys::user(user_));
   } else {
-    catalog::put_record(commit_, keys::user(user_), std::move(record_));
+    catalog::put_record(commit_, keys::user(user_), record_);
   }
   return catalog::plan_of(std::move(commit_));
 }

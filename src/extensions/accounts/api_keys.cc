@@ -29,7 +29,7 @@ Result<catalog::Plan> plan_store_uses(const catalog::Planning& planning,
     HANSA_TRY(auto key, catalog::find_for_update<ApiKeyRecord>(planning.view, keys::api_key(id), commit));
     if (!key || !is_newer_use(*key, used_ms)) continue;
     key->last_used_ms = used_ms;
-    catalog::put_record(commit, keys::api_key(id), *std::move(key));
+    catalog::put_record(commit, keys::api_key(id), *key);
   }
   return catalog::plan_of(std::move(commit));
 }
@@ -273,8 +273,7 @@ io::Task<Result<Page<ApiKeyRecord>>> ApiKeys::list(ListQuery query) {
   HANSA_CO_RETURN_IF_ERROR(co_await catalog_.barrier());
   HANSA_CO_TRY(auto page, co_await list_records<ApiKeyRecord>(catalog_, std::move(query)));
   HANSA_CO_RETURN_IF_ERROR(co_await catalog_.await_stable());
-  auto complete = [&]() -> Result<void> {
-    HANSA_TRY(auto view, catalog_.snapshot());
+  auto complete = [&](catalog::Snapshot& view) -> Result<void> {
     for (ApiKeyRecord& key : page.records) {
       HANSA_TRY(const auto owner, catalog::find_record<UserRecord>(view, keys::user(key.user)));
       key.suspends_ms = owner ? suspension_time(*owner, key.origin) : 0;
@@ -283,19 +282,14 @@ io::Task<Result<Page<ApiKeyRecord>>> ApiKeys::list(ListQuery query) {
     }
     return {};
   };
-  HANSA_CO_RETURN_IF_ERROR(co_await io::blocking(io::Pool::metadata, std::move(complete)));
+  HANSA_CO_RETURN_IF_ERROR(co_await catalog_.read_view(io::Pool::metadata, std::move(complete)));
   co_return page;
 }
 
 io::Task<Result<std::vector<ApiKeyRecord>>> ApiKeys::revoke(std::string id, std::string user) {
   HANSA_CO_RETURN_IF_ERROR(co_await catalog_.barrier());
-  std::optional<std::string> owner;
-  {
-    HANSA_CO_TRY(auto view, catalog_.snapshot());
-    HANSA_CO_TRY(const auto key, catalog::find_record<ApiKeyRecord>(view, keys::api_key(id)));
-    if (key && (user.empty() || key->user == user)) owner = key->user;
-  }
-  if (owner) co_return co_await revoke_tree(*std::move(owner), std::move(id));
+  HANSA_CO_TRY(const auto key, catalog_.read(catalog::find_record<ApiKeyRecord>, keys::api_key(id)));
+  if (key && (user.empty() || key->user == user)) co_return co_await revoke_tree(key->user, std::move(id));
   // The caller may conclude that the key no longer works, so its revocation must have reached every node.
   HANSA_CO_RETURN_IF_ERROR(co_await catalog_.await_stable());
   co_return refuse_key(ErrorCode::not_found, "there is no API key with this id");

@@ -68,8 +68,7 @@ Bindings::Bindings(catalog::Catalog& catalog, RecordReader& reader, io::Random& 
 
 io::Task<Result<UserRecord>> Bindings::current(std::string user) {
   HANSA_CO_RETURN_IF_ERROR(co_await catalog_.barrier());
-  HANSA_CO_TRY(auto view, catalog_.snapshot());
-  HANSA_CO_TRY(auto record, catalog::find_record<UserRecord>(view, keys::user(user)));
+  HANSA_CO_TRY(auto record, catalog_.read(catalog::find_record<UserRecord>, keys::user(user)));
   co_return std::move(record).value_or(UserRecord{});
 }
 

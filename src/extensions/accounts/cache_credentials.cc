@@ -31,10 +31,7 @@ Result<catalog::Plan> plan_cache_credential(const catalog::Planning& planning, c
     return make_error(ErrorCode::too_many, Subject::request,
                       fmt::format("there are {} cache credentials; revoke unused ones", max_cache_credentials));
   }
-  meta::Commit commit = catalog::empty_commit(planning);
-  commit.compares.push_back({.key = cache_key(record.id), .equals = 0});
-  catalog::put_record(commit, cache_key(record.id), record);
-  return catalog::plan_of(std::move(commit));
+  return catalog::plan_replace(planning, cache_key(record.id), 0, record);
 }
 
 Result<catalog::Plan> plan_cache_revocation(const catalog::Planning& planning, const std::string& id) {
@@ -70,8 +67,7 @@ io::Task<Result<CacheCredentials::Created>> CacheCredentials::create(std::string
 
 io::Task<Result<std::vector<CacheCredentialRecord>>> CacheCredentials::list() {
   HANSA_CO_RETURN_IF_ERROR(co_await catalog_.barrier());
-  auto read = [this]() -> Result<std::vector<CacheCredentialRecord>> {
-    HANSA_TRY(auto view, catalog_.snapshot());
+  auto read = [](catalog::Snapshot& view) -> Result<std::vector<CacheCredentialRecord>> {
     // Concurrent creations can exceed the limit slightly.
     HANSA_TRY(const auto stored, view.range(keys::cache_credential_prefix, "", 2 * max_cache_credentials));
     std::vector<CacheCredentialRecord> records;
@@ -80,13 +76,11 @@ io::Task<Result<std::vector<CacheCredentialRecord>>> CacheCredentials::list() {
     }
     return records;
   };
-  co_return co_await io::blocking(io::Pool::query, std::move(read));
+  co_return co_await catalog_.read_view(io::Pool::query, std::move(read));
 }
 
 Result<bool> CacheCredentials::any() {
-  HANSA_TRY(auto view, catalog_.snapshot());
-  HANSA_TRY(const auto first, view.range(keys::cache_credential_prefix, "", 1));
-  return !first.empty();
+  return catalog_.read(catalog::has_records, keys::cache_credential_prefix);
 }
 
 io::Task<Result<void>> CacheCredentials::revoke(std::string id) {

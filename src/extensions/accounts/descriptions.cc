@@ -5,8 +5,6 @@
 namespace hansa::accounts {
 namespace {
 
-constexpr std::size_t descriptions_per_range = 500;
-
 std::string text_in_description(const meta::KeyValue& stored) {
   return json_string(parse_json(stored.value), "text");
 }
@@ -27,15 +25,13 @@ Result<std::string> description_text(catalog::Snapshot& view, std::string_view r
 Result<std::vector<std::string>> find_described(catalog::Snapshot& view,
                                                 const std::function<Result<bool>(std::string_view)>& matches) {
   std::vector<std::string> names;
-  for (std::string after;;) {
-    HANSA_TRY(const auto page, view.range(description_prefix, after, descriptions_per_range));
-    for (const meta::KeyValue& stored : page) {
-      HANSA_TRY(const bool wanted, matches(text_in_description(stored)));
-      if (wanted) names.push_back(stored.key.substr(description_prefix.size()));
-    }
-    if (page.size() < descriptions_per_range) return names;
-    after = page.back().key;
-  }
+  const auto examine = [&](const meta::KeyValue& stored) -> Result<void> {
+    HANSA_TRY(const bool wanted, matches(text_in_description(stored)));
+    if (wanted) names.push_back(stored.key.substr(description_prefix.size()));
+    return {};
+  };
+  HANSA_RETURN_IF_ERROR(catalog::for_each_value(view, description_prefix, examine));
+  return names;
 }
 
 }  // namespace hansa::accounts

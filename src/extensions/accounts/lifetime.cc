@@ -17,9 +17,8 @@ std::optional<std::int64_t> latest_expiry_for(catalog::Catalog& catalog, const a
   }
   if (creator.method == auth::Method::workload || creator.method == auth::Method::certificate) return now_ms;
   if (creator.method != auth::Method::api_key) return std::nullopt;
-  auto view = catalog.snapshot();
-  if (!view) return now_ms;
-  const auto key = catalog::find_record<ApiKeyRecord>(*view, keys::api_key(creator.credential)).value_or(std::nullopt);
+  const auto key =
+      catalog.read(catalog::find_record<ApiKeyRecord>, keys::api_key(creator.credential)).value_or(std::nullopt);
   if (!key) return now_ms;
   return key->expires_ms == 0 ? std::nullopt : std::optional(key->expires_ms);
 }

@@ -31,9 +31,8 @@ Result<std::vector<meta::KeyValue>> listed_values(catalog::Snapshot& view, const
 
 template <class Record>
 io::Task<Result<Page<Record>>> list_records(catalog::Catalog& catalog, ListQuery query) {
-  auto read = [&]() -> Result<Page<Record>> {
+  auto read = [&](catalog::Snapshot& view) -> Result<Page<Record>> {
     const std::size_t limit = std::clamp<std::size_t>(query.limit, 1, max_page_size);
-    HANSA_TRY(auto view, catalog.snapshot());
     HANSA_TRY(auto values, listed_values(view, query, std::is_same_v<Record, SessionRecord>, limit + 1));
     Page<Record> page;
     if (values.size() > limit) {
@@ -45,7 +44,7 @@ io::Task<Result<Page<Record>>> list_records(catalog::Catalog& catalog, ListQuery
     }
     return page;
   };
-  co_return co_await io::blocking(io::Pool::query, std::move(read));
+  co_return co_await catalog.read_view(io::Pool::query, std::move(read));
 }
 
 template io::Task<Result<Page<SessionRecord>>> list_records(catalog::Catalog&, ListQuery);

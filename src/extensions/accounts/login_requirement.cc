@@ -17,7 +17,7 @@ io::Task<Result<void>> store_requirement(catalog::Catalog& catalog, bool waive) 
     if (!waive && stored && (stored->waived_until_ms == 0 || now_ms < stored->waived_until_ms)) return catalog::Plan{};
     LoginRequirementRecord record = stored.value_or(LoginRequirementRecord{});
     record.waived_until_ms = waive ? now_ms + io::milliseconds_in(login_waiver_time) : 0;
-    catalog::put_record(commit, key, std::move(record));
+    catalog::put_record(commit, key, record);
     return catalog::plan_of(std::move(commit));
   };
   HANSA_CO_RETURN_IF_ERROR(co_await catalog.submit(std::move(planner)));
@@ -27,8 +27,7 @@ io::Task<Result<void>> store_requirement(catalog::Catalog& catalog, bool waive) 
 }  // namespace
 
 Result<bool> are_logins_required(catalog::Catalog& catalog) {
-  HANSA_TRY(auto view, catalog.snapshot());
-  HANSA_TRY(const auto record, catalog::find_record<LoginRequirementRecord>(view, keys::login_requirement));
+  HANSA_TRY(const auto record, catalog.read(catalog::find_record<LoginRequirementRecord>, keys::login_requirement));
   return record && record->waived_until_ms == 0;
 }
 

@@ -41,7 +41,7 @@ class MarksEdit {
 
   // The record stays even if it is empty, because its operation id settles a commit with an unknown outcome.
   catalog::Plan finish() && {
-    if (changed_) catalog::put_record(commit_, key_, std::move(record_));
+    if (changed_) catalog::put_record(commit_, key_, record_);
     return catalog::plan_of(std::move(commit_));
   }
 
@@ -60,7 +60,7 @@ class MarksEdit {
       return {};
     }
     stars.count = set ? stars.count + 1 : stars.count - 1;
-    catalog::put_record(commit_, key, std::move(stars));
+    catalog::put_record(commit_, key, stars);
     return {};
   }
 
@@ -121,8 +121,7 @@ io::Task<Result<std::size_t>> Preferences::add(std::string user, Marks marks) {
 }
 
 Result<Marks> Preferences::marks_of(std::string_view user) {
-  HANSA_TRY(auto view, catalog_.snapshot());
-  HANSA_TRY(auto record, catalog::find_record<MarksRecord>(view, keys::marks(user)));
+  HANSA_TRY(auto record, catalog_.read(catalog::find_record<MarksRecord>, keys::marks(user)));
   return record ? Marks{std::move(record->stars), std::move(record->bookmarks)} : Marks{};
 }
 

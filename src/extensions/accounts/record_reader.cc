@@ -56,9 +56,7 @@ Result<bool> RecordReader::is_known(const std::string& key) {
     const MutexLock guard(entry.mutex);
     if (entry.key == key && entry.record != nullptr) return true;
   }
-  HANSA_TRY(auto view, catalog_.snapshot());
-  HANSA_TRY(const meta::Revision mod, view.mod_of(key));
-  return mod != 0;
+  return catalog_.read(catalog::has_record, key);
 }
 
 RecordReader::Untyped RecordReader::read_view(meta::Revision at_least, const std::string& key, Decoder decoder,
@@ -156,11 +154,7 @@ io::Task<Result<io::PeerResponse>> RecordReader::on_get(io::PeerRequest request)
     co_return make_error(ErrorCode::invalid, Subject::request, "malformed account.get request");
   }
   HANSA_CO_RETURN_IF_ERROR(co_await catalog_.barrier());
-  std::unique_ptr<meta::KeyValue> stored;
-  {
-    HANSA_CO_TRY(auto view, catalog_.snapshot());
-    HANSA_CO_TRY(stored, view.get(*key));
-  }
+  HANSA_CO_TRY(auto stored, catalog_.read(&catalog::Snapshot::get, *key));
   HANSA_CO_RETURN_IF_ERROR(co_await catalog_.await_stable(*key));
   const Json result = {{"value", stored ? stored->value : std::string()}};
   co_return io::PeerResponse{.result = result.dump(), .body = nullptr};

@@ -43,7 +43,7 @@ Result<catalog::Plan> plan_rotation(const catalog::Planning& planning, Rotation 
   if (rotation == Rotation::revoke_old) record.revoked_until.clear();
   fresh.created_ms = now_ms;
   record.keys.push_back(std::move(fresh));
-  catalog::put_record(commit, key, std::move(record));
+  catalog::put_record(commit, key, record);
   return catalog::plan_of(std::move(commit));
 }
 
@@ -121,7 +121,7 @@ io::Task<Result<void>> StoredSigningKeys::revoke_tokens(std::string user) {
     std::size_t bytes = 0;
     for (const auto& [name, until] : record.revoked_until) bytes += name.size();
     if (bytes > max_revoked_name_bytes) return plan_rotation(planning, Rotation::revoke_old, fresh);
-    catalog::put_record(commit, key, std::move(record));
+    catalog::put_record(commit, key, record);
     return catalog::plan_of(std::move(commit));
   };
   HANSA_CO_RETURN_IF_ERROR(co_await catalog_.submit(std::move(planner)));

@@ -41,27 +41,25 @@ io::Task<Result<std::vector<std::string>>> update_records(catalog::Catalog& cata
                                                           std::function<bool(Record&)> change) {
   std::vector<std::string> changed;
   std::vector<std::string> in_page;
-  std::string after;
-  std::string last_in_page;
+  catalog::RecordScan pages(prefix, max_keys_per_edit);
+  catalog::RecordScan attempt = pages;  // The planner may run several times for one page.
   const catalog::Planner planner = [&](const catalog::Planning& planning) -> Result<catalog::Plan> {
-    HANSA_TRY(const auto page, planning.view.range(prefix, after, max_keys_per_edit));
-    last_in_page = page.size() < max_keys_per_edit ? "" : page.back().key;
+    attempt = pages;
+    HANSA_TRY(const auto page, attempt.next(planning.view));
     in_page.clear();
     meta::Commit commit = catalog::empty_commit(planning);
     for (const meta::KeyValue& stored : page) {
       HANSA_TRY(Record record, catalog::decode<Record>(stored.value));
       if (!change(record)) continue;
       in_page.push_back(record.id);
-      commit.compares.push_back({.key = stored.key, .equals = stored.mod});
-      catalog::put_record(commit, stored.key, std::move(record));
+      catalog::replace_record(commit, stored.key, stored.mod, record);
     }
     return catalog::plan_of(std::move(commit));
   };
-  do {
+  for (; !pages.done(); pages = attempt) {
     HANSA_CO_RETURN_IF_ERROR(co_await catalog.submit(planner, catalog::Weight::heavy));
     changed.insert(changed.end(), in_page.begin(), in_page.end());
-    after = last_in_page;
-  } while (!after.empty());
+  }
   co_return changed;
 }
 

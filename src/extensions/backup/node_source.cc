@@ -38,11 +38,8 @@ Result<std::vector<BlobEntry>> unlinked_blobs_of(catalog::Catalog& catalog, cons
 // Reads the bodies of the large manifests whose references the view lacks. The node of a command never loads them. A
 // body that is lost or damaged is skipped here, because its copy reports it as missing.
 io::Task<Result<UnlinkedBlobs>> find_unlinked_blobs(node::Node& node) {
-  std::vector<catalog::Snapshot::Unloaded> manifests;
-  {
-    HANSA_CO_TRY(auto view, node.catalog().snapshot());
-    HANSA_CO_TRY(manifests, view.unloaded(max_unloaded_manifests));
-  }
+  HANSA_CO_TRY(const auto manifests,
+               node.catalog().read(&catalog::Snapshot::unloaded, max_unloaded_manifests, std::nullopt));
   if (manifests.size() == max_unloaded_manifests) {
     co_return make_error(ErrorCode::too_many, "this node has not read " + std::to_string(max_unloaded_manifests) +
                                                   " or more large manifests, so blobs could be omitted; run the "
@@ -121,8 +118,7 @@ class NodeSource final : public Source {
     const auto write = [&]() -> Result<Contents> {
       HANSA_TRY(file, disk_.open(path, io::OpenMode::create_private));
       HANSA_RETURN_IF_ERROR(disk_.remove(path));
-      HANSA_TRY(auto view, node_.catalog().snapshot());
-      return write_snapshot(view, unlinked, *file, cancelled);
+      return node_.catalog().read(write_snapshot, unlinked, *file, cancelled);
     };
     io::TaskContext& context = co_await io::current_context();
     auto written = io::wait_for<Result<Contents>>([&](io::Completion<Result<Contents>> done) -> io::Work {

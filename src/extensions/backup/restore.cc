@@ -33,16 +33,14 @@ bool is_registry_data(const meta::KeyValue& record) {
 
 Result<void> check_empty(catalog::Snapshot& view, bool on_bucket) {
   HANSA_TRY(const auto unfinished, view.mod_of(catalog::restore_key));
-  for (std::string after; unfinished == 0;) {
-    HANSA_TRY(const auto page, view.range("", after, records_per_commit));
-    if (page.empty()) break;
+  for (catalog::RecordScan pages(""); unfinished == 0 && !pages.done();) {
+    HANSA_TRY(const auto page, pages.next(view));
     if (const auto found = std::ranges::find_if(page, is_registry_data); found != page.end()) {
       return make_error(ErrorCode::wrong_state,
                         "the registry is not empty (it has the record " + found->key +
                             "), and nothing was changed; restore into a new " +
                             (on_bucket ? "storageDriver.rootdirectory" : "storage.rootDirectory"));
     }
-    after = page.back().key;
   }
   HANSA_TRY(const auto nodes, view.nodes());
   if (!on_bucket || nodes.empty()) return {};
@@ -66,7 +64,7 @@ class RecordRestorer {
         HANSA_TRY(const auto mod, planning.view.mod_of(key));
         draft.same(std::string(key), mod);
       }
-      draft.put(std::string(catalog::restore_key), own_record(planning, false));
+      draft.put(std::string(catalog::restore_key), own_record(false));
       return std::move(draft).plan();
     };
     HANSA_CO_RETURN_IF_ERROR(co_await catalog_.submit(std::move(plan)));
@@ -109,11 +107,9 @@ class RecordRestorer {
   io::Task<Result<void>> finish(std::uint64_t gc_clock_ms, AfterRestore after) {
     const Edit set_clock = [gc_clock_ms](const catalog::Planning& planning, catalog::Draft& draft) -> Result<void> {
       HANSA_TRY(auto tick, catalog::require_tick(planning));
-      tick.record.operation = planning.operation;
       tick.record.measured_ms = std::max(tick.record.measured_ms, static_cast<std::int64_t>(gc_clock_ms));
       tick.record.past.clear();
-      const std::string key(catalog::keys::tick);
-      draft.same(key, tick.mod).put(key, catalog::encode(tick.record));
+      draft.replace(catalog::keys::tick, tick.mod, tick.record);
       return {};
     };
     co_return co_await commit(set_clock, after == AfterRestore::serve ? Then::serve : Then::copy_to_etcd);
@@ -123,12 +119,11 @@ class RecordRestorer {
   using Edit = std::function<Result<void>(const catalog::Planning&, catalog::Draft&)>;
   enum class Then : std::uint8_t { go_on, serve, copy_to_etcd };
 
-  std::string own_record(const catalog::Planning& planning, bool complete) const {
+  catalog::RestoreRecord own_record(bool complete) const {
     catalog::RestoreRecord record;
-    record.operation = planning.operation;
     record.run = run_;
     record.complete = complete;
-    return catalog::encode(record);
+    return record;
   }
 
   io::Task<Result<void>> commit(const Edit& edit, Then then) {
@@ -143,7 +138,7 @@ class RecordRestorer {
       HANSA_RETURN_IF_ERROR(edit(planning, draft));
       draft.same(key, stored->mod);
       if (then == Then::serve) draft.remove(key);
-      if (then != Then::serve) draft.put(key, own_record(planning, then == Then::copy_to_etcd));
+      if (then != Then::serve) draft.put(key, own_record(then == Then::copy_to_etcd));
       return std::move(draft).plan();
     };
     HANSA_CO_RETURN_IF_ERROR(co_await catalog_.submit(std::move(plan)));
@@ -152,14 +147,8 @@ class RecordRestorer {
 
   // An interrupted restore may have been of another generation. Its blobs stay, to be reused or collected.
   io::Task<Result<void>> remove_earlier_records() {
-    for (std::string after;;) {
-      std::vector<meta::KeyValue> page;
-      {
-        HANSA_CO_TRY(auto view, catalog_.snapshot());
-        HANSA_CO_TRY(page, view.range("", after, records_per_commit));
-      }
-      if (page.empty()) co_return {};
-      after = page.back().key;
+    for (catalog::RecordScan pages("", records_per_commit); !pages.done();) {
+      HANSA_CO_TRY(auto page, catalog_.read([&pages](catalog::Snapshot& view) { return pages.next(view); }));
       std::erase_if(page, std::not_fn(is_registry_data));
       const Edit remove = [&page](const catalog::Planning&, catalog::Draft& draft) -> Result<void> {
         for (const meta::KeyValue& record : page) draft.remove(record.key);
@@ -167,6 +156,7 @@ class RecordRestorer {
       };
       if (!page.empty()) HANSA_CO_RETURN_IF_ERROR(co_await commit(remove, Then::go_on));
     }
+    co_return {};
   }
 
   catalog::Catalog& catalog_;
@@ -202,8 +192,7 @@ class BlobRestorer {
   io::Task<Result<bool>> is_stored(const BlobEntry& blob) {
     if (!ports_.bucket_routes) co_return co_await plane_.is_available(blob.repository, blob.digest);
     // The plane would also accept the copy in another store.
-    HANSA_CO_TRY(auto view, ports_.node.catalog().snapshot());
-    HANSA_CO_TRY(const auto object, catalog::object_in(view, store_of(blob), blob.digest));
+    HANSA_CO_TRY(const auto object, ports_.node.catalog().read(catalog::object_in, store_of(blob), blob.digest));
     co_return object && !object->record.damaged;
   }
 
@@ -242,13 +231,9 @@ class BlobRestorer {
 }  // namespace
 
 io::Task<Result<void>> await_empty_registry(RestorePorts ports) {
-  const auto check = [&ports]() -> Result<void> {
-    HANSA_TRY(auto view, ports.node.catalog().snapshot());
-    return check_empty(view, ports.bucket_routes.has_value());
-  };
   for (io::Duration waited{};; waited += registration_poll_interval) {
     HANSA_CO_RETURN_IF_ERROR(co_await ports.node.catalog().barrier());
-    auto empty = check();
+    auto empty = ports.node.catalog().read(check_empty, ports.bucket_routes.has_value());
     if (empty || empty.error().code != ErrorCode::conflict || waited >= stopped_nodes_wait) co_return empty;
     if (waited == io::Duration::zero()) ports.progress.begin("waiting, because " + empty.error().message, 0);
     HANSA_CO_RETURN_IF_ERROR(co_await io::sleep_for(registration_poll_interval));

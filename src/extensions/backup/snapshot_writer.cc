@@ -97,14 +97,12 @@ Result<Contents> write_snapshot(catalog::Snapshot& view, const UnlinkedBlobs& un
                                 const std::atomic<bool>& cancelled) {
   EntryEncoder encoder(view, unlinked);
   std::uint64_t offset = 0;
-  for (std::string after;;) {
+  for (catalog::RecordScan pages("", snapshot_page); !pages.done();) {
     if (cancelled) return make_error(ErrorCode::cancelled, "interrupted");
-    HANSA_TRY(const auto page, view.range("", after, snapshot_page));
-    if (page.empty()) break;
+    HANSA_TRY(const auto page, pages.next(view));
     for (const meta::KeyValue& record : page) {
       if (auto added = encoder.add(record); !added) return std::move(added).error().with_context(record.key);
     }
-    after = page.back().key;
     const std::string text = encoder.take_text();
     if (!text.empty()) HANSA_RETURN_IF_ERROR(file.write(offset, as_bytes(text)));
     offset += text.size();

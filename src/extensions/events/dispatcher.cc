@@ -14,9 +14,7 @@ namespace {
 constexpr std::string_view task_name = "events";
 
 Result<bool> has_leader(catalog::Catalog& catalog) {
-  HANSA_TRY(auto view, catalog.snapshot());
-  HANSA_TRY(const meta::Revision mod, view.mod_of(catalog::keys::task(task_name)));
-  return mod != 0;
+  return catalog.read(catalog::has_record, catalog::keys::task(task_name));
 }
 
 }  // namespace

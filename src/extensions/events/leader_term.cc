@@ -30,12 +30,11 @@ void add_entry(Backlog::Entries& entries, const meta::KeyValue& stored) {
 // than others on them.
 Result<Backlog::Entries> read_all_entries(meta::Snapshot& snapshot) {
   Backlog::Entries entries;
-  for (std::string after;;) {
-    HANSA_TRY(const auto page, snapshot.range(record_prefix, after, records_per_read));
-    if (page.empty()) return entries;
+  for (catalog::RecordScan pages(record_prefix); !pages.done();) {
+    HANSA_TRY(const auto page, pages.next(snapshot));
     for (const meta::KeyValue& stored : page) add_entry(entries, stored);
-    after = page.back().key;
   }
+  return entries;
 }
 
 Result<Backlog::Entries> read_entries(meta::MetadataStore& store, const jobs::FeedBatch& batch) {
@@ -62,7 +61,7 @@ Result<catalog::Plan> plan_progress(const catalog::Planning& planning, const cat
   if (!leader || leader->create != leadership.create) {
     return make_error(ErrorCode::conflict, "this node is no longer the one that delivers events");
   }
-  meta::Commit commit{.operation = planning.operation, .compares = {}, .puts = {}, .deletes = {}};
+  meta::Commit commit = catalog::empty_commit(planning);
   commit.compares.push_back(
       {.key = leadership.key, .equals = leadership.create, .field = meta::Compare::Field::create});
   commit.puts.push_back(encode_progress(progress, planning.operation));

@@ -57,9 +57,7 @@ Result<std::vector<std::string>> changed_references(catalog::Snapshot& view, con
 Result<bool> claim_creation(catalog::Snapshot& view, const oci::RepositoryName& repository, meta::Commit& commit) {
   HANSA_TRY(const auto state, view.repository_state(repository));
   if (state && state->manifests + state->tombstones > 0) return false;
-  std::string guard = catalog::keys::push_guard(repository);
-  HANSA_TRY(const meta::Revision mod, view.mod_of(guard));
-  commit.compares.push_back({.key = std::move(guard), .equals = mod});
+  HANSA_RETURN_IF_ERROR(catalog::compare_unchanged(view, catalog::keys::push_guard(repository), commit));
   return true;
 }
 

@@ -21,8 +21,7 @@ Result<std::unique_ptr<meta::KeyValue>> read_key(meta::MetadataStore& store, con
 
 // Returns true if garbage collection may have removed the body.
 bool is_unreferenced(catalog::Catalog& catalog, const oci::Digest& digest) {
-  auto view = catalog.snapshot();
-  return view && !view->is_referenced(digest).value_or(true);
+  return !catalog.read(&catalog::Snapshot::is_referenced, digest).value_or(true);
 }
 
 }  // namespace

@@ -89,11 +89,7 @@ io::Task<Result<std::vector<oci::Digest>>> ImmutableTags::find_extended(const re
   for (const oci::Tag& tag : write.tags) {
     if (!oci::has_digest_form(tag)) continue;
     HANSA_CO_RETURN_IF_ERROR(co_await catalog_.barrier());
-    const auto read_tag = [&]() -> Result<std::optional<catalog::TagState>> {
-      HANSA_TRY(auto view, catalog_.snapshot());
-      return view.tag(write.repository, tag);
-    };
-    HANSA_CO_TRY(const auto current, read_tag());
+    HANSA_CO_TRY(const auto current, catalog_.read(&catalog::Snapshot::tag, write.repository, tag));
     if (!current || current->manifest.digest == write.digest) continue;
     HANSA_CO_TRY(const auto body,
                  co_await loader_.load(write.repository, current->manifest.digest, current->manifest.size));

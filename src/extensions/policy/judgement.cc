@@ -343,11 +343,7 @@ io::Task<Result<scan::Status>> Judgement::await_scan(const oci::Digest& digest) 
   const bool may_wait = !rule_.audit && !limit.allow_unscanned;
   std::optional<io::Semaphore::Permit> permit;
   while (true) {
-    scan::Status status;
-    {
-      HANSA_CO_TRY(auto view, evidence_.catalog.snapshot());
-      HANSA_CO_TRY(status, scan::read_status(view, read_.repository, digest));
-    }
+    HANSA_CO_TRY(const auto status, evidence_.catalog.read(scan::read_status, read_.repository, digest));
     if (status.state != scan::State::pending || !may_wait || evidence_.catalog.boot_time() - began_ >= limit.scan_wait)
       co_return status;
     if (!permit) {

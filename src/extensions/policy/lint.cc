@@ -88,12 +88,9 @@ io::Task<Result<registry::Amendment>> Lint::before_push(registry::ManifestWrite 
 io::Task<Result<std::vector<std::string>>> Lint::without_labels(const registry::ManifestWrite& write,
                                                                 std::vector<std::string> names) {
   const oci::Digest& config = write.manifest->config->digest;
-  std::uint64_t size = 0;  // The descriptor's size has not been checked yet.
-  {
-    HANSA_CO_TRY(auto view, catalog_.snapshot());
-    HANSA_CO_TRY(const auto blob, view.blob(write.repository, config));
-    size = blob ? blob->size : write.manifest->config->size;
-  }
+  // The descriptor's size has not been checked yet.
+  HANSA_CO_TRY(const auto blob, catalog_.read(&catalog::Snapshot::blob, write.repository, config));
+  const std::uint64_t size = blob ? blob->size : write.manifest->config->size;
   if (size > max_config_bytes) co_return names;
   HANSA_CO_TRY(const auto body, co_await loader_.load(write.repository, config, size));
   auto parse = [&body, &names] {

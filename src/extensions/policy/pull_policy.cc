@@ -48,10 +48,7 @@ io::Task<Result<void>> PullPolicy::check(registry::ManifestRead read) {
   Approval approval{.settings = std::move(settings), .revision = 0, .at = deps_.catalog.boot_time()};
   const std::vector<std::size_t> rules = rules_for(approval.settings, read);
   if (rules.empty()) co_return {};
-  {
-    HANSA_CO_TRY(const auto view, deps_.catalog.snapshot());
-    approval.revision = view.revision();
-  }
+  HANSA_CO_TRY(approval.revision, deps_.catalog.revision());
   std::string key = approval_key(read, rules);
   if (const auto known = approvals_.find(key); known && known->settings == approval.settings &&
                                                known->revision == approval.revision &&
@@ -97,8 +94,7 @@ io::Task<Result<void>> PullPolicy::check_blob(registry::ManifestRead read, std::
 // Clients read a manifest after they have pushed it, and so do the tools that sign it.
 Result<bool> PullPolicy::is_read_back(const Rule& rule, const registry::ManifestRead& read) {
   if (rule.read_back == io::Duration::zero() || read.who.identity().anonymous()) return false;
-  HANSA_TRY(auto view, deps_.catalog.snapshot());
-  HANSA_TRY(const auto stored, view.manifest_record(read.repository, read.digest));
+  HANSA_TRY(const auto stored, deps_.catalog.read(&catalog::Snapshot::manifest_record, read.repository, read.digest));
   if (!stored || stored->record.first_credential.empty()) return false;
   const std::int64_t age_ms = io::unix_ms(deps_.catalog.wall_time()) - stored->record.first_pushed_ms;
   // The clock of the node that took the push may be ahead.

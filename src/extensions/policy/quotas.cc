@@ -21,12 +21,6 @@ namespace {
 // The conflict key of the pushes that put the first manifest into a repository.
 constexpr std::string_view repository_count_guard = "quota/repositories";
 
-Result<void> compare_unchanged(catalog::Snapshot& view, std::string key, meta::Commit& commit) {
-  HANSA_TRY(const meta::Revision mod, view.mod_of(key));
-  commit.compares.push_back({std::move(key), mod, meta::Compare::Field::mod});
-  return {};
-}
-
 // The push compares the delete guard, so a repository that has a pushed manifest in the snapshot has one at the commit.
 // Mirrored content does not count, because any reader could use up the quota with it.
 Result<void> limit_repositories(const catalog::Planning& planning, const oci::RepositoryName& name, std::uint64_t limit,

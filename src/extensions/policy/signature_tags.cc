@@ -43,11 +43,7 @@ io::Task<Result<registry::Amendment>> SignatureTags::before_push(registry::Manif
   HANSA_CO_RETURN_IF_ERROR(co_await catalog_.barrier());
   std::set<oci::Digest> replaceable{write.digest};
   for (const oci::Tag& tag : write.tags) {
-    const auto read_tag = [&]() -> Result<std::optional<catalog::TagState>> {
-      HANSA_TRY(auto view, catalog_.snapshot());
-      return view.tag(write.repository, tag);
-    };
-    HANSA_CO_TRY(const auto current, read_tag());
+    HANSA_CO_TRY(const auto current, catalog_.read(&catalog::Snapshot::tag, write.repository, tag));
     if (!current || write.manifest->kind != oci::ManifestKind::image) continue;
     HANSA_CO_TRY(const auto body,
                  co_await loader_.load(write.repository, current->manifest.digest, current->manifest.size));

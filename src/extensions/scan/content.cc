@@ -32,7 +32,7 @@ Result<catalog::Plan> plan_keep(const catalog::Planning& planning, catalog::Mani
 // With `named`, the plan fails unless the record already names that content.
 catalog::Planner plan_record(RecordChange change, std::optional<Content> named) {
   return [change = std::move(change), named](const catalog::Planning& planning) -> Result<catalog::Plan> {
-    meta::Commit commit{.operation = planning.operation, .compares = {}, .puts = {}, .deletes = {}};
+    meta::Commit commit = catalog::empty_commit(planning);
     HANSA_TRY(const auto before, change(planning, commit));
     if (named && before != named) return make_error(ErrorCode::precondition, "the record names other content");
     return catalog::Plan{.commit = std::move(commit), .supply = std::nullopt};
@@ -40,8 +40,8 @@ catalog::Planner plan_record(RecordChange change, std::optional<Content> named) 
 }
 
 Result<bool> is_kept(catalog::Catalog& catalog, const Content& content) {
-  HANSA_TRY(auto view, catalog.snapshot());
-  HANSA_TRY(const auto manifest, view.manifest(catalog::internal_repository(), content.manifest));
+  HANSA_TRY(const auto manifest,
+            catalog.read(&catalog::Snapshot::manifest, catalog::internal_repository(), content.manifest));
   return manifest.has_value();
 }
 
@@ -60,12 +60,9 @@ io::Task<Result<void>> upload_blob(const Ports& ports, oci::RepositoryName repos
 }
 
 io::Task<Result<bool>> has_blob(const Ports& ports, oci::RepositoryName repository, oci::Digest digest) {
-  {
-    HANSA_CO_TRY(auto view, ports.catalog.snapshot());
-    HANSA_CO_TRY(const auto blob, view.blob(repository, digest));
-    // A blob that has only a link may be about to be collected.
-    if (!blob || !blob->referenced) co_return false;
-  }
+  HANSA_CO_TRY(const auto blob, ports.catalog.read(&catalog::Snapshot::blob, repository, digest));
+  // A blob that has only a link may be about to be collected.
+  if (!blob || !blob->referenced) co_return false;
   co_return co_await ports.plane.is_available(repository, digest);
 }
 

@@ -38,11 +38,6 @@ constexpr io::Duration update_poll_interval = std::chrono::seconds(1);  // A pol
 constexpr io::Duration update_error_delay = std::chrono::seconds(15);
 constexpr std::size_t max_update_error_bytes = 1000;
 
-Result<Databases> databases_in_use(catalog::Catalog& catalog) {
-  HANSA_TRY(auto view, catalog.snapshot());
-  return read_databases(view);
-}
-
 // Returns true if a check is due and no node is making one.
 Result<bool> should_lead_updates(catalog::Catalog& catalog, std::span<DatabaseUpdater> updaters) {
   bool any = false;
@@ -51,8 +46,7 @@ Result<bool> should_lead_updates(catalog::Catalog& catalog, std::span<DatabaseUp
     any = any || due;
   }
   if (!any) return false;
-  HANSA_TRY(auto view, catalog.snapshot());
-  HANSA_TRY(const meta::Revision leader, view.mod_of(catalog::keys::task(update_task)));
+  HANSA_TRY(const meta::Revision leader, catalog.read(&catalog::Snapshot::mod_of, catalog::keys::task(update_task)));
   return leader == 0;
 }
 
@@ -83,11 +77,8 @@ Result<std::optional<std::string>> DatabaseOrigin::offered(catalog::Snapshot& vi
 
 io::Task<Result<upstream::FetchedManifest>> DatabaseOrigin::manifest() {
   if (client_) co_return co_await client_->get_manifest(at_upstream(), source_.reference);
-  std::optional<catalog::ManifestState> state;
-  {
-    HANSA_CO_TRY(auto view, ports_.catalog.snapshot());
-    HANSA_CO_TRY(state, registry::resolve_manifest(view, source_.repository, source_.reference));
-  }
+  HANSA_CO_TRY(const auto state,
+               ports_.catalog.read(registry::resolve_manifest, source_.repository, source_.reference));
   if (!state) {
     co_return make_error(ErrorCode::not_found, "this registry does not have it yet; push it to the repository " +
                                                    source_.repository.text() + " as " +
@@ -136,7 +127,7 @@ io::Task<Result<DatabaseUpdater::Fetched>> DatabaseUpdater::fetch(std::string& o
     HANSA_CO_RETURN_IF_ERROR(co_await upload_blob(ports_, catalog::internal_repository(), layer.digest, *body));
   }
   // Scans remove old versions too, but a registry may have no image to scan.
-  HANSA_CO_TRY(Databases in_use, databases_in_use(ports_.catalog));
+  HANSA_CO_TRY(Databases in_use, ports_.catalog.read(read_databases));
   HANSA_CO_RETURN_IF_ERROR(co_await workspace_.keep_only(std::move(in_use)));
   HANSA_CO_TRY(std::string updated_at, co_await workspace_.install(kind_, layer.digest));
   ports_.log.info(present ? "found no new trivy database" : "fetched a trivy database",
@@ -157,8 +148,7 @@ RecordChange DatabaseUpdater::record_check(catalog::TaskLeadership leadership, s
     record.error = outcome ? "" : outcome.error().message.substr(0, max_update_error_bytes);
     record.failures = outcome ? 0 : record.failures + 1;
     record.offered = offered;
-    commit.compares.push_back({keys::database(kind_), stored.mod});
-    commit.puts.push_back({keys::database(kind_), encode(record, planning.operation)});
+    catalog::replace_record(commit, keys::database(kind_), stored.mod, record);
     return before;
   };
 }

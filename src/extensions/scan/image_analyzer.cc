@@ -39,11 +39,7 @@ Error ImageAnalyzer::hide_detail(const ImageToScan& target, const Error& error, 
 }
 
 io::Task<Result<GrantedImage>> ImageAnalyzer::load_image(const ImageToScan& target) {
-  std::optional<catalog::ManifestState> state;
-  {
-    HANSA_CO_TRY(auto view, ports_.catalog.snapshot());
-    HANSA_CO_TRY(state, view.manifest(target.repository, target.digest));
-  }
+  HANSA_CO_TRY(const auto state, ports_.catalog.read(&catalog::Snapshot::manifest, target.repository, target.digest));
   if (!state) co_return make_error(ErrorCode::not_found, Subject::manifest, "the image has been deleted");
   HANSA_CO_TRY(std::string body,
                co_await read_whole_blob(ports_.plane, target.repository, target.digest, oci::max_manifest_size));

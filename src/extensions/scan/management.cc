@@ -108,18 +108,14 @@ io::Task<Result<std::string>> describe_scans(const Ports& ports, std::string tri
 
 io::Task<Result<std::string>> describe_image(const Ports& ports, ReportReader& reports, oci::RepositoryName repository,
                                              oci::Reference reference) {
-  HANSA_CO_RETURN_IF_ERROR(co_await ports.catalog.barrier());
   oci::Digest digest;
-  auto read = [&]() -> Result<Status> {
-    HANSA_TRY(auto view, ports.catalog.snapshot());
+  auto read = [&](catalog::Snapshot& view) -> Result<Status> {
     HANSA_TRY(const auto manifest, registry::resolve_manifest(view, repository, reference));
     if (!manifest) return registry::no_manifest(repository, reference);
     digest = manifest->digest;
     return read_status(view, repository, digest);
   };
-  auto found = co_await io::blocking(io::Pool::query, std::move(read));
-  HANSA_CO_RETURN_IF_ERROR(co_await ports.catalog.await_stable());
-  HANSA_CO_TRY(const Status status, std::move(found));
+  HANSA_CO_TRY(const Status status, co_await ports.catalog.read_current(io::Pool::query, std::move(read)));
   std::vector<std::shared_ptr<const Report>> loaded;
   std::vector<const Report*> all;
   std::set<oci::Digest> seen;
@@ -140,11 +136,9 @@ io::Task<Result<std::string>> describe_image(const Ports& ports, ReportReader& r
 io::Task<Result<void>> request_work(const Ports& ports, std::string_view key) {
   catalog::Planner plan = [key](const catalog::Planning& planning) -> Result<catalog::Plan> {
     HANSA_TRY(const meta::Revision mod, planning.view.mod_of(key));
-    meta::Commit commit{.operation = planning.operation,
-                        .compares = {{std::string(key), mod}},
-                        .puts = {{std::string(key), catalog::encode_operation_id(planning.operation)}},
-                        .deletes = {}};
-    return catalog::Plan{.commit = std::move(commit), .supply = std::nullopt, .repeatable = true};
+    catalog::Plan request = catalog::plan_replace(planning, key, mod, catalog::Marker{});
+    request.repeatable = true;
+    return request;
   };
   HANSA_CO_RETURN_IF_ERROR(co_await ports.catalog.submit(std::move(plan)));
   co_return {};

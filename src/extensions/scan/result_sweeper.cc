@@ -101,11 +101,9 @@ Result<void> ResultSweeper::examine(catalog::Snapshot& view, const oci::Digest& 
 // The leadership only keeps the nodes from making the same commits. The others see the removals in the feed.
 io::Task<Result<void>> ResultSweeper::remove_orphans() {
   if (orphans_.empty()) co_return {};
-  {
-    HANSA_CO_TRY(auto view, ports_.catalog.snapshot());
-    HANSA_CO_TRY(const meta::Revision led, view.mod_of(catalog::keys::task(sweep_task)));
-    if (led != 0) co_return {};
-  }
+  HANSA_CO_TRY(const meta::Revision led,
+               ports_.catalog.read(&catalog::Snapshot::mod_of, catalog::keys::task(sweep_task)));
+  if (led != 0) co_return {};
   jobs::TaskLeader leader(ports_.store, ports_.catalog, std::string(sweep_task));
   HANSA_CO_TRY(const auto leadership, co_await leader.hold());
   const io::TaskContext& context = co_await io::current_context();

@@ -46,11 +46,7 @@ Result<bool> has_sbom(catalog::Snapshot& view, const ImageToScan& image, SbomFor
 }
 
 io::Task<Result<void>> attach_sbom(const Ports& ports, ImageToScan image, SbomFormat format, std::string document) {
-  catalog::ManifestRecord subject;
-  {
-    HANSA_CO_TRY(auto view, ports.catalog.snapshot());
-    HANSA_CO_TRY(subject, read_subject(view, image));
-  }
+  HANSA_CO_TRY(const auto subject, ports.catalog.read(read_subject, image));
   auto hash = [&document] { return oci::Digest::compute(oci::Algorithm::sha256, as_bytes(document)); };
   const oci::Digest layer = co_await io::blocking(io::Pool::disk, std::move(hash));
   const auto config = oci::Digest::compute(oci::Algorithm::sha256, as_bytes(empty_config));

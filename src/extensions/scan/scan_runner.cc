@@ -26,8 +26,7 @@ Result<std::optional<Content>> draft_outcome(const catalog::Planning& planning, 
                                              const ResultRecord& after, meta::Commit& commit) {
   HANSA_RETURN_IF_ERROR(compare_leadership(planning, claim, commit));
   commit.deletes.push_back(claim.key);
-  commit.compares.push_back({keys::result(manifest), before.mod});
-  commit.puts.push_back({keys::result(manifest), encode(after, planning.operation)});
+  catalog::replace_record(commit, keys::result(manifest), before.mod, after);
   return before.record.summary.transform([](const Summary& summary) { return summary.report; });
 }
 
@@ -35,10 +34,7 @@ Result<std::optional<Content>> draft_outcome(const catalog::Planning& planning, 
 
 io::Task<Result<RunOutcome>> ScanRunner::run(ImageToScan target, std::shared_ptr<const Trivy> trivy, Rules rules) {
   Job job{.request = {std::move(target), std::move(trivy), {}, {}}, .rules = std::move(rules), .databases = {}};
-  {
-    HANSA_CO_TRY(auto view, ports_.catalog.snapshot());
-    HANSA_CO_TRY(job.databases, read_databases(view));
-  }
+  HANSA_CO_TRY(job.databases, ports_.catalog.read(read_databases));
   // This comes before the claim, so that a node with a full disk keeps no manifest from the others.
   HANSA_CO_TRY(job.request.directory, co_await workspace_.prepare(job.databases));
   const auto outcome = co_await claim_and_scan(job);

@@ -59,8 +59,7 @@ Result<Repository> QueryRunner::read_repository(const RepositoryEntry& entry, co
   if (repository.newest) HANSA_RETURN_IF_ERROR(add_scans(*repository.newest, detail));
   repository.starred = std::ranges::binary_search(caller_.marks.stars, entry.name);
   repository.bookmarked = std::ranges::binary_search(caller_.marks.bookmarks, entry.name);
-  HANSA_TRY(auto view, catalog_.snapshot());
-  HANSA_TRY(repository.description, accounts::description_text(view, entry.name));
+  HANSA_TRY(repository.description, catalog_.read(accounts::description_text, entry.name));
   return repository;
 }
 

@@ -43,7 +43,7 @@ class ScanEntryReader {
       entry.incomplete = known->second->incomplete;
       return entry;
     }
-    const auto record = scan::decode_result(stored->value);
+    const auto record = catalog::decode<scan::ResultRecord>(stored->value);
     if (!record || !record->summary) return entry;
     entry.report = fingerprint_of(record->summary->report.digest.text());
     entry.incomplete = !record->summary->warning.empty();

@@ -51,7 +51,7 @@ class Scans : public ::testing::Test, public SearchFixture {
       plan.commit.emplace().operation = planning.operation;
       meta::Put& put = plan.commit->puts.emplace_back();
       put.key = scan::keys::result(digest(manifest));
-      put.value = scan::encode(record, planning.operation);
+      put.value = scan::ResultRecord::codec.write(record, planning.operation);
       return plan;
     };
     ASSERT_TRUE(run(node->catalog().submit(std::move(planner))));

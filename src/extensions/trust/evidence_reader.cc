@@ -28,12 +28,6 @@ std::size_t memory_of(const Evidence& evidence) {
   return bytes;
 }
 
-Result<std::optional<catalog::BlobState>> blob_state(catalog::Catalog& catalog, const oci::RepositoryName& repository,
-                                                     const oci::Digest& digest) {
-  HANSA_TRY(auto view, catalog.snapshot());
-  return view.blob(repository, digest);
-}
-
 }  // namespace
 
 void EvidenceCache::put(std::string key, std::shared_ptr<const Examined> examined) {
@@ -79,7 +73,7 @@ io::Task<Result<Examined>> EvidenceReader::read(const oci::RepositoryName& repos
 io::Task<Result<EvidenceReader::Blob>> EvidenceReader::read_blob(const oci::RepositoryName& repository,
                                                                  oci::Digest digest, std::size_t limit) {
   // A manifest may name a foreign layer, whose bytes could be those of another repository.
-  HANSA_CO_TRY(const auto state, blob_state(catalog_, repository, digest));
+  HANSA_CO_TRY(const auto state, catalog_.read(&catalog::Snapshot::blob, repository, digest));
   if (!state) co_return Blob{make_error(ErrorCode::not_found, "its content is not in the repository")};
   if (state->size <= limit) {
     auto bytes = co_await registry::read_whole_blob(plane_, repository, digest, limit);

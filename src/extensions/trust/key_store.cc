@@ -10,14 +10,7 @@
 namespace hansa::trust {
 
 KeyStore::Keys KeyStore::list() {
-  HANSA_CO_RETURN_IF_ERROR(co_await catalog_.barrier());
-  auto read = [this]() -> Result<std::vector<Key>> {
-    HANSA_TRY(auto view, catalog_.snapshot());
-    return read_keys(view);
-  };
-  auto keys = co_await io::blocking(io::Pool::metadata, std::move(read));
-  HANSA_CO_RETURN_IF_ERROR(co_await catalog_.await_stable());
-  co_return keys;
+  return catalog_.read_current(io::Pool::metadata, read_keys);
 }
 
 KeyStore::Keys KeyStore::add(Store store, std::string content, std::string name, Actor actor) {
@@ -67,8 +60,7 @@ KeyStore::Keys KeyStore::remove(std::string id, std::optional<Store> store, Acto
 
 io::Task<Result<bool>> KeyStore::was_imported(std::string source) {
   HANSA_CO_RETURN_IF_ERROR(co_await catalog_.barrier());
-  HANSA_CO_TRY(auto view, catalog_.snapshot());
-  co_return is_imported(view, source);
+  co_return catalog_.read(is_imported, source);
 }
 
 io::Task<Result<void>> KeyStore::set_imported(std::string source) {

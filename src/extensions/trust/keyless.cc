@@ -57,7 +57,7 @@ std::vector<std::string> cosign_arguments(const CertifiedSigner& signer, const s
   return words;
 }
 
-catalog::Plan plan_of(meta::Commit commit) {
+catalog::Plan repeatable_plan_of(meta::Commit commit) {
   if (commit.compares.empty()) return {};
   return {.commit = std::move(commit), .supply = std::nullopt, .repeatable = true};
 }
@@ -65,8 +65,7 @@ catalog::Plan plan_of(meta::Commit commit) {
 }  // namespace
 
 Result<std::optional<bool>> KeylessVerifier::stored_result(const std::string& key) {
-  HANSA_TRY(auto view, ports_.catalog.snapshot());
-  HANSA_TRY(const auto stored, view.get(key));
+  HANSA_TRY(const auto stored, ports_.catalog.read(&catalog::Snapshot::get, key));
   return stored ? decode_result(stored->value, ports_.catalog.wall_time()) : std::nullopt;
 }
 
@@ -138,36 +137,34 @@ io::Task<Result<void>> KeylessVerifier::store_result(const std::string& key, boo
   const catalog::Planner plan = [&](const catalog::Planning& planning) -> Result<catalog::Plan> {
     HANSA_TRY(const meta::Revision mod, planning.view.mod_of(key));
     const Json record = {{"op", planning.operation}, {"accepted", accepted}, {"at", io::unix_ms(planning.wall)}};
-    return plan_of({.operation = planning.operation,
-                    .compares = {{key, mod}},
-                    .puts = {{key, format_json(record)}},
-                    .deletes = {}});
+    return repeatable_plan_of({.operation = planning.operation,
+                               .compares = {{key, mod}},
+                               .puts = {{key, format_json(record)}},
+                               .deletes = {}});
   };
   HANSA_CO_RETURN_IF_ERROR(co_await ports_.catalog.submit(plan));
   co_return {};
 }
 
 io::Task<Result<void>> KeylessVerifier::sweep() {
-  std::string after;
-  std::string last;
+  catalog::RecordScan pages(result_prefix, results_per_commit);
+  catalog::RecordScan attempt = pages;  // The planner may run several times for one page.
   const catalog::Planner plan = [&](const catalog::Planning& planning) -> Result<catalog::Plan> {
-    HANSA_TRY(const auto page, planning.view.range(result_prefix, after, results_per_commit));
-    last = page.size() < results_per_commit ? "" : page.back().key;
-    meta::Commit commit{.operation = planning.operation, .compares = {}, .puts = {}, .deletes = {}};
+    attempt = pages;
+    HANSA_TRY(const auto page, attempt.next(planning.view));
+    meta::Commit commit = catalog::empty_commit(planning);
     for (const meta::KeyValue& record : page) {
       const std::string_view rest = std::string_view(record.key).substr(result_prefix.size());
       const auto manifest = oci::Digest::parse(rest.substr(0, rest.find('/')));
       HANSA_TRY(const bool exists, manifest ? planning.view.is_visible(*manifest) : false);
       if (exists && decode_result(record.value, planning.wall)) continue;
-      commit.compares.push_back({record.key, record.mod});
-      commit.deletes.push_back(record.key);
+      catalog::erase_record(commit, record.key, record.mod);
     }
-    return plan_of(std::move(commit));
+    return repeatable_plan_of(std::move(commit));
   };
-  do {
+  for (; !pages.done(); pages = attempt) {
     HANSA_CO_RETURN_IF_ERROR(co_await ports_.catalog.submit(plan, catalog::Weight::heavy));
-    after = last;
-  } while (!after.empty());
+  }
   co_return {};
 }
 

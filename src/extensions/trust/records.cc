@@ -8,6 +8,7 @@
 
 #include "base/crypto/base64.h"
 #include "base/json_fields.h"
+#include "catalog/plan/record_writes.h"
 #include "net/cloud/timestamp.h"
 
 namespace hansa::trust {
@@ -30,7 +31,6 @@ constexpr std::string_view suspended_mark = "suspended ";
 constexpr std::string_view removed_prefix = "trust/removed/";
 constexpr std::string_view imported_prefix = "trust/imported/";
 constexpr std::string_view version_key = "trust/version";
-constexpr std::size_t key_records_per_read = 256;
 constexpr int key_record_format = 1;
 
 std::string path_of(std::string_view prefix, const Key& key) {
@@ -64,8 +64,7 @@ class KeyCommit {
 
   Result<catalog::Plan> finish() {
     if (commit_.puts.empty()) return catalog::Plan{};
-    HANSA_TRY(const meta::Revision version, view_.mod_of(version_key));
-    commit_.compares.push_back({.key = std::string(version_key), .equals = version});
+    HANSA_RETURN_IF_ERROR(catalog::compare_unchanged(view_, version_key, commit_));
     HANSA_RETURN_IF_ERROR(put(std::string(version_key)));
     return catalog::Plan{.commit = std::move(commit_), .supply = std::nullopt};
   }
@@ -109,19 +108,16 @@ Result<std::string> read_keys_version(catalog::Snapshot& view) {
 
 Result<std::vector<Key>> read_keys(catalog::Snapshot& view) {
   std::vector<Key> keys;
-  for (std::string after;;) {
-    HANSA_TRY(const auto records, view.range(key_prefix, after, key_records_per_read));
-    for (const meta::KeyValue& record : records) {
-      if (auto key = decode_key(record.value)) keys.push_back(*std::move(key));
-    }
-    if (records.size() < key_records_per_read) return keys;
-    after = records.back().key;
-  }
+  const auto add = [&keys](const meta::KeyValue& record) -> Result<void> {
+    if (auto key = decode_key(record.value)) keys.push_back(*std::move(key));
+    return {};
+  };
+  HANSA_RETURN_IF_ERROR(catalog::for_each_value(view, key_prefix, add));
+  return keys;
 }
 
 Result<bool> is_imported(catalog::Snapshot& view, std::string_view source) {
-  HANSA_TRY(const meta::Revision mod, view.mod_of(std::string(imported_prefix).append(source)));
-  return mod != 0;
+  return catalog::has_record(view, std::string(imported_prefix).append(source));
 }
 
 Result<catalog::Plan> plan_addition(const catalog::Planning& planning, const Addition& addition, KeyChanges& changes) {

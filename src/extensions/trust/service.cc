@@ -42,8 +42,7 @@ class CurrentRing {
 
  private:
   Result<SharedRing> unchanged() {  // Returns null if the keys have changed.
-    HANSA_TRY(auto view, catalog_.snapshot());
-    HANSA_TRY(const std::string version, read_keys_version(view));
+    HANSA_TRY(const std::string version, catalog_.read(read_keys_version));
     const MutexLock lock(mutex_);
     return version == version_ ? ring_ : nullptr;
   }
@@ -228,8 +227,7 @@ class CachingVerifier final : public Service {
   }
 
   Result<Attachments> attachments_of(const oci::RepositoryName& repository, const oci::Digest& digest) {
-    HANSA_TRY(auto view, ports_.catalog.snapshot());
-    return find_attachments(view, repository, digest);
+    return ports_.catalog.read(find_attachments, repository, digest);
   }
 
   io::Task<Result<void>> add_signatures(const Inquiry& inquiry, const Attachment& attachment, Verdict& verdict) {

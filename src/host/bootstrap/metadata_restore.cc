@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/io/asio/event_loops.h"
+#include "catalog/query/record_reads.h"
 #include "catalog/records/record_kinds.h"
 #include "catalog/records/records.h"
 #include "net/pki/cluster_directory.h"
@@ -14,7 +15,6 @@
 namespace hansa::bootstrap {
 namespace {
 
-constexpr std::size_t summary_page = 1000;  // Tags that are read at a time.
 constexpr std::string_view keep_credentials = "keep\n";
 constexpr std::string_view suspend_credentials = "suspend\n";
 
@@ -32,19 +32,16 @@ Result<std::optional<ViewSummary>> summarize_view(io::Disk& disk, io::Clock& clo
   ViewSummary summary{.revision = replica->position().revision};
   HANSA_TRY(const auto view, replica->read());
   for (const std::string_view prefix : catalog::credential_prefixes()) {
-    HANSA_TRY(const auto first, view->range(prefix, "", 1));
-    summary.grants_access = summary.grants_access || !first.empty();
+    HANSA_TRY(const bool any, catalog::has_records(*view, prefix));
+    summary.grants_access = summary.grants_access || any;
   }
-  for (std::string after;;) {
-    HANSA_TRY(const auto page, view->range("tag/", after, summary_page));
-    if (page.empty()) return std::optional(summary);
-    for (const meta::KeyValue& record : page) {
-      HANSA_TRY(const auto tag, catalog::decode<catalog::TagRecord>(record.value));
-      if (record.mod > since_revision) ++summary.newer_tags;
-      summary.last_push_ms = std::max(summary.last_push_ms, tag.pushed_ms);
-    }
-    after = page.back().key;
-  }
+  const auto count = [&](const meta::KeyValue& record, const catalog::TagRecord& tag) -> Result<void> {
+    if (record.mod > since_revision) ++summary.newer_tags;
+    summary.last_push_ms = std::max(summary.last_push_ms, tag.pushed_ms);
+    return {};
+  };
+  HANSA_RETURN_IF_ERROR(catalog::for_each_record<catalog::TagRecord>(*view, "tag/", count));
+  return std::optional(summary);
 }
 
 Result<void> note_restored_logins(io::Disk& disk, const std::string& root, bool suspend) {

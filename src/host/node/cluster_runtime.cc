@@ -282,8 +282,8 @@ ClusterRuntime::MemberCount ClusterRuntime::count_members() const {
 
 Result<cluster::StatusInput> ClusterRuntime::collect_status() {
   const auto health = parts_.store.health();
-  HANSA_TRY(auto view, parts_.catalog.snapshot());
-  HANSA_TRY(auto input, cluster::status_input(view, parts_.options.cluster->cluster, parts_.identity.node));
+  HANSA_TRY(auto input,
+            parts_.catalog.read(cluster::status_input, parts_.options.cluster->cluster, parts_.identity.node));
   for (auto& member : input.members) {
     member.silent = !watch_->responds(member.state.id);
     member.state.alive = cluster::is_alive(member.state.alive, !member.silent, health.reachable);
@@ -343,8 +343,7 @@ void ClusterRuntime::add_routing_status(cluster::StatusInput& input) const {
 }
 
 Result<cluster::MemberNames> ClusterRuntime::member_names() {
-  HANSA_TRY(auto view, parts_.catalog.snapshot());
-  HANSA_TRY(const auto nodes, view.nodes());
+  HANSA_TRY(const auto nodes, parts_.catalog.read(&catalog::Snapshot::nodes));
   cluster::MemberNames names;
   for (const auto& node : nodes) names.add(node.id, node.record);
   return names;
@@ -353,8 +352,7 @@ Result<cluster::MemberNames> ClusterRuntime::member_names() {
 io::Task<Result<std::string>> ClusterRuntime::may_stop(std::string id) {
   if (id.empty()) id = parts_.identity.node;
   HANSA_CO_TRY(const auto input, collect_status());
-  HANSA_CO_TRY(auto view, parts_.catalog.snapshot());
-  HANSA_CO_TRY(const auto node, view.node(id));
+  HANSA_CO_TRY(const auto node, parts_.catalog.read(&catalog::Snapshot::node, id));
   auto answer = cluster::may_stop(id, input);
   if (node && node->record.drained && !input.needed_voters.contains(id))
     answer = {.may = true, .reason = "it was drained and has left the cluster"};

@@ -144,11 +144,8 @@ io::Task<Result<void>> DiskNode::commit_registration() {
   HANSA_CO_RETURN_IF_ERROR(co_await store_identity(0));
   HANSA_CO_RETURN_IF_ERROR(co_await submit_start());
   identity_.boot = identity_.next;
-  {
-    HANSA_CO_TRY(auto view, catalog_->snapshot());
-    HANSA_CO_TRY(const auto registered, view.node(identity_.node));
-    if (registered) identity_.at = registered->mod;
-  }
+  HANSA_CO_TRY(const auto registered, catalog_->read(&catalog::Snapshot::node, identity_.node));
+  if (registered) identity_.at = registered->mod;
   // The file already identifies this start by `next`, as it would after a crash at this point.
   const auto stored = co_await store_identity(0);
   co_return !stored && stored.error().code == ErrorCode::out_of_space ? Result<void>() : stored;

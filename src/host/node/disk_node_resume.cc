@@ -84,11 +84,8 @@ io::Task<Result<void>> DiskNode::confirm_resumed_start() {
   // A copy of a running member must not commit with that member's disk id (H4).
   for (io::Duration waited{};; waited += late_registration_delay) {
     HANSA_CO_RETURN_IF_ERROR(co_await catalog_->barrier());
-    {
-      HANSA_CO_TRY(auto view, catalog_->snapshot());
-      HANSA_CO_TRY(const auto alive, view.alive(identity_.node));
-      if (!alive) break;
-    }
+    HANSA_CO_TRY(const auto alive, catalog_->read(&catalog::Snapshot::alive, identity_.node));
+    if (!alive) break;
     if (waited > cluster::registration_timeout) {
       co_return make_error(ErrorCode::conflict,
                            "another process is alive as node " + identity_.node + "; stop one of them");

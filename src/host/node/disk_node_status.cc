@@ -8,8 +8,7 @@ namespace hansa::node {
 
 Result<cluster::StatusInput> DiskNode::collect_status() {
   if (cluster_) return cluster_->collect_status();
-  HANSA_TRY(auto view, catalog_->snapshot());
-  HANSA_TRY(auto input, cluster::status_input(view, "", identity_.node));
+  HANSA_TRY(auto input, catalog_->read(cluster::status_input, "", identity_.node));
   // A single node does not publish its load in a liveness record, so add the local values.
   const Status now = status();
   for (auto& member : input.members) {

@@ -14,8 +14,7 @@ io::Task<void> DrainDriver::run() {
 }
 
 Result<std::optional<catalog::Stored<catalog::NodeRecord>>> DrainDriver::own_record() const {
-  HANSA_TRY(auto view, ports_.catalog.snapshot());
-  return view.node(node_);
+  return ports_.catalog.read(&catalog::Snapshot::node, node_);
 }
 
 io::Task<void> DrainDriver::step() {

@@ -70,8 +70,7 @@ std::string MemberHealth::first_wait(const cluster::Condition& own, io::Duration
 
 Result<std::string> MemberHealth::new_disk_wait(const cluster::Condition& own, io::Duration uptime) {
   if (own.share_layout == 0) return std::string(cluster::fetching_share);
-  HANSA_TRY(auto view, ports_.catalog.snapshot());
-  HANSA_TRY(auto input, cluster::status_input(view, "", ports_.members.self().value()));
+  HANSA_TRY(auto input, ports_.catalog.read(cluster::status_input, "", ports_.members.self().value()));
   for (cluster::MemberFigures& member : input.members) {
     if (member.state.id == ports_.members.self()) {
       member.condition = std::make_shared<const cluster::Condition>(own);

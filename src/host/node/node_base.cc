@@ -102,14 +102,12 @@ Result<void> NodeBase::open_catalog_now(meta::ReplicatedStore& store, std::optio
 }
 
 Result<void> NodeBase::check_metadata_format() {
-  HANSA_TRY(auto view, catalog_->snapshot());
-  HANSA_TRY(const std::uint32_t format, catalog::format_of(view));
+  HANSA_TRY(const std::uint32_t format, catalog_->read(catalog::format_of));
   return catalog::check_format("the metadata", format);
 }
 
 Result<void> NodeBase::check_no_restore() {
-  HANSA_TRY(auto view, catalog_->snapshot());
-  HANSA_TRY(const auto restore, view.mod_of(catalog::restore_key));
+  HANSA_TRY(const auto restore, catalog_->read(&catalog::Snapshot::mod_of, catalog::restore_key));
   if (restore != 0 && !options_.restoring) return catalog::unfinished_restore();
   return {};
 }

@@ -123,10 +123,8 @@ Result<void> check_no_local_images(io::Disk& disk, io::Clock& clock, Logger& log
   bool restoring = false;
   {
     HANSA_TRY(const auto view, store->snapshot());
-    HANSA_TRY(const auto repositories, view->range("repo/", "", 1));
-    HANSA_TRY(const auto restore, view->get(catalog::restore_key));
-    has_images = !repositories.empty();
-    restoring = restore != nullptr;
+    HANSA_TRY(has_images, catalog::has_records(*view, "repo/"));
+    HANSA_TRY(restoring, catalog::has_record(*view, catalog::restore_key));
   }
   store->close();
   // etcd does not show a restore until its last step, so the machine would serve an empty registry.

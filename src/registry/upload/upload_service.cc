@@ -20,8 +20,7 @@ Error already_finished() {
 // Returns the revision at which the namespace that has allowed an upload was opened, or 0.
 Result<meta::Revision> opened_at(catalog::Catalog& catalog, const oci::RepositoryName& repository, AllowedBy allowed) {
   if (allowed != AllowedBy::name_space) return meta::Revision{0};
-  HANSA_TRY(auto view, catalog.snapshot());
-  return view.mod_of(catalog::open_marker_key(auth::namespace_of(repository)));
+  return catalog.read(&catalog::Snapshot::mod_of, catalog::open_marker_key(auth::namespace_of(repository)));
 }
 
 // The client decides how long a body takes, and other people may have got a namespace of that name meanwhile.

@@ -18,11 +18,8 @@ io::Task<Result<GrantPage>> toggle_page(catalog::Catalog& catalog, std::string a
 }
 
 io::Task<Result<GrantPage>> list_page(catalog::Catalog& catalog, std::string after, GrantFilter selects) {
-  const auto read = [&]() -> Result<GrantPage> {
-    HANSA_TRY(auto view, catalog.snapshot());
-    return read_grants(view, after);
-  };
-  HANSA_CO_TRY(GrantPage page, co_await io::blocking(io::Pool::query, read));
+  auto read = [&](catalog::Snapshot& view) { return read_grants(view, after); };
+  HANSA_CO_TRY(GrantPage page, co_await catalog.read_view(io::Pool::query, std::move(read)));
   std::erase_if(page.grants, std::not_fn(selects));
   co_return page;
 }

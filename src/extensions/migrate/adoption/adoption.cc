@@ -32,8 +32,7 @@ bool is_outage(ErrorCode code) {
 }
 
 Result<std::optional<AdoptionState>> state_of(const Ports& ports, const std::string& store) {
-  HANSA_TRY(auto view, ports.catalog.snapshot());
-  return catalog::adoption_state(view, store);
+  return ports.catalog.read(catalog::adoption_state, store);
 }
 
 Result<std::vector<std::string>> pending_stores(const Ports& ports) {
@@ -103,8 +102,7 @@ io::Task<Result<void>> adopt_stores(const Ports& ports, std::vector<std::string>
 
 Result<void> show_waiting(const Ports& ports) {
   if (!ports.on_activity) return {};
-  HANSA_TRY(auto view, ports.catalog.snapshot());
-  HANSA_TRY(const catalog::Totals totals, view.totals());
+  HANSA_TRY(const catalog::Totals totals, ports.catalog.read(&catalog::Snapshot::totals));
   ports.on_activity(
       fmt::format("waiting for another node to import zot's images ({} repositories so far)", totals.repositories));
   return {};

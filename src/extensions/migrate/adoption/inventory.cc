@@ -90,8 +90,7 @@ io::Task<Result<std::optional<oci::RepositoryName>>> first_changed_repository(ca
                                                                               const Inventory& inventory) {
   auto query = [&]() -> Result<std::optional<oci::RepositoryName>> {
     for (const oci::RepositoryName& name : inventory.repositories()) {
-      HANSA_TRY(auto view, catalog.snapshot());
-      HANSA_TRY(const auto adopted, catalog::adopted_repository(view, store, name));
+      HANSA_TRY(const auto adopted, catalog.read(catalog::adopted_repository, store, name));
       const auto& version = inventory.directories().at(name).index_version;
       if (!adopted || adopted->index_version != version) return std::optional(name);
     }

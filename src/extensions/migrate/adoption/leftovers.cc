@@ -60,8 +60,7 @@ class Leftovers {
 
   Result<void> select_repositories() {
     for (const auto& [name, directory] : work_.inventory.directories()) {
-      HANSA_TRY(auto view, work_.ports.catalog.snapshot());
-      HANSA_TRY(const auto adopted, catalog::adopted_repository(view, work_.store, name));
+      HANSA_TRY(const auto adopted, work_.ports.catalog.read(catalog::adopted_repository, work_.store, name));
       if (!adopted) continue;
       const bool unchanged = !directory.index_version || directory.index_version == adopted->index_version;
       if (adopted->problems == 0 && unchanged) {

@@ -18,8 +18,7 @@ constexpr std::size_t reads_in_flight = 64;  // Of all repositories together.
 constexpr std::size_t adopted_page = 1000;   // Object records that one read transaction examines (T7).
 
 Result<bool> is_adopted(const StoreWork& work, const oci::RepositoryName& name, const std::string& version) {
-  HANSA_TRY(auto view, work.ports.catalog.snapshot());
-  HANSA_TRY(const auto adopted, catalog::adopted_repository(view, work.store, name));
+  HANSA_TRY(const auto adopted, work.ports.catalog.read(catalog::adopted_repository, work.store, name));
   return adopted && adopted->index_version == version && adopted->problems == 0;
 }
 
@@ -61,8 +60,7 @@ io::Task<Result<void>> adopt_repository(const StoreWork& work, oci::RepositoryNa
 
 // Examines the page of records at `after` and advances it. Returns true after the store's last record.
 Result<bool> find_moved(const StoreWork& work, std::string& after, std::vector<catalog::ObjectEntry>& moved) {
-  HANSA_TRY(auto view, work.ports.catalog.snapshot());
-  HANSA_TRY(const auto entries, catalog::list_objects(view, after, adopted_page));
+  HANSA_TRY(const auto entries, work.ports.catalog.read(catalog::list_objects, after, adopted_page));
   for (const catalog::ObjectEntry& entry : entries) {
     if (entry.store != work.store) return true;
     after = catalog::keys::object(entry.store, entry.digest);

@@ -41,11 +41,8 @@ io::Task<Result<void>> import_record(catalog::Catalog& catalog, Record record, D
 io::Task<Result<DownloadCountReport>> import_download_counts(catalog::Catalog& catalog, RecordSource& source,
                                                              std::string source_id, Logger& log) {
   DownloadCountReport report;
-  {
-    HANSA_CO_TRY(auto view, catalog.snapshot());
-    HANSA_CO_TRY(report.imported_earlier, catalog::pulls_were_imported(view, source_id));
-    if (report.imported_earlier) co_return report;
-  }
+  HANSA_CO_TRY(report.imported_earlier, catalog.read(catalog::pulls_were_imported, source_id));
+  if (report.imported_earlier) co_return report;
   std::uint64_t seen = 0;
   while (true) {
     HANSA_CO_TRY(auto records, co_await source.next());

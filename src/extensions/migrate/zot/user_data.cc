@@ -97,11 +97,7 @@ bool concerns_one_user(const Error& error) {
 Result<catalog::Plan> plan_import_marker(const catalog::Planning& planning, const std::string& key) {
   HANSA_TRY(const meta::Revision mod, planning.view.mod_of(key));
   if (mod != 0) return catalog::Plan{};
-  meta::Commit commit{.operation = planning.operation,
-                      .compares = {{.key = key, .equals = 0}},
-                      .puts = {{.key = key, .value = catalog::encode_operation_id(planning.operation)}},
-                      .deletes = {}};
-  return catalog::Plan{.commit = std::move(commit), .supply = std::nullopt};
+  return catalog::plan_replace(planning, key, 0, catalog::Marker{});
 }
 
 }  // namespace
@@ -129,11 +125,8 @@ io::Task<Result<UserDataReport>> import_user_data(accounts::Accounts& accounts, 
                                                   Logger& log) {
   const std::string marker = accounts::keys::import_marker(source_id);
   UserDataReport report;
-  {
-    HANSA_CO_TRY(auto view, accounts.catalog().snapshot());
-    HANSA_CO_TRY(const meta::Revision imported_at, view.mod_of(marker));
-    if (imported_at != 0) co_return report;
-  }
+  HANSA_CO_TRY(const meta::Revision imported_at, accounts.catalog().read(&catalog::Snapshot::mod_of, marker));
+  if (imported_at != 0) co_return report;
   while (true) {
     HANSA_CO_TRY(const auto records, co_await source.next());
     if (records.empty()) break;

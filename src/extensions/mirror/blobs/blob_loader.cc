@@ -42,11 +42,8 @@ Result<std::optional<catalog::Mount>> find_reusable(const Ports& ports, const Bl
 }
 
 io::Task<Result<bool>> is_stored(const Ports& ports, const BlobRequest& request) {
-  {
-    HANSA_CO_TRY(auto view, ports.catalog.snapshot());
-    HANSA_CO_TRY(const auto state, view.blob(request.target.local, request.digest));
-    if (!state) co_return false;
-  }
+  HANSA_CO_TRY(const auto state, ports.catalog.read(&catalog::Snapshot::blob, request.target.local, request.digest));
+  if (!state) co_return false;
   co_return co_await ports.plane.is_available(request.target.local, request.digest);
 }
 

@@ -32,11 +32,7 @@ io::Task<Result<void>> Completer::scan() {
   }
   std::optional<catalog::IncompleteId> after;
   while (true) {
-    std::vector<catalog::IncompleteId> ids;
-    {
-      HANSA_CO_TRY(auto view, context_.ports.catalog.snapshot());
-      HANSA_CO_TRY(ids, catalog::list_incomplete(view, after, incomplete_page));
-    }
+    HANSA_CO_TRY(const auto ids, context_.ports.catalog.read(catalog::list_incomplete, after, incomplete_page));
     for (const catalog::IncompleteId& id : ids) {
       if (!is_due(key_of(id)) || !owners_.before_self(id.digest).empty()) continue;
       HANSA_CO_TRY(auto view, context_.ports.catalog.snapshot());

@@ -33,8 +33,7 @@ class PartFailures {
 
 Result<std::optional<catalog::ManifestState>> stored_manifest(Context& context, const MirroredRepository& target,
                                                               const oci::Digest& digest) {
-  HANSA_TRY(auto view, context.ports.catalog.snapshot());
-  return view.manifest(target.local, digest);
+  return context.ports.catalog.read(&catalog::Snapshot::manifest, target.local, digest);
 }
 
 Result<bool> belongs_to_local_manifest(Context& context, const MirroredRepository& target, const Document& document) {
@@ -95,11 +94,7 @@ io::Task<Result<CopyResult>> ImageCopy::copy_root(oci::Reference reference, std:
     co_return CopyResult::unchanged;
   }
   catalog::TagClaim claim{local_tag.value_or(*tag), {}};
-  catalog::MirrorTag before;
-  {
-    HANSA_CO_TRY(auto view, context_.ports.catalog.snapshot());
-    HANSA_CO_TRY(before, catalog::mirror_tag(view, target_.local, claim.tag));
-  }
+  HANSA_CO_TRY(const auto before, context_.ports.catalog.read(catalog::mirror_tag, target_.local, claim.tag));
   if (before.pushed || is_earlier_upstream(*context_.upstreams(), before.upstream, target_)) {
     co_return CopyResult::pushed_tag;
   }
@@ -184,11 +179,7 @@ io::Task<Result<std::size_t>> ImageCopy::copy_referrers(oci::Digest subject, std
 
 io::Task<Result<void>> ImageCopy::remove_unlisted(const oci::Digest& subject,
                                                   const std::vector<upstream::ListedReferrer>& listed) {
-  std::vector<catalog::AttachedManifest> stored;
-  {
-    HANSA_CO_TRY(auto view, context_.ports.catalog.snapshot());
-    HANSA_CO_TRY(stored, catalog::attachments_of(view, target_.local, subject));
-  }
+  HANSA_CO_TRY(const auto stored, context_.ports.catalog.read(catalog::attachments_of, target_.local, subject));
   for (const auto& [digest, tag] : stored) {
     const auto is_it = [&](const upstream::ListedReferrer& entry) { return entry.descriptor.digest == digest; };
     if (tag || std::ranges::any_of(listed, is_it)) continue;

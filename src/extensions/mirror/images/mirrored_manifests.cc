@@ -87,13 +87,9 @@ io::Task<Result<Document>> MirroredManifests::fetch(MirroredRepository target, o
 
 io::Task<Result<std::optional<Document>>> MirroredManifests::find_incomplete(oci::RepositoryName repository,
                                                                              oci::Digest digest) {
-  catalog::IncompleteManifest record;
-  {
-    HANSA_CO_TRY(auto view, context_.ports.catalog.snapshot());
-    HANSA_CO_TRY(auto stored, catalog::incomplete_manifest(view, repository, digest));
-    if (!stored) co_return std::optional<Document>();
-    record = std::move(stored->record);
-  }
+  HANSA_CO_TRY(auto stored, context_.ports.catalog.read(catalog::incomplete_manifest, repository, digest));
+  if (!stored) co_return std::optional<Document>();
+  catalog::IncompleteManifest& record = stored->record;
   HANSA_CO_TRY(auto document, co_await parse_document(digest, std::move(record.media_type), std::move(record.body)));
   co_return std::optional(std::move(document));
 }

@@ -84,8 +84,8 @@ io::Task<std::optional<std::uint64_t>> forward_head(MirroredBlobs& blobs, BlobRe
 }
 
 Result<bool> is_in_repository(Context& context, const BlobRequest& request) {
-  HANSA_TRY(auto view, context.ports.catalog.snapshot());
-  HANSA_TRY(const auto present, view.blob(request.target.local, request.digest));
+  HANSA_TRY(const auto present,
+            context.ports.catalog.read(&catalog::Snapshot::blob, request.target.local, request.digest));
   return present.has_value();
 }
 
@@ -105,8 +105,7 @@ io::Task<std::shared_ptr<blob::BlobReader>> forward_ranges(Context& context, Mir
 }
 
 Result<bool> was_mirrored(Context& context, const oci::RepositoryName& repository, const oci::Digest& digest) {
-  HANSA_TRY(auto view, context.ports.catalog.snapshot());
-  HANSA_TRY(const auto link, view.link(repository, digest));
+  HANSA_TRY(const auto link, context.ports.catalog.read(&catalog::Snapshot::link, repository, digest));
   return link && !link->record.upstream.empty();
 }
 

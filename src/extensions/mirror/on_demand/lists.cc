@@ -34,8 +34,7 @@ void merge_page(registry::NameList& list, const std::vector<std::string>& remote
 enum class SubjectState : std::uint8_t { absent, mirrored, pushed };
 
 Result<SubjectState> subject_state(Context& context, const Route& route, const oci::Digest& subject) {
-  HANSA_TRY(auto view, context.ports.catalog.snapshot());
-  HANSA_TRY(const auto stored, view.manifest_record(route.local, subject));
+  HANSA_TRY(const auto stored, context.ports.catalog.read(&catalog::Snapshot::manifest_record, route.local, subject));
   if (!stored) return SubjectState::absent;
   const bool pushed = stored->record.upstream.empty() && stored->record.pushed_by != catalog::adoption_user;
   return pushed ? SubjectState::pushed : SubjectState::mirrored;

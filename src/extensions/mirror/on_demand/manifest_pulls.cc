@@ -89,11 +89,9 @@ io::Task<ManifestPulls::Found> ManifestPulls::by_digest(const Pull& pull, const 
 io::Task<ManifestPulls::Found> ManifestPulls::complete_by_digest(const Pull& pull, const oci::Digest& digest) {
   Found found = co_await by_digest(pull, digest);
   if (!found) co_return found;
-  {
-    HANSA_CO_TRY(auto view, context_.ports.catalog.snapshot());
-    HANSA_CO_TRY(const auto complete, view.manifest(pull.route.local, digest));
-    if (complete) co_return found;
-  }
+  HANSA_CO_TRY(const auto complete,
+               context_.ports.catalog.read(&catalog::Snapshot::manifest, pull.route.local, digest));
+  if (complete) co_return found;
   const catalog::IncompleteId id{pull.route.local, digest};
   const auto completed = co_await refresher_.complete(id);
   if (!completed && completed.error().code == ErrorCode::cancelled) co_return completed.error();
@@ -111,11 +109,7 @@ io::Task<ManifestPulls::Found> ManifestPulls::stored(const Pull& pull, oci::Refe
 
 io::Task<ManifestPulls::Found> ManifestPulls::incomplete(const Pull& pull, const oci::Digest& digest,
                                                          const oci::Tag* tag) {
-  std::optional<catalog::Stored<catalog::IncompleteManifest>> found;
-  {
-    HANSA_CO_TRY(auto view, context_.ports.catalog.snapshot());
-    HANSA_CO_TRY(found, catalog::incomplete_manifest(view, pull.route.local, digest));
-  }
+  HANSA_CO_TRY(auto found, context_.ports.catalog.read(catalog::incomplete_manifest, pull.route.local, digest));
   HANSA_CO_RETURN_IF_ERROR(co_await context_.ports.catalog.await_stable(pull.route.local.text()));
   if (!found) co_return registry::no_manifest(pull.route.local, digest);
   const registry::Hooks* hooks = context_.ports.hooks;
@@ -142,12 +136,10 @@ io::Task<ManifestPulls::Found> ManifestPulls::local_by_digest(const Pull& pull, 
   if (!is_absent(found)) co_return found;
   Found early = co_await incomplete(pull, digest, nullptr);
   if (!is_absent(early)) co_return early;
-  {
-    // The manifest may have been completed between the two lookups.
-    HANSA_CO_TRY(auto view, context_.ports.catalog.snapshot());
-    HANSA_CO_TRY(const auto completed, view.manifest(pull.route.local, digest));
-    if (!completed) co_return found;
-  }
+  // The manifest may have been completed between the two lookups.
+  HANSA_CO_TRY(const auto completed,
+               context_.ports.catalog.read(&catalog::Snapshot::manifest, pull.route.local, digest));
+  if (!completed) co_return found;
   co_return co_await stored(pull, digest);
 }
 

@@ -43,8 +43,7 @@ Error as_storing_error(const MirroredRepository& target, Error error) {
 }  // namespace
 
 Result<LocalTag> current_tag(Context& context, const Route& route, const oci::Tag& tag) {
-  HANSA_TRY(auto view, context.ports.catalog.snapshot());
-  return locate_tag(view, route, tag);
+  return context.ports.catalog.read(locate_tag, route, tag);
 }
 
 bool ManifestRefresher::was_checked_recently(const Route& route, const oci::Tag& tag) const {
@@ -114,8 +113,8 @@ io::Task<Result<ManifestRefresher::Answer>> ManifestRefresher::ask_for_tag(const
     HANSA_CO_TRY(answer.digest, co_await target.client().resolve(target.source, tag));
     if (answer.digest == before.digest) co_return answer;
     wanted = answer.digest;
-    HANSA_CO_TRY(auto view, context_.ports.catalog.snapshot());
-    HANSA_CO_TRY(const auto stored, view.manifest(target.local, answer.digest));
+    HANSA_CO_TRY(const auto stored,
+                 context_.ports.catalog.read(&catalog::Snapshot::manifest, target.local, answer.digest));
     needs_body = !stored;
   }
   if (needs_body) {
@@ -208,11 +207,8 @@ io::Task<void> ManifestRefresher::copy(Route route, oci::Reference reference) {
 }
 
 io::Task<Result<void>> ManifestRefresher::copy_attachments(MirroredRepository target, oci::Digest digest) {
-  {
-    HANSA_CO_TRY(auto view, context_.ports.catalog.snapshot());
-    HANSA_CO_TRY(const auto stored, view.manifest(target.local, digest));
-    if (!stored) co_return {};  // It has been evicted or deleted.
-  }
+  HANSA_CO_TRY(const auto stored, context_.ports.catalog.read(&catalog::Snapshot::manifest, target.local, digest));
+  if (!stored) co_return {};  // It has been evicted or deleted.
   ImageCopy image(context_, manifests_, target);
   auto task = image.copy_image(digest, target.upstream->rules.platforms(target.source.repository), true);
   const auto outcome = co_await io::with_deadline(target.upstream->settings.sync_timeout, std::move(task));

@@ -18,14 +18,10 @@ std::string signatures_key(const MirroredRepository& target, const oci::Digest& 
 io::Task<Result<void>> Signatures::fetch_signatures(registry::ManifestRead read) {
   const auto route = find_route(*context_.upstreams(), read.repository, read.who.mirror_hints(), context_.id);
   if (!route || route->local != read.repository) co_return {};
-  std::string origin;
-  {
-    HANSA_CO_TRY(auto view, context_.ports.catalog.snapshot());
-    HANSA_CO_TRY(const auto stored, view.manifest_record(read.repository, read.digest));
-    if (!stored || (stored->record.upstream.empty() && stored->record.pushed_by != catalog::adoption_user))
-      co_return {};
-    origin = stored->record.upstream;
-  }
+  HANSA_CO_TRY(const auto stored,
+               context_.ports.catalog.read(&catalog::Snapshot::manifest_record, read.repository, read.digest));
+  if (!stored || (stored->record.upstream.empty() && stored->record.pushed_by != catalog::adoption_user)) co_return {};
+  const std::string& origin = stored->record.upstream;
   for (const MirroredRepository& target : route->targets) {
     std::string key = signatures_key(target, read.digest);
     if ((!origin.empty() && target.name() != origin) || checks_.contains(key)) continue;

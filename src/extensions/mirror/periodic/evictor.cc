@@ -130,8 +130,7 @@ io::Task<Result<bool>> Evictor::measure(const Upstreams& upstreams, Inventories&
 }
 
 Result<bool> Evictor::another_node_leads() {
-  HANSA_TRY(auto view, ports_.catalog.snapshot());
-  HANSA_TRY(const auto record, view.get(catalog::keys::task(eviction_task)));
+  HANSA_TRY(const auto record, ports_.catalog.read(&catalog::Snapshot::get, catalog::keys::task(eviction_task)));
   return record != nullptr && record->create != led_;
 }
 

@@ -154,8 +154,7 @@ class PeriodicService final : public Periodic {
     if (!is_periodic(upstream)) return status;
     const io::Duration interval = upstream.settings.poll_interval;
     status.poll_interval_ms = io::milliseconds_in(interval);
-    HANSA_TRY(auto view, ports_.catalog.snapshot());
-    HANSA_TRY(const RoundRecord record, read_round(view, round_key(upstream)));
+    HANSA_TRY(const RoundRecord record, ports_.catalog.read(read_round, round_key(upstream)));
     status.last = record.last;
     if (is_due(record, interval, io::unix_ms(ports_.clock.wall()))) {
       status.running = record.running.value_or(RoundSummary{});

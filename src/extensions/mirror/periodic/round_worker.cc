@@ -57,8 +57,7 @@ io::Task<Result<void>> RoundWorker::step() {
 }
 
 Result<std::optional<RoundRecord>> RoundWorker::due_round() {
-  HANSA_TRY(auto view, ports_.catalog.snapshot());
-  HANSA_TRY(RoundRecord record, read_round(view, key_));
+  HANSA_TRY(RoundRecord record, ports_.catalog.read(read_round, key_));
   if (record.last) {
     counters_.update(upstream_->client->name(), [&last = *record.last](Counters& counters) {
       if (last.finished_ms < counters.last_round_ms) return;  // Another entry has the same name.

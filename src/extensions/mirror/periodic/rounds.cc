@@ -144,7 +144,7 @@ Result<catalog::Plan> plan_report(const catalog::Planning& planning, const std::
   draft.same(key, mod).put(key, encode_round(*record, planning.operation));
   HANSA_TRY(const auto rows, planning.view.range(round_prefix, {}, max_records_examined));
   for (const meta::KeyValue& row : rows) {
-    if (row.key != key && decode_round(row.value).expires_ms < now_ms) draft.same(row.key, row.mod).remove(row.key);
+    if (row.key != key && decode_round(row.value).expires_ms < now_ms) draft.erase(row.key, row.mod);
   }
   return std::move(draft).plan();
 }

@@ -60,7 +60,8 @@ std::string encode_with_id(const Record& record, std::string_view operation) {
 }
 
 template <class Record>
-Result<Record> decode_complete(std::string_view what, std::string_view value) {
+Result<Record> decode_complete(std::string_view value) {
+  const std::string_view what = Record::codec.name;
   const Json json = parse_json(value);
   const auto format = find_json_number(json, "f");
   if (!format || std::cmp_greater(*format, catalog::record_format))
@@ -72,11 +73,11 @@ Result<Record> decode_complete(std::string_view what, std::string_view value) {
 }
 
 template <class Record>
-Result<catalog::Stored<Record>> read_with(Result<Record> (*decode)(std::string_view), catalog::Snapshot& view,
-                                          const std::string& key) {
+Result<catalog::Stored<Record>> read_or_empty(catalog::Snapshot& view, const std::string& key) {
   HANSA_TRY(const auto stored, view.get(key));
   if (!stored) return catalog::Stored<Record>{};
-  return catalog::Stored<Record>{decode(stored->value).value_or(Record{}), stored->create, stored->mod};
+  return catalog::Stored<Record>{catalog::decode<Record>(stored->value).value_or(Record{}), stored->create,
+                                 stored->mod};
 }
 
 }  // namespace
@@ -107,28 +108,15 @@ std::string Databases::fingerprint() const {
   return part(vulnerabilities) + "+" + part(java);
 }
 
-std::string encode(const ResultRecord& record, std::string_view operation) {
-  return encode_with_id(record, operation);
-}
-
-std::string encode(const DatabaseRecord& record, std::string_view operation) {
-  return encode_with_id(record, operation);
-}
-
-Result<ResultRecord> decode_result(std::string_view value) {
-  return decode_complete<ResultRecord>("scan result", value);
-}
-
-Result<DatabaseRecord> decode_database(std::string_view value) {
-  return decode_complete<DatabaseRecord>("scan database", value);
-}
+constinit const catalog::Codec<ResultRecord> ResultRecord::codec{"scan result", encode_with_id, decode_complete};
+constinit const catalog::Codec<DatabaseRecord> DatabaseRecord::codec{"scan database", encode_with_id, decode_complete};
 
 Result<catalog::Stored<ResultRecord>> read_result(catalog::Snapshot& view, const oci::Digest& manifest) {
-  return read_with(decode_result, view, keys::result(manifest));
+  return read_or_empty<ResultRecord>(view, keys::result(manifest));
 }
 
 Result<catalog::Stored<DatabaseRecord>> read_database(catalog::Snapshot& view, DatabaseKind kind) {
-  return read_with(decode_database, view, keys::database(kind));
+  return read_or_empty<DatabaseRecord>(view, keys::database(kind));
 }
 
 Result<Databases> read_databases(catalog::Snapshot& view) {

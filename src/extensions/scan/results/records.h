@@ -1,6 +1,6 @@
 // Keys and values of the scanner's records in the metadata store. See docs/design/scanning.md.
 //
-// The decode functions fail with ErrorCode::corrupt. Times are milliseconds since 1970, and decide only when work is
+// catalog::decode() fails with ErrorCode::corrupt. Times are milliseconds since 1970, and decide only when work is
 // repeated.
 #pragma once
 
@@ -64,6 +64,7 @@ struct Failure {
 
 // The record at keys::result(). A failure does not remove an earlier summary, but a summary removes the failure.
 struct ResultRecord {
+  static const catalog::Codec<ResultRecord> codec;
   std::optional<Summary> summary;
   std::optional<Failure> failure;
 };
@@ -75,6 +76,7 @@ struct DatabaseVersion {
 
 // The record at keys::database().
 struct DatabaseRecord {
+  static const catalog::Codec<DatabaseRecord> codec;
   std::optional<DatabaseVersion> current;
   std::string source;  // The configured reference at the last check.
   std::int64_t checked_ms = 0;
@@ -88,11 +90,6 @@ struct Databases {
   std::optional<DatabaseVersion> java;
   std::string fingerprint() const;  // Changes when the content of either database changes.
 };
-
-std::string encode(const ResultRecord& record, std::string_view operation);
-std::string encode(const DatabaseRecord& record, std::string_view operation);
-Result<ResultRecord> decode_result(std::string_view value);
-Result<DatabaseRecord> decode_database(std::string_view value);
 
 // These return an empty record with revision 0 if there is none. A record that cannot be decoded is returned as empty
 // too, but with its revision, so that it is replaced.

@@ -34,22 +34,18 @@ Error other_cluster(const std::string& owner) {
 Result<std::optional<catalog::BucketClusterRecord>> read_cluster_record(catalog::Catalog& catalog,
                                                                         const std::string& id) {
   HANSA_TRY(auto view, catalog.snapshot());
-  HANSA_TRY(const auto stored, view.get(catalog::bucket_cluster_key));
-  if (stored == nullptr) {
+  HANSA_TRY(auto record, catalog::find_record<catalog::BucketClusterRecord>(view, catalog::bucket_cluster_key));
+  if (!record) {
     HANSA_TRY(const auto tick, view.tick());
     if (tick) return other_cluster("a cluster that stores its blobs on local disks");
-    return std::optional<catalog::BucketClusterRecord>();
   }
-  HANSA_TRY(auto record, catalog::decode<catalog::BucketClusterRecord>(stored->value));
-  if (record.id != id) return other_cluster("the cluster " + record.id);
-  return std::optional(std::move(record));
+  if (record && record->id != id) return other_cluster("the cluster " + record->id);
+  return record;
 }
 
 // Returns true if the view shows that the cluster has been bootstrapped.
 Result<bool> has_cluster_record(catalog::Catalog& catalog) {
-  HANSA_TRY(auto view, catalog.snapshot());
-  HANSA_TRY(const auto stored, view.get(catalog::bucket_cluster_key));
-  return stored != nullptr;
+  return catalog.read(catalog::has_record, catalog::bucket_cluster_key);
 }
 
 // Returns true if any store has content of the cluster.

@@ -72,8 +72,7 @@ void BucketNode::describe_stores(cluster::StatusInput& input) const {
 }
 
 Result<cluster::StatusInput> BucketNode::collect_status() {
-  HANSA_TRY(auto view, catalog_->snapshot());
-  HANSA_TRY(auto input, cluster::status_input(view, cluster_id(), bucket_options().node));
+  HANSA_TRY(auto input, catalog_->read(cluster::status_input, cluster_id(), bucket_options().node));
   describe_metadata(input);
   describe_stores(input);
   if (group_) group_->add_status(input);
@@ -118,11 +117,7 @@ io::Task<Result<std::string>> BucketNode::write_checkpoint() {
 io::Task<Result<void>> BucketNode::copy_format_to_log() {
   static_assert(meta::log::newest_format == catalog::newest_format, "a registry has one format number");
   if (log_store_ == nullptr) co_return {};
-  std::uint32_t format = 0;
-  {
-    HANSA_CO_TRY(auto view, catalog_->snapshot());
-    HANSA_CO_TRY(format, catalog::format_of(view));
-  }
+  HANSA_CO_TRY(const auto format, catalog_->read(catalog::format_of));
   if (log_store_->status().format >= format) co_return {};
   co_return co_await log_store_->raise_format(format);
 }

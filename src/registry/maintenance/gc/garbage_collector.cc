@@ -35,11 +35,7 @@ std::string describe_removal(const catalog::SweepItem& item, const oci::Reposito
 io::Task<Result<void>> for_each_repository(catalog::Catalog& catalog, RepositoryVisitor visit) {
   std::string after;
   while (true) {
-    catalog::NamePage page;
-    {
-      HANSA_CO_TRY(auto view, catalog.snapshot());
-      HANSA_CO_TRY(page, view.all_repositories(after, repository_page));
-    }
+    HANSA_CO_TRY(auto page, catalog.read(&catalog::Snapshot::all_repositories, after, repository_page));
     for (const auto& text : page.names) {
       HANSA_CO_TRY(auto name, oci::RepositoryName::parse(text));
       HANSA_CO_RETURN_IF_ERROR(co_await visit(std::move(name)));
@@ -259,8 +255,7 @@ io::Task<Result<std::vector<catalog::SweepItem>>> GarbageCollector::next_removal
   if (context.cancelled()) co_return make_error(ErrorCode::cancelled, "garbage collection was cancelled");
   // A page reads thousands of rows, and pages follow each other without a pause if nothing is removable, so this work
   // must not run on the event loop.
-  auto query = [this, &name, &policy, from = *cursor]() -> Result<catalog::SweepPage> {
-    HANSA_TRY(auto view, deps_.catalog.snapshot());
+  auto query = [this, &name, &policy, from = *cursor](catalog::Snapshot& view) -> Result<catalog::SweepPage> {
     HANSA_TRY(const catalog::SweepRules rules, policy.rules_in(view));
     HANSA_TRY(auto page, view.sweep_candidates(name, rules, from, scan_rows));
     std::vector<catalog::SweepItem> removed;
@@ -273,7 +268,7 @@ io::Task<Result<std::vector<catalog::SweepItem>>> GarbageCollector::next_removal
     page.items = std::move(removed);
     return page;
   };
-  HANSA_CO_TRY(auto page, co_await io::blocking(io::Pool::metadata, std::move(query)));
+  HANSA_CO_TRY(auto page, co_await deps_.catalog.read_view(io::Pool::metadata, std::move(query)));
   cursor = page.next;
   co_return std::move(page.items);
 }

@@ -69,11 +69,8 @@ io::Task<Result<void>> GcRestore::restore_repository(oci::RepositoryName name, c
   HANSA_CO_RETURN_IF_ERROR(co_await restore_manifests(name, print, report));
   std::string after;
   while (true) {
-    auto query = [this, &name, &after]() -> Result<std::vector<catalog::TagDetail>> {
-      HANSA_TRY(auto view, deps_.catalog.snapshot());
-      return view.expired_tags(name, after, tag_page);
-    };
-    HANSA_CO_TRY(const auto page, co_await io::blocking(io::Pool::metadata, std::move(query)));
+    auto query = [&name, &after](catalog::Snapshot& view) { return view.expired_tags(name, after, tag_page); };
+    HANSA_CO_TRY(const auto page, co_await deps_.catalog.read_view(io::Pool::metadata, std::move(query)));
     for (const catalog::TagDetail& entry : page) {
       after = entry.tag.text();
       catalog::Planner plan = [&name, &entry](const catalog::Planning& planning) {
@@ -133,11 +130,8 @@ io::Task<Result<RestoreReport>> GcRestore::dry_run(std::optional<oci::Repository
 // retried for as long as a round makes progress.
 io::Task<Result<void>> GcRestore::restore_manifests(const oci::RepositoryName& name, const PrintLine& print,
                                                     RestoreReport& report) {
-  auto query = [this, &name]() -> Result<std::vector<oci::Digest>> {
-    HANSA_TRY(auto view, deps_.catalog.snapshot());
-    return view.swept_manifests(name, max_manifests);
-  };
-  HANSA_CO_TRY(auto remaining, co_await io::blocking(io::Pool::metadata, std::move(query)));
+  auto query = [&name](catalog::Snapshot& view) { return view.swept_manifests(name, max_manifests); };
+  HANSA_CO_TRY(auto remaining, co_await deps_.catalog.read_view(io::Pool::metadata, std::move(query)));
   if (remaining.size() == max_manifests) {
     print("one run restores at most " + std::to_string(max_manifests) + " manifests of " + name.text() +
           "; run `hansa gc --undo` again for the rest");

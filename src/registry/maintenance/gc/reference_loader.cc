@@ -30,11 +30,7 @@ io::Task<Result<std::size_t>> ReferenceLoader::load_all() {
   std::set<std::pair<std::string, oci::Digest>> tried;
   std::size_t failed = 0;
   while (true) {
-    std::vector<catalog::Snapshot::Unloaded> missing;
-    {
-      HANSA_CO_TRY(auto view, deps_.catalog.snapshot());
-      HANSA_CO_TRY(missing, view.unloaded(failed + unloaded_page));
-    }
+    HANSA_CO_TRY(auto missing, deps_.catalog.read(&catalog::Snapshot::unloaded, failed + unloaded_page, std::nullopt));
     std::erase_if(missing,
                   [&tried](const auto& entry) { return !tried.emplace(entry.repository.text(), entry.digest).second; });
     if (missing.empty()) co_return failed;

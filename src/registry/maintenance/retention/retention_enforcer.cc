@@ -115,13 +115,12 @@ io::Task<Result<SweepPolicy>> RetentionEnforcer::sweep_policy(oci::RepositoryNam
   const RetentionPolicy* policy = policy_in(retention, name);
   if (policy == nullptr || !policy->keep_untagged || !policy->delete_untagged) co_return out;
   out.keeps_only_mirrored = policy->only_mirrored;
-  auto query = [this, &name, policy, &out]() -> Result<std::set<oci::Digest>> {
-    HANSA_TRY(auto view, deps_.catalog.snapshot());
+  auto query = [this, &name, policy, &out](catalog::Snapshot& view) -> Result<std::set<oci::Digest>> {
     out.evaluated_at = view.revision();
     HANSA_TRY(out.evaluated_ms, view.measured_now());
     return kept_untagged(deps_.catalog, name, *policy->keep_untagged, out.rules.manifest_age);
   };
-  auto kept = co_await io::blocking(io::Pool::metadata, std::move(query));
+  auto kept = co_await deps_.catalog.read_view(io::Pool::metadata, std::move(query));
   if (kept) {
     out.kept = *std::move(kept);
   } else if (kept.error().code == ErrorCode::too_many || kept.error().code == ErrorCode::unavailable) {

@@ -32,8 +32,7 @@ Error too_many(const oci::RepositoryName& name) {
 Result<LastPulls> read_pulls(catalog::Catalog& catalog, const oci::RepositoryName& name,
                              const RetentionPolicy& policy) {
   if (std::ranges::none_of(policy.keep_tags, &KeepRules::depends_on_pulls)) return LastPulls();
-  HANSA_TRY(auto view, catalog.snapshot());
-  return LastPulls::read(view, name);
+  return catalog.read(LastPulls::read, name);
 }
 
 // Returns true if the subject was removed from the repository after the tag was written, and either was collected or

@@ -120,11 +120,8 @@ io::Task<Result<void>> Scrubber::find_missing(blob::ScrubReport& report) {
   std::optional<std::int64_t> after = 0;
   while (after) {
     if (context.cancelled()) co_return make_error(ErrorCode::cancelled, "the scrub was cancelled");
-    auto list = [this, from = *after]() -> Result<catalog::DigestPage> {
-      HANSA_TRY(auto view, deps_.catalog.snapshot());
-      return view.referenced_digests(from, scrub_page);
-    };
-    HANSA_CO_TRY(auto page, co_await io::blocking(io::Pool::metadata, std::move(list)));
+    auto list = [from = *after](catalog::Snapshot& view) { return view.referenced_digests(from, scrub_page); };
+    HANSA_CO_TRY(auto page, co_await deps_.catalog.read_view(io::Pool::metadata, std::move(list)));
     after = page.next;
     HANSA_CO_TRY(const auto absent, co_await deps_.blobs.absent(std::move(page.digests)));
     if (absent.empty()) continue;

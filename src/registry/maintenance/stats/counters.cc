@@ -15,9 +15,7 @@ namespace hansa::maintenance {
 namespace {
 
 std::size_t count_members(catalog::Catalog& catalog) {
-  auto view = catalog.snapshot();
-  if (!view) return 1;
-  const auto nodes = view->nodes();
+  const auto nodes = catalog.read(&catalog::Snapshot::nodes);
   if (!nodes) return 1;
   return static_cast<std::size_t>(std::ranges::count_if(
       *nodes, [](const catalog::Member& node) { return node.record.state != catalog::NodeState::gone; }));
@@ -266,11 +264,8 @@ io::Task<Result<bool>> Counters::await_committed(io::MonotonicTime time) const {
 }
 
 io::Task<Result<bool>> Counters::fold() {
-  {
-    HANSA_CO_TRY(auto view, ports_.catalog.snapshot());
-    HANSA_CO_TRY(const auto first, view.pull_batches(1));
-    if (first.empty()) co_return false;
-  }
+  HANSA_CO_TRY(const auto first, ports_.catalog.read(&catalog::Snapshot::pull_batches, 1));
+  if (first.empty()) co_return false;
   for (int i = 0; i < max_folds; ++i) {
     HANSA_CO_TRY(const auto task, co_await leader_.hold());
     if (!task) co_return true;

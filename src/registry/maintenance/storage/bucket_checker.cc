@@ -28,8 +28,7 @@ Result<std::vector<catalog::ObjectEntry>> reachable_objects(catalog::Snapshot& v
 
 io::Task<Result<std::vector<blob::StoredBlob>>> BucketChecker::list(std::optional<oci::Digest> after,
                                                                     std::size_t limit) {
-  auto query = [this, &after, limit]() -> Result<std::vector<blob::StoredBlob>> {
-    HANSA_TRY(auto view, deps_.catalog.snapshot());
+  auto query = [this, &after, limit](catalog::Snapshot& view) -> Result<std::vector<blob::StoredBlob>> {
     std::map<oci::Digest, std::uint64_t> sizes;
     for (const auto& [store, bucket] : deps_.buckets.stores) {
       const std::string from = catalog::keys::in_store(catalog::keys::objects, store) + (after ? after->text() : "");
@@ -44,15 +43,11 @@ io::Task<Result<std::vector<blob::StoredBlob>>> BucketChecker::list(std::optiona
     }
     return page;
   };
-  co_return co_await io::blocking(io::Pool::metadata, std::move(query));
+  co_return co_await deps_.catalog.read_view(io::Pool::metadata, std::move(query));
 }
 
 io::Task<Result<void>> BucketChecker::check(oci::Digest digest) {
-  std::vector<catalog::ObjectEntry> entries;
-  {
-    HANSA_CO_TRY(auto view, deps_.catalog.snapshot());
-    HANSA_CO_TRY(entries, reachable_objects(view, deps_.buckets, digest));
-  }
+  HANSA_CO_TRY(auto entries, deps_.catalog.read(reachable_objects, deps_.buckets, digest));
   Result<void> result;
   for (catalog::ObjectEntry& entry : entries) {
     auto checked = co_await check_object(std::move(entry));
@@ -88,8 +83,7 @@ io::Task<Result<void>> BucketChecker::check_object(catalog::ObjectEntry entry) {
 }
 
 io::Task<Result<std::vector<oci::Digest>>> BucketChecker::absent(std::vector<oci::Digest> digests) {
-  auto query = [this, &digests]() -> Result<std::vector<oci::Digest>> {
-    HANSA_TRY(auto view, deps_.catalog.snapshot());
+  auto query = [this, &digests](catalog::Snapshot& view) -> Result<std::vector<oci::Digest>> {
     std::vector<oci::Digest> found;
     for (const oci::Digest& digest : digests) {
       HANSA_TRY(const auto entries, reachable_objects(view, deps_.buckets, digest));
@@ -97,7 +91,7 @@ io::Task<Result<std::vector<oci::Digest>>> BucketChecker::absent(std::vector<oci
     }
     return found;
   };
-  co_return co_await io::blocking(io::Pool::metadata, std::move(query));
+  co_return co_await deps_.catalog.read_view(io::Pool::metadata, std::move(query));
 }
 
 Result<bool> BucketChecker::is_due() {
@@ -121,9 +115,7 @@ io::Task<Result<void>> BucketChecker::end_turn() {
   catalog::Planner plan = [](const catalog::Planning& planning) -> Result<catalog::Plan> {
     const std::string key(scrubbed_key);
     HANSA_TRY(const catalog::Revision mod, planning.view.mod_of(key));
-    catalog::Draft draft(planning.operation);
-    draft.same(key, mod).put(key, catalog::encode_operation_id(planning.operation));
-    return std::move(draft).plan();
+    return catalog::plan_replace(planning, key, mod, catalog::Marker{});
   };
   HANSA_CO_RETURN_IF_ERROR(co_await deps_.catalog.submit(std::move(plan)));
   co_return {};

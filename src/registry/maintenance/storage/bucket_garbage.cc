@@ -57,15 +57,13 @@ class NamedKeys {
   static std::size_t hash_of(std::string_view key) { return std::hash<std::string_view>()(key); }
 
   Result<bool> load_objects(catalog::Catalog& catalog, std::string& after) {
-    HANSA_TRY(auto view, catalog.snapshot());
-    HANSA_TRY(const auto entries, catalog::list_objects(view, after, record_page));
+    HANSA_TRY(const auto entries, catalog.read(catalog::list_objects, after, record_page));
     for (const catalog::ObjectEntry& entry : entries) hashes_.push_back(hash_of(entry.record.object.key));
     if (!entries.empty()) after = catalog::keys::object(entries.back().store, entries.back().digest);
     return entries.empty();
   }
   Result<bool> load_trash(catalog::Catalog& catalog, std::string& after) {
-    HANSA_TRY(auto view, catalog.snapshot());
-    HANSA_TRY(const auto entries, catalog::list_trash(view, after, record_page));
+    HANSA_TRY(const auto entries, catalog.read(catalog::list_trash, after, record_page));
     for (const catalog::TrashEntry& entry : entries) hashes_.push_back(hash_of(entry.record.object.key));
     if (!entries.empty()) after = trash_key_of(entries.back());
     return entries.empty();

@@ -9,11 +9,7 @@ namespace hansa::maintenance {
 
 io::Task<Result<std::string>> read_manifest_object(catalog::Catalog& catalog, const BucketPorts& buckets,
                                                    oci::Digest digest) {
-  std::vector<catalog::ObjectEntry> entries;
-  {
-    HANSA_CO_TRY(auto view, catalog.snapshot());
-    HANSA_CO_TRY(entries, catalog::objects_of(view, digest));
-  }
+  HANSA_CO_TRY(auto entries, catalog.read(catalog::objects_of, digest));
   Error failure = make_error(ErrorCode::corrupt, Subject::manifest, "no store has an intact copy of " + digest.text());
   for (const catalog::ObjectEntry& entry : entries) {
     const auto store = buckets.stores.find(entry.store);

@@ -26,8 +26,7 @@ std::vector<T> slice(const std::vector<T>& items, std::size_t at, std::size_t co
 
 io::Task<Result<void>> BucketSweeper::require_collectable() {
   HANSA_CO_RETURN_IF_ERROR(co_await deps_.catalog.barrier());
-  HANSA_CO_TRY(auto view, deps_.catalog.snapshot());
-  HANSA_CO_TRY(const auto store, catalog::unfinished_adoption(view));
+  HANSA_CO_TRY(const auto store, deps_.catalog.read(catalog::unfinished_adoption));
   if (!store) co_return {};
   co_return make_error(ErrorCode::precondition, "garbage collection waits for the import of zot's images in store " +
                                                     *store + "; if no node is importing, start one with that store");
@@ -50,8 +49,7 @@ io::Task<Result<catalog::TaskLeadership>> BucketSweeper::leadership() {
 }
 
 Result<TrashRules> BucketSweeper::trash_rules(const std::string& store) {
-  HANSA_TRY(auto view, deps_.catalog.snapshot());
-  HANSA_TRY(const auto clock, view.tick());
+  HANSA_TRY(const auto clock, deps_.catalog.read(&catalog::Snapshot::tick));
   const auto grace = std::chrono::duration_cast<std::chrono::milliseconds>(options_.of_store(store).grace);
   return TrashRules{.age = {.ticks = catalog::sweep_age, .measured_ms = grace.count()},
                     .horizon = clock ? horizon_for(clock->record, options_.upload_lifetime) : 0};
@@ -73,8 +71,7 @@ io::Task<Result<std::vector<catalog::ObjectId>>> BucketSweeper::next_unreference
                                                                                   std::string& after) {
   GarbagePage<catalog::ObjectId> page;
   auto query = [this, &store, &after, &page]() -> Result<bool> {
-    HANSA_TRY(auto view, deps_.catalog.snapshot());
-    HANSA_TRY(page, find_unreferenced_objects(view, store, after));
+    HANSA_TRY(page, deps_.catalog.read(find_unreferenced_objects, store, after));
     after = page.next;
     return !page.items.empty() || after.empty();
   };
@@ -86,8 +83,7 @@ io::Task<Result<std::vector<DueTrash>>> BucketSweeper::next_trash(const std::str
                                                                   std::string& after) {
   GarbagePage<DueTrash> page;
   auto query = [this, &store, &rules, &after, &page]() -> Result<bool> {
-    HANSA_TRY(auto view, deps_.catalog.snapshot());
-    HANSA_TRY(page, find_due_trash(view, deps_.buckets, store, rules, after));
+    HANSA_TRY(page, deps_.catalog.read(find_due_trash, deps_.buckets, store, rules, after));
     after = page.next;
     return !page.items.empty() || after.empty();
   };
