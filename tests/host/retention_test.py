@@ -1,5 +1,6 @@
 """Tests zot-style retention policies on a real server, and `hansa gc` with its dry run and undo."""
 import json
+import signal
 import subprocess
 
 import pytest
@@ -43,6 +44,23 @@ class Retention(ht.TestCase):
         self.assertEqual(self.tags(server), ['dev', 'keep', 'v1', 'v2', 'v3'])
         self.assertEqual(ht.sha256(server.request('GET', f'/v2/{NAME}/manifests/v1').body), digests['v1'])
 
+    def test_undo_says_beforehand_what_the_rules_would_remove_again(self):
+        server, _ = self.serving(['v1', 'v2', 'v3'])
+        self.gc(server)
+        output = self.gc(server, '--undo', '--dry-run')
+        self.assertIn(f'would then remove tag {NAME}:v1', output)
+        self.assertIn('would restore 0 manifests and 1 tags', output)
+        self.assertEqual(self.tags(server), ['v2', 'v3'])
+
+    def test_a_stated_time_of_a_push_outranks_no_later_push(self):
+        server, _ = self.serving(['keep'])
+        body = server.request('GET', f'/v2/{NAME}/manifests/keep').body
+        for tag, stated in [('v1', 2**62), ('v2', -1), ('v3', 'soon')]:
+            headers = {'Content-Type': ht.OCI_MANIFEST, 'Hansa-Pushed': str(stated)}
+            self.assertEqual(server.request('PUT', f'/v2/{NAME}/manifests/{tag}', body, headers).status, 201)
+        self.gc(server)
+        self.assertEqual(self.tags(server), ['keep', 'v2', 'v3'])
+
     def test_undo_works_after_a_restart(self):
         server, _ = self.serving(['v1', 'v2', 'v3'])
         self.gc(server)
@@ -58,6 +76,23 @@ class Retention(ht.TestCase):
 
 
 class Pulls(ht.TestCase):
+    def test_a_pull_just_before_a_kill_keeps_its_tag(self):
+        policy = {'repositories': ['**'], 'keepTags': [{'pulledWithin': '1ms'}]}
+        server = self.server(config={'storage': {'gc': False, 'gcDelay': '4s', 'retention': {'policies': [policy]}}})
+        for seed, tag in enumerate(['used', 'idle']):
+            server.push_image(NAME, tag, seed=seed)
+        for layer in json.loads(server.request('GET', f'/v2/{NAME}/manifests/used').body)['layers']:
+            self.assertEqual(server.request('GET', f'/v2/{NAME}/blobs/{layer["digest"]}').status, 200)
+        server.push_image('other', 'v1')  # A pull does not wait for the journal, which takes less time than this.
+        server.stop(signal.SIGKILL)
+        server.start()
+
+        def collect():
+            ht.run(ht.BINARY, 'gc', server.config_file)
+            return json.loads(server.request('GET', f'/v2/{NAME}/tags/list').body)['tags']
+        ht.wait_for(lambda: 'idle' not in collect(), 60, 'the removal of the tag that was never pulled')
+        self.assertEqual(server.request('GET', f'/v2/{NAME}/manifests/used').status, 200)
+
     def test_hundreds_of_images_that_were_just_pulled_stay_and_the_others_go(self):
         policy = {'repositories': ['**'], 'keepTags': [{'pulledWithin': '1ms'}]}  # A pull counts for 70 minutes more.
         server = self.server(config={'storage': {'gc': False, 'gcDelay': '4s', 'retention': {'policies': [policy]}}})

@@ -143,6 +143,18 @@ TEST(Usage, ListsTheLooseItemsOfOneNamespaceInPages) {
   }
 }
 
+TEST(Usage, APageOfLooseItemsStartsInAnIndexAndSortsNothing) {
+  testing::Fixture fixture;
+  const auto read = fixture.store->read().value();
+  for (const auto kind : {Usage::Loose::manifest, Usage::Loose::blob}) {
+    auto explain = read->connection().prepare("EXPLAIN QUERY PLAN " + Usage::loose_items_query(kind)).value();
+    std::string plan;
+    while (explain.step().value()) plan += explain.column_text(3);
+    EXPECT_TRUE(plan.contains("(repo=? AND name>?)")) << plan;
+    EXPECT_FALSE(plan.contains("TEMP B-TREE")) << plan;
+  }
+}
+
 TEST(Usage, CountsAMirroredManifestOnlyOnceAClientHasPushedIt) {
   testing::Fixture fixture;
   fixture.link("team/a", "one");

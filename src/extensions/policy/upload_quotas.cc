@@ -83,7 +83,7 @@ Result<void> check_upload(const registry::SpaceAccount& account, std::uint64_t q
   HANSA_RETURN_IF_ERROR(bound("would exceed its quota and the allowance for unfinished pushes",
                               {SpacePart::tagged, SpacePart::untagged, SpacePart::unattached, SpacePart::uploads},
                               upload_limit(quota)));
-  // Nothing may shorten the grace period (P7), so only a quota helps at once. This one admits every blob that fits in it.
+  // Nothing may shorten the grace period (P7), so only a quota helps at once. This one suffices for any blob.
   const std::uint64_t sufficient_mib = account.stored.waiting / (waiting_bytes_per_quota - 1) / MiB + 1;
   return bound(fmt::format("has too much deleted content for its quota; to allow pushes until that is collected, an "
                            "administrator runs `hansa namespaces update {} --quota {}MiB`",

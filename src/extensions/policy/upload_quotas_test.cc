@@ -27,6 +27,12 @@ TEST(UploadQuotas, EachLimitAdmitsItsLastByteAndNamesTheWayOut) {
   EXPECT_TRUE(check_upload({}, std::numeric_limits<std::uint64_t>::max(), GiB, {}));
 }
 
+TEST(UploadQuotas, TheQuotaThatARefusalForDeletedContentNamesAdmitsAnyBlob) {
+  const catalog::Space stored{.waiting = 9000 * MiB};
+  EXPECT_TRUE(upload_refusal(stored, 1).contains("`hansa namespaces update web --quota 1001MiB`"));
+  EXPECT_TRUE(check_upload({.name = "web", .stored = stored}, 1001 * MiB, 1001 * MiB, {}));
+}
+
 TEST(UploadQuotas, StoredContentNeedsNoSpaceButItsOpenUploadsAreBounded) {
   const catalog::BlobUses stored{.stored = 1, .by_use = {1}};
   EXPECT_EQ(upload_refusal({.tagged = 5 * test_quota}, 2 * test_quota, stored), "");

@@ -3,6 +3,7 @@
 
 #include <gtest/gtest.h>
 
+#include "catalog/testing/fixture.h"
 #include "sim/ports/disk.h"
 
 namespace hansa::node {
@@ -36,6 +37,30 @@ class ReserveTest : public ::testing::Test {
 TEST_F(ReserveTest, IsLimitedToAFractionOfASmallDisk) {
   ASSERT_TRUE(space.keep());
   EXPECT_EQ(reserve(), kept);
+}
+
+TEST(ReserveAtAnUpgrade, RebuildUsesItOrNamesTheWayOutAndLeavesTheDatabaseToThePreviousVersion) {
+  for (const std::uint64_t size : {16 * KiB, 512 * KiB}) {
+    catalog::testing::Fixture fixture;
+    fixture.put("app", "m", catalog::testing::image({}), {"v1"});
+    fixture.close();
+    fixture.disk.set_capacity(64 * MiB);
+    Reserve reserve(fixture.disk, "/data", size);
+    ASSERT_TRUE(reserve.keep());
+    fixture.disk.set_capacity(64 * MiB - fixture.disk.space("/data")->available);
+    const auto disk = with_reserve(fixture.disk, reserve, {"/data/hansa.db", "/data/hansa.db-wal"});
+    meta::sqlite::StoreOptions options;
+    options.database.path = "/data/hansa.db";
+    options.own_thread = false;
+    catalog::testing::RebuiltView next_version(fixture.view, 2);
+    const auto upgraded = meta::sqlite::Store::open(*disk, fixture.clock, fixture.log, options, {&next_version});
+    ASSERT_EQ(upgraded.has_value(), size == 512 * KiB);
+    if (upgraded) continue;
+    EXPECT_TRUE(upgraded.error().message.contains("MiB on its disk and start again")) << upgraded.error().message;
+    EXPECT_EQ(fixture.disk.info("/data/reserve").value().size, size);
+    ASSERT_NO_FATAL_FAILURE(fixture.open());
+    EXPECT_TRUE(fixture.now().tag(catalog::testing::name("app"), catalog::testing::tag("v1")).value());
+  }
 }
 
 TEST_F(ReserveTest, ServesOnlyTheNamedFilesAndGetsTheirSpaceBack) {

@@ -4,7 +4,9 @@ import json
 import os
 import pathlib
 import re
+import socket
 import tempfile
+import urllib.parse
 
 import pytest
 
@@ -93,7 +95,7 @@ class OnABucket(AnyDeployment, ht.TestCase):
 
 
 class OneNode(AnyDeployment, ht.TestCase):
-    kind, settings = 'single', {'storage': {'subPaths': {'/limited': {'maxRepoBytes': QUOTA}}}}
+    kind, settings = 'single', {'storage': {'subPaths': {route: {'maxRepoBytes': QUOTA} for route in ('/limited', '/digests')}}}
 
     def remote(self, user, *words):
         login = {'auth': nt.password_of(user)['Authorization'].split()[1]}
@@ -165,6 +167,34 @@ class OneNode(AnyDeployment, ht.TestCase):
         self.assertRaisesRegex(AssertionError, '413.*prune --blobs --namespace limited', client.push_blob, 'limited/app', b'x')
         self.hansa('space', 'prune', '--blobs', '--namespace', 'limited')
         client.push_blob('limited/app', b'x')
+
+    def test_the_quota_of_a_repository_bounds_its_untagged_images(self):
+        client = self.client('root')
+
+        def push():
+            layer = os.urandom(QUOTA)
+            for blob in (b'{}', layer):
+                client.push_blob('digests/app', blob)
+            body = json.dumps(ct.manifest_of(b'{}', [layer])).encode()
+            client.push_manifest('digests/app', ht.sha256(body), body)
+        for _ in range(9):
+            push()
+        self.assertRaisesRegex(AssertionError, '413.*`hansa space prune --untagged --namespace digests`', push)
+        self.hansa('space', 'prune', '--untagged', '--force', '--namespace', 'digests')
+        push()
+
+    def test_declared_lengths_block_no_other_upload_and_reserve_nothing(self):
+        client, address = self.team('slow'), urllib.parse.urlsplit(self.url)
+        stalled = [self.enterContext(socket.create_connection((address.hostname, address.port), 60)) for _ in range(2)]
+        for connection in stalled:
+            headers = nt.password_of('owner') | ht.OCTETS | {'Host': address.netloc, 'Content-Length': QUOTA, 'Expect': '100-continue'}
+            lines = [f'PATCH {self.begin(client, "slow/app")} HTTP/1.1', *(f'{name}: {text}' for name, text in headers.items())]
+            connection.sendall('\r\n'.join([*lines, '', '']).encode())
+            self.assertIn(b' 100 ', connection.recv(4096))
+        client.push_image('slow/other', 'v1', layers=1, layer_size=LAYER)
+        for connection, status in zip(stalled, (b' 202 ', b' 413 ')):
+            connection.sendall(bytes(QUOTA))
+            self.assertIn(status, connection.recv(4096))
 
     def test_what_the_history_keeps_is_shown_everywhere_but_not_to_strangers(self):
         client = self.team('secret')

@@ -400,6 +400,22 @@ class Faults(Case):
         entries = json.loads(self.west.request('GET', '/v2/_hansa/activity').body)['entries']
         self.assertEqual([entry['changes'][0]['tags'][0] for entry in entries], tags[::-1])
 
+    def test_retention_at_the_target_keeps_the_newest_builds_when_old_ones_are_restored(self):
+        policy = {'repositories': ['**'], 'keepTags': [{'mostRecentlyPushedCount': 1}]}
+        self.start(self.server('west', config={'storage': {'gc': False, 'retention': {'policies': [policy]}}}),
+                   {'extensions': {'history': {'keepContentFor': '1h'}}}, deletes=True)
+        tags = ['b1', 'b2', 'b3']
+        for tag in tags:
+            push(self.east, 'app', tag)
+        self.arrive()
+        pm.delete(self.east, 'app', 'b1')
+        self.arrive()
+        self.assertIsNone(value(self.west, 'app', 'b1'))
+        ht.run(ht.BINARY, 'history', 'restore', 'app:b1', self.east.config_file)
+        self.arrive()
+        ht.run(ht.BINARY, 'gc', self.west.config_file)
+        self.assertEqual([tag for tag in tags if value(self.west, 'app', tag)], ['b1', 'b3'])
+
     def test_a_proxy_that_answers_404_to_everything_loses_no_delete(self):
         self.start(deletes=True)
         for tag in ('v1', 'v2'):

@@ -1,7 +1,7 @@
 // PullRenewer protects untagged manifests from collection while clients pull them by digest. It rewrites the record of
 // such a manifest once after its last pull, which restarts its grace period on all nodes. It waits until a quarter of
 // that period has passed, so a manifest causes at most four commits per grace period, however often and from however
-// many nodes it is pulled. A restart forgets the pulls that were still waiting.
+// many nodes it is pulled. A restart forgets the pulls that were still waiting, except those in the PullJournal.
 //
 // Thread safety: run() uses one executor. The dependencies and `options` must outlive this object.
 #pragma once

@@ -1,6 +1,7 @@
 // Tests retention and GC restore on a complete node with a GC tick of 1 s and a grace period of 8 s.
 #include <gmock/gmock.h>
 
+#include "catalog/records/pull_records.h"
 #include "host/node/testing/fixture.h"
 #include "registry/maintenance/maintenance.h"
 
@@ -131,6 +132,29 @@ TEST(Expire, PullByDigestCountsForTagsOfThatManifest) {
   node.fixture.run_for(40s);  // The pull count is committed during this time.
   node.tick_and_collect(1);
   EXPECT_THAT(node.tags(), ElementsAre("v1"));
+}
+
+TEST(Expire, PullsThatAnInterruptedCycleLeftInAnEmptyRepositoryAreRemoved) {
+  TestNode node(small_options());
+  const auto pages = [&node] {
+    auto view = node.fixture.node->catalog().snapshot().value();
+    return view.range(catalog::pull_pages_of(name("team/app")), "", 1).value();
+  };
+  const std::string body = node.fixture.push_image("team/app", "v1", {"one"});
+  ASSERT_EQ(node.fixture.pull("team/app", "v1"), body);
+  node.fixture.run_for(40s);
+  const auto left = pages();
+  ASSERT_EQ(left.size(), 1u);
+  ASSERT_TRUE(node.fixture.run(node.fixture.registry().delete_manifest(node.fixture.alice(), name("team/app"), digest(body))));
+  node.tick_and_collect(40);
+  ASSERT_TRUE(pages().empty());
+
+  const catalog::Planner put_back = [&left](const catalog::Planning& p) -> Result<catalog::Plan> {
+    return catalog::Plan{meta::Commit{p.operation, {}, {{left[0].key, left[0].value, 0}}, {}}, std::nullopt};
+  };
+  ASSERT_TRUE(node.fixture.run(node.fixture.node->catalog().submit(put_back)));
+  node.tick_and_collect(1);
+  EXPECT_TRUE(pages().empty());
 }
 
 // The wall clock jumps ten years ahead, which must not age any tag (H17).

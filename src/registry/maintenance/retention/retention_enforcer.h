@@ -63,7 +63,8 @@ class RetentionEnforcer {
   // Returns those that it would remove after the changes `assumed`. It does not wait for uncommitted pulls.
   io::Task<Result<std::vector<Expiring>>> find_expiring_after(oci::RepositoryName name, TagEdits assumed);
 
-  // Removes the expiring tags. Stops early if this node loses the leadership or makes no progress against concurrent pushes.
+  // Removes the expiring tags. Stops early if this node loses the leadership or makes no progress against concurrent
+  // pushes.
   io::Task<Result<void>> expire_tags(oci::RepositoryName name);
 
   // Evaluates the repository's policy for untagged manifests and referrers.

@@ -1,8 +1,10 @@
 // Tests retention scans on a catalog whose GC ticks are one day long.
 #include "registry/maintenance/retention/retention_scan.h"
 #include "catalog/plan/counter_plan.h"
+#include "catalog/query/pulls.h"
 #include "catalog/records/format_record.h"
 #include "catalog/records/pull_records.h"
+#include "catalog/records/push_order.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
@@ -97,6 +99,47 @@ TEST_F(RetentionScanTest, BothPullRulesWorkForHundredsOfPulledImages) {
   count.most_recently_pulled = 500;
   EXPECT_THAT(expiring(count), AllOf(SizeIs(50), Each(StartsWith("idle"))));
   EXPECT_THAT(expiring(pulled_in_a_week), AllOf(SizeIs(100), Each(StartsWith("idle"))));
+}
+
+TEST_F(RetentionScanTest, PullOfOneManifestIsFoundInItsPage) {
+  set_format(catalog::pull_pages_format);
+  push("v", 101);
+  pull("v", 100);
+  auto view = fixture.now();
+  for (int i = 0; i <= 100; ++i) {
+    const auto found = catalog::committed_pulls_of(view, name("app"), digest("v" + std::to_string(i)));
+    EXPECT_EQ(found.value().pulls, i < 100 ? 1U : 0U) << i;
+  }
+}
+
+TEST_F(RetentionScanTest, RestoreOfABackupKeepsTheOrderAndWhatMayHaveBeenPulledSince) {
+  set_format(catalog::pull_pages_format);
+  for (const char* prefix : {"b", "c", "a"}) {
+    push(prefix, 1);
+    pull(prefix, 1);
+    days(20);
+  }
+  // These are the changes that a restore makes to the tags and to the GC clock.
+  fixture.must([](const catalog::Planning& p) -> Result<catalog::Plan> {
+    auto clock = p.view.tick().value()->record;
+    clock.past.clear();
+    meta::Commit commit{p.operation, {}, {{"tick", encode(clock), 0}}, {}};
+    HANSA_TRY(const auto rows, p.view.range("tag/", "", 3));
+    for (const meta::KeyValue& row : rows) {
+      commit.puts.push_back({row.key, catalog::with_ranks(row.key, row.value, row.mod, 0).value()->value, 0});
+    }
+    return catalog::Plan{std::move(commit), std::nullopt};
+  });
+  days(2);
+  KeepRules last_pushed;
+  last_pushed.most_recently_pushed = 2;
+  KeepRules last_pulled;
+  last_pulled.most_recently_pulled = 1;
+  EXPECT_THAT(expiring(last_pushed), ElementsAre("b0"));
+  for (const KeepRules& rules : {last_pulled, pulled_in_a_week}) EXPECT_THAT(expiring(rules), IsEmpty());
+  days(7);
+  pull("b", 1);
+  for (const KeepRules& rules : {last_pulled, pulled_in_a_week}) EXPECT_THAT(expiring(rules), ElementsAre("a0", "c0"));
 }
 
 TEST_F(RetentionScanTest, EvictedPullsCountAsMadeWhenTheFormatIsRaised) {

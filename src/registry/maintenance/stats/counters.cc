@@ -75,7 +75,7 @@ void Counters::add(const oci::RepositoryName& repository, const oci::Digest& dig
       return;
     }
     found = shard.counts.emplace(PullKey{repository.text(), digest, std::string(key.tag)}, PullEntry{}).first;
-    // Retention allows for the later pulls of a reference with max_report_delay, so only this one can change a decision.
+    // Retention allows for later pulls of a reference with max_report_delay, so only this one can change a decision.
     if (journal_) journal_->note({now, repository, digest, std::string(key.tag)});
   }
   found->second.count.pulls += pulls;
@@ -188,8 +188,8 @@ std::set<std::string> Counters::unsaved_repositories() {
   return names;
 }
 
-// A pull gets the time of its commit. After a long stop it would thus displace later pulls, so it then counts as one that
-// may have happened.
+// A pull gets the time of its commit. After a long stop it would thus displace later pulls, so it then counts as one
+// that may have happened.
 io::Task<Result<void>> Counters::load_journal() {
   const auto pulls = co_await journal_->load();
   if (pulls.empty()) co_return {};

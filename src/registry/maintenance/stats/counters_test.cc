@@ -347,6 +347,38 @@ TEST(Counters, PullsOfAnOutageSurviveACrashAFullDiskAndDamage) {
   EXPECT_FALSE(fixture.disk.info("/data/_pulled"));
 }
 
+TEST(Counters, FirstPullSurvivesAKillAndDisplacesNothingAfterALongStop) {
+  for (const int stopped_minutes : {1, 90}) {
+    CountersFixture fixture(8);
+    ASSERT_TRUE(fixture.disk.make_directories("/data"));
+    fixture.start("n1", 0, &fixture.disk).pull("app", "m");
+    fixture.world.run_for(std::chrono::seconds(1));
+    fixture.processes.clear();
+    ASSERT_EQ(fixture.waiting(), 0U);
+    fixture.world.run_for(std::chrono::minutes(stopped_minutes));
+    const NodeProcess& second = fixture.start("n1", 0, &fixture.disk);
+    fixture.world.run_for(std::chrono::minutes(1));
+    auto view = second.catalog->snapshot().value();
+    const auto pulls = catalog::committed_pulls(view, name("app")).value();
+    EXPECT_EQ(pulls.contains(":v1"), stopped_minutes == 1);
+    EXPECT_EQ(pulls.contains(std::string(catalog::any_reference)), stopped_minutes != 1);
+    EXPECT_EQ(fixture.disk.info("/data/_pulled.0").value().size, 0U);
+  }
+}
+
+TEST(Counters, JournalStaysSmallWhileFirstPullsKeepArriving) {
+  CountersFixture fixture(9);
+  ASSERT_TRUE(fixture.disk.make_directories("/data"));
+  const NodeProcess& process = fixture.start("n1", 0, &fixture.disk);
+  for (int i = 0; i < 200; ++i) {
+    process.pull("app", std::to_string(i));
+    fixture.world.run_for(std::chrono::seconds(1));
+  }
+  for (const char* path : {"/data/_pulled.0", "/data/_pulled.1"}) {
+    EXPECT_LT(fixture.disk.info(path).value_or(io::FileInfo{}).size, 2 * KiB);
+  }
+}
+
 TEST(Counters, ConcurrentPullsAreAllCounted) {
   CountersFixture fixture(6);
   const NodeProcess& process = fixture.start("n1");
