@@ -36,7 +36,7 @@ Result<PushTime> former_push_time(Snapshot& view, const oci::RepositoryName& nam
   HANSA_TRY(const auto changes, History(view).last_loss(name, tag.text(), digest));
   if (!changes.empty()) {
     HANSA_TRY(const auto loss, view.get(changes.front().key));
-    HANSA_TRY(const ActivityRecord entry, decode_activity(loss->value));
+    HANSA_TRY(const ActivityRecord entry, decode<ActivityRecord>(loss->value));
     for (const TagChange& change : entry.changes) {
       const auto position = static_cast<std::size_t>(std::ranges::find(change.tags, tag) - change.tags.begin());
       if (position < change.push_times.size()) return change.push_times[position];

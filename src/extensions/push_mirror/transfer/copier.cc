@@ -78,7 +78,7 @@ io::Task<Result<void>> Copier::write(Item& item, const ItemValue& at_target, io:
     HANSA_CO_TRY(const ItemValue now, co_await value_at_target(rule_, item));
     if (now != at_target) co_return make_error(ErrorCode::precondition, "the tag has changed at the target");
   }
-  const upstream::remote::TagWrite tag{*item.id.tag(), at_target};
+  const upstream::remote::TagWrite tag{*item.id.tag(), at_target, item.local->origin_ms};
   co_return co_await rule_.target->put_manifest(item.destination, manifest, tag);
 }
 

@@ -79,7 +79,8 @@ Result<registry::ManifestPush> push_of(const Call& call) {
   HANSA_RETURN_IF_ERROR(oci::manifest_kind(push.media_type));
   HANSA_TRY(push.tags, tags_of(call.request.query));
   HANSA_RETURN_IF_ERROR(add_conditions(call.request.headers, push));
-  push.origin_ms = parse_number<std::int64_t>(call.request.headers.get(oci::push_time_header).value_or("")).value_or(0);
+  push.origin_ms =
+      strings::parse_number<std::int64_t>(call.request.headers.get(oci::push_time_header).value_or("")).value_or(0);
   return push;
 }
 

@@ -145,7 +145,8 @@ TEST(Expire, PullsThatAnInterruptedCycleLeftInAnEmptyRepositoryAreRemoved) {
   node.fixture.run_for(40s);
   const auto left = pages();
   ASSERT_EQ(left.size(), 1u);
-  ASSERT_TRUE(node.fixture.run(node.fixture.registry().delete_manifest(node.fixture.alice(), name("team/app"), digest(body))));
+  ASSERT_TRUE(
+      node.fixture.run(node.fixture.registry().delete_manifest(node.fixture.alice(), name("team/app"), digest(body))));
   node.tick_and_collect(40);
   ASSERT_TRUE(pages().empty());
 

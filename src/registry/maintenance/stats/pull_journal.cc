@@ -18,7 +18,7 @@ std::optional<PullJournal::Pull> parse_journal_line(std::string_view line) {
     line.remove_prefix(std::min(line.size(), field.size() + 1));
     return field;
   };
-  const auto wall_ms = parse_number<std::int64_t>(next_field());
+  const auto wall_ms = strings::parse_number<std::int64_t>(next_field());
   const auto repository = oci::RepositoryName::parse(next_field());
   const auto digest = oci::Digest::parse(next_field());
   if (!wall_ms || !repository) return std::nullopt;
