@@ -11,14 +11,16 @@
 #include <cstdlib>
 #include <functional>
 #include <ranges>
+#include <tuple>
 
 #include "app/node_numbers.h"
 #include "base/io/asio/posix_disk.h"
 #include "base/io/asio/scheduling.h"
 #include "base/version.h"
-#include "host/api/api.h"
+#include "host/admin/node_routes.h"
+#include "host/admin/paths.h"
+#include "host/api/admin/route.h"
 #include "host/api/distribution/distribution.h"
-#include "host/api/operations.h"
 #include "host/bootstrap/bucket_bootstrap.h"
 #include "host/bootstrap/cluster_bootstrap.h"
 #include "host/config/units.h"
@@ -45,8 +47,9 @@ int milliseconds_of(io::Duration rest) {
   return static_cast<int>(std::max(std::chrono::ceil<std::chrono::milliseconds>(rest), 0ms).count());
 }
 
-io::Task<Result<std::string>> answer_with(std::string text) {
-  co_return text;
+api::JsonAnswer answer_with(const Json& constant, api::AdminCall& call) {
+  HANSA_CO_RETURN_IF_ERROR(call.finish());
+  co_return constant;
 }
 
 // The node is starting, or its peers have their own port.
@@ -94,7 +97,7 @@ Result<void> Application::start() {
   HANSA_RETURN_IF_ERROR(answer_during_startup());
   HANSA_RETURN_IF_ERROR(start_node());
   HANSA_RETURN_IF_ERROR(start_extensions());
-  HANSA_RETURN_IF_ERROR(open_admin_socket());
+  ensure_admin_socket();
   serve_api();
   return {};
 }
@@ -127,15 +130,7 @@ Result<void> Application::answer_during_startup() {
   const auto lock = disk_->lock(root);
   if (!lock && lock.error().code == ErrorCode::conflict) return explain_start(lock.error(), root);
   HANSA_RETURN_IF_ERROR(listen());
-  if (!made || !lock) return {};
-  auto socket = admin::AdminSocket::open(root);
-  if (!socket) return {};  // open_admin_socket() tries again and logs the error.
-  admin_socket_ = *std::move(socket);
-  admin_scope_ = std::make_unique<io::TaskScope>(loops_->executor(0));
-  loops_->executor(0).post([this] {
-    admin_scope_->spawn("starting",
-                        admin::answer_while_starting(*admin_socket_, [this] { return startup_.explanation(); }));
-  });
+  if (made && lock) std::ignore = open_admin_socket();  // ensure_admin_socket() tries again and logs the error.
   return {};
 }
 
@@ -240,6 +235,20 @@ std::string Application::unready_reason() const {
   return logins_->refuses_all() ? "has no http.auth, but its cluster requires logins" : node_->unready_reason();
 }
 
+std::vector<api::Route> Application::all_routes(const api::Options& options) {
+  std::vector<api::Route> routes = std::move(endpoints_->routes);
+  const auto join_url = [this] { return cluster_ ? cluster_->join_url() : node::not_in_a_cluster(); };
+  std::ranges::move(admin::node_routes(*node_, join_url), std::back_inserter(routes));
+  // This route is local, because the fingerprint of a password would allow guessing it.
+  routes.push_back(api::json_route({.pattern = admin::fixed_keys_path, .need = api::Need::local},
+                                   std::bind_front(answer_with, Json(config_.key_values.fixed))));
+  const auto table = std::make_shared<Json>();  // It also lists its own route.
+  routes.push_back(api::json_route({.pattern = admin::routes_path, .need = api::Need::full_admin},
+                                   [table](api::AdminCall& call) { return answer_with(*table, call); }));
+  *table = api::describe_routes(options, routes);
+  return routes;
+}
+
 void Application::serve_api() {
   api::Services services{.registry = *endpoints_->registry,
                          .authenticator = *logins_,
@@ -258,15 +267,13 @@ void Application::serve_api() {
                          .audit = audit_.get()};
   services.hydrate_blobs = std::bind_front(&Hydration::applies_to, &hydration_);
   services.space_advice = std::bind_front(node::advice_for_full_disk, std::ref(*node_));
-  std::vector<api::Route> routes = std::move(endpoints_->routes);
-  routes.push_back(api::cluster_operation_route(std::bind_front(&Application::cluster_operation, this)));
-  admin_services_->verbs["routes"] = [table = api::describe_routes(services.options, routes)](const std::string&) {
-    return answer_with(table);
-  };
+  services.first_loop = &first_loop_.emplace(loops_->executor(0));
+  std::vector<api::Route> routes = all_routes(services.options);
+  http::Handler local = api::make_local_handler(services, routes);
   http::Handler handler = api::make_handler(std::move(services), std::move(routes));
   for (const auto& filter : endpoints_->filters) handler = filter(std::move(handler));
   ready_ = true;
-  startup_.finish(std::move(handler));
+  startup_.finish(std::move(handler), std::move(local));
 }
 
 Result<void> Application::listen() {
@@ -293,37 +300,27 @@ void Application::record_certificates() {
   certificates_.record("http_client_ca", config_.http.tls->client_ca);
 }
 
-void Application::close_admin_socket() {
-  if (admin_scope_) close_and_wait(loops_->executor(0), *admin_scope_);
-  admin_scope_.reset();
+Result<void> Application::open_admin_socket() {
   admin_socket_.reset();
+  HANSA_TRY(admin_socket_, admin::AdminSocket::open(directory_, *loops_,
+                                                    std::bind_front(&api::Startup::handle_local, &startup_), log_));
+  return {};
 }
 
-Result<void> Application::open_admin_socket() {
-  close_admin_socket();  // The socket of the startup was opened before the node held the lock.
-  admin_scope_ = std::make_unique<io::TaskScope>(loops_->executor(0));
-  admin_services_ = std::make_unique<admin::AdminServices>(
-      admin::AdminServices{.node = *node_,
-                           .clock = clock_,
-                           .log = log_,
-                           .cluster = std::bind_front(&Application::cluster_command, this),
-                           .verbs = endpoints_->verbs,
-                           .streaming_verbs = endpoints_->streaming_verbs});
-  admin_services_->verbs.merge(config_report_.admin_verbs());
-  auto control = admin::AdminSocket::open(directory_);
+// The first socket was opened before the node held the lock, so a second server may have replaced it.
+void Application::ensure_admin_socket() {
+  if (admin_socket_ && admin_socket_->is_reachable()) return;
+  Result<void> opened = open_admin_socket();
   // The commands that free space need the socket.
   node::Reserve reserve(*disk_, directory_, node_options_.reserve);
-  while (!control && control.error().code == ErrorCode::out_of_space && reserve.release_for_new_file()) {
-    control = admin::AdminSocket::open(directory_);
-    if (control) reserve.refill();
+  while (!opened && opened.error().code == ErrorCode::out_of_space && reserve.release_for_new_file()) {
+    opened = open_admin_socket();
+    if (opened) reserve.refill();
   }
-  if (!control) {  // Some file systems do not support Unix sockets.
-    log_.error("failed to open the admin socket; hansa scrub, gc, backup and cluster cannot reach this server",
-               {{"error", control.error().message}});
-    return {};
+  if (!opened) {  // Some file systems do not support Unix sockets.
+    log_.error("failed to open the admin socket; commands can reach this server only with --registry",
+               {{"error", opened.error().message}});
   }
-  admin_socket_ = *std::move(control);
-  return {};
 }
 
 metrics::NodeNumbers Application::numbers() {
@@ -340,37 +337,14 @@ metrics::NodeNumbers Application::numbers() {
   return out;
 }
 
-// Only the admin socket offers a join URL.
-io::Task<Result<std::string>> Application::cluster_command(std::string verb, std::string argument) {
-  if (verb == "status") co_return co_await endpoints_->status();
-  if (verb != "token") co_return co_await cluster_operation(std::move(verb), std::move(argument));
-  if (!cluster_) co_return node::not_in_a_cluster();
-  co_return cluster_->join_url();
-}
-
-io::Task<Result<std::string>> Application::cluster_operation(std::string name, std::string argument) {
-  const auto added = endpoints_->operations.find(name);
-  if (added != endpoints_->operations.end()) co_return co_await added->second();
-  HANSA_CO_TRY(node::Operation operation, node::parse_operation(name, std::move(argument)));
-  co_return co_await node_->cluster_operation(std::move(operation));
-}
-
-void Application::accept_admin_connection() {
-  const int connection = admin_socket_->accept();
-  if (connection < 0) return;
-  loops_->executor(0).post(
-      [this, connection] { admin_scope_->spawn("control", admin::serve_connection(connection, *admin_services_)); });
-}
-
 void Application::run() {
   const sigset_t set = handled_signals();
   const int signals = ::signalfd(-1, &set, SFD_CLOEXEC | SFD_NONBLOCK);
   // Cluster members do not prioritize pulls, because peers wait for receipts and repairs with deadlines (ADR 14).
   if (!cluster_) loops_->prioritize_pulls();
   notify_service_manager(log_, "READY=1");
-  std::array<pollfd, 3> waits{{{.fd = signals, .events = POLLIN, .revents = 0},
-                               {.fd = admin_socket_ ? admin_socket_->descriptor() : -1, .events = POLLIN, .revents = 0},
-                               {.fd = watch_->descriptor(), .events = POLLIN, .revents = 0}}};
+  std::array<pollfd, 2> waits{
+      {{.fd = signals, .events = POLLIN, .revents = 0}, {.fd = watch_->descriptor(), .events = POLLIN, .revents = 0}}};
   std::optional<io::MonotonicTime> changed;  // Time of the first change that has not been reloaded yet.
   io::MonotonicTime last_poll = clock_.monotonic();
   HeapTrimmer heap(last_poll);
@@ -390,8 +364,7 @@ void Application::run() {
         last_poll = now;
         if (watch_->rescan()) changed = now;
         // A full disk may have refused the socket at the start.
-        if (!admin_socket_) admin_socket_ = admin::AdminSocket::open(directory_).value_or(nullptr);
-        if (admin_socket_) waits[1].fd = admin_socket_->descriptor();
+        if (!admin_socket_) std::ignore = open_admin_socket();
       }
     }
     if (ready <= 0) continue;
@@ -405,8 +378,7 @@ void Application::run() {
       reopen_logs();
       reload();
     }
-    if ((waits[1].revents & POLLIN) != 0) accept_admin_connection();
-    if ((waits[2].revents & POLLIN) != 0 && watch_->read_events() && !changed) changed = clock_.monotonic();
+    if ((waits[1].revents & POLLIN) != 0 && watch_->read_events() && !changed) changed = clock_.monotonic();
   }
   ::close(signals);
   notify_service_manager(log_, "STOPPING=1");
@@ -437,9 +409,15 @@ void Application::stop() {
   ready_ = false;
   if (node_) node_->begin_shutdown();  // Makes the other members stop redirecting clients to this node.
   startup_.abandon();
+  if (first_loop_) call_and_wait(loops_->executor(0), [this] { first_loop_->operations.cancel(); });
   if (server_) server_->stop();
   listening_ = nullptr;
-  close_admin_socket();
+  admin_socket_.reset();
+  if (first_loop_) {
+    close_and_wait(loops_->executor(0), first_loop_->handlers);
+    close_and_wait(loops_->executor(0), first_loop_->operations);
+    first_loop_.reset();
+  }
   if (cluster_) cluster_->stop_listening();
   for (const auto& [type, extension] : extensions_ | std::views::reverse) extension->stop();
   if (node_) io::asio::run_and_wait(loops_->executor(0), node_->stop());

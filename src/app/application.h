@@ -19,11 +19,12 @@
 
 #include "base/io/asio/event_loops.h"
 #include "base/io/disk.h"
-#include "base/io/scope.h"
 #include "base/io/traffic.h"
 #include "base/metrics/server_metrics.h"
 #include "catalog/records/route.h"
 #include "host/admin/admin_socket.h"
+#include "host/api/admin/first_loop.h"
+#include "host/api/api.h"
 #include "host/api/startup.h"
 #include "host/bootstrap/member_bootstrap.h"
 #include "host/config/config.h"
@@ -93,19 +94,17 @@ class Application {
   Result<void> listen();
   Result<void> start_extensions();
   Result<void> configure_logins();
+  std::vector<api::Route> all_routes(const api::Options& options);
   void serve_api();
   std::string unready_reason() const;
   void record_certificates();
   Result<void> open_admin_socket();
-  void close_admin_socket();
+  void ensure_admin_socket();
   metrics::NodeNumbers numbers();
   void begin_shutdown();
   void reload();
   bool apply(const config::Config& fresh);  // Returns false if an extension kept its previous settings.
   void reopen_logs();
-  void accept_admin_connection();
-  io::Task<Result<std::string>> cluster_command(std::string verb, std::string argument);
-  io::Task<Result<std::string>> cluster_operation(std::string name, std::string argument);
   void watch_files();
 
   config::Config config_;
@@ -139,8 +138,7 @@ class Application {
   Hydration hydration_{config_.storage};
   std::unique_ptr<http::Server> server_;
   std::atomic<http::Server*> listening_ = nullptr;  // For the metrics, which are created before the server.
-  std::unique_ptr<io::TaskScope> admin_scope_;
-  std::unique_ptr<admin::AdminServices> admin_services_;
+  std::optional<api::FirstLoop> first_loop_;
   std::unique_ptr<admin::AdminSocket> admin_socket_;
   std::unique_ptr<FileWatch> watch_;
 };

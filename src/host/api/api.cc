@@ -7,6 +7,7 @@
 
 #include "base/json.h"
 #include "host/api/access_log.h"
+#include "host/api/caller.h"
 #include "host/api/canonical_path.h"
 #include "host/api/cors.h"
 #include "host/api/credentials.h"
@@ -15,6 +16,8 @@
 #include "host/api/spec_error.h"
 #include "net/http/protocol/text.h"
 #include "registry/auth/access.h"
+#include "registry/auth/audit.h"
+#include "registry/auth/local_operator.h"
 #include "registry/hooks.h"
 
 namespace hansa::api {
@@ -65,7 +68,8 @@ std::string denial_reason(const Call& call, Need need) {
     return call.access.policy()->denial_message(call.access.identity(), action, call.repository);
   };
   switch (need) {
-    case Need::admin:  // These two have no repository, so the policy answers for adminPolicy.
+    case Need::admin:  // These three have no repository, so the policy answers for adminPolicy.
+    case Need::full_admin:
     case Need::status:
     case Need::read:
     case Need::read_or_ticket: return message(auth::Action::read);
@@ -140,59 +144,6 @@ Result<oci::RepositoryName> repository_of(const std::vector<std::string_view>& s
   return oci::RepositoryName::parse(name);
 }
 
-// A coarse permission check before the body is read. The registry does the precise check.
-bool permitted(const Call& call, const Route& route) {
-  switch (route.need) {
-    case Need::undeclared: return false;
-    case Need::nothing:
-    case Need::identity: return true;
-    case Need::read_or_ticket:
-      if (!call.ticket.empty()) return true;
-      [[fallthrough]];
-    case Need::read:
-      if (!route.mirrored || call.access.mirror_hints().registry.empty())
-        return call.access.may(auth::Action::read, call.repository);
-      return call.access.may(auth::Action::read, call.services.registry.local_name(call.access, call.repository));
-    case Need::push: return call.access.may_push(call.repository);
-    case Need::remove: return call.access.may(auth::Action::remove, call.repository);
-    case Need::metrics: return call.caller.privileges.metrics;
-    case Need::user: return call.caller.privileges.account;
-    case Need::status: return call.caller.privileges.status;
-    case Need::admin: return call.caller.privileges.admin;
-  }
-  return false;
-}
-
-// Returns true if the caller uses an API key whose scopes alone forbid the request, whatever its owner may do.
-bool outside_key_scopes(const Call& call, Need need) {
-  const auth::Login& login = call.caller.login;
-  if (login.rights != auth::Rights::narrowed) return false;
-  const auth::Access scopes(login.identity, login.policy);
-  switch (need) {
-    case Need::undeclared:
-    case Need::nothing:
-    case Need::identity: return false;
-    case Need::read_or_ticket:
-    case Need::read: return !scopes.may(auth::Action::read, call.repository);
-    case Need::push: return !scopes.may_push(call.repository);
-    case Need::remove: return !scopes.may(auth::Action::remove, call.repository);
-    case Need::metrics: return !login.metrics_in_scope;
-    case Need::user: return true;
-    case Need::status:
-    case Need::admin: return !scopes.is_admin();
-  }
-  return false;
-}
-
-Error not_permitted(const Call& call, Need need) {
-  const std::string& user = call.access.identity().user;
-  return make_error(
-      ErrorCode::denied, Subject::repository,
-      outside_key_scopes(call, need)
-          ? "the scopes of this API key do not allow this operation; use another key"
-          : "\"" + user + "\" does not have permission for this operation; contact the registry's administrator");
-}
-
 // What handling a request has revealed, for logging and error responses.
 struct RequestInfo {
   std::string user;
@@ -224,6 +175,22 @@ class Api {
                               std::chrono::duration<double>(latency).count(), repository);
     if (info.logged) log_access(services_.log, request, response, info.user, latency);
     if (services_.audit != nullptr && info.audited) log_audit(*services_.audit, request, response, info.user);
+    co_return response;
+  }
+
+  // Commands appear neither in the metrics nor in the access log, because scripts poll the status and a backup sends
+  // one request for each blob.
+  io::Task<http::Response> handle_local(http::Request& request) {
+    request.connection.client = auth::admin_socket_address;
+    RequestInfo info;
+    http::Response response = co_await answer(request, info);
+    response.status = final_status(response.status, (co_await io::current_context()).cancelled());
+    finish(request, response);
+    if (!info.audited || only_reads(request.method)) co_return response;
+    services_.log.info("received an admin command", {{"method", http::to_string(request.method)},
+                                                     {"path", loggable_target(request)},
+                                                     {"statusCode", response.status}});
+    if (services_.audit != nullptr) log_audit(*services_.audit, request, response, "local operator");
     co_return response;
   }
 
@@ -324,7 +291,7 @@ class Api {
     }
     if (!name) co_return name.error();
     if (route.implies_existence) info.repository = call.repository.text();
-    if (!permitted(call, route)) co_return not_permitted(call, route.need);
+    HANSA_CO_RETURN_IF_ERROR(check_need(call, route));
     if (route.body_limit && request.content_length.value_or(0) > *route.body_limit) {
       co_return make_error(ErrorCode::too_large, route.body_subject,
                            fmt::format("the body of this request may have at most {} bytes, not {}", *route.body_limit,
@@ -357,6 +324,9 @@ class Api {
       if (std::string reason = denial_reason(call, match.route->need); !reason.empty())
         detail["reason"] = std::move(reason);
     }
+    // The operator gets the whole message, including file paths, so the log need not repeat it.
+    const bool is_local = call.caller.privileges.local;
+    if (is_local) detail["description"] = error.message;
     const bool lacks_disk = error.code == ErrorCode::out_of_space && error.cause != ErrorCause::metadata_full;
     const std::string advice = lacks_disk && services_.space_advice ? services_.space_advice(call.access) : "";
     http::Response response = error_response(error, std::move(detail), advice);
@@ -364,7 +334,7 @@ class Api {
     if (response.status == 401 && services_.authenticator.enabled() && !call.credentials.from_ui) {
       response.headers.add("WWW-Authenticate", services_.authenticator.challenge(call.credentials, refusal));
     }
-    if (response.status >= 500) {
+    if (response.status >= 500 && !is_local) {
       services_.log.error("request failed", {{"method", http::to_string(request.method)},
                                              {"path", loggable_target(request)},
                                              {"statusCode", response.status},
@@ -392,9 +362,15 @@ class Api {
   http::RateLimiter rate_limiter_;
 };
 
+std::shared_ptr<Api> make_api(Services services, std::vector<Route> routes) {
+  auto all = operation_routes(services.options.metrics_path);
+  std::ranges::move(routes, std::back_inserter(all));
+  return std::make_shared<Api>(std::move(services), std::move(all));
+}
+
 }  // namespace
 
-std::string describe_routes(const Options& options, const std::vector<Route>& routes) {
+Json describe_routes(const Options& options, const std::vector<Route>& routes) {
   Json listed = Json::array();
   for (const auto& some : {operation_routes(options.metrics_path), routes}) {
     for (const Route& route : some) {
@@ -402,15 +378,30 @@ std::string describe_routes(const Options& options, const std::vector<Route>& ro
           {{"method", http::to_string(route.method)}, {"path", route.pattern}, {"needs", to_string(route.need)}});
     }
   }
-  return format_json({{"routes", std::move(listed)}});
+  return {{"routes", std::move(listed)}};
 }
 
+// The server keeps the handler, and therefore the Api, alive until all requests have ended.
 http::Handler make_handler(Services services, std::vector<Route> routes) {
-  auto all = operation_routes(services.options.metrics_path);
-  std::ranges::move(routes, std::back_inserter(all));
-  auto api = std::make_shared<Api>(std::move(services), std::move(all));
-  // The server keeps the handler, and therefore `api`, alive until all requests have ended.
-  return [api](http::Request& request) { return api->handle(request); };
+  std::erase_if(routes, [](const Route& route) { return route.need == Need::local; });
+  return std::bind_front(&Api::handle, make_api(std::move(services), std::move(routes)));
+}
+
+http::Handler make_local_handler(const Services& network, std::vector<Route> routes) {
+  Services local{.registry = network.registry,
+                 .authenticator = auth::local_authenticator(),
+                 .metrics = network.metrics,
+                 .log = network.log,
+                 .clock = network.clock,
+                 .live = network.live,
+                 .unready_reason = network.unready_reason,
+                 .started = network.started,
+                 .options = network.options,
+                 .cluster = network.cluster,
+                 .audit = network.audit,
+                 .first_loop = network.first_loop};
+  local.options.rate_limits = {};
+  return std::bind_front(&Api::handle_local, make_api(std::move(local), std::move(routes)));
 }
 
 }  // namespace hansa::api

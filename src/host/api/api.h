@@ -12,8 +12,10 @@
 #include <vector>
 
 #include "base/io/clock.h"
+#include "base/json.h"
 #include "base/log.h"
 #include "base/metrics/server_metrics.h"
+#include "host/api/admin/limits.h"
 #include "host/api/body.h"
 #include "host/api/route.h"
 #include "net/http/server/rate_limiter.h"
@@ -22,6 +24,8 @@
 #include "registry/registry.h"
 
 namespace hansa::api {
+
+struct FirstLoop;
 
 struct Options {
   // Value of Access-Control-Allow-Origin (http.allowOrigin). If empty, any origin may read and none may write.
@@ -56,13 +60,20 @@ struct Services {
   std::function<bool(const oci::RepositoryName&)> hydrate_blobs = nullptr;
   // Returns what a caller whom a full disk has refused may know about the way out. Optional.
   std::function<std::string(const auth::Access&)> space_advice = nullptr;
+  std::shared_ptr<AdminLimits> admin_limits = std::make_shared<AdminLimits>();
+  FirstLoop* first_loop = nullptr;  // Required for long operations and AdminRoute::first_loop (host/api/admin/route.h).
 };
 
-// Returns a handler that serves `routes` as well as /livez, /readyz, /startupz and the metrics. Example:
+// Returns the handler for the network. It serves /livez, /readyz, /startupz, the metrics, and `routes` except those
+// with Need::local. Example:
 //   http::listen(loops, options, api::make_handler(services, api::distribution::routes()), log)
 http::Handler make_handler(Services services, std::vector<Route> routes);
 
+// Returns the handler for the admin socket. It serves all routes and treats every caller as the local operator, so
+// never give it to another listener. It shares no limit and no budget with the network.
+http::Handler make_local_handler(const Services& network, std::vector<Route> routes);
+
 // Returns {"routes": [{"method": ..., "path": ..., "needs": ...}]} for all routes that such a handler serves.
-std::string describe_routes(const Options& options, const std::vector<Route>& routes);
+Json describe_routes(const Options& options, const std::vector<Route>& routes);
 
 }  // namespace hansa::api

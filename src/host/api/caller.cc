@@ -5,6 +5,71 @@
 #include "host/api/api.h"
 
 namespace hansa::api {
+namespace {
+
+bool permitted(const Call& call, const Route& route) {
+  switch (route.need) {
+    case Need::undeclared: return false;
+    case Need::nothing:
+    case Need::identity: return true;
+    case Need::read_or_ticket:
+      if (!call.ticket.empty()) return true;
+      [[fallthrough]];
+    case Need::read:
+      if (!route.mirrored || call.access.mirror_hints().registry.empty())
+        return call.access.may(auth::Action::read, call.repository);
+      return call.access.may(auth::Action::read, call.services.registry.local_name(call.access, call.repository));
+    case Need::push: return call.access.may_push(call.repository);
+    case Need::remove: return call.access.may(auth::Action::remove, call.repository);
+    case Need::metrics: return call.caller.privileges.metrics;
+    case Need::user: return call.caller.privileges.account && !(route.own_account && call.caller.privileges.local);
+    case Need::status: return call.caller.privileges.status;
+    case Need::admin: return call.caller.privileges.admin;
+    case Need::full_admin: return call.caller.privileges.admin && call.caller.privileges.account;
+    case Need::local: return call.caller.privileges.local;
+  }
+  return false;
+}
+
+// Returns true if the caller uses an API key whose scopes alone forbid the request, whatever its owner may do.
+bool outside_key_scopes(const Call& call, Need need) {
+  const auth::Login& login = call.caller.login;
+  if (login.rights != auth::Rights::narrowed) return false;
+  const auth::Access scopes(login.identity, login.policy);
+  switch (need) {
+    case Need::undeclared:
+    case Need::nothing:
+    case Need::local:
+    case Need::identity: return false;
+    case Need::read_or_ticket:
+    case Need::read: return !scopes.may(auth::Action::read, call.repository);
+    case Need::push: return !scopes.may_push(call.repository);
+    case Need::remove: return !scopes.may(auth::Action::remove, call.repository);
+    case Need::metrics: return !login.metrics_in_scope;
+    case Need::full_admin:
+    case Need::user: return true;
+    case Need::status:
+    case Need::admin: return !scopes.is_admin();
+  }
+  return false;
+}
+
+Error not_permitted(const Call& call, Need need) {
+  const std::string& user = call.access.identity().user;
+  return make_error(
+      ErrorCode::denied, Subject::repository,
+      outside_key_scopes(call, need)
+          ? "the scopes of this API key do not allow this operation; use another key"
+          : "\"" + user + "\" does not have permission for this operation; contact the registry's administrator");
+}
+
+}  // namespace
+
+Result<void> check_need(const Call& call, const Route& route) {
+  if (permitted(call, route)) return {};
+  if (!call.caller.privileges.local) return not_permitted(call, route.need);
+  return make_error(ErrorCode::denied, Subject::request, "the admin socket has no account; log in over the network");
+}
 
 io::Task<Result<void>> renew_caller(Call& call) {
   HANSA_CO_TRY(auth::Admission now, co_await call.services.authenticator.authenticate(call.credentials));

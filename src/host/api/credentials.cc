@@ -23,7 +23,7 @@ auth::Resource target_of(const http::Request& request, Need need, const oci::Rep
     return {.kind = Kind::repository, .repository = repository.text(), .action = action};
   }
   if (need == Need::metrics) return {.kind = Kind::metrics, .operational = true};
-  if (need == Need::status || need == Need::admin) return {.operational = true};
+  if (need == Need::status || need == Need::admin || need == Need::full_admin) return {.operational = true};
   const auto& path = request.segments;
   if (request.path().ends_with(guessed_token_path) && asks_only_to_pull(request)) return {.kind = Kind::pull_token};
   if (path.size() != 2 || path[0] != "v2") return {};

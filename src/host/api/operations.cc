@@ -2,7 +2,7 @@
 
 #include <utility>
 
-#include "base/json.h"
+#include "host/api/admin/route.h"
 #include "host/api/api.h"
 #include "host/api/body.h"
 #include "host/api/spec_error.h"
@@ -65,28 +65,12 @@ io::Task<Result<http::Response>> scrape(Call& call) {
   co_return response;
 }
 
-io::Task<Result<http::Response>> members(Call& call) {
+io::Task<Result<http::Response>> members(AdminCall& call) {
   if (!call.services.cluster) {
     co_return make_error(ErrorCode::not_found, Subject::request, "this server does not provide a cluster status");
   }
-  http::Response response;
-  response.headers.add("Content-Type", "application/json");
-  response.headers.add("Cache-Control", "no-store");
-  HANSA_CO_TRY(response.body, co_await call.services.cluster());
-  co_return response;
-}
-
-io::Task<Result<http::Response>> run_cluster_operation(ClusterOperation run, Call& call) {
-  std::string argument(call.request.query.get(call.parameter == "replicas" ? "count" : "member").value_or(""));
-  HANSA_CO_TRY(std::string answer, co_await run(call.parameter, std::move(argument)));
-  if (call.parameter != "may-stop") {
-    answer = format_json({{"message", answer}});
-  }
-  http::Response response;
-  response.headers.add("Content-Type", "application/json");
-  response.headers.add("Cache-Control", "no-store");
-  response.body = std::move(answer);
-  co_return response;
+  HANSA_CO_TRY(std::string status, co_await call.services.cluster());
+  co_return json_response(std::move(status));
 }
 
 }  // namespace
@@ -100,7 +84,7 @@ std::vector<Route> operation_routes(const std::string& metrics_path) {
       {.pattern = "/livez", .need = Need::nothing, .handler = check_liveness, .logged = false, .rate_limited = false},
       {.pattern = "/readyz", .need = Need::nothing, .handler = ready, .logged = false, .rate_limited = false},
       {.pattern = "/startupz", .need = Need::nothing, .handler = started, .logged = false, .rate_limited = false},
-      {.pattern = "/v2/_hansa/cluster", .need = Need::status, .handler = members, .logged = false},
+      response_route({.pattern = "/v2/_hansa/cluster", .need = Need::status, .logged = false}, members),
       token_route(token_path),
       token_route(guessed_token_path),
   };
@@ -118,13 +102,6 @@ http::Response status_response(std::string json) {
 
 bool may_see_errors(const Call& call) {
   return call.caller.privileges.admin || call.access.policy()->reads_everything(call.access.identity());
-}
-
-Route cluster_operation_route(ClusterOperation run) {
-  return {.method = http::Method::post,
-          .pattern = "/v2/_hansa/cluster/{operation}",
-          .need = Need::admin,
-          .handler = [run = std::move(run)](Call& call) { return run_cluster_operation(run, call); }};
 }
 
 }  // namespace hansa::api

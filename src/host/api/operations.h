@@ -1,8 +1,7 @@
 // The routes outside the distribution API: the unauthenticated health checks /livez, /readyz and /startupz, the status
-// and operations of the cluster, the token endpoint, and the metrics.
+// of the cluster, the token endpoint, and the metrics.
 #pragma once
 
-#include <functional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -24,13 +23,5 @@ std::vector<Route> operation_routes(const std::string& metrics_path);
 http::Response status_response(std::string json);
 // An error message can name any repository, and the permission to see the status does not include reading them.
 bool may_see_errors(const Call& call);
-
-// The administrators' route for the operations of `hansa cluster`.
-
-// Takes the words of the command line (host/node/operation.h). It is called on any event loop.
-using ClusterOperation = std::function<io::Task<Result<std::string>>(std::string operation, std::string argument)>;
-
-// Returns the route for POST /v2/_hansa/cluster/{operation}[?member=ID], or ?count=R for "replicas".
-Route cluster_operation_route(ClusterOperation run);
 
 }  // namespace hansa::api

@@ -143,15 +143,20 @@ std::string description_of(const Error& error, int status) {
 
 }  // namespace
 
-http::Response error_response(const Error& error, ErrorDetail detail, std::string_view advice) {
+Json error_json(const Error& error, ErrorDetail detail, std::string_view advice) {
   const SpecError spec = spec_error_of(error);
-  detail["description"] = description_of(error, spec.status);
+  detail.emplace("description", description_of(error, spec.status));
   if (!advice.empty()) detail["description"].append("; ").append(advice);
   // Most clients print only the message, and some look for the standard text in it.
   std::string message(spec.message);
   if (spec.status != 401 && spec.status != 500) message += ": " + detail["description"];
   if (registry::is_policy_refusal(error)) message = error.message;
-  const Json body = {{"errors", {{{"code", spec.code}, {"message", message}, {"detail", detail}}}}};
+  return {{"code", spec.code}, {"message", message}, {"detail", detail}};
+}
+
+http::Response error_response(const Error& error, ErrorDetail detail, std::string_view advice) {
+  const SpecError spec = spec_error_of(error);
+  const Json body = {{"errors", Json::array({error_json(error, std::move(detail), advice)})}};
   http::Response response;
   response.status = spec.status;
   response.headers.add("Content-Type", "application/json");

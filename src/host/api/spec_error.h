@@ -4,6 +4,7 @@
 #include <string_view>
 
 #include "base/error.h"
+#include "base/json.h"
 #include "net/http/protocol/message.h"
 
 namespace hansa::api {
@@ -19,8 +20,11 @@ inline constexpr std::string_view retry_after_seconds = "1";
 // Returns the HTTP status and error code for `error`. No other code makes this mapping.
 SpecError spec_error_of(const Error& error);
 
-// Returns a response with the body {"errors":[{"code","message","detail":{"description", ...}}]}. Statuses 429 and 503
-// get Retry-After. Status 500 omits the description, which appears only in the log. `advice` is appended to it.
+// Returns {"code", "message", "detail": {"description", ...}}. Unless `detail` has a description, that is the error's
+// message without the server's file paths, and for status 500 only a reference to the log. `advice` is appended to it.
+Json error_json(const Error& error, ErrorDetail detail = {}, std::string_view advice = {});
+
+// Returns a response with the body {"errors": [error_json()]}. Statuses 429 and 503 get Retry-After.
 http::Response error_response(const Error& error, ErrorDetail detail = {}, std::string_view advice = {});
 
 }  // namespace hansa::api

@@ -33,9 +33,19 @@ std::string Startup::explanation() const {
   return "this node is starting and is " + activity_;
 }
 
-void Startup::finish(http::Handler handler) {
-  handler_ = std::move(handler);
+void Startup::finish(http::Handler network, http::Handler local) {
+  handler_ = std::move(network);
+  local_handler_ = std::move(local);
   finished_.store(true, std::memory_order_release);
+}
+
+http::Response Startup::refusal() const {
+  return error_response(make_error(ErrorCode::unavailable, explanation()), {{"state", "starting"}});
+}
+
+io::Task<http::Response> Startup::handle_local(http::Request& request) {
+  if (!finished_) co_return refusal();
+  co_return co_await local_handler_(request);
 }
 
 io::Task<http::Response> Startup::handle_early(http::Request& request) {
@@ -52,7 +62,7 @@ io::Task<http::Response> Startup::handle_early(http::Request& request) {
       if (!co_await io::sleep_for(startup_poll_interval)) break;
     }
     if (finished_) co_return co_await handler_(request);
-    response = error_response(make_error(ErrorCode::unavailable, explanation()));
+    response = refusal();
   }
   if (request.method == http::Method::head) {
     response.head_length = body_size(response.body);

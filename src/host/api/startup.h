@@ -26,21 +26,25 @@ class Startup {
   void set_activity(std::string activity);
   // Returns a sentence that says that the node is starting and what it is doing.
   std::string explanation() const;
-  // Passes all requests to `handler` from now on. Call it at most once.
-  void finish(http::Handler handler);
+  // Passes all requests to these handlers from now on. Call it at most once. A cache node has no `local` one.
+  void finish(http::Handler network, http::Handler local = nullptr);
   // Rejects the waiting requests, because the start has failed.
   void abandon() { abandoned_ = true; }
 
   io::Task<http::Response> handle(http::Request& request) {
     return finished_.load(std::memory_order_acquire) ? handler_(request) : handle_early(request);
   }
+  // Handles a request of the admin socket, which never waits for the start.
+  io::Task<http::Response> handle_local(http::Request& request);
 
  private:
+  http::Response refusal() const;
   io::Task<http::Response> handle_early(http::Request& request);
 
   io::Clock& clock_;
   const io::MonotonicTime began_;
-  http::Handler handler_;  // Written once, before finished_.
+  http::Handler handler_;        // Written once, before finished_.
+  http::Handler local_handler_;  // Likewise.
   std::atomic<bool> finished_ = false;
   std::atomic<bool> abandoned_ = false;
   mutable Mutex mutex_;

@@ -1,7 +1,7 @@
 // ConfigReport tells the operator about the configuration of a running server: its warnings, and the changed keys that
 // wait for a restart. The key table decides which keys those are.
 //
-// Thread safety: use it on the main thread only. Its admin verb may run on any thread.
+// Thread safety: use it on the main thread only.
 #pragma once
 
 #include <string>
@@ -9,7 +9,6 @@
 #include <vector>
 
 #include "base/log.h"
-#include "host/admin/admin_socket.h"
 #include "host/config/config.h"
 
 namespace hansa::server {
@@ -24,17 +23,11 @@ class ConfigReport {
   // Logs the warnings of `fresh`, and every key whose value in `fresh` is not in effect. `held` lists the sections in
   // which this reload has also left alone the keys that it usually changes.
   void log_reload(const config::Config& fresh, const std::vector<std::string_view>& held);
-  // Returns the verb that keys_awaiting_restart_of_server() sends. This object must outlive it.
-  admin::Verbs admin_verbs() const;
 
  private:
   const config::Fingerprints fixed_;
   config::Fingerprints reloaded_;  // The values that are in effect.
   Logger& log_;
 };
-
-// Returns the keys of `config` that the server on its data directory would apply only after a restart. Returns none if
-// no server answers within a few seconds. Blocks.
-std::vector<std::string> keys_awaiting_restart_of_server(const config::Config& config);
 
 }  // namespace hansa::server

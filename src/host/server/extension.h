@@ -3,7 +3,6 @@
 #pragma once
 
 #include <functional>
-#include <map>
 #include <memory>
 #include <span>
 #include <string>
@@ -12,10 +11,10 @@
 #include "base/io/asio/event_loops.h"
 #include "base/metrics/metrics.h"
 #include "base/type_map.h"
-#include "host/admin/admin_socket.h"
 #include "host/api/route.h"
 #include "host/config/feature.h"
 #include "host/node/components.h"
+#include "host/node/node.h"
 #include "host/server/shared_rules.h"
 #include "registry/auth/audit.h"
 #include "registry/auth/settings.h"
@@ -50,12 +49,8 @@ struct Endpoints {
   metrics::Registry& metrics;
   registry::Registry* registry;  // The one behind the distribution API. An extension may put a decorator here.
   std::function<io::Task<Result<std::string>>()> status;  // See node::Node::cluster_status(). It may be decorated too.
-  std::vector<api::Route> routes = {};
-  std::vector<std::function<http::Handler(http::Handler)>> filters = {};  // Each wraps the handler of all routes.
-  admin::Verbs verbs = {};
-  std::map<std::string, admin::StreamingVerb> streaming_verbs = {};
-  // Further operations of POST /v2/_hansa/cluster/NAME. Each returns a message for the operator.
-  std::map<std::string, std::function<io::Task<Result<std::string>>()>> operations = {};
+  std::vector<api::Route> routes = {};  // For the network and the admin socket. See host/api/admin/route.h.
+  std::vector<std::function<http::Handler(http::Handler)>> filters = {};  // Each wraps the network's handler.
 };
 
 // The part of an extension that lives in a server. All methods are called on the main thread and may block. The server

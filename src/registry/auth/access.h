@@ -83,7 +83,7 @@ class AccessPolicy {
   virtual Explanation explain(const Identity& /*caller*/, Action, const oci::RepositoryName&) const { return {}; }
 };
 
-// Returns the policy used when accessControl is absent, which allows every action.
+// Returns the policy used when accessControl is absent. It allows every action, but has no administrator.
 std::shared_ptr<const AccessPolicy> allow_everything();
 
 // What a read request says to a mirror. The client chooses the values, so they grant no rights.

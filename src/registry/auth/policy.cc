@@ -87,7 +87,7 @@ void add(std::string& out, const Grant& grant) {
 class AllowAllPolicy final : public AccessPolicy {
  public:
   bool allows(const Identity&, Action, const oci::RepositoryName&) const override { return true; }
-  bool is_admin(const Identity&) const override { return true; }
+  bool is_admin(const Identity&) const override { return false; }
   bool reads_everything(const Identity&) const override { return true; }
   std::string read_set_key(const Identity&) const override { return std::string(key_of_everything); }
   Explanation explain(const Identity&, Action, const oci::RepositoryName&) const override {

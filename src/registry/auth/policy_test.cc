@@ -117,7 +117,7 @@ TEST(Policy, RejectsMalformedPattern) {
 TEST(Policy, AllowsEverythingWithoutAccessControl) {
   const auto policy = allow_everything();
   EXPECT_TRUE(policy->allows({}, Action::remove, *oci::RepositoryName::parse("a")));
-  EXPECT_TRUE(policy->is_admin({}));
+  EXPECT_FALSE(policy->is_admin({}));
 }
 
 }  // namespace

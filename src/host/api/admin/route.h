@@ -9,8 +9,8 @@
 //   routes.push_back(api::json_route({.method = http::Method::patch, .pattern = path, .need = api::Need::full_admin},
 //                                    std::bind_front(rename, std::ref(things))));
 //
-// Before the handler runs, the adapter reads and bounds the body, waits for a turn, and checks the login and the route's
-// need again, because the client decides when its body arrives and may have lost its rights by then.
+// Before the handler runs, the adapter reads and bounds the body, waits for a turn, and checks the login and the
+// route's need again, because the client decides when its body arrives and may have lost its rights by then.
 //
 // A request with a method other than GET is a change and gets a line in the audit log. A change goes on for
 // auth::max_audited_change_time after its client has left, so that a client cannot separate a commit from the audit

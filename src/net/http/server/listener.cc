@@ -111,6 +111,7 @@ int socket_option(int descriptor, int name) {
 }  // namespace
 
 PeerAddress peer_address(const sockaddr_storage& from) {
+  if (from.ss_family == AF_UNIX) return {"unix", 0};
   std::array<char, INET6_ADDRSTRLEN> text{};
   if (from.ss_family == AF_INET) {
     const auto& v4 = reinterpret_cast<const sockaddr_in&>(from);

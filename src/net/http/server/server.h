@@ -64,7 +64,7 @@ struct ServerOptions {
   std::optional<TlsFiles> tls;
   Limits limits;
   io::Traffic* traffic = nullptr;  // Optional counter of body bytes. Must outlive the server.
-  // A listening TCP socket to use instead of `address` and `port`. The server duplicates it and leaves it open.
+  // A listening TCP or Unix socket that replaces `address` and `port`. The server duplicates it and leaves it open.
   std::optional<int> inherited_socket = std::nullopt;
 };
 

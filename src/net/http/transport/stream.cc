@@ -6,6 +6,7 @@
 #include <sys/socket.h>
 
 #include <algorithm>
+#include <array>
 #include <cerrno>
 
 #include "net/http/transport/peer_certificate.h"
@@ -137,9 +138,14 @@ void Stream::abort() {
 }
 
 Step Stream::discard() {
-  // MSG_TRUNC on TCP drops the bytes in the kernel; the buffer is never written.
-  return system_step(retried([&] { return ::recv(socket_.descriptor(), nullptr, discard_at_once, MSG_TRUNC); }),
-                     Step::Kind::want_read);
+  const auto drop = [socket = socket_.descriptor()] {
+    // MSG_TRUNC on TCP drops the bytes in the kernel. A Unix socket copies them all the same, so it needs a buffer.
+    const ssize_t dropped = ::recv(socket, nullptr, discard_at_once, MSG_TRUNC);
+    if (dropped >= 0 || errno != EFAULT) return dropped;
+    std::array<std::byte, 16 * KiB> buffer{};
+    return ::recv(socket, buffer.data(), buffer.size(), 0);
+  };
+  return system_step(retried(drop), Step::Kind::want_read);
 }
 
 }  // namespace hansa::http

@@ -1,0 +1,134 @@
+#include "host/admin/node_routes.h"
+
+#include <fmt/core.h>
+
+#include <optional>
+#include <utility>
+
+#include "host/admin/paths.h"
+#include "host/api/admin/route.h"
+#include "host/node/space_advice.h"
+
+namespace hansa::admin {
+namespace {
+
+std::function<void(const std::string&)> items_of(api::Progress& progress) {
+  return [&progress](const std::string& line) { progress.add(line); };
+}
+
+api::JsonAnswer collect(node::Node& node, api::Progress& progress) {
+  const node::Status before = node.status();
+  HANSA_CO_RETURN_IF_ERROR(co_await node.collect());
+  const node::Status after = node.status();
+  for (const std::string& line : node::left_by_collection(node)) progress.add(line);
+  const std::uint64_t tags = after.expired_tags - before.expired_tags;
+  const std::uint64_t records = after.swept_records - before.swept_records;
+  const std::uint64_t blobs = after.swept_blobs - before.swept_blobs;
+  std::string message = fmt::format("retention removed {} tags; garbage collection removed {} records, {} {}", tags,
+                                    records, blobs, after.bucket ? "objects" : "files");
+  if (after.members > 1 && !after.bucket) {
+    message +=
+        "; only one member at a time removes tags and records, so if none were removed here, run this on the "
+        "other members";
+  }
+  co_return Json{{"message", message}, {"tags", tags}, {"records", records}, {"blobs", blobs}};
+}
+
+api::JsonAnswer preview_collection(node::Node& node, api::Progress& progress) {
+  HANSA_CO_RETURN_IF_ERROR(co_await node.collect_dry_run(items_of(progress)));
+  co_return Json{{"message",
+                  "dry run: nothing was removed; content that only the listed items reference would be removed in "
+                  "later cycles, each after its own grace period"}};
+}
+
+api::JsonAnswer undo_collection(node::Node& node, std::optional<oci::RepositoryName> only, api::Progress& progress) {
+  HANSA_CO_TRY(const auto done, co_await node.undo_collection(std::move(only), items_of(progress)));
+  co_return Json{{"message", fmt::format("restored {} manifests, {} tags, {} files; not restorable: {}", done.manifests,
+                                         done.tags, done.files, done.impossible)},
+                 {"manifests", done.manifests},
+                 {"tags", done.tags},
+                 {"files", done.files},
+                 {"impossible", done.impossible}};
+}
+
+api::JsonAnswer scrub(node::Node& node, std::uint64_t rate, api::Progress& progress) {
+  const auto update = [&progress](const blob::ScrubReport& now) {
+    progress.update({{"checked", now.checked}, {"checkedBytes", now.checked_bytes}});
+  };
+  HANSA_CO_TRY(const auto report, co_await node.scrub(update, rate));
+  co_return scrub_json(report, node.status().bucket.has_value());
+}
+
+Result<api::LongOperation> prepare_collection(node::Node& node, api::AdminCall& call) {
+  const bool dry_run = call.body.flag("dryRun");
+  HANSA_RETURN_IF_ERROR(call.finish());
+  return api::LongOperation(std::bind_front(dry_run ? preview_collection : collect, std::ref(node)));
+}
+
+Result<api::LongOperation> prepare_undo(node::Node& node, api::AdminCall& call) {
+  const auto only = call.body.optional<oci::RepositoryName>("repository");
+  HANSA_RETURN_IF_ERROR(call.finish());
+  return api::LongOperation(std::bind_front(undo_collection, std::ref(node), only));
+}
+
+Result<api::LongOperation> prepare_scrub(node::Node& node, api::AdminCall& call) {
+  const std::uint64_t rate = call.body.optional<std::uint64_t>("bytesPerSecond").value_or(0);
+  HANSA_RETURN_IF_ERROR(call.finish());
+  return api::LongOperation(std::bind_front(scrub, std::ref(node), rate));
+}
+
+api::JsonAnswer check_may_stop(node::Node& node, api::AdminCall& call) {
+  const node::Operation operation{.kind = node::Operation::Kind::may_stop,
+                                  .member = call.query.text("member").value_or("")};
+  HANSA_CO_RETURN_IF_ERROR(call.finish());
+  HANSA_CO_TRY(const std::string answer, co_await node.cluster_operation(operation));
+  co_return parse_json(answer);
+}
+
+api::JsonAnswer change_cluster(node::Node& node, api::AdminCall& call) {
+  const std::string name = call.path("operation");
+  const auto argument = call.query.text(name == "replicas" ? "count" : "member");
+  HANSA_CO_RETURN_IF_ERROR(call.finish());
+  HANSA_CO_TRY(node::Operation operation, node::parse_operation(name, argument.value_or("")));
+  HANSA_CO_TRY(const std::string message, co_await node.cluster_operation(std::move(operation)));
+  co_return Json{{"message", message}};
+}
+
+api::JsonAnswer issue_join_url(const MakeJoinUrl& join_url, api::AdminCall& call) {
+  HANSA_CO_RETURN_IF_ERROR(call.finish());
+  HANSA_CO_TRY(const std::string url, join_url());
+  co_return Json{{"join", url}};
+}
+
+}  // namespace
+
+Json scrub_json(const blob::ScrubReport& report, bool on_bucket) {
+  return {{"checked", report.checked},
+          {"checkedBytes", report.checked_bytes},
+          {"corrupt", json_of(report.corrupt)},
+          {"unreadable", json_of(report.unreadable)},
+          {"firstMissing", json_of(report.first_missing)},
+          {"missing", report.missing},
+          {"unlisted", report.unlisted},
+          {"onBucket", on_bucket}};
+}
+
+std::vector<api::Route> node_routes(node::Node& node, MakeJoinUrl join_url) {
+  using api::Need;
+  constexpr http::Method post = http::Method::post;
+  const auto on_node = [&node](auto handler) { return std::bind_front(handler, std::ref(node)); };
+  return {
+      api::stream_route({.method = post, .pattern = gc_path, .need = Need::full_admin}, on_node(prepare_collection)),
+      api::stream_route({.method = post, .pattern = gc_undo_path, .need = Need::full_admin}, on_node(prepare_undo)),
+      api::stream_route({.method = post, .pattern = scrub_path, .need = Need::full_admin}, on_node(prepare_scrub)),
+      api::json_route(
+          {.method = post, .pattern = "/v2/_hansa/cluster/may-stop", .need = Need::admin, .read_only = true},
+          on_node(check_may_stop)),
+      api::json_route({.method = post, .pattern = "/v2/_hansa/cluster/{operation}", .need = Need::admin},
+                      on_node(change_cluster)),
+      api::json_route({.method = post, .pattern = join_url_path, .need = Need::local, .first_loop = true},
+                      std::bind_front(issue_join_url, std::move(join_url))),
+  };
+}
+
+}  // namespace hansa::admin

@@ -1,0 +1,54 @@
+// Limits how many admin requests from the network run at once. The local operator is exempt, so that no client can lock
+// the operator out.
+//
+// Thread safety: may be used from any executor. It must outlive its turns.
+#pragma once
+
+#include <array>
+#include <chrono>
+#include <cstddef>
+#include <string>
+#include <utility>
+
+#include "base/io/semaphore.h"
+#include "base/resource_budget.h"
+
+namespace hansa::api {
+
+inline constexpr std::size_t max_admin_requests = 32;            // In each queue.
+inline constexpr std::size_t max_admin_requests_per_caller = 8;  // Likewise.
+inline constexpr io::Duration max_admin_wait = std::chrono::seconds(30);
+inline constexpr std::size_t max_long_operations = 8;
+
+class AdminLimits {
+ public:
+  struct Turn {
+    io::PerClientSemaphore::Permit own;
+    io::Semaphore::Permit shared;
+  };
+
+  // Waits for a turn in one of four queues. Administrators have their own, so that they can revoke a key that floods
+  // the others. Changes have their own, so that the status answers while commits hang. Fails like
+  // io::Semaphore::take().
+  io::Task<Result<Turn>> take_turn(std::string caller, bool is_admin, bool is_change) {
+    Queue& queue = queues_[is_admin][is_change];
+    HANSA_CO_TRY(auto own, co_await queue.callers.take(std::move(caller), max_admin_wait));
+    HANSA_CO_TRY(auto shared, co_await queue.all.take(max_admin_wait));
+    co_return Turn{std::move(own), std::move(shared)};
+  }
+
+  // Fails with ErrorCode::too_many without waiting, because the running operations may take hours.
+  Result<ResourceBudget::Handle> admit_long_operation() { return long_operations_.reserve(1); }
+
+ private:
+  struct Queue {
+    io::PerClientSemaphore callers{"admin requests of this caller", max_admin_requests_per_caller};
+    io::Semaphore all{"admin requests", max_admin_requests};
+  };
+  std::array<std::array<Queue, 2>, 2> queues_;
+  ResourceBudget long_operations_{make_error(ErrorCode::too_many, Subject::request,
+                                             "too many long operations are running; wait until one has ended"),
+                                  max_long_operations};
+};
+
+}  // namespace hansa::api

@@ -1,0 +1,172 @@
+#include "host/api/admin/route.h"
+
+#include <fmt/core.h>
+
+#include <algorithm>
+#include <optional>
+#include <utility>
+
+#include "base/io/wait.h"
+#include "host/api/admin/first_loop.h"
+#include "host/api/admin/stream.h"
+#include "host/api/api.h"
+#include "host/api/caller.h"
+#include "registry/auth/audited_change.h"
+
+namespace hansa::api {
+namespace {
+
+using AdminResponse = io::Task<Result<http::Response>>;
+using AdminHandler = std::function<AdminResponse(AdminCall&)>;
+
+Result<Json> parse_admin_query(const http::Query& query, bool omit_empty) {
+  Json object = Json::object();
+  for (const auto& [name, value] : query.fields()) {
+    if (value.empty() && (omit_empty || name.empty())) continue;
+    if (object.contains(name)) return field_error(ErrorCode::invalid, name, "must have only one value");
+    object[name] = value;
+  }
+  return object;
+}
+
+Result<Json> parse_admin_body(std::string_view text) {
+  Json object = text.empty() ? Json::object() : parse_json(text, {.depth = max_admin_body_depth});
+  if (object.is_object()) return object;
+  return field_error(ErrorCode::invalid, "body",
+                     fmt::format("must be a JSON object with at most {} levels", max_admin_body_depth));
+}
+
+// A context that is cancelled auth::max_audited_change_time after its parent.
+class LateCancellation final : private io::Waiting {
+ public:
+  explicit LateCancellation(io::TaskContext& parent) : parent_(parent), context_(parent.executor()) {
+    parent_.begin_wait(*this);
+    if (parent_.cancelled()) cancel_wait();
+  }
+  ~LateCancellation() {
+    if (timer_) parent_.executor().cancel_timer(*timer_);
+    parent_.end_wait();
+  }
+  io::TaskContext& context() { return context_; }
+
+ private:
+  void cancel_wait() override {
+    if (!timer_) timer_ = parent_.executor().start_timer(auth::max_audited_change_time, [this] { context_.cancel(); });
+  }
+
+  io::TaskContext& parent_;
+  io::TaskContext context_;
+  std::optional<io::TimerId> timer_;
+};
+
+AdminResponse outlasting_client(AdminResponse change) {
+  LateCancellation late(co_await io::current_context());
+  co_return co_await std::move(change).in(late.context());
+}
+
+io::Task<void> complete_with_response(const AdminHandler& handler, AdminCall& call,
+                                      io::Completion<Result<http::Response>> done) {
+  Result<http::Response> response = co_await call_guarded(handler, call);
+  done.complete(std::move(response));
+}
+
+AdminResponse on_first_loop(const AdminHandler& handler, AdminCall& call) {
+  auto response = io::wait_for<Result<http::Response>>([&](io::Completion<Result<http::Response>> done) {
+    return launch(call.services.first_loop->handlers, complete_with_response(handler, call, std::move(done)));
+  });
+  co_return co_await response;
+}
+
+// The arguments before `call` live in the route table.
+AdminResponse serve_admin_route(const AdminRoute& options, const Route& route, const AdminHandler& handler,
+                                Call& call) {
+  const bool has_body = options.method != http::Method::get;
+  const bool is_change = route.audited;
+  // The body comes before the turn, so that a slow sender occupies none.
+  BodyMemory::Reservation memory(*call.services.bodies, call.credentials.client);
+  std::string text;
+  if (has_body) {
+    HANSA_CO_TRY(text, co_await read_body(call.request, options.body_limit, Subject::request, memory));
+  }
+  std::optional<AdminLimits::Turn> turn;
+  if (!call.caller.privileges.local) {
+    const std::string caller = call.credentials.client + " " + call.access.identity().user;
+    HANSA_CO_TRY(auto taken,
+                 co_await call.services.admin_limits->take_turn(caller, call.caller.privileges.admin, is_change));
+    turn.emplace(std::move(taken));
+  }
+  if (has_body && route.need != Need::nothing) {
+    HANSA_CO_RETURN_IF_ERROR(co_await renew_caller(call));
+    HANSA_CO_RETURN_IF_ERROR(check_need(call, route));
+  }
+  HANSA_CO_TRY(const Json query, parse_admin_query(call.request.query, !has_body));
+  HANSA_CO_TRY(const Json body, parse_admin_body(options.raw_body ? std::string_view() : text));
+  AdminCall admin{call, options.pattern, RequestFields::of_query(query), RequestFields(body), text};
+  AdminResponse answer = options.first_loop ? on_first_loop(handler, admin) : handler(admin);
+  if (is_change) answer = outlasting_client(std::move(answer));
+  Result<http::Response> response = co_await std::move(answer);
+  call.caller.set_cookies = std::move(admin.caller.set_cookies);
+  if (response && !response->headers.get("Cache-Control")) response->headers.add("Cache-Control", "no-store");
+  co_return response;
+}
+
+AdminResponse answer_with_json(const std::function<JsonAnswer(AdminCall&)>& handler, int status, AdminCall& call) {
+  HANSA_CO_TRY(const Json json, co_await handler(call));
+  http::Response response = json_response(format_json(json));
+  response.status = status;
+  co_return response;
+}
+
+AdminResponse answer_with_stream(const std::function<Result<LongOperation>(AdminCall&)>& prepare, AdminCall& call) {
+  HANSA_CO_TRY(LongOperation operation, prepare(call));
+  co_return stream_response(call, std::move(operation));
+}
+
+}  // namespace
+
+// Counts from the end, because {name} matches any number of segments.
+std::string AdminCall::path(std::string_view name) const {
+  const std::size_t at = pattern.find(fmt::format("{{{}}}", name));
+  HANSA_ASSERT(at != std::string_view::npos, "the route's pattern has this parameter");
+  return request.segments.rbegin()[std::ranges::count(pattern.substr(at), '/')];
+}
+
+Result<void> AdminCall::finish() const {
+  HANSA_RETURN_IF_ERROR(query.finish());
+  return body.finish();
+}
+
+void AdminCall::audit(std::string_view action, std::string object, std::string detail) const {
+  const auth::Identity& identity = caller.login.identity;
+  auth::Audit(services.audit)
+      .record({.action = action,
+               .user = identity.user,
+               .method = identity.method,
+               .client = credentials.address,
+               .object = std::move(object),
+               .detail = std::move(detail)});
+}
+
+Route response_route(AdminRoute route, AdminHandler handler) {
+  Route served{.method = route.method,
+               .pattern = route.pattern,
+               .need = route.need,
+               .body_limit = route.body_limit,
+               .logged = route.logged,
+               .implies_existence = false,
+               .audited = route.method != http::Method::get && !route.read_only,
+               .own_account = route.own_account};
+  served.handler = std::bind_front(serve_admin_route, std::move(route), served, std::move(handler));
+  return served;
+}
+
+Route json_route(AdminRoute route, std::function<JsonAnswer(AdminCall&)> handler) {
+  const int status = route.status;
+  return response_route(std::move(route), std::bind_front(answer_with_json, std::move(handler), status));
+}
+
+Route stream_route(AdminRoute route, std::function<Result<LongOperation>(AdminCall&)> prepare) {
+  return response_route(std::move(route), std::bind_front(answer_with_stream, std::move(prepare)));
+}
+
+}  // namespace hansa::api

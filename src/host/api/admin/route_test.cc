@@ -1,0 +1,217 @@
+#include "host/api/admin/route.h"
+
+#include <gtest/gtest.h>
+
+#include <array>
+
+#include "base/io/wait.h"
+#include "host/api/admin/first_loop.h"
+#include "host/api/testing/fixture.h"
+#include "host/api/testing/memory_registry.h"
+
+namespace hansa::api {
+namespace {
+
+class AdminRoutes : public ::testing::Test {
+ protected:
+  static constexpr http::Method post = http::Method::post;
+  static constexpr std::chrono::seconds second{1};
+
+  void TearDown() override {
+    sim::run(fixture.world, first_executor, first_loop.handlers.close());
+    sim::run(fixture.world, first_executor, first_loop.operations.close());
+  }
+
+  void serve(const Route& route) {
+    Services services = fixture.services();
+    services.audit = &audit_log;
+    services.first_loop = &first_loop;
+    local = make_local_handler(services, {route});
+    fixture.handler = make_handler(services, {route});
+  }
+  // Serves a handler that takes `time`, and then records an audit event.
+  void serve_slow(AdminRoute route, io::Duration time) {
+    serve(json_route(std::move(route), [this, time](AdminCall& call) -> JsonAnswer {
+      on_first = first_executor.on_this_thread();
+      HANSA_CO_RETURN_IF_ERROR(co_await io::sleep_for(time));
+      call.audit("done", "x");
+      co_return Json::object();
+    }));
+  }
+  void serve_stream(const LongOperation& operation) {
+    serve(stream_route(change, [operation](AdminCall&) { return operation; }));
+  }
+  // Makes the client of each later request leave after a second.
+  void leave_early() {
+    fixture.handler = [inner = fixture.handler](http::Request& request) -> io::Task<http::Response> {
+      io::TaskContext& context = co_await io::current_context();
+      const io::TimerId timer = context.executor().start_timer(second, [&context] { context.cancel(); });
+      http::Response response = co_await inner(request);
+      context.executor().cancel_timer(timer);
+      co_return response;
+    };
+  }
+
+  http::Response send(const std::string& target = "/x", const std::string& body = "") {
+    return fixture.send(post, target, {{"Authorization", "alice"}}, body, true);
+  }
+  template <class T>
+  T await(io::Task<T> task) {
+    return sim::run(fixture.world, fixture.executor, std::move(task));
+  }
+  static std::shared_ptr<io::ByteSource> source_of(const http::Response& response) {
+    return std::get<http::StreamBody>(response.body).source;
+  }
+  std::string streamed() { return await(io::read_to_end(source_of(send()), 64 * MiB)).value(); }
+
+  const AdminRoute change{.method = post, .pattern = "/x", .need = Need::full_admin};
+  testing::MemoryRegistry registry;
+  testing::Fixture fixture{registry};
+  sim::SimExecutor first_executor{fixture.world, "first"};
+  FirstLoop first_loop{first_executor};
+  testing::RecordingLog audit_log;
+  http::Handler local;
+  bool on_first = false;
+};
+
+TEST_F(AdminRoutes, ReadsFieldsAndRefusesWhatItDidNotRead) {
+  const auto echo = [](AdminCall& call) -> JsonAnswer {
+    const auto count = call.query.optional<unsigned>("count");
+    const auto tag = call.body.required<oci::Tag>("tag");
+    HANSA_CO_RETURN_IF_ERROR(call.finish());
+    co_return Json::array({call.path("a"), call.path("b"), count.value_or(0), tag.text()});
+  };
+  serve(json_route({.method = post, .pattern = "/x/{a}/y/{b}", .need = Need::admin, .body_limit = 100}, echo));
+  const std::string good = R"({"tag":"v1"})";
+  EXPECT_EQ(testing::text_of(send("/x/p/y/q?count=7", good)), R"(["p","q",7,"v1"])");
+  const auto refused = [this](const std::string& query, const std::string& body) {
+    return json_string(parse_json(testing::text_of(send("/x/p/y/q" + query, body)))["errors"][0]["detail"], "field");
+  };
+  for (const char* query : {"?count=-1", "?count=", "?count=1&count=1"}) EXPECT_EQ(refused(query, good), "count");
+  for (const char* body : {"", R"({"tag":1})", R"({"tag":"a b"})"}) EXPECT_EQ(refused("", body), "tag");
+  EXPECT_EQ(refused("?dryRun=true", good), "dryRun");
+  EXPECT_EQ(refused("", R"({"tga":"v1"})"), "tga");
+  EXPECT_EQ(refused("", "[]"), "body");
+  const std::string deep = std::string(max_admin_body_depth, '[') + std::string(max_admin_body_depth, ']');
+  EXPECT_EQ(refused("", R"({"tag":)" + deep + "}"), "body");
+  EXPECT_EQ(send("/x/p/y/q", good + std::string(100, ' ')).status, 413);
+}
+
+TEST_F(AdminRoutes, ChecksTheNeedAgainAfterTheBody) {
+  struct RevokingBody final : io::ByteSource {
+    testing::FakePolicy* rights = nullptr;
+    io::Task<Result<std::size_t>> read(Bytes) override {
+      rights->anonymous_all = false;
+      co_return std::size_t{0};
+    }
+  } body;
+  body.rights = fixture.users.rights.get();
+  serve_slow({.method = post, .pattern = "/v2/{name}/x", .need = Need::push}, second);
+  EXPECT_EQ(fixture.send(post, "/v2/app/x").status, 200);
+  fixture.handler = [&body, inner = fixture.handler](http::Request& request) {
+    request.body = &body;
+    return inner(request);
+  };
+  EXPECT_EQ(fixture.send(post, "/v2/app/x").status, 403);
+}
+
+TEST_F(AdminRoutes, LocalRouteAnswersOnlyTheOperatorWhoIsAudited) {
+  serve_slow({.method = post, .pattern = "/x", .need = Need::local}, second);
+  EXPECT_EQ(send().status, 404);
+  fixture.handler = local;
+  EXPECT_EQ(fixture.send(post, "/x").status, 200);
+  ASSERT_EQ(audit_log.lines.size(), 2U);
+  EXPECT_EQ(audit_log.lines[0].fields["method"], "command_line");
+  EXPECT_EQ(audit_log.lines[1].fields["subject"], "local operator");
+}
+
+TEST_F(AdminRoutes, ChangeOutlastsItsClientForALimitedTime) {
+  serve_slow(change, 20 * second);
+  leave_early();
+  EXPECT_EQ(send().status, 200);
+  EXPECT_EQ(audit_log.lines.size(), 2U);
+  serve_slow(change, 3600 * second);
+  EXPECT_EQ(send().status, 200);
+  leave_early();
+  EXPECT_EQ(send().status, status_client_left);
+  EXPECT_EQ(audit_log.lines.back().fields["status"], "499");
+}
+
+TEST_F(AdminRoutes, QueryOnTheFirstLoopEndsWithItsClient) {
+  serve_slow({.method = post, .pattern = "/x", .need = Need::admin, .read_only = true, .first_loop = true},
+             20 * second);
+  EXPECT_EQ(send().status, 200);
+  EXPECT_TRUE(on_first);
+  leave_early();
+  EXPECT_EQ(send().status, status_client_left);
+}
+
+TEST_F(AdminRoutes, FullQueueDelaysNeitherAdministratorsNorQueries) {
+  AdminLimits limits;
+  std::vector<AdminLimits::Turn> turns;
+  for (std::size_t i = 0; i < max_admin_requests; ++i) {
+    if (i == max_admin_requests_per_caller) EXPECT_FALSE(await(limits.take_turn("0", false, true)));
+    turns.push_back(await(limits.take_turn(std::to_string(i / max_admin_requests_per_caller), false, true)).value());
+  }
+  EXPECT_EQ(await(limits.take_turn("new", false, true)).error().code, ErrorCode::too_many);
+  EXPECT_TRUE(await(limits.take_turn("0", true, true)));
+  EXPECT_TRUE(await(limits.take_turn("0", false, false)));
+}
+
+TEST_F(AdminRoutes, StreamHasProgressKeepAliveItemsDataAndResult) {
+  serve_stream([](Progress& progress) -> JsonAnswer {
+    progress.update(1);
+    progress.update(2);
+    HANSA_CO_RETURN_IF_ERROR(co_await io::sleep_for(stream_keep_alive + 2 * second));
+    progress.add("a");
+    HANSA_CO_RETURN_IF_ERROR(co_await progress.send_data("xyz"));
+    co_return Json(3);
+  });
+  EXPECT_EQ(streamed(), "{\"progress\":2}\n{}\n{\"item\":\"a\"}\n{\"data\":3}\nxyz{\"result\":3}\n");
+}
+
+TEST_F(AdminRoutes, StreamShowsFilePathsOnlyToTheOperator) {
+  serve_stream([](Progress&) -> JsonAnswer { co_return make_error(ErrorCode::io, "/var/lib/a is unreadable"); });
+  EXPECT_EQ(json_number(parse_json(streamed())["error"], "status"), 500U);
+  EXPECT_FALSE(streamed().contains("/var/lib/a"));
+  fixture.handler = local;
+  EXPECT_TRUE(streamed().contains("/var/lib/a"));
+}
+
+TEST_F(AdminRoutes, StreamCountsTheItemsThatItDrops) {
+  serve_stream([](Progress& progress) -> JsonAnswer {
+    progress.add(std::string(max_unread_stream_bytes, 'a'));
+    progress.add("b");
+    co_return Json(0);
+  });
+  EXPECT_TRUE(streamed().ends_with("a\"}\n{\"omitted\":1}\n{\"result\":0}\n"));
+}
+
+TEST_F(AdminRoutes, OperationWaitsForItsReaderAndEndsWithIt) {
+  int sent = 0;
+  serve_stream([&sent](Progress& progress) -> JsonAnswer {
+    for (; sent < 10; ++sent) HANSA_CO_RETURN_IF_ERROR(co_await progress.send_data(std::string(MiB, 'a')));
+    co_return Json(0);
+  });
+  auto source = source_of(send());
+  std::array<std::byte, 1> first{};
+  ASSERT_TRUE(await(source->read(first)));
+  ASSERT_TRUE(await(io::sleep_for(second)));
+  EXPECT_EQ(first_loop.operations.running(), 1U);
+  source.reset();
+  ASSERT_TRUE(await(io::sleep_for(second)));
+  EXPECT_EQ(first_loop.operations.running(), 0U);
+  EXPECT_EQ(sent, 2);
+}
+
+TEST_F(AdminRoutes, LongOperationsAreLimitedOnlyOnTheNetwork) {
+  serve_stream([](Progress&) -> JsonAnswer { co_return Json(0); });
+  std::vector<http::Response> open;
+  while (open.size() < max_long_operations) EXPECT_EQ(open.emplace_back(send()).status, 200);
+  EXPECT_EQ(send().status, 429);
+  fixture.handler = local;
+  while (open.size() <= 2 * max_long_operations) EXPECT_EQ(open.emplace_back(send()).status, 200);
+}
+
+}  // namespace
+}  // namespace hansa::api

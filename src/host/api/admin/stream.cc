@@ -1,0 +1,180 @@
+#include "host/api/admin/stream.h"
+
+#include <algorithm>
+#include <cstring>
+#include <memory>
+#include <optional>
+#include <utility>
+
+#include "base/io/wakeup.h"
+#include "host/api/admin/first_loop.h"
+#include "host/api/api.h"
+#include "host/api/spec_error.h"
+
+namespace hansa::api {
+namespace {
+
+constexpr io::Duration progress_interval = std::chrono::milliseconds(200);
+constexpr std::size_t stream_window = 256 * KiB;  // Progress::send() waits while so many bytes are unread.
+
+std::string stream_line(const char* kind, Json value) {
+  return format_json(Json::object({{kind, std::move(value)}})) + "\n";
+}
+
+// Carries whole lines from the operation to the connection, which may be on another thread.
+class StreamQueue final : public Progress {
+ public:
+  struct Batch {
+    std::string bytes;
+    bool is_last = false;
+  };
+
+  void update(Json state) override {
+    const MutexLock guard(mutex_);
+    state_.emplace(std::move(state));
+  }
+  void add(Json item) override {
+    const std::string line = stream_line("item", std::move(item));
+    const MutexLock guard(mutex_);
+    if (unread_.size() < max_unread_stream_bytes) return append(line);
+    ++omitted_;
+  }
+  io::Task<Result<void>> send(Json item) override { return append_in_window(stream_line("item", std::move(item))); }
+  io::Task<Result<void>> send_data(std::string bytes) override {
+    return append_in_window(stream_line("data", bytes.size()) + bytes);
+  }
+
+  void close(const std::string& last_line) {
+    const MutexLock guard(mutex_);
+    closed_ = true;
+    append(last_line);
+  }
+
+  // Waits for at most progress_interval, so the batch may be empty.
+  io::Task<Result<Batch>> take(bool with_state) {
+    const auto has_lines = [this] {
+      mutex_.assume_held();
+      return !unread_.empty();
+    };
+    HANSA_CO_RETURN_IF_ERROR(co_await changed_.wait(has_lines, progress_interval));
+    const MutexLock guard(mutex_);
+    if (with_state && state_ && !closed_) append(stream_line("progress", *std::exchange(state_, std::nullopt)));
+    Batch batch{.bytes = std::exchange(unread_, {}), .is_last = closed_};
+    changed_.notify();
+    co_return batch;
+  }
+
+ private:
+  void append(const std::string& bytes) HANSA_REQUIRES(mutex_) {
+    if (omitted_ > 0) unread_ += stream_line("omitted", std::exchange(omitted_, 0U));
+    unread_ += bytes;
+    changed_.notify();
+  }
+
+  io::Task<Result<void>> append_in_window(std::string bytes) {
+    if ((co_await io::current_context()).cancelled())
+      co_return make_error(ErrorCode::cancelled, "the stream has ended");
+    const auto has_space = [this] {
+      mutex_.assume_held();
+      return unread_.size() < stream_window;
+    };
+    HANSA_CO_RETURN_IF_ERROR(co_await changed_.wait(has_space));
+    const MutexLock guard(mutex_);
+    append(bytes);
+    co_return {};
+  }
+
+  Mutex mutex_;
+  io::Condition changed_{mutex_, "the other end of a stream"};
+  std::string unread_ HANSA_GUARDED_BY(mutex_);
+  std::optional<Json> state_ HANSA_GUARDED_BY(mutex_);  // Not yet sent.
+  std::uint64_t omitted_ HANSA_GUARDED_BY(mutex_) = 0;  // Since the last line.
+  bool closed_ HANSA_GUARDED_BY(mutex_) = false;
+};
+
+// What an operation keeps after its request has ended.
+struct StreamJob {
+  LongOperation operation;
+  Logger& log;
+  std::string path;
+  bool is_local;
+  ResourceBudget::Handle place = nullptr;
+};
+
+io::Task<void> run_stream_job(StreamJob job, std::shared_ptr<StreamQueue> queue) {
+  const io::TaskContext& context = co_await io::current_context();
+  Result<Json> result = co_await call_guarded(job.operation, *queue);
+  job.place.reset();
+  if (result) co_return queue->close(stream_line("result", *std::move(result)));
+  // A client that still reads after a cancellation has not caused it.
+  const Error error = context.cancelled()
+                          ? make_error(ErrorCode::cancelled, "the server stopped before the operation finished")
+                          : result.error();
+  const int status = spec_error_of(error).status;
+  ErrorDetail detail = error.details ? *error.details : ErrorDetail();
+  if (job.is_local) {
+    detail["description"] = error.message;
+  } else if (status >= 500 && !context.cancelled()) {
+    job.log.error("failed to finish a long operation", {{"path", job.path}, {"error", describe(error)}});
+  }
+  Json failure = error_json(error, std::move(detail));
+  failure["status"] = status;
+  queue->close(stream_line("error", std::move(failure)));
+}
+
+class OperationSource final : public io::ByteSource {
+ public:
+  OperationSource(io::TaskScope& scope, io::Clock& clock, StreamJob job)
+      : scope_(scope), clock_(clock), job_(std::move(job)) {}
+  ~OperationSource() override {
+    if (cancel_) cancel_();
+  }
+
+  io::Task<Result<std::size_t>> read(Bytes out) override {
+    if (!cancel_) cancel_ = launch(scope_, run_stream_job(std::move(job_), queue_));
+    const io::MonotonicTime keep_alive_at = clock_.monotonic() + stream_keep_alive;
+    while (sent_ == batch_.bytes.size() && !batch_.is_last) {
+      const bool with_state = clock_.monotonic() >= next_state_at_;
+      if (with_state) next_state_at_ = clock_.monotonic() + progress_interval;
+      HANSA_CO_TRY(batch_, co_await queue_->take(with_state));
+      sent_ = 0;
+      if (batch_.bytes.empty() && clock_.monotonic() >= keep_alive_at) batch_.bytes = "{}\n";
+    }
+    const std::size_t count = std::min(out.size(), batch_.bytes.size() - sent_);
+    std::memcpy(out.data(), batch_.bytes.data() + sent_, count);
+    sent_ += count;
+    co_return count;
+  }
+
+ private:
+  io::TaskScope& scope_;
+  io::Clock& clock_;
+  StreamJob job_;    // Until the first read.
+  io::Work cancel_;  // From the first read on.
+  const std::shared_ptr<StreamQueue> queue_ = std::make_shared<StreamQueue>();
+  StreamQueue::Batch batch_;
+  std::size_t sent_ = 0;  // Bytes of batch_.
+  io::MonotonicTime next_state_at_{};
+};
+
+}  // namespace
+
+Result<http::Response> stream_response(const Call& call, LongOperation operation) {
+  const Services& services = call.services;
+  StreamJob job{.operation = std::move(operation),
+                .log = services.log,
+                .path = std::string(call.request.path()),
+                .is_local = call.caller.privileges.local};
+  if (!job.is_local) {
+    HANSA_TRY(job.place, services.admin_limits->admit_long_operation());
+  }
+  http::Response response;
+  response.headers.add("Content-Type", "application/x-ndjson");
+  response.headers.add("X-Accel-Buffering", "no");  // Makes nginx pass on each line at once.
+  response.body = http::StreamBody{
+      .source = std::make_shared<OperationSource>(services.first_loop->operations, services.clock, std::move(job)),
+      .length = std::nullopt};
+  return response;
+}
+
+}  // namespace hansa::api

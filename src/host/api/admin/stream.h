@@ -1,0 +1,13 @@
+// Turns a long operation into the response that host/api/admin/progress.h describes.
+#pragma once
+
+#include "host/api/admin/progress.h"
+#include "host/api/route.h"
+
+namespace hansa::api {
+
+// The operation starts at the first read of the body, which follows the request's audit line, and is cancelled when the
+// body is destroyed. Fails like AdminLimits::admit_long_operation(). Call it on the request's executor.
+Result<http::Response> stream_response(const Call& call, LongOperation operation);
+
+}  // namespace hansa::api
