@@ -5,6 +5,7 @@ info:
   description: |
     The routes that Hansa adds to the OCI distribution specification. Every node of a cluster serves all of them.
     api.md describes the registry routes and the browser login, and search.md the GraphQL API.
+    An operation with `x-local` exists only on the admin socket, and returns 404 on the network.
     Later versions may add fields to a response.
   license: {name: Apache-2.0}
 servers:
@@ -98,6 +99,135 @@ paths:
           content: {application/json: {schema: {$ref: '#/components/schemas/CollectionStatus'}}}
         default: {$ref: '#/components/responses/Error'}
 
+  /v2/_hansa/cluster/may-stop:
+    post:
+      operationId: mayStop
+      tags: [administration]
+      summary: Says whether a member can be stopped safely now.
+      parameters:
+        - {name: member, in: query, description: A name or id. The default is this node., schema: {type: string}}
+      responses:
+        '200':
+          description: The answer and its reason.
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [may_stop]
+                properties:
+                  id: {type: string}
+                  name: {type: string}
+                  may_stop: {type: boolean}
+                  reason: {type: string}
+        default: {$ref: '#/components/responses/Error'}
+  /v2/_hansa/admin/gc:
+    post:
+      operationId: collectGarbage
+      tags: [administration]
+      summary: Runs retention and garbage collection on this node.
+      description: Items are sentences. The result has `message`, and except in a dry run the numbers `tags`, `records` and `blobs`.
+      requestBody:
+        content:
+          application/json:
+            example: {dryRun: true}
+            schema:
+              type: object
+              additionalProperties: false
+              properties:
+                dryRun: {type: boolean}
+      responses:
+        '200': {$ref: '#/components/responses/Stream'}
+        default: {$ref: '#/components/responses/Error'}
+  /v2/_hansa/admin/gc/undo:
+    post:
+      operationId: undoCollection
+      tags: [administration]
+      summary: Restores what garbage collection has removed recently.
+      description: Items are sentences. The result has `message`, and the numbers `manifests`, `tags`, `files` and `impossible`.
+      requestBody:
+        content:
+          application/json:
+            example: {repository: app}
+            schema:
+              type: object
+              additionalProperties: false
+              properties:
+                repository: {type: string, description: The default is all repositories.}
+      responses:
+        '200': {$ref: '#/components/responses/Stream'}
+        default: {$ref: '#/components/responses/Error'}
+  /v2/_hansa/admin/scrub:
+    post:
+      operationId: scrub
+      tags: [administration]
+      summary: Verifies the content of every blob of this node.
+      description: |
+        The progress has `checked` and `checkedBytes`. The result also has the lists of digests `corrupt`, `unreadable`
+        and `firstMissing`, the numbers `missing` and `unlisted`, and the flag `onBucket`.
+      requestBody:
+        content:
+          application/json:
+            example: {bytesPerSecond: 0}
+            schema:
+              type: object
+              additionalProperties: false
+              properties:
+                bytesPerSecond: {type: integer, minimum: 0, description: 0 means no limit.}
+      responses:
+        '200': {$ref: '#/components/responses/Stream'}
+        default: {$ref: '#/components/responses/Error'}
+  /v2/_hansa/admin/routes:
+    get:
+      operationId: listRoutes
+      tags: [administration]
+      summary: The routes of this node, with the permission that each needs.
+      responses:
+        '200':
+          description: The routes. Those that need `local` exist only on the admin socket.
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [routes]
+                properties:
+                  routes:
+                    type: array
+                    items:
+                      type: object
+                      required: [method, path, needs]
+                      properties: {method: {type: string}, path: {type: string}, needs: {type: string}}
+        default: {$ref: '#/components/responses/Error'}
+  /v2/_hansa/local/join-url:
+    post:
+      operationId: createJoinUrl
+      tags: [administration]
+      summary: Returns a URL with which a machine can join the cluster for one day.
+      x-local: true
+      responses:
+        '200':
+          description: The URL.
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [join]
+                properties: {join: {type: string}}
+        default: {$ref: '#/components/responses/Error'}
+  /v2/_hansa/local/fixed-keys:
+    get:
+      operationId: fixedKeys
+      tags: [administration]
+      summary: The keys of the configuration that change only with a restart.
+      x-local: true
+      responses:
+        '200':
+          description: A fingerprint of the running value of each key.
+          content:
+            application/json:
+              schema:
+                type: object
+                additionalProperties: {type: string}
+        default: {$ref: '#/components/responses/Error'}
   /v2/_hansa/cluster/{operation}:
     post:
       operationId: runClusterOperation
@@ -107,27 +237,16 @@ paths:
         - name: operation
           in: path
           required: true
-          example: may-stop
+          example: raise-format
           schema:
             type: string
-            enum: [drain, undrain, forget, may-stop, clear-alarm, checkpoint, raise-format, adopt, remove-originals, replicas]
+            enum: [drain, undrain, forget, clear-alarm, checkpoint, raise-format, adopt, remove-originals, replicas]
         - {name: count, in: query, description: 'A number from 2 to 16, or all. replicas needs it.', schema: {type: string}}
         - {name: member, in: query, description: 'A name or id. drain, undrain and forget need it.', schema: {type: string}}
       responses:
         '200':
-          description: A message, or the answer of may-stop.
-          content:
-            application/json:
-              schema:
-                oneOf:
-                  - {type: object, required: [message], properties: {message: {type: string}}}
-                  - type: object
-                    required: [may_stop]
-                    properties:
-                      id: {type: string}
-                      name: {type: string}
-                      may_stop: {type: boolean}
-                      reason: {type: string}
+          description: A message for the operator.
+          content: {application/json: {schema: {type: object, required: [message], properties: {message: {type: string}}}}}
         default: {$ref: '#/components/responses/Error'}
   /v2/_hansa/admin/sessions:
     get:
@@ -1241,6 +1360,9 @@ components:
   parameters:
     user: {name: user, in: query, example: alice, schema: {type: string}}
   responses:
+    Stream:
+      description: One JSON object per line, of which the last has `result` or `error`. See "Long operations" in api.md.
+      content: {application/x-ndjson: {schema: {type: string}}}
     Text:
       description: Plain text.
       content: {text/plain: {schema: {type: string}}}
@@ -1265,6 +1387,7 @@ components:
                       properties:
                         description: {type: string, description: Says what to do. Its wording may change.}
                         field: {type: string, description: The field of the request that was refused.}
+                        state: {type: string, enum: [starting]}
                         refusedBy: {type: string, enum: [lint, policy, quota]}
     User:
       description: A local user.

@@ -86,7 +86,7 @@ Result<void> Application::start() {
   watch_files();  // Watch the files before reading them, because startup may take long.
   random_ = io::asio::real_random();
   disk_ = io::asio::posix_disk();
-  const auto member = is_member(*disk_, config_, join_);
+  const auto member = bootstrap::is_member(*disk_, config_, join_);
   limits_ = find_limits(config_.http.limits, config_.storage.bucket || (member && *member), log_);
   if (const auto& path = config_.http.auth.htpasswd; !path.empty())
     HANSA_RETURN_IF_ERROR(read_htpasswd(path));  // Fail early.
@@ -134,7 +134,7 @@ Result<void> Application::answer_during_startup() {
   return {};
 }
 
-ClusterEnvironment Application::cluster_environment() {
+bootstrap::ClusterEnvironment Application::cluster_environment() {
   return {.disk = *disk_,
           .clock = clock_,
           .random = *random_,
@@ -145,15 +145,15 @@ ClusterEnvironment Application::cluster_environment() {
 }
 
 Result<void> Application::open_cluster() {
-  HANSA_TRY(const bool member, is_member(*disk_, config_, join_));
+  HANSA_TRY(const bool member, bootstrap::is_member(*disk_, config_, join_));
   if (!member) return {};
   const bool joining = !disk_->info(pki::cluster_paths(config_.storage.root).state);
   const std::string quorum = "waiting for the metadata from etcd, which needs a quorum of its voters";
   startup_.set_activity(quorum);
   if (joining && config_.cluster.discovery) startup_.set_activity("waiting for the other nodes of cluster.discovery");
   if (joining && !join_.empty()) startup_.set_activity("waiting for the member in the join URL to admit it");
-  HANSA_TRY(cluster_,
-            ClusterBootstrap::open(cluster_environment(), config_, join_, [this] { return should_abort_start(); }));
+  HANSA_TRY(cluster_, bootstrap::ClusterBootstrap::open(cluster_environment(), config_, join_,
+                                                        [this] { return should_abort_start(); }));
   startup_.set_activity(quorum);
   return {};
 }
@@ -170,12 +170,13 @@ Result<void> Application::open_bucket() {
                       "nodes on a bucket need no join URL; start each with the same configuration and without --join");
   }
   startup_.set_activity("checking its access to the bucket");
-  BucketBootstrap::Hooks hooks;
+  bootstrap::BucketBootstrap::Hooks hooks;
   hooks.stop = [this] { return should_abort_start(); };
   hooks.on_activity = [this](std::string activity) { startup_.set_activity(std::move(activity)); };
   hooks.on_fatal_error =
       std::bind_front(&Application::fail, this, "stopping because the commit log cannot be used any more");
-  HANSA_TRY(cluster_, BucketBootstrap::open(cluster_environment(), config_, server_->port(), std::move(hooks)));
+  HANSA_TRY(cluster_,
+            bootstrap::BucketBootstrap::open(cluster_environment(), config_, server_->port(), std::move(hooks)));
   peer_handler_ = cluster_->client_port_handler();
   return {};
 }

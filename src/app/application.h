@@ -88,7 +88,7 @@ class Application {
   Result<void> open_cluster();
   Result<void> open_bucket();
   void fail(std::string_view message, const Error& error);  // Logs both and ends run(). Callable from any thread.
-  ClusterEnvironment cluster_environment();
+  bootstrap::ClusterEnvironment cluster_environment();
   io::Task<http::Response> handle(http::Request& request);
   bool should_abort_start();
   Result<void> listen();
@@ -121,7 +121,7 @@ class Application {
   std::string join_;
   api::Startup startup_;
   CertificateExpiries certificates_;
-  std::unique_ptr<MemberBootstrap> cluster_;                  // Null on a single node with local storage.
+  std::unique_ptr<bootstrap::MemberBootstrap> cluster_;       // Null on a single node with local storage.
   std::atomic<const http::Handler*> peer_handler_ = nullptr;  // For peer requests on the client port.
   std::atomic<bool> failed_ = false;
   // The node gets a copy, so that what the parts have captured is never destroyed on an event loop.

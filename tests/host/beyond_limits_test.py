@@ -1,6 +1,5 @@
 """Tests that an answer just beyond a limit of docs/reference/limits.md is a refusal, or says that it is partial."""
 import json
-import socket
 
 import hansa_testing as ht
 import search_catalog as sc
@@ -9,16 +8,6 @@ DAY = '2024-01-01'
 
 
 class BeyondLimits(ht.TestCase):
-    def test_the_start_of_an_admin_command_is_not_run(self):
-        server = self.server()
-        for start, answer in ((b'gc undo', b'did not arrive completely'),
-                              (b'cluster status'.ljust(128 * 1024 + 1), b'more than 131072 bytes')):
-            with socket.socket(socket.AF_UNIX) as connection:
-                connection.connect(f'{server.root}/hansa.sock')
-                connection.sendall(start)
-                connection.shutdown(socket.SHUT_WR)
-                self.assertIn(answer, connection.recv(1000))
-
     def test_levels_in_a_key_count_towards_the_depth_of_a_configuration(self):
         file = self.directory / 'deep.json'
         file.write_text(json.dumps({'::'.join('a' * 33): 1}))

@@ -114,7 +114,8 @@ class OpenApi(ht.TestCase):
         node, anonymous = Administrator(url, mt.SECONDS), ct.Node(url, mt.SECONDS)
         for method in METHOD_ORDER:
             for path, operations in strict(DOCUMENT['paths']).items():
-                if (operation := operations.get(method)) and (example := example_request(path, operation)):
+                operation = operations.get(method)
+                if operation and not operation.get('x-local') and (example := example_request(path, operation)):
                     target, body, headers = example
                     response = node.request(method.upper(), target, body, headers)
                     self.assertLess(response.status, 300, f'{method} {target}: {response.body}')
