@@ -115,8 +115,8 @@ void BucketCluster::configure(Machine& machine, node::Ports& ports, node::Option
   ports.stores[std::string(catalog::default_store)] = &connections.clients.at(0);
   if (options_.sub_path) ports.stores[std::string(sim_route)] = &connections.clients.at(1);
 
-  options.gc_delay = options_.grace;
-  options.gc_interval = options_.grace / cycles_in_grace;
+  options.gc.grace = options_.grace;
+  options.gc.interval = options_.grace / cycles_in_grace;
   node::ClusterOptions& cluster = options.cluster.emplace();
   cluster.cluster = sim_cluster_id;
   cluster.url = "http://" + machine.name + ":5000";
@@ -127,8 +127,8 @@ void BucketCluster::configure(Machine& machine, node::Ports& ports, node::Option
   for (const auto& [name, store] : ports.stores) bucket.stores[name] = {};
   if (options_.sub_path) {
     maintenance::StoreOptions& route = options.sub_paths[std::string(sim_route)];
-    route.grace = options.gc_delay;
-    route.interval = options.gc_interval;
+    route.grace = options.gc.grace;
+    route.interval = options.gc.interval;
   }
   bucket.upload_lifetime = options_.grace;  // A pause can outlast it.
   bucket.orphan_scan_interval = options_.grace / 2;

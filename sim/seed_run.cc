@@ -63,8 +63,8 @@ Outcome run_with(const SeedRun& run, World& world, const SimClusterOptions& opti
 }
 
 void set_grace(node::Options& options, io::Duration grace) {
-  options.gc_delay = grace;
-  options.gc_interval = grace / cycles_in_grace;
+  options.gc.grace = grace;
+  options.gc.interval = grace / cycles_in_grace;
 }
 
 // Uses three members in most runs and one to seven in the others. Some runs use an old etcd or mix two versions of
@@ -202,11 +202,11 @@ Outcome run_node(const SeedRun& run, bool verbose) {
   auto draw = world.random("node");
   node::Options options;
   options.root = "/data";
-  options.gc_delay = std::chrono::seconds(4);
-  options.gc_interval = std::chrono::seconds(2);
+  options.gc.grace = std::chrono::seconds(4);
+  options.gc.interval = std::chrono::seconds(2);
   if (draw.one_in(3)) options.verify_every = {};
   add_history(options);
-  PushPullOptions work{.grace = options.gc_delay};
+  PushPullOptions work{.grace = options.gc.grace};
   if (run.clients != 0) work.clients = run.clients;
   if (run.operations != 0) work.operations = run.operations;
   work.crashes = !run.without.contains("crashes");

@@ -348,8 +348,8 @@ class SimClusterGcTest : public SimClusterTest {
   SimClusterGcTest() : SimClusterTest({.node = with_grace(4s)}) {}
   static node::Options with_grace(io::Duration grace) {
     node::Options options;
-    options.gc_delay = grace;
-    options.gc_interval = grace / 8;
+    options.gc.grace = grace;
+    options.gc.interval = grace / 8;
     return options;
   }
   std::string put(const Image& image) {

@@ -119,8 +119,8 @@ class Year : public ::testing::Test {
  private:
   node::Options options() {
     node::Options all = small_options();
-    all.gc_delay = node::Options().gc_delay;
-    all.gc_interval = std::chrono::years(2);  // collect_at() starts the collections.
+    all.gc.grace = node::Options().gc.grace;
+    all.gc.interval = std::chrono::years(2);  // collect_at() starts the collections.
     all.stored_retention = std::bind_front(&namespaces::StoredRestrictions::retention_of, restrictions_);
     all.parts.emplace_back([this](node::Node& host) {
       settings_.set_namespaces(restrictions_);

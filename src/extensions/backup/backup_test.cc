@@ -241,7 +241,7 @@ TEST_F(BackupTest, RetentionKeepsTheOrderOfPushesAcrossTwoRestores) {
 
   const auto tags_after_keeping = [&last](std::size_t count) {
     node::Options options = small_options();
-    maintenance::RetentionPolicy& policy = options.retention.policies.emplace_back();
+    maintenance::RetentionPolicy& policy = options.gc.retention.policies.emplace_back();
     policy.repositories.push_back(oci::Glob::compile("app").value());
     policy.keep_tags.emplace_back().most_recently_pushed = count;
     last->restart(options);

@@ -93,7 +93,7 @@ Result<void> OfflineNode::prepare(bootstrap::BucketConnection::Purpose purpose) 
   HANSA_RETURN_IF_ERROR(server::check_data_directory(config_));
   HANSA_TRY(options_, server::node_options(config_, nullptr));
   options_.restoring = restoring_;
-  options_.gc = false;
+  options_.gc.collect = false;
   options_.scrub_interval = {};
   if (!config_.storage.bucket) return check_not_member(*disk_, config_);
   std::signal(SIGPIPE, SIG_IGN);

@@ -202,14 +202,9 @@ inline constexpr std::uint64_t managed_etcd_headroom = 256 * MiB;
 struct Options {
   // The absolute path of the data directory (hansa.db, blobs/, staging/, trash/, disk.json). Created if necessary.
   std::string root;
-  bool gc = true;
-  io::Duration gc_delay = std::chrono::hours(1);     // The grace period. The minimum is 4 s.
-  io::Duration gc_interval = std::chrono::hours(1);  // The time between collection cycles.
   io::Duration verify_every = std::chrono::hours(24);
-  io::Duration untagged_grace{};  // The grace period of unreferenced manifests. 0 means `gc_delay`.
-  maintenance::Retention retention = {};
-  std::optional<maintenance::TimeWindow> gc_window = std::nullopt;  // When periodic collection may start.
-  // The above settings for the routes of storage.subPaths. On disks, all routes share one blob store.
+  maintenance::StoreOptions gc = {};  // Garbage collection and retention in the default store.
+  // The same for the routes of storage.subPaths. On disks, all routes share one blob store.
   std::map<std::string, maintenance::StoreOptions> sub_paths = {};
   maintenance::IsImmutable is_immutable = nullptr;  // See maintenance::Options, also for the next two.
   maintenance::FindRetention stored_retention = nullptr;

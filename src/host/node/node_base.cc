@@ -56,12 +56,7 @@ catalog::NodeRecord NodeBase::node_record() const {
 
 maintenance::Options NodeBase::maintenance_options() const {
   maintenance::Options options;
-  options.collect = options_.gc;
-  options.grace = options_.gc_delay;
-  options.interval = options_.gc_interval;
-  options.window = options_.gc_window;
-  options.untagged_grace = options_.untagged_grace;
-  options.retention = options_.retention;
+  static_cast<maintenance::StoreOptions&>(options) = options_.gc;
   options.scrub_interval = options_.scrub_interval;
   options.sub_paths = options_.sub_paths;
   options.is_immutable = options_.is_immutable;

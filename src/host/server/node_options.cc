@@ -22,12 +22,7 @@ maintenance::StoreOptions collection_of(const config::StoreSettings& store) {
 Result<node::Options> node_options(const config::Config& config, const SystemPorts* server) {
   node::Options options;
   options.root = node_directory(config);
-  options.gc = config.storage.gc;
-  options.gc_delay = config.storage.gc_delay;
-  options.gc_interval = config.storage.gc_interval;
-  options.gc_window = config.storage.gc_window;
-  options.untagged_grace = config.storage.retention.delay;
-  options.retention = config.storage.retention.rules;
+  options.gc = collection_of(config.storage);
   for (const config::SubPath& path : config.storage.sub_paths) options.sub_paths[path.route] = collection_of(path);
   options.verify_every = config.storage.verify_every;
   options.scrub_interval = config.scrub_interval.value_or(io::Duration::zero());

@@ -42,8 +42,7 @@ struct Settings {
   std::vector<std::string> urls = {};                     // "[scheme://]host[:port][/path]", in order of preference.
 
   bool tls_verify = true;
-  std::string cert_dir = {};   // certDir: authorities in *.crt, and a client certificate in NAME.cert and NAME.key.
-  bool disable_http2 = false;  // Has no effect, because io::HttpClient speaks only HTTP/1.1.
+  std::string cert_dir = {};  // certDir: authorities in *.crt, and a client certificate in NAME.cert and NAME.key.
   std::vector<std::string> allowed_hosts = {};  // See cloud::OutgoingPolicy.
 
   std::string credentials_file = {};  // extensions.sync.credentialsFile. A helper takes precedence.

@@ -255,7 +255,7 @@ TEST_F(MaintenanceTest, ConcurrentCollectionIsRejected) {
 
 TEST_F(MaintenanceTest, PeriodicCyclesRunAutomatically) {
   auto options = small_options();
-  options.gc_interval = std::chrono::seconds(2);
+  options.gc.interval = std::chrono::seconds(2);
   Fixture periodic(options);
   periodic.push_blob("team/app", "loose");
   periodic.ticks(25);
@@ -264,8 +264,8 @@ TEST_F(MaintenanceTest, PeriodicCyclesRunAutomatically) {
 
 TEST_F(MaintenanceTest, NothingIsRemovedWhenCollectionIsDisabled) {
   auto options = small_options();
-  options.gc = false;
-  options.gc_interval = std::chrono::seconds(2);
+  options.gc.collect = false;
+  options.gc.interval = std::chrono::seconds(2);
   Fixture off(options);
   off.push_blob("team/app", "loose");
   off.ticks(25);
@@ -295,7 +295,7 @@ TEST_F(MaintenanceTest, LongerGracePeriodAppliesToExistingContent) {
   fixture.push_blob("team/app", "loose");
   fixture.ticks(12);
   auto longer = small_options();
-  longer.gc_delay = std::chrono::seconds(80);
+  longer.gc.grace = std::chrono::seconds(80);
   fixture.restart(longer);
   fixture.collect();
   EXPECT_EQ(fixture.pull_blob("team/app", digest("loose")), "loose");

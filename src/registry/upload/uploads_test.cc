@@ -222,7 +222,7 @@ TEST_P(UploadsTest, AnAbandonedUploadGivesWayAtTheQuotaOfItsOwnNamespace) {
       co_return {};
     }
   } quota;
-  fixture.options().gc_delay = std::chrono::hours(1);
+  fixture.options().gc.grace = std::chrono::hours(1);
   fixture.restart();
   fixture.node->components().hooks.set(quota);
   const auto unrelated = begin().value().session;

@@ -154,7 +154,7 @@ class Scenario {
  private:
   node::Options options() {
     node::Options all = random_.one_in(4) ? bucket_options() : small_options();
-    all.retention = setup_.retention;
+    all.gc.retention = setup_.retention;
     all.is_immutable = std::bind_front(&policy::CurrentSettings::is_immutable, &settings_);
     all.mirror_use = [this](const oci::RepositoryName& of) { return mirror::periodic::use_of(upstreams_, of); };
     all.parts.emplace_back(

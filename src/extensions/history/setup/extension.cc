@@ -46,7 +46,7 @@ class HistoryExtension final : public Extension {
   Result<void> start(const config::Config&, Endpoints& endpoints) override {
     std::ranges::move(operations_.routes(), std::back_inserter(endpoints.routes));
     endpoints.verbs["history"] = std::bind_front(&HistoryExtension::answer_command, this);
-    const io::Duration interval = history::trim_interval(host_.node.components().options.gc_interval);
+    const io::Duration interval = history::trim_interval(host_.node.components().options.gc.interval);
     call_and_wait(tasks_.executor(), [&] {
       tasks_.spawn("trim history", io::every(interval, [this] { return trim(); },
                                              {host_.log, LogLevel::warn, "failed to trim the history"}));

@@ -161,7 +161,6 @@ double read_request_rate(const Section& in) {
 upstream::Settings read_connection(const Section& in) {
   upstream::Settings out = read_registry_access(in);
   out.urls = in.texts("urls");
-  out.disable_http2 = in.flag("disableHTTP2");
   out.max_retries = static_cast<int>(in.count("maxRetries", 0));
   out.retry_delay = in.interval("retryDelay");
   if (in.has("maxRetryDelay")) out.max_retry_delay = in.interval("maxRetryDelay");

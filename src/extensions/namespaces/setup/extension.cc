@@ -119,7 +119,7 @@ class NamespaceService final : public Extension {
     endpoints.verbs["namespaces"] = std::bind_front(namespaces::answer_on_socket, std::cref(ports_));
     space_.start(endpoints);
     if (ports_.history == nullptr) return {};
-    const io::Duration interval = history::trim_interval(host_.node.components().options.gc_interval);
+    const io::Duration interval = history::trim_interval(host_.node.components().options.gc.interval);
     call_and_wait(tasks_.executor(), [&] {
       tasks_.spawn("remove deleted namespaces",
                    io::every(interval, [this] { return namespaces::settle_pending(ports_.catalog, *ports_.history); },

@@ -81,8 +81,8 @@ class Rights final : public auth::AccessPolicy {
 inline Options small_options() {
   Options options;
   options.root = "/data";
-  options.gc_delay = std::chrono::seconds(8);  // Makes a GC tick one second long.
-  options.gc_interval = std::chrono::hours(24 * 365);
+  options.gc.grace = std::chrono::seconds(8);  // Makes a GC tick one second long.
+  options.gc.interval = std::chrono::hours(24 * 365);
   options.own_metadata_thread = false;
   return options;
 }

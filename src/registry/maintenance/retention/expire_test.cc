@@ -45,8 +45,8 @@ maintenance::RetentionPolicy keeping_untagged(maintenance::KeepRules manifests) 
 }
 Options with(maintenance::RetentionPolicy one, bool dry_run = false) {
   Options options = small_options();
-  options.retention.policies.push_back(std::move(one));
-  options.retention.dry_run = dry_run;
+  options.gc.retention.policies.push_back(std::move(one));
+  options.gc.retention.dry_run = dry_run;
   return options;
 }
 
@@ -284,7 +284,7 @@ TEST(Expire, OrphanedReferrersAreKeptUnlessPolicyDeletesThem) {
 // tombstone would normally have expired.
 TEST(Expire, UntaggedManifestsHaveTheirOwnGracePeriod) {
   Options options = small_options();
-  options.untagged_grace = 40s;
+  options.gc.untagged_grace = 40s;
   TestNode node(std::move(options));
   const std::string child = node.fixture.push_image("team/app", "", {"one"});
   const std::string list = index({child});
@@ -318,7 +318,7 @@ TEST(Expire, DryRunReportsAndRemovesNothing) {
 TEST(Expire, ConfiguredDryRunPreventsAllRemoval) {
   auto rules = keeping("**", newest(1));
   Options options = with(std::move(rules), true);
-  options.gc_interval = 2s;
+  options.gc.interval = 2s;
   TestNode node(std::move(options));
   node.fixture.push_image("team/app", "v1", {"one"});
   node.fixture.push_image("team/app", "v2", {"two"});
