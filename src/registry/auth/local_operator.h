@@ -1,4 +1,4 @@
-// The local operator is whoever can open the admin socket in a node's data directory. That user can also read and
+// The local operator is the user who can open the admin socket in a node's data directory. That user can also read and
 // change all of the node's files, so the operator has every right and needs no login.
 #pragma once
 
