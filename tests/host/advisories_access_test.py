@@ -15,6 +15,7 @@ import pytest
 
 import hansa_testing as ht
 import hostile_corpus as hc
+import route_callers
 
 JSON_BODY = {'Content-Type': ht.OCI_MANIFEST}
 NAME = 'team/app'
@@ -49,7 +50,7 @@ ROUTES = [
     ('GET', '/readyz', '/readyz', 'nothing'),
     ('GET', '/startupz', '/startupz', 'nothing'),
 ]
-# The routes of further features: (methods, path as it is written in the source, required permission).
+# Some routes of further features: (methods, path, required permission).
 FEATURE_ROUTES = [
     ('GET POST DELETE', '/zot/auth/apikey', 'login'), ('GET DELETE', '/zot/auth/sessions', 'login'),
     ('POST', '/zot/auth/logout', 'nothing'), ('GET', '/zot/auth/login', 'nothing'),
@@ -143,8 +144,9 @@ class Matrix(ht.TestCase):
                     and not file.stem.endswith('_test') and file.stem != 'config':
                 found = re.findall(r'\.pattern = "([^"]+)"|"(/(?:v2/_|zot/)[^"]*)"', file.read_text())
                 other_routes.update(pattern or path for pattern, path in found)
-        self.assertEqual(other_routes - {pattern for _, pattern, *_ in ROUTES}, {path for _, path, _ in FEATURE_ROUTES},
-                         'a route is missing from FEATURE_ROUTES')
+        # routes_test.py calls these routes. The source may append a last parameter to a path.
+        stated = {path.rstrip('/') for row in route_callers.ROWS for path in (row.path, re.sub(r'{\w+}$', '', row.path))}
+        self.assertEqual({path.rstrip('/') for path in other_routes} - stated, set(), 'a route is missing from route_callers.py')
         self.target.stop()
         self.target.config['http']['auth']['localUsers'] = True
         self.target.start()

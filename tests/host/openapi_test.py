@@ -14,6 +14,7 @@ import cluster_testing as ct
 import hansa_testing as ht
 import mirror_testing as mt
 import push_mirror_testing as pm
+import route_callers
 import scan_testing
 
 DOCUMENT = yaml.safe_load((ht.ROOT / 'docs/reference/openapi.yaml').read_text())
@@ -54,6 +55,16 @@ def example_request(path, operation):
     return target, None, {}
 
 
+def input_names(node):
+    """Yields the names of the parameters and fields in a part of the document."""
+    if isinstance(node, dict):
+        yield from [node['name']] if 'in' in node else node.get('properties', {})
+        node = list(node.values())
+    if isinstance(node, list):
+        for item in node:
+            yield from input_names(item)
+
+
 class Administrator(ct.Node):
     def request(self, method, path, body=None, headers=None):
         return super().request(method, path, body, (headers or {}) | {'Authorization': 'Basic YWxpY2U6c2VjcmV0'})
@@ -70,6 +81,15 @@ class OpenApi(ht.TestCase):
         served = {path for file in (ht.ROOT / 'src').rglob('*') if file.suffix in ('.cc', '.h') and '_test' not in file.name
                   for path in re.findall(r'"(/v2/(?:{name}/)?_hansa/[\w/{}-]+)"', file.read_text())}
         self.assertEqual(served - NOT_FOR_CLIENTS, {path for path in DOCUMENT['paths'] if '/_hansa/' in path})
+
+    def test_no_route_on_the_network_takes_a_path_of_the_server(self):
+        for path, operations in strict(DOCUMENT['paths']).items():
+            for operation in filter(None, map(operations.get, METHOD_ORDER)):
+                is_local = any(row.path == path and row.callers == route_callers.LOCAL for row in route_callers.ROWS)
+                self.assertEqual(operation.get('x-local', False), is_local, path)
+                inputs = ' '.join(input_names([operation.get('parameters'), operation.get('requestBody')]))
+                if not is_local:
+                    self.assertNotRegex(inputs.lower(), 'path|file|dir|folder|root|destination|output|location', path)
 
     def check_response(self, operation, response, what):
         described = operation['responses'].get(str(response.status)) or operation['responses']['default']

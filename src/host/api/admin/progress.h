@@ -3,7 +3,6 @@
 //   {"progress": VALUE}   the latest state, a few times per second at most
 //   {"item": VALUE}       a finding, such as a tag that a dry run would remove
 //   {"omitted": COUNT}    so many items were dropped here, because the client read too slowly
-//   {"data": COUNT}       so many raw bytes follow the newline; only local routes send this
 //   {}                    nothing new; it keeps proxies from closing the connection
 //   {"result": VALUE}     the last line after a success
 //   {"error": {"status", "code", "message", "detail"}}   the last line after a failure (host/api/spec_error.h)
@@ -13,7 +12,6 @@
 
 #include <chrono>
 #include <functional>
-#include <string>
 
 #include "base/bytes.h"
 #include "base/io/clock.h"
@@ -32,11 +30,9 @@ class Progress {
   virtual ~Progress() = default;
   // Replaces the state that the next "progress" line shows.
   virtual void update(Json state) = 0;
-  // Sends an item from a callback that cannot wait. Beyond max_unread_stream_bytes, the item counts as omitted.
+  // Sends an item. Beyond max_unread_stream_bytes it only counts as omitted, because an operation may hold a lock, such
+  // as that of garbage collection, and must not wait for its client. Send bulk data as an http::StreamBody instead.
   virtual void add(Json item) = 0;
-  // These two wait while the client is behind, and drop nothing. They fail with ErrorCode::cancelled.
-  virtual io::Task<Result<void>> send(Json item) = 0;
-  virtual io::Task<Result<void>> send_data(std::string bytes) = 0;
 };
 
 // Runs on the first event loop without a deadline, and is cancelled when the client leaves or the server stops. The

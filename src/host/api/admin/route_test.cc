@@ -158,16 +158,15 @@ TEST_F(AdminRoutes, FullQueueDelaysNeitherAdministratorsNorQueries) {
   EXPECT_TRUE(await(limits.take_turn("0", false, false)));
 }
 
-TEST_F(AdminRoutes, StreamHasProgressKeepAliveItemsDataAndResult) {
+TEST_F(AdminRoutes, StreamHasProgressKeepAliveItemsAndResult) {
   serve_stream([](Progress& progress) -> JsonAnswer {
     progress.update(1);
     progress.update(2);
     HANSA_CO_RETURN_IF_ERROR(co_await io::sleep_for(stream_keep_alive + 2 * second));
     progress.add("a");
-    HANSA_CO_RETURN_IF_ERROR(co_await progress.send_data("xyz"));
     co_return Json(3);
   });
-  EXPECT_EQ(streamed(), "{\"progress\":2}\n{}\n{\"item\":\"a\"}\n{\"data\":3}\nxyz{\"result\":3}\n");
+  EXPECT_EQ(streamed(), "{\"progress\":2}\n{}\n{\"item\":\"a\"}\n{\"result\":3}\n");
 }
 
 TEST_F(AdminRoutes, StreamShowsFilePathsOnlyToTheOperator) {
@@ -187,10 +186,9 @@ TEST_F(AdminRoutes, StreamCountsTheItemsThatItDrops) {
   EXPECT_TRUE(streamed().ends_with("a\"}\n{\"omitted\":1}\n{\"result\":0}\n"));
 }
 
-TEST_F(AdminRoutes, OperationWaitsForItsReaderAndEndsWithIt) {
-  int sent = 0;
-  serve_stream([&sent](Progress& progress) -> JsonAnswer {
-    for (; sent < 10; ++sent) HANSA_CO_RETURN_IF_ERROR(co_await progress.send_data(std::string(MiB, 'a')));
+TEST_F(AdminRoutes, OperationEndsWithItsReader) {
+  serve_stream([](Progress&) -> JsonAnswer {
+    HANSA_CO_RETURN_IF_ERROR(co_await io::sleep_for(3600 * second));
     co_return Json(0);
   });
   auto source = source_of(send());
@@ -201,7 +199,6 @@ TEST_F(AdminRoutes, OperationWaitsForItsReaderAndEndsWithIt) {
   source.reset();
   ASSERT_TRUE(await(io::sleep_for(second)));
   EXPECT_EQ(first_loop.operations.running(), 0U);
-  EXPECT_EQ(sent, 2);
 }
 
 TEST_F(AdminRoutes, LongOperationsAreLimitedOnlyOnTheNetwork) {

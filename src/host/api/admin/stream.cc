@@ -15,7 +15,6 @@ namespace hansa::api {
 namespace {
 
 constexpr io::Duration progress_interval = std::chrono::milliseconds(200);
-constexpr std::size_t stream_window = 256 * KiB;  // Progress::send() waits while so many bytes are unread.
 
 std::string stream_line(const char* kind, Json value) {
   return format_json(Json::object({{kind, std::move(value)}})) + "\n";
@@ -39,10 +38,6 @@ class StreamQueue final : public Progress {
     if (unread_.size() < max_unread_stream_bytes) return append(line);
     ++omitted_;
   }
-  io::Task<Result<void>> send(Json item) override { return append_in_window(stream_line("item", std::move(item))); }
-  io::Task<Result<void>> send_data(std::string bytes) override {
-    return append_in_window(stream_line("data", bytes.size()) + bytes);
-  }
 
   void close(const std::string& last_line) {
     const MutexLock guard(mutex_);
@@ -59,9 +54,7 @@ class StreamQueue final : public Progress {
     HANSA_CO_RETURN_IF_ERROR(co_await changed_.wait(has_lines, progress_interval));
     const MutexLock guard(mutex_);
     if (with_state && state_ && !closed_) append(stream_line("progress", *std::exchange(state_, std::nullopt)));
-    Batch batch{.bytes = std::exchange(unread_, {}), .is_last = closed_};
-    changed_.notify();
-    co_return batch;
+    co_return Batch{.bytes = std::exchange(unread_, {}), .is_last = closed_};
   }
 
  private:
@@ -71,21 +64,8 @@ class StreamQueue final : public Progress {
     changed_.notify();
   }
 
-  io::Task<Result<void>> append_in_window(std::string bytes) {
-    if ((co_await io::current_context()).cancelled())
-      co_return make_error(ErrorCode::cancelled, "the stream has ended");
-    const auto has_space = [this] {
-      mutex_.assume_held();
-      return unread_.size() < stream_window;
-    };
-    HANSA_CO_RETURN_IF_ERROR(co_await changed_.wait(has_space));
-    const MutexLock guard(mutex_);
-    append(bytes);
-    co_return {};
-  }
-
   Mutex mutex_;
-  io::Condition changed_{mutex_, "the other end of a stream"};
+  io::Condition changed_{mutex_, "a long operation"};
   std::string unread_ HANSA_GUARDED_BY(mutex_);
   std::optional<Json> state_ HANSA_GUARDED_BY(mutex_);  // Not yet sent.
   std::uint64_t omitted_ HANSA_GUARDED_BY(mutex_) = 0;  // Since the last line.

@@ -1,0 +1,99 @@
+"""States who may use each route, independently of what the server declares. tests/host/routes_test.py checks it.
+
+The requests concern the repository team/app in the private namespace "team". The reader, the writer, the owner and the
+robot, which is a writer, belong to it. The neighbour owns another namespace. The two keys are the administrator's, with
+the scope to pull from the team and with the scope "admin".
+"""
+import collections
+
+ADMINISTRATOR = {'administrator'}
+ADMIN_OR_KEY = ADMINISTRATOR | {'admin key'}
+OWNERS = ADMINISTRATOR | {'owner'}
+WRITERS = OWNERS | {'writer', 'robot'}
+READERS = WRITERS | {'reader', 'pull key'}
+MEMBERS = WRITERS | {'reader', 'admin key'}
+PEOPLE = OWNERS | {'reader', 'writer', 'neighbour'}
+LOGGED_IN = PEOPLE | {'robot', 'pull key', 'admin key'}
+EVERYONE = LOGGED_IN | {'anonymous', 'revoked key', 'cache node'}
+OWN_SECRET = 'The handler checks a secret of its own, and the tests of its feature cover that.'
+LOCAL = 'The route exists only on the admin socket.'
+
+# A row has a query or a body if the handler needs it to reach its own check of the caller.
+Row = collections.namedtuple('Row', 'methods path callers query body', defaults=('', None))
+H, TEAM = '/v2/_hansa', '/v2/_hansa/namespaces/{namespace}'
+PAGES = 'about activity admin cluster compare explore history home image login namespaces user'.split()
+ROWS = [
+    *(Row('GET', f'/{page}{rest}', EVERYONE) for page in PAGES for rest in ('', '/{*}')),
+    *(Row('GET', path, EVERYONE) for path in ('/', '/livez', '/readyz', '/startupz', H + '/assets/{file}')),
+    Row('GET', '/metrics', ADMINISTRATOR),
+
+    # Content
+    *(Row('GET', path, LOGGED_IN) for path in ('/v2/', '/v2/_catalog', '/v2/_oci/ext/discover', H + '/vulnerabilities')),
+    Row('GET', '/v2/{name}/tags/list', READERS),
+    Row('GET', '/v2/{name}/referrers/{digest}', READERS),
+    Row('GET HEAD', '/v2/{name}/manifests/{reference}', READERS),
+    Row('PUT', '/v2/{name}/manifests/{reference}', WRITERS),
+    Row('DELETE', '/v2/{name}/manifests/{reference}', OWNERS),
+    Row('GET HEAD', '/v2/{name}/blobs/{digest}', READERS),
+    Row('DELETE', '/v2/{name}/blobs/{digest}', OWNERS),
+    Row('POST', '/v2/{name}/blobs/uploads/', WRITERS),
+    Row('GET PATCH PUT DELETE', '/v2/{name}/blobs/uploads/{session}', WRITERS),
+    Row('GET', '/v2/{name}/_hansa/scan/{reference}', READERS),
+    Row('GET', '/v2/{name}/_hansa/push-mirrors/{reference}', READERS),
+    Row('GET POST', '/v2/_zot/ext/search', LOGGED_IN),
+    Row('GET', '/v2/_zot/ext/mgmt', EVERYONE),
+    Row('GET', H + '/activity', LOGGED_IN),
+    Row('GET', H + '/untagged', READERS, query='repository=team/app'),
+    Row('POST', H + '/restores', WRITERS, body={'repository': 'team/app', 'tag': 'absent', 'dryRun': True}),
+    Row('POST', H + '/purges', OWNERS | ADMIN_OR_KEY, body={'repository': 'team/app', 'all': True, 'dryRun': True}),
+
+    # Logins and the caller's account
+    *(Row('GET', path, LOGGED_IN) for path in ('/token', H + '/token', H + '/me', H + '/can-i')),
+    Row('GET', '/zot/auth/login', EVERYONE),
+    Row('POST', '/zot/auth/logout', EVERYONE),
+    Row('GET POST', '/zot/auth/token', OWN_SECRET),
+    Row('GET', '/zot/auth/callback/{provider}', OWN_SECRET),
+    Row('POST', '/zot/auth/backchannel-logout/{provider}', OWN_SECRET),
+    Row('GET DELETE', '/zot/auth/sessions', PEOPLE),
+    Row('GET POST DELETE', '/zot/auth/apikey', PEOPLE),
+    Row('PUT', H + '/me/password', PEOPLE),
+    Row('PUT', '/v2/_zot/ext/userprefs', PEOPLE),
+
+    # Namespaces
+    Row('GET', H + '/namespaces', LOGGED_IN),
+    Row('POST', H + '/namespaces', ADMINISTRATOR),
+    Row('POST', H + '/apply', OWNERS, body={'namespaces': [{'name': 'team'}], 'dryRun': True}),
+    *(Row('GET', TEAM + rest, MEMBERS) for rest in ('', '/repositories', '/space')),
+    Row('PATCH', TEAM, OWNERS),
+    Row('DELETE', TEAM, ADMINISTRATOR),
+    Row('PUT DELETE', TEAM + '/members', OWNERS),
+    Row('PUT', TEAM + '/repositories', OWNERS, body={'repository': 'team/app', 'description': 'An app.'}),
+    Row('GET', TEAM + '/robots', OWNERS | ADMIN_OR_KEY),
+    Row('POST', TEAM + '/robots', OWNERS),
+    Row('PATCH DELETE', TEAM + '/robots/{robot}', OWNERS),
+    Row('POST', TEAM + '/robots/{robot}/secret', OWNERS),
+    Row('POST', TEAM + '/retention-preview', OWNERS),
+    Row('POST', TEAM + '/space/prune', OWNERS | ADMIN_OR_KEY, body={'part': 'untagged', 'dryRun': True}),
+
+    # Administration
+    *(Row('GET', f'{H}/{path}', ADMIN_OR_KEY) for path in (
+        'cluster', 'gc', 'mirrors', 'space', 'admin/users', 'admin/users/{user}', 'admin/push-mirrors')),
+    *(Row('GET DELETE', f'{H}/admin/{path}', ADMIN_OR_KEY) for path in ('sessions', 'apikeys', 'trust-keys')),
+    *(Row('POST', f'{H}/cluster/{path}', ADMIN_OR_KEY) for path in ('{operation}', 'may-stop', 'adopt', 'remove-originals')),
+    *(Row('POST', f'{H}/admin/push-mirrors/{path}', ADMIN_OR_KEY) for path in (
+        'compare', 'check', 'resolve', 'confirm-deletes', 'reset')),
+    *(Row('POST', path, ADMIN_OR_KEY) for path in ('/v2/_zot/ext/cosign', '/v2/_zot/ext/notation', H + '/space/prune')),
+    Row('GET POST', H + '/admin/signing-keys', ADMIN_OR_KEY),
+    *(Row('GET', f'{H}/admin/{path}', ADMINISTRATOR) for path in ('routes', 'scans', 'suspended')),
+    *(Row('POST', f'{H}/admin/{path}', ADMINISTRATOR) for path in (
+        'gc', 'gc/undo', 'scrub', 'sync', 'scans/retry', 'scans/update', 'trust-keys', 'users', 'user-imports')),
+    Row('PATCH DELETE', H + '/admin/users/{user}', ADMINISTRATOR),
+    Row('DELETE', H + '/admin/names', ADMINISTRATOR),
+    Row('GET DELETE', H + '/admin/cache-credentials', ADMINISTRATOR),
+
+    *(Row('GET', f'{H}/local/{path}', LOCAL) for path in (
+        'fixed-keys', 'backup/hold', 'backup/snapshot', 'backup/blob', 'backup/blob-size')),
+    *(Row('POST', f'{H}/local/{path}', LOCAL) for path in (
+        'join-url', 'allow-anonymous', 'cache-credentials', 'suspended/resume', 'resume-robots')),
+]
+ROUTES = {(method, row.path): row for row in ROWS for method in row.methods.split()}
