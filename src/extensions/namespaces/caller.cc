@@ -2,6 +2,11 @@
 
 namespace hansa::namespaces {
 
+auth::Role Configured::role_of(const auth::Login& login, const auth::NamespaceRules& rules) const {
+  const auto& file = logins.policy;
+  return rules.role_of(auth::principal_of(login, file ? file->groups_of(login.identity.user) : std::vector<std::string>()));
+}
+
 Result<void> check_visible(const Request& request) {
   if (!is_name(request.name)) return no_such_namespace(request.name);
   if (request.caller.role_in(request.name) != auth::Role::none) return {};

@@ -28,6 +28,9 @@ struct Configured {
   People people;
   Claims claims;
   CompileRestrictions compile;  // Refuses rules that the configuration cannot support.
+
+  // Returns the role that `rules` give to the user or to one of its groups. Being an administrator does not count.
+  auth::Role role_of(const auth::Login& login, const auth::NamespaceRules& rules) const;
 };
 
 // They must outlive all requests.

@@ -18,13 +18,15 @@ io::Duration minimum_time_of(const Ports& ports) {
 }
 
 Editor editor_of(const Request& request, const Edit& edit) {
-  const bool is_admin = request.caller.is_admin();
-  // A mirror pulls with the administrator's credentials.
+  const auto configured = request.ports.configured();
+  // An owner may not publish a namespace that a mirror fills, because the mirror pulls with an administrator's
+  // credentials for the upstream registry.
   return {.author = request.caller.author(),
-          .is_admin = is_admin,
-          .may_publish = is_admin || !is_mirrored(edit.name, request.ports.configured()->claims),
+          .is_admin = request.caller.is_admin(),
+          .may_publish = !is_mirrored(edit.name, configured->claims),
           .latest_expiry_ms = accounts::latest_expiry_for(request.ports.catalog, request.caller.identity()),
-          .minimum_time = minimum_time_of(request.ports)};
+          .minimum_time = minimum_time_of(request.ports),
+.is_stale = [configured](catalog::Snapshot& view, const Member& member) { return configured->people.is_stale(view, member); }};
 }
 
 Error only_for_administrators(const char* what) {
@@ -37,7 +39,8 @@ Result<std::vector<Member>> members_in_view(catalog::Catalog& catalog, const std
   return record ? std::move(record->members) : std::vector<Member>();
 }
 
-// The limits concern all restrictions together, so those that the edit leaves alone count too.
+// Fails unless the restrictions compile after the edit. Retention and rules are checked together even if only one
+// changes, because they share their limits.
 Result<void> check_restrictions(const Ports& ports, const Edit& edit) {
   HANSA_TRY(auto view, ports.catalog.snapshot());
   HANSA_TRY(auto stored, catalog::find_record<Namespace>(view, keys::name_space(edit.name)));
@@ -51,7 +54,8 @@ Result<void> check_restrictions(const Ports& ports, const Edit& edit) {
   return {};
 }
 
-// Adds what a planner cannot obtain. The view must be current.
+// Checks the restrictions, and adds what a pure planner cannot obtain: secrets for robots, and the source and subject
+// of new members. The view must be current.
 io::Task<Result<void>> prepare(const Request& request, Edit& edit) {
   for (RobotEdit& robot : edit.robots) robot.secret = make_robot_secret(request.ports.random);
   const auto configured = request.ports.configured();
@@ -85,22 +89,22 @@ Result<void> check_may_manage(const Request& request) {
   return check_owner(request);
 }
 
-// A success would suggest that the present user of the name has the role.
+// Refuses to set the role of a stale member, because a success would suggest that the present user of the name has it.
 Result<void> check_not_stale(const Request& request, const MemberEdit& edit) {
   HANSA_TRY(const auto present, members_in_view(request.ports.catalog, request.name));
   HANSA_TRY(auto view, request.ports.catalog.snapshot());
   for (const std::size_t position : find_members(present, edit.member)) {
     HANSA_TRY(const bool stale, request.ports.configured()->people.is_stale(view, present[position]));
     if (!stale) continue;
-    return field_error(ErrorCode::exists, edit.member.is_group ? "group" : "user",
+    return field_error(ErrorCode::wrong_state, edit.member.is_group ? "group" : "user",
                        "is a stale member from " + present[position].source + "; remove it, and then add it again");
   }
   return {};
 }
 
 io::Task<Result<Outcome>> update(const Request& request, Edit edit) {
-  HANSA_CO_RETURN_IF_ERROR(
-      co_await request.ports.catalog.barrier());  // No commit checks a view that shows nothing to change.
+  // The view must be current: an edit that seems to change nothing makes no commit, which would detect an old view.
+  HANSA_CO_RETURN_IF_ERROR(co_await request.ports.catalog.barrier());
   HANSA_CO_RETURN_IF_ERROR(co_await prepare(request, edit));
   co_return co_await commit_edit(request, edit);
 }
@@ -108,12 +112,9 @@ io::Task<Result<Outcome>> update(const Request& request, Edit edit) {
 Answer update_namespace(const Request& request, Edit edit) {
   HANSA_CO_TRY(const Outcome outcome, co_await update(request, std::move(edit)));
   if (request.caller.is_admin()) co_return namespace_json(request, outcome.record, auth::Role::owner);
-  // An owner may have changed its own role.
-  const auth::Login& login = request.caller.admission().login;
-  const auto file = request.ports.configured()->logins.policy;
-  const auth::Identity principal =
-      auth::principal_of(login, file ? file->groups_of(login.identity.user) : std::vector<std::string>());
-  co_return namespace_json(request, outcome.record, compile(outcome.record)->role_of(principal));
+  // The caller's role in the answer comes from the new record, because an owner may have changed its own role.
+  const auth::Role role = request.ports.configured()->role_of(request.caller.admission().login, *compile(outcome.record));
+  co_return namespace_json(request, outcome.record, role);
 }
 
 Answer update_robot(const Request& request, RobotEdit robot) {
@@ -143,19 +144,20 @@ Result<Preview> preview_in_view(const Request& request, const Edit& edit) {
 }
 
 // Checks one entry of an Application as if it were committed now. The view must be current.
-io::Task<Result<Preview>> check_entry(const Request& request, const Application& all, Edit& edit) {
+io::Task<Result<Preview>> check_entry(const Request& request, Edit& edit) {
   if (!request.caller.is_admin() && request.caller.role_in(edit.name) != auth::Role::owner) {
     co_return field_error(ErrorCode::denied, "name", "you own no such namespace, and only administrators create one");
   }
   HANSA_CO_RETURN_IF_ERROR(co_await prepare(request, edit));
   HANSA_CO_TRY(Preview preview, co_await io::blocking(io::Pool::query, [&] { return preview_in_view(request, edit); }));
-  if (!preview.covers.empty() && !all.confirmed && !all.dry_run) {
-    co_return field_error(ErrorCode::exists, "confirm",
+  if (!preview.covers.empty() && !edit.confirmed) {
+    co_return field_error(ErrorCode::wrong_state, "confirm",
                           "the namespace would cover " + preview.covers +
                               ". From then on only its roles would decide there; repeat this with confirm (--confirm) "
                               "if that is intended");
   }
-  // A namespace that is deleted meanwhile must not come back unconfirmed.
+  // The commit must do what the preview did. Otherwise it could create, without confirmation, a namespace that has been
+  // removed meanwhile.
   edit.kind = preview.outcome.created ? Edit::Kind::create : Edit::Kind::update;
   co_return preview;
 }
@@ -165,6 +167,7 @@ Json applied_json(const Request& request, const Outcome& outcome, const std::str
                {"result", outcome.created ? "created" : (outcome.changes.empty() ? "unchanged" : "changed")},
                {"changes", Json::array()}};
   for (const Change& change : outcome.changes) json["changes"].push_back(change.line());
+  if (outcome.removes_last_owner) json["removesLastOwner"] = true;
   if (!covers.empty()) json["covers"] = covers;
   for (const Outcome::Robot& robot : outcome.robots) {
     if (with_secrets && !robot.password.empty()) json["robots"].push_back(robot_json(request, robot));
@@ -194,11 +197,11 @@ Result<std::vector<accounts::RobotRecord>> suspended_robots(catalog::Catalog& ca
 Answer create_namespace(const Request& request) {
   HANSA_CO_RETURN_IF_ERROR(check_may_change(request.caller));
   if (!request.caller.is_admin()) co_return only_for_administrators("create a namespace");
-  HANSA_CO_TRY(Application all, parse_creation(request.body));
+  HANSA_CO_TRY(Edit edit, parse_creation(request.body));
   HANSA_CO_RETURN_IF_ERROR(co_await request.ports.catalog.barrier());
-  HANSA_CO_RETURN_IF_ERROR(co_await check_entry(request, all, all.edits[0]));
+  HANSA_CO_RETURN_IF_ERROR(co_await check_entry(request, edit));
   HANSA_CO_RETURN_IF_ERROR(co_await request.ports.directory.announce());
-  HANSA_CO_TRY(const Outcome outcome, co_await commit_edit(request, all.edits[0]));
+  HANSA_CO_TRY(const Outcome outcome, co_await commit_edit(request, edit));
   co_return namespace_json(request, outcome.record, auth::Role::owner);
 }
 
@@ -209,7 +212,7 @@ Answer apply_namespaces(const Request& request) {
   std::vector<Preview> previews;
   bool creates = false;
   for (Edit& edit : all.edits) {
-    Result<Preview> preview = co_await check_entry(request, all, edit);
+    Result<Preview> preview = co_await check_entry(request, edit);
     if (!preview) co_return in_application(std::move(preview).error(), previews.size(), edit.name);
     creates = creates || preview->outcome.created;
     previews.push_back(*std::move(preview));
@@ -222,7 +225,8 @@ Answer apply_namespaces(const Request& request) {
     if (!outcome) {
       Error error = in_application(std::move(outcome).error(), i, all.edits[i].name);
       if (i == 0) co_return error;
-      answer["error"] = error.message;  // The secrets of the robots that exist by now must reach the caller.
+      // After the first commit a failure is part of the answer, because the caller needs the secrets of new robots.
+      answer["error"] = error.message;
       break;
     }
     answer["namespaces"].push_back(applied_json(request, *outcome, previews[i].covers, !all.dry_run));
@@ -259,17 +263,15 @@ Answer delete_namespace(const Request& request) {
 
 Answer set_member(const Request& request) {
   HANSA_CO_RETURN_IF_ERROR(check_may_manage(request));
-  HANSA_CO_TRY(MemberEdit member, parse_member(request.body));
+  HANSA_CO_TRY(Edit edit, parse_member(request.name, request.body));
   HANSA_CO_RETURN_IF_ERROR(co_await request.ports.catalog.barrier());
-  HANSA_CO_RETURN_IF_ERROR(check_not_stale(request, member));
-  Edit edit{.name = request.name, .members = {std::move(member)}};
+  HANSA_CO_RETURN_IF_ERROR(check_not_stale(request, edit.members[0]));
   co_return co_await update_namespace(request, std::move(edit));
 }
 
 Answer remove_member(const Request& request) {
   HANSA_CO_RETURN_IF_ERROR(check_may_manage(request));
-  Edit edit{.name = request.name};
-  HANSA_CO_TRY(edit.removed_member, parse_removed_member(request.query));
+  HANSA_CO_TRY(Edit edit, parse_removed_member(request.name, request.query));
   co_return co_await update_namespace(request, std::move(edit));
 }
 
@@ -282,7 +284,8 @@ Answer create_robot(const Request& request) {
 Answer change_robot(const Request& request) {
   HANSA_CO_RETURN_IF_ERROR(check_may_manage(request));
   HANSA_CO_TRY(RobotEdit robot, parse_robot_change(request.robot, request.body));
-  // The restore may also have brought back the owner who asks.
+  // Only the local operator may resume a robot: restoring a backup can revive a removed owner, who must not reactivate
+  // old secrets.
   robot.resumes = request.caller.is_shell() && robot.disabled == false;
   co_return co_await update_robot(request, std::move(robot));
 }
@@ -320,7 +323,8 @@ Answer describe_repository(const Request& request) {
   const Caller& caller = request.caller;
   if (!is_name(request.name)) co_return no_such_namespace(request.name);
   HANSA_CO_TRY(const DescriptionEdit edit, parse_description(request.name, request.body));
-  // These are the rights of a maintainer, which scopes can also express.
+  // The caller needs the rights to overwrite and to delete, as a maintainer has them. The check uses rights and not the
+  // role, so that a key with such scopes passes too.
   const bool in_namespace = caller.is_shell() || caller.admission().access.policy()->has_namespace(request.name);
   if (!in_namespace || !caller.may(auth::Action::update, edit.repository) ||
       !caller.may(auth::Action::remove, edit.repository)) {

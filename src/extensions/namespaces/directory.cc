@@ -103,7 +103,7 @@ io::Task<Result<auth::Namespaces::Current>> Directory::current(std::optional<aut
     co_return Current{.table = std::move(table)};
   }
   HANSA_CO_TRY(const auto index, co_await reader_.read<Index>(point, index_key_));
-  // The request's own barrier began at an unknown time.
+  // Only a barrier of this call can start the time without checks. The request's own barrier began at an unknown time.
   if (index == nullptr && !passed) unused_until_ = began + unused_for;
   auth::TablePtr table = known();
   if (index != nullptr ? table == nullptr || table->version() != index->operation : table != nullptr) {
@@ -134,14 +134,15 @@ io::Task<Result<auth::TablePtr>> Directory::during_outage(const accounts::ReadPo
     HANSA_CO_TRY(table, co_await load(true));
   }
   if (table == nullptr && (!index || *index == nullptr)) {
-    // The lookups of the request limit how stale its answer may be, and it should not wait for the store twice.
+    // If no namespace is known, the request goes on without any. Its own lookups limit how stale its answer may be, and
+    // it should not wait for the store twice.
     unused_until_ = catalog_.boot_time().since_boot + unused_for;
     co_return table;
   }
   if (!index) co_return index.error();
   if (table == nullptr) table = std::make_shared<const auth::NamespaceTable>();
   if (*index == nullptr || (*index)->serial <= table->serial()) co_return table;
-  // Only a peer has these changes.
+  // A peer has reported changes that the view lacks, so the changed records are read through the peers too.
   const Index& newest = **index;
   const std::uint64_t missing = newest.serial - table->serial();
   if (missing > newest.recent.size()) co_return *point.outage;
@@ -151,7 +152,8 @@ io::Task<Result<auth::TablePtr>> Directory::during_outage(const accounts::ReadPo
     HANSA_CO_TRY(const auto record, co_await reader_.read<Namespace>(point, keys::name_space(name)));
     changes[name] = record != nullptr ? compile(*record) : nullptr;
   }
-  // The records are not from one revision. No Index has this version, so the next barrier replaces the whole table.
+  // The table gets a version that no Index has, so that the next barrier replaces all of it. Its records are not from
+  // one revision.
   table = table->with(changes, "near " + newest.operation, newest.serial);
   publish(table);
   co_return table;

@@ -15,7 +15,7 @@ Result<accounts::UserRecord> account_of(catalog::Catalog& catalog, const std::st
   return std::move(record).value_or(accounts::UserRecord{});
 }
 
-// Such a source cannot be asked about a name, and the name is the subject.
+// Returns true for certificates and workloads. Any name is accepted for them, because they have no list of users.
 bool vouches_for_any_name(std::string_view source) {
   return source == accounts::certificate_origin || source.starts_with(accounts::workload_origin);
 }
@@ -43,7 +43,7 @@ io::Task<Result<auth::Login>> People::find(const std::string& name, std::string 
   std::erase_if(account.bindings,
                 [&](const auto& one) { return !sources_.has(one.first) || (!source.empty() && one.first != source); });
   const std::string ldap(accounts::ldap_origin);
-  // The binding may be that of an entry which has been replaced since its last login.
+  // LDAP is asked even if the name is bound, because the entry may have been replaced since its last login.
   if (sources_.directory &&
       (account.bindings.contains(ldap) || source == ldap || (source.empty() && account.bindings.empty()))) {
     HANSA_CO_TRY(auto entry, co_await sources_.directory->find(name));
@@ -87,6 +87,10 @@ Result<std::string> People::refusal_of(const auth::Login& login) const {
 io::Task<Result<Member>> People::resolve(const MemberEdit& edit) const {
   Member member = edit.member;
   const std::string source_field = edit.path + "source";
+  if (edit.is_stale) {
+    co_return field_error(ErrorCode::wrong_state, edit.path + "stale",
+                          "a stale member cannot be added; remove it, or omit this field to add the present user of the name");
+  }
   if (member.is_group) {
     if (std::ranges::count(group_sources(), member.source) == 0)
       co_return unknown_source(source_field, group_sources());
@@ -108,7 +112,7 @@ Result<bool> People::is_stale(catalog::Snapshot& view, const Member& member) con
   if (member.source == accounts::htpasswd_origin) return !file_.password_fingerprint(member.name);
   HANSA_TRY(const auto account, catalog::find_record<accounts::UserRecord>(view, accounts::keys::user(member.name)));
   const accounts::Binding* const binding = account ? account->binding_of(member.source) : nullptr;
-  // Only a local user always has a binding.
+  // Without a binding, only a local user is stale. A user of another source may not have logged in yet.
   return binding != nullptr ? binding->subject != member.subject : member.source == accounts::local_origin;
 }
 

@@ -38,7 +38,7 @@ Result<void> edit_settings(const Edit& edit, const Editor& editor, Outcome& out)
   if (edit.quota && *edit.quota != record.quota && !editor.is_admin) {
     return field_error(ErrorCode::denied, "quota", "only an administrator may change it");
   }
-  if (edit.is_public == true && !record.is_public && !editor.may_publish) {
+  if (edit.is_public == true && !record.is_public && !editor.is_admin && !editor.may_publish) {
     return field_error(ErrorCode::denied, "visibility",
                        "only an administrator may publish a namespace that a mirror fills");
   }
@@ -62,7 +62,8 @@ Result<void> edit_settings(const Edit& edit, const Editor& editor, Outcome& out)
   return {};
 }
 
-// A team gets below a lowered quota by deleting, and the history must not refuse its pushes for that.
+// If a new or lower quota is less than what the namespace stores, exempts those bytes from the limit of the history.
+// The team gets below the quota by deleting, which moves bytes to the history, and that must not block its pushes.
 Result<void> exempt_stored_bytes(catalog::Snapshot& view, const Namespace& record, std::uint64_t former_quota,
                                  meta::Commit& commit) {
   if (record.max_bytes() == 0 || (former_quota != 0 && record.max_bytes() >= former_quota)) return {};
@@ -80,7 +81,7 @@ Result<void> exempt_stored_bytes(catalog::Snapshot& view, const Namespace& recor
 Result<void> undo_deletion(const Edit& edit, const Editor& editor, Outcome& out) {
   if (!editor.is_admin) return no_such_namespace(edit.name);
   if (!edit.restores) {
-    return field_error(ErrorCode::exists, "name",
+    return field_error(ErrorCode::wrong_state, "name",
                        fmt::format("this namespace is deleted; `hansa namespaces restore {0}` brings it back, and "
                                    "`hansa namespaces delete {0} --purge` frees its name",
                                    edit.name));
@@ -94,7 +95,8 @@ Error ambiguous_member(const MemberEdit& edit) {
   return field_error(ErrorCode::invalid, edit.path + "source", "is needed, because several members have this name");
 }
 
-// A member keeps its subject, so that sending a list again gives nothing to a new user of the same name.
+// Adds the member or sets its role, and returns its position. An existing member keeps its subject, so that sending a
+// list again gives nothing to a new user of the same name.
 Result<std::size_t> put_member(const MemberEdit& edit, Outcome& out) {
   std::vector<Member>& members = out.record.members;
   const auto found = find_members(members, edit.member);
@@ -142,7 +144,34 @@ Result<void> edit_members(const Edit& edit, Outcome& out) {
   return field_error(ErrorCode::invalid, "members", fmt::format("there may be at most {}; use groups", max_members));
 }
 
-// Returns what it has changed.
+// Returns true if a member can manage the namespace. A suspended or stale owner cannot.
+Result<bool> has_owner(catalog::Snapshot& view, const Namespace& record, const Editor& editor) {
+  for (const Member& member : record.members) {
+    if (auth::parse_role(member.role) != auth::Role::owner) continue;
+    HANSA_TRY(const bool stale, editor.is_stale ? editor.is_stale(view, member) : false);
+    if (!stale) return true;
+  }
+  return false;
+}
+
+// An edit that removes or demotes the last owner needs a confirmation, because the team cannot undo it.
+Result<void> edit_members_keeping_an_owner(catalog::Snapshot& view, const Edit& edit, const Editor& editor, Outcome& out) {
+  HANSA_TRY(const bool had_owner, has_owner(view, out.record, editor));
+  HANSA_RETURN_IF_ERROR(edit_members(edit, out));
+  HANSA_TRY(const bool keeps_owner, has_owner(view, out.record, editor));
+  out.removes_last_owner = had_owner && !keeps_owner;
+  if (!out.removes_last_owner || edit.confirmed) return {};
+  return field_error(ErrorCode::wrong_state, "confirm",
+                     "this would remove the last owner, and only administrators could manage the namespace; keep an "
+                     "owner among the members, or repeat this with confirm (--confirm)");
+}
+
+// The API prints whole seconds, so an expiry that a client sends back counts as the stored one.
+bool is_same_expiry(std::int64_t one_ms, std::int64_t other_ms) {
+  return accounts::format_time(one_ms) == accounts::format_time(other_ms);
+}
+
+// Applies the values of `edit`, and returns a description of those that have changed.
 std::string set_robot_values(const RobotEdit& edit, RobotRecord& robot) {
   std::string changed;
   const auto set = [&changed](auto& value, const auto& wanted, const std::string& text) {
@@ -151,7 +180,7 @@ std::string set_robot_values(const RobotEdit& edit, RobotRecord& robot) {
   const std::int64_t expires_ms = edit.expires_ms.value_or(0);
   set(robot.role, edit.role, edit.role.value_or(""));
   set(robot.description, edit.description, "description " + format_json(edit.description.value_or("")));
-  set(robot.expires_ms, edit.expires_ms, "expires " + (expires_ms == 0 ? "never" : accounts::format_time(expires_ms)));
+  set(robot.expires_ms, is_same_expiry(robot.expires_ms, expires_ms) ? std::nullopt : edit.expires_ms, "expires " + (expires_ms == 0 ? "never" : accounts::format_time(expires_ms)));
   set(robot.disabled, edit.disabled, edit.disabled == true ? "disabled" : "enabled");
   set(robot.suspended, edit.resumes ? std::optional(false) : std::nullopt, "no longer suspended");
   return changed;
@@ -165,7 +194,7 @@ Result<void> check_robot_edit(const RobotEdit& edit, const std::optional<RobotRe
   }
   if (stored && !edit.version.empty() && edit.version != stored->operation) return outdated_version();
   const std::int64_t expires_ms = edit.expires_ms.value_or(0);
-  if (expires_ms != 0 && expires_ms <= now_ms && (!stored || stored->expires_ms != expires_ms)) {
+  if (expires_ms != 0 && expires_ms <= now_ms && (!stored || !is_same_expiry(stored->expires_ms, expires_ms))) {
     return field_error(ErrorCode::invalid, edit.path + "expiresAt", "is in the past");
   }
   return {};
@@ -190,7 +219,7 @@ Result<void> edit_robot(const catalog::Planning& planning, const RobotEdit& edit
     robot.secret_id = edit.secret.id;
     robot.hash = hash_of_robot_secret(edit.secret.password);
     robot.secret_set_ms = now_ms;
-    robot.suspended = false;  // The secret that the restore brought back has ended.
+    robot.suspended = false;  // A new secret ends a suspension, which only guards the restored secret.
     if (!stored) robot.created_ms = now_ms;
     result.password = edit.secret.password;
     out.changes.push_back(stored ? Change{'~', "robot_rotated", label, "new secret"}
@@ -291,7 +320,7 @@ Result<catalog::Plan> plan_edit(const catalog::Planning& planning, const Edit& e
   const std::uint64_t former_quota = outcome.record.max_bytes();
   HANSA_RETURN_IF_ERROR(edit_settings(edit, editor, outcome));
   HANSA_RETURN_IF_ERROR(exempt_stored_bytes(planning.view, outcome.record, former_quota, commit));
-  HANSA_RETURN_IF_ERROR(edit_members(edit, outcome));
+  HANSA_RETURN_IF_ERROR(edit_members_keeping_an_owner(planning.view, edit, editor, outcome));
   if (!outcome.changes.empty()) {
     outcome.record.operation = planning.operation;
     catalog::put_record(commit, keys::name_space(edit.name), outcome.record);
@@ -303,7 +332,7 @@ Result<catalog::Plan> plan_edit(const catalog::Planning& planning, const Edit& e
   HANSA_RETURN_IF_ERROR(edit_robots(planning, edit, commit, outcome));
   if (editor.latest_expiry_ms)
     HANSA_RETURN_IF_ERROR(check_lifetimes(planning.view, edit, *editor.latest_expiry_ms, outcome));
-  // This also ends the state that an interrupted deletion has left.
+  // Every edit writes a missing open marker, so that it also reopens a namespace whose removal was interrupted.
   HANSA_TRY(const meta::Revision open, planning.view.mod_of(catalog::open_marker_key(edit.name)));
   if (open == 0) {
     commit.compares.push_back({.key = catalog::open_marker_key(edit.name), .equals = 0});
@@ -365,7 +394,7 @@ Error no_such_namespace(std::string_view name) {
 }
 
 Error outdated_version() {
-  return field_error(ErrorCode::exists, "version",
+  return field_error(ErrorCode::wrong_state, "version",
                      "another change came first; load the current state and repeat yours");
 }
 

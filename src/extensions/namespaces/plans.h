@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstddef>
+#include <functional>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -21,11 +22,14 @@ inline constexpr std::size_t max_activity_entries = 8;  // Of one commit. The la
 struct Editor {
   catalog::Author author;
   bool is_admin = false;
-  bool may_publish = true;                            // Whether it may make the namespace public.
-  std::optional<std::int64_t> latest_expiry_ms = {};  // See accounts::latest_expiry_for().
-  io::Duration minimum_time = {};                     // See history::Settings.
+  bool may_publish = false;                            // Whether it may make the namespace public.
+  std::optional<std::int64_t> latest_expiry_ms = {};  // If its login expires, no new secret may outlive this Unix time.
+  io::Duration minimum_time = {};                     // Only administrators set history.keepContentFor below this.
+  // See People::is_stale(). If it is null, no member is stale.
+  std::function<Result<bool>(catalog::Snapshot&, const Member&)> is_stale = nullptr;
 };
 
+// One difference that an edit makes. line() returns it as text, such as "+ user ann (local): owner".
 struct Change {
   char sign = '~';          // '+', '-' or '~'.
   std::string_view action;  // For the audit log and the activity log.
@@ -35,9 +39,11 @@ struct Change {
   std::string line() const;
 };
 
+// What an edit does, for the answer and the audit log.
 struct Outcome {
   Namespace record = {};  // As it is afterwards.
   bool created = false;
+  bool removes_last_owner = false;
   std::vector<Change> changes = {};
   struct Robot {
     accounts::RobotRecord record;
@@ -46,15 +52,16 @@ struct Outcome {
   std::vector<Robot> robots = {};  // One for each of Edit::robots.
 };
 
-// Fails with not_found if the namespace, the removed member or a robot is missing, with exists for a name that is
-// taken or an outdated version, and with denied for what only administrators may do.
+// Plans `edit` as one commit, or as none if it changes nothing. Fails with not_found if the namespace, the removed
+// member or a robot is missing, with exists for a name that is taken, and with denied for what only administrators may
+// do. Fails with wrong_state for an outdated version, a deleted namespace, or the unconfirmed loss of the last owner.
 Result<catalog::Plan> plan_edit(const catalog::Planning& planning, const Edit& edit, const Editor& editor,
                                 Outcome& outcome);
 
-// Returns the positions of the members that `wanted` can mean.
+// Returns the positions of the members with the kind and name of `wanted`, and with its source unless that is empty.
 std::vector<std::size_t> find_members(const std::vector<Member>& members, const Member& wanted);
 Result<std::vector<accounts::RobotRecord>> robots_in(catalog::Snapshot& view, std::string_view name);
-// Fails with no_such_namespace(), or with exists if `version` is neither empty nor the current one.
+// Fails with no_such_namespace(), or with wrong_state if `version` is neither empty nor the current one.
 Result<Namespace> require_namespace(catalog::Snapshot& view, std::string_view name, std::string_view version = {});
 // Compares and writes the Index. `added` is 1 if the commit creates the namespace, and -1 if it deletes it.
 // A commit that changes several namespaces calls it for each.

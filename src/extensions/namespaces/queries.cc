@@ -7,12 +7,10 @@
 #include "base/io/wait.h"
 #include "base/strings.h"
 #include "catalog/query/usage.h"
-#include "extensions/accounts/stored.h"
 #include "extensions/accounts/times.h"
 #include "extensions/namespaces/retention_preview.h"
 #include "extensions/namespaces/space/report.h"
 #include "host/config/units.h"
-#include "registry/auth/admission.h"
 
 namespace hansa::namespaces {
 namespace {
@@ -44,6 +42,7 @@ Json summary_json(const Namespace& record, Role role) {
                {"visibility", record.is_public ? "public" : "private"},
                {"description", record.description},
                {"role", to_string(role)}};
+  if (record.public_suspended) json["publicSuspended"] = true;
   if (record.is_deleted()) json["deletedAt"] = accounts::format_time(record.deleted_ms);
   return json;
 }
@@ -124,81 +123,6 @@ Result<Json> members_json(const Request& request, const Namespace& record) {
   return members;
 }
 
-std::optional<auth::Action> action_named(std::string_view name) {
-  if (name == "pull") return auth::Action::read;
-  if (name == "push") return auth::Action::create;
-  if (name == "overwrite") return auth::Action::update;
-  return name == "delete" ? std::optional(auth::Action::remove) : std::nullopt;
-}
-
-std::string_view rule_name(auth::Explanation::Rule rule) {
-  using Rule = auth::Explanation::Rule;
-  switch (rule) {
-    case Rule::none: break;
-    case Rule::role: return "role";
-    case Rule::visibility: return "public";
-    case Rule::administrator: return "administrator";
-    case Rule::pattern: return "pattern";
-    case Rule::scope: return "scope";
-    case Rule::open: return "open";
-  }
-  return "none";
-}
-
-Json decision_json(const auth::Access& access, auth::Action action, const oci::RepositoryName& repository,
-                   bool sees_everything) {
-  using enum auth::Action;
-  auth::Explanation why = access.policy()->explain(access.identity(), action, repository);
-  const bool has_a_right = std::ranges::any_of(std::array{read, create, update, remove},
-                                               [&](auth::Action one) { return access.may(one, repository); });
-  // The answer for a private namespace must be that for any other name.
-  if (!sees_everything && !has_a_right && why.rule != auth::Explanation::Rule::scope) {
-    why = {.text = "no role and no rule gives you any right in this repository"};
-  }
-  if (why.text.empty()) why.text = "the token server decides";
-  return {{"allowed", access.may(action, repository)}, {"rule", rule_name(why.rule)}, {"explanation", why.text}};
-}
-
-Json refusal_json(const std::string& reason) {
-  return {{"allowed", false}, {"rule", "none"}, {"explanation", reason}};
-}
-
-// Returns nullopt if the robot cannot log in.
-Result<std::optional<auth::Login>> login_of_robot(catalog::Catalog& catalog, const std::string& user) {
-  HANSA_TRY(auto view, catalog.snapshot());
-  const std::string key = std::string(accounts::keys::robot_prefix) + user.substr(auth::robot_prefix.size());
-  HANSA_TRY(const auto robot, catalog::find_record<accounts::RobotRecord>(view, key));
-  if (!robot) return field_error(ErrorCode::invalid, "as", "there is no such robot");
-  if (robot->disabled || robot->suspended || robot->expired_at(io::unix_ms(catalog.wall_time()))) {
-    return std::nullopt;
-  }
-  return auth::Login{.identity = {.user = user, .groups = {}, .method = auth::Method::robot},
-                     .robot_role = auth::parse_role(robot->role).value_or(Role::none)};
-}
-
-// Decides as if `user` had sent this request.
-Answer decide_as(const Request& request, std::string user, auth::Action action, oci::RepositoryName repository) {
-  const auto configured = request.ports.configured();
-  HANSA_CO_RETURN_IF_ERROR(co_await request.ports.catalog.barrier());
-  HANSA_CO_TRY(const auto current, co_await request.ports.directory.current(std::nullopt));
-  auth::Login login;
-  if (!auth::namespace_of_robot(user).empty()) {
-    HANSA_CO_TRY(auto robot, login_of_robot(request.ports.catalog, user));
-    if (!robot) co_return refusal_json("this robot cannot log in; it is disabled, suspended or expired");
-    login = *std::move(robot);
-  } else {
-    const std::string field = "as";
-    const std::string source_field = "source";
-    HANSA_CO_TRY(login,
-                 co_await configured->people.find(user, json_string(request.query, "source"), field, source_field));
-    HANSA_CO_TRY(const std::string refusal, configured->people.refusal_of(login));
-    if (!refusal.empty()) co_return refusal_json(refusal);
-  }
-  const auth::Credentials credentials = request.caller.credentials();
-  const auth::Admission admitted = auth::admit(configured->logins, credentials, std::move(login), current.table);
-  co_return decision_json(admitted.access, action, repository, true);
-}
-
 }  // namespace
 
 Answer list_namespaces(const Request& request) {
@@ -250,21 +174,6 @@ Answer list_repositories(const Request& request) {
                                   [&](catalog::Snapshot& view) { return page_of_repositories(request, view); });
 }
 
-Answer can_i(const Request& request) {
-  const auto action = action_named(json_string(request.query, "action"));
-  if (!action) co_return field_error(ErrorCode::invalid, "action", "must be pull, push, overwrite or delete");
-  const auto repository = oci::RepositoryName::parse(json_string(request.query, "repository"));
-  if (!repository) co_return field_error(ErrorCode::invalid, "repository", repository.error().message);
-  const Caller& caller = request.caller;
-  const auto user = find_json_string(request.query, "as");
-  if (!user && !caller.is_shell()) {
-    co_return decision_json(caller.admission().access, *action, *repository, caller.is_admin());
-  }
-  if (user.value_or("").empty()) co_return field_error(ErrorCode::invalid, "as", "must name a user or a robot");
-  if (!caller.is_admin()) co_return field_error(ErrorCode::denied, "as", "only administrators may ask about others");
-  co_return co_await decide_as(request, *user, *action, *repository);
-}
-
 Answer show_retention(const Request& request) {
   constexpr io::Duration max_preview_wait = std::chrono::seconds(10);
   const Ports& ports = request.ports;
@@ -295,7 +204,7 @@ Result<Json> namespace_json(const Request& request, const Namespace& record, Rol
   const Caller& caller = request.caller;
   const bool changes = caller.may_change();
   const bool is_robot = caller.identity().method == auth::Method::robot;
-  // The scopes of a key may allow less in some repositories.
+  // The rights of the role are not promised to a key with scopes, which may have fewer in some repositories.
   const auto has = [&](Role needed) { return role >= needed && (changes || is_robot); };
   Json json = summary_json(record, role);
   json["may"] = {{"pull", has(Role::reader) || record.is_public},

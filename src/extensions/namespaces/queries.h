@@ -15,7 +15,6 @@ Answer get_namespace(const Request& request);
 Answer list_robots(const Request& request);
 Answer list_repositories(const Request& request);
 Answer show_retention(const Request& request);
-Answer can_i(const Request& request);
 
 // Returns the namespace as a caller with `role` may see it.
 Result<Json> namespace_json(const Request& request, const Namespace& record, auth::Role role);

@@ -25,7 +25,7 @@ std::string keys::description(std::string_view repository) {
 }
 
 std::shared_ptr<const auth::NamespaceRules> compile(const Namespace& record) {
-  // Without the name, the rules grant nothing to the robots either.
+  // A deleted namespace grants nothing. Its rules have no name, because robots get their roles by that name.
   if (record.is_deleted()) return std::make_shared<const auth::NamespaceRules>("", false);
   auto rules = std::make_shared<auth::NamespaceRules>(record.name, record.is_public);
   if (record.quota.is_null() && record.rules.is_null()) rules->set_unrestricted();

@@ -46,7 +46,8 @@ struct Member {
   std::string role_when_resumed() const { return role.substr(is_suspended() ? suspended_mark.size() : 0); }
 };
 
-// The id of the commit that wrote it is its version.
+// A namespace with its members and settings. Its version is the id of the commit that wrote it. Times are Unix
+// milliseconds.
 struct Namespace : catalog::RecordBase {
   static const catalog::Codec<Namespace> codec;
   std::string name;
@@ -86,13 +87,15 @@ struct Index : catalog::RecordBase {
   std::vector<Change> recent;  // The last remembered_changes, oldest first.
 };
 
+// Exists while the namespace accepts pushes (catalog/plan/plan_namespace.h).
 using OpenMarker = catalog::Marker;
 
 using accounts::Description;
 
+// Returns the roles and the visibility of `record` in the form by which requests are authorized.
 std::shared_ptr<const auth::NamespaceRules> compile(const Namespace& record);
 
-std::string short_name_of(const accounts::RobotRecord& robot);  // Without the namespace.
-std::string user_name_of(const accounts::RobotRecord& robot);
+std::string short_name_of(const accounts::RobotRecord& robot);  // Such as "ci".
+std::string user_name_of(const accounts::RobotRecord& robot);  // Such as "robot/team/ci".
 
 }  // namespace hansa::namespaces

@@ -9,7 +9,6 @@
 #include "catalog/plan/plan_namespace.h"
 #include "catalog/plan/plan_parts.h"
 #include "catalog/query/history.h"
-#include "extensions/accounts/stored.h"
 #include "extensions/namespaces/repositories.h"
 #include "extensions/policy/quotas.h"
 #include "registry/auth/audited_change.h"
@@ -22,7 +21,7 @@ constexpr std::size_t leftovers_per_commit = 100;
 Result<void> require_no_manifest(catalog::Snapshot& view, const oci::RepositoryName& repository) {
   HANSA_TRY(const auto state, view.repository_state(repository));
   if (!state || state->manifests == 0) return {};
-  return make_error(ErrorCode::exists, Subject::request,
+  return make_error(ErrorCode::wrong_state, Subject::request,
                     "the namespace is not empty; first delete all manifests of " + repository.text() +
                         " and of its other repositories, also the untagged ones");
 }
@@ -41,7 +40,7 @@ Result<catalog::Plan> plan_close(const catalog::Planning& planning, const Remova
   HANSA_RETURN_IF_ERROR(require_namespace(planning.view, removal.name, removal.version));
   HANSA_RETURN_IF_ERROR(require_no_manifests(planning.view, removal.name));
   meta::Commit commit = catalog::empty_commit(planning);
-  // If an earlier attempt has closed it, the commit still brings the view up to date.
+  // The plan has a commit even if an earlier attempt has removed the marker, because that brings the view up to date.
   if (catalog::require_open(planning.view, removal.name, commit))
     commit.deletes.push_back(catalog::open_marker_key(removal.name));
   HANSA_RETURN_IF_ERROR(note_change(planning, removal.name, 0, commit));
@@ -59,7 +58,7 @@ Result<catalog::Plan> plan_mark_deleted(const catalog::Planning& planning, const
   if (format < deleted_namespaces_format) {
     HANSA_TRY(const std::uint64_t kept, catalog::History(planning.view).kept_weight(removal.name));
     if (kept == 0) return catalog::Plan{};
-    return make_error(ErrorCode::exists, Subject::request,
+    return make_error(ErrorCode::wrong_state, Subject::request,
                       "the history of the namespace keeps images, and in this format a deleted namespace cannot be "
                       "restored; run `hansa cluster raise-format` first, or remove them too with purge (--purge)");
   }
@@ -78,7 +77,7 @@ Result<void> require_closed(const Removal& removal, catalog::Snapshot& view, met
   HANSA_RETURN_IF_ERROR(require_namespace(view, removal.name, removal.version));
   HANSA_TRY(const meta::Revision open, view.mod_of(catalog::open_marker_key(removal.name)));
   if (open != 0)
-    return make_error(ErrorCode::exists, Subject::request, "the namespace was changed during its deletion");
+    return make_error(ErrorCode::wrong_state, Subject::request, "the namespace was changed during its deletion");
   commit.compares.push_back({.key = catalog::open_marker_key(removal.name), .equals = 0});
   HANSA_RETURN_IF_ERROR(catalog::find_for_update<Namespace>(view, keys::name_space(removal.name), commit));
   return {};
@@ -137,7 +136,7 @@ Result<catalog::Plan> plan_removal_step(const catalog::Planning& planning, const
   draft.remove(keys::name_space(removal.name));
   catalog::Plan plan = std::move(draft).plan();
   HANSA_RETURN_IF_ERROR(note_change(planning, removal.name, -1, *plan.commit));
-  // The owners of a later namespace of this name have no business with the entry.
+  // The entry belongs to no namespace, so that the owners of a later namespace of this name cannot read it.
   catalog::add_activity(planning, {removal.author, "namespace_deleted", "", "namespace " + removal.name, "permanently"},
                         plan);
   is_last = true;
@@ -145,7 +144,8 @@ Result<catalog::Plan> plan_removal_step(const catalog::Planning& planning, const
 }
 
 io::Task<Result<void>> remove_closed(catalog::Catalog& catalog, history::Service* history, const Removal& removal) {
-  // A push may have been committed just before the marker went, and must not lose its history.
+  // The namespace must be empty once more before its history is dropped, because a push may have been committed just
+  // before the open marker was removed.
   catalog::Planner check = [&removal](const catalog::Planning& planning) -> Result<catalog::Plan> {
     HANSA_RETURN_IF_ERROR(require_no_manifests(planning.view, removal.name));
     return catalog::Plan{};
@@ -188,7 +188,7 @@ io::Task<Result<void>> remove_namespace(catalog::Catalog& catalog, history::Serv
   catalog::Planner reopen = [&](const catalog::Planning& planning) {
     return plan_edit(planning, {.name = removal.name}, {}, outcome);
   };
-  // If this fails too, the refusal of a push says what to do.
+  // A failure to reopen is ignored: the next edit reopens the namespace, and the refusal of a push says what to do.
   static_cast<void>(co_await io::uncancelled(catalog.submit(std::move(reopen))));
   co_return removed;
 }

@@ -13,7 +13,7 @@
 
 namespace hansa::namespaces {
 
-// Older versions would still grant the roles of a deleted namespace.
+// A namespace is marked as deleted only from this format on, because older versions would still grant its roles.
 inline constexpr std::uint32_t deleted_namespaces_format = 3;
 
 struct Removal {
@@ -24,12 +24,12 @@ struct Removal {
 };
 
 // Marks the namespace as deleted, and returns the time of that. If it has no minimum time, removes it at once and
-// returns 0. Before deleted_namespaces_format it does so too, but fails with exists if the history keeps content.
+// returns 0. Before deleted_namespaces_format it does so too, but fails with wrong_state if the history keeps content.
 // Otherwise it fails like remove_namespace().
 io::Task<Result<std::int64_t>> close_namespace(catalog::Catalog& catalog, history::Service* history, Removal removal);
 
 // Also removes the robots, the descriptions, the history, and the blobs that no manifest references. `history` may be
-// null. Fails with exists while a repository has a manifest, and like require_namespace() and Catalog::submit().
+// null. Fails with wrong_state while a repository has a manifest, and like require_namespace() and Catalog::submit().
 io::Task<Result<void>> remove_namespace(catalog::Catalog& catalog, history::Service* history, Removal removal);
 
 }  // namespace hansa::namespaces

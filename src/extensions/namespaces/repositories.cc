@@ -19,7 +19,8 @@ constexpr std::size_t max_covered_names = 10;  // Of each kind, in the request f
 bool reaches_into(std::string_view pattern, std::string_view name) {
   const std::string_view first = pattern.substr(0, pattern.find('/'));
   const auto glob = oci::Glob::compile(first);
-  // Braces that contain a slash leave an invalid first component, and any user may have the name.
+  // Two unclear cases count as a match: "${username}", because any user may have the name, and a first component that
+  // does not compile, as in "{a/b,c}".
   return !glob || first == "${username}" || glob->matches(name);
 }
 
@@ -130,7 +131,7 @@ Result<std::string> covered_by(catalog::Snapshot& view, const std::string& name,
     add_covered(text, "the history, with any kept images, of", std::exchange(names, {}));
   }
   for (const std::string& pattern : claims.patterns) {
-    // A pattern for all names is a default, which every namespace replaces.
+    // A pattern for all names is not listed. It is a default, which every namespace replaces.
     const std::string_view first = std::string_view(pattern).substr(0, pattern.find('/'));
     if (first != "**" && first != "*" && reaches_into(pattern, name)) names.push_back(pattern);
   }

@@ -311,9 +311,13 @@ Error field_error(ErrorCode code, const std::string& field, const std::string& p
   return make_error(code, Subject::request, field + ": " + problem).with_details({{"field", field}});
 }
 
+std::string field_of(const Error& error) {
+  return error.details && error.details->contains("field") ? error.details->at("field") : "";
+}
+
 Error in_application(Error error, std::size_t position, std::string_view name) {
   const std::string entry = fmt::format("namespaces[{}]", position);
-  const std::string field = error.details && error.details->contains("field") ? error.details->at("field") : "";
+  const std::string field = field_of(error);
   error.message = (is_name(name) ? "namespace " + std::string(name) : entry) + ": " + error.message;
   if (field == "confirm") return error;
   return std::move(error).with_details({{"field", field.empty() ? entry : entry + "." + field}});

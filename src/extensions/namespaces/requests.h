@@ -32,7 +32,9 @@ inline constexpr io::Duration max_keep_content_for = std::chrono::days(366);
 struct MemberEdit {
   std::string path = {};  // What precedes the names of its fields in errors, such as "members[0].".
   Member member = {};     // The source may be empty, and so may the role of one that is removed.
-  // The same with its source and subject, or why it has none. It is used only for a new member. See members.h.
+  bool is_stale = false;  // The client has sent back a stale member, which can be kept but not added.
+  // `member` with the source and subject that its name has now, or the reason why it cannot be added (members.h). The
+  // planner reads it only for a new member. The default applies if another commit has just removed the member.
   Result<Member> resolved = make_error(ErrorCode::conflict, "the members have just been changed; try again");
 };
 
@@ -50,9 +52,9 @@ struct RobotEdit {
   RobotSecret secret = {};   // Used if it needs a new one.
 };
 
-// A change of one namespace, which is one commit. An absent member keeps its value.
+// A change of one namespace, which is one commit. An absent field keeps its value.
 struct Edit {
-  enum class Kind : std::uint8_t { create, update, declare };
+  enum class Kind : std::uint8_t { create, update, declare };  // `declare` creates or updates.
   Kind kind = Kind::update;
   std::string name = {};
   std::optional<bool> is_public = {};
@@ -67,13 +69,14 @@ struct Edit {
   std::vector<RobotEdit> robots = {};
   bool removes_other_robots = false;
   bool restores = false;     // It undoes the deletion of the namespace.
+  bool confirmed = false;  // It may remove the last owner, or cover existing names with a new namespace.
   std::string version = {};  // If set, the namespace must still have this version.
 };
 
+// The body of `hansa apply`. The edits of a dry run count as confirmed.
 struct Application {
   std::vector<Edit> edits;
   bool dry_run = false;
-  bool confirmed = false;
 };
 
 struct DescriptionEdit {
@@ -82,15 +85,17 @@ struct DescriptionEdit {
   std::string version;
 };
 
-Result<Application> parse_creation(const Json& body);  // Returns one edit.
+Result<Edit> parse_creation(const Json& body);
+// An entry is a whole document, in which an omitted field gets its default. It may also be what the API has returned
+// for a namespace: the fields that cannot be set are ignored, and an entry of a list changes only the fields it has.
 Result<Application> parse_application(const Json& body);
 // Accepts "14d" and the durations of the configuration, but no bare number other than 0.
 std::optional<io::Duration> parse_days_or_duration(std::string_view text);
 
 Result<Edit> parse_proposed_retention(const Json& body);
 Result<Edit> parse_change(std::string name, const Json& body);
-Result<MemberEdit> parse_member(const Json& body);
-Result<MemberEdit> parse_removed_member(const Json& query);
+Result<Edit> parse_member(std::string name, const Json& body);
+Result<Edit> parse_removed_member(std::string name, const Json& query);
 Result<RobotEdit> parse_new_robot(const Json& body);
 Result<RobotEdit> parse_robot_change(std::string name, const Json& body);
 Result<DescriptionEdit> parse_description(std::string_view name_space, const Json& body);
@@ -98,6 +103,8 @@ Result<DescriptionEdit> parse_description(std::string_view name_space, const Jso
 // Returns true if a namespace or a robot can have the name.
 bool is_name(std::string_view name);
 Error field_error(ErrorCode code, const std::string& field, const std::string& problem);
+// Returns the field of the request that `error` names, or an empty string.
+std::string field_of(const Error& error);
 // Returns `error` as one about the entry of that position in an Application.
 Error in_application(Error error, std::size_t position, std::string_view name);
 

@@ -20,8 +20,8 @@ struct Restrictions {
   std::shared_ptr<const policy::Settings> policy;  // Null without a quota and rules.
   maintenance::Retention retention;
   std::size_t patterns = 0;  // Their number, which decides the memory that this needs.
-  // Names the first setting that has no effect. No log is read by the person who makes a change, so a change is refused
-  // with this. Stored restrictions apply nonetheless, because an earlier version may have accepted them.
+  // Names the first setting that has no effect. A change is refused with this error, because its author would not see a
+  // warning in the log. Stored restrictions apply nonetheless, because an earlier version may have accepted them.
   std::optional<Error> objection = std::nullopt;
 };
 

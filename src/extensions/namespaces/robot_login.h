@@ -20,7 +20,8 @@ struct RobotSecret {
   std::string password;
 };
 RobotSecret make_robot_secret(io::Random& random);
-// A secret has 256 random bits, so a fast hash suffices.
+// Returns the SHA-256 that is stored in place of the secret. A fast hash suffices, because a secret has 256 random
+// bits.
 std::string hash_of_robot_secret(std::string_view password);
 
 class RobotLogin final : public auth::AuthMethod, public auth::CredentialResolver {

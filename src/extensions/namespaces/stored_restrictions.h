@@ -21,14 +21,16 @@
 
 namespace hansa::namespaces {
 
-// A namespace weighs 1, and each of its patterns 8. A compiled pattern usually needs a few KiB.
+// Bounds the cache of compiled restrictions. A namespace weighs 1, and each of its patterns 8. A compiled pattern
+// usually needs a few KiB.
 inline constexpr std::uint64_t max_compiled_weight = 200'000;
 
 class StoredRestrictions final : public policy::NamespaceSettings {
  public:
   explicit StoredRestrictions(CompileRestrictions compile) : compile_(std::move(compile)) {}
 
-  // Retention needs this object before the node has a catalog. Until this call, the lookups fail with unavailable.
+  // Sets the catalog, which does not exist yet when retention is given this object. Until this call, the lookups fail
+  // with unavailable.
   void attach(catalog::Catalog& catalog) { catalog_ = &catalog; }
   // Lets for_pull() use the table from which requests get their permissions. It must outlive all requests.
   void follow(const auth::Namespaces& directory) { directory_ = &directory; }

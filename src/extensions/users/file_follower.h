@@ -1,31 +1,55 @@
 // FileFollower carries locks and new passwords from the htpasswd file to the local users of the same names. The removal
 // of a line hands the name to the local user, and would otherwise revive a password that the file had ended.
 //
-// Thread safety: use it on one executor. Its arguments must outlive it, and it must outlive run().
+// A line is *pending* from before it comes into force until the local user's record agrees with it. The node keeps its
+// pending lines in a file, so a crash or an outage of the metadata store loses none. That file has only fingerprints
+// of the hashes: if a new hash is no longer in the htpasswd file after a restart, its user is disabled.
+//
+// Thread safety: note() and ends_password_of() may be called on any thread, and the other methods on one executor. The
+// arguments must outlive the object, and the object must outlive run().
 #pragma once
 
+#include <string>
+
+#include "base/io/disk.h"
 #include "base/io/wakeup.h"
+#include "base/mutex.h"
 #include "extensions/users/management.h"
 
 namespace hansa::users {
 
 class FileFollower {
  public:
-  FileFollower(Management& management, Logger& log) : management_(management), log_(log) {}
+  FileFollower(Management& management, io::Disk& disk, Logger& log) : management_(management), disk_(disk), log_(log) {}
 
-  // Takes a version of the file that has come into force. Its lines are applied even if a later version lacks them.
+  // Reads the lines that an earlier run has left pending in the node's `directory`. Call it once, before any other
+  // method. It blocks, and fails if the file exists but cannot be read.
+  Result<void> load(const std::string& directory);
+  // Makes all lines of `file` pending. They are applied even if a later version of the file lacks them. It blocks. A
+  // failure of the disk is only logged, because a lock must come into force on a full disk too.
   void note(const auth::Htpasswd& file);
-  // Applies them, and tries again during an outage, until the task is cancelled.
+  // Returns true if a pending line will disable `user` or replace the password. A login must then be refused.
+  bool ends_password_of(const User& user) const;
+
+  // Applies the pending lines at its start and after each wake(), with retries, until the task is cancelled.
   io::Task<void> run();
-  // Makes one short attempt to apply them, and logs a failure. run() must not be running.
+  void wake() { noted_.notify(); }
+  // Makes one short attempt to apply the pending lines, and logs a failure. run() must not be running.
   io::Task<void> flush();
 
  private:
+  PasswordHashes pending() const;
+  Result<void> forget(const PasswordHashes& applied);
+  Result<void> save();
   io::Task<Result<void>> apply_pending();
 
   Management& management_;
+  io::Disk& disk_;
   Logger& log_;
-  PasswordHashes pending_;
+  std::string path_;
+  Mutex saving_;  // Orders the writes of the file. It is separate, so that no login waits for the disk.
+  mutable Mutex mutex_;
+  PasswordHashes pending_ HANSA_GUARDED_BY(mutex_);
   io::Wakeup noted_;
 };
 

@@ -18,7 +18,8 @@ io::Task<accounts::RecordReader::Found<User>> find_for_login(accounts::RecordRea
   HANSA_CO_TRY(const accounts::ReadPoint point, co_await reader.begin(key, sent.client));
   auto found = co_await reader.read<User>(point, key);
   if (found || !point.outage) co_return found;
-  // The users of a directory need no metadata store, so a name that the view lacks must reach the next verifier.
+  // During an outage, a name that the view lacks counts as no local user and goes to the next verifier, because LDAP
+  // users can log in without the metadata store.
   HANSA_CO_TRY(const auto known, co_await reader.read_recent<User>(key));
   if (known != nullptr) co_return found;
   co_return known;
@@ -30,17 +31,18 @@ std::optional<auth::CheckLimits> LocalLogin::limits() const {
   return auth::CheckLimits{auth::password_cache_ttl, auth::max_password_checks};
 }
 
-bool LocalLogin::is_reserved(const std::string& name) const {
+bool LocalLogin::belongs_to_file(const std::string& name) const {
   return sources_.file_has_line(name) || file_.password_fingerprint(name);
 }
 
 io::Task<auth::Verdict> LocalLogin::verify(const auth::UserPassword& sent) {
   std::shared_ptr<const User> user;
-  if (is_user_name(sent.user) && !is_reserved(sent.user)) {
+  if (is_user_name(sent.user) && !belongs_to_file(sent.user)) {
     HANSA_CO_TRY(user, co_await find_for_login(reader_, sent));
   }
   const std::string hash = user != nullptr ? user->password_hash : std::string();
-  const bool correct = user != nullptr && co_await matches_password(hash, sent.password);
+  const bool ended_by_file = user != nullptr && follower_.ends_password_of(*user);
+  const bool correct = user != nullptr && co_await matches_password(hash, sent.password) && !ended_by_file;
   if (!correct || user->disabled) co_await pad_refusal(hash);
   if (user == nullptr && !shared_.of_file && file_.password_fingerprint(sent.user)) {
     co_return auth::unauthenticated_error("the password is not that of the htpasswd file");
@@ -59,7 +61,7 @@ io::Task<auth::Verdict> LocalLogin::verify(const auth::UserPassword& sent) {
 
 io::Task<auth::Verdict> LocalLogin::refresh(const auth::Login& proven) {
   const std::string& name = proven.identity.user;
-  if (is_reserved(name)) co_return std::nullopt;
+  if (belongs_to_file(name)) co_return std::nullopt;
   const std::string key = accounts::keys::user(name);
   HANSA_CO_TRY(const accounts::ReadPoint point, co_await reader_.begin(key, "user " + name));
   HANSA_CO_TRY(const auto record, co_await reader_.read<accounts::UserRecord>(point, key));

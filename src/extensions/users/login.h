@@ -10,21 +10,22 @@
 
 #include "extensions/accounts/api/user_sources.h"
 #include "extensions/accounts/record_reader.h"
+#include "extensions/users/file_follower.h"
 #include "registry/auth/stored_users.h"
 
 namespace hansa::users {
 
-// Says for which names a wrong password is left to the next verifier.
+// Says for which names a wrong password goes on to the next verifier, because LDAP may have the same person.
 struct SharedNames {
-  bool of_file = false;
-  bool of_local_users = false;
+  bool of_file = false;  // For the names of the htpasswd file.
+  bool of_local_users = false;  // For the names of local users.
 };
 
 class LocalLogin final : public auth::PasswordVerifier, public auth::StoredUsers {
  public:
-  LocalLogin(accounts::RecordReader& reader, const auth::UserDirectory& file, api::UserSources sources,
+  LocalLogin(accounts::RecordReader& reader, const auth::UserDirectory& file, const FileFollower& follower, api::UserSources sources,
              SharedNames shared)
-      : reader_(reader), file_(file), sources_(std::move(sources)), shared_(shared) {}
+      : reader_(reader), file_(file), follower_(follower), sources_(std::move(sources)), shared_(shared) {}
 
   // Unless it accepts the password, it computes at least one hash of the standard cost. A cheap hash in the file or
   // from an import would otherwise reveal that the name exists.
@@ -36,10 +37,11 @@ class LocalLogin final : public auth::PasswordVerifier, public auth::StoredUsers
   bool is_administrator(const auth::Login& login) const override;
 
  private:
-  bool is_reserved(const std::string& name) const;
+  bool belongs_to_file(const std::string& name) const;
 
   accounts::RecordReader& reader_;
   const auth::UserDirectory& file_;
+  const FileFollower& follower_;
   const api::UserSources sources_;
   const SharedNames shared_;
 };

@@ -8,10 +8,8 @@
 #include "base/io/wait.h"
 #include "base/strings.h"
 #include "extensions/accounts/lifetime.h"
-#include "extensions/accounts/stored.h"
 #include "extensions/accounts/times.h"
 #include "extensions/history/owners.h"
-#include "extensions/users/password_file.h"
 #include "extensions/users/passwords.h"
 #include "registry/auth/audited_change.h"
 
@@ -25,7 +23,7 @@ io::Task<Result<catalog::Submitted>> submit_to_end(catalog::Catalog& catalog, ca
 }
 
 // Returns `plan` with an entry of the activity log.
-Result<catalog::Plan> logged(Result<catalog::Plan> plan, const catalog::Planning& now, const accounts::Actor& actor,
+Result<catalog::Plan> with_activity(Result<catalog::Plan> plan, const catalog::Planning& now, const accounts::Actor& actor,
                              std::string_view action, std::string user, std::string detail) {
   const catalog::Activity activity{.author = history::author_of(actor.identity, actor.address),
                                    .action = std::string(action),
@@ -46,7 +44,7 @@ std::string summary_of(const Change& change) {
   return text;
 }
 
-// What an import has to do. The edits have no stamps yet.
+// The edits of an import, still without stamps, and the names that its answer lists.
 struct ImportWork {
   std::vector<Edit> creations;
   std::vector<Edit> changes;
@@ -72,7 +70,7 @@ Result<ImportWork> work_of_import(catalog::Snapshot& view, const PasswordHashes&
       work.creations.push_back({.name = name, .password_hash = hash});
       work.names["created"].push_back(name);
     } else if (user->hash_imported && user->password_hash != hash) {
-      // The version protects a password that is set in the meantime.
+      // The edit applies only to this version of the user, so that it replaces no password that is set meanwhile.
       work.changes.push_back({.name = name, .change = {.version = user->operation}, .password_hash = hash});
       work.names["updated"].push_back(name);
     } else {
@@ -86,14 +84,7 @@ Result<std::vector<Edit>> edits_for_file(catalog::Snapshot& view, const Password
   std::vector<Edit> edits;
   for (const auto& [name, hash] : hashes) {
     HANSA_TRY(const auto user, catalog::find_record<User>(view, key_of(name)));
-    if (!user || (!hash.empty() && (!user->hash_imported || user->password_hash == hash))) continue;
-    const unsigned cost = bcrypt_cost_of(hash);
-    const unsigned rounds = sha_rounds_of(hash);
-    if (cost + rounds > 0 && cost <= max_bcrypt_cost && rounds <= max_sha_rounds) {
-      edits.push_back({.name = name, .change = {.version = user->operation}, .password_hash = hash});
-    } else if (!user->disabled || user->suspended) {
-      edits.push_back({.name = name, .change = {.disabled = true}, .follows_file = true});
-    }
+    if (auto edit = user ? edit_for_line(*user, hash) : std::nullopt) edits.push_back(*std::move(edit));
   }
   return edits;
 }
@@ -104,7 +95,8 @@ Result<void> check_may_set_password(catalog::Catalog& catalog, const accounts::A
                      "would outlive the API key of this request, which expires; use a password or the web UI");
 }
 
-// One commit can change each record of totals only once.
+// Divides `edits` into commits in which no two users share a record of totals, because a commit can write each record
+// only once.
 std::vector<std::vector<Edit>> batches_of(std::vector<Edit> edits) {
   std::vector<std::vector<Edit>> batches;
   std::map<std::string, std::size_t> next_batch;
@@ -184,7 +176,7 @@ io::Task<Result<Json>> Management::create(NewUser user, accounts::Actor actor) {
   const api::UserSources sources = ports_.sources();
   User created;
   catalog::Planner planner = [&](const catalog::Planning& now) {
-    return logged(plan_create(now, edit, sources, created), now, actor, "user_created", edit.name,
+    return with_activity(plan_create(now, edit, sources, created), now, actor, "user_created", edit.name,
                   summary_of(edit.change));
   };
   HANSA_CO_RETURN_IF_ERROR(co_await submit_to_end(ports_.catalog, std::move(planner)));
@@ -198,7 +190,7 @@ io::Task<Result<User>> Management::apply(const Edit& edit, const accounts::Actor
   const std::string detail = edit.imports_hash() ? "password imported" : summary_of(edit.change);
   User changed;
   catalog::Planner planner = [&](const catalog::Planning& now) {
-    return logged(plan_update(now, edit, sources, changed), now, actor, action, edit.name, detail);
+    return with_activity(plan_update(now, edit, sources, changed), now, actor, action, edit.name, detail);
   };
   HANSA_CO_RETURN_IF_ERROR(co_await submit_to_end(ports_.catalog, std::move(planner)));
   record(action, actor, edit.name, detail);
@@ -208,13 +200,14 @@ io::Task<Result<User>> Management::apply(const Edit& edit, const accounts::Actor
 
 io::Task<Result<Json>> Management::update(std::string name, Change change, accounts::Actor actor) {
   const auto no_effect = [](const char* field) {
-    return field_error(ErrorCode::exists, field,
+    return field_error(ErrorCode::wrong_state, field,
                        "would have no effect while the htpasswd file has this name; remove it there first");
   };
-  // A success would suggest that the user, or the old password, can no longer log in.
+  // While the htpasswd file decides about the name, a new password and `disabled` are refused: a success would suggest
+  // that the old password, or the user, can no longer log in.
   if (change.password && ports_.sources().file_has_line(name)) co_return no_effect("password");
   if (change.disabled == true && ports_.file.password_fingerprint(name)) co_return no_effect("disabled");
-  // An administrator who cannot log in would allow the removal of the last one who can.
+  // Such a user cannot become an administrator either, because the local user cannot log in.
   if (change.admin == true && ports_.sources().file_has_line(name)) co_return no_effect("admin");
   if (change.password) HANSA_CO_RETURN_IF_ERROR(check_may_set_password(ports_.catalog, actor));
   HANSA_CO_TRY(const Edit edit, co_await prepare(std::move(name), std::move(change), actor));
@@ -224,7 +217,8 @@ io::Task<Result<Json>> Management::update(std::string name, Change change, accou
 
 io::Task<Result<User>> Management::change_own_password(auth::Login login, Change change, accounts::Actor actor) {
   HANSA_CO_TRY(Edit edit, co_await prepare(login.identity.user, std::move(change), actor));
-  edit.login_stamp = login.password_fingerprint;  // An administrator's reset in the meantime must win.
+  // The change fails if the proven password has ended meanwhile, so that it cannot undo an administrator's reset.
+  edit.login_stamp = login.password_fingerprint;
   co_return co_await apply(edit, actor);
 }
 
@@ -233,7 +227,7 @@ io::Task<Result<Json>> Management::remove(std::string name, std::string version,
   User removed;
   const api::UserSources sources = ports_.sources();
   catalog::Planner planner = [&](const catalog::Planning& now) {
-    return logged(plan_delete(now, edit, sources, removed), now, actor, "user_deleted", edit.name, "");
+    return with_activity(plan_delete(now, edit, sources, removed), now, actor, "user_deleted", edit.name, "");
   };
   HANSA_CO_RETURN_IF_ERROR(co_await submit_to_end(ports_.catalog, std::move(planner)));
   record("user_deleted", actor, edit.name, "");
@@ -241,7 +235,8 @@ io::Task<Result<Json>> Management::remove(std::string name, std::string version,
   co_return describe(removed);
 }
 
-// The keys are already refused, so a failure only leaves them in the lists.
+// Removes the API keys that a new password or a deletion has ended. A failure is only logged, because logins already
+// refuse these keys.
 io::Task<void> Management::remove_ended_keys(const std::string& name, const accounts::Actor& actor) {
   std::vector<std::string> removed;
   const catalog::Planner planner = [&](const catalog::Planning& now) {
@@ -264,7 +259,7 @@ io::Task<Result<void>> Management::follow_file(const PasswordHashes& hashes) {
   Result<void> outcome;
   for (Edit& edit : edits) {
     edit.stamp = ports_.random.hex(stamp_bytes);
-    // A user who cannot be changed must not keep the later ones from being locked.
+    // After an error that concerns only one user the loop goes on, so that the later users are still locked.
     if (const auto applied = co_await apply(edit, actor); !applied) {
       const ErrorCode code = applied.error().code;
       if (code == ErrorCode::unavailable || code == ErrorCode::ambiguous || code == ErrorCode::cancelled)
@@ -298,7 +293,7 @@ io::Task<Result<Json>> Management::import_hashes(PasswordHashes hashes, accounts
     std::string names;
     for (const Edit& edit : batch) strings::append_item(names, " ", edit.name);
     catalog::Planner planner = [&](const catalog::Planning& now) {
-      return logged(plan_import(now, batch, sources), now, actor, "users_imported", names, "");
+      return with_activity(plan_import(now, batch, sources), now, actor, "users_imported", names, "");
     };
     HANSA_CO_RETURN_IF_ERROR(co_await submit_to_end(ports_.catalog, std::move(planner)));
     for (const Edit& edit : batch) record("user_created", actor, edit.name, "imported");

@@ -1,5 +1,5 @@
-// Management carries out the requests about local users for the HTTP routes and for the admin socket, and records them
-// in the audit log. The caller has checked the permission. Results have the JSON form of docs/reference/openapi.yaml.
+// Management carries out the requests about local users, and records each change in the audit log and the activity log.
+// The caller has checked the permission. Results have the JSON form of docs/reference/openapi.yaml.
 //
 // The methods fail like the parsers (requests.h), the planners (plans.h) and catalog::Catalog.
 //
@@ -40,6 +40,7 @@ class Management {
  public:
   explicit Management(Ports ports) : ports_(std::move(ports)) {}
 
+  // Returns {"users": [...]} in the order of names, with "next" if there is another page.
   io::Task<Result<Json>> list(PageQuery query);
   io::Task<Result<Json>> get(std::string name);
 
@@ -47,13 +48,14 @@ class Management {
   io::Task<Result<Json>> update(std::string name, Change change, accounts::Actor actor);
   // Changes the password of the user who has just proven the current one with `login`. Returns the new user record.
   io::Task<Result<User>> change_own_password(auth::Login login, Change change, accounts::Actor actor);
-  // `version` may be empty.
+  // Deletes the user with all sessions and API keys, and returns the user. Unless `version` is empty, the user must
+  // still have it.
   io::Task<Result<Json>> remove(std::string name, std::string version, accounts::Actor actor);
   // Creates the users that do not exist, replaces the hashes that are still those of an earlier import, and disables
   // the users whom the file locks. If a new name belongs to another source, it changes nothing.
   // It needs a commit for every few users. After an outage or a concurrent change, a repetition adds the rest.
   io::Task<Result<Json>> import_hashes(PasswordHashes hashes, accounts::Actor actor);
-  // Like an import of the htpasswd file that is in force, but creates no user.
+  // Applies edit_for_line() to each existing user that `hashes` names. It creates no user.
   io::Task<Result<void>> follow_file(const PasswordHashes& hashes);
 
  private:

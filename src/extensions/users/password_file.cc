@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <ranges>
 
+#include "base/crypto/digest.h"
 #include "base/strings.h"
 
 namespace hansa::users {
@@ -73,6 +74,11 @@ unsigned sha_rounds_of(std::string_view hash) {
   const std::size_t digest_size = hash.starts_with("$5$") ? sha256_digest_size : sha512_digest_size;
   if (parts.size() != 2 || !is_sha_salt(parts[0]) || !is_crypt_base64(parts[1], digest_size)) return 0;
   return rounds < min_sha_rounds ? 0 : rounds;
+}
+
+std::string fingerprint_of(const std::string& hash) {
+  const std::string prefix = "sha256-";
+  return hash.empty() || hash.starts_with(prefix) ? hash : prefix + crypto::sha256_hex(hash);
 }
 
 }  // namespace hansa::users

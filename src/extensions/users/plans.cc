@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "extensions/accounts/stored.h"
+#include "extensions/users/password_file.h"
 
 namespace hansa::users {
 namespace {
@@ -26,7 +27,8 @@ User with_edit(User user, const Edit& edit, const catalog::Planning& planning) {
     user.login_stamp = edit.stamp;
     if (!change.keep_api_keys) user.key_stamp = edit.stamp;
   }
-  // Tokens are not stored, and would otherwise hold again once the user is enabled.
+  // Disabling a user changes the login stamp, which ends the user's tokens for good. Tokens are not stored, and would
+  // otherwise be valid again once the user is enabled.
   if (change.disabled == true) user.login_stamp = edit.stamp;
   user.groups = change.groups.value_or(user.groups);
   user.admin = change.admin.value_or(user.admin);
@@ -36,7 +38,8 @@ User with_edit(User user, const Edit& edit, const catalog::Planning& planning) {
   return user;
 }
 
-// An administrator whose name the htpasswd file has taken since cannot log in, and so does not count.
+// Fails unless an enabled administrator other than `name` exists. One whose name is in the htpasswd file does not
+// count, because that user cannot log in.
 Result<void> require_other_administrator(catalog::Snapshot& view, const std::string& name,
                                          const api::UserSources& sources, const char* field) {
   constexpr std::size_t page_size = 256;
@@ -49,7 +52,7 @@ Result<void> require_other_administrator(catalog::Snapshot& view, const std::str
     if (page.size() < page_size) break;
     after = page.back().key;
   }
-  return field_error(ErrorCode::exists, field, "this is the last administrator; appoint another one first");
+  return field_error(ErrorCode::wrong_state, field, "this is the last administrator; appoint another one first");
 }
 
 Result<void> count_administrators(catalog::Snapshot& view, bool before, bool after, meta::Commit& commit) {
@@ -73,7 +76,8 @@ Result<void> end_other_sessions(accounts::AccountEdit& account, const std::strin
 Result<void> put_user(const catalog::Planning& planning, const User& user, const api::UserSources& sources,
                       meta::Commit& commit) {
   HANSA_TRY(auto account, accounts::AccountEdit::begin(planning, user.name));
-  // Sources that were linked may share a name for good, and that must not keep the user from being disabled.
+  // Only a new user needs a free name. An existing one may share it with a source that was once linked, and it must
+  // still be possible to disable that user.
   if (account.record().binding_of(local) == nullptr)
     HANSA_RETURN_IF_ERROR(check_name_is_free(planning.view, user.name, account.record(), sources));
   HANSA_RETURN_IF_ERROR(account.put_binding(
@@ -92,7 +96,7 @@ Result<User> find_to_edit(catalog::Snapshot& view, const Edit& edit, meta::Commi
   HANSA_TRY(auto user, catalog::find_for_update<User>(view, key_of(edit.name), commit));
   if (!user) return no_such_user(edit.name);
   if (!edit.change.version.empty() && edit.change.version != user->operation) {
-    return field_error(ErrorCode::exists, "version", "the user has been changed since; load it and repeat the change");
+    return field_error(ErrorCode::wrong_state, "version", "the user has been changed since; load it and repeat the change");
   }
   if (!edit.login_stamp.empty() && edit.login_stamp != user->login_stamp) {
     return auth::unauthenticated_error("the login has ended");
@@ -101,6 +105,20 @@ Result<User> find_to_edit(catalog::Snapshot& view, const Edit& edit, meta::Commi
 }
 
 }  // namespace
+
+std::optional<Edit> edit_for_line(const User& user, const std::string& hash) {
+  const bool is_locked = hash.empty();
+  if (!is_locked && (!user.hash_imported || fingerprint_of(user.password_hash) == fingerprint_of(hash))) {
+    return std::nullopt;
+  }
+  const unsigned cost = bcrypt_cost_of(hash);
+  const unsigned rounds = sha_rounds_of(hash);
+  if (cost + rounds > 0 && cost <= max_bcrypt_cost && rounds <= max_sha_rounds) {
+    return Edit{.name = user.name, .change = {.version = user.operation}, .password_hash = hash};
+  }
+  if (user.disabled && !user.suspended) return std::nullopt;
+  return Edit{.name = user.name, .change = {.disabled = true}, .may_end_last_administrator = true};
+}
 
 Error no_such_user(const std::string& name) {
   return make_error(ErrorCode::not_found, Subject::request,
@@ -141,7 +159,7 @@ Result<catalog::Plan> plan_update(const catalog::Planning& planning, const Edit&
   meta::Commit commit = catalog::empty_commit(planning);
   HANSA_TRY(const User before, find_to_edit(planning.view, edit, commit));
   result = with_edit(before, edit, planning);
-  if (before.administers() && !result.administers() && !edit.follows_file) {
+  if (before.administers() && !result.administers() && !edit.may_end_last_administrator) {
     HANSA_RETURN_IF_ERROR(
         require_other_administrator(planning.view, edit.name, sources, result.disabled ? "disabled" : "admin"));
   }

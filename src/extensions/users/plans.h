@@ -2,11 +2,12 @@
 // its name, so it conflicts with any other edit of the user, with a login that takes the name, and with the start of a
 // session or the creation of a key.
 //
-// They fail with not_found for an unknown user, and with exists for a conflict with the stored state: a name that is
-// taken, an outdated version, or the last administrator.
+// They fail with not_found for an unknown user, with exists for a name that is taken, and with wrong_state for an
+// outdated version or a change that would leave no administrator.
 #pragma once
 
 #include <cstddef>
+#include <optional>
 #include <span>
 #include <string>
 
@@ -17,18 +18,23 @@
 
 namespace hansa::users {
 
-// A Change with what a pure planner cannot compute.
+// A Change together with the hash and the random value that it needs, which a pure planner cannot compute.
 struct Edit {
   std::string name;
   Change change = {};
   std::string password_hash = {};  // Of the new password, if there is one.
   std::string stamp = {};          // Random. It becomes the id of a new user, and each stamp that changes.
   std::string login_stamp = {};    // If set, the edit fails with unauthenticated unless the user still has it.
-  bool follows_file =
-      false;  // The htpasswd file has already made the change, so it may disable the last administrator.
+  // Set for a lock in the htpasswd file, which has already ended the logins of the user.
+  bool may_end_last_administrator = false;
 
   bool imports_hash() const { return !password_hash.empty() && !change.password; }
 };
+
+// Returns the edit, without a stamp, that makes `user` agree with the htpasswd line of the same name, or nullopt if they
+// agree. A locked line, whose `hash` is empty, disables the user. Another hash replaces an imported one; if it cannot
+// be imported or is only a fingerprint (password_file.h), it disables the user. A password that was set in Hansa stays.
+std::optional<Edit> edit_for_line(const User& user, const std::string& hash);
 
 // `result` receives the user as the commit stores it, or as it was before its deletion.
 Result<catalog::Plan> plan_create(const catalog::Planning& planning, const Edit& edit, const api::UserSources& sources,

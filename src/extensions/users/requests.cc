@@ -77,7 +77,7 @@ Result<void> normalize_groups(std::vector<std::string>& groups) {
       return bad_field("groups",
                        fmt::format("a name must have 1 to {} bytes and no control characters", max_name_bytes));
     }
-    // Rules ignore the case of groups.
+    // The reserved group is refused in any case of letters, because access rules ignore the case of groups.
     if (strings::equal_ignoring_case(group, administrators_group)) {
       return bad_field("groups", std::string(administrators_group) + " is reserved; set admin instead");
     }
@@ -148,7 +148,7 @@ Result<NewUser> parse_new_user(const Json& body) {
 Result<Change> parse_change(const Json& body) {
   HANSA_RETURN_IF_ERROR(check_fields(body, {"password", "keepApiKeys", "groups", "admin", "disabled", "version"}));
   HANSA_TRY(Change change, read_change(body));
-  // A list replaces another, so without a version it would undo an edit that the caller has not seen.
+  // A new list of groups needs the version, because it would otherwise undo an edit that the caller has not seen.
   if (change.groups && change.version.empty()) return bad_field("version", "is needed to replace the groups");
   return change;
 }

@@ -116,16 +116,17 @@ export const createNamespace = (name: string, values: NamespaceChange, confirm: 
 
 /**
  * Fails with status 409 at the field "version" if one of the values to be set is no longer as in `seen`. The version
- * of `seen` would not do for that, because it also ends with a change of any other value.
+ * of `seen` would not do for that, because it also ends with a change of any other value. Without `confirm`, it
+ * fails at that field if no owner would remain.
  */
-export async function changeNamespace(seen: Namespace, change: NamespaceChange) {
+export async function changeNamespace(seen: Namespace, change: NamespaceChange, confirm = false) {
   const current = await fetchNamespace(seen.name);
   for (const key of Object.keys(change) as (keyof NamespaceChange)[]) {
     if (JSON.stringify(current[key]) !== JSON.stringify(seen[key])) {
       throw new ApiError(`${key} has been changed meanwhile`, 409, '', '', 'version');
     }
   }
-  await request(pathOf(seen.name), { method: 'PATCH', body: { ...change, version: current.version } });
+  await request(pathOf(seen.name), { method: 'PATCH', body: { ...change, version: current.version, confirm } });
 }
 
 /** Without `purge`, it can be restored for the minimum time of the history. */
@@ -138,8 +139,8 @@ export const restoreNamespace = ({ name, version }: Namespace) =>
 export const addMember = (namespace: string, member: Member) =>
   request(pathOf(namespace, 'members'), { method: 'PUT', body: member });
 
-export const removeMember = (namespace: string, { user, group, source }: Member) =>
-  request(withQuery(pathOf(namespace, 'members'), { user, group, source }), { method: 'DELETE' });
+export const removeMember = (namespace: string, { user, group, source }: Member, confirm: boolean) =>
+  request(withQuery(pathOf(namespace, 'members'), { user, group, source, confirm: String(confirm) }), { method: 'DELETE' });
 
 export const fetchRobots = async (namespace: string, signal: AbortSignal) =>
   (await requestJson<{ robots: Robot[] }>(pathOf(namespace, 'robots'), { signal })).robots;

@@ -51,7 +51,7 @@ std::set<std::string> workload_sources_of(const config::Config& config) {
   return sources;
 }
 
-// Garbage collection starts with the node, before the extensions do.
+// The restrictions are a part of the node, because garbage collection needs them before the extensions start.
 struct RestrictionsPart final : node::Part {
   RestrictionsPart(node::Node& node, std::shared_ptr<namespaces::StoredRestrictions> stored)
       : restrictions(std::move(stored)) {

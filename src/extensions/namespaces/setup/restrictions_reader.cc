@@ -86,7 +86,7 @@ class PatternRewriter {
       problems_.error(at, fmt::format("a pattern may have at most {} bytes", max_namespace_pattern_bytes));
     }
     if (!of_repositories) return;
-    // One short pattern with braces can stand for hundreds.
+    // Braces are refused, because one short pattern with them can stand for hundreds.
     if (pattern.contains('{')) problems_.error(at, "must not have braces; list each alternative");
     const std::string prefix = std::string(name_) + "/";
     if (pattern.starts_with(prefix)) {
@@ -166,7 +166,7 @@ Result<namespaces::Restrictions> read_restrictions(PolicyEvidence evidence, std:
   if (Value* list = find_for_rewrite(tree, {"extensions", "policy", "rules"}))
     rewriter.rewrite_entries(*list, rules_path);
   if (!problems.errors.empty()) return restriction_error_of(problems.errors.front());
-  // A key that this version would ignore may be a rule that keeps something.
+  // A warning about a key is an error here, because a key that this version ignores may be a rule that keeps images.
   if (!problems.warnings.empty()) return restriction_error_of(problems.warnings.front());
 
   const Section file(tree, problems);

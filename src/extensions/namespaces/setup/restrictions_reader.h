@@ -10,7 +10,7 @@
 
 namespace hansa::config {
 
-// The owners of a namespace are not administrators, and every node compiles what they write.
+// These limits bound what owners can make every node compile. A change beyond one of them is refused.
 inline constexpr std::size_t max_namespace_rules = 16;     // Also of retention policies.
 inline constexpr std::size_t max_namespace_patterns = 64;  // Of repositories and tags together.
 inline constexpr std::size_t max_namespace_pattern_bytes = 128;

@@ -25,7 +25,8 @@ class OpenUploads {
   OpenUploads(const registry::RegistryService& registry, const std::optional<registry::ClusterDependencies>& cluster)
       : registry_(registry), cluster_(cluster) {}
 
-  // The sum includes what other members relay to this node, and the files from before its start.
+  // Returns the uploads of this node. The sum includes what other members relay to it, and the files from before its
+  // start.
   UploadsByNamespace here() const;
   io::Task<UploadsByNamespace> everywhere() const;  // Waits for at most a second.
   void serve(cluster::PeerDispatch& dispatch) const;

@@ -52,8 +52,9 @@ Error spared_because(std::string reason) {
   return make_error(ErrorCode::referenced, Subject::manifest, std::move(reason));
 }
 
-// A pull renews only a record of some age, so for a younger image the last pull decides. If the history keeps no loss
-// of a tag, any download counts. Platforms are omitted, because they follow their index.
+// Returns true if the manifest was pulled after it lost its last tag. The record does not show that for a young image,
+// because a pull renews only an older record. If the history has no such loss, any pull counts, except for a platform,
+// which follows its index.
 Result<bool> was_pulled_without_tag(catalog::Snapshot& view, const LooseItem& item) {
   const auto& [name, digest] = item;
   HANSA_TRY(const std::string tag, catalog::History(view).last_tag_of(name, digest));

@@ -34,7 +34,7 @@ Result<SpaceLimits> SpaceReport::limits_of(catalog::Snapshot& view, const regist
     changes.limit =
         sources_.history->settings().max_kept_changes * (account.name.empty() ? history::groups_at_kept_limit : 1);
   }
-  // An owner must still be able to see a namespace whose settings this node cannot apply.
+  // Settings that this node cannot compile count as no quota, so that an owner can still see the namespace.
   const auto name = oci::RepositoryName::parse(account.name);
   const auto settings = name ? sources_.settings.in_view(*name).value_or(nullptr) : nullptr;
   const std::uint64_t quota = settings ? settings->max_namespace_bytes : 0;

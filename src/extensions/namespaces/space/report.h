@@ -26,7 +26,7 @@ struct LimitUse {
   double ratio() const { return limit == 0 ? 0 : static_cast<double>(used) / static_cast<double>(limit); }
 };
 
-// All but the last are in bytes.
+// The keys of "limits" in the JSON. "changes" counts entries of the history, and the others count bytes.
 inline constexpr std::array space_limit_names{"quota", "uploads", "waiting", "history", "changes"};
 using SpaceLimits = std::array<LimitUse, space_limit_names.size()>;
 

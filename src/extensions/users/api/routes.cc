@@ -27,9 +27,10 @@ accounts::Actor actor_of(const api::Call& call) {
   return {.identity = call.caller.login.identity, .address = call.credentials.address};
 }
 
-// The scope "admin" does not suffice, because the key could make a user who has the rights that its scopes withhold.
+// Only an administrator whose login has no scopes may change users. A key with the scope "admin" could otherwise create
+// a user who has the rights that its scopes withhold.
 Result<void> check_may_change(const auth::Admission& caller) {
-  // A certificate or a workload's token expires, and must not be exchanged for a password that does not.
+  // A certificate or a workload's token may not, because it expires and could obtain a password that does not.
   const auth::Method method = caller.login.identity.method;
   const bool expires = method == auth::Method::certificate || method == auth::Method::workload;
   if (caller.privileges.admin && caller.privileges.account && !expires) return {};
@@ -98,13 +99,13 @@ Answer import_users(Management& management, api::Call& call) {
   co_return respond(co_await management.import_hashes(std::move(hashes), actor_of(call)));
 }
 
-// The chain checks the password, so guesses with a stolen session meet the limits, the delay and the audit of a login.
+// Checks the current password as a login, so that guesses with a stolen session meet the same limits, delay and audit.
 io::Task<Result<auth::Login>> prove_password(api::Call& call, const std::string& password) {
   auth::Credentials credentials = call.credentials;
   credentials.authorization = "Basic " + crypto::base64_encode(call.access.identity().user + ":" + password);
   auto proven = co_await call.services.authenticator.authenticate(credentials);
   if (!proven && proven.error().code != ErrorCode::unauthenticated) co_return std::move(proven).error();
-  // An API key passes for a password in a login, but not here.
+  // Only the user's password counts. A login also accepts an API key, whose thief must not take over the account.
   if (proven && auth::is_stored_password(proven->login)) co_return std::move(proven->login);
   co_return field_error(ErrorCode::denied, "currentPassword", "is wrong");
 }
@@ -120,7 +121,8 @@ Answer change_password(Management& management, api::BrowserSessions& browsers, a
   HANSA_CO_TRY(const User user,
                co_await management.change_own_password(std::move(login), std::move(request.change), actor_of(call)));
   if (call.access.identity().method == auth::Method::session) {
-    // All sessions have ended, and so has any copy of this cookie. If no new one starts, the user logs in again.
+    // The browser gets a new session, because the change has ended all sessions, including this one. If none can be
+    // started, the user logs in again.
     accounts::Login renewed{.user = user.name,
                             .origin = std::string(accounts::local_origin),
                             .password_fingerprint = user.login_stamp,

@@ -11,6 +11,7 @@
 #include "extensions/users/login.h"
 #include "extensions/users/setup/commands.h"
 #include "extensions/users/setup/config.h"
+#include "host/server/data_directory.h"
 #include "host/server/extension.h"
 #include "host/server/main_thread.h"
 
@@ -64,26 +65,28 @@ class LocalUsers final : public Extension {
                      .sources = [this] { return accounts_.sources(); }}) {}
 
   Result<void> prepare_logins(const config::Config& config, auth::AuthSettings& settings) override {
-    next_file_ = config.http.auth.local_users ? settings.users : std::nullopt;
     if (!config.http.auth.local_users) return {};
+    if (!follows_file_) HANSA_RETURN_IF_ERROR(follower_.load(node_directory(config)));
+    follows_file_ = true;
+    if (settings.users) follower_.note(*settings.users);
     const api::UserSources sources = accounts_.user_sources(config.http, settings);
-    // Every password that the file refuses must reach LocalLogin, which evens out the time and then refuses it too.
+    // The chain passes every password that the file refuses on to LocalLogin, which refuses it too, so that all
+    // refusals take the same time.
     const users::SharedNames shared{
         .of_file = std::exchange(settings.directory_has_local_names, true),
         .of_local_users = sources.are_linked(accounts::local_origin, accounts::ldap_origin)};
     const auto login =
-        std::make_shared<users::LocalLogin>(accounts::of(host_.node).reader(), host_.users, sources, shared);
-    // It precedes the directory, which must not receive the passwords of local users.
+        std::make_shared<users::LocalLogin>(accounts::of(host_.node).reader(), host_.users, follower_, sources, shared);
+    // LocalLogin is the first verifier, because the LDAP server must not receive the passwords of local users.
     settings.verifiers.insert(settings.verifiers.begin(), login);
     settings.stored_users = login;
     return {};
   }
 
   void commit_logins() override {
-    if (!next_file_) return;
+    if (!follows_file_) return;
     io::Executor& executor = host_.loops.executor(0);
-    call_and_wait(executor, [&] { follower_.note(*next_file_); });
-    next_file_.reset();
+    call_and_wait(executor, [&] { follower_.wake(); });
     if (scope_) return;
     io::asio::run_and_wait(executor, follower_.flush());
     call_and_wait(executor, [&] { scope_.emplace(executor).spawn("follow the htpasswd file", follower_.run()); });
@@ -107,8 +110,8 @@ class LocalUsers final : public Extension {
   Host& host_;
   AccountService& accounts_;
   users::Management management_;
-  users::FileFollower follower_{management_, host_.log};
-  std::optional<auth::Htpasswd> next_file_;  // From prepare_logins() to commit_logins().
+  users::FileFollower follower_{management_, host_.disk, host_.log};
+  bool follows_file_ = false;  // True once `follower_` is loaded.
   std::optional<io::TaskScope> scope_;
 };
 

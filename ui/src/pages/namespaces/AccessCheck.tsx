@@ -9,7 +9,7 @@ import type { SectionProps } from './parts';
 const actions = { pull: 'Pull', push: 'Push a new tag', overwrite: 'Move a tag', delete: 'Delete' };
 
 export function AccessCheck({ namespace }: SectionProps) {
-  const asksAboutOthers = useViewer().caller?.privileges.admin;
+  const asksAboutOthers = useViewer().caller?.privileges.admin || namespace.may.manage;
   // An answer holds for the members that it was given for.
   const [answer, setAnswer] = useState<Decision & { version?: string }>();
   async function action(fields: FormData) {
@@ -33,7 +33,7 @@ export function AccessCheck({ namespace }: SectionProps) {
           <Field name="action" label="Action">
             <Select options={Object.entries(actions)} />
           </Field>
-          <Field name="repository" label="Repository">
+          <Field name="repository" label="Repository" hint="It may end in :TAG.">
             <input {...verbatim} defaultValue={`${namespace.name}/app`} required />
           </Field>
           <div role="status" class="answer">

@@ -16,6 +16,9 @@ type MemberKind = 'user' | 'group';
 
 const nameOf = (member: Member) => member.user ?? `the group ${member.group}`;
 
+const owns = ({ role, stale, suspended }: Member) => role === 'owner' && !stale && !suspended;
+const isLastOwner = (member: Member, all: Member[]) => owns(member) && all.filter(owns).length === 1;
+
 function SourceField({ kind }: { kind: MemberKind }) {
   const listing = useQuery(['member sources'], (signal) => fetchNamespaces({ n: 1 }, signal));
   return (
@@ -70,29 +73,31 @@ function AddDialog({ namespace, onClose }: NamespaceDialogProps) {
 }
 
 function RoleDialog({ namespace, member, onClose }: MemberDialogProps) {
+  const isLast = isLastOwner(member, namespace.members!);
   async function action(fields: FormData) {
     // Setting only this member would bring it back if another owner has just removed it.
     const members = namespace.members!.map((one) => (one === member ? { ...one, role: roleIn(fields) } : one));
-    await changeNamespace(namespace, { members });
+    await changeNamespace(namespace, { members }, isLast);
     return `Saved the role of ${nameOf(member)}.`;
   }
   return (
     <FormDialog title={`Change the role of ${nameOf(member)}`} verb="Save" action={action} onClose={onClose}>
       <RoleField role={member.role} />
+      {isLast && <p>This is the last owner. With another role, only administrators can manage the namespace.</p>}
     </FormDialog>
   );
 }
 
 function RemoveDialog({ namespace, member, onClose }: MemberDialogProps) {
-  const isLastOwner = member.role === 'owner' && namespace.members!.filter(({ role }) => role === 'owner').length === 1;
+  const isLast = isLastOwner(member, namespace.members!);
   async function action() {
-    await removeMember(namespace.name, member).finally(refreshQueries);
+    await removeMember(namespace.name, member, isLast).finally(refreshQueries);
     toast(`Removed ${nameOf(member)}.`);
   }
   return (
     <ConfirmDialog title={`Remove ${nameOf(member)}?`} verb="Remove" action={action} onClose={onClose}>
       <p>The role ends at once on every node, also for sessions and API keys. Roles through other groups remain.</p>
-      {isLastOwner && <p>This is the last owner. Afterwards only administrators can manage the namespace.</p>}
+      {isLast && <p>This is the last owner. Afterwards only administrators can manage the namespace.</p>}
     </ConfirmDialog>
   );
 }

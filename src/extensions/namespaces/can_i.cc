@@ -1,0 +1,150 @@
+#include "extensions/namespaces/can_i.h"
+
+#include <algorithm>
+#include <array>
+#include <utility>
+
+#include "registry/auth/admission.h"
+
+namespace hansa::namespaces {
+namespace {
+
+struct Question {
+  auth::Action action;
+  oci::RepositoryName repository;
+  std::optional<oci::Tag> tag = {};
+};
+
+std::optional<auth::Action> action_named(std::string_view name) {
+  if (name == "pull") return auth::Action::read;
+  if (name == "push") return auth::Action::create;
+  if (name == "overwrite") return auth::Action::update;
+  return name == "delete" ? std::optional(auth::Action::remove) : std::nullopt;
+}
+
+std::string_view rule_name(auth::Explanation::Rule rule) {
+  using Rule = auth::Explanation::Rule;
+  switch (rule) {
+    case Rule::none: break;
+    case Rule::role: return "role";
+    case Rule::visibility: return "public";
+    case Rule::administrator: return "administrator";
+    case Rule::pattern: return "pattern";
+    case Rule::scope: return "scope";
+    case Rule::open: return "open";
+  }
+  return "none";
+}
+
+Json decision_json(const auth::Access& access, auth::Action action, const oci::RepositoryName& repository,
+                   bool sees_everything) {
+  using enum auth::Action;
+  auth::Explanation why = access.policy()->explain(access.identity(), action, repository);
+  const bool has_a_right = std::ranges::any_of(std::array{read, create, update, remove},
+                                               [&](auth::Action one) { return access.may(one, repository); });
+  // A caller without any right gets one fixed explanation, so that it cannot tell a private namespace from any other
+  // name.
+  if (!sees_everything && !has_a_right && why.rule != auth::Explanation::Rule::scope) {
+    why = {.text = "no role and no rule gives you any right in this repository"};
+  }
+  if (why.text.empty()) why.text = "the token server decides";
+  return {{"allowed", access.may(action, repository)}, {"rule", rule_name(why.rule)}, {"explanation", why.text}};
+}
+
+Json refusal_json(const std::string& reason, const char* rule = "none") {
+  return {{"allowed", false}, {"rule", rule}, {"explanation", reason}};
+}
+
+// Returns nullopt if the robot cannot log in.
+Result<std::optional<auth::Login>> login_of_robot(catalog::Catalog& catalog, const std::string& user) {
+  HANSA_TRY(auto view, catalog.snapshot());
+  const std::string key = std::string(accounts::keys::robot_prefix) + user.substr(auth::robot_prefix.size());
+  HANSA_TRY(const auto robot, catalog::find_record<accounts::RobotRecord>(view, key));
+  if (!robot) return field_error(ErrorCode::invalid, "as", "there is no such robot");
+  if (robot->disabled || robot->suspended || robot->expired_at(io::unix_ms(catalog.wall_time()))) {
+    return std::nullopt;
+  }
+  return auth::Login{.identity = {.user = user, .groups = {}, .method = auth::Method::robot},
+                     .robot_role = auth::parse_role(robot->role).value_or(auth::Role::none)};
+}
+
+Result<Question> parse_question(const Json& query) {
+  const auto action = action_named(json_string(query, "action"));
+  if (!action) return field_error(ErrorCode::invalid, "action", "must be pull, push, overwrite or delete");
+  const std::string text = json_string(query, "repository");
+  const std::size_t colon = text.find(':');
+  const auto repository = oci::RepositoryName::parse(text.substr(0, colon));
+  if (!repository) return field_error(ErrorCode::invalid, "repository", repository.error().message);
+  if (colon == std::string::npos) return Question{*action, *repository};
+  const auto tag = oci::Tag::parse(text.substr(colon + 1));
+  if (!tag) return field_error(ErrorCode::invalid, "repository", tag.error().message);
+  return Question{*action, *repository, *tag};
+}
+
+// The tag is looked up only if the action is allowed in the repository, so that an outsider learns nothing about it.
+Answer decide(const Ports& ports, const Question& question, const auth::Access& access, bool sees_everything) {
+  const oci::RepositoryName& repository = question.repository;
+  auth::Action action = question.action;
+  if (question.tag && action != auth::Action::read && access.may(action, repository)) {
+    auto read_tag = [&](catalog::Snapshot& view) { return view.tag(repository, *question.tag); };
+    HANSA_CO_TRY(const auto current, co_await READ_CURRENT(ports.catalog, std::move(read_tag)));
+    if (current && action == auth::Action::create) action = auth::Action::update;  // The push would move the tag.
+    const auto& is_immutable = ports.maintenance.is_immutable;
+    if (action != auth::Action::create && is_immutable &&
+        is_immutable(repository, *question.tag, current ? current->manifest.digest : oci::Digest())) {
+      co_return refusal_json("the tag " + repository.text() + ":" + question.tag->text() + " is immutable", "immutable");
+    }
+  }
+  co_return decision_json(access, action, repository, sees_everything);
+}
+
+Error may_not_ask() {
+  return field_error(ErrorCode::denied, "as",
+                     "only administrators may ask about anyone; an owner may ask about the members and robots of the "
+                     "repository's namespace");
+}
+
+// Decides as if `user` had sent this request. An owner gets the same refusal for an outsider and for an unknown name.
+Answer decide_as(const Request& request, const Question& question, const std::string& user) {
+  const bool is_admin = request.caller.is_admin();
+  const std::string_view name_space = auth::namespace_of(question.repository);
+  if (request.caller.role_in(name_space) != auth::Role::owner) co_return may_not_ask();
+  const auto configured = request.ports.configured();
+  HANSA_CO_RETURN_IF_ERROR(co_await request.ports.catalog.barrier());
+  HANSA_CO_TRY(const auto current, co_await request.ports.directory.current(std::nullopt));
+  auth::Login login;
+  if (const std::string_view home = auth::namespace_of_robot(user); !home.empty()) {
+    if (!is_admin && home != name_space) co_return may_not_ask();
+    HANSA_CO_TRY(auto robot, login_of_robot(request.ports.catalog, user));
+    if (!robot) co_return refusal_json("this robot cannot log in; it is disabled, suspended or expired");
+    login = *std::move(robot);
+  } else {
+    const std::string field = "as";
+    const std::string source_field = "source";
+    auto found = co_await configured->people.find(user, json_string(request.query, "source"), field, source_field);
+    if (!found) co_return !is_admin && field_of(found.error()) == field ? may_not_ask() : found.error();
+    login = *std::move(found);
+    const auth::NamespaceRules* const rules = current.table ? current.table->find(name_space) : nullptr;
+    if (!is_admin && (rules == nullptr || configured->role_of(login, *rules) == auth::Role::none)) co_return may_not_ask();
+    HANSA_CO_TRY(const std::string refusal, configured->people.refusal_of(login));
+    if (!refusal.empty()) co_return refusal_json(refusal);
+  }
+  const auth::Admission admitted =
+      auth::admit(configured->logins, request.caller.credentials(), std::move(login), current.table);
+  co_return co_await decide(request.ports, question, admitted.access, true);
+}
+
+}  // namespace
+
+Answer can_i(const Request& request) {
+  HANSA_CO_TRY(const Question question, parse_question(request.query));
+  const Caller& caller = request.caller;
+  const auto user = find_json_string(request.query, "as");
+  if (!user && !caller.is_shell()) {
+    co_return co_await decide(request.ports, question, caller.admission().access, caller.is_admin());
+  }
+  if (user.value_or("").empty()) co_return field_error(ErrorCode::invalid, "as", "must name a user or a robot");
+  co_return co_await decide_as(request, question, *user);
+}
+
+}  // namespace hansa::namespaces
