@@ -22,7 +22,7 @@ namespace hansa::namespaces {
 
 class SpaceReport;
 
-// What one version of the configuration yields.
+// What the handlers need from the configuration. It is immutable, and a reload replaces it as a whole.
 struct Configured {
   auth::AuthSettings logins;
   People people;
@@ -33,7 +33,7 @@ struct Configured {
   auth::Role role_of(const auth::Login& login, const auth::NamespaceRules& rules) const;
 };
 
-// They must outlive all requests.
+// What the handlers use. All of it must outlive the requests.
 struct Ports {
   catalog::Catalog& catalog;
   Directory& directory;
@@ -42,50 +42,50 @@ struct Ports {
   history::Service* history;  // May be null.
   std::function<std::shared_ptr<const Configured>()> configured;
   const maintenance::Options& maintenance;
-  io::Semaphore& previews;  // Each evaluates all tags of a namespace.
-  // Both are needed only for the requests about space.
-  const SpaceReport* space = nullptr;
-  const registry::Hooks* hooks = nullptr;
+  io::Semaphore& previews;  // Limits the previews of retention, each of which evaluates all tags of a namespace.
+  const SpaceReport& space;
+  const registry::Hooks& hooks;
 };
 
+// The sender of a request: an admitted client, or auth::local_operator() on the admin socket.
 class Caller {
  public:
-  Caller() = default;  // The admin socket, which may do everything.
   // Both must outlive the object.
   Caller(const auth::Admission& admission, const auth::Credentials& credentials)
-      : admission_(&admission), credentials_(&credentials) {}
+      : admission_(admission), credentials_(credentials) {}
 
-  bool is_shell() const { return admission_ == nullptr; }
-  const auth::Admission& admission() const { return *admission_; }  // REQUIRES: !is_shell().
-  auth::Credentials credentials() const { return is_shell() ? auth::Credentials() : *credentials_; }
-  auth::Identity identity() const { return is_shell() ? auth::Identity() : admission_->login.identity; }
-  std::string address() const { return is_shell() ? auth::admin_socket_address : credentials_->address; }
+  const auth::Admission& admission() const { return admission_; }
+  const auth::Credentials& credentials() const { return credentials_; }
+  const auth::Identity& identity() const { return admission_.login.identity; }
+  const std::string& address() const { return credentials_.address; }
   catalog::Author author() const { return history::author_of(identity(), address()); }
 
-  bool is_admin() const { return is_shell() || admission_->privileges.admin; }
-  // Returns false for a key with scopes, which could make a robot or a member with the rights that they withhold.
-  bool may_change() const { return is_shell() || admission_->privileges.account; }
-  // For an administrator, the namespace need not exist.
+  bool is_local_operator() const { return admission_.privileges.local; }
+  bool is_admin() const { return admission_.privileges.admin; }
+  // Returns true for a user's login or a key without scopes. A key with scopes may not change namespaces, because it
+  // could create a robot or a member with the rights that its scopes withhold.
+  bool may_change() const { return admission_.privileges.account; }
+  // An administrator is an owner of every name, also of one that is no namespace.
   auth::Role role_in(std::string_view name) const {
-    return is_admin() ? auth::Role::owner : admission_->access.policy()->role_in(admission_->access.identity(), name);
+    return is_admin() ? auth::Role::owner : admission_.access.policy()->role_in(admission_.access.identity(), name);
   }
   bool may(auth::Action action, const oci::RepositoryName& repository) const {
-    return is_shell() || admission_->access.may(action, repository);
+    return admission_.access.may(action, repository);
   }
 
  private:
-  const auth::Admission* admission_ = nullptr;
-  const auth::Credentials* credentials_ = nullptr;
+  const auth::Admission& admission_;
+  const auth::Credentials& credentials_;
 };
 
-// A request of the REST API, or its equivalent on the admin socket.
+// A request of the REST API.
 struct Request {
   const Ports& ports;
   Caller caller;
-  std::string name = {};   // The namespace in the path, if any.
-  std::string robot = {};  // Likewise.
-  Json query = {};         // An object of strings.
-  Json body = {};
+  std::string name;   // The namespace in the path, or empty.
+  std::string robot;  // The robot in the path, or empty.
+  RequestFields& query;
+  RequestFields& body;
 };
 
 // The JSON of docs/reference/openapi.yaml. Handlers check the caller's rights, and fail like the parsers (requests.h),
@@ -98,6 +98,7 @@ Result<void> check_visible(const Request& request);
 Result<void> check_owner(const Request& request);
 // Fails with denied if the caller's credential cannot change namespaces.
 Result<void> check_may_change(const Caller& caller);
+// Records a change of the namespace or repository `name` in the audit log.
 void audit(const Request& request, std::string_view name, const Change& change);
 
 }  // namespace hansa::namespaces

@@ -13,6 +13,8 @@ struct Question {
   auth::Action action;
   oci::RepositoryName repository;
   std::optional<oci::Tag> tag = {};
+  std::string user = {};  // Empty if the caller asks about itself.
+  std::string source = {};
 };
 
 std::optional<auth::Action> action_named(std::string_view name) {
@@ -68,17 +70,22 @@ Result<std::optional<auth::Login>> login_of_robot(catalog::Catalog& catalog, con
                      .robot_role = auth::parse_role(robot->role).value_or(auth::Role::none)};
 }
 
-Result<Question> parse_question(const Json& query) {
-  const auto action = action_named(json_string(query, "action"));
-  if (!action) return field_error(ErrorCode::invalid, "action", "must be pull, push, overwrite or delete");
-  const std::string text = json_string(query, "repository");
+Result<Question> parse_question(RequestFields& query) {
+  const auto action = action_named(query.word("action"));
+  if (!action) query.refuse("action", "must be pull, push, overwrite or delete");
+  const std::string text = query.word("repository");
   const std::size_t colon = text.find(':');
   const auto repository = oci::RepositoryName::parse(text.substr(0, colon));
-  if (!repository) return field_error(ErrorCode::invalid, "repository", repository.error().message);
-  if (colon == std::string::npos) return Question{*action, *repository};
+  if (!repository) query.refuse("repository", repository.error().message);
+  std::string user = query.word("as");
+  std::string source = query.word("source");
+  HANSA_RETURN_IF_ERROR(query.finish());
+  Question question{.action = *action, .repository = *repository, .user = std::move(user), .source = std::move(source)};
+  if (colon == std::string::npos) return question;
   const auto tag = oci::Tag::parse(text.substr(colon + 1));
   if (!tag) return field_error(ErrorCode::invalid, "repository", tag.error().message);
-  return Question{*action, *repository, *tag};
+  question.tag = *tag;
+  return question;
 }
 
 // The tag is looked up only if the action is allowed in the repository, so that an outsider learns nothing about it.
@@ -87,7 +94,7 @@ Answer decide(const Ports& ports, const Question& question, const auth::Access& 
   auth::Action action = question.action;
   if (question.tag && action != auth::Action::read && access.may(action, repository)) {
     auto read_tag = [&](catalog::Snapshot& view) { return view.tag(repository, *question.tag); };
-    HANSA_CO_TRY(const auto current, co_await READ_CURRENT(ports.catalog, std::move(read_tag)));
+    HANSA_CO_TRY(const auto current, co_await ports.catalog.read_current(io::Pool::query, std::move(read_tag)));
     if (current && action == auth::Action::create) action = auth::Action::update;  // The push would move the tag.
     const auto& is_immutable = ports.maintenance.is_immutable;
     if (action != auth::Action::create && is_immutable &&
@@ -105,7 +112,8 @@ Error may_not_ask() {
 }
 
 // Decides as if `user` had sent this request. An owner gets the same refusal for an outsider and for an unknown name.
-Answer decide_as(const Request& request, const Question& question, const std::string& user) {
+Answer decide_as(const Request& request, const Question& question) {
+  const std::string& user = question.user;
   const bool is_admin = request.caller.is_admin();
   const std::string_view name_space = auth::namespace_of(question.repository);
   if (request.caller.role_in(name_space) != auth::Role::owner) co_return may_not_ask();
@@ -121,7 +129,7 @@ Answer decide_as(const Request& request, const Question& question, const std::st
   } else {
     const std::string field = "as";
     const std::string source_field = "source";
-    auto found = co_await configured->people.find(user, json_string(request.query, "source"), field, source_field);
+    auto found = co_await configured->people.find(user, question.source, field, source_field);
     if (!found) co_return !is_admin && field_of(found.error()) == field ? may_not_ask() : found.error();
     login = *std::move(found);
     const auth::NamespaceRules* const rules = current.table ? current.table->find(name_space) : nullptr;
@@ -139,12 +147,11 @@ Answer decide_as(const Request& request, const Question& question, const std::st
 Answer can_i(const Request& request) {
   HANSA_CO_TRY(const Question question, parse_question(request.query));
   const Caller& caller = request.caller;
-  const auto user = find_json_string(request.query, "as");
-  if (!user && !caller.is_shell()) {
+  if (question.user.empty() && !caller.is_local_operator()) {
     co_return co_await decide(request.ports, question, caller.admission().access, caller.is_admin());
   }
-  if (user.value_or("").empty()) co_return field_error(ErrorCode::invalid, "as", "must name a user or a robot");
-  co_return co_await decide_as(request, question, *user);
+  if (question.user.empty()) co_return field_error(ErrorCode::invalid, "as", "must name a user or a robot");
+  co_return co_await decide_as(request, question);
 }
 
 }  // namespace hansa::namespaces

@@ -29,10 +29,6 @@ Editor editor_of(const Request& request, const Edit& edit) {
 .is_stale = [configured](catalog::Snapshot& view, const Member& member) { return configured->people.is_stale(view, member); }};
 }
 
-Error only_for_administrators(const char* what) {
-  return make_error(ErrorCode::denied, Subject::request, std::string("only an administrator may ") + what);
-}
-
 Result<std::vector<Member>> members_in_view(catalog::Catalog& catalog, const std::string& name) {
   HANSA_TRY(auto view, catalog.snapshot());
   HANSA_TRY(auto record, catalog::find_record<Namespace>(view, keys::name_space(name)));
@@ -175,28 +171,22 @@ Json applied_json(const Request& request, const Outcome& outcome, const std::str
   return json;
 }
 
-Result<std::vector<accounts::RobotRecord>> suspended_robots(catalog::Catalog& catalog, const std::string& prefix) {
-  HANSA_TRY(auto view, catalog.snapshot());
+Result<std::vector<accounts::RobotRecord>> suspended_robots(catalog::Snapshot& view, const std::string& prefix) {
   std::vector<accounts::RobotRecord> found;
-  std::string after;
-  while (true) {
-    HANSA_TRY(const auto page, view.range(prefix, after, max_page_size));
-    for (const meta::KeyValue& stored : page) {
-      HANSA_TRY(auto robot, catalog::decode<accounts::RobotRecord>(stored.value));
-      if (!robot.suspended) continue;
-      HANSA_TRY(const Namespace record, require_namespace(view, catalog::history_group_of(robot.id)));
-      if (!record.is_deleted()) found.push_back(std::move(robot));
-    }
-    if (page.size() < max_page_size) return found;
-    after = page.back().key;
-  }
+  const auto visit = [&](const meta::KeyValue&, accounts::RobotRecord robot) -> Result<void> {
+    if (!robot.suspended) return {};
+    HANSA_TRY(const Namespace record, require_namespace(view, catalog::history_group_of(robot.id)));
+    if (!record.is_deleted()) found.push_back(std::move(robot));
+    return {};
+  };
+  HANSA_RETURN_IF_ERROR(catalog::for_each_record<accounts::RobotRecord>(view, prefix, visit));
+  return found;
 }
 
 }  // namespace
 
 Answer create_namespace(const Request& request) {
   HANSA_CO_RETURN_IF_ERROR(check_may_change(request.caller));
-  if (!request.caller.is_admin()) co_return only_for_administrators("create a namespace");
   HANSA_CO_TRY(Edit edit, parse_creation(request.body));
   HANSA_CO_RETURN_IF_ERROR(co_await request.ports.catalog.barrier());
   HANSA_CO_RETURN_IF_ERROR(co_await check_entry(request, edit));
@@ -242,16 +232,12 @@ Answer change_namespace(const Request& request) {
 
 Answer delete_namespace(const Request& request) {
   HANSA_CO_RETURN_IF_ERROR(check_may_change(request.caller));
-  if (!request.caller.is_admin()) co_return only_for_administrators("delete a namespace");
-  const auto version = find_json_string(request.query, "version");
-  if (version == "") co_return field_error(ErrorCode::invalid, "version", "must not be empty");
-  const std::string purge = find_json_string(request.query, "purge").value_or("false");
-  if (purge != "true" && purge != "false") co_return field_error(ErrorCode::invalid, "purge", "must be true or false");
-  HANSA_CO_TRY(Json before, co_await get_namespace(request));
   Removal removal{.name = request.name,
-                  .version = version.value_or(""),
+                  .version = request.query.word("version"),
                   .author = request.caller.author(),
-                  .purge = purge == "true"};
+                  .purge = request.query.flag("purge")};
+  HANSA_CO_RETURN_IF_ERROR(request.query.finish());
+  HANSA_CO_TRY(Json before, co_await get_namespace(request));
   HANSA_CO_TRY(const std::int64_t deleted_ms,
                co_await close_namespace(request.ports.catalog, request.ports.history, std::move(removal)));
   audit(request, request.name,
@@ -286,29 +272,30 @@ Answer change_robot(const Request& request) {
   HANSA_CO_TRY(RobotEdit robot, parse_robot_change(request.robot, request.body));
   // Only the local operator may resume a robot: restoring a backup can revive a removed owner, who must not reactivate
   // old secrets.
-  robot.resumes = request.caller.is_shell() && robot.disabled == false;
+  robot.resumes = request.caller.is_local_operator() && robot.disabled == false;
   co_return co_await update_robot(request, std::move(robot));
 }
 
 Answer rotate_robot(const Request& request) {
   HANSA_CO_RETURN_IF_ERROR(check_may_manage(request));
   RobotEdit robot{.kind = RobotEdit::Kind::rotate, .name = request.robot};
+  HANSA_CO_RETURN_IF_ERROR(request.body.finish());
   co_return co_await update_robot(request, std::move(robot));
 }
 
 Answer delete_robot(const Request& request) {
   HANSA_CO_RETURN_IF_ERROR(check_may_manage(request));
   RobotEdit robot{.kind = RobotEdit::Kind::remove, .name = request.robot};
+  HANSA_CO_RETURN_IF_ERROR(request.query.finish());
   co_return co_await update_robot(request, std::move(robot));
 }
 
 Answer resume_robots(const Request& request) {
-  catalog::Catalog& catalog = request.ports.catalog;
-  const std::string prefix =
-      request.name.empty() ? std::string(accounts::keys::robot_prefix) : keys::robots_of(request.name);
-  HANSA_CO_RETURN_IF_ERROR(co_await catalog.barrier());
-  HANSA_CO_TRY(const auto robots,
-               co_await io::blocking(io::Pool::query, [&] { return suspended_robots(catalog, prefix); }));
+  const std::string name = request.body.word("namespace");
+  HANSA_CO_RETURN_IF_ERROR(request.body.finish());
+  const std::string prefix = name.empty() ? std::string(accounts::keys::robot_prefix) : keys::robots_of(name);
+  auto read = [&](catalog::Snapshot& view) { return suspended_robots(view, prefix); };
+  HANSA_CO_TRY(const auto robots, co_await request.ports.catalog.read_current(io::Pool::query, read));
   Json resumed = Json::array();
   for (const accounts::RobotRecord& robot : robots) {
     const Edit edit{.name = robot.id.substr(0, robot.id.find('/')),
@@ -325,7 +312,7 @@ Answer describe_repository(const Request& request) {
   HANSA_CO_TRY(const DescriptionEdit edit, parse_description(request.name, request.body));
   // The caller needs the rights to overwrite and to delete, as a maintainer has them. The check uses rights and not the
   // role, so that a key with such scopes passes too.
-  const bool in_namespace = caller.is_shell() || caller.admission().access.policy()->has_namespace(request.name);
+  const bool in_namespace = caller.is_local_operator() || caller.admission().access.policy()->has_namespace(request.name);
   if (!in_namespace || !caller.may(auth::Action::update, edit.repository) ||
       !caller.may(auth::Action::remove, edit.repository)) {
     HANSA_CO_RETURN_IF_ERROR(check_visible(request));
@@ -337,8 +324,7 @@ Answer describe_repository(const Request& request) {
     return plan_describe(planning, edit, caller.author(), result);
   };
   HANSA_CO_RETURN_IF_ERROR(co_await request.ports.catalog.barrier());
-  HANSA_CO_TRY(const auto done,
-               co_await auth::audited_change(request.ports.catalog.submit(std::move(planner), catalog::Weight::heavy)));
+  HANSA_CO_TRY(const auto done, co_await request.ports.catalog.submit(std::move(planner), catalog::Weight::heavy));
   if (done.changed) audit(request, edit.repository.text(), {'~', "repository_described", "description", edit.text});
   co_return repository_json(edit.repository, result);
 }

@@ -5,9 +5,12 @@
 
 namespace hansa::namespaces {
 
+// REQUIRES: the route of these two admits only administrators.
 Answer create_namespace(const Request& request);
-Answer change_namespace(const Request& request);
 Answer delete_namespace(const Request& request);
+
+// These check that the caller is an owner, or for the last one a maintainer.
+Answer change_namespace(const Request& request);
 Answer apply_namespaces(const Request& request);
 Answer set_member(const Request& request);
 Answer remove_member(const Request& request);
@@ -16,8 +19,9 @@ Answer change_robot(const Request& request);
 Answer rotate_robot(const Request& request);
 Answer delete_robot(const Request& request);
 Answer describe_repository(const Request& request);
-// Ends the suspension of the robots of Request::name, or of all if that is empty. Only for the admin socket. Returns
-// {"resumed": [user names]}.
+
+// Ends the suspension of the robots of the field "namespace", or of all robots without it, and returns {"resumed":
+// [user names]}. REQUIRES: the caller is the local operator.
 Answer resume_robots(const Request& request);
 
 }  // namespace hansa::namespaces

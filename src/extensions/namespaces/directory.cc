@@ -12,8 +12,6 @@ namespace {
 
 using TableEntries = auth::NamespaceTable::Entries;
 
-constexpr std::size_t namespaces_per_range = 500;
-
 // A namespace that cannot be read stays closed to all but administrators.
 std::shared_ptr<const auth::NamespaceRules> rules_in(const meta::KeyValue& stored, Logger& log) {
   const auto record = catalog::decode<Namespace>(stored.value);
@@ -25,18 +23,16 @@ std::shared_ptr<const auth::NamespaceRules> rules_in(const meta::KeyValue& store
 Result<TableEntries> read_all_rules(catalog::Snapshot& view, CompiledNamespaces& compiled, Logger& log) {
   CompiledNamespaces earlier = std::exchange(compiled, {});
   TableEntries all;
-  std::string after;
-  while (true) {
-    HANSA_TRY(const auto page, view.range(keys::namespace_prefix, after, namespaces_per_range));
+  for (catalog::RecordScan pages(keys::namespace_prefix); !pages.done();) {
+    HANSA_TRY(const auto page, pages.next(view));
     for (const meta::KeyValue& stored : page) {
       const std::size_t hash = std::hash<std::string>{}(stored.value);
       CompiledNamespace& one = compiled[stored.key] = std::move(earlier[stored.key]);
       if (one.rules == nullptr || one.hash != hash) one = {hash, rules_in(stored, log)};
       all[stored.key.substr(keys::namespace_prefix.size())] = one.rules;
     }
-    if (page.size() < namespaces_per_range) return all;
-    after = page.back().key;
   }
+  return all;
 }
 
 Result<auth::TablePtr> table_of_view(catalog::Snapshot& view, const Index& index, const auth::TablePtr& old,
@@ -64,12 +60,6 @@ auth::TablePtr Directory::known() const {
 void Directory::publish(auth::TablePtr table) {
   const MutexLock lock(mutex_);
   table_.swap(table);
-}
-
-Result<bool> Directory::view_has_index() {
-  HANSA_TRY(auto view, catalog_.snapshot());
-  HANSA_TRY(const meta::Revision mod, view.mod_of(index_key_));
-  return mod != 0;
 }
 
 io::Task<Result<auth::TablePtr>> Directory::load(bool only_forward, std::string wanted) {
@@ -120,7 +110,7 @@ io::Task<Result<auth::TablePtr>> Directory::recent() {
     if (index == nullptr || index->serial <= table->serial()) co_return table;
   } else {
     const io::Duration began = catalog_.boot_time().since_boot;
-    HANSA_CO_TRY(const bool in_use, view_has_index());
+    HANSA_CO_TRY(const bool in_use, catalog_.read(catalog::has_record, index_key_));
     if (!in_use) unused_in_view_until_ = began + unused_for;
     if (!in_use) co_return table;
   }

@@ -57,7 +57,6 @@ class Directory final : public auth::Namespaces {
   // another load has meanwhile yielded the version `wanted`.
   io::Task<Result<auth::TablePtr>> load(bool only_forward, std::string wanted = {});
   Result<auth::TablePtr> load_now(bool only_forward);  // Blocks.
-  Result<bool> view_has_index();
   io::Task<Result<auth::TablePtr>> during_outage(const accounts::ReadPoint& point);
   void publish(auth::TablePtr table);
 

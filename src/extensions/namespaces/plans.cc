@@ -42,7 +42,7 @@ Result<void> edit_settings(const Edit& edit, const Editor& editor, Outcome& out)
     return field_error(ErrorCode::denied, "visibility",
                        "only an administrator may publish a namespace that a mirror fills");
   }
-  if (edit.is_public && std::exchange(record.public_suspended, false) && !*edit.is_public) {
+  if (edit.is_public && !edit.keeps_suspension && std::exchange(record.public_suspended, false) && !*edit.is_public) {
     out.changes.push_back({'~', "namespace_changed", "visibility", "public (suspended) -> private"});
   }
   const io::Duration least =

@@ -5,7 +5,6 @@
 #include <utility>
 
 #include "base/io/wait.h"
-#include "base/strings.h"
 #include "catalog/query/usage.h"
 #include "extensions/accounts/times.h"
 #include "extensions/namespaces/retention_preview.h"
@@ -16,26 +15,6 @@ namespace hansa::namespaces {
 namespace {
 
 using auth::Role;
-
-Result<std::size_t> page_size_of(const Json& query) {
-  const auto text = find_json_string(query, "n");
-  const std::size_t size = text ? strings::parse_number<std::size_t>(*text).value_or(0) : default_page_size;
-  if (size == 0) return field_error(ErrorCode::invalid, "n", "must be a positive number");
-  return std::min(size, max_page_size);
-}
-
-// Runs `query` on a pool thread with a view that has all acknowledged changes.
-Answer read_current(const Request& request, std::function<Result<Json>(catalog::Snapshot&)> query) {
-  catalog::Catalog& catalog = request.ports.catalog;
-  HANSA_CO_RETURN_IF_ERROR(co_await catalog.barrier());
-  const auto run = [&]() -> Result<Json> {
-    HANSA_TRY(auto view, catalog.snapshot());
-    return query(view);
-  };
-  Result<Json> answer = co_await io::blocking(io::Pool::query, run);
-  HANSA_CO_RETURN_IF_ERROR(co_await catalog.await_stable());
-  co_return answer;
-}
 
 Json summary_json(const Namespace& record, Role role) {
   Json json = {{"name", record.name},
@@ -48,9 +27,10 @@ Json summary_json(const Namespace& record, Role role) {
 }
 
 Result<Json> page_of_namespaces(const Request& request, const auth::NamespaceTable& table, catalog::Snapshot& view) {
-  HANSA_TRY(const std::size_t size, page_size_of(request.query));
-  const std::string prefix = json_string(request.query, "prefix");
-  const std::string after = json_string(request.query, "last");
+  const std::size_t size = request.query.page_size(default_page_size, max_page_size);
+  const std::string prefix = request.query.word("prefix");
+  const std::string after = request.query.word("last");
+  HANSA_RETURN_IF_ERROR(request.query.finish());
   std::map<std::string, Role> visible;
   table.for_each([&](const std::string& name, const auth::NamespaceRules& rules) {
     if (name <= after || !name.starts_with(prefix) || (visible.size() > size && name > visible.rbegin()->first)) return;
@@ -63,30 +43,30 @@ Result<Json> page_of_namespaces(const Request& request, const auth::NamespaceTab
     visible.erase(std::prev(visible.end()));
     page["next"] = visible.rbegin()->first;
   }
-  const SpaceReport* const space = request.ports.space;
-  const UploadsByNamespace uploads = space != nullptr ? space->uploads().here() : UploadsByNamespace{};
+  const UploadsByNamespace uploads = request.ports.space.uploads().here();
   for (const auto& [name, role] : visible) {
     HANSA_TRY(const auto record, catalog::find_record<Namespace>(view, keys::name_space(name)));
     if (!record || (role == Role::none && !record->is_public)) continue;
     page["namespaces"].push_back(summary_json(*record, role));
-    if (space == nullptr || role == Role::none) continue;
-    HANSA_TRY(page["namespaces"].back()["space"], space->json_of(view, name, uploads));
+    if (role == Role::none) continue;
+    HANSA_TRY(page["namespaces"].back()["space"], request.ports.space.json_of(view, name, uploads));
   }
   return page;
 }
 
 Result<Json> page_of_repositories(const Request& request, catalog::Snapshot& view) {
   HANSA_RETURN_IF_ERROR(require_namespace(view, request.name));
-  HANSA_TRY(const std::size_t size, page_size_of(request.query));
-  const std::string after = json_string(request.query, "last");
+  const auto name = request.query.optional<oci::RepositoryName>("repository");
+  const std::size_t size = request.query.page_size(default_page_size, max_page_size);
+  const std::string after = request.query.word("last");
+  HANSA_RETURN_IF_ERROR(request.query.finish());
   std::vector<oci::RepositoryName> names;
-  if (const auto wanted = find_json_string(request.query, "repository")) {
-    const auto name = oci::RepositoryName::parse(*wanted);
-    if (!name || auth::namespace_of(*name) != request.name) {
+  if (name) {
+    if (auth::namespace_of(*name) != request.name) {
       return field_error(ErrorCode::invalid, "repository", "must be the full name of a repository in the namespace");
     }
     HANSA_TRY(const auto state, view.repository_state(*name));
-    HANSA_TRY(const meta::Revision described, view.mod_of(keys::description(*wanted)));
+    HANSA_TRY(const meta::Revision described, view.mod_of(keys::description(name->text())));
     if (described != 0 || (state && state->populated())) names.push_back(*name);
   } else {
     HANSA_TRY(names, repositories_in(view, request.name, after, size + 1));
@@ -100,10 +80,10 @@ Result<Json> page_of_repositories(const Request& request, catalog::Snapshot& vie
     names.resize(size);
     page["next"] = names.back().text();
   }
-  for (const oci::RepositoryName& name : names) {
-    if (!request.caller.may(auth::Action::read, name)) continue;
-    HANSA_TRY(const Description description, description_of(view, name));
-    page["repositories"].push_back(repository_json(name, description));
+  for (const oci::RepositoryName& one : names) {
+    if (!request.caller.may(auth::Action::read, one)) continue;
+    HANSA_TRY(const Description description, description_of(view, one));
+    page["repositories"].push_back(repository_json(one, description));
   }
   return page;
 }
@@ -128,9 +108,8 @@ Result<Json> members_json(const Request& request, const Namespace& record) {
 Answer list_namespaces(const Request& request) {
   HANSA_CO_TRY(const auto current, co_await request.ports.directory.current(std::nullopt));
   const auth::TablePtr table = current.table ? current.table : std::make_shared<const auth::NamespaceTable>();
-  HANSA_CO_TRY(Json page, co_await read_current(request, [&](catalog::Snapshot& view) {
-                 return page_of_namespaces(request, *table, view);
-               }));
+  auto read = [&](catalog::Snapshot& view) { return page_of_namespaces(request, *table, view); };
+  HANSA_CO_TRY(Json page, co_await request.ports.catalog.read_current(io::Pool::query, read));
   const auto configured = request.ports.configured();
   const bool available = configured->logins.has_methods();
   const bool sees_sources = available && request.caller.may_change();
@@ -143,11 +122,8 @@ Answer list_namespaces(const Request& request) {
 
 Answer get_namespace(const Request& request) {
   HANSA_CO_RETURN_IF_ERROR(check_visible(request));
-  Namespace record;
-  HANSA_CO_RETURN_IF_ERROR(co_await read_current(request, [&](catalog::Snapshot& view) -> Result<Json> {
-    HANSA_TRY(record, require_namespace(view, request.name));
-    return Json();
-  }));
+  auto read = [&](catalog::Snapshot& view) { return require_namespace(view, request.name); };
+  HANSA_CO_TRY(const Namespace record, co_await request.ports.catalog.read_current(io::Pool::query, read));
   const Role role = request.caller.role_in(request.name);
   if (role == Role::none && !record.is_public) co_return no_such_namespace(request.name);
   co_return namespace_json(request, record, role);
@@ -155,7 +131,7 @@ Answer get_namespace(const Request& request) {
 
 Answer list_robots(const Request& request) {
   HANSA_CO_RETURN_IF_ERROR(check_owner(request));
-  co_return co_await read_current(request, [&](catalog::Snapshot& view) -> Result<Json> {
+  co_return co_await request.ports.catalog.read_current(io::Pool::query, [&](catalog::Snapshot& view) -> Result<Json> {
     HANSA_RETURN_IF_ERROR(require_namespace(view, request.name));
     HANSA_TRY(const auto robots, robots_in(view, request.name));
     Json list = Json::array();
@@ -166,11 +142,11 @@ Answer list_robots(const Request& request) {
 
 Answer list_repositories(const Request& request) {
   // A key with scopes has no role, but may see the description of a repository that it can read.
-  const auto one = oci::RepositoryName::parse(json_string(request.query, "repository"));
-  const bool reads_one = one && !request.caller.is_shell() && auth::namespace_of(*one) == request.name &&
+  const auto one = oci::RepositoryName::parse(json_string(request.query.json(), "repository"));
+  const bool reads_one = one && auth::namespace_of(*one) == request.name &&
                          request.caller.may(auth::Action::read, *one);
   if (!reads_one) HANSA_CO_RETURN_IF_ERROR(check_visible(request));
-  co_return co_await read_current(request,
+  co_return co_await request.ports.catalog.read_current(io::Pool::query,
                                   [&](catalog::Snapshot& view) { return page_of_repositories(request, view); });
 }
 
@@ -182,17 +158,12 @@ Answer show_retention(const Request& request) {
   HANSA_CO_TRY(Edit proposal, parse_proposed_retention(request.body));
   HANSA_CO_TRY(const auto permit, co_await ports.previews.take(max_preview_wait));
   HANSA_CO_RETURN_IF_ERROR(co_await ports.catalog.barrier());
-  const auto stored_policies = [&]() -> Result<Json> {
-    HANSA_TRY(auto view, ports.catalog.snapshot());
-    HANSA_TRY(const Namespace record, require_namespace(view, request.name));
-    return record.retention;
-  };
   const auto evaluate = [&]() -> Result<Json> {
-    HANSA_TRY(const Json stored, stored_policies());
-    const Json wanted = proposal.retention.value_or(stored);
+    HANSA_TRY(const Namespace record, ports.catalog.read(require_namespace, request.name, ""));
+    const Json wanted = proposal.retention.value_or(record.retention);
     HANSA_TRY(const Restrictions compiled,
               ports.configured()->compile(request.name, restrictions_document({}, wanted, {})));
-    if (wanted != stored && compiled.objection) return *compiled.objection;
+    if (wanted != record.retention && compiled.objection) return *compiled.objection;
     return preview_retention(ports.catalog, ports.maintenance, request.name, compiled.retention);
   };
   Result<Json> answer = co_await io::blocking(io::Pool::query, evaluate);
@@ -221,9 +192,7 @@ Result<Json> namespace_json(const Request& request, const Namespace& record, Rol
   HANSA_TRY(const catalog::NamespaceUsage usage, catalog::Usage(view).of(record.name));
   HANSA_TRY(const std::uint64_t kept, catalog::Usage(view).kept_by(record.name));
   json["usage"] = {{"bytes", usage.bytes}, {"keptBytes", kept}};
-  if (const SpaceReport* const space = request.ports.space) {
-    HANSA_TRY(json["space"], space->json_of(view, record.name, space->uploads().here()));
-  }
+  HANSA_TRY(json["space"], request.ports.space.json_of(view, record.name, request.ports.space.uploads().here()));
   if (!record.quota.is_null()) json["quota"] = record.quota;
   if (!record.retention.is_null()) json["retention"] = record.retention;
   if (!record.rules.is_null()) json["rules"] = record.rules;

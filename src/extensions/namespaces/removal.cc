@@ -88,27 +88,23 @@ Result<void> draft_blob_deletions(const catalog::Planning& planning, const oci::
                                   catalog::Draft& draft) {
   HANSA_RETURN_IF_ERROR(require_no_manifest(planning.view, repository));
   HANSA_RETURN_IF_ERROR(catalog::add_delete_guards(planning, repository, draft));
-  const std::string prefix = "link/" + repository.text() + "@";
-  std::string after;
-  while (true) {
-    HANSA_TRY(const auto page, planning.view.range(prefix, after, leftovers_per_commit));
+  for (catalog::RecordScan pages("link/" + repository.text() + "@"); !pages.done();) {
+    HANSA_TRY(const auto page, pages.next(planning.view));
     for (const meta::KeyValue& stored : page) {
       HANSA_TRY(catalog::LinkRecord link, catalog::decode<catalog::LinkRecord>(stored.value));
       if (link.gone) continue;
-      link.operation = planning.operation;
       link.gone = true;
       link.on.clear();
-      draft.same(stored.key, stored.mod).put(stored.key, catalog::encode(link));
+      draft.replace(stored.key, stored.mod, link);
       if (draft.writes() >= leftovers_per_commit) return {};
     }
-    if (page.size() < leftovers_per_commit) return {};
-    after = page.back().key;
   }
+  return {};
 }
 
 Result<void> draft_removal(catalog::Snapshot& view, const std::string& key, catalog::Draft& draft) {
   HANSA_TRY(const meta::Revision mod, view.mod_of(key));
-  draft.same(key, mod).remove(key);
+  draft.erase(key, mod);
   return {};
 }
 
@@ -130,7 +126,7 @@ Result<catalog::Plan> plan_removal_step(const catalog::Planning& planning, const
     HANSA_RETURN_IF_ERROR(draft_removal(view, keys::description(repository.text()), draft));
   if (!described.empty()) return std::move(draft).plan();
   HANSA_TRY(const auto robots, view.range(keys::robots_of(removal.name), "", max_robots));
-  for (const meta::KeyValue& robot : robots) draft.same(robot.key, robot.mod).remove(robot.key);
+  for (const meta::KeyValue& robot : robots) draft.erase(robot.key, robot.mod);
   HANSA_RETURN_IF_ERROR(draft_removal(view, policy::namespace_quota_guard(removal.name), draft));
   HANSA_RETURN_IF_ERROR(draft_removal(view, keys::pending(removal.name), draft));
   draft.remove(keys::name_space(removal.name));

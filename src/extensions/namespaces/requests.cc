@@ -7,308 +7,230 @@
 #include <set>
 #include <utility>
 
-#include "base/json_fields.h"
-#include "base/strings.h"
 #include "catalog/internal_repository.h"
 #include "extensions/accounts/times.h"
-#include "host/config/units.h"
+#include "host/cli/values.h"
 
 namespace hansa::namespaces {
 namespace {
 
-// Reads the fields of one object, and names them by their path in errors.
-class Fields {
- public:
-  // A misspelled field must not pass for a change that has been made.
-  static Result<Fields> of(const Json& object, std::string path, std::initializer_list<std::string_view> known) {
-    if (!object.is_object()) {
-      return field_error(ErrorCode::invalid, path.empty() ? "body" : path.substr(0, path.size() - 1),
-                         "must be a JSON object");
-    }
-    Fields fields(object, std::move(path));
-    for (const auto& [name, value] : object.items()) {
-      if (std::ranges::count(known, name) > 0) continue;
-      std::string names;
-      for (const std::string_view one : known) strings::append_item(names, ", ", one);
-      return fields.bad(name.substr(0, max_name_bytes), "is unknown; the fields are " + names);
-    }
-    return fields;
+// Accepts fields that the API prints and that cannot be set, so that a client can send back what it has received.
+void ignore_printed(RequestFields& fields, std::initializer_list<std::string_view> names) {
+  for (const std::string_view name : names) {
+    if (fields.has(name)) fields.value(name);
   }
-
-  bool has(const char* name) const { return object_->contains(name); }
-  const Json& operator[](const char* name) const { return json_member(*object_, name); }
-  Error bad(const std::string& name, const std::string& problem) const {
-    return field_error(ErrorCode::invalid, path_ + name, problem);
-  }
-
-  // Null counts as an empty text.
-  Result<std::optional<std::string>> text(const char* name, std::size_t max_bytes) const {
-    if (!has(name)) return std::optional<std::string>();
-    if (!(*this)[name].is_null() && !(*this)[name].is_string()) return bad(name, "must be a string");
-    std::string value = json_string(*object_, name);
-    if (value.size() > max_bytes) return bad(name, fmt::format("must not be longer than {} bytes", max_bytes));
-    // Commands print these texts to terminals.
-    const auto is_control = [](unsigned char c) { return (c < ' ' && c != '\n' && c != '\t') || c == 0x7F; };
-    if (std::ranges::any_of(value, is_control)) return bad(name, "must not contain control characters");
-    return std::optional(std::move(value));
-  }
-  // Returns an empty string if the field is absent.
-  Result<std::string> word(const char* name, std::size_t max_bytes = max_member_name_bytes) const {
-    HANSA_TRY(auto value, text(name, max_bytes));
-    if (value == "") return bad(name, "must not be empty");
-    if (value && value->find_first_of("\n\t") != std::string::npos) return bad(name, "must be one line");
-    return std::move(value).value_or("");
-  }
-  Result<std::string> name() const {
-    HANSA_TRY(std::string value, word("name"));
-    if (is_name(value)) return value;
-    return bad("name", fmt::format("must have 1 to {} lower-case letters and digits, which . _ or - may separate, and "
-                                   "must not be {}",
-                                   max_name_bytes, catalog::internal_repository_name));
-  }
-  Result<std::optional<bool>> flag(const char* name) const {
-    if (!has(name)) return std::optional<bool>();
-    if (!(*this)[name].is_boolean()) return bad(name, "must be true or false");
-    return std::optional(json_flag(*object_, name));
-  }
-  // Null counts as an empty list.
-  Result<void> check_list(const char* name, std::size_t max_items) const {
-    const Json& value = (*this)[name];
-    if (value.is_null() || (value.is_array() && value.size() <= max_items)) return {};
-    return bad(name, fmt::format("must be a list of at most {} items", max_items));
-  }
-
- private:
-  Fields(const Json& object, std::string path) : object_(&object), path_(std::move(path)) {}
-
-  const Json* object_;
-  std::string path_;
-};
-
-// Bounds what the encoder, which is recursive, will be given.
-bool is_nested_deeper(const Json& value, int levels) {
-  if (!value.is_structured()) return false;
-  const auto is_too_deep = [levels](const Json& item) { return is_nested_deeper(item, levels - 1); };
-  return levels == 0 || std::any_of(value.begin(), value.end(), is_too_deep);
 }
 
-Result<std::optional<Json>> read_restriction(const Fields& fields, const char* name, Json::value_t type) {
-  constexpr int max_levels = 8;
-  if (!fields.has(name)) return std::optional<Json>();
-  const Json& value = fields[name];
-  if (!value.is_null() && value.type() != type) {
-    return fields.bad(name, type == Json::value_t::array ? "must be a list or null" : "must be an object or null");
+std::string read_name(RequestFields& fields) {
+  std::string name = fields.word("name");
+  if (!is_name(name)) {
+    fields.refuse("name", fmt::format("must have 1 to {} lower-case letters and digits, which . _ or - may separate, and must not be {}",
+                                      max_name_bytes, catalog::internal_repository_name));
   }
-  if (is_nested_deeper(value, max_levels)) return fields.bad(name, "is nested too deeply");
+  return name;
+}
+
+// Checks only the type of a quota, of retention or of rules. CompileRestrictions checks the content.
+std::optional<Json> read_restriction(RequestFields& fields, const char* name, Json::value_t type) {
+  const Json& value = fields.value(name);
+  if (!fields.has(name)) return std::nullopt;
+  if (!value.is_null() && value.type() != type) {
+    fields.refuse(name, type == Json::value_t::array ? "must be a list or null" : "must be an object or null");
+  }
   return std::optional<Json>(std::in_place, value.empty() ? Json() : value);
 }
 
 Result<io::Duration> read_history(const Json& object) {
   if (object.is_null()) return default_keep_content_for;
-  HANSA_TRY(const Fields fields, Fields::of(object, "history.", {"keepContentFor"}));
-  HANSA_TRY(const std::string text, fields.word("keepContentFor"));
-  if (text.empty()) return default_keep_content_for;
-  const auto duration = parse_days_or_duration(text);
-  if (duration && *duration >= io::Duration::zero() && *duration <= max_keep_content_for) return *duration;
-  return fields.bad("keepContentFor", "must be a duration from 0s to 366d, such as 36h or 14d");
+  RequestFields fields(object, "history");
+  const std::string text = fields.word("keepContentFor");
+  const auto duration = text.empty() ? default_keep_content_for : cli::parse_duration(text);
+  if (!duration || *duration > max_keep_content_for) {
+    fields.refuse("keepContentFor", "must be a duration from 0s to 366d, such as 36h or 14d");
+  }
+  HANSA_RETURN_IF_ERROR(fields.finish());
+  return *duration;
 }
 
-Result<MemberEdit> read_member_name(const Fields& fields, std::string path) {
-  HANSA_TRY(const std::string user, fields.word("user"));
-  HANSA_TRY(const std::string group, fields.word("group"));
-  if (user.empty() == group.empty()) return fields.bad("user", "a member needs either user or group");
-  MemberEdit edit{.path = std::move(path)};
-  edit.member.is_group = user.empty();
-  edit.member.name = user + group;
-  HANSA_TRY(edit.member.source, fields.word("source"));
+Member read_member_name(RequestFields& fields) {
+  const std::string user = fields.word("user", max_member_name_bytes);
+  const std::string group = fields.word("group", max_member_name_bytes);
+  if (user.empty() == group.empty()) fields.refuse("user", "a member needs either user or group");
+  return {.is_group = user.empty(), .name = user + group, .source = fields.word("source"), .subject = {}, .role = {}};
+}
+
+Result<MemberEdit> read_member(RequestFields& fields, std::string path) {
+  MemberEdit edit{.path = std::move(path), .member = read_member_name(fields), .is_stale = fields.flag("stale")};
+  edit.member.role = fields.word("role");
+  if (!auth::parse_role(edit.member.role)) fields.refuse("role", "must be reader, writer, maintainer or owner");
+  // A role that is sent back as suspended stays so. Otherwise applying an export would resume it without a review.
+  if (fields.flag("suspended")) edit.member.role.insert(0, suspended_mark);
+  HANSA_RETURN_IF_ERROR(fields.finish());
   return edit;
 }
 
-Result<MemberEdit> read_member(const Json& object, const std::string& path) {
-  // "stale" lets a client send back the list that it has received.
-  HANSA_TRY(const Fields fields, Fields::of(object, path, {"user", "group", "source", "role", "stale"}));
-  HANSA_TRY(MemberEdit edit, read_member_name(fields, path));
-  HANSA_TRY(edit.member.role, fields.word("role"));
-  if (!auth::parse_role(edit.member.role)) return fields.bad("role", "must be reader, writer, maintainer or owner");
-  return edit;
-}
-
-Result<void> read_robot_values(const Fields& fields, RobotEdit& edit) {
-  HANSA_TRY(edit.role, fields.text("role", max_name_bytes));
+void read_robot_values(RequestFields& fields, RobotEdit& edit) {
+  edit.role = fields.text("role");
   if ((edit.role || edit.kind != RobotEdit::Kind::update) &&
       auth::parse_role(edit.role.value_or("")).value_or(auth::Role::owner) == auth::Role::owner) {
-    return fields.bad("role", "must be reader, writer or maintainer");
+    fields.refuse("role", "must be reader, writer or maintainer");
   }
-  HANSA_TRY(edit.description, fields.text("description", max_description_bytes));
-  HANSA_TRY(edit.disabled, fields.flag("disabled"));
-  if (!fields.has("expiresAt")) return {};
-  HANSA_TRY(const auto expiry, fields.text("expiresAt", max_name_bytes));
-  edit.expires_ms = fields["expiresAt"].is_null() ? 0 : accounts::parse_time(*expiry);
-  if (!edit.expires_ms)
-    return fields.bad("expiresAt", "must be null or an RFC 3339 time, such as 2030-01-31T00:00:00Z");
-  return {};
+  edit.description = fields.text("description", max_description_bytes);
+  edit.disabled = fields.optional<bool>("disabled");
+  const auto expiry = fields.text("expiresAt");
+  if (!expiry) return;
+  edit.expires_ms = json_member(fields.json(), "expiresAt").is_null() ? 0 : accounts::parse_time(*expiry);
+  if (!edit.expires_ms) fields.refuse("expiresAt", "must be null or an RFC 3339 time, such as 2030-01-31T00:00:00Z");
 }
 
-Result<RobotEdit> read_whole_robot(const Json& object, RobotEdit::Kind kind, const std::string& path) {
-  HANSA_TRY(const Fields fields, Fields::of(object, path, {"name", "role", "description", "expiresAt", "disabled"}));
-  RobotEdit edit{.kind = kind, .path = path};
-  HANSA_TRY(edit.name, fields.name());
-  HANSA_RETURN_IF_ERROR(read_robot_values(fields, edit));
-  // A file that does not mention `disabled` must not bring back a robot that was disabled after a leak.
+// Omitted fields get their defaults, except `disabled`: a file must not enable a robot that was disabled after a leak.
+Result<RobotEdit> read_whole_robot(RequestFields& fields, RobotEdit::Kind kind, std::string path) {
+  RobotEdit edit{.kind = kind, .path = std::move(path), .name = read_name(fields)};
+  read_robot_values(fields, edit);
   edit.description = edit.description.value_or("");
   edit.expires_ms = edit.expires_ms.value_or(0);
+  HANSA_RETURN_IF_ERROR(fields.finish());
   return edit;
 }
 
-Result<void> read_settings(const Fields& fields, Edit& edit) {
-  HANSA_TRY(const auto visibility, fields.text("visibility", max_name_bytes));
-  if (visibility && !fields["visibility"].is_null() && visibility != "public" && visibility != "private") {
-    return fields.bad("visibility", "must be private or public");
+// Reads the settings and the members, and finishes `fields`.
+Result<Edit> read_settings(RequestFields& fields, Edit edit) {
+  if (const Json& visibility = fields.value("visibility"); fields.has("visibility")) {
+    edit.is_public = visibility == "public";
+    if (!visibility.is_null() && visibility != "public" && visibility != "private") {
+      fields.refuse("visibility", "must be private or public");
+    }
   }
-  if (visibility) edit.is_public = visibility == "public";
-  HANSA_TRY(edit.description, fields.text("description", max_description_bytes));
-  if (fields.has("history")) {
-    HANSA_TRY(edit.keep_content_for, read_history(fields["history"]));
-  }
-  HANSA_TRY(edit.quota, read_restriction(fields, "quota", Json::value_t::object));
-  HANSA_TRY(edit.retention, read_restriction(fields, "retention", Json::value_t::array));
-  HANSA_TRY(edit.rules, read_restriction(fields, "rules", Json::value_t::array));
-  HANSA_RETURN_IF_ERROR(fields.check_list("members", max_members));
+  edit.description = fields.text("description", max_description_bytes);
+  HANSA_TRY(const io::Duration keep_content_for, read_history(fields.value("history")));
+  if (fields.has("history")) edit.keep_content_for = keep_content_for;
+  edit.quota = read_restriction(fields, "quota", Json::value_t::object);
+  edit.retention = read_restriction(fields, "retention", Json::value_t::array);
+  edit.rules = read_restriction(fields, "rules", Json::value_t::array);
   edit.removes_other_members = fields.has("members");
-  for (const Json& item : fields["members"]) {
-    HANSA_TRY(MemberEdit member, read_member(item, fmt::format("members[{}].", edit.members.size())));
+  for (const Json& item : fields.list("members", max_members)) {
+    const std::string path = fmt::format("members[{}]", edit.members.size());
+    RequestFields member_fields(item, path);
+    HANSA_TRY(MemberEdit member, read_member(member_fields, path + "."));
     edit.members.push_back(std::move(member));
   }
-  return {};
+  HANSA_RETURN_IF_ERROR(fields.finish());
+  return edit;
 }
 
-Result<Edit> read_declared(const Json& object) {
-  HANSA_TRY(const Fields fields, Fields::of(object, "",
-                                            {"name", "visibility", "description", "members", "robots", "history",
-                                             "quota", "retention", "rules"}));
-  Edit edit{.kind = Edit::Kind::declare};
-  HANSA_TRY(edit.name, fields.name());
-  HANSA_RETURN_IF_ERROR(read_settings(fields, edit));
+Result<std::vector<RobotEdit>> read_declared_robots(const Json& list) {
+  std::vector<RobotEdit> robots;
+  for (const Json& item : list) {
+    const std::string path = fmt::format("robots[{}]", robots.size());
+    RequestFields fields(item, path);
+    if (fields.has("username")) ignore_printed(fields, {"username", "expired", "suspended", "createdAt", "secretSetAt", "version"});
+    if (std::ranges::count(robots, json_string(item, "name"), &RobotEdit::name) > 0) fields.refuse("name", "is listed twice");
+    HANSA_TRY(RobotEdit robot, read_whole_robot(fields, RobotEdit::Kind::declare, path + "."));
+    robots.push_back(std::move(robot));
+  }
+  return robots;
+}
+
+void add_defaults(Edit& edit) {
   edit.is_public = edit.is_public.value_or(false);
   edit.description = edit.description.value_or("");
   edit.keep_content_for = edit.keep_content_for.value_or(default_keep_content_for);
   if (!edit.retention) edit.retention.emplace();
   if (!edit.rules) edit.rules.emplace();
   edit.removes_other_members = true;
-  HANSA_RETURN_IF_ERROR(fields.check_list("robots", max_robots));
+}
+
+Result<Edit> read_declared(const Json& object) {
+  RequestFields fields(object);
+  const bool was_printed = fields.has("role");
+  if (was_printed) ignore_printed(fields, {"role", "may", "usage", "space", "warnings", "createdAt", "deletedAt", "version"});
+  const bool public_suspended = fields.flag("publicSuspended");
+  const Json& robots = fields.list("robots", max_robots);
+  HANSA_TRY(Edit edit, read_settings(fields, {.kind = Edit::Kind::declare, .name = read_name(fields)}));
+  HANSA_TRY(edit.robots, read_declared_robots(robots));
   edit.removes_other_robots = fields.has("robots");
-  for (const Json& item : fields["robots"]) {
-    const std::string path = fmt::format("robots[{}].", edit.robots.size());
-    HANSA_TRY(RobotEdit robot, read_whole_robot(item, RobotEdit::Kind::declare, path));
-    if (std::ranges::count(edit.robots, robot.name, &RobotEdit::name) > 0) {
-      return fields.bad(path + "name", "is listed twice");
-    }
-    edit.robots.push_back(std::move(robot));
-  }
+  // An entry of a printed list has no version. It gets no defaults, which would remove the members and rules it omits.
+  if (!was_printed || fields.has("version")) add_defaults(edit);
+  edit.keeps_suspension = public_suspended && edit.is_public == false;
   return edit;
 }
 
 }  // namespace
 
-std::optional<io::Duration> parse_days_or_duration(std::string_view text) {
-  if (text != "0" && strings::parse_number<std::int64_t>(text)) return std::nullopt;  // It would mean nanoseconds.
-  if (!text.ends_with('d')) return config::parse_duration(text);
-  const auto days = strings::parse_number<std::uint16_t>(text.substr(0, text.size() - 1));
-  return days ? std::optional<io::Duration>(std::chrono::days(*days)) : std::nullopt;
+Result<Edit> parse_creation(RequestFields& body) {
+  return read_settings(body, {.kind = Edit::Kind::create, .name = read_name(body), .confirmed = body.flag("confirm")});
 }
 
-Result<Application> parse_creation(const Json& body) {
-  HANSA_TRY(const Fields fields, Fields::of(body, "",
-                                            {"name", "visibility", "description", "members", "history", "quota",
-                                             "retention", "rules", "confirm"}));
-  Edit edit{.kind = Edit::Kind::create};
-  HANSA_TRY(edit.name, fields.name());
-  HANSA_RETURN_IF_ERROR(read_settings(fields, edit));
-  HANSA_TRY(const auto confirmed, fields.flag("confirm"));
-  return Application{.edits = {std::move(edit)}, .confirmed = confirmed == true};
-}
-
-Result<Application> parse_application(const Json& body) {
-  HANSA_TRY(const Fields fields, Fields::of(body, "", {"namespaces", "dryRun", "confirm"}));
-  if (!fields.has("namespaces")) return fields.bad("namespaces", "is missing");
-  HANSA_RETURN_IF_ERROR(fields.check_list("namespaces", max_applied_namespaces));
-  HANSA_TRY(const auto dry_run, fields.flag("dryRun"));
-  HANSA_TRY(const auto confirmed, fields.flag("confirm"));
-  Application all{.edits = {}, .dry_run = dry_run == true, .confirmed = confirmed == true};
+Result<Application> parse_application(RequestFields& body) {
+  body.require("namespaces");
+  const Json& entries = body.list("namespaces", max_applied_namespaces);
+  Application all{.edits = {}, .dry_run = body.flag("dryRun")};
+  const bool confirmed = body.flag("confirm");
+  HANSA_RETURN_IF_ERROR(body.finish());
   std::set<std::string> names;
-  for (const Json& item : fields["namespaces"]) {
+  for (const Json& item : entries) {
     Result<Edit> edit = read_declared(item);
     if (edit && !names.insert(edit->name).second) edit = field_error(ErrorCode::invalid, "name", "is listed twice");
     if (!edit) return in_application(std::move(edit).error(), all.edits.size(), json_string(item, "name"));
+    edit->confirmed = confirmed || all.dry_run;
     all.edits.push_back(*std::move(edit));
   }
   return all;
 }
 
-Result<Edit> parse_proposed_retention(const Json& body) {
-  HANSA_TRY(const Fields fields, Fields::of(body, "", {"retention"}));
-  Edit edit;
-  HANSA_TRY(edit.retention, read_restriction(fields, "retention", Json::value_t::array));
+Result<Edit> parse_proposed_retention(RequestFields& body) {
+  Edit edit{.retention = read_restriction(body, "retention", Json::value_t::array)};
+  HANSA_RETURN_IF_ERROR(body.finish());
   return edit;
 }
 
-Result<Edit> parse_change(std::string name, const Json& body) {
-  HANSA_TRY(const Fields fields, Fields::of(body, "",
-                                            {"visibility", "description", "members", "history", "quota", "retention",
-                                             "rules", "version", "deleted"}));
-  Edit edit{.name = std::move(name)};
-  HANSA_RETURN_IF_ERROR(read_settings(fields, edit));
-  HANSA_TRY(edit.version, fields.word("version"));
-  HANSA_TRY(const auto deleted, fields.flag("deleted"));
-  if (deleted == true) return fields.bad("deleted", "can only be false; use the method DELETE");
-  edit.restores = deleted.has_value();
-  if (edit.version.empty() && (edit.removes_other_members || edit.retention || edit.rules)) {
-    return fields.bad("version", "is needed to replace a list, so that no other change of it is lost");
+Result<Edit> parse_change(std::string name, RequestFields& body) {
+  Edit edit{.name = std::move(name), .restores = body.has("deleted"), .confirmed = body.flag("confirm"), .version = body.word("version")};
+  if (body.flag("deleted")) body.refuse("deleted", "can only be false; use the method DELETE");
+  if (edit.version.empty() && (body.has("members") || body.has("retention") || body.has("rules"))) {
+    body.refuse("version", "is needed to replace a list, so that no other change of it is lost");
   }
+  return read_settings(body, std::move(edit));
+}
+
+Result<Edit> parse_member(std::string name, RequestFields& body) {
+  const bool confirmed = body.flag("confirm");
+  HANSA_TRY(MemberEdit member, read_member(body, ""));
+  return Edit{.name = std::move(name), .members = {std::move(member)}, .confirmed = confirmed};
+}
+
+Result<Edit> parse_removed_member(std::string name, RequestFields& query) {
+  Edit edit{.name = std::move(name), .removed_member = MemberEdit{.member = read_member_name(query)}, .confirmed = query.flag("confirm")};
+  HANSA_RETURN_IF_ERROR(query.finish());
   return edit;
 }
 
-Result<MemberEdit> parse_member(const Json& body) {
-  return read_member(body, "");
-}
-
-Result<MemberEdit> parse_removed_member(const Json& query) {
-  HANSA_TRY(const Fields fields, Fields::of(query, "", {"user", "group", "source"}));
-  return read_member_name(fields, "");
-}
-
-Result<RobotEdit> parse_new_robot(const Json& body) {
+Result<RobotEdit> parse_new_robot(RequestFields& body) {
   return read_whole_robot(body, RobotEdit::Kind::create, "");
 }
 
-Result<RobotEdit> parse_robot_change(std::string name, const Json& body) {
-  HANSA_TRY(const Fields fields, Fields::of(body, "", {"role", "description", "expiresAt", "disabled", "version"}));
-  RobotEdit edit{.name = std::move(name)};
-  HANSA_RETURN_IF_ERROR(read_robot_values(fields, edit));
-  HANSA_TRY(edit.version, fields.word("version"));
+Result<RobotEdit> parse_robot_change(std::string name, RequestFields& body) {
+  RobotEdit edit{.name = std::move(name), .version = body.word("version")};
+  read_robot_values(body, edit);
+  HANSA_RETURN_IF_ERROR(body.finish());
   return edit;
 }
 
-Result<DescriptionEdit> parse_description(std::string_view name_space, const Json& body) {
-  HANSA_TRY(const Fields fields, Fields::of(body, "", {"repository", "description", "version"}));
-  HANSA_TRY(const std::string name, fields.word("repository"));
-  auto repository = oci::RepositoryName::parse(name);
-  if (!repository || auth::namespace_of(*repository) != name_space) {
-    return fields.bad("repository", fmt::format("must be the full name of a repository in {}", name_space));
+Result<DescriptionEdit> parse_description(std::string_view name_space, RequestFields& body) {
+  DescriptionEdit edit{.repository = body.required<oci::RepositoryName>("repository"),
+                       .text = body.text("description", max_repository_description_bytes).value_or(""),
+                       .version = body.word("version")};
+  if (auth::namespace_of(edit.repository) != name_space) {
+    body.refuse("repository", fmt::format("must be the full name of a repository in {}", name_space));
   }
-  HANSA_TRY(auto text, fields.text("description", max_repository_description_bytes));
-  if (!text) return fields.bad("description", "is missing");
-  HANSA_TRY(std::string version, fields.word("version"));
-  return DescriptionEdit{*std::move(repository), *std::move(text), std::move(version)};
+  body.require("description");
+  HANSA_RETURN_IF_ERROR(body.finish());
+  return edit;
 }
 
 bool is_name(std::string_view name) {
   return name.size() <= max_name_bytes && !name.contains('/') && oci::RepositoryName::parse(name) &&
          !catalog::is_internal(name);
-}
-
-Error field_error(ErrorCode code, const std::string& field, const std::string& problem) {
-  return make_error(code, Subject::request, field + ": " + problem).with_details({{"field", field}});
 }
 
 std::string field_of(const Error& error) {

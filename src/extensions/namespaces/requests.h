@@ -12,7 +12,7 @@
 #include <vector>
 
 #include "base/bytes.h"
-#include "base/json.h"
+#include "base/request_fields.h"
 #include "base/oci/name.h"
 #include "extensions/namespaces/records.h"
 #include "extensions/namespaces/robot_login.h"
@@ -58,6 +58,7 @@ struct Edit {
   Kind kind = Kind::update;
   std::string name = {};
   std::optional<bool> is_public = {};
+  bool keeps_suspension = false;  // Otherwise `is_public` also ends Namespace::public_suspended.
   std::optional<std::string> description = {};
   std::optional<io::Duration> keep_content_for = {};
   std::optional<Json> quota = {};  // For these three, a null value removes the setting.
@@ -85,24 +86,20 @@ struct DescriptionEdit {
   std::string version;
 };
 
-Result<Edit> parse_creation(const Json& body);
+Result<Edit> parse_creation(RequestFields& body);
 // An entry is a whole document, in which an omitted field gets its default. It may also be what the API has returned
 // for a namespace: the fields that cannot be set are ignored, and an entry of a list changes only the fields it has.
-Result<Application> parse_application(const Json& body);
-// Accepts "14d" and the durations of the configuration, but no bare number other than 0.
-std::optional<io::Duration> parse_days_or_duration(std::string_view text);
-
-Result<Edit> parse_proposed_retention(const Json& body);
-Result<Edit> parse_change(std::string name, const Json& body);
-Result<Edit> parse_member(std::string name, const Json& body);
-Result<Edit> parse_removed_member(std::string name, const Json& query);
-Result<RobotEdit> parse_new_robot(const Json& body);
-Result<RobotEdit> parse_robot_change(std::string name, const Json& body);
-Result<DescriptionEdit> parse_description(std::string_view name_space, const Json& body);
+Result<Application> parse_application(RequestFields& body);
+Result<Edit> parse_proposed_retention(RequestFields& body);
+Result<Edit> parse_change(std::string name, RequestFields& body);
+Result<Edit> parse_member(std::string name, RequestFields& body);
+Result<Edit> parse_removed_member(std::string name, RequestFields& query);
+Result<RobotEdit> parse_new_robot(RequestFields& body);
+Result<RobotEdit> parse_robot_change(std::string name, RequestFields& body);
+Result<DescriptionEdit> parse_description(std::string_view name_space, RequestFields& body);
 
 // Returns true if a namespace or a robot can have the name.
 bool is_name(std::string_view name);
-Error field_error(ErrorCode code, const std::string& field, const std::string& problem);
 // Returns the field of the request that `error` names, or an empty string.
 std::string field_of(const Error& error);
 // Returns `error` as one about the entry of that position in an Application.

@@ -18,25 +18,14 @@ struct RetentionTally {
   std::uint64_t kept = 0;
 };
 
-Result<std::vector<oci::RepositoryName>> repositories_after(catalog::Catalog& catalog, const std::string& name,
-                                                            const std::string& after) {
-  HANSA_TRY(auto view, catalog.snapshot());
-  return repositories_in(view, name, after, repositories_per_page);
-}
-
-Result<std::uint64_t> count_tags(catalog::Catalog& catalog, const oci::RepositoryName& repository) {
-  HANSA_TRY(auto view, catalog.snapshot());
-  HANSA_TRY(const auto state, view.repository_state(repository));
-  return state ? state->tags : 0;
-}
-
 Result<void> preview_repository(catalog::Catalog& catalog, const maintenance::Options& options,
                                 const oci::RepositoryName& repository, const maintenance::Retention& retention,
                                 RetentionTally& preview) {
   const maintenance::StoreOptions& store = options.of(repository);
   const maintenance::RetentionPolicy* policy = retention.policy_of(repository);
   if (policy == nullptr) policy = store.retention.policy_of(repository);
-  HANSA_TRY(const std::uint64_t tags, count_tags(catalog, repository));
+  HANSA_TRY(const auto state, catalog.read(&catalog::Snapshot::repository_state, repository));
+  const std::uint64_t tags = state ? state->tags : 0;
   std::vector<maintenance::Expiring> expiring;
   if (policy != nullptr && tags > 0) {
     HANSA_TRY(expiring, maintenance::expiring_tags(catalog, repository, *policy, store.grace));
@@ -62,7 +51,7 @@ Result<Json> preview_retention(catalog::Catalog& catalog, const maintenance::Opt
                                const maintenance::Retention& retention) {
   RetentionTally preview;
   for (std::string after;;) {
-    HANSA_TRY(const auto page, repositories_after(catalog, name, after));
+    HANSA_TRY(const auto page, catalog.read(repositories_in, name, after, repositories_per_page));
     for (const oci::RepositoryName& repository : page) {
       HANSA_RETURN_IF_ERROR(preview_repository(catalog, options, repository, retention, preview));
     }

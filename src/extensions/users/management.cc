@@ -134,11 +134,10 @@ void Management::record(std::string_view action, const accounts::Actor& actor, s
 }
 
 io::Task<Result<Json>> Management::list(PageQuery query) {
-  const std::size_t limit = std::min(query.limit, accounts::max_page_size);
   auto read = [&](catalog::Snapshot& view) -> Result<Json> {
-    HANSA_TRY(auto page, view.range(key_of(query.prefix), query.after.empty() ? "" : key_of(query.after), limit + 1));
+    HANSA_TRY(auto page, view.range(key_of(query.prefix), query.after.empty() ? "" : key_of(query.after), query.limit + 1));
     Json json = {{"users", Json::array()}};
-    if (page.size() > limit) {
+    if (page.size() > query.limit) {
       page.pop_back();
       json["next"] = page.back().key.substr(user_prefix.size());
     }

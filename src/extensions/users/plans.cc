@@ -42,15 +42,12 @@ User with_edit(User user, const Edit& edit, const catalog::Planning& planning) {
 // count, because that user cannot log in.
 Result<void> require_other_administrator(catalog::Snapshot& view, const std::string& name,
                                          const api::UserSources& sources, const char* field) {
-  constexpr std::size_t page_size = 256;
-  for (std::string after;;) {
-    HANSA_TRY(const auto page, view.range(user_prefix, after, page_size));
+  for (catalog::RecordScan pages(user_prefix); !pages.done();) {
+    HANSA_TRY(const auto page, pages.next(view));
     for (const meta::KeyValue& stored : page) {
       const auto user = catalog::decode<User>(stored.value);
       if (user && user->administers() && user->name != name && !sources.file_has_line(user->name)) return {};
     }
-    if (page.size() < page_size) break;
-    after = page.back().key;
   }
   return field_error(ErrorCode::wrong_state, field, "this is the last administrator; appoint another one first");
 }

@@ -12,7 +12,7 @@
 #include <vector>
 
 #include "base/bytes.h"
-#include "base/json.h"
+#include "base/request_fields.h"
 #include "base/result.h"
 
 namespace hansa::users {
@@ -21,9 +21,9 @@ inline constexpr std::size_t max_name_bytes = 128;  // Of a user or a group.
 inline constexpr std::size_t max_groups = 64;       // Of one user.
 inline constexpr std::size_t min_password_bytes = 8;
 inline constexpr std::size_t max_password_bytes = 72;        // bcrypt would ignore the rest.
-inline constexpr std::size_t max_request_bytes = 120 * KiB;  // The admin socket accepts little more.
+inline constexpr std::size_t max_request_bytes = 120 * KiB;  // A larger htpasswd file is imported in parts.
 
-// A change of one user. An absent member keeps its value.
+// A change of one user. An absent field keeps its value.
 struct Change {
   std::optional<std::string> password = {};
   std::optional<std::vector<std::string>> groups = {};  // Sorted, without duplicates.
@@ -46,13 +46,12 @@ struct OwnPasswordChange {
 // By user name. The hash of a user whom the file locks is empty.
 using PasswordHashes = std::map<std::string, std::string, std::less<>>;
 
-Result<NewUser> parse_new_user(const Json& body);
-Result<Change> parse_change(const Json& body);
-Result<OwnPasswordChange> parse_own_password_change(const Json& body);
+Result<NewUser> parse_new_user(RequestFields& body);
+Result<Change> parse_change(RequestFields& body);
+Result<OwnPasswordChange> parse_own_password_change(RequestFields& body);
 // Fails if any line of the file in the field "htpasswd" is malformed or beyond the limits of password_file.h.
-Result<PasswordHashes> parse_import(const Json& body);
+Result<PasswordHashes> parse_import(RequestFields& body);
 
 bool is_user_name(std::string_view name);
-Error field_error(ErrorCode code, const std::string& field, const std::string& problem);
 
 }  // namespace hansa::users

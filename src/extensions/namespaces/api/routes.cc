@@ -6,9 +6,8 @@
 #include "extensions/namespaces/queries.h"
 #include "extensions/namespaces/space/prune.h"
 #include "extensions/namespaces/space/report.h"
-#include "host/api/api.h"
-#include "host/api/body.h"
-#include "host/api/caller.h"
+#include "extensions/namespaces/can_i.h"
+#include "host/api/admin/route.h"
 
 namespace hansa::namespaces {
 namespace {
@@ -19,6 +18,8 @@ struct Operation {
   Answer (*handler)(const Request&);
   api::Need need = api::Need::user;
   int status = 200;
+
+  bool has_body() const { return method != http::Method::get && method != http::Method::del; }
 };
 
 constexpr Operation operations[] = {
@@ -43,49 +44,22 @@ constexpr Operation operations[] = {
     {http::Method::post, prune_path, prune_space, api::Need::admin},
     {http::Method::get, namespace_space_path, get_space, api::Need::identity},
     {http::Method::post, namespace_prune_path, prune_space, api::Need::identity},
+    {http::Method::post, resume_path, resume_robots, api::Need::local},
 };
-constexpr const char* query_names[] = {"prefix",     "n",       "last",   "user", "group", "source",
-                                       "repository", "version", "action", "as",   "purge"};
 
-bool has_body(const Operation& operation) {
-  return operation.method != http::Method::get && operation.method != http::Method::del;
-}
-
-Result<Json> query_of(const http::Request& request) {
-  Json query = Json::object();
-  for (const char* name : query_names) {
-    const auto values = request.query.all(name);
-    if (values.size() > 1) return field_error(ErrorCode::invalid, name, "must have only one value");
-    if (!values.empty()) query[name] = values[0];
+Answer serve(const Ports& ports, const Operation& operation, api::AdminCall& call) {
+  const Request request{.ports = ports,
+                        .caller = Caller(call.caller, call.credentials),
+                        .name = call.path("namespace"),
+                        .robot = call.path("robot"),
+                        .query = call.query,
+                        .body = call.body};
+  if (operation.method != http::Method::get && request.caller.identity().anonymous() && !request.caller.is_local_operator()) {
+    co_return make_error(ErrorCode::denied, Subject::request, "log in first");
   }
-  return query;
-}
-
-io::Task<Result<Json>> read_json_body(api::Call& call) {
-  if (call.access.identity().anonymous()) co_return make_error(ErrorCode::denied, Subject::request, "log in first");
-  api::BodyMemory::Reservation memory(*call.services.bodies, call.credentials.client);
-  HANSA_CO_TRY(const std::string body,
-               co_await api::read_body(call.request, max_request_bytes, Subject::request, memory));
-  HANSA_CO_RETURN_IF_ERROR(co_await api::renew_caller(call));
-  co_return parse_json(body);
-}
-
-io::Task<Result<http::Response>> serve(const Ports& ports, const Operation& operation, api::Call& call) {
-  const std::size_t slash =
-      std::string_view(operation.path).contains("{robot}") ? call.parameter.find('/') : std::string::npos;
-  Request request{.ports = ports,
-                  .caller = Caller(call.caller, call.credentials),
-                  .name = call.parameter.substr(0, slash),
-                  .robot = slash == std::string::npos ? "" : call.parameter.substr(slash + 1)};
-  HANSA_CO_TRY(request.query, query_of(call.request));
-  if (has_body(operation)) {
-    HANSA_CO_TRY(request.body, co_await read_json_body(call));
-  }
-  HANSA_CO_TRY(const Json answer, co_await operation.handler(request));
-  http::Response response = api::json_response(format_json(answer));
-  response.status = operation.status;
-  response.headers.add("Cache-Control", "no-store");
-  co_return response;
+  // A request with a body has no parameters. One such as "?dryRun=true" is refused, because it would have no effect.
+  if (operation.has_body()) HANSA_CO_RETURN_IF_ERROR(call.query.finish());
+  co_return co_await operation.handler(request);
 }
 
 }  // namespace
@@ -93,32 +67,16 @@ io::Task<Result<http::Response>> serve(const Ports& ports, const Operation& oper
 std::vector<api::Route> routes(const Ports& ports) {
   std::vector<api::Route> all;
   for (const Operation& operation : operations) {
-    all.push_back({.method = operation.method,
-                   .pattern = operation.path,
-                   .need = operation.need,
-                   .handler = std::bind_front(serve, std::cref(ports), std::cref(operation)),
-                   .body_limit = has_body(operation) ? max_request_bytes : api::small_body});
+    const bool is_large = operation.has_body() && operation.need != api::Need::identity;  // Never without a login.
+    all.push_back(api::json_route({.method = operation.method,
+                                   .pattern = operation.path,
+                                   .need = operation.need,
+                                   .status = operation.status,
+                                   .body_limit = is_large ? max_request_bytes : api::small_body,
+                                   .read_only = operation.handler == show_retention},
+                                  std::bind_front(serve, std::cref(ports), std::cref(operation))));
   }
   return all;
-}
-
-io::Task<Result<std::string>> answer_on_socket(const Ports& ports, std::string line) {
-  const Json sent = parse_json(line);
-  if (!sent.is_object()) co_return make_error(ErrorCode::invalid, "the request is malformed or too long");
-  const std::string path = json_string(sent, "path");
-  Answer (*handler)(const Request&) = path == resume_operation ? resume_robots : nullptr;
-  for (const Operation& one : operations) {
-    if (path == one.path && json_string(sent, "method") == http::to_string(one.method)) handler = one.handler;
-  }
-  if (handler == nullptr) co_return make_error(ErrorCode::invalid, "this server does not know the request");
-  const Request request{.ports = ports,
-                        .caller = Caller(),
-                        .name = json_string(sent, "namespace"),
-                        .robot = json_string(sent, "robot"),
-                        .query = json_member(sent, "query"),
-                        .body = json_member(sent, "body")};
-  HANSA_CO_TRY(const Json answer, co_await handler(request));
-  co_return format_json(answer);
 }
 
 }  // namespace hansa::namespaces

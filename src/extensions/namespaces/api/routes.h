@@ -1,4 +1,4 @@
-// The REST API of namespaces (docs/reference/openapi.yaml). The admin socket serves the same operations.
+// The REST API of namespaces (docs/reference/openapi.yaml).
 #pragma once
 
 #include <string>
@@ -23,12 +23,9 @@ inline constexpr const char* space_path = "/v2/_hansa/space";
 inline constexpr const char* prune_path = "/v2/_hansa/space/prune";
 inline constexpr const char* namespace_space_path = "/v2/_hansa/namespaces/{namespace}/space";
 inline constexpr const char* namespace_prune_path = "/v2/_hansa/namespaces/{namespace}/space/prune";
-inline constexpr const char* resume_operation = "resume";  // Takes the place of a path. Only the admin socket has it.
+inline constexpr const char* resume_path = "/v2/_hansa/local/resume-robots";
 
 // `ports` must outlive the routes.
 std::vector<api::Route> routes(const Ports& ports);
-
-// `line` is {"method", "path", "namespace", "robot", "query", "body"}, where "path" is one of the above.
-io::Task<Result<std::string>> answer_on_socket(const Ports& ports, std::string line);
 
 }  // namespace hansa::namespaces

@@ -1,12 +1,16 @@
-// `hansa apply` makes namespaces equal to a file.
-#include <cstdio>
+// `hansa apply` makes namespaces equal to a file, and `hansa namespaces export` prints such a file.
+#include <fmt/core.h>
+
+#include <algorithm>
+#include <array>
+#include <span>
 #include <fstream>
 #include <string>
 #include <utility>
 
+#include "base/strings.h"
 #include "extensions/namespaces/api/routes.h"
 #include "extensions/namespaces/setup/commands.h"
-#include "host/config/units.h"
 #include "host/config/value.h"
 
 namespace hansa::cli {
@@ -15,7 +19,8 @@ namespace {
 constexpr const char* apply_help =
     R"(Every namespace of the file is checked before any is changed. Others are left alone.
 An omitted field gets its default, except that an omitted quota or list of robots stays as it is. The file holds no
-secrets: those of new robots are printed once.
+secrets: those of new robots are printed once. To change a namespace, start from `hansa namespaces export`. The output
+of `hansa namespaces show --json` and `list --json` is accepted too. See docs/how-to/set-up-a-team.md#keep-it-in-a-file.
 
 Example of a file:
   namespaces:
@@ -26,13 +31,7 @@ Example of a file:
       robots:
         - {name: ci, role: writer})";
 
-struct ApplyArguments : NamespaceTarget {
-  std::string file;
-  bool dry_run = false;
-  bool confirm = false;
-};
-
-// YAML leaves the type of a scalar to its reader, and only counts and sizes are numbers.
+// Returns the JSON for a value of the file. Only counts and sizes become numbers, so "description: 2024" stays text.
 Json json_of_file_value(const config::Value& value, std::string_view key) {
   using Kind = config::Value::Kind;
   Json json = value.kind == Kind::map ? Json::object() : Json::array();
@@ -41,7 +40,7 @@ Json json_of_file_value(const config::Value& value, std::string_view key) {
     case Kind::boolean: return value.text == "true";
     case Kind::number:
     case Kind::text: {
-      const auto number = config::parse_size(value.text);
+      const auto number = parse_size(value.text);
       return number && (key.ends_with("Count") || key.ends_with("Bytes")) ? Json(*number) : Json(value.text);
     }
     case Kind::list:
@@ -56,42 +55,117 @@ Json json_of_file_value(const config::Value& value, std::string_view key) {
 
 void print_applied(const Json& entry, bool dry_run) {
   const std::string result = json_string(entry, "result");
-  std::printf("%s: %s%s\n", json_string(entry, "name").c_str(), dry_run && result != "unchanged" ? "would be " : "",
-              result.c_str());
-  for (const std::string& line : json_strings(entry, "changes")) std::printf("  %s\n", line.c_str());
-  if (entry.contains("covers")) {
-    std::printf("  covers %s%s\n", json_string(entry, "covers").c_str(), dry_run ? ", which needs --confirm" : "");
-  }
+  const std::string unconfirmed = dry_run ? ", which needs --confirm" : "";
+  print_line(json_string(entry, "name") + ": " + (dry_run && result != "unchanged" ? "would be " : "") + result);
+  for (const std::string& line : json_strings(entry, "changes")) print_line("  " + line);
+  if (entry.contains("covers")) print_line("  covers " + json_string(entry, "covers") + unconfirmed);
+  if (json_flag(entry, "removesLastOwner")) print_line("  removes the last owner" + unconfirmed);
   for (const Json& robot : json_member(entry, "robots")) print_robot_secret(robot);
 }
 
-Result<void> run_apply_command(const ApplyArguments& arguments) {
-  HANSA_TRY(Json body, read_namespaces_file(arguments.file));
-  body["dryRun"] = arguments.dry_run;
-  body["confirm"] = arguments.confirm;
-  HANSA_TRY(NamespaceClient client, NamespaceClient::open(arguments));
-  HANSA_TRY(const Json answer,
-            client.send({.method = "POST", .path = namespaces::apply_path, .body = std::move(body)}));
-  if (arguments.json) {
-    std::puts(format_json(answer).c_str());
-  } else {
-    for (const Json& entry : json_member(answer, "namespaces")) print_applied(entry, arguments.dry_run);
+// Returns false for a namespace that the API has listed as deleted, or with another role than owner.
+bool is_managed_namespace(const Json& entry) {
+  return !entry.contains("deletedAt") && find_json_string(entry, "role").value_or("owner") == "owner";
+}
+
+// Skips the entries of a printed list that the caller cannot change. If there is no other, the server refuses them.
+Json applicable_namespaces(const Json& entries) {
+  if (!entries.is_array() || std::none_of(entries.begin(), entries.end(), is_managed_namespace)) return entries;
+  Json kept = Json::array();
+  for (const Json& entry : entries) {
+    if (is_managed_namespace(entry)) {
+      kept.push_back(entry);
+    } else {
+      print_note(json_string(entry, "name") + ": skipped, because the file lists it as deleted or as not yours");
+    }
   }
+  return kept;
+}
+
+Result<void> run_apply_command(Call& call) {
+  HANSA_TRY(const Json file, read_namespaces_file(call.text("--file")));
+  Json body = call.fields();
+  body["namespaces"] = applicable_namespaces(file["namespaces"]);
+  HANSA_TRY(const Json answer, call.send({.method = "POST", .path = namespaces::apply_path, .body = std::move(body)}));
+  call.print(answer, [&call](const Json& applied) {
+    for (const Json& entry : json_member(applied, "namespaces")) print_applied(entry, call.has("--dry-run"));
+  });
   if (!answer.contains("error")) return {};
   return make_error(ErrorCode::unavailable, json_string(answer, "error") + "\nRepeat the command to apply the rest.");
 }
 
-void define_apply_command(CLI::App& app, ApplyArguments& arguments) {
-  CLI::App* const command = app.add_subcommand("apply", "Make namespaces equal to a YAML or JSON file");
-  command->footer(apply_help);
-  command->add_option("-f,--file", arguments.file, "The file, or - for standard input")->required();
-  command->add_flag("--dry-run", arguments.dry_run, "Only show the difference");
-  command->add_flag("--confirm", arguments.confirm,
-                    "Take over existing repositories, patterns and mirror destinations");
-  arguments.command = arguments.add_to(command);
+constexpr std::array exported_fields{"name", "visibility", "publicSuspended", "description", "history", "quota", "retention", "rules", "members", "robots"};
+
+// Omits empty texts and false. In particular, "disabled: false" would enable a robot that is disabled after the export.
+Json exported_part(const Json& object, std::span<const char* const> fields) {
+  Json part = Json::object();
+  for (const char* field : fields) {
+    const Json& value = json_member(object, field);
+    if (!value.is_null() && value != "" && value != false) part[field] = value;
+  }
+  return part;
+}
+
+Result<Json> exported_namespace(Call& call, const std::string& name) {
+  HANSA_TRY(Json shown, call.send({.path = namespaces::namespace_path, .names = {name}}));
+  HANSA_TRY(shown["robots"], call.collect({.path = namespaces::robots_path, .names = {name}}, "robots"));
+  for (Json& robot : shown["robots"]) {
+    robot = exported_part(robot, std::array{"name", "role", "description", "expiresAt", "disabled"});
+  }
+  return exported_part(shown, exported_fields);
+}
+
+// Returns `value` as YAML in one line. Texts are quoted as in JSON, so none is mistaken for another type.
+std::string one_line_yaml(const Json& value) {
+  if (!value.is_structured()) return format_json(value);
+  std::string text;
+  for (const auto& item : value.items()) {
+    strings::append_item(text, ", ", (value.is_object() ? item.key() + ": " : "") + one_line_yaml(item.value()));
+  }
+  return value.is_object() ? "{" + text + "}" : "[" + text + "]";
+}
+
+std::string exported_yaml(const Json& entry) {
+  std::string text;
+  for (const char* field : exported_fields) {
+    const Json& value = json_member(entry, field);
+    if (value.is_null()) continue;
+    text += fmt::format("{}{}:", text.empty() ? "  - " : "\n    ", field);
+    if (value.is_array() && !value.empty()) {
+      for (const Json& item : value) text += "\n      - " + one_line_yaml(item);
+    } else {
+      text += " " + one_line_yaml(value);
+    }
+  }
+  return text;
 }
 
 }  // namespace
+
+// Nothing is printed before all is read, so that a failure leaves no partial file.
+Result<void> export_namespaces(Call& call) {
+  constexpr std::size_t namespaces_per_note = 500;
+  std::vector<std::string> names = call.texts("NAME");
+  if (names.empty()) {
+    HANSA_TRY(const Json visible, call.collect({.path = namespaces::namespaces_path}, "namespaces"));
+    for (const Json& entry : visible) {
+      if (is_managed_namespace(entry)) names.push_back(json_string(entry, "name"));
+    }
+  }
+  Json entries = Json::array();
+  std::string text = "namespaces:";
+  for (const std::string& name : names) {
+    HANSA_TRY(Json entry, exported_namespace(call, name));
+    text += "\n" + exported_yaml(entry);
+    entries.push_back(std::move(entry));
+    if (entries.size() % namespaces_per_note == 0) print_note(fmt::format("read {} of {} namespaces", entries.size(), names.size()));
+  }
+  call.print({{"namespaces", entries}}, text);
+  if (names.size() > namespaces::max_applied_namespaces || text.size() >= config::max_config_file || !config::parse_yaml(text)) {
+    print_note("warning: this is more than one `hansa apply` accepts; divide the list into several files");
+  }
+  return {};
+}
 
 Result<Json> read_namespaces_file(const std::string& file) {
   std::ifstream stream(file == "-" ? "/dev/stdin" : file, std::ios::binary);
@@ -105,16 +179,19 @@ Result<Json> read_namespaces_file(const std::string& file) {
   const auto value = config::parse_file(file, text);
   if (!value) return Error(value.error()).with_context(file);
   Json body = json_of_file_value(*value, "");
-  // The file must not confirm itself.
+  if (body.contains("name")) return Json{{"namespaces", Json::array({body})}};
+  // Other keys are refused, so that a file cannot set "confirm" for itself.
   if (body.size() == 1 && body.contains("namespaces")) return body;
-  return make_error(ErrorCode::invalid, file + ": must have the key \"namespaces\" and no other");
+  return make_error(ErrorCode::invalid, file + ": must have the key \"namespaces\" and no other, or be one namespace");
 }
 
 void add_apply_command(Commands& commands) {
-  commands.add(define_apply_command, [](const ApplyArguments& arguments) {
-    const auto done = run_apply_command(arguments);
-    return done ? 0 : fail(done.error());
-  });
+  commands.add(Topic::access, "apply", "Make namespaces equal to a YAML or JSON file")
+      .details(apply_help)
+      .with({text_option("-f,--file", "FILE", "The file, or - for standard input").required(),
+             flag("--dry-run", "Only show the difference").field("dryRun"),
+             flag("--confirm", "Remove a last owner, or take over repositories, patterns and mirror destinations").field("confirm")})
+      .anywhere(run_apply_command);
 }
 
 }  // namespace hansa::cli

@@ -1,10 +1,9 @@
 // The commands `hansa namespaces`, `hansa robots`, `hansa apply`, `hansa space` and `hansa can-i`.
 #pragma once
 
-#include <memory>
 #include <string>
 
-#include "extensions/users/setup/remote_registry.h"
+#include "host/cli/commands.h"
 
 namespace hansa::cli {
 
@@ -13,43 +12,8 @@ void add_robots_command(Commands& commands);
 void add_apply_command(Commands& commands);
 void add_space_command(Commands& commands);
 
-// The arguments that all of these commands have.
-struct NamespaceTarget {
-  CLI::App* command = nullptr;
-  std::string config;
-  RemoteOptions remote;
-  bool json = false;
-
-  // Adds the options, and CONFIG as the last positional argument. Returns `verb`.
-  CLI::App* add_to(CLI::App* verb);
-  std::string verb() const { return command->get_subcommands().front()->get_name(); }
-  // Returns true if the verb was given the option, also with an empty value.
-  bool has(const char* option) const { return command->get_subcommands().front()->count(option) > 0; }
-};
-
-// A request of the REST API.
-struct NamespaceCall {
-  const char* method = "GET";
-  const char* path = nullptr;  // One of extensions/namespaces/api/routes.h.
-  std::string name = {};
-  std::string robot = {};
-  Json query = Json::object();
-  Json body = nullptr;
-};
-
-// Sends requests to a registry or to the admin socket. Use it on the main thread. Its methods block.
-class NamespaceClient {
- public:
-  static Result<NamespaceClient> open(const NamespaceTarget& target);
-  Result<Json> send(const NamespaceCall& call);
-  // Returns the items of the member `list` of all pages.
-  Result<Json> collect(NamespaceCall call, const char* list);
-
- private:
-  std::string root_;
-  std::unique_ptr<RemoteRegistry> remote_;
-};
-
+// Runs `hansa namespaces export`.
+Result<void> export_namespaces(Call& call);
 // Returns a file for `hansa apply` as the body of its request. "-" names standard input.
 Result<Json> read_namespaces_file(const std::string& file);
 

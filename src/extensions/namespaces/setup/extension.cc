@@ -1,4 +1,4 @@
-// Connects namespaces to the chain, the history, the routes and the admin socket. It has no switch, because a node
+// Connects namespaces to the chain, the history and the routes. It has no switch, because a node
 // that ignored namespaces would serve their repositories under other rules.
 #include <memory>
 #include <set>
@@ -86,8 +86,8 @@ class NamespaceService final : public Extension {
                .configured = [this] { return configured(); },
                .maintenance = host.node.components().maintenance,
                .previews = previews_,
-               .space = &space_.report(),
-               .hooks = &host.node.components().hooks} {
+               .space = space_.report(),
+               .hooks = host.node.components().hooks} {
     node::part_of<RestrictionsPart>(host.node).restrictions->follow(directory_);
     if (ports_.history != nullptr) ports_.history->set_owners(owners_);
     host.services.set<auth::Namespaces*>(&directory_);
@@ -116,7 +116,6 @@ class NamespaceService final : public Extension {
 
   Result<void> start(const config::Config&, Endpoints& endpoints) override {
     std::ranges::move(namespaces::routes(ports_), std::back_inserter(endpoints.routes));
-    endpoints.verbs["namespaces"] = std::bind_front(namespaces::answer_on_socket, std::cref(ports_));
     space_.start(endpoints);
     if (ports_.history == nullptr) return {};
     const io::Duration interval = history::trim_interval(host_.node.components().options.gc.interval);

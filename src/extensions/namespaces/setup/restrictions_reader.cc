@@ -6,7 +6,8 @@
 #include <string>
 #include <utility>
 
-#include "extensions/namespaces/requests.h"
+#include "base/request_fields.h"
+#include "host/cli/values.h"
 #include "host/config/retention.h"
 
 namespace hansa::config {
@@ -16,7 +17,7 @@ constexpr std::string_view retention_path = "storage.retention.policies";
 constexpr std::string_view rules_path = "extensions.policy.rules";
 
 Error bad_restriction(const std::string& field, const std::string& problem) {
-  return make_error(ErrorCode::invalid, Subject::request, field + ": " + problem).with_details({{"field", field}});
+  return field_error(ErrorCode::invalid, field, problem);
 }
 
 // Turns "storage.retention.policies[0].x: problem" into an error about "retention[0].x".
@@ -124,7 +125,7 @@ void rewrite_durations(Value& value, const std::string& path, Problems& problems
     rewrite_durations(member, at, problems);
     const std::string name = lower(key);
     if (!member.scalar() || (!name.ends_with("within") && name != "scanwait" && name != "readback")) continue;
-    const auto duration = namespaces::parse_days_or_duration(member.text);
+    const auto duration = cli::parse_duration(member.text);
     if (!duration) problems.error(at, "must be a duration with a unit, such as 30d or 12h");
     member.kind = Value::Kind::text;
     member.text = format_duration(duration.value_or(io::Duration()));

@@ -1,5 +1,6 @@
 // `hansa robots` manages the robots of namespaces.
-#include <cstdio>
+#include <fmt/core.h>
+
 #include <string>
 #include <utility>
 
@@ -12,128 +13,94 @@ namespace {
 constexpr const char* robots_help = R"(A robot logs in as robot/NAMESPACE/NAME, with a secret that is shown only once.
 
 Examples:
-  hansa robots create team/ci --role writer --registry registry.example.org
+  hansa robots create team/ci --role writer --expires 90d --registry registry.example.org
   hansa robots rotate team/ci --registry registry.example.org
   hansa robots enable team/ci config.json       On a node, this also ends the suspension after a restore)";
 
-struct RobotsArguments : NamespaceTarget {
-  std::string name;
-  std::string role;
-  std::string description;
-  std::string expires;
-};
-
-Result<NamespaceCall> robot_call(const RobotsArguments& arguments) {
-  const std::string verb = arguments.verb();
-  if (verb == "list") return NamespaceCall{"GET", namespaces::robots_path, arguments.name};
-  if (verb == "resume") return NamespaceCall{"POST", namespaces::resume_operation, arguments.name};
-  std::string name = arguments.name;
+// Returns the namespace and the name of a robot that is written as "team/ci" or "robot/team/ci".
+Result<std::vector<std::string>> robot_names(const Call& call) {
+  std::string name = call.text("ROBOT");
   if (!auth::namespace_of_robot(name).empty()) name.erase(0, auth::robot_prefix.size());
   const std::size_t slash = name.find('/');
   if (slash == std::string::npos) return make_error(ErrorCode::invalid, "write the robot as NAMESPACE/NAME");
-  NamespaceCall call{"PATCH", namespaces::robot_path, name.substr(0, slash), name.substr(slash + 1)};
-  if (verb == "delete") return NamespaceCall{"DELETE", namespaces::robot_path, call.name, call.robot};
-  call.body = Json::object();
-  if (verb == "rotate")
-    return NamespaceCall{"POST", namespaces::secret_path, call.name, call.robot, call.query, call.body};
-  if (verb == "disable" || verb == "enable") {
-    call.body["disabled"] = verb == "disable";
-    return call;
-  }
-  if (arguments.has("--role")) call.body["role"] = arguments.role;
-  if (arguments.has("--description")) call.body["description"] = arguments.description;
-  if (arguments.has("--expires"))
-    call.body["expiresAt"] = arguments.expires == "never" ? Json() : Json(arguments.expires);
-  if (call.body.empty()) return make_error(ErrorCode::invalid, "name something to change; see --help");
-  if (verb == "update") return call;
-  call.body["name"] = call.robot;
-  return NamespaceCall{.method = "POST", .path = namespaces::robots_path, .name = call.name, .body = call.body};
+  return std::vector{name.substr(0, slash), name.substr(slash + 1)};
 }
 
 void warn_if_unusable(const Json& robot) {
   const std::string name = json_string(robot, "username");
   if (json_flag(robot, "expired")) {
-    std::printf("warning: the robot expired at %s and cannot log in; run `hansa robots update %s --expires TIME`\n",
-                json_string(robot, "expiresAt").c_str(), name.c_str());
+    print_line(fmt::format("warning: the robot expired at {} and cannot log in; run `hansa robots update {} --expires TIME`",
+                           json_string(robot, "expiresAt"), name));
   }
   if (json_flag(robot, "disabled")) {
-    std::printf("warning: the robot is disabled and cannot log in; run `hansa robots enable %s`\n", name.c_str());
+    print_line("warning: the robot is disabled and cannot log in; run `hansa robots enable " + name + "`");
   }
   if (json_flag(robot, "suspended")) {
-    std::printf(
-        "warning: a restore has suspended the robot; rotate its secret, or run `hansa robots enable %s` on a node\n",
-        name.c_str());
+    print_line("warning: a restore has suspended the robot; rotate its secret, or run `hansa robots enable " + name + "` on a node");
   }
 }
 
-Result<void> run_robots_command(const RobotsArguments& arguments) {
-  const std::string verb = arguments.verb();
-  HANSA_TRY(const NamespaceCall call, robot_call(arguments));
-  HANSA_TRY(NamespaceClient client, NamespaceClient::open(arguments));
-  HANSA_TRY(const Json answer, client.send(call));
-  if (arguments.json) {
-    std::puts(format_json(answer).c_str());
-  } else if (verb == "list") {
-    print_table(json_member(answer, "robots"), {{"USER NAME", "username"},
-                                                {"ROLE", "role"},
-                                                {"DISABLED", "disabled"},
-                                                {"SUSPENDED", "suspended"},
-                                                {"EXPIRES", "expiresAt"},
-                                                {"EXPIRED", "expired"},
-                                                {"DESCRIPTION", "description"}});
-  } else if (verb == "resume") {
-    std::printf("resumed %s\n", format_count(json_member(answer, "resumed").size(), "robot", "robots").c_str());
-  } else if (answer.contains("secret")) {
-    print_robot_secret(answer);
-  } else {
-    std::printf("%sd %s\n", verb.c_str(), json_string(answer, "username").c_str());
-    if (verb == "enable" || verb == "update") warn_if_unusable(answer);
-  }
+// Sends a change and prints "DONE USERNAME".
+Result<void> change_robot(Call& call, const std::string& method, const Json& body, const std::string& done) {
+  HANSA_TRY(const auto names, robot_names(call));
+  return call.show({.method = method, .path = namespaces::robot_path, .names = names, .body = body}, [&](const Json& robot) {
+    print_line(done + " " + json_string(robot, "username"));
+    if (method != "DELETE" && !json_flag(body, "disabled")) warn_if_unusable(robot);
+  });
+}
+
+Result<void> list_robots(Call& call) {
+  return call.list({.path = namespaces::robots_path, .names = {call.text("NAMESPACE")}}, "robots",
+                   {{"USER NAME", "username"}, {"ROLE", "role"}, {"DISABLED", "disabled"}, {"SUSPENDED", "suspended"},
+                    {"EXPIRES", "expiresAt"}, {"EXPIRED", "expired"}, {"DESCRIPTION", "description"}});
+}
+
+Result<void> create_robot(Call& call) {
+  HANSA_TRY(const auto names, robot_names(call));
+  Json body = call.fields();
+  body["name"] = names[1];
+  return call.show({.method = "POST", .path = namespaces::robots_path, .names = {names[0]}, .body = body}, print_robot_secret);
+}
+
+Result<void> rotate_robot(Call& call) {
+  HANSA_TRY(const auto names, robot_names(call));
+  return call.show({.method = "POST", .path = namespaces::secret_path, .names = names}, print_robot_secret);
+}
+
+Result<void> resume_robots(Call& call) {
+  HANSA_TRY(const Json answer, call.send({.method = "POST", .path = namespaces::resume_path, .body = call.fields()}));
+  call.print(answer, "resumed " + format_count(json_member(answer, "resumed").size(), "robot", "robots"));
   return {};
-}
-
-void define_robots_command(CLI::App& app, RobotsArguments& arguments) {
-  arguments.command = app.add_subcommand("robots", "Manage the robots of a namespace");
-  arguments.command->footer(robots_help)->require_subcommand(1);
-  const auto add_verb = [&](const char* name, const char* description) {
-    CLI::App* const verb = arguments.command->add_subcommand(name, description);
-    verb->add_option("ROBOT", arguments.name, "NAMESPACE/NAME")->required();
-    return arguments.add_to(verb);
-  };
-  const auto add_values = [&](CLI::App* verb) {
-    verb->add_option("--description", arguments.description, "What the robot is for");
-    verb->add_option("--expires", arguments.expires, "A time such as 2030-01-31T00:00:00Z, or never");
-    return verb->add_option("--role", arguments.role, "reader, writer or maintainer");
-  };
-  CLI::App* const list = arguments.command->add_subcommand("list", "List the robots of a namespace");
-  list->add_option("NAMESPACE", arguments.name, "Name of the namespace")->required();
-  arguments.add_to(list);
-  add_values(add_verb("create", "Create a robot and print its secret"))->required();
-  add_values(add_verb("update", "Change a robot"));
-  add_verb("rotate", "Replace the secret, and print the new one");
-  add_verb("disable", "Refuse the robot's secret and tokens");
-  add_verb("enable", "Accept them again");
-  add_verb("delete", "Delete a robot");
-  CLI::App* const resume =
-      arguments.command->add_subcommand("resume", "End the suspension of all robots after a restore");
-  resume->add_option("--namespace", arguments.name, "Only those of this namespace")
-      ->check([](const std::string& value) { return std::string(value.empty() ? "must not be empty" : ""); });
-  resume->add_option("CONFIG", arguments.config, "Configuration file of the running server");
 }
 
 }  // namespace
 
 void print_robot_secret(const Json& robot) {
-  std::printf("user name: %s\nsecret:    %s\nThe secret is not shown again.\n", json_string(robot, "username").c_str(),
-              json_string(robot, "secret").c_str());
+  print_line(fmt::format("user name: {}\nsecret:    {}\nThe secret is not shown again.", json_string(robot, "username"),
+                         json_string(robot, "secret")));
   warn_if_unusable(robot);
 }
 
 void add_robots_command(Commands& commands) {
-  commands.add(define_robots_command, [](const RobotsArguments& arguments) {
-    const auto done = run_robots_command(arguments);
-    return done ? 0 : fail(done.error());
-  });
+  const Option robot = argument("ROBOT", "NAMESPACE/NAME");
+  const Option role = text_option("--role", "ROLE", "reader, writer or maintainer").field("role");
+  const Option purpose = text_option("--description", "TEXT", "What the robot is for").may_be_empty().field("description");
+  const Option expiry = future_time_option("--expires", "Such as 90d, 2030-01-31 or never").or_word("never").field("expiresAt");
+  Command& command = commands.add(Topic::access, "robots", "Manage the robots of a namespace").details(robots_help);
+  command.verb("list", "List the robots of a namespace", {argument("NAMESPACE", "Name of the namespace")}).anywhere(list_robots);
+  command.verb("create", "Create a robot and print its secret", {robot, Option(role).required(), purpose, expiry}).anywhere(create_robot);
+  command.verb("update", "Change a robot", {robot}).at_least_one_of({role, purpose, expiry})
+      .anywhere([](Call& call) { return change_robot(call, "PATCH", call.fields(), "updated"); });
+  command.verb("rotate", "Replace the secret, and print the new one", {robot}).anywhere(rotate_robot);
+  command.verb("disable", "Refuse the robot's secret and tokens", {robot})
+      .anywhere([](Call& call) { return change_robot(call, "PATCH", {{"disabled", true}}, "disabled"); });
+  command.verb("enable", "Accept the secret and tokens of a disabled robot again", {robot})
+      .anywhere([](Call& call) { return change_robot(call, "PATCH", {{"disabled", false}}, "enabled"); });
+  command.verb("delete", "Delete a robot", {robot})
+      .anywhere([](Call& call) { return change_robot(call, "DELETE", nullptr, "deleted"); });
+  command.verb("resume", "End the suspension of all robots after a restore")
+      .with({text_option("--namespace", "NAME", "Only those of this namespace").field("namespace")})
+      .local("it makes secrets valid that may have been revoked after the backup", resume_robots);
 }
 
 }  // namespace hansa::cli

@@ -2,7 +2,6 @@
 #include <fmt/core.h>
 
 #include <algorithm>
-#include <cstdio>
 #include <string>
 
 #include "extensions/namespaces/api/routes.h"
@@ -12,8 +11,7 @@
 namespace hansa::cli {
 namespace {
 
-constexpr const char* space_help = R"(With --registry, a command works from any machine, with the login that docker
-stored. Otherwise it asks the server on this machine and needs no login. Only administrators may omit --namespace.
+constexpr const char* space_help = R"(Only administrators may omit --namespace. See docs/how-to/manage-space.md.
 
 Examples:
   hansa space config.json
@@ -22,14 +20,6 @@ Examples:
 
 // Each pass deletes one level: an index, then its platforms, then their signatures.
 constexpr int max_prune_passes = 8;
-
-struct SpaceArguments : NamespaceTarget {
-  std::string name;  // Empty for the registry.
-  bool untagged = false;
-  bool blobs = false;
-  bool dry_run = false;
-  bool force = false;
-};
 
 // Returns text such as "8.0 MiB of 10.0 MiB (80%)".
 std::string limit_use_text(const Json& json, bool in_bytes = true) {
@@ -49,68 +39,50 @@ void print_space_in_status(const Json& status) {
   for (const registry::SpacePart part : registry::all_space_parts) {
     if (bytes(part) > 0) line += fmt::format(", {} {}", label_of(part), format_size(bytes(part)));
   }
-  std::printf("%s; metadata %s; see `hansa space`\n", line.c_str(),
-              limit_use_text(json_member(space, "metadata")).c_str());
+  print_line(fmt::format("{}; metadata {}; see `hansa space`", line,
+              limit_use_text(json_member(space, "metadata"))));
   const registry::SpacePart largest = std::ranges::max(registry::all_space_parts, {}, bytes);
   if (bytes(largest) == 0) return;
-  std::printf("to free the space of %s: %s\n", label_of(largest),
-              json_string(json_member(space, "remedies"), registry::key_of(largest)).c_str());
+  print_line(fmt::format("to free the space of {}: {}", label_of(largest),
+              json_string(json_member(space, "remedies"), registry::key_of(largest))));
 }
 
-Result<void> show_space(NamespaceClient& client, const SpaceArguments& arguments) {
-  const char* const path = arguments.name.empty() ? namespaces::space_path : namespaces::namespace_space_path;
-  HANSA_TRY(const Json space, client.send({.path = path, .name = arguments.name}));
-  if (arguments.json) {
-    std::puts(format_json(space).c_str());
-    return {};
-  }
+void print_space_overview(const Json& space) {
   print_space(space);
   Json rows = Json::array();
   for (const Json& one : json_member(space, "namespaces")) {
     rows.push_back(space_cells(one));
     rows.back()["name"] = json_string(one, "name");
   }
-  if (rows.empty()) return {};
-  std::puts("");
+  if (rows.empty()) return;
+  print_line();
   print_table(rows, {{"NAMESPACE", "name"},
                      {"TOTAL", "total"},
                      {"IMAGES", "images"},
                      {"UNTAGGED", "untagged"},
                      {"HISTORY", "history"},
                      {"NO MANIFEST", "unattached"}});
-  if (json_flag(space, "truncated")) std::puts("Smaller namespaces are not listed; show one with --namespace NAME.");
-  return {};
+  if (json_flag(space, "truncated")) print_line("Smaller namespaces are not listed; show one with --namespace NAME.");
+}
+
+Result<void> show_space(Call& call) {
+  const char* const path = call.has("--namespace") ? namespaces::namespace_space_path : namespaces::space_path;
+  return call.show({.path = path, .names = call.texts("--namespace")}, print_space_overview);
 }
 
 // Prunes one part of the account, and prints the deleted items page by page.
 class PruneRun {
  public:
-  PruneRun(NamespaceClient& client, const SpaceArguments& arguments) : client_(client), arguments_(arguments) {}
+  explicit PruneRun(Call& call) : call_(call), of_blobs_(call.has("--blobs")), dry_run_(call.has("--dry-run")) {}
 
   Result<void> run() {
     bool more = true;
     for (int pass = 0; more && pass < max_prune_passes; ++pass) {
       const std::uint64_t before = deleted_;
       HANSA_RETURN_IF_ERROR(run_pass());
-      more = arguments_.untagged && !arguments_.dry_run && deleted_ > before && !spared_.empty();
+      more = !of_blobs_ && !dry_run_ && deleted_ > before && !spared_.empty();
     }
-    if (arguments_.json) {
-      std::puts(format_json({{"deleted", deleted_}, {"spared", spared_}, {"more", more}}).c_str());
-      return {};
-    }
-    for (const Json& item : spared_)
-      std::printf("spared %s: %s\n", name_of(item).c_str(), json_string(item, "reason").c_str());
-    std::printf(
-        "%s %s\n", verb(),
-        (arguments_.blobs ? format_count(deleted_, "blob", "blobs") : format_count(deleted_, "manifest", "manifests"))
-            .c_str());
-    if (more) std::puts("More may have become unused; run this command again.");
-    if (spared_.empty() || arguments_.blobs) return {};
-    if (arguments_.dry_run) std::puts("The platforms and signatures of a deleted image would go with it.");
-    if (!arguments_.force) {
-      std::printf("To delete images that may be in use too, run `hansa space prune --untagged --force%s`.\n",
-                  (arguments_.name.empty() ? "" : " --namespace " + arguments_.name).c_str());
-    }
+    call_.print({{"deleted", deleted_}, {"spared", spared_}, {"more", more}}, [&](const Json&) { print_summary(more); });
     return {};
   }
 
@@ -118,59 +90,45 @@ class PruneRun {
   static std::string name_of(const Json& item) {
     return json_string(item, "repository") + "@" + json_string(item, "digest");
   }
-  const char* verb() const { return arguments_.dry_run ? "would delete" : "deleted"; }
+  void print_deleted(const std::string& what) const { print_line((dry_run_ ? "would delete " : "deleted ") + what); }
 
   Result<void> run_pass() {
-    const char* const path = arguments_.name.empty() ? namespaces::prune_path : namespaces::namespace_prune_path;
-    Json body;
-    body["part"] = arguments_.blobs ? "unattached" : "untagged";
-    body["dryRun"] = arguments_.dry_run;
-    body["force"] = arguments_.force;
+    Request request{.method = "POST",
+                    .path = call_.has("--namespace") ? namespaces::namespace_prune_path : namespaces::prune_path,
+                    .names = call_.texts("--namespace"),
+                    .body = call_.fields()};
+    request.body["part"] = of_blobs_ ? "unattached" : "untagged";
     spared_ = Json::array();
-    while (true) {
-      HANSA_TRY(const Json page, client_.send({.method = "POST", .path = path, .name = arguments_.name, .body = body}));
+    return call_.for_each_page(std::move(request), [this](const Json& page) {
       for (const Json& item : json_member(page, "items")) {
         if (!json_flag(item, "deleted")) {
           spared_.push_back(item);
           continue;
         }
         ++deleted_;
-        if (!arguments_.json) std::printf("%s %s\n", verb(), name_of(item).c_str());
+        if (!call_.json()) print_deleted(name_of(item));
       }
-      if (!page.contains("next")) return {};
-      body["last"] = json_string(page, "next");
-    }
+      return true;
+    });
   }
 
-  NamespaceClient& client_;
-  const SpaceArguments& arguments_;
+  void print_summary(bool more) const {
+    for (const Json& item : spared_) print_line("spared " + name_of(item) + ": " + json_string(item, "reason"));
+    print_deleted(of_blobs_ ? format_count(deleted_, "blob", "blobs") : format_count(deleted_, "manifest", "manifests"));
+    if (more) print_line("More may have become unused; run this command again.");
+    if (spared_.empty() || of_blobs_) return;
+    if (dry_run_) print_line("The platforms and signatures of a deleted image would go with it.");
+    if (call_.has("--force")) return;
+    print_line(fmt::format("To delete images that may be in use too, run `hansa space prune --untagged --force{}`.",
+                           call_.has("--namespace") ? " --namespace " + call_.text("--namespace") : ""));
+  }
+
+  Call& call_;
+  const bool of_blobs_;
+  const bool dry_run_;
   std::uint64_t deleted_ = 0;
   Json spared_;  // By the last pass.
 };
-
-Result<void> run_space_command(const SpaceArguments& arguments) {
-  HANSA_TRY(NamespaceClient client, NamespaceClient::open(arguments));
-  return arguments.untagged || arguments.blobs ? PruneRun(client, arguments).run() : show_space(client, arguments);
-}
-
-void define_space_command(CLI::App& app, SpaceArguments& arguments) {
-  arguments.command = app.add_subcommand("space", "Show what takes space, and what frees it");
-  arguments.command->footer(space_help)->require_subcommand(0, 1);
-  CLI::App* const prune = arguments.command->add_subcommand("prune", "Delete untagged images or unused blobs now");
-  for (CLI::App* const command : {arguments.command, prune}) {
-    // An unset shell variable must not select the whole registry.
-    arguments.add_to(command)
-        ->add_option("--namespace", arguments.name, "Only the repositories below this name")
-        ->check([](const std::string& value) { return std::string(value.empty() ? "must not be empty" : ""); });
-  }
-  auto* const what = prune->add_option_group("What");
-  what->add_flag("--untagged", arguments.untagged, "The images to which no tag leads");
-  what->add_flag("--blobs", arguments.blobs, "The blobs without a manifest; a push in progress must then be repeated");
-  what->require_option(1);
-  prune->add_flag("--force", arguments.force,
-                  "Also the images that may be in use by digest, or that retention may keep");
-  prune->add_flag("--dry-run", arguments.dry_run, "Change nothing");
-}
 
 }  // namespace
 
@@ -206,19 +164,24 @@ void print_space(const Json& space) {
   for (std::size_t i = 0; i < labels.size(); ++i) {
     const Json& use = json_member(json_member(space, "limits"), namespaces::space_limit_names[i]);
     if (use.is_object())
-      std::printf("limit of %s: %s\n", labels[i], limit_use_text(use, i + 1 < labels.size()).c_str());
+      print_line(fmt::format("limit of {}: {}", labels[i], limit_use_text(use, i + 1 < labels.size())));
   }
-  if (!json_flag(space, "allUploads")) std::puts("note: open uploads on other members may be missing");
-  if (json_flag(space, "loading")) std::puts("note: the layers of some large manifests are not assigned to them yet");
-  if (json_flag(space, "stale")) std::puts("note: the metadata store does not respond, so this may be out of date");
+  if (!json_flag(space, "allUploads")) print_line("note: open uploads on other members may be missing");
+  if (json_flag(space, "loading")) print_line("note: the layers of some large manifests are not assigned to them yet");
+  if (json_flag(space, "stale")) print_line("note: the metadata store does not respond, so this may be out of date");
 }
 
 void add_space_command(Commands& commands) {
   commands.status_printers.push_back(print_space_in_status);
-  commands.add(define_space_command, [](const SpaceArguments& arguments) {
-    const auto done = run_space_command(arguments);
-    return done ? 0 : fail(done.error());
-  });
+  const Option name = text_option("--namespace", "NAME", "Only the repositories below this name");
+  Command& command = commands.add(Topic::images, "space", "Show what takes space, and what frees it", {name});
+  command.details(space_help).anywhere(show_space);
+  command.verb("prune", "Delete untagged images or unused blobs now", {name})
+      .exactly_one_of({flag("--untagged", "The images to which no tag leads"),
+                       flag("--blobs", "The blobs without a manifest; a push in progress must then be repeated")})
+      .with({flag("--force", "Also the images that may be in use by digest, or that retention may keep").field("force"),
+             flag("--dry-run", "Change nothing").field("dryRun")})
+      .anywhere([](Call& call) { return PruneRun(call).run(); });
 }
 
 }  // namespace hansa::cli

@@ -8,7 +8,6 @@
 #include "catalog/query/history.h"
 #include "catalog/query/pulls.h"
 #include "catalog/query/usage.h"
-#include "extensions/history/caller.h"
 #include "extensions/namespaces/space/report.h"
 #include "registry/hooks.h"
 
@@ -25,23 +24,17 @@ struct Pruning {
   std::optional<LooseItem> after = std::nullopt;
 };
 
-Result<Pruning> parse_pruning(const Json& body) {
-  const std::string part = json_string(body, "part");
-  if (part != "untagged" && part != "unattached")
-    return field_error(ErrorCode::invalid, "part", "must be untagged or unattached");
-  // A misspelt "dryRun" must not delete anything.
-  for (const auto& item : body.items()) {
-    const std::string& key = item.key();
-    const bool is_text = (key == "part" || key == "last") && item.value().is_string();
-    const bool is_flag = (key == "dryRun" || key == "force") && item.value().is_boolean();
-    if (!is_text && !is_flag) return field_error(ErrorCode::invalid, key, "is unknown or has the wrong type");
-  }
+Result<Pruning> parse_pruning(RequestFields& body) {
+  const std::string part = body.word("part");
+  if (part != "untagged" && part != "unattached") body.refuse("part", "must be untagged or unattached");
   Pruning pruning{.kind = part == "untagged" ? Loose::manifest : Loose::blob,
-                  .dry_run = json_flag(body, "dryRun"),
-                  .force = json_flag(body, "force")};
-  if (const auto last = find_json_string(body, "last")) {
-    const auto repository = oci::RepositoryName::parse(last->substr(0, last->find('@')));
-    const auto digest = oci::Digest::parse(last->substr(last->find('@') + 1));
+                  .dry_run = body.flag("dryRun"),
+                  .force = body.flag("force")};
+  const std::string last = body.word("last");
+  HANSA_RETURN_IF_ERROR(body.finish());
+  if (!last.empty()) {
+    const auto repository = oci::RepositoryName::parse(last.substr(0, last.find('@')));
+    const auto digest = oci::Digest::parse(last.substr(last.find('@') + 1));
     if (!repository || !digest) return field_error(ErrorCode::invalid, "last", "must be the `next` of an answer");
     pruning.after.emplace(*repository, *digest);
   }
@@ -108,11 +101,11 @@ io::Task<Result<void>> prune_item(const Request& request, const Pruning& pruning
       co_return spared_because("retention has rules that keep untagged images here");
     }
     registry::ManifestDeletion deletion{
-        .who = caller.is_shell() ? history::local_caller().access : caller.admission().access,
+        .who = caller.admission().access,
         .repository = item.first,
         .reference = item.second};
     deletion.who.set_client(caller.address());
-    HANSA_CO_TRY(amendment, co_await request.ports.hooks->before_deletion(std::move(deletion)));
+    HANSA_CO_TRY(amendment, co_await request.ports.hooks.before_deletion(std::move(deletion)));
   }
   const maintenance::StoreOptions& store = request.ports.maintenance.of(item.first);
   catalog::Planner planner = [&](const catalog::Planning& planning) -> Result<catalog::Plan> {
@@ -134,9 +127,9 @@ Answer prune_space(const Request& request) {
   auto list = [&](catalog::Snapshot& view) {
     return catalog::Usage(view).loose_items(pruning.kind, name, pruning.after, max_pruned_per_request);
   };
-  HANSA_CO_TRY(const auto items, co_await history::read_current(request.ports.catalog, std::move(list)));
+  HANSA_CO_TRY(const auto items, co_await request.ports.catalog.read_current(io::Pool::query, std::move(list)));
   if (!pruning.dry_run && !items.empty())
-    audit(request, name, {.action = "space_pruned", .object = json_string(request.body, "part")});
+    audit(request, name, {.action = "space_pruned", .object = json_string(request.body.json(), "part")});
   Json answer = {{"items", Json::array()}};
   for (const LooseItem& item : items) {
     if (catalog::is_internal(item.first)) continue;

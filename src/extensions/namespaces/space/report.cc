@@ -6,7 +6,6 @@
 
 #include "catalog/query/history.h"
 #include "catalog/query/usage.h"
-#include "extensions/history/caller.h"
 #include "extensions/history/limits.h"
 #include "extensions/policy/upload_quotas.h"
 
@@ -106,14 +105,14 @@ Result<void> check_space_role(const Request& request, auth::Role needed) {
 Answer get_space(const Request& request) {
   HANSA_CO_RETURN_IF_ERROR(check_space_role(request, auth::Role::reader));
   const std::string& name = request.name;
-  const SpaceReport& report = *request.ports.space;
+  const SpaceReport& report = request.ports.space;
   const UploadsByNamespace uploads = co_await report.uploads().everywhere();
   // The account is needed most when the metadata store fails, so it then comes from the view as it is.
   const auto current = co_await request.ports.catalog.barrier();
   auto read = [&](catalog::Snapshot& view) {
     return name.empty() ? report.overview(view, uploads) : report.json_of(view, name, uploads);
   };
-  HANSA_CO_TRY(Json answer, co_await history::read_view(request.ports.catalog, std::move(read)));
+  HANSA_CO_TRY(Json answer, co_await request.ports.catalog.read_view(io::Pool::query, std::move(read)));
   answer["stale"] = !current;
   co_return answer;
 }

@@ -4,26 +4,13 @@
 #include <utility>
 
 #include "base/crypto/base64.h"
-#include "base/strings.h"
-#include "host/api/api.h"
-#include "host/api/body.h"
-#include "host/api/caller.h"
+#include "host/api/admin/route.h"
 #include "registry/auth/stored_users.h"
 
 namespace hansa::users {
 namespace {
 
-using Answer = io::Task<Result<http::Response>>;
-
-Result<http::Response> respond(Result<Json> body, int status = 200) {
-  HANSA_TRY(const Json json, std::move(body));
-  http::Response response = api::json_response(format_json(json));
-  response.status = status;
-  response.headers.add("Cache-Control", "no-store");
-  return response;
-}
-
-accounts::Actor actor_of(const api::Call& call) {
+accounts::Actor actor_of(const api::AdminCall& call) {
   return {.identity = call.caller.login.identity, .address = call.credentials.address};
 }
 
@@ -38,69 +25,53 @@ Result<void> check_may_change(const auth::Admission& caller) {
                     "only an administrator with a password, a session or an API key without scopes may change users");
 }
 
-io::Task<Result<Json>> read_json_body(api::Call& call) {
-  api::BodyMemory::Reservation memory(*call.services.bodies, call.credentials.client);
-  HANSA_CO_TRY(const std::string body,
-               co_await api::read_body(call.request, max_request_bytes, Subject::request, memory));
-  co_return parse_json(body);
-}
-
-io::Task<Result<Json>> read_administrator_body(api::Call& call) {
-  HANSA_CO_RETURN_IF_ERROR(check_may_change(call.caller));
-  HANSA_CO_TRY(Json body, co_await read_json_body(call));
-  HANSA_CO_RETURN_IF_ERROR(co_await api::renew_caller(call));
-  HANSA_CO_RETURN_IF_ERROR(check_may_change(call.caller));
-  co_return body;
-}
-
-Result<std::string> name_in_path(const api::Call& call) {
+Result<std::string> name_in_path(const api::AdminCall& call) {
   if (!is_user_name(call.parameter)) return no_such_user(call.parameter);
   return call.parameter;
 }
 
-Answer list_users(Management& management, api::Call& call) {
-  const auto& parameters = call.request.query;
-  PageQuery query{.prefix = std::string(parameters.get("prefix").value_or("")),
-                  .after = std::string(parameters.get("last").value_or(""))};
-  if (const auto count = parameters.get("n")) query.limit = strings::parse_number<std::size_t>(*count).value_or(0);
-  if (query.limit == 0) co_return field_error(ErrorCode::invalid, "n", "must be a positive number");
-  co_return respond(co_await management.list(std::move(query)));
+api::JsonAnswer list_users(Management& management, api::AdminCall& call) {
+  PageQuery query{.prefix = call.query.word("prefix"),
+                  .after = call.query.word("last"),
+                  .limit = call.query.page_size(default_page_size, accounts::max_page_size)};
+  HANSA_CO_RETURN_IF_ERROR(call.finish());
+  co_return co_await management.list(std::move(query));
 }
 
-Answer get_user(Management& management, api::Call& call) {
+api::JsonAnswer get_user(Management& management, api::AdminCall& call) {
   HANSA_CO_TRY(std::string name, name_in_path(call));
-  co_return respond(co_await management.get(std::move(name)));
+  co_return co_await management.get(std::move(name));
 }
 
-Answer create_user(Management& management, api::Call& call) {
-  HANSA_CO_TRY(const Json body, co_await read_administrator_body(call));
-  HANSA_CO_TRY(NewUser user, parse_new_user(body));
-  co_return respond(co_await management.create(std::move(user), actor_of(call)), 201);
+api::JsonAnswer create_user(Management& management, api::AdminCall& call) {
+  HANSA_CO_RETURN_IF_ERROR(check_may_change(call.caller));
+  HANSA_CO_TRY(NewUser user, parse_new_user(call.body));
+  co_return co_await management.create(std::move(user), actor_of(call));
 }
 
-Answer update_user(Management& management, api::Call& call) {
-  HANSA_CO_TRY(const Json body, co_await read_administrator_body(call));
-  HANSA_CO_TRY(std::string name, name_in_path(call));
-  HANSA_CO_TRY(Change change, parse_change(body));
-  co_return respond(co_await management.update(std::move(name), std::move(change), actor_of(call)));
-}
-
-Answer delete_user(Management& management, api::Call& call) {
+api::JsonAnswer update_user(Management& management, api::AdminCall& call) {
   HANSA_CO_RETURN_IF_ERROR(check_may_change(call.caller));
   HANSA_CO_TRY(std::string name, name_in_path(call));
-  const auto version = call.request.query.get("version");
-  if (version == "") co_return field_error(ErrorCode::invalid, "version", "must not be empty");
-  co_return respond(co_await management.remove(std::move(name), std::string(version.value_or("")), actor_of(call)));
+  HANSA_CO_TRY(Change change, parse_change(call.body));
+  co_return co_await management.update(std::move(name), std::move(change), actor_of(call));
 }
 
-Answer import_users(Management& management, api::Call& call) {
-  HANSA_CO_TRY(const Json body, co_await read_administrator_body(call));
-  HANSA_CO_TRY(PasswordHashes hashes, parse_import(body));
-  co_return respond(co_await management.import_hashes(std::move(hashes), actor_of(call)));
+api::JsonAnswer delete_user(Management& management, api::AdminCall& call) {
+  HANSA_CO_RETURN_IF_ERROR(check_may_change(call.caller));
+  HANSA_CO_TRY(std::string name, name_in_path(call));
+  std::string version = call.query.word("version");
+  HANSA_CO_RETURN_IF_ERROR(call.finish());
+  co_return co_await management.remove(std::move(name), std::move(version), actor_of(call));
+}
+
+api::JsonAnswer import_users(Management& management, api::AdminCall& call) {
+  HANSA_CO_RETURN_IF_ERROR(check_may_change(call.caller));
+  HANSA_CO_TRY(PasswordHashes hashes, parse_import(call.body));
+  co_return co_await management.import_hashes(std::move(hashes), actor_of(call));
 }
 
 // Checks the current password as a login, so that guesses with a stolen session meet the same limits, delay and audit.
-io::Task<Result<auth::Login>> prove_password(api::Call& call, const std::string& password) {
+io::Task<Result<auth::Login>> prove_password(api::AdminCall& call, const std::string& password) {
   auth::Credentials credentials = call.credentials;
   credentials.authorization = "Basic " + crypto::base64_encode(call.access.identity().user + ":" + password);
   auto proven = co_await call.services.authenticator.authenticate(credentials);
@@ -110,13 +81,12 @@ io::Task<Result<auth::Login>> prove_password(api::Call& call, const std::string&
   co_return field_error(ErrorCode::denied, "currentPassword", "is wrong");
 }
 
-Answer change_password(Management& management, api::BrowserSessions& browsers, api::Call& call) {
+api::JsonAnswer change_password(Management& management, api::BrowserSessions& browsers, api::AdminCall& call) {
   if (call.caller.login.origin != accounts::local_origin) {
     co_return make_error(ErrorCode::invalid, Subject::request,
                          "you are not a local user; change your password where your account is kept");
   }
-  HANSA_CO_TRY(const Json body, co_await read_json_body(call));
-  HANSA_CO_TRY(OwnPasswordChange request, parse_own_password_change(body));
+  HANSA_CO_TRY(OwnPasswordChange request, parse_own_password_change(call.body));
   HANSA_CO_TRY(auth::Login login, co_await prove_password(call, request.current_password));
   HANSA_CO_TRY(const User user,
                co_await management.change_own_password(std::move(login), std::move(request.change), actor_of(call)));
@@ -130,32 +100,34 @@ Answer change_password(Management& management, api::BrowserSessions& browsers, a
     auto cookies = co_await browsers.start(call.credentials, std::move(renewed));
     call.caller.set_cookies = cookies ? *std::move(cookies) : browsers.removal(call.credentials);
   }
-  co_return respond(Json::object());
+  co_return Json::object();
+}
+
+api::JsonAnswer refuse_without_local_users(api::AdminCall&) {
+  co_return make_error(ErrorCode::not_found, Subject::request,
+                       "this server has no local users; set http.auth.localUsers and restart it");
 }
 
 }  // namespace
 
-std::vector<api::Route> routes(Management& management, api::BrowserSessions& browsers) {
+std::vector<api::Route> routes(Management& management, api::BrowserSessions& browsers, bool enabled) {
   using http::Method;
+  using Handler = api::JsonAnswer (*)(Management&, api::AdminCall&);
   std::vector<api::Route> all;
-  const auto add = [&](Method method, const char* pattern, Answer (*handler)(Management&, api::Call&)) {
-    all.push_back({.method = method,
-                   .pattern = pattern,
-                   .need = api::Need::admin,
-                   .handler = std::bind_front(handler, std::ref(management)),
-                   .body_limit = max_request_bytes});
+  const auto add = [&](Method method, const char* pattern, Handler handler, int status = 200) {
+    const api::AdminRoute route{
+        .method = method, .pattern = pattern, .need = api::Need::admin, .status = status, .body_limit = max_request_bytes};
+    all.push_back(enabled ? api::json_route(route, std::bind_front(handler, std::ref(management)))
+                          : api::json_route(route, refuse_without_local_users));
   };
-  const char* const user_path = "/v2/_hansa/admin/users/{user}";
   add(Method::get, users_path, list_users);
-  add(Method::post, users_path, create_user);
+  add(Method::post, users_path, create_user, 201);
   add(Method::get, user_path, get_user);
   add(Method::patch, user_path, update_user);
   add(Method::del, user_path, delete_user);
   add(Method::post, imports_path, import_users);
-  all.push_back({.method = Method::put,
-                 .pattern = own_password_path,
-                 .need = api::Need::user,
-                 .handler = std::bind_front(change_password, std::ref(management), std::ref(browsers))});
+  all.push_back(api::json_route({.method = Method::put, .pattern = own_password_path, .need = api::Need::user, .own_account = true},
+                                std::bind_front(change_password, std::ref(management), std::ref(browsers))));
   return all;
 }
 

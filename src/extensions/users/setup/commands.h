@@ -3,7 +3,7 @@
 
 namespace hansa::cli {
 
-class Commands;
+struct Commands;
 
 void add_users_command(Commands& commands);
 

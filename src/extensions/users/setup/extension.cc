@@ -1,4 +1,4 @@
-// Connects local users to the chain, the routes and the admin socket.
+// Connects local users to the authentication chain and the routes.
 #include <memory>
 #include <optional>
 #include <string>
@@ -17,40 +17,6 @@
 
 namespace hansa::server {
 namespace {
-
-// `request` is {"verb", "name", "last", "body"}, with the body of the HTTP API.
-io::Task<Result<Json>> run_users_verb(users::Management& management, const Json& request) {
-  const accounts::Actor actor{.identity = {}, .address = auth::admin_socket_address};
-  const std::string verb = json_string(request, "verb");
-  const std::string name = json_string(request, "name");
-  const Json& body = json_member(request, "body");
-  if (verb == "list") co_return co_await management.list({.after = json_string(request, "last")});
-  if (verb == "create") {
-    HANSA_CO_TRY(users::NewUser user, users::parse_new_user(body));
-    co_return co_await management.create(std::move(user), actor);
-  }
-  if (verb == "import") {
-    HANSA_CO_TRY(users::PasswordHashes hashes, users::parse_import(body));
-    co_return co_await management.import_hashes(std::move(hashes), actor);
-  }
-  if (!users::is_user_name(name)) co_return users::no_such_user(name);
-  if (verb == "get") co_return co_await management.get(name);
-  if (verb == "delete") co_return co_await management.remove(name, "", actor);
-  if (verb != "update") co_return make_error(ErrorCode::invalid, "this server does not know the request");
-  HANSA_CO_TRY(users::Change change, users::parse_change(body));
-  co_return co_await management.update(name, std::move(change), actor);
-}
-
-// `management` is null without http.auth.localUsers.
-io::Task<Result<std::string>> answer_users_request(users::Management* management, std::string line) {
-  if (management == nullptr) {
-    co_return make_error(ErrorCode::invalid, "this server has no local users; set http.auth.localUsers and restart it");
-  }
-  const Json request = parse_json(line);
-  if (!request.is_object()) co_return make_error(ErrorCode::invalid, "the request is malformed or too long");
-  HANSA_CO_TRY(const Json answer, co_await run_users_verb(*management, request));
-  co_return format_json(answer);
-}
 
 class LocalUsers final : public Extension {
  public:
@@ -100,9 +66,7 @@ class LocalUsers final : public Extension {
 
   Result<void> start(const config::Config& config, Endpoints& endpoints) override {
     const bool enabled = config.http.auth.local_users;
-    endpoints.verbs["users"] = std::bind_front(answer_users_request, enabled ? &management_ : nullptr);
-    if (!enabled) return {};
-    std::ranges::move(users::routes(management_, accounts_.browser_sessions()), std::back_inserter(endpoints.routes));
+    std::ranges::move(users::routes(management_, accounts_.browser_sessions(), enabled), std::back_inserter(endpoints.routes));
     return {};
   }
 
