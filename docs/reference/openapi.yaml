@@ -664,6 +664,7 @@ paths:
                         visibility: &visibility {type: string, enum: [private, public]}
                         description: {type: string}
                         role: &ownRole {type: string, enum: [none, reader, writer, maintainer, owner], description: The caller's. Administrators are owners.}
+                        publicSuspended: &publicSuspended {type: boolean, description: Present if a restore has made it private.}
                         deletedAt: &deletedAt {type: string, description: Present while it is deleted and can be restored. Only administrators see it then.}
                         space: {$ref: '#/components/schemas/Space'}
                   next: {type: string, description: Present if there is another page.}
@@ -700,7 +701,8 @@ paths:
                   type: boolean
                   description: |
                     Without it, a new namespace that covers existing repositories, patterns of accessControl or mirror
-                    destinations gets 409 with the field `confirm`, and `detail.description` lists them.
+                    destinations gets 409 with the field `confirm`, and `detail.description` lists them. So does a
+                    change that removes or demotes the last owner.
       responses:
         '201': {$ref: '#/components/responses/Namespace'}
         default: {$ref: '#/components/responses/Error'}
@@ -729,6 +731,7 @@ paths:
         - {name: user, in: query, example: alice, schema: {type: string}}
         - {name: group, in: query, schema: {type: string}}
         - {name: source, in: query, description: Needed if several members have the name., schema: {type: string}}
+        - {name: confirm, in: query, description: Needed to remove the last owner., schema: {type: boolean}}
       responses: *oneNamespace
   /v2/_hansa/namespaces/{namespace}/robots:
     get:
@@ -906,6 +909,7 @@ paths:
                 quota: *quota
                 retention: *retention
                 rules: *rules
+                confirm: *confirm
                 deleted: {type: boolean, enum: [false], description: Restores a deleted namespace. For administrators.}
                 version: {type: string, description: 'If the namespace has another version, the answer is 409. `members`, `retention` and `rules` need it.'}
       responses: *oneNamespace
@@ -926,6 +930,8 @@ paths:
       description: |
         An omitted field gets its default, except that an omitted `quota`, `robots` or `disabled` stays as it is. Each
         namespace is one commit. If a later one fails, the response has `error`, and a repetition does the rest.
+        An entry may also be a namespace as the API returns it. Its version and the fields that cannot be set are then
+        ignored. An entry of listNamespaces gets no defaults.
       requestBody:
         required: true
         content:
@@ -946,6 +952,7 @@ paths:
                       visibility: *visibility
                       description: *namespaceDescription
                       members: *memberList
+                      publicSuspended: {type: boolean, description: Keeps the suspension of public access after a restore.}
                       robots: {type: array, maxItems: 50, items: *robotRequest}
                       history: *historySettings
                       quota: *quota
@@ -971,9 +978,29 @@ paths:
                         name: {type: string}
                         result: {type: string, enum: [created, changed, unchanged]}
                         changes: {type: array, items: {type: string}, description: 'One line each, starting with +, - or ~.'}
+                        removesLastOwner: {type: boolean, description: Present if no owner remains.}
                         covers: {type: string, description: What a new namespace covers.}
                         robots: {type: array, items: {$ref: '#/components/schemas/Robot'}, description: The new robots with their secrets.}
                   error: {type: string, description: Why the namespaces after the listed ones were not changed.}
+        default: {$ref: '#/components/responses/Error'}
+  /v2/_hansa/local/resume-robots:
+    post:
+      operationId: resumeRobots
+      tags: [namespaces]
+      x-local: true
+      summary: Ends the suspension of robots after a restore. Only on the admin socket.
+      requestBody:
+        content:
+          application/json:
+            example: {namespace: team}
+            schema: {type: object, properties: {namespace: {type: string, description: Only its robots.}}}
+      responses:
+        '200':
+          description: The user names of the resumed robots.
+          content:
+            application/json:
+              schema: {type: object, required: [resumed], properties: {resumed: {type: array, items: {type: string}}}}
+        '404': {$ref: '#/components/responses/Error'}
         default: {$ref: '#/components/responses/Error'}
   /v2/_hansa/space:
     get:
@@ -1050,12 +1077,12 @@ paths:
       summary: Says whether the caller may do something in a repository, and which rule decides.
       parameters:
         - {name: action, in: query, required: true, example: pull, schema: {type: string, enum: [pull, push, overwrite, delete]}}
-        - {name: repository, in: query, required: true, example: team/app, schema: {type: string}}
-        - {name: as, in: query, description: Asks about this user or robot. For administrators., schema: {type: string}}
+        - {name: repository, in: query, required: true, example: team/app, description: 'It may end in :TAG.', schema: {type: string}}
+        - {name: as, in: query, description: Asks about this user or robot. Owners may name only those of their namespace., schema: {type: string}}
         - {name: source, in: query, description: The source of that user., schema: {type: string}}
       responses:
         '200':
-          description: The decision. Pull rules, immutable tags and quotas may still refuse a request.
+          description: The decision. Pull rules, quotas and the protection of attachments may still refuse a request.
           content:
             application/json:
               schema:
@@ -1065,7 +1092,7 @@ paths:
                   allowed: {type: boolean}
                   rule:
                     type: string
-                    enum: [role, public, administrator, pattern, scope, open, none]
+                    enum: [role, public, administrator, pattern, scope, open, immutable, none]
                     description: A caller without any right in the repository gets `none`, whether or not a namespace exists.
                   explanation: {type: string}
         default: {$ref: '#/components/responses/Error'}
@@ -1514,6 +1541,7 @@ components:
         visibility: *visibility
         description: {type: string}
         role: *ownRole
+        publicSuspended: *publicSuspended
         deletedAt: *deletedAt
         may:
           type: object
@@ -1598,6 +1626,9 @@ components:
             local, htpasswd, ldap, openid:PROVIDER, certificate or workload, or `file` for a group of
             accessControl.groups. A new group needs it, and so does a user whom not exactly one source knows.
         role: *memberRole
+        stale: {type: boolean, description: The member is kept but never added.}
+        suspended: {type: boolean, description: The role stays suspended.}
+        confirm: {type: boolean, description: Only for setMember. Needed to demote the last owner.}
     Robot:
       type: object
       required: [name, username, role, description, disabled, expired, suspended, createdAt, secretSetAt, version]

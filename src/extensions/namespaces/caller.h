@@ -17,6 +17,7 @@
 #include "registry/auth/settings.h"
 #include "registry/hooks.h"
 #include "registry/maintenance/options.h"
+#include "registry/permissions.h"
 
 namespace hansa::namespaces {
 
@@ -58,7 +59,7 @@ class Caller {
   const auth::Credentials& credentials() const { return credentials_; }
   const auth::Identity& identity() const { return admission_.login.identity; }
   const std::string& address() const { return credentials_.address; }
-  catalog::Author author() const { return history::author_of(identity(), address()); }
+  catalog::Author author() const { return registry::author_of(identity(), address()); }
 
   bool is_local_operator() const { return admission_.privileges.local; }
   bool is_admin() const { return admission_.privileges.admin; }

@@ -9,7 +9,7 @@
 #include "base/strings.h"
 #include "extensions/accounts/lifetime.h"
 #include "extensions/accounts/times.h"
-#include "extensions/history/owners.h"
+#include "registry/permissions.h"
 #include "extensions/users/passwords.h"
 #include "registry/auth/audited_change.h"
 
@@ -25,7 +25,7 @@ io::Task<Result<catalog::Submitted>> submit_to_end(catalog::Catalog& catalog, ca
 // Returns `plan` with an entry of the activity log.
 Result<catalog::Plan> with_activity(Result<catalog::Plan> plan, const catalog::Planning& now, const accounts::Actor& actor,
                              std::string_view action, std::string user, std::string detail) {
-  const catalog::Activity activity{.author = history::author_of(actor.identity, actor.address),
+  const catalog::Activity activity{.author = registry::author_of(actor.identity, actor.address),
                                    .action = std::string(action),
                                    .object = std::move(user),
                                    .detail = std::move(detail)};

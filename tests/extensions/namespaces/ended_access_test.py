@@ -1,6 +1,7 @@
 """Tests that access which has ended, or will end, stays so, and that the commands and the audit log say it."""
 import http.client
 import json
+import signal
 import time
 
 import bucket_testing as bt
@@ -122,6 +123,21 @@ class OneNode(Case, ht.TestCase):
 
 
 class SlowCommits(Case, bt.TestCase):
+    def test_a_locked_line_disables_its_user_despite_an_outage_and_a_crash(self):
+        proxy = self.proxy()
+        url = self.start(self.store.config(proxy.url), users={name: f'{name}-secret' for name in ('ann', 'bob')})
+        file, following = self.node.directory / 'htpasswd', self.directory / 'next'
+        self.hansa('users', 'import', file)
+        with proxy.failing(store_proxy.only(lambda request: request.kind == 'PUT', store_proxy.error(503, 'SlowDown'))):
+            following.write_text(file.read_text().replace('ann:', 'ann:!'))
+            following.replace(file)
+            ht.wait_for(lambda: call(url, 'GET', '/v2/', None, ANN).status == 401, 60, 'the lock is in force')
+            self.node.stop(signal.SIGKILL)
+        del self.node.config['http']['auth']['htpasswd']
+        self.node.start()
+        self.assertEqual([call(url, 'GET', '/v2/', None, who).status for who in (ANN, nt.password_of('bob'))], [401, 200])
+        ht.wait_for(lambda: ok(url, 'GET', f'{USERS}/ann')['disabled'], 60, 'the lock is stored')
+
     def test_a_change_is_audited_although_its_client_has_left(self):
         proxy, audit = self.proxy(), self.directory / 'audit.log'
         url = self.start(self.store.config(proxy.url) | {'log': {'audit': str(audit)}, 'extensions': {'trust': {'cosign': True}}})

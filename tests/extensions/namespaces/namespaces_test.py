@@ -264,7 +264,7 @@ class Commands(OneNode):
         page = ok(url, 'GET', f'{TEAM}/repositories?n=1&last=team')
         self.assertEqual(([one['name'] for one in page['repositories']], page['next']), (['team/a'], 'team/a'))
         self.assertRegex(self.remote(gus, 'namespaces', 'list').stdout, 'team +private +reader +.* of 1.0 GiB .* The team')
-        self.assertIn('quota: {"maxBytes":1073741824}', self.remote(gus, 'namespaces', 'show', 'team').stdout)
+        self.assertIn('quota: 1.0 GiB', self.remote(gus, 'namespaces', 'show', 'team').stdout)
 
         key = lt.create_key(url, 'fay', fay, scopes=['repository:team/**:pull'])[1]
         for credential, words, answer in [
@@ -275,9 +275,64 @@ class Commands(OneNode):
                 (ROOT, 'pull lib/a --as robot/team/ci', 'no: outside namespaces')]:
             done = self.remote(credential, 'can-i', *words.split(), check=False)
             self.assertEqual((done.stdout[:len(answer)], done.returncode), (answer, int(answer.startswith('no'))), done.stderr)
-        self.assertIn('only administrators', self.remote(fay, 'can-i', 'pull', 'team/a', '--as', 'gus', check=False).stderr)
+        self.assertIn('only administrators', self.remote(gus, 'can-i', 'pull', 'team/a', '--as', 'fay', check=False).stderr)
         self.remote(fay, 'namespaces', 'remove-member', 'team', '--user', 'gus')
         self.assertIn('is private', self.hansa('can-i', 'pull', 'team/a', '--as', 'gus', check=False).stdout)
+
+    def start_with_a_team(self):
+        self.start(users={name: f'{name}-secret' for name in ('fay', 'gus')})
+        self.hansa('apply', '-f', '-', stdin=FILE.replace('    members:', "    rules: [{immutableTags: ['^v\\d']}]\n    members:"))
+        return password_of('fay')
+
+    def test_apply_accepts_what_the_commands_print_and_changes_nothing(self):
+        fay = self.start_with_a_team()
+        self.hansa('namespaces', 'update', 'team', '--description', 'a: "b" # \u00e4\n- \U0001f600')
+        self.hansa('namespaces', 'update', 'open', '--description', 'true')
+        robot = json.loads(self.hansa('robots', 'update', 'team/ci', '--expires', '90d', '--json').stdout)
+        left = datetime.datetime.fromisoformat(robot['expiresAt']) - datetime.datetime.now(datetime.UTC)
+        self.assertEqual(round(left / datetime.timedelta(days=1)), 90)
+        for words in ('export', 'export --json', 'export team', 'show team --json', 'list --json'):
+            for who in (ROOT, fay):
+                printed = self.remote(who, 'namespaces', *words.split()).stdout
+                others = 'open: unchanged\n' if who is ROOT and 'team' not in words else ''
+                self.assertEqual(self.remote(who, 'apply', '-f', '-', stdin=printed).stdout, others + 'team: unchanged\n', words)
+
+        exported, shown = self.hansa('namespaces', 'export').stdout, self.hansa('namespaces', 'show', 'team').stdout
+        self.assertIn('for 7d\nquota: 1.0 GiB\nretention: keepTags (mostRecentlyPushedCount 5), repositories **\n'
+                      'rule: immutableTags ^v\\d\n', shown)
+        self.hansa('namespaces', 'delete', 'team', '--purge')
+        self.assertIn(f'+ robot ci: writer, expires {robot["expiresAt"]}', self.hansa('apply', '-f', '-', stdin=exported).stdout)
+        self.assertEqual(self.hansa('namespaces', 'show', 'team').stdout, shown)
+
+    def test_no_route_removes_the_last_owner_without_a_confirmation(self):
+        fay = self.start_with_a_team()
+        self.assertIn('removes the last owner, which needs --confirm',
+                      self.remote(fay, 'apply', '-f', '-', '--dry-run', stdin='name: team').stdout)
+        for words in ('apply -f -', 'namespaces remove-member team --user fay', 'namespaces add-member team --user fay --role reader'):
+            self.assertIn('last owner', self.remote(fay, *words.split(), stdin='name: team', check=False).stderr)
+            self.remote(fay, *words.split(), '--confirm', stdin='name: team')
+            self.add('owner', user='fay')
+        change = {'members': [], 'version': ok(self.url, 'GET', TEAM)['version']}
+        self.assertEqual(refusal(call(self.url, 'PATCH', TEAM, change, fay)), (409, 'confirm'))
+        self.assertEqual(ok(self.url, 'PATCH', TEAM, change | {'confirm': True}, fay)['role'], 'none')
+
+    def test_can_i_knows_tags_and_answers_owners_only_about_their_team(self):
+        fay = self.start_with_a_team()
+        ok(self.url, 'POST', '/v2/_hansa/admin/users', {'name': 'dan', 'password': 'dan-secret', 'groups': ['dev']})
+        nt.create_robot(self.url, 'open', 'ci', 'reader')
+        for tag in ('v1', 'latest'):
+            nt.push(self.url, 'team/a', tag)
+
+        def ask(words, who=fay):
+            done = self.remote(who, 'can-i', *words.split(), check=False)
+            return done.stdout + done.stderr
+        for words in ('push team/a:v1', 'overwrite team/a:v1 --as dan', 'delete team/a:v1'):
+            self.assertEqual(ask(words), 'no: the tag team/a:v1 is immutable\n')
+        for words in ('pull team/a:v1', 'push team/a:v2 --as dan', 'push team/a:latest --as robot/team/ci'):
+            self.assertRegex(ask(words), '^yes')
+        for words in ('team/a --as gus', 'team/a --as absent', 'team/a --as robot/open/ci', 'open/a --as dan', 'free/a --as dan'):
+            self.assertIn('only administrators', ask(f'pull {words}'))
+        self.assertEqual(ask('push team/a:v1', password_of('gus')), ask('push team/a:other', password_of('gus')))
 
     def test_a_restore_brings_back_namespaces_and_suspends_robots_until_they_are_enabled_on_a_node(self):
         url = self.start(users={'fay': 'fay-secret'})

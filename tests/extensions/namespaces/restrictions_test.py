@@ -205,7 +205,7 @@ class OneNode(ht.TestCase):
                 file.write_text(json.dumps({'namespaces': [{'name': 'team', 'retention': policies}]}))
                 storage = self.node.config['storage'] | {'retention': {'policies': policies}}
                 checked.write_text(json.dumps(self.node.config | {'storage': storage}))
-                applied = ht.run(ht.BINARY, 'apply', '-f', file, self.node.config_file, check=False)
+                applied = ht.run(ht.BINARY, 'apply', '--confirm', '-f', file, self.node.config_file, check=False)
                 self.assertEqual(applied.returncode != 0, bool(field), applied.stderr)
                 for ran in (applied, ht.run(ht.BINARY, 'verify', checked)):
                     self.assertEqual('has no effect' in ran.stdout + ran.stderr, bool(field))
@@ -269,7 +269,7 @@ class OneNode(ht.TestCase):
         file.write_text(json.dumps({'namespaces': [{'name': 'team', 'retention': KEEP_TWO}]}))
         output = ht.run(ht.BINARY, 'namespaces', 'preview-retention', 'team', '-f', file, self.node.config_file).stdout
         self.assertRegex(output, r'team/app +build-0 .*\n(.*\n)tags to remove: 2; tags to keep: 2')
-        ht.run(ht.BINARY, 'apply', '-f', file, self.node.config_file)
+        ht.run(ht.BINARY, 'apply', '--confirm', '-f', file, self.node.config_file)
         self.node.stop()
         self.node.start()
         ht.run(ht.BINARY, 'gc', self.node.config_file)

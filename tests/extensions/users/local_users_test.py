@@ -84,7 +84,7 @@ class OneNode(ht.TestCase):
         return [(line['action'], line['subject'], line['object']) for line in lines if line['message'] == 'identity audit']
 
     def test_nothing_changes_without_the_key(self):
-        node = self.server(users={'root': 'root-secret'})
+        node = self.server(users={'root': 'root-secret'}, config={'http': {'accessControl': {'adminPolicy': {'users': ['root']}}}})
         url = f'http://127.0.0.1:{node.port}'
         self.assertEqual(call(url, 'GET', USERS).status, 404)
         self.assertNotIn('localUser', call(url, 'GET', '/v2/_hansa/me').json)
@@ -129,6 +129,12 @@ class OneNode(ht.TestCase):
                 self.assertIn(call(url, method, path, body, credential).status, (401, 403), (method, path, credential))
         self.assertEqual(reads(url, ROOT), [403], 'accessControl alone decides about repositories')
         self.assertEqual(call(url, 'DELETE', f'{USERS}/ann', None, session).status, 200)
+
+    def test_a_login_is_shown_with_its_own_method(self):
+        url = self.start(users={'ann': 'ann-secret'})
+        self.assertEqual([call(url, 'GET', '/v2/_hansa/me', None, who).json['method'] for who in (ROOT, ANN)], ['local', 'htpasswd'])
+        create(url, 'bob')
+        self.assertEqual([entry['method'] for entry in call(url, 'GET', '/v2/_hansa/activity?user=root').json['entries']], ['local'])
 
     def test_own_password_change_needs_the_password_and_ends_all_other_credentials(self):
         url = self.start()

@@ -50,8 +50,8 @@ constexpr Operation operations[] = {
 Answer serve(const Ports& ports, const Operation& operation, api::AdminCall& call) {
   const Request request{.ports = ports,
                         .caller = Caller(call.caller, call.credentials),
-                        .name = call.path("namespace"),
-                        .robot = call.path("robot"),
+                        .name = call.pattern.contains("{namespace}") ? call.path("namespace") : "",
+                        .robot = call.pattern.contains("{robot}") ? call.path("robot") : "",
                         .query = call.query,
                         .body = call.body};
   if (operation.method != http::Method::get && request.caller.identity().anonymous() && !request.caller.is_local_operator()) {
@@ -67,7 +67,8 @@ Answer serve(const Ports& ports, const Operation& operation, api::AdminCall& cal
 std::vector<api::Route> routes(const Ports& ports) {
   std::vector<api::Route> all;
   for (const Operation& operation : operations) {
-    const bool is_large = operation.has_body() && operation.need != api::Need::identity;  // Never without a login.
+    // A route that anonymous callers can reach takes only a small body.
+    const bool is_large = operation.has_body() && operation.need != api::Need::identity;
     all.push_back(api::json_route({.method = operation.method,
                                    .pattern = operation.path,
                                    .need = operation.need,
