@@ -4,7 +4,8 @@ namespace hansa::namespaces {
 
 auth::Role Configured::role_of(const auth::Login& login, const auth::NamespaceRules& rules) const {
   const auto& file = logins.policy;
-  return rules.role_of(auth::principal_of(login, file ? file->groups_of(login.identity.user) : std::vector<std::string>()));
+  return rules.role_of(
+      auth::principal_of(login, file ? file->groups_of(login.identity.user) : std::vector<std::string>()));
 }
 
 Result<void> check_visible(const Request& request) {

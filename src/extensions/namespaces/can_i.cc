@@ -99,7 +99,8 @@ Answer decide(const Ports& ports, const Question& question, const auth::Access& 
     const auto& is_immutable = ports.maintenance.is_immutable;
     if (action != auth::Action::create && is_immutable &&
         is_immutable(repository, *question.tag, current ? current->manifest.digest : oci::Digest())) {
-      co_return refusal_json("the tag " + repository.text() + ":" + question.tag->text() + " is immutable", "immutable");
+      co_return refusal_json("the tag " + repository.text() + ":" + question.tag->text() + " is immutable",
+                             "immutable");
     }
   }
   co_return decision_json(access, action, repository, sees_everything);
@@ -133,7 +134,8 @@ Answer decide_as(const Request& request, const Question& question) {
     if (!found) co_return !is_admin && field_of(found.error()) == field ? may_not_ask() : found.error();
     login = *std::move(found);
     const auth::NamespaceRules* const rules = current.table ? current.table->find(name_space) : nullptr;
-    if (!is_admin && (rules == nullptr || configured->role_of(login, *rules) == auth::Role::none)) co_return may_not_ask();
+    if (!is_admin && (rules == nullptr || configured->role_of(login, *rules) == auth::Role::none))
+      co_return may_not_ask();
     HANSA_CO_TRY(const std::string refusal, configured->people.refusal_of(login));
     if (!refusal.empty()) co_return refusal_json(refusal);
   }

@@ -26,7 +26,9 @@ Editor editor_of(const Request& request, const Edit& edit) {
           .may_publish = !is_mirrored(edit.name, configured->claims),
           .latest_expiry_ms = accounts::latest_expiry_for(request.ports.catalog, request.caller.identity()),
           .minimum_time = minimum_time_of(request.ports),
-.is_stale = [configured](catalog::Snapshot& view, const Member& member) { return configured->people.is_stale(view, member); }};
+          .is_stale = [configured](catalog::Snapshot& view, const Member& member) {
+            return configured->people.is_stale(view, member);
+          }};
 }
 
 Result<std::vector<Member>> members_in_view(catalog::Catalog& catalog, const std::string& name) {
@@ -109,7 +111,8 @@ Answer update_namespace(const Request& request, Edit edit) {
   HANSA_CO_TRY(const Outcome outcome, co_await update(request, std::move(edit)));
   if (request.caller.is_admin()) co_return namespace_json(request, outcome.record, auth::Role::owner);
   // The caller's role in the answer comes from the new record, because an owner may have changed its own role.
-  const auth::Role role = request.ports.configured()->role_of(request.caller.admission().login, *compile(outcome.record));
+  const auth::Role role =
+      request.ports.configured()->role_of(request.caller.admission().login, *compile(outcome.record));
   co_return namespace_json(request, outcome.record, role);
 }
 
@@ -312,7 +315,8 @@ Answer describe_repository(const Request& request) {
   HANSA_CO_TRY(const DescriptionEdit edit, parse_description(request.name, request.body));
   // The caller needs the rights to overwrite and to delete, as a maintainer has them. The check uses rights and not the
   // role, so that a key with such scopes passes too.
-  const bool in_namespace = caller.is_local_operator() || caller.admission().access.policy()->has_namespace(request.name);
+  const bool in_namespace =
+      caller.is_local_operator() || caller.admission().access.policy()->has_namespace(request.name);
   if (!in_namespace || !caller.may(auth::Action::update, edit.repository) ||
       !caller.may(auth::Action::remove, edit.repository)) {
     HANSA_CO_RETURN_IF_ERROR(check_visible(request));

@@ -88,8 +88,9 @@ io::Task<Result<Member>> People::resolve(const MemberEdit& edit) const {
   Member member = edit.member;
   const std::string source_field = edit.path + "source";
   if (edit.is_stale) {
-    co_return field_error(ErrorCode::wrong_state, edit.path + "stale",
-                          "a stale member cannot be added; remove it, or omit this field to add the present user of the name");
+    co_return field_error(
+        ErrorCode::wrong_state, edit.path + "stale",
+        "a stale member cannot be added; remove it, or omit this field to add the present user of the name");
   }
   if (member.is_group) {
     if (std::ranges::count(group_sources(), member.source) == 0)

@@ -155,7 +155,8 @@ Result<bool> has_owner(catalog::Snapshot& view, const Namespace& record, const E
 }
 
 // An edit that removes or demotes the last owner needs a confirmation, because the team cannot undo it.
-Result<void> edit_members_keeping_an_owner(catalog::Snapshot& view, const Edit& edit, const Editor& editor, Outcome& out) {
+Result<void> edit_members_keeping_an_owner(catalog::Snapshot& view, const Edit& edit, const Editor& editor,
+                                           Outcome& out) {
   HANSA_TRY(const bool had_owner, has_owner(view, out.record, editor));
   HANSA_RETURN_IF_ERROR(edit_members(edit, out));
   HANSA_TRY(const bool keeps_owner, has_owner(view, out.record, editor));
@@ -180,7 +181,8 @@ std::string set_robot_values(const RobotEdit& edit, RobotRecord& robot) {
   const std::int64_t expires_ms = edit.expires_ms.value_or(0);
   set(robot.role, edit.role, edit.role.value_or(""));
   set(robot.description, edit.description, "description " + format_json(edit.description.value_or("")));
-  set(robot.expires_ms, is_same_expiry(robot.expires_ms, expires_ms) ? std::nullopt : edit.expires_ms, "expires " + (expires_ms == 0 ? "never" : accounts::format_time(expires_ms)));
+  set(robot.expires_ms, is_same_expiry(robot.expires_ms, expires_ms) ? std::nullopt : edit.expires_ms,
+      "expires " + (expires_ms == 0 ? "never" : accounts::format_time(expires_ms)));
   set(robot.disabled, edit.disabled, edit.disabled == true ? "disabled" : "enabled");
   set(robot.suspended, edit.resumes ? std::optional(false) : std::nullopt, "no longer suspended");
   return changed;

@@ -22,7 +22,7 @@ inline constexpr std::size_t max_activity_entries = 8;  // Of one commit. The la
 struct Editor {
   catalog::Author author;
   bool is_admin = false;
-  bool may_publish = false;                            // Whether it may make the namespace public.
+  bool may_publish = false;                           // Whether it may make the namespace public.
   std::optional<std::int64_t> latest_expiry_ms = {};  // If its login expires, no new secret may outlive this Unix time.
   io::Duration minimum_time = {};                     // Only administrators set history.keepContentFor below this.
   // See People::is_stale(). If it is null, no member is stale.

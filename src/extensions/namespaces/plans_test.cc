@@ -18,7 +18,8 @@ static_assert(!std::is_default_constructible_v<Caller>);
 class NamespacePlans : public ::testing::Test {
  protected:
   NamespacePlans() {
-    EXPECT_EQ(apply(R"("members": [{"user": "ann", "role": "owner"}], "robots": [{"name": "ci", "role": "writer"}])"), "changed");
+    EXPECT_EQ(apply(R"("members": [{"user": "ann", "role": "owner"}], "robots": [{"name": "ci", "role": "writer"}])"),
+              "changed");
     editor.is_admin = false;
   }
 
@@ -81,9 +82,11 @@ TEST_F(NamespacePlans, APrintedNamespaceKeepsWhatARestoreSuspended) {
   record.public_suspended = true;
   record.members.at(0).role.insert(0, suspended_mark);
   store.must([&](const catalog::Planning& now) -> Result<catalog::Plan> {
-    return catalog::plan_replace(now, keys::name_space("team"), now.view.mod_of(keys::name_space("team")).value(), record);
+    return catalog::plan_replace(now, keys::name_space("team"), now.view.mod_of(keys::name_space("team")).value(),
+                                 record);
   });
-  EXPECT_EQ(apply(R"("publicSuspended": true, "members": [{"user": "ann", "role": "owner", "suspended": true}])"), "unchanged");
+  EXPECT_EQ(apply(R"("publicSuspended": true, "members": [{"user": "ann", "role": "owner", "suspended": true}])"),
+            "unchanged");
   EXPECT_EQ(apply(R"("members": [{"user": "ann", "role": "owner"}])"), "changed");
   EXPECT_FALSE(outcome.record.public_suspended || outcome.record.members.at(0).is_suspended());
 }
@@ -112,7 +115,8 @@ TEST_F(NamespacePlans, ALoginThatExpiresObtainsNoRobotThatOutlivesIt) {
 
 TEST_F(NamespacePlans, AFileKeepsTheSecretTheExpiryAndTheDisablingOfARobot) {
   EXPECT_EQ(change_ci({.expires_ms = soon_ms + 250, .disabled = true}), "changed");
-  const std::string robot = R"({"name": "ci", "role": "writer", "expiresAt": ")" + accounts::format_time(soon_ms + 250) + "\"}";
+  const std::string robot =
+      R"({"name": "ci", "role": "writer", "expiresAt": ")" + accounts::format_time(soon_ms + 250) + "\"}";
   EXPECT_EQ(apply(R"("members": [{"user": "ann", "role": "owner"}], "robots": [)" + robot + "]"), "unchanged");
 }
 

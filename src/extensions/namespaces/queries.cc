@@ -143,11 +143,11 @@ Answer list_robots(const Request& request) {
 Answer list_repositories(const Request& request) {
   // A key with scopes has no role, but may see the description of a repository that it can read.
   const auto one = oci::RepositoryName::parse(json_string(request.query.json(), "repository"));
-  const bool reads_one = one && auth::namespace_of(*one) == request.name &&
-                         request.caller.may(auth::Action::read, *one);
+  const bool reads_one =
+      one && auth::namespace_of(*one) == request.name && request.caller.may(auth::Action::read, *one);
   if (!reads_one) HANSA_CO_RETURN_IF_ERROR(check_visible(request));
-  co_return co_await request.ports.catalog.read_current(io::Pool::query,
-                                  [&](catalog::Snapshot& view) { return page_of_repositories(request, view); });
+  co_return co_await request.ports.catalog.read_current(
+      io::Pool::query, [&](catalog::Snapshot& view) { return page_of_repositories(request, view); });
 }
 
 Answer show_retention(const Request& request) {

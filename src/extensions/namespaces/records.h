@@ -96,6 +96,6 @@ using accounts::Description;
 std::shared_ptr<const auth::NamespaceRules> compile(const Namespace& record);
 
 std::string short_name_of(const accounts::RobotRecord& robot);  // Such as "ci".
-std::string user_name_of(const accounts::RobotRecord& robot);  // Such as "robot/team/ci".
+std::string user_name_of(const accounts::RobotRecord& robot);   // Such as "robot/team/ci".
 
 }  // namespace hansa::namespaces

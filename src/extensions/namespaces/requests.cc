@@ -24,8 +24,10 @@ void ignore_printed(RequestFields& fields, std::initializer_list<std::string_vie
 std::string read_name(RequestFields& fields) {
   std::string name = fields.word("name");
   if (!is_name(name)) {
-    fields.refuse("name", fmt::format("must have 1 to {} lower-case letters and digits, which . _ or - may separate, and must not be {}",
-                                      max_name_bytes, catalog::internal_repository_name));
+    fields.refuse(
+        "name",
+        fmt::format("must have 1 to {} lower-case letters and digits, which . _ or - may separate, and must not be {}",
+                    max_name_bytes, catalog::internal_repository_name));
   }
   return name;
 }
@@ -123,8 +125,10 @@ Result<std::vector<RobotEdit>> read_declared_robots(const Json& list) {
   for (const Json& item : list) {
     const std::string path = fmt::format("robots[{}]", robots.size());
     RequestFields fields(item, path);
-    if (fields.has("username")) ignore_printed(fields, {"username", "expired", "suspended", "createdAt", "secretSetAt", "version"});
-    if (std::ranges::count(robots, json_string(item, "name"), &RobotEdit::name) > 0) fields.refuse("name", "is listed twice");
+    if (fields.has("username"))
+      ignore_printed(fields, {"username", "expired", "suspended", "createdAt", "secretSetAt", "version"});
+    if (std::ranges::count(robots, json_string(item, "name"), &RobotEdit::name) > 0)
+      fields.refuse("name", "is listed twice");
     HANSA_TRY(RobotEdit robot, read_whole_robot(fields, RobotEdit::Kind::declare, path + "."));
     robots.push_back(std::move(robot));
   }
@@ -143,7 +147,8 @@ void add_defaults(Edit& edit) {
 Result<Edit> read_declared(const Json& object) {
   RequestFields fields(object);
   const bool was_printed = fields.has("role");
-  if (was_printed) ignore_printed(fields, {"role", "may", "usage", "space", "warnings", "createdAt", "deletedAt", "version"});
+  if (was_printed)
+    ignore_printed(fields, {"role", "may", "usage", "space", "warnings", "createdAt", "deletedAt", "version"});
   const bool public_suspended = fields.flag("publicSuspended");
   const Json& robots = fields.list("robots", max_robots);
   HANSA_TRY(Edit edit, read_settings(fields, {.kind = Edit::Kind::declare, .name = read_name(fields)}));
@@ -185,7 +190,10 @@ Result<Edit> parse_proposed_retention(RequestFields& body) {
 }
 
 Result<Edit> parse_change(std::string name, RequestFields& body) {
-  Edit edit{.name = std::move(name), .restores = body.has("deleted"), .confirmed = body.flag("confirm"), .version = body.word("version")};
+  Edit edit{.name = std::move(name),
+            .restores = body.has("deleted"),
+            .confirmed = body.flag("confirm"),
+            .version = body.word("version")};
   if (body.flag("deleted")) body.refuse("deleted", "can only be false; use the method DELETE");
   if (edit.version.empty() && (body.has("members") || body.has("retention") || body.has("rules"))) {
     body.refuse("version", "is needed to replace a list, so that no other change of it is lost");
@@ -200,7 +208,9 @@ Result<Edit> parse_member(std::string name, RequestFields& body) {
 }
 
 Result<Edit> parse_removed_member(std::string name, RequestFields& query) {
-  Edit edit{.name = std::move(name), .removed_member = MemberEdit{.member = read_member_name(query)}, .confirmed = query.flag("confirm")};
+  Edit edit{.name = std::move(name),
+            .removed_member = MemberEdit{.member = read_member_name(query)},
+            .confirmed = query.flag("confirm")};
   HANSA_RETURN_IF_ERROR(query.finish());
   return edit;
 }

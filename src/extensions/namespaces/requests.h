@@ -12,8 +12,8 @@
 #include <vector>
 
 #include "base/bytes.h"
-#include "base/request_fields.h"
 #include "base/oci/name.h"
+#include "base/request_fields.h"
 #include "extensions/namespaces/records.h"
 #include "extensions/namespaces/robot_login.h"
 
@@ -70,7 +70,7 @@ struct Edit {
   std::vector<RobotEdit> robots = {};
   bool removes_other_robots = false;
   bool restores = false;     // It undoes the deletion of the namespace.
-  bool confirmed = false;  // It may remove the last owner, or cover existing names with a new namespace.
+  bool confirmed = false;    // It may remove the last owner, or cover existing names with a new namespace.
   std::string version = {};  // If set, the namespace must still have this version.
 };
 

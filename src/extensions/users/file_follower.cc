@@ -73,8 +73,7 @@ io::Task<void> FileFollower::flush() {
   constexpr io::Duration flush_limit = std::chrono::seconds(2);  // A node must start and stop during an outage too.
   const auto applied = co_await io::with_deadline(flush_limit, apply_pending());
   if (applied) co_return;
-  log_.warn("failed to apply the htpasswd file to the local users",
-            {{"error", applied.error().message}});
+  log_.warn("failed to apply the htpasswd file to the local users", {{"error", applied.error().message}});
 }
 
 io::Task<void> FileFollower::run() {

@@ -17,14 +17,14 @@ namespace hansa::users {
 
 // Says for which names a wrong password goes on to the next verifier, because LDAP may have the same person.
 struct SharedNames {
-  bool of_file = false;  // For the names of the htpasswd file.
+  bool of_file = false;         // For the names of the htpasswd file.
   bool of_local_users = false;  // For the names of local users.
 };
 
 class LocalLogin final : public auth::PasswordVerifier, public auth::StoredUsers {
  public:
-  LocalLogin(accounts::RecordReader& reader, const auth::UserDirectory& file, const FileFollower& follower, api::UserSources sources,
-             SharedNames shared)
+  LocalLogin(accounts::RecordReader& reader, const auth::UserDirectory& file, const FileFollower& follower,
+             api::UserSources sources, SharedNames shared)
       : reader_(reader), file_(file), follower_(follower), sources_(std::move(sources)), shared_(shared) {}
 
   // Unless it accepts the password, it computes at least one hash of the standard cost. A cheap hash in the file or

@@ -7,11 +7,12 @@
 
 #include "base/io/wait.h"
 #include "base/strings.h"
+#include "catalog/plan/plan_activity.h"
 #include "extensions/accounts/lifetime.h"
 #include "extensions/accounts/times.h"
-#include "registry/permissions.h"
 #include "extensions/users/passwords.h"
 #include "registry/auth/audited_change.h"
+#include "registry/permissions.h"
 
 namespace hansa::users {
 namespace {
@@ -23,8 +24,9 @@ io::Task<Result<catalog::Submitted>> submit_to_end(catalog::Catalog& catalog, ca
 }
 
 // Returns `plan` with an entry of the activity log.
-Result<catalog::Plan> with_activity(Result<catalog::Plan> plan, const catalog::Planning& now, const accounts::Actor& actor,
-                             std::string_view action, std::string user, std::string detail) {
+Result<catalog::Plan> with_activity(Result<catalog::Plan> plan, const catalog::Planning& now,
+                                    const accounts::Actor& actor, std::string_view action, std::string user,
+                                    std::string detail) {
   const catalog::Activity activity{.author = registry::author_of(actor.identity, actor.address),
                                    .action = std::string(action),
                                    .object = std::move(user),
@@ -135,7 +137,8 @@ void Management::record(std::string_view action, const accounts::Actor& actor, s
 
 io::Task<Result<Json>> Management::list(PageQuery query) {
   auto read = [&](catalog::Snapshot& view) -> Result<Json> {
-    HANSA_TRY(auto page, view.range(key_of(query.prefix), query.after.empty() ? "" : key_of(query.after), query.limit + 1));
+    HANSA_TRY(auto page,
+              view.range(key_of(query.prefix), query.after.empty() ? "" : key_of(query.after), query.limit + 1));
     Json json = {{"users", Json::array()}};
     if (page.size() > query.limit) {
       page.pop_back();
@@ -176,7 +179,7 @@ io::Task<Result<Json>> Management::create(NewUser user, accounts::Actor actor) {
   User created;
   catalog::Planner planner = [&](const catalog::Planning& now) {
     return with_activity(plan_create(now, edit, sources, created), now, actor, "user_created", edit.name,
-                  summary_of(edit.change));
+                         summary_of(edit.change));
   };
   HANSA_CO_RETURN_IF_ERROR(co_await submit_to_end(ports_.catalog, std::move(planner)));
   record("user_created", actor, created.name, summary_of(edit.change));

@@ -93,7 +93,8 @@ Result<User> find_to_edit(catalog::Snapshot& view, const Edit& edit, meta::Commi
   HANSA_TRY(auto user, catalog::find_for_update<User>(view, key_of(edit.name), commit));
   if (!user) return no_such_user(edit.name);
   if (!edit.change.version.empty() && edit.change.version != user->operation) {
-    return field_error(ErrorCode::wrong_state, "version", "the user has been changed since; load it and repeat the change");
+    return field_error(ErrorCode::wrong_state, "version",
+                       "the user has been changed since; load it and repeat the change");
   }
   if (!edit.login_stamp.empty() && edit.login_stamp != user->login_stamp) {
     return auth::unauthenticated_error("the login has ended");

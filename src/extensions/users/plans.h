@@ -31,7 +31,7 @@ struct Edit {
   bool imports_hash() const { return !password_hash.empty() && !change.password; }
 };
 
-// Returns the edit, without a stamp, that makes `user` agree with the htpasswd line of the same name, or nullopt if they
+// Returns the edit, without a stamp, that makes `user` agree with the htpasswd line of its name, or nullopt if they
 // agree. A locked line, whose `hash` is empty, disables the user. Another hash replaces an imported one; if it cannot
 // be imported or is only a fingerprint (password_file.h), it disables the user. A password that was set in Hansa stays.
 std::optional<Edit> edit_for_line(const User& user, const std::string& hash);

@@ -22,7 +22,8 @@ class UserPlans : public ::testing::Test {
     return [this, plan, edit](const catalog::Planning& planning) { return plan(planning, edit, sources, user); };
   }
   catalog::Planner changing(const std::string& name, const Change& change) {
-    return planner(plan_update, {.name = name, .change = change, .password_hash = change.password ? test_hash('p') : ""});
+    return planner(plan_update,
+                   {.name = name, .change = change, .password_hash = change.password ? test_hash('p') : ""});
   }
   void import_user(const std::string& name, bool admin = false) {
     store.must(planner(plan_create, {.name = name, .change = {.admin = admin}, .password_hash = test_hash('a')}));
@@ -79,7 +80,8 @@ TEST_F(UserPlans, AnEditFromBeforeAResetIsRefused) {
   const User before = user;
   store.must(changing("ann", {.password = "reset"}));
   EXPECT_EQ(store.refusal(changing("ann", {.version = before.operation})), ErrorCode::wrong_state);
-  EXPECT_EQ(store.refusal(planner(plan_update, {.name = "ann", .login_stamp = before.login_stamp})), ErrorCode::unauthenticated);
+  EXPECT_EQ(store.refusal(planner(plan_update, {.name = "ann", .login_stamp = before.login_stamp})),
+            ErrorCode::unauthenticated);
 }
 
 TEST_F(UserPlans, ALineReplacesOnlyAnImportedHashAndDisablesIfItCannot) {

@@ -65,7 +65,8 @@ Change read_values(RequestFields& body) {
 
 Result<std::string> hash_to_import(const FileLine& line) {
   const auto refuse = [&line](const std::string& problem) {
-    return field_error(ErrorCode::invalid, "htpasswd", fmt::format("nothing was imported; line {}: {}", line.number, problem));
+    return field_error(ErrorCode::invalid, "htpasswd",
+                       fmt::format("nothing was imported; line {}: {}", line.number, problem));
   };
   if (line.name.empty()) return refuse("must have the form NAME:HASH");
   if (!is_user_name(line.name)) return refuse("the name " + name_rule());

@@ -2,11 +2,11 @@
 
 #include <utility>
 
+#include "extensions/namespaces/can_i.h"
 #include "extensions/namespaces/changes.h"
 #include "extensions/namespaces/queries.h"
 #include "extensions/namespaces/space/prune.h"
 #include "extensions/namespaces/space/report.h"
-#include "extensions/namespaces/can_i.h"
 #include "host/api/admin/route.h"
 
 namespace hansa::namespaces {
@@ -54,7 +54,8 @@ Answer serve(const Ports& ports, const Operation& operation, api::AdminCall& cal
                         .robot = call.pattern.contains("{robot}") ? call.path("robot") : "",
                         .query = call.query,
                         .body = call.body};
-  if (operation.method != http::Method::get && request.caller.identity().anonymous() && !request.caller.is_local_operator()) {
+  if (operation.method != http::Method::get && request.caller.identity().anonymous() &&
+      !request.caller.is_local_operator()) {
     co_return make_error(ErrorCode::denied, Subject::request, "log in first");
   }
   // A request with a body has no parameters. One such as "?dryRun=true" is refused, because it would have no effect.

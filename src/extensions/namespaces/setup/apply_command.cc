@@ -3,8 +3,8 @@
 
 #include <algorithm>
 #include <array>
-#include <span>
 #include <fstream>
+#include <span>
 #include <string>
 #include <utility>
 
@@ -94,7 +94,8 @@ Result<void> run_apply_command(Call& call) {
   return make_error(ErrorCode::unavailable, json_string(answer, "error") + "\nRepeat the command to apply the rest.");
 }
 
-constexpr std::array exported_fields{"name", "visibility", "publicSuspended", "description", "history", "quota", "retention", "rules", "members", "robots"};
+constexpr std::array exported_fields{"name",  "visibility", "publicSuspended", "description", "history",
+                                     "quota", "retention",  "rules",           "members",     "robots"};
 
 // Omits empty texts and false. In particular, "disabled: false" would enable a robot that is disabled after the export.
 Json exported_part(const Json& object, std::span<const char* const> fields) {
@@ -158,10 +159,12 @@ Result<void> export_namespaces(Call& call) {
     HANSA_TRY(Json entry, exported_namespace(call, name));
     text += "\n" + exported_yaml(entry);
     entries.push_back(std::move(entry));
-    if (entries.size() % namespaces_per_note == 0) print_note(fmt::format("read {} of {} namespaces", entries.size(), names.size()));
+    if (entries.size() % namespaces_per_note == 0)
+      print_note(fmt::format("read {} of {} namespaces", entries.size(), names.size()));
   }
   call.print({{"namespaces", entries}}, text);
-  if (names.size() > namespaces::max_applied_namespaces || text.size() >= config::max_config_file || !config::parse_yaml(text)) {
+  if (names.size() > namespaces::max_applied_namespaces || text.size() >= config::max_config_file ||
+      !config::parse_yaml(text)) {
     print_note("warning: this is more than one `hansa apply` accepts; divide the list into several files");
   }
   return {};
@@ -190,7 +193,8 @@ void add_apply_command(Commands& commands) {
       .details(apply_help)
       .with({text_option("-f,--file", "FILE", "The file, or - for standard input").required(),
              flag("--dry-run", "Only show the difference").field("dryRun"),
-             flag("--confirm", "Remove a last owner, or take over repositories, patterns and mirror destinations").field("confirm")})
+             flag("--confirm", "Remove a last owner, or take over repositories, patterns and mirror destinations")
+                 .field("confirm")})
       .anywhere(run_apply_command);
 }
 

@@ -12,7 +12,8 @@
 namespace hansa::cli {
 namespace {
 
-constexpr const char* namespaces_help = R"(Retention and rules are set with hansa apply. See docs/how-to/set-up-a-team.md.
+constexpr const char* namespaces_help =
+    R"(Retention and rules are set with hansa apply. See docs/how-to/set-up-a-team.md.
 
 Examples:
   hansa namespaces create team --quota 100GiB --registry registry.example.org
@@ -24,23 +25,29 @@ constexpr const char* can_i_help = R"(The exit code is 0 if the action is allowe
 whether that tag exists and is immutable. Pull rules and quotas may still refuse a request.
 Administrators may ask about anyone, and owners about their members and robots. On a node, --as is needed.)";
 
-Request namespace_request(const Call& call, const char* method, Json body = nullptr, const char* path = namespaces::namespace_path) {
+Request namespace_request(const Call& call, const char* method, Json body = nullptr,
+                          const char* path = namespaces::namespace_path) {
   return {.method = method, .path = path, .names = {call.text("NAME")}, .body = std::move(body)};
 }
 
 void print_namespace_warnings(const Json& name_space) {
   if (name_space.contains("deletedAt")) {
-    print_line(fmt::format("The deleted namespace stays closed for the minimum time of the history. `hansa namespaces "
-                           "restore {0}` brings it back, and `hansa namespaces delete {0} --purge` removes it now.",
-                           json_string(name_space, "name")));
+    print_line(
+        fmt::format("The deleted namespace stays closed for the minimum time of the history. `hansa namespaces "
+                    "restore {0}` brings it back, and `hansa namespaces delete {0} --purge` removes it now.",
+                    json_string(name_space, "name")));
   }
   for (const std::string& warning : json_strings(name_space, "warnings")) print_line("warning: " + warning);
 }
 
 void print_namespace_members(const Json& name_space) {
   if (name_space.contains("members")) {
-    print_table(name_space["members"], {{"USER", "user"}, {"GROUP", "group"}, {"SOURCE", "source"}, {"ROLE", "role"},
-                                        {"STALE", "stale"}, {"SUSPENDED", "suspended"}});
+    print_table(name_space["members"], {{"USER", "user"},
+                                        {"GROUP", "group"},
+                                        {"SOURCE", "source"},
+                                        {"ROLE", "role"},
+                                        {"STALE", "stale"},
+                                        {"SUSPENDED", "suspended"}});
   }
   print_namespace_warnings(name_space);
 }
@@ -58,7 +65,9 @@ std::string restriction_text(const Json& value) {
 }
 
 void print_namespace(const Json& name_space) {
-  print_labelled(name_space, {{"name", "name"}, {"visibility", "visibility"}, {"description", "description"}, {"your role", "role"}});
+  print_labelled(
+      name_space,
+      {{"name", "name"}, {"visibility", "visibility"}, {"description", "description"}, {"your role", "role"}});
   if (!name_space.contains("members")) return;  // Only members see the rest.
   const auto kept_for = parse_duration(json_string(json_member(name_space, "history"), "keepContentFor"));
   if (kept_for) print_line("history: keeps content for " + format_duration(*kept_for));
@@ -89,7 +98,8 @@ Json namespace_settings(const Call& call) {
 }
 
 Result<void> create_namespace(Call& call) {
-  return change_namespace(call, {.method = "POST", .path = namespaces::namespaces_path, .body = namespace_settings(call)}, "created");
+  return change_namespace(
+      call, {.method = "POST", .path = namespaces::namespaces_path, .body = namespace_settings(call)}, "created");
 }
 
 Result<void> update_namespace(Call& call) {
@@ -105,8 +115,8 @@ Result<void> delete_namespace(Call& call) {
 Result<void> list_namespaces(Call& call) {
   HANSA_TRY(Json all, call.collect({.path = namespaces::namespaces_path}, "namespaces"));
   call.print({{"namespaces", all}}, [&all](const Json&) {
-    Columns columns = {{"NAME", "name"}, {"VISIBILITY", "visibility"}, {"YOUR ROLE", "role"}, {"IMAGES", "images"},
-                       {"HISTORY", "history"}, {"DESCRIPTION", "description"}};
+    Columns columns = {{"NAME", "name"},     {"VISIBILITY", "visibility"}, {"YOUR ROLE", "role"},
+                       {"IMAGES", "images"}, {"HISTORY", "history"},       {"DESCRIPTION", "description"}};
     if (std::any_of(all.begin(), all.end(), [](const Json& one) { return one.contains("deletedAt"); })) {
       columns.insert(columns.end() - 1, Column{"DELETED", "deletedAt"});
     }
@@ -131,7 +141,8 @@ Result<void> preview_namespace_retention(Call& call) {
     const Json& tags = json_member(preview, "tags");
     if (!tags.empty()) print_table(tags, {{"REPOSITORY", "repository"}, {"TAG", "tag"}, {"REASON", "reason"}});
     print_line(fmt::format("tags to remove: {}{}; tags to keep: {}", json_number(preview, "removed"),
-                           json_flag(preview, "truncated") ? " (not all are listed)" : "", json_number(preview, "kept")));
+                           json_flag(preview, "truncated") ? " (not all are listed)" : "",
+                           json_number(preview, "kept")));
     if (!json_flag(preview, "enforced")) {
       print_line("warning: nothing is removed while storage.gc is false or storage.retention.dryRun is true");
     }
@@ -141,7 +152,8 @@ Result<void> preview_namespace_retention(Call& call) {
 Result<void> describe_repository(Call& call) {
   const std::string repository = call.text("REPOSITORY");
   const std::string name = repository.substr(0, repository.find('/'));
-  return call.show({.method = "PUT", .path = namespaces::repositories_path, .names = {name}, .body = call.fields()}, "described " + repository);
+  return call.show({.method = "PUT", .path = namespaces::repositories_path, .names = {name}, .body = call.fields()},
+                   "described " + repository);
 }
 
 Result<void> run_can_i(Call& call) {
@@ -158,10 +170,13 @@ void add_namespace_verbs(Command& command, const Option& name) {
       flag("--private", "Let only members pull").excludes("--public"),
       text_option("--description", "TEXT", "What the namespace is for").may_be_empty().field("description"),
       duration_option("--keep-content-for", "How long replaced images can be restored"),
-      size_option("--quota", "The limit of all its repositories, such as 100GiB, or none").or_word("none").field("quota")};
+      size_option("--quota", "The limit of all its repositories, such as 100GiB, or none")
+          .or_word("none")
+          .field("quota")};
   command.verb("list", "List the namespaces that you may see").anywhere(list_namespaces);
-  command.verb("show", "Show a namespace", {name})
-      .anywhere([](Call& call) { return call.show(namespace_request(call, "GET"), print_namespace); });
+  command.verb("show", "Show a namespace", {name}).anywhere([](Call& call) {
+    return call.show(namespace_request(call, "GET"), print_namespace);
+  });
   command.verb("export", "Print namespaces with their members and robots as a file for hansa apply")
       .with({argument("NAME", "Name of the namespace; without it, all that you own").optional()})
       .anywhere(export_namespaces);
@@ -169,12 +184,16 @@ void add_namespace_verbs(Command& command, const Option& name) {
       .with(settings)
       .with({flag("--confirm", "Take over existing repositories, patterns and mirror destinations").field("confirm")})
       .anywhere(create_namespace);
-  command.verb("update", "Change the settings of a namespace", {name}).at_least_one_of(settings).anywhere(update_namespace);
+  command.verb("update", "Change the settings of a namespace", {name})
+      .at_least_one_of(settings)
+      .anywhere(update_namespace);
   command.verb("delete", "Delete an empty namespace, which stays restorable for the minimum time of the history")
       .with({name, flag("--purge", "Remove it at once, with its robots and its history").field("purge")})
       .anywhere(delete_namespace);
   command.verb("restore", "Bring back a deleted namespace with its members, robots and history", {name})
-      .anywhere([](Call& call) { return change_namespace(call, namespace_request(call, "PATCH", {{"deleted", false}}), "restored"); });
+      .anywhere([](Call& call) {
+        return change_namespace(call, namespace_request(call, "PATCH", {{"deleted", false}}), "restored");
+      });
   command.verb("preview-retention", "List the tags that retention would remove now", {name})
       .with({text_option("-f,--file", "FILE", "Use the policies in this file for hansa apply, not the stored ones")})
       .anywhere(preview_namespace_retention);
@@ -192,26 +211,32 @@ void add_namespace_member_verbs(Command& command, const Option& name) {
   const Options who = {text_option("--user", "NAME", "Name of a user").field("user"),
                        text_option("--group", "NAME", "Name of a group").field("group")};
   const Options common = {
-      name, text_option("--source", "SOURCE", "local, htpasswd, ldap, openid:PROVIDER, certificate, workload or file").field("source"),
+      name,
+      text_option("--source", "SOURCE", "local, htpasswd, ldap, openid:PROVIDER, certificate, workload or file")
+          .field("source"),
       flag("--confirm", "Also if no owner remains").field("confirm")};
-  command.verb("members", "List the members", {name})
-      .anywhere([](Call& call) { return call.show(namespace_request(call, "GET"), print_namespace_members); });
+  command.verb("members", "List the members", {name}).anywhere([](Call& call) {
+    return call.show(namespace_request(call, "GET"), print_namespace_members);
+  });
   command.verb("add-member", "Add a member, or change its role", common)
       .exactly_one_of(who)
       .with({text_option("--role", "ROLE", "reader, writer, maintainer or owner").required().field("role")})
       .anywhere([](Call& call) {
-        return call.show(namespace_request(call, "PUT", call.fields(), namespaces::members_path), print_namespace_members);
+        return call.show(namespace_request(call, "PUT", call.fields(), namespaces::members_path),
+                         print_namespace_members);
       });
   command.verb("remove-member", "Remove a member", common).exactly_one_of(who).anywhere([](Call& call) {
-    return call.show({.method = "DELETE", .path = namespaces::members_path, .names = {call.text("NAME")}, .query = call.fields()},
-                     print_namespace_members);
+    return call.show(
+        {.method = "DELETE", .path = namespaces::members_path, .names = {call.text("NAME")}, .query = call.fields()},
+        print_namespace_members);
   });
 }
 
 }  // namespace
 
 void add_namespaces_commands(Commands& commands) {
-  Command& command = commands.add(Topic::access, "namespaces", "Manage namespaces and their members").details(namespaces_help);
+  Command& command =
+      commands.add(Topic::access, "namespaces", "Manage namespaces and their members").details(namespaces_help);
   const Option name = argument("NAME", "Name of the namespace");
   add_namespace_verbs(command, name);
   add_namespace_member_verbs(command, name);

@@ -29,37 +29,46 @@ Result<std::vector<std::string>> robot_names(const Call& call) {
 void warn_if_unusable(const Json& robot) {
   const std::string name = json_string(robot, "username");
   if (json_flag(robot, "expired")) {
-    print_line(fmt::format("warning: the robot expired at {} and cannot log in; run `hansa robots update {} --expires TIME`",
-                           json_string(robot, "expiresAt"), name));
+    print_line(
+        fmt::format("warning: the robot expired at {} and cannot log in; run `hansa robots update {} --expires TIME`",
+                    json_string(robot, "expiresAt"), name));
   }
   if (json_flag(robot, "disabled")) {
     print_line("warning: the robot is disabled and cannot log in; run `hansa robots enable " + name + "`");
   }
   if (json_flag(robot, "suspended")) {
-    print_line("warning: a restore has suspended the robot; rotate its secret, or run `hansa robots enable " + name + "` on a node");
+    print_line("warning: a restore has suspended the robot; rotate its secret, or run `hansa robots enable " + name +
+               "` on a node");
   }
 }
 
 // Sends a change and prints "DONE USERNAME".
 Result<void> change_robot(Call& call, const std::string& method, const Json& body, const std::string& done) {
   HANSA_TRY(const auto names, robot_names(call));
-  return call.show({.method = method, .path = namespaces::robot_path, .names = names, .body = body}, [&](const Json& robot) {
-    print_line(done + " " + json_string(robot, "username"));
-    if (method != "DELETE" && !json_flag(body, "disabled")) warn_if_unusable(robot);
-  });
+  return call.show({.method = method, .path = namespaces::robot_path, .names = names, .body = body},
+                   [&](const Json& robot) {
+                     print_line(done + " " + json_string(robot, "username"));
+                     if (method != "DELETE" && !json_flag(body, "disabled")) warn_if_unusable(robot);
+                   });
 }
 
 Result<void> list_robots(Call& call) {
   return call.list({.path = namespaces::robots_path, .names = {call.text("NAMESPACE")}}, "robots",
-                   {{"USER NAME", "username"}, {"ROLE", "role"}, {"DISABLED", "disabled"}, {"SUSPENDED", "suspended"},
-                    {"EXPIRES", "expiresAt"}, {"EXPIRED", "expired"}, {"DESCRIPTION", "description"}});
+                   {{"USER NAME", "username"},
+                    {"ROLE", "role"},
+                    {"DISABLED", "disabled"},
+                    {"SUSPENDED", "suspended"},
+                    {"EXPIRES", "expiresAt"},
+                    {"EXPIRED", "expired"},
+                    {"DESCRIPTION", "description"}});
 }
 
 Result<void> create_robot(Call& call) {
   HANSA_TRY(const auto names, robot_names(call));
   Json body = call.fields();
   body["name"] = names[1];
-  return call.show({.method = "POST", .path = namespaces::robots_path, .names = {names[0]}, .body = body}, print_robot_secret);
+  return call.show({.method = "POST", .path = namespaces::robots_path, .names = {names[0]}, .body = body},
+                   print_robot_secret);
 }
 
 Result<void> rotate_robot(Call& call) {
@@ -84,20 +93,28 @@ void print_robot_secret(const Json& robot) {
 void add_robots_command(Commands& commands) {
   const Option robot = argument("ROBOT", "NAMESPACE/NAME");
   const Option role = text_option("--role", "ROLE", "reader, writer or maintainer").field("role");
-  const Option purpose = text_option("--description", "TEXT", "What the robot is for").may_be_empty().field("description");
-  const Option expiry = future_time_option("--expires", "Such as 90d, 2030-01-31 or never").or_word("never").field("expiresAt");
+  const Option purpose =
+      text_option("--description", "TEXT", "What the robot is for").may_be_empty().field("description");
+  const Option expiry =
+      future_time_option("--expires", "Such as 90d, 2030-01-31 or never").or_word("never").field("expiresAt");
   Command& command = commands.add(Topic::access, "robots", "Manage the robots of a namespace").details(robots_help);
-  command.verb("list", "List the robots of a namespace", {argument("NAMESPACE", "Name of the namespace")}).anywhere(list_robots);
-  command.verb("create", "Create a robot and print its secret", {robot, Option(role).required(), purpose, expiry}).anywhere(create_robot);
-  command.verb("update", "Change a robot", {robot}).at_least_one_of({role, purpose, expiry})
-      .anywhere([](Call& call) { return change_robot(call, "PATCH", call.fields(), "updated"); });
+  command.verb("list", "List the robots of a namespace", {argument("NAMESPACE", "Name of the namespace")})
+      .anywhere(list_robots);
+  command.verb("create", "Create a robot and print its secret", {robot, Option(role).required(), purpose, expiry})
+      .anywhere(create_robot);
+  command.verb("update", "Change a robot", {robot}).at_least_one_of({role, purpose, expiry}).anywhere([](Call& call) {
+    return change_robot(call, "PATCH", call.fields(), "updated");
+  });
   command.verb("rotate", "Replace the secret, and print the new one", {robot}).anywhere(rotate_robot);
-  command.verb("disable", "Refuse the robot's secret and tokens", {robot})
-      .anywhere([](Call& call) { return change_robot(call, "PATCH", {{"disabled", true}}, "disabled"); });
-  command.verb("enable", "Accept the secret and tokens of a disabled robot again", {robot})
-      .anywhere([](Call& call) { return change_robot(call, "PATCH", {{"disabled", false}}, "enabled"); });
-  command.verb("delete", "Delete a robot", {robot})
-      .anywhere([](Call& call) { return change_robot(call, "DELETE", nullptr, "deleted"); });
+  command.verb("disable", "Refuse the robot's secret and tokens", {robot}).anywhere([](Call& call) {
+    return change_robot(call, "PATCH", {{"disabled", true}}, "disabled");
+  });
+  command.verb("enable", "Accept the secret and tokens of a disabled robot again", {robot}).anywhere([](Call& call) {
+    return change_robot(call, "PATCH", {{"disabled", false}}, "enabled");
+  });
+  command.verb("delete", "Delete a robot", {robot}).anywhere([](Call& call) {
+    return change_robot(call, "DELETE", nullptr, "deleted");
+  });
   command.verb("resume", "End the suspension of all robots after a restore")
       .with({text_option("--namespace", "NAME", "Only those of this namespace").field("namespace")})
       .local("it makes secrets valid that may have been revoked after the backup", resume_robots);

@@ -39,12 +39,11 @@ void print_space_in_status(const Json& status) {
   for (const registry::SpacePart part : registry::all_space_parts) {
     if (bytes(part) > 0) line += fmt::format(", {} {}", label_of(part), format_size(bytes(part)));
   }
-  print_line(fmt::format("{}; metadata {}; see `hansa space`", line,
-              limit_use_text(json_member(space, "metadata"))));
+  print_line(fmt::format("{}; metadata {}; see `hansa space`", line, limit_use_text(json_member(space, "metadata"))));
   const registry::SpacePart largest = std::ranges::max(registry::all_space_parts, {}, bytes);
   if (bytes(largest) == 0) return;
   print_line(fmt::format("to free the space of {}: {}", label_of(largest),
-              json_string(json_member(space, "remedies"), registry::key_of(largest))));
+                         json_string(json_member(space, "remedies"), registry::key_of(largest))));
 }
 
 void print_space_overview(const Json& space) {
@@ -82,7 +81,8 @@ class PruneRun {
       HANSA_RETURN_IF_ERROR(run_pass());
       more = !of_blobs_ && !dry_run_ && deleted_ > before && !spared_.empty();
     }
-    call_.print({{"deleted", deleted_}, {"spared", spared_}, {"more", more}}, [&](const Json&) { print_summary(more); });
+    call_.print({{"deleted", deleted_}, {"spared", spared_}, {"more", more}},
+                [&](const Json&) { print_summary(more); });
     return {};
   }
 
@@ -114,7 +114,8 @@ class PruneRun {
 
   void print_summary(bool more) const {
     for (const Json& item : spared_) print_line("spared " + name_of(item) + ": " + json_string(item, "reason"));
-    print_deleted(of_blobs_ ? format_count(deleted_, "blob", "blobs") : format_count(deleted_, "manifest", "manifests"));
+    print_deleted(of_blobs_ ? format_count(deleted_, "blob", "blobs")
+                            : format_count(deleted_, "manifest", "manifests"));
     if (more) print_line("More may have become unused; run this command again.");
     if (spared_.empty() || of_blobs_) return;
     if (dry_run_) print_line("The platforms and signatures of a deleted image would go with it.");

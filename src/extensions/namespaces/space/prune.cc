@@ -101,9 +101,7 @@ io::Task<Result<void>> prune_item(const Request& request, const Pruning& pruning
       co_return spared_because("retention has rules that keep untagged images here");
     }
     registry::ManifestDeletion deletion{
-        .who = caller.admission().access,
-        .repository = item.first,
-        .reference = item.second};
+        .who = caller.admission().access, .repository = item.first, .reference = item.second};
     deletion.who.set_client(caller.address());
     HANSA_CO_TRY(amendment, co_await request.ports.hooks.before_deletion(std::move(deletion)));
   }

@@ -5,6 +5,7 @@
 
 #include "base/crypto/base64.h"
 #include "host/api/admin/route.h"
+#include "host/api/api.h"
 #include "registry/auth/stored_users.h"
 
 namespace hansa::users {
@@ -115,8 +116,11 @@ std::vector<api::Route> routes(Management& management, api::BrowserSessions& bro
   using Handler = api::JsonAnswer (*)(Management&, api::AdminCall&);
   std::vector<api::Route> all;
   const auto add = [&](Method method, const char* pattern, Handler handler, int status = 200) {
-    const api::AdminRoute route{
-        .method = method, .pattern = pattern, .need = api::Need::admin, .status = status, .body_limit = max_request_bytes};
+    const api::AdminRoute route{.method = method,
+                                .pattern = pattern,
+                                .need = api::Need::admin,
+                                .status = status,
+                                .body_limit = max_request_bytes};
     all.push_back(enabled ? api::json_route(route, std::bind_front(handler, std::ref(management)))
                           : api::json_route(route, refuse_without_local_users));
   };
@@ -126,8 +130,9 @@ std::vector<api::Route> routes(Management& management, api::BrowserSessions& bro
   add(Method::patch, user_path, update_user);
   add(Method::del, user_path, delete_user);
   add(Method::post, imports_path, import_users);
-  all.push_back(api::json_route({.method = Method::put, .pattern = own_password_path, .need = api::Need::user, .own_account = true},
-                                std::bind_front(change_password, std::ref(management), std::ref(browsers))));
+  all.push_back(api::json_route(
+      {.method = Method::put, .pattern = own_password_path, .need = api::Need::user, .own_account = true},
+      std::bind_front(change_password, std::ref(management), std::ref(browsers))));
   return all;
 }
 

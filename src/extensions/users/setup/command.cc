@@ -49,14 +49,20 @@ Result<void> change_user(Call& call, const Request& request, const std::string& 
       print_line(fmt::format("warning: the user is {} and cannot log in; run `hansa users enable {}`",
                              json_flag(user, "suspended") ? "suspended by a restore" : "disabled", call.text("NAME")));
     }
-    if (json_flag(user, "inHtpasswd")) print_line("The htpasswd file also has this name, and decides about its logins.");
+    if (json_flag(user, "inHtpasswd"))
+      print_line("The htpasswd file also has this name, and decides about its logins.");
   });
 }
 
 Result<void> list_local_users(Call& call) {
   return call.list({.path = users::users_path}, "users",
-                   {{"NAME", "name"}, {"ADMIN", "admin"}, {"DISABLED", "disabled"}, {"SUSPENDED", "suspended"},
-                    {"IN HTPASSWD", "inHtpasswd"}, {"PASSWORD SET", "passwordSetAt"}, {"GROUPS", "groups"}});
+                   {{"NAME", "name"},
+                    {"ADMIN", "admin"},
+                    {"DISABLED", "disabled"},
+                    {"SUSPENDED", "suspended"},
+                    {"IN HTPASSWD", "inHtpasswd"},
+                    {"PASSWORD SET", "passwordSetAt"},
+                    {"GROUPS", "groups"}});
 }
 
 Result<void> create_local_user(Call& call) {
@@ -112,7 +118,8 @@ Result<void> import_htpasswd(Call& call) {
 Result<void> change_own_password(Call& call) {
   HANSA_TRY(const Client* const client, call.client());
   if (client->registry().empty()) {
-    return make_error(ErrorCode::invalid, "this needs your login; give --registry, or use `hansa users reset-password`");
+    return make_error(ErrorCode::invalid,
+                      "this needs your login; give --registry, or use `hansa users reset-password`");
   }
   HANSA_TRY(const std::string current, read_password("current password"));
   HANSA_TRY(Json body, fields_with_new_password(call));
@@ -144,8 +151,9 @@ void add_users_command(Commands& commands) {
       .anywhere(std::bind_front(set_user_disabled, false));
   command.verb("reset-password", "Set a user's password, end the sessions and revoke the API keys", {name, keep_keys})
       .anywhere(reset_user_password);
-  command.verb("delete", "Delete a user with all sessions and API keys", {name})
-      .anywhere([](Call& call) { return change_user(call, user_request(call, "DELETE"), "deleted"); });
+  command.verb("delete", "Delete a user with all sessions and API keys", {name}).anywhere([](Call& call) {
+    return change_user(call, user_request(call, "DELETE"), "deleted");
+  });
   command.verb("import", "Create the users of an htpasswd file", {argument("FILE", "The htpasswd file")})
       .details("It also updates the passwords of an earlier import, and disables the users whose lines are locked.")
       .anywhere(import_htpasswd);

@@ -66,7 +66,8 @@ class LocalUsers final : public Extension {
 
   Result<void> start(const config::Config& config, Endpoints& endpoints) override {
     const bool enabled = config.http.auth.local_users;
-    std::ranges::move(users::routes(management_, accounts_.browser_sessions(), enabled), std::back_inserter(endpoints.routes));
+    std::ranges::move(users::routes(management_, accounts_.browser_sessions(), enabled),
+                      std::back_inserter(endpoints.routes));
     return {};
   }
 
