@@ -112,10 +112,10 @@ TEST_F(MembersTest, EveryNodeSweepsItsOwnFilesWhileOneSweepsRecords) {
 
 TEST_F(MembersTest, OneNodeAppliesRetentionAndAnyNodeCanUndoIt) {
   Options with_retention = options;
-  with_retention.gc.retention.policies.resize(1);
-  with_retention.gc.retention.policies[0].repositories.push_back(oci::Glob::compile("**").value());
-  with_retention.gc.retention.policies[0].keep_tags.resize(1);
-  with_retention.gc.retention.policies[0].keep_tags[0].most_recently_pushed = 1;
+  with_retention.retention.policies.resize(1);
+  with_retention.retention.policies[0].repositories.push_back(oci::Glob::compile("**").value());
+  with_retention.retention.policies[0].keep_tags.resize(1);
+  with_retention.retention.policies[0].keep_tags[0].most_recently_pushed = 1;
   ASSERT_TRUE(fixture["n1"].push_blob("team/app", "{}"));
   for (const char* tag : {"v1", "v2"}) {
     ASSERT_TRUE(fixture["n1"].push_manifest("team/app", tag,
