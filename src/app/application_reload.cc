@@ -52,10 +52,10 @@ Result<auth::AuthSettings> core_settings(const config::Http& http, Logger& log) 
 // Returns the sections in which a reload changes settings of the feature.
 std::vector<std::string_view> reloaded_sections(const config::Feature& feature) {
   std::vector<std::string_view> sections;
-  for (const config::Key& key : feature.keys) {
-    if (key.state != config::State::reloaded) continue;
-    sections.push_back(key.path);
-    if (config::is_within(key.path, "storage")) sections.push_back("storage.subPaths");
+  for (const config::Key* key : config::key_table()) {
+    if (key->feature != &feature || key->state != config::State::reloaded) continue;
+    sections.push_back(key->path);
+    if (config::is_within(key->path, "storage")) sections.push_back("storage.subPaths");
   }
   return sections;
 }

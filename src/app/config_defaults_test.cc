@@ -53,7 +53,12 @@ std::vector<Json> sample_files() {
                     "oauth2CredentialHelper":{"tokenURL":"https://t","assertionFile":"f"}}]}}})",
       R"({"extensions":{"pushMirrors":{"registries":[{"name":"west","url":"https://w","content":[{"prefix":"a"}],
             "credentialHelper":"oauth2","oauth2CredentialHelper":{"tokenURL":"https://t","assertionFile":"f"}}]}}})",
-      R"({"extensions":{"search":{"cve":{"trivy":{"sbom":{"enable":true}}}}}})"};
+      R"({"extensions":{"search":{"cve":{"trivy":{"sbom":{"enable":true}}}}}})",
+      R"({"storage":{"storageDriver":{"name":"s3","bucket":"b"},"subPaths":{"/a":{
+            "storageDriver":{"name":"s3","bucket":"c"},
+            "retention":{"policies":[{"repositories":["a"],"keepTags":[{}],"keepUntagged":{}}]}}}}})",
+      R"({"storage":{"storageDriver":{"name":"s3","bucket":"b"},"subPaths":{"/a":{
+            "storageDriver":{"name":"azure","accountname":"a","container":"c"}}}}})"};
   std::vector<Json> files;
   for (const std::string& part : parts) {
     files.push_back(Json::parse(part));
@@ -163,6 +168,27 @@ TEST(KeyTable, AcceptedKeysSayThatTheyHaveNoEffect) {
   for (const Key* key : key_table()) {
     if (key->state == State::accepted) EXPECT_TRUE(key->help.starts_with("No effect")) << key->path;
   }
+}
+
+TEST(KeyTable, TheRunWithoutAFileFindsTheRowsBehindConditionsAndInLists) {
+  std::deque<Key> table;
+  Problems problems;
+  int member = 7;
+  for (const Keys& entry : Keys(table, problems).when(false).list("list", "A list").entries()) {
+    entry.bind(member, "key", "1", "A key", {.min = 2}).reloaded();
+  }
+  ASSERT_EQ(table.size(), 2U);
+  EXPECT_EQ(table[1].path, "list.key");
+  EXPECT_EQ(table[1].type, Type::integer);
+  EXPECT_EQ(table[1].state, State::reloaded);
+  EXPECT_EQ(member, 7);
+  EXPECT_TRUE(problems.errors.empty());
+}
+
+TEST(KeyTable, EachKeyNamesTheFeatureThatReloadsIt) {
+  EXPECT_EQ(key_schema().find_path("storage.gc")->key->feature, nullptr);
+  EXPECT_EQ(key_schema().find_path("storage.maxRepos")->key->feature, &policy_feature);
+  EXPECT_EQ(key_schema().find_path("extensions.sync")->key->feature, &mirror_feature);
 }
 
 std::vector<std::string> awaiting_restart(const std::string& before, const std::string& after) {

@@ -1,16 +1,12 @@
 #include "host/config/auth.h"
 
 #include <algorithm>
-#include <cstddef>
 #include <cstdint>
-
-#include "host/config/config.h"
-#include "host/config/section.h"
 
 namespace hansa::config {
 namespace {
 
-// Reads http.auth.mtls.
+constexpr std::int64_t max_fail_delay_seconds = 3600;
 
 std::optional<auth::CertificateAttribute> parse_certificate_attribute(const std::string& name) {
   using enum auth::CertificateAttribute;
@@ -22,54 +18,48 @@ std::optional<auth::CertificateAttribute> parse_certificate_attribute(const std:
   return std::nullopt;
 }
 
-std::size_t read_name_index(const Section& in, std::string_view key) {
-  const std::int64_t index = in.integer(key);
-  if (index < 0) in.error(key, "must not be negative; the first name has the index 0");
-  return static_cast<std::size_t>(std::max<std::int64_t>(index, 0));
-}
-
-// `verified` tells whether the listener verifies client certificates.
-auth::CertificateSettings read_certificate_settings(const Section& in, bool verified) {
-  auth::CertificateSettings out;
-  if (!in.has("http.auth.mtls")) return out;
-  if (!verified) in.error("http.auth.mtls", "needs http.tls.cert, http.tls.key and http.tls.cacert");
-  const auto names = in.texts("http.auth.mtls.identityAttributes");
-  if (!names.empty()) out.attributes.clear();
-  for (const auto& name : names) {
+std::vector<auth::CertificateAttribute> to_certificate_attributes(const Setting& key) {
+  std::vector<auth::CertificateAttribute> out;
+  for (const std::string& name : key.texts().empty() ? std::vector{key.fallback()} : key.texts()) {
     if (const auto attribute = parse_certificate_attribute(lower(name))) {
-      out.attributes.push_back(*attribute);
+      out.push_back(*attribute);
     } else {
-      in.error("http.auth.mtls.identityAttributes",
-               "\"" + name + "\" is unknown; use CommonName, Subject, URI, DNSName or Email");
+      key.error("\"" + name + "\" is unknown; use CommonName, Subject, URI, DNSName or Email");
     }
-  }
-  out.uri_index = read_name_index(in, "http.auth.mtls.uriSanIndex");
-  out.dns_index = read_name_index(in, "http.auth.mtls.dnsSanIndex");
-  out.email_index = read_name_index(in, "http.auth.mtls.emailSanIndex");
-  out.uri_pattern = in.text("http.auth.mtls.uriSanPattern");
-  if (const auto method = auth::make_certificate_method(out); !method) {
-    in.error("http.auth.mtls.uriSanPattern", method.error().message);
-  }
-  if (!out.uri_pattern.empty() && std::ranges::count(out.attributes, auth::CertificateAttribute::uri) == 0) {
-    in.error("http.auth.mtls.uriSanPattern", "needs URI in http.auth.mtls.identityAttributes");
   }
   return out;
 }
 
-io::Duration read_fail_delay(const Section& in) {
-  constexpr std::int64_t longest = 3600;
-  const std::int64_t seconds = in.integer("http.auth.failDelay");
-  if (seconds >= 0 && seconds <= longest) return std::chrono::seconds(seconds);
-  in.error("http.auth.failDelay", "must be from 0 to 3600 seconds");
-  return {};
+void read_certificate_settings(const Keys& in, auth::CertificateSettings& out) {
+  using enum auth::CertificateAttribute;
+  constexpr IntegerRange index{0, max_key_integer, "must not be negative; the first name has the index 0"};
+  in.bind(out.attributes, "identityAttributes", "CommonName",
+          "The first of these that has a value is the user name: CommonName, Subject, URI, DNSName, Email",
+          to_certificate_attributes, Type::texts);
+  const auto lacks = [&out](auth::CertificateAttribute one) { return std::ranges::count(out.attributes, one) == 0; };
+  const std::string remedy = " in http.auth.mtls.identityAttributes; add that, or remove this";
+  in.bind(out.uri_index, "uriSanIndex", "0", "Index of the URI in the certificate", index)
+      .unused_if(lacks(uri), "without URI" + remedy);
+  in.bind(out.dns_index, "dnsSanIndex", "0", "Index of the DNS name in the certificate", index)
+      .unused_if(lacks(dns_name), "without DNSName" + remedy);
+  in.bind(out.email_index, "emailSanIndex", "0", "Index of the email address in the certificate", index)
+      .unused_if(lacks(email), "without Email" + remedy);
+  const Setting pattern =
+      in.bind(out.uri_pattern, "uriSanPattern", "", "Regular expression whose first group takes the name from a URI");
+  if (const auto method = auth::make_certificate_method(out); !method) pattern.error(method.error().message);
+  if (pattern.filled() && lacks(uri)) pattern.error("needs URI in http.auth.mtls.identityAttributes");
 }
 
-std::string read_htpasswd_path(const Section& in) {
-  std::string path = in.text("http.auth.htpasswd.path");
-  if (in.has("http.auth.htpasswd") && path.empty()) {
-    in.error("http.auth.htpasswd.path", "is missing; set it to the password file (htpasswd -B)");
+void accept_session_keys(const Keys& in) {
+  in.ignore(Type::text, "sessionKeysFile", "a session cookie is a random secret and needs no key");
+  in.ignore(Type::free, "sessionHashKey", "a session cookie is a random secret and needs no key");
+  in.ignore(Type::free, "sessionEncryptKey", "a session cookie is a random secret and needs no key");
+  const Keys driver = in.accept(Type::free, "sessionDriver", "", "No effect, because sessions are in the metadata");
+  if (const std::string name = driver.at("name").text(); name == "redis") {
+    driver.warn("has no effect, because Redis may lose data; Hansa keeps sessions in its own metadata");
+  } else if (driver.present() && name != "local") {
+    driver.error("must be an object whose name is redis or local");
   }
-  return path;
 }
 
 }  // namespace
@@ -102,13 +92,25 @@ void Auth::adopt_reloadable(const Auth& fresh) {
   *this = std::move(next);
 }
 
-Auth read_auth(const Section& in, const Http& http) {
+Auth read_auth(const Keys& in, bool client_certificates) {
   Auth out;
-  out.htpasswd = read_htpasswd_path(in);
+  const Keys htpasswd = in.section("htpasswd", "Authentication with a password file", State::reloaded).if_present();
+  htpasswd.bind(out.htpasswd, "path", "", "Path of the htpasswd file; it is reloaded when it changes")
+      .required("set it to the password file (htpasswd -B)");
   out.files = {out.htpasswd};
-  out.fail_delay = read_fail_delay(in);
-  out.mtls = read_certificate_settings(in, http.client_certificates());
-  out.anonymous_fallback = in.flag("http.auth.anonymousFallback");
+  std::int64_t seconds = 0;
+  in.bind(seconds, "failDelay", "0", "Delay in seconds before the response to a wrong password or token",
+          {0, max_fail_delay_seconds, "must be from {min} to {max} seconds"})
+      .reloaded();
+  out.fail_delay = std::chrono::seconds(seconds);
+  const Keys mtls =
+      in.section("mtls", "How a client certificate maps to a user; requires http.tls.cacert", State::reloaded);
+  if (mtls.present() && !client_certificates) mtls.error("needs http.tls.cert, http.tls.key and http.tls.cacert");
+  read_certificate_settings(mtls, out.mtls);
+  in.bind(out.anonymous_fallback, "anonymousFallback", "false",
+          "Answer a refused login with an anonymous token if the client only wants to pull; for mirrors (not in zot)")
+      .reloaded();
+  accept_session_keys(in);
   return out;
 }
 

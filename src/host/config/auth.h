@@ -7,17 +7,15 @@
 
 #include "base/io/clock.h"
 #include "base/type_map.h"
+#include "host/config/keys.h"
 #include "registry/auth/certificate_method.h"
 #include "registry/auth/policy.h"
 
 namespace hansa::config {
 
-class Section;
-struct Http;
-
 // An OpenID provider or GitHub.
 struct IdentityProvider {
-  std::string key;
+  std::string key;        // Its name in http.auth.openid.providers, in lower case.
   std::string name;       // For the login page. May be empty.
   std::string issuer;     // Empty for GitHub.
   std::string client_id;  // Empty if it is in a file.
@@ -25,13 +23,13 @@ struct IdentityProvider {
 };
 
 struct Auth {
-  std::string htpasswd;  // Path, or empty if unset.
-  io::Duration fail_delay{};
+  std::string htpasswd;       // Path, or empty if unset.
+  io::Duration fail_delay{};  // The pause before the answer to a wrong password or token.
   auth::CertificateSettings mtls;
   bool anonymous_fallback = false;
 
   // Extensions state here which further kinds of login exist, because the core and other extensions depend on that.
-  bool directory = false;
+  bool directory = false;  // LDAP.
   bool local_users = false;
   bool api_keys = false;
   bool browser_login = false;  // Whether there was a provider at the start. Only then can a reload change `providers`.
@@ -55,10 +53,10 @@ struct Auth {
 // Returns the names of the configured sources of users, as http.auth.linkedSources spells them.
 std::vector<std::string> user_sources_of(const Auth& auth, bool client_certificates);
 
-// `http` holds the other settings of the section http, except for the policy.
-Auth read_auth(const Section& in, const Http& http);
+// Reads the core's keys of http.auth. `client_certificates` tells whether the listener verifies such certificates.
+Auth read_auth(const Keys& in, bool client_certificates);
 
 // Reads http.accessControl. Returns null if it is absent or invalid.
-std::shared_ptr<const auth::ConfiguredPolicy> read_policy(const Section& file);
+std::shared_ptr<const auth::ConfiguredPolicy> read_policy(const Keys& in);
 
 }  // namespace hansa::config

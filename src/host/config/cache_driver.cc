@@ -4,13 +4,11 @@
 #include <string_view>
 #include <utility>
 
-#include "host/config/units.h"
 #include "net/http/protocol/text.h"
 
 namespace hansa::config {
 namespace {
 
-constexpr std::string_view cache_section = "storage.cacheDriver";
 constexpr std::string_view default_redis_port = "6379";
 
 // Removes the text from the first `separator` on, and returns what followed the separator.
@@ -75,79 +73,84 @@ std::optional<Redis> parse_redis_url(std::string_view url) {
   return out;
 }
 
-Redis read_redis(const Section& in, const Section& section) {
+Redis read_redis(const Keys& in) {
   Redis out;
-  if (const std::string url = section.text("url"); !url.empty()) {
-    const auto parsed = parse_redis_url(url);
-    if (!parsed) section.error("url", "must be like redis://[user:password@]host:port[/database], percent-encoded");
+  const Setting url =
+      in.declare(Type::text, "url", "", "redis://, rediss:// or unix:// URL; replaces the other connection keys");
+  const Keys separate = in.when(!url.filled());
+  separate.bind(out.addresses, "addr", "", "host:port of the server, the cluster's nodes or the sentinels");
+  if (out.addresses.empty()) out.addresses.emplace_back();
+  for (std::string& address : out.addresses) address = with_redis_port(address);
+  separate.bind(out.database, "db", "0", "Number of the database", {0, max_key_integer, "must not be negative"});
+  separate.bind(out.username, "username", "", "User name");
+  separate.bind(out.password, "password", "", "Password");
+  separate.bind(out.master_name, "master_name", "", "Name of the master that the sentinels monitor");
+  separate.bind(out.sentinel_username, "sentinel_username", "", "User name for the sentinels");
+  separate.bind(out.sentinel_password, "sentinel_password", "", "Password for the sentinels");
+  if (url.filled()) {
+    const auto parsed = parse_redis_url(url.text());
+    if (!parsed) url.error("must be like redis://[user:password@]host:port[/database], percent-encoded");
     out = parsed.value_or(Redis{});
-  } else {
-    for (const auto& address : in.texts(section.path_of("addr"))) out.addresses.push_back(with_redis_port(address));
-    if (out.addresses.empty()) out.addresses.push_back(with_redis_port(""));
-    out.username = section.text("username");
-    out.password = section.text("password");
-    if (!parse_database(section.text("db"), out)) section.error("db", "must not be negative");
-    out.master_name = section.text("master_name");
-    out.sentinel_username = section.text("sentinel_username");
-    out.sentinel_password = section.text("sentinel_password");
   }
-  if (const std::string prefix = section.text("keyprefix"); !prefix.empty()) out.key_prefix = prefix;
+  in.bind(out.key_prefix, "keyprefix", "zot", "Prefix of zot's keys", text_or_default);
+  const auto accept_tuning = [&in](std::initializer_list<std::string_view> names) {
+    for (const std::string_view name : names) in.accept(Type::text, name, "", "No effect; tunes zot's client");
+  };
+  accept_tuning({"client_name", "protocol", "disable_identity", "identity_suffix", "unstable_resp3"});
+  accept_tuning({"max_retries", "min_retry_backoff", "max_retry_backoff"});
+  accept_tuning({"dial_timeout", "read_timeout", "write_timeout", "context_timeout_enabled"});
+  accept_tuning({"pool_fifo", "pool_size", "pool_timeout", "conn_max_idle_time", "conn_max_lifetime"});
+  accept_tuning({"min_idle_conns", "max_idle_conns", "max_active_conns"});
+  accept_tuning({"max_redirects", "read_only", "route_by_latency", "route_randomly"});
   return out;
 }
 
-std::optional<DynamoDb> read_dynamodb(const Section& in, const Section& section) {
-  if (!in.has("storage.storageDriver")) {
-    in.error(cache_section, "dynamodb needs a bucket for the content; set storage.storageDriver, or remove it");
-    return std::nullopt;
-  }
+std::optional<DynamoDb> read_dynamodb(const Keys& section, bool has_bucket) {
+  if (!has_bucket) section.error("dynamodb needs a bucket for the content; set storage.storageDriver, or remove it");
+  const Keys in = section.when(has_bucket);
   DynamoDb out;
-  out.endpoint = section.endpoint("endpoint");
-  section.required("region", "set it to the region of the tables");
-  out.region = section.plain_name("region");
-  out.user_data_table = section.plain_name("userDataTablename");
-  out.repo_meta_table = section.plain_name("repoMetaTablename");
-  const std::string_view key = section.text("logTablename").empty() ? "versionTablename" : "logTablename";
-  out.log_table = section.plain_name(key);
-  out.log_table_key = section.path_of(key);
+  in.bind(out.endpoint, "endpoint", "", "Address of the service; default: that of AWS", to_endpoint);
+  in.bind(out.region, "region", "", "Region of the tables; required", to_plain_name)
+      .required("set it to the region of the tables");
+  in.bind(out.user_data_table, "userDataTablename", "",
+          "Table from which zot's API keys, stars and bookmarks are imported", to_plain_name);
+  in.bind(out.repo_meta_table, "repoMetaTablename", "", "Table from which zot's download counts are imported",
+          to_plain_name);
+  for (const char* table : {"cacheTablename", "repoBlobsInfoTablename", "imageMetaTablename", "apiKeyTablename"}) {
+    in.accept(Type::text, table, "", "No effect; a table of zot");
+  }
+  const Setting log = in.declare(Type::text, "logTablename", "", "Table of the commit log");
+  const Setting version =
+      in.declare(Type::text, "versionTablename", "", "Table of the commit log, unless logTablename is set");
+  version.unused_if(log.filled(), "beside " + log.path() + "; remove one of them");
+  const Setting& chosen = log.filled() ? log : version;
+  out.log_table = to_plain_name(chosen);
+  out.log_table_key = chosen.path();
   if (!out.log_table.empty()) return out;
   // zot runs with cacheTablename alone, and the site's IAM policy then allows no table that could hold the log.
-  in.warn(cache_section, "has no effect, because it names neither versionTablename nor logTablename");
+  in.warn("has no effect, because it names neither versionTablename nor logTablename");
   return std::nullopt;
-}
-
-// Returns whether zot uses the driver. logTablename is Hansa's key, so it shows the intent by itself.
-bool uses_cache_driver(const Section& in) {
-  if (in.has("storage.remoteCache")) return in.flag("storage.remoteCache");
-  return (in.has("storage.storageDriver") && in.flag("storage.dedupe")) || in.has("storage.cacheDriver.logTablename");
 }
 
 }  // namespace
 
-CacheDriver read_cache_driver(const Section& in) {
-  if (!in.has(cache_section)) return {};
-  if (!uses_cache_driver(in)) {
-    in.warn(cache_section, "has no effect, as in zot, unless storage.remoteCache is true");
-    return {};
-  }
-  const Section section = in.object(cache_section);
-  const std::string name = section.one_of("name", {"dynamodb", "redis"});
-  if (name.empty()) return {};
-  section.check_keys_of(name);
-  if (name == "dynamodb") return {.dynamodb = read_dynamodb(in, section), .redis = std::nullopt};
-  in.warn(cache_section,
-          "Hansa keeps its own metadata, because Redis may lose data; it reads Redis only to import zot's data");
-  return {.dynamodb = std::nullopt, .redis = read_redis(in, section)};
-}
-
-void check_session_driver(const Section& in) {
-  constexpr std::string_view key = "http.auth.sessionDriver";
-  if (!in.has(key)) return;
-  const Value* name = in.find("http.auth.sessionDriver.name");
-  if (name == nullptr || (name->text != "redis" && name->text != "local")) {
-    in.error(key, "must be an object whose name is redis or local");
-  } else if (name->text == "redis") {
-    in.warn(key, "has no effect, because Redis may lose data; Hansa keeps sessions in its own metadata");
-  }
+CacheDriver read_cache_driver(const Keys& store, bool has_bucket, bool dedupe) {
+  const Keys section = store.section("cacheDriver", "zot's metadata database").if_present();
+  // The default is zot's. logTablename is Hansa's key, so it shows the intent by itself.
+  bool used = (has_bucket && dedupe) || section.at("logTablename").present();
+  store.bind(used, "remoteCache", "", "Use cacheDriver; default: true with storageDriver and dedupe")
+      .unused_if(used && section.canonical().empty(), "without storage.cacheDriver; remove it");
+  if (!used) section.warn("has no effect, as in zot, unless storage.remoteCache is true");
+  const Setting name_key = section.when(used).declare(
+      Type::text, "name", "", "dynamodb holds the commit log; redis is only read for an import");
+  const std::string name = one_of(name_key, {"dynamodb", "redis"});
+  const Keys in = section.when(!name.empty());
+  in.warn_if(name == "redis",
+             "Hansa keeps its own metadata, because Redis may lose data; it reads Redis only to import zot's data");
+  CacheDriver out{.dynamodb = read_dynamodb(in.of_drivers("dynamodb", name), has_bucket),
+                  .redis = read_redis(in.of_drivers("redis", name))};
+  if (name != "redis") out.redis.reset();
+  return out;
 }
 
 }  // namespace hansa::config

@@ -7,7 +7,7 @@
 #include <string>
 #include <vector>
 
-#include "host/config/section.h"
+#include "host/config/keys.h"
 
 namespace hansa::config {
 
@@ -45,11 +45,8 @@ struct CacheDriver {
   bool operator==(const CacheDriver&) const = default;
 };
 
-// Reads remoteCache and cacheDriver of the store that `in` describes. The result is empty if zot would not use the
+// Reads remoteCache and cacheDriver of a store. The result is empty if zot would not use the
 // driver. Messages never contain a password or the URL of Redis.
-CacheDriver read_cache_driver(const Section& in);
-
-// Validates http.auth.sessionDriver, which has no effect.
-void check_session_driver(const Section& in);
+CacheDriver read_cache_driver(const Keys& store, bool has_bucket, bool dedupe);
 
 }  // namespace hansa::config

@@ -9,6 +9,7 @@
 
 namespace hansa::config {
 
+// The messages of one run, each in the form "http.tls.key: is missing; ...". Not thread-safe.
 struct Problems {
   std::vector<std::string> errors;    // Each message names its key and the remedy.
   std::vector<std::string> warnings;  // Settings that are accepted but have no effect.

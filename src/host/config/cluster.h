@@ -12,9 +12,12 @@
 #include "base/key_ring.h"
 #include "cluster/remote/extra_copy_settings.h"
 #include "cluster/routing/client_url.h"
-#include "host/config/section.h"
+#include "host/config/keys.h"
 
 namespace hansa::config {
+
+// The range of stopDelay, on members and on cache nodes.
+inline constexpr DurationRange stop_delay_range{{}, std::chrono::minutes(5), "must be from 0s to {max}"};
 
 struct ClusterTls {
   std::string certificate;  // Paths of PEM files.
@@ -89,6 +92,7 @@ struct Cluster {
   bool operator==(const Cluster&) const = default;
 };
 
+// The settings of other sections on which the addresses of a member depend.
 struct ClusterDefaults {
   std::string address;  // http.address
   std::uint16_t port = 0;
@@ -96,7 +100,8 @@ struct ClusterDefaults {
   bool bucket = false;  // Whether the content is in a bucket.
 };
 
-Cluster read_cluster(const Section& in, const ClusterDefaults& http);
+// Reads the section. If it is absent, the result has the defaults and `configured` is false.
+Cluster read_cluster(const Keys& in, const ClusterDefaults& http);
 
 // An IPv6 `host` keeps its brackets.
 struct HostPort {

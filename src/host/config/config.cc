@@ -8,36 +8,42 @@
 #include "base/assert.h"
 #include "host/config/check.h"
 #include "host/config/feature.h"
-#include "host/config/section.h"
-#include "host/config/units.h"
 
 namespace hansa::config {
 namespace {
 
-// Reads a timeout for which, as in zot, zero and negative values mean no limit.
-io::Duration read_timeout(const Section& in, std::string_view key) {
+// As in zot, a timeout that is zero or negative means no limit.
+io::Duration to_time_limit(const Setting& key) {
   constexpr io::Duration no_limit = std::chrono::hours(24 * 365);
-  const io::Duration timeout = in.duration(key);
+  const io::Duration timeout = parse_duration(key.text()).value_or(no_limit);
   return timeout <= io::Duration::zero() ? no_limit : std::min(timeout, no_limit);
 }
 
-std::optional<http::TlsFiles> read_tls(const Section& in) {
-  if (!in.has("http.tls")) return std::nullopt;
-  http::TlsFiles tls{
-      .certificate = in.text("http.tls.cert"), .key = in.text("http.tls.key"), .client_ca = in.text("http.tls.cacert")};
-  if (tls.certificate.empty()) in.error("http.tls.cert", "is missing; TLS needs both cert and key");
-  if (tls.key.empty()) in.error("http.tls.key", "is missing; TLS needs both cert and key");
-  return tls;
+io::Duration read_transfer_timeout(const Keys& in) {
+  constexpr Keys::Text help =
+      "Maximum idle time of a transfer; 0 means unlimited; the longer of readTimeout and writeTimeout applies";
+  const std::string reason = " is longer and applies to both directions; set both alike";
+  const Setting read = in.declare(Type::duration, "readTimeout", "60s", help);
+  const Setting write = in.declare(Type::duration, "writeTimeout", "60s", help);
+  read.unused_if(to_time_limit(read) < to_time_limit(write), "because " + write.path() + reason);
+  write.unused_if(to_time_limit(write) < to_time_limit(read), "because " + read.path() + reason);
+  return std::max(to_time_limit(read), to_time_limit(write));
 }
 
-void read_port(const Section& in, Http& http) {
-  const std::string text = in.text("http.port");
-  const auto number = text.empty() ? std::optional<std::int64_t>(0) : parse_integer(text);
-  if (!number || *number < 0 || *number > 65535) {
-    in.error("http.port", "must be a number from 0 to 65535, not \"" + text + "\"");
-    return;
-  }
-  http.port = static_cast<std::uint16_t>(*number);
+std::optional<http::TlsFiles> read_tls(const Keys& in) {
+  http::TlsFiles out;
+  in.bind(out.certificate, "cert", "", "Certificate chain file (PEM)").required("TLS needs both cert and key");
+  in.bind(out.key, "key", "", "Private key file (PEM)").required("TLS needs both cert and key");
+  in.bind(out.client_ca, "cacert", "",
+          "CA file for client certificates (PEM); a valid client certificate identifies its user");
+  return in.if_active(out);
+}
+
+std::uint16_t to_port(const Setting& key) {
+  const auto number = key.text().empty() ? std::optional<std::int64_t>(0) : parse_integer(key.text());
+  if (number && *number >= 0 && *number <= 65535) return static_cast<std::uint16_t>(*number);
+  key.error("must be a number from 0 to 65535, not \"" + key.text() + "\"");
+  return 0;
 }
 
 // Returns whether `path` is empty or like "/a/b", and needs no escaping in a URL or in HTML.
@@ -52,8 +58,8 @@ bool is_plain_prefix(const std::string& path) {
 }
 
 // Returns the URL without a final slash.
-std::string read_external_url(const Section& in) {
-  const std::string given = in.text("http.externalUrl");
+std::string to_external_url(const Setting& key) {
+  const std::string given = key.text();
   if (given.empty()) return {};
   const std::string url = given.substr(0, given.find_last_not_of('/') + 1);
   const std::size_t host = url.starts_with("https://") ? 8 : url.starts_with("http://") ? 7 : 0;
@@ -61,46 +67,51 @@ std::string read_external_url(const Section& in) {
   const std::string path = url.substr(origin.size());
   if (host == 0 || origin.size() <= host || origin.find_first_of("\"\\ ,@?#") != std::string::npos ||
       !is_plain_prefix(path)) {
-    in.error(
-        "http.externalUrl",
-        "must be http(s)://host[:port][/path], with only letters, digits and -._~ in the path, not \"" + given + "\"");
+    key.error("must be http(s)://host[:port][/path], with only letters, digits and -._~ in the path, not \"" + given +
+              "\"");
     return {};
   }
   // The server could not tell whether a proxy has removed such a prefix.
   for (const std::string own : {"/v2", "/cluster", "/livez", "/readyz", "/startupz"}) {
     if (!(path + "/").starts_with(own + "/")) continue;
-    in.error("http.externalUrl", "must not have a path that starts with " + own +
-                                     ", which Hansa serves itself; remove it or choose another path");
+    key.error("must not have a path that starts with " + own +
+              ", which Hansa serves itself; remove it or choose another path");
     return {};
   }
   return url;
 }
 
-Http read_http(const Section& in) {
-  Http out;
-  out.address = in.text("http.address");
-  // As in zot, an explicitly empty address means all addresses.
-  if (out.address.empty()) out.address = in.has("http.address") ? "0.0.0.0" : Http{}.address;
+void read_http(const Keys& in, Http& out) {
+  in.bind(out.address, "address", "127.0.0.1", "Address to listen on; an empty string means all addresses");
+  if (out.address.empty()) out.address = "0.0.0.0";
   // zot concatenates address and port, so its configurations write IPv6 addresses in brackets.
   if (out.address.starts_with('[') && out.address.ends_with(']')) {
     out.address = out.address.substr(1, out.address.size() - 2);
   }
-  read_port(in, out);
-  out.allow_origin = in.text("http.allowOrigin");
-  out.external_url = read_external_url(in);
-  out.realm = in.text_or_default("http.realm");
-  out.transfer_timeout = std::max(read_timeout(in, "http.readTimeout"), read_timeout(in, "http.writeTimeout"));
-  out.shutdown_timeout = read_timeout(in, "http.shutdownTimeout");
-  for (const auto& name : in.texts("http.compat")) {
-    if (name != "docker2s2") in.error("http.compat", "\"" + name + "\" is unknown; the only value is docker2s2");
+  in.bind(out.port, "port", "8080", "Port to listen on; 0 lets the system choose", to_port);
+  in.bind(out.external_url, "externalUrl", "",
+          "URL at which clients reach this server, http(s)://host[:port][/path]; needed behind a proxy",
+          to_external_url);
+  in.bind(out.allow_origin, "allowOrigin", "", "CORS origin whose web pages may push and delete; empty allows none");
+  in.bind(out.realm, "realm", "Authorization Required", "Realm that clients show when they ask for a password",
+          text_or_default)
+      .reloaded();
+  out.transfer_timeout = read_transfer_timeout(in);
+  in.bind(out.shutdown_timeout, "shutdownTimeout", "30s",
+          "Time that running requests get to finish when the server stops; 0 means unlimited", to_time_limit,
+          Type::duration);
+  const Setting compat =
+      in.accept(Type::texts, "compat", "", "No effect, because Docker manifests (docker2s2) are always accepted");
+  for (const auto& name : compat.texts()) {
+    if (name != "docker2s2") compat.error("\"" + name + "\" is unknown; the only value is docker2s2");
   }
-  out.tls = read_tls(in);
-  out.limits = read_limits(in);
-  out.rate_limits = read_rate_limits(in);
-  out.auth = read_auth(in, out);
-  check_session_driver(in);
-  out.policy = read_policy(in);
-  return out;
+  out.tls = read_tls(in.section("tls", "Serve HTTPS").if_present());
+  out.limits =
+      read_limits(in.section("limits", "Limits on concurrent use; excess requests get 429 or 503 immediately"));
+  out.rate_limits = read_rate_limits(
+      in.section("ratelimit", "Request rate limits per client address, path and node; excess requests get 429"));
+  out.auth = read_auth(in.section("auth", "Client authentication"), out.client_certificates());
+  out.policy = read_policy(in.section("accessControl", "Permissions of users and groups", State::reloaded));
 }
 
 // Runs after the features have added their ways to log in.
@@ -126,54 +137,66 @@ ClusterDefaults cluster_defaults(const Config& config) {
           .bucket = config.storage.bucket.has_value()};
 }
 
-LogLevel read_level(const Section& in) {
-  const std::string level = lower(in.text("log.level"));
+LogLevel to_log_level(const Setting& key) {
+  const std::string level = lower(key.text());
   if (level == "debug" || level == "trace") return LogLevel::debug;
   if (level == "info" || level.empty()) return LogLevel::info;
   if (level == "warn" || level == "warning") return LogLevel::warn;
   if (level == "error" || level == "fatal" || level == "panic") return LogLevel::error;
-  in.error("log.level", "must be debug, info, warn or error, not \"" + level + "\"");
+  key.error("must be debug, info, warn or error, not \"" + level + "\"");
   return LogLevel::info;
 }
 
-void read_metrics_and_scrub(const Section& in, Config& out) {
-  if (in.enabled("extensions.metrics")) {
-    const std::string path = in.text("extensions.metrics.prometheus.path");
-    const bool clean = path.starts_with('/') && std::filesystem::path(path).lexically_normal().string() == path;
-    if (!clean || path == "/" || path == "/v2" || path.starts_with("/v2/") || path.ends_with('/')) {
-      in.error("extensions.metrics.prometheus.path",
-               "must be a plain path like /metrics, neither / nor below /v2, not \"" + path + "\"");
-    }
-    out.metrics_path = path;
-    const auto& policy = out.http.policy;
-    if (policy && !policy->has_metrics_readers()) {
-      in.warn("extensions.metrics",
-              "no user may read the metrics; list the readers in http.accessControl.metrics.users");
-    }
+std::string to_metrics_path(const Setting& key) {
+  std::string path = key.text();
+  const bool clean = path.starts_with('/') && std::filesystem::path(path).lexically_normal().string() == path;
+  if (!clean || path == "/" || path == "/v2" || path.starts_with("/v2/") || path.ends_with('/')) {
+    key.error("must be a plain path like /metrics, neither / nor below /v2, not \"" + path + "\"");
   }
-  if (!in.has("extensions.scrub")) return;
-  const io::Duration interval = in.duration("extensions.scrub.interval");
-  if (!in.flag("extensions.scrub.enable")) {
-    out.scrub_interval = std::nullopt;
-  } else if (interval == io::Duration::zero()) {
-    out.scrub_interval = std::chrono::hours(24);  // As in zot, zero selects the key's default.
-  } else if (interval < min_scrub_interval) {
-    in.warn("extensions.scrub.interval", "is raised to " + format_duration(min_scrub_interval));
-    out.scrub_interval = min_scrub_interval;
-  } else {
-    out.scrub_interval = interval;
+  for (const char* own : {"/cluster", "/livez", "/readyz", "/startupz"}) {
+    if (path == own) key.warn("is a path that Hansa serves itself; choose another");
   }
+  return path;
 }
 
-// Returns storage.rootDirectory as an absolute path.
-std::string read_root(const Section& in) {
-  std::string root = in.text("storage.rootDirectory");
-  // A cache needs no particular directory. The name differs from that of a registry on the local disk.
-  if (root.empty() && (in.has("storage.storageDriver") || in.text("role") == "cache")) {
-    if (const auto state = default_state_directory()) root = *state + "-cache";
+io::Duration to_scrub_interval(const Setting& key) {
+  const io::Duration interval = parse_duration(key.text()).value_or(io::Duration());
+  if (interval == io::Duration::zero()) return std::chrono::hours(24);  // As in zot, zero selects the key's default.
+  if (interval < min_scrub_interval) key.warn("is raised to " + format_duration(min_scrub_interval));
+  return std::max(interval, min_scrub_interval);
+}
+
+void read_metrics_and_scrub(const Keys& in, Config& out) {
+  const Keys metrics = in.feature("metrics", "Prometheus metrics; not served if this section is absent")
+                           .enabled("true", "Serve the metrics");
+  metrics.section("prometheus", "Settings of the Prometheus endpoint")
+      .bind(out.metrics_path, "path", "/metrics", "URL path of the metrics", to_metrics_path);
+  if (out.http.policy && !out.http.policy->has_metrics_readers()) {
+    metrics.warn("no user may read the metrics; list the readers in http.accessControl.metrics.users");
   }
-  if (root.empty()) in.error("storage.rootDirectory", "is missing; set it to the data directory");
-  return absolute_directory(root);
+  const Keys scrub = in.feature("scrub", "Periodic verification of all stored blobs; weekly if this section is absent");
+  if (scrub.present()) out.scrub_interval.reset();
+  scrub.enabled("true", "Run the periodic scrub")
+      .bind(out.scrub_interval, "interval", "24h", "Interval between scrubs; at least 2h", to_scrub_interval,
+            Type::duration);
+  in.ignore(Type::free, "mgmt", "zot has merged this extension into search");
+  in.ignore(Type::free, "apikey", "zot has replaced it with http.auth.apikey");
+}
+
+// Runs after the features, because one of them decides whether this is a cache node.
+void complete_storage(const Section& in, Config& out) {
+  const bool only_caches = in.has("storageDriver") || out.cache_node;
+  if (!only_caches) in.warn_unused({"cacheSize"}, "without storage.storageDriver");
+  // A cache needs no particular directory. The name differs from that of a registry on the local disk.
+  if (out.storage.root.empty() && only_caches) {
+    if (const auto state = default_state_directory()) out.storage.root = absolute_directory(*state + "-cache");
+  }
+  if (out.storage.root.empty()) in.error("rootDirectory", "is missing; set it to the data directory");
+  if (out.cluster.etcd && out.storage.dynamodb && in.has("cacheDriver.logTablename")) {
+    in.error("cacheDriver.logTablename", "conflicts with cluster.metadata.etcd; remove one of them");
+  } else if (out.cluster.etcd && out.storage.dynamodb) {
+    in.warn("cacheDriver", "is only read to import zot's data, because cluster.metadata.etcd is set");
+  }
 }
 
 std::string lines(const std::string& file, const std::vector<std::string>& list) {
@@ -183,6 +206,28 @@ std::string lines(const std::string& file, const std::vector<std::string>& list)
 }
 
 }  // namespace
+
+void read_core(const Keys& file, Config& out) {
+  const Setting version = file.accept(Type::text, "distSpecVersion", "1.1.1",
+                                      "No effect; the version of the OCI distribution specification");
+  version.warn_if(version.text() != spec_version,
+                  "is \"" + version.text() + "\", but " + std::string(spec_version) + " is served");
+  for (const char* name : {"goVersion", "commit", "releaseTag", "binaryType"}) {
+    file.accept(Type::text, name, "", "No effect; build information that zot writes");
+  }
+  out.storage = read_storage(file.section("storage", "Location and lifetime of stored content"));
+  read_http(file.section("http", "The HTTP listener and access to it"), out.http);
+  const Keys members = file.section("cluster", "Settings for running several nodes as one registry");
+  out.cluster = read_cluster(members, cluster_defaults(out));
+  const Keys log = file.section("log", "Logging");
+  log.bind(out.log_level, "level", "info", "Minimum level: debug, info, warn or error", to_log_level).reloaded();
+  log.bind(out.log_output, "output", "", "Log file to append to; empty means standard output");
+  log.bind(out.audit_output, "audit", "", "Audit log file, with one line for each change that a client makes");
+  file.section("scheduler", "No effect; settings of zot's scheduler", State::accepted)
+      .accept(Type::integer, "numWorkers", "0",
+              "No effect, because the number of threads depends on the number of cores");
+  read_metrics_and_scrub(file.section("extensions", "Features beyond the OCI distribution specification"), out);
+}
 
 Result<Config> parse(const std::string& file, std::string_view text, const ReferenceSources& sources) {
   HANSA_TRY(Value tree, parse_file(file, text));
@@ -197,27 +242,12 @@ Result<Config> parse(const std::string& file, std::string_view text, const Refer
   for (const Reference& reference : references) {
     if (!reference.file.empty()) out.referenced_files.push_back(reference.file);
   }
-  if (in.text("distSpecVersion") != spec_version) {
-    problems.warn("distSpecVersion",
-                  "is \"" + in.text("distSpecVersion") + "\", but " + std::string(spec_version) + " is served");
-  }
-  out.cache_node = in.text("role") == "cache";
-  out.storage = read_storage(in);
-  out.storage.root = read_root(in);
-  out.http = read_http(in);
-  out.cluster = read_cluster(in, cluster_defaults(out));
-  if (out.cluster.etcd && out.storage.dynamodb && in.has("storage.cacheDriver.logTablename")) {
-    problems.error("storage.cacheDriver.logTablename", "conflicts with cluster.metadata.etcd; remove one of them");
-  } else if (out.cluster.etcd && out.storage.dynamodb) {
-    problems.warn("storage.cacheDriver", "is only read to import zot's data, because cluster.metadata.etcd is set");
-  }
-  out.log_level = read_level(in);
-  out.log_output = in.text("log.output");
-  out.audit_output = in.text("log.audit");
-  read_metrics_and_scrub(in, out);
-  for (const Feature* feature : features()) feature->read(in, out);
+  const Keys keys(checked, problems);
+  read_core(keys, out);
+  for (const Feature* feature : features()) feature->read(keys, out);
+  complete_storage(in.object("storage"), out);
   check_access_control(in, out.http);
-  const Value given = without_defaults(checked, "");
+  const Value given = without_defaults(checked, key_schema());
   out.key_values = key_values_of(given);
   if (problems.errors.empty()) warn_about_interactions({.config = out, .in = in, .given = {given, problems}});
   hide_referenced_values(references, problems);

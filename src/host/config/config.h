@@ -1,5 +1,7 @@
 // Config is a validated configuration file as typed values. No setting is silently ignored: an unknown or invalid
 // key is an error that names the file and the key.
+//
+// Thread safety: a Config is a plain value. After install() (feature.h), any thread may call the functions.
 #pragma once
 
 #include <memory>
@@ -64,7 +66,8 @@ struct Config {
   KeyValues key_values;  // For finding the keys in which two files differ.
 };
 
-// Reads and validates a file. Fails with ErrorCode::invalid, not_found or io. The message has one line per problem.
+// Reads and validates a file. Blocks. Fails with ErrorCode::invalid, not_found, io, too_large or unsupported. The
+// message has one line per problem, in the form "FILE: KEY: what is wrong; what to do".
 Result<Config> load(const std::string& file);
 
 // Like load(), but parses `text`. `file` selects the format and appears in messages.

@@ -6,7 +6,7 @@
 #include <vector>
 
 #include "host/config/config.h"
-#include "host/config/key_table.h"
+#include "host/config/keys.h"
 #include "host/config/section.h"
 
 namespace hansa::config {
@@ -19,11 +19,11 @@ struct ValidFile {
 };
 
 struct Feature {
-  std::span<const Key> keys;
-  // Stores the feature's settings in `out`, which has those of the core and of the earlier features. Reads no file.
-  void (*read)(const Section& file, Config& out);
-  // Optional. Reports settings that are valid alone, but have no effect in this deployment or contradict another
-  // setting. Each warning names both keys and a remedy. A key that has its default causes no warning about its effect.
+  // Declares the feature's keys with the rows of keys.h, and stores its settings in `out`, which has those of the core
+  // and of the earlier features. It must have no other effect and open no file, because it also runs for the key table.
+  void (*read)(const Keys& file, Config& out);
+  // Optional. Runs after all readers, if they found no error, for the rules that need the settings of later features.
+  // Each warning names both keys and a remedy. A key that has its default causes no warning about its effect.
   void (*check)(const ValidFile& file) = nullptr;
 };
 
@@ -31,6 +31,9 @@ struct Feature {
 // start.
 void install(std::vector<const Feature*> features);
 std::span<const Feature* const> features();
+
+// Does for the keys of the core what Feature::read does. It runs before the features.
+void read_core(const Keys& file, Config& out);
 
 // The checks of the core. The first calls the others.
 void warn_about_interactions(const ValidFile& file);

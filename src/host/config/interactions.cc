@@ -1,4 +1,4 @@
-// The warnings that follow from the key table itself, and those about limits.
+// The warnings that follow from the key table itself.
 #include "host/config/feature.h"
 
 #include <fmt/core.h>
@@ -57,32 +57,6 @@ void warn_about_idle_keys(const Value& object, const Schema& schema, const std::
   }
 }
 
-void warn_about_limits(const ValidFile& file) {
-  const Section http = file.given.object("http");
-  const Limits& limits = file.config.http.limits;
-  const auto check_share = [&http](const std::string& total_key, std::uint64_t per_client, std::uint64_t total) {
-    if (total == 0 || per_client <= total) return;
-    http.object("limits").warn_unused({total_key + "PerClient"},
-                                      "above http.limits." + total_key + "; lower it, or raise the total");
-  };
-  check_share("connections", limits.connections_per_client, limits.connections);
-  check_share("uploads", limits.uploads_per_client, limits.uploads);
-  check_share("uploadBytes", limits.upload_bytes_per_client, limits.upload_bytes);
-  const std::int64_t all_methods = file.config.http.rate_limits.rate;
-  for (const Section& method : http.object("ratelimit").objects("methods")) {
-    if (all_methods == 0 || parse_integer(method.text("rate")).value_or(0) <= all_methods) continue;
-    method.warn_unused({"rate"}, "above http.ratelimit.rate; lower it, or raise the rate of all methods");
-  }
-  const auto check_timeout = [&](const std::string& key, const std::string& other) {
-    const io::Duration timeout = file.in.duration("http." + key);
-    const io::Duration longer = file.in.duration("http." + other);
-    if (timeout <= io::Duration::zero() || (longer > io::Duration::zero() && longer <= timeout)) return;
-    http.warn_unused({key}, "because http." + other + " is longer and applies to both directions; set both alike");
-  };
-  check_timeout("readTimeout", "writeTimeout");
-  check_timeout("writeTimeout", "readTimeout");
-}
-
 }  // namespace
 
 void warn_about_interactions(const ValidFile& file) {
@@ -91,7 +65,6 @@ void warn_about_interactions(const ValidFile& file) {
   warn_about_cluster(file);
   warn_about_logins(file);
   warn_about_stores(file);
-  warn_about_limits(file);
   for (const Feature* feature : features()) {
     if (feature->check != nullptr) feature->check(file);
   }

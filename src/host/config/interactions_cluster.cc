@@ -90,25 +90,15 @@ void warn_about_disk_members(const ValidFile& file, const Section& section) {
   }
 }
 
-void warn_about_external_etcd(const ClusterEtcd& etcd, const Section& section) {
-  if (etcd.user.empty()) section.warn_unused({"password"}, "without cluster.metadata.etcd.username; set both");
-  const auto is_plain = [](const std::string& endpoint) { return endpoint.starts_with("http://"); };
-  if (etcd.tls && std::ranges::any_of(etcd.endpoints, is_plain)) {
-    section.warn("endpoints", "has an http:// address, but cluster.metadata.etcd.tls makes all use TLS; use https://");
-  }
-}
-
 }  // namespace
 
 void warn_about_addresses(const ValidFile& file) {
   const Http& http = file.config.http;
-  check_own_url(file, "cluster.node.url", file.in.text("cluster.node.url"), /*names_this_node=*/true);
+  if (file.given.has("cluster.node.url")) {
+    check_own_url(file, "cluster.node.url", file.config.cluster.url, /*names_this_node=*/true);
+  }
   check_own_url(file, "http.externalUrl", http.external_url, /*names_this_node=*/false);
   check_ports(file);
-  for (const char* own : {"/cluster", "/livez", "/readyz", "/startupz"}) {
-    if (file.config.metrics_path != own) continue;
-    file.in.warn("extensions.metrics.prometheus.path", "is a path that Hansa serves itself; choose another");
-  }
 }
 
 void warn_about_cluster(const ValidFile& file) {
@@ -118,9 +108,6 @@ void warn_about_cluster(const ValidFile& file) {
     warn_about_bucket_nodes(file, section);
   } else {
     warn_about_disk_members(file, section);
-  }
-  if (const auto& etcd = file.config.cluster.etcd) {
-    warn_about_external_etcd(*etcd, section.object("metadata").object("etcd"));
   }
 }
 

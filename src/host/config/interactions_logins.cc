@@ -1,40 +1,15 @@
 // The warnings about http.auth and http.accessControl.
-#include <algorithm>
 #include <string>
-#include <string_view>
 
 #include "host/config/feature.h"
 
 namespace hansa::config {
 namespace {
 
-void warn_about_certificate_names(const auth::CertificateSettings& settings, const Section& section) {
-  const auto check = [&](std::string_view key, auth::CertificateAttribute attribute, const std::string& name) {
-    if (std::ranges::count(settings.attributes, attribute) != 0) return;
-    section.warn_unused({key}, "without " + name + " in http.auth.mtls.identityAttributes; add that, or remove this");
-  };
-  check("uriSanIndex", auth::CertificateAttribute::uri, "URI");
-  check("dnsSanIndex", auth::CertificateAttribute::dns_name, "DNSName");
-  check("emailSanIndex", auth::CertificateAttribute::email, "Email");
-}
-
-void warn_about_grant(const Section& grant, Problems& problems) {
-  if (grant.find("users") != nullptr || grant.find("groups") != nullptr) return;
-  problems.warn(grant.path(), "has no effect without users or groups; name some, or remove it");
-}
-
 void warn_about_access(const ValidFile& file) {
   const Http& http = file.config.http;
   if (!http.policy) return;
   const Section access = file.given.object("http").object("accessControl");
-  if (access.find("adminPolicy") != nullptr) warn_about_grant(access.object("adminPolicy"), file.in.problems());
-  if (const Value* patterns = access.find("repositories")) {
-    for (const Value::Field& pattern : patterns->fields) {
-      for (const Section& grant : access.object("repositories").entry(pattern.name).objects("policies")) {
-        warn_about_grant(grant, file.in.problems());
-      }
-    }
-  }
   if (const Value* groups = access.find("groups")) {
     for (const Value::Field& group : groups->fields) {
       if (http.policy->uses_group(group.name) || file.config.named_groups.contains(group.name)) continue;
@@ -72,7 +47,6 @@ void warn_about_logins(const ValidFile& file) {
     section.warn_unused({"anonymousFallback"},
                         "without an anonymousPolicy and http.externalUrl; add them, or remove this");
   }
-  warn_about_certificate_names(http.auth.mtls, section.object("mtls"));
   warn_about_access(file);
 }
 

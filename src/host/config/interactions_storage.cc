@@ -5,7 +5,6 @@
 #include <cstddef>
 #include <string>
 #include <string_view>
-#include <variant>
 #include <vector>
 
 #include "base/oci/glob.h"
@@ -32,34 +31,13 @@ std::string policy_key(const Section& store, std::size_t index) {
   return fmt::format("{}.retention.policies[{}]", store.path(), index);
 }
 
-void warn_about_s3(const object_store::S3Settings& s3, const Section& driver) {
-  if (!s3.endpoint.empty()) {
-    driver.warn_unused({"usedualstack", "accelerate", "usefipsendpoint"}, "beside regionendpoint; remove one of them");
-  }
-  if (s3.endpoint.starts_with("https://")) {
-    driver.warn_unused({"secure"}, "because regionendpoint starts with https://; remove it");
-  } else if (s3.endpoint.starts_with("http://") || (!s3.endpoint.empty() && !s3.secure)) {
-    driver.warn_unused({"skipverify"}, "because regionendpoint is reached over plain HTTP; remove it");
-  }
-}
-
-void warn_about_azure(const object_store::AzureSettings& azure, const Section& driver) {
-  if (azure.credentials != object_store::AzureSettings::Credentials::shared_key) {
-    driver.warn_unused({"accountkey", "connectionstring"}, "unless credentials.type is shared_key; remove one of them");
-    return;
-  }
-  driver.object("credentials")
-      .warn_unused({"clientid", "tenantid", "secret"}, "with a shared key; set credentials.type to client_secret");
-}
-
 void warn_about_store(const StoreSettings& settings, const Section& store, Problems& problems) {
   constexpr std::uint64_t largest_part = 20 * MiB;  // As the help of chunksize says.
   warn_about_hidden_rules(settings.retention.rules, store.path() + ".retention.policies", problems);
   if (!settings.bucket) return;
   const Section driver = store.object("storageDriver");
-  if (const auto* s3 = std::get_if<object_store::S3Settings>(&settings.bucket->driver)) warn_about_s3(*s3, driver);
-  if (const auto* azure = std::get_if<object_store::AzureSettings>(&settings.bucket->driver)) {
-    warn_about_azure(*azure, driver);
+  if (!settings.redirect_blob_url) {
+    driver.warn_unused({"redirectendpoint"}, "while " + store.path() + ".redirectBlobURL is false");
   }
   if (settings.bucket->part_size > largest_part) {
     driver.warn("chunksize", "is lowered to 20 MiB, because the parts of uploads are held in memory");
@@ -67,13 +45,7 @@ void warn_about_store(const StoreSettings& settings, const Section& store, Probl
 }
 
 void warn_about_cache_driver(const Storage& settings, const Section& storage) {
-  if (storage.find("cacheDriver") == nullptr && storage.optional_text("remoteCache") == "true") {
-    storage.warn_unused({"remoteCache"}, "without storage.cacheDriver; remove it");
-  }
   const Section driver = storage.object("cacheDriver");
-  if (settings.dynamodb && driver.find("logTablename") != nullptr) {
-    driver.warn_unused({"versionTablename"}, "beside storage.cacheDriver.logTablename; remove one of them");
-  }
   if (!settings.redis) return;
   if (driver.find("url") != nullptr) {
     driver.warn_unused({"addr", "db", "username", "password", "master_name", "sentinel_username", "sentinel_password"},
@@ -90,7 +62,8 @@ void warn_about_inheritance(const ValidFile& file, const SubPath& path, const Se
     written.warn("gc", "is false by default and is not inherited from storage.gc, so nothing below " + path.route +
                            " is ever removed; set it to true or false");
   }
-  std::vector<std::string> keys = {"maxRepoBytes", "hydrateBlobOnRead", "redirectBlobURL"};
+  std::vector<std::string> keys = {"hydrateBlobOnRead", "redirectBlobURL"};
+  if (key_schema().find_path("storage.maxRepoBytes") != nullptr) keys.emplace_back("maxRepoBytes");  // Of an extension.
   if (path.gc) keys.insert(keys.end(), {"gcDelay", "gcInterval", "gcTimeWindow"});
   for (const std::string& key : keys) {
     if (storage.find(key) == nullptr || written.find(key) != nullptr) continue;
@@ -138,6 +111,9 @@ void warn_about_stores(const ValidFile& file) {
   for (const SubPath& path : file.config.storage.sub_paths) {
     const Section store = storage.object("subPaths").entry(path.route);
     warn_about_store(path, store, file.in.problems());
+    if (routes.entry(path.route).has("cacheDriver")) {
+      store.warn("cacheDriver", "has no effect, because all stores share the metadata of the default store");
+    }
     store.warn_unused({"remoteCache"}, "because all stores share the metadata of storage; remove it");
     if (path.bucket) {
       store.warn_unused({"rootDirectory"}, "with a bucket; storage.rootDirectory holds all caches, so remove it");

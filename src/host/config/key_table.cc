@@ -10,14 +10,20 @@
 namespace hansa::config {
 namespace {
 
-constexpr std::string_view store_prefix = "storage.";
-constexpr std::string_view sub_stores = "storage.subPaths";
-
 constinit std::vector<const Feature*> installed_features;
 
-bool is_store_key(std::string_view path) {
-  const bool of_node = path == "storage.cacheSize" || path == "storage.verifyEvery";
-  return path.starts_with(store_prefix) && !path.starts_with(sub_stores) && !of_node;
+// Runs the readers without a file. The settings and the problems of that run mean nothing.
+std::deque<Key> collect_keys() {
+  std::deque<Key> table;
+  Problems problems;
+  Config config;
+  read_core(Keys(table, problems), config);
+  for (const Feature* feature : features()) {
+    const std::size_t first = table.size();
+    feature->read(Keys(table, problems), config);
+    for (std::size_t i = first; i < table.size(); ++i) table[i].feature = feature;
+  }
+  return table;
 }
 
 void insert(Schema& root, std::string_view path, const Key& key) {
@@ -87,11 +93,6 @@ nlohmann::ordered_json describe(const Schema& schema) {
 
 Schema make_schema() {
   Schema root;
-  for (const Key* key : key_table()) {
-    if (!is_store_key(key->path)) continue;
-    insert(root, std::string(sub_stores) + ".*." + std::string(key->path.substr(store_prefix.size())), *key);
-  }
-  // A row for a key of the sub-paths replaces the row of the default store.
   for (const Key* key : key_table()) insert(root, key->path, *key);
   return root;
 }
@@ -107,11 +108,20 @@ std::span<const Feature* const> features() {
 }
 
 std::vector<const Key*> key_table() {
-  std::vector tables = {rows::storage_rows, rows::driver_rows, rows::cluster_rows, rows::http_rows};
-  for (const Feature* feature : features()) tables.push_back(feature->keys);
+  static const std::deque<Key> table = collect_keys();
   std::vector<const Key*> keys;
-  for (const Key& key : tables | std::views::join) keys.push_back(&key);
+  for (const Key& key : table) keys.push_back(&key);
   return keys;
+}
+
+const Schema* Schema::find_path(std::string_view path) const {
+  const Schema* at = this;
+  for (const auto part : std::views::split(path, '.')) {
+    const auto child = at->children.find(lower(std::string_view(part)));
+    if (child == at->children.end()) return nullptr;
+    at = child->second.get();
+  }
+  return at;
 }
 
 const Schema& key_schema() {

@@ -1,13 +1,14 @@
-// The key table lists every key that a configuration file may contain. The loader takes types, defaults and
-// implementation status from it, and `hansa schema` prints it.
+// The key table lists every key that a configuration file may contain. It is collected from the rows of the readers
+// (keys.h). check() takes the types from it, a reload takes the states, and `hansa schema` prints it.
 //
 // A path is a sequence of keys joined by '.'. "*" matches any key of a map. The keys below a list of objects are those
-// of its elements. The keys under "storage." that describe one store are also valid under "storage.subPaths.*.".
+// of its elements.
+//
+// Thread safety: the table is built on first use and never changes, so any thread may read it.
 #pragma once
 
 #include <map>
 #include <memory>
-#include <span>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -35,24 +36,17 @@ enum class State : std::uint8_t {
   ignored,   // Has no effect, and always causes a warning.
 };
 
+struct Feature;
+
 struct Key {
-  std::string_view path;
+  std::string path;
   Type type = Type::text;
   State state = State::built;
   std::string_view fallback;  // The default value as text.
   std::string_view help;
-  std::string_view drivers = {};  // The drivers that have this key, such as "s3, gcs". Empty means all.
+  std::string_view drivers = {};     // The drivers that have this key, such as "s3, gcs". Empty means all.
+  const Feature* feature = nullptr;  // The feature that declares the key, or null for the core.
 };
-
-// Rows have their own namespace, so that these short names stay out of other code.
-namespace rows {
-using enum Type;
-using enum State;
-extern const std::span<const Key> storage_rows;  // Includes the top-level, log and scheduler keys.
-extern const std::span<const Key> driver_rows;   // storageDriver and cacheDriver.
-extern const std::span<const Key> cluster_rows;
-extern const std::span<const Key> http_rows;  // Includes the metrics and the scrub.
-}  // namespace rows
 
 // Returns the keys of the core and of the installed features (feature.h).
 std::vector<const Key*> key_table();
@@ -62,6 +56,8 @@ struct Schema {
   const Key* key = nullptr;                                 // Null at the root.
   std::string name;                                         // As spelled in the table.
   std::map<std::string, std::unique_ptr<Schema>> children;  // By lower-case name, or "*" for a map.
+
+  const Schema* find_path(std::string_view path) const;  // Case-insensitive. Returns null if the key is unknown.
 };
 const Schema& key_schema();
 

@@ -5,7 +5,6 @@
 #include <algorithm>
 #include <iterator>
 #include <optional>
-#include <ranges>
 #include <utility>
 
 #include "base/crypto/digest.h"
@@ -105,13 +104,8 @@ void collect_value(const Value& value, const Schema& schema, const std::string& 
 
 }  // namespace
 
-Value without_defaults(const Value& checked, std::string_view path) {
-  const Schema* schema = &key_schema();
-  if (path.empty()) return strip_fields(checked, *schema);
-  for (const auto name : std::views::split(path, '.')) {
-    schema = schema->children.at(lower(std::string_view(name))).get();
-  }
-  return strip_value(checked, *schema).value_or(Value{});
+Value without_defaults(const Value& checked, const Schema& schema) {
+  return schema.key == nullptr ? strip_fields(checked, schema) : strip_value(checked, schema).value_or(Value{});
 }
 
 KeyValues key_values_of(const Value& given) {

@@ -7,14 +7,15 @@
 #include <string_view>
 #include <vector>
 
+#include "host/config/key_table.h"
 #include "host/config/value.h"
 
 namespace hansa::config {
 
 // Returns `checked` without the keys that have their default and the sections that are then empty, and with one
-// spelling for equal numbers and durations. `checked` is the value at `path` in a result of check(), and an empty path
-// means the root. The path must not lead through a map.
-Value without_defaults(const Value& checked, std::string_view path);
+// spelling for equal numbers and durations. `checked` is a result of check() or a key in it, and `schema` is its place
+// in key_schema().
+Value without_defaults(const Value& checked, const Schema& schema);
 
 // Maps paths such as "storage.retention.policies[0].repositories" to a hash of the value, which may be a secret.
 using Fingerprints = std::map<std::string, std::string>;

@@ -1,13 +1,9 @@
 #include "host/config/limits.h"
 
-#include <fmt/core.h>
-
 #include <algorithm>
 #include <array>
 #include <string>
 #include <string_view>
-
-#include "host/config/units.h"
 
 namespace hansa::config {
 namespace {
@@ -16,52 +12,66 @@ constexpr std::int64_t max_connections = 1'000'000;
 constexpr std::int64_t max_uploads = 100'000;
 constexpr std::int64_t max_bytes = std::int64_t{1} << 60;
 
-std::size_t read_number(const Section& in, const char* key, std::int64_t least, std::int64_t most) {
-  const std::int64_t number = in.integer(key);
-  if (number >= least && number <= most) return static_cast<std::size_t>(number);
-  in.error(key, fmt::format("must be {} to {}, not {}", least, most, number));
-  return static_cast<std::size_t>(least);
+IntegerRange limit_range(std::int64_t min, std::int64_t max) {
+  return {min, max, "must be {min} to {max}, not {value}"};
 }
 
-std::size_t read_per_client(const Section& in, const char* key, std::size_t total, std::int64_t most) {
-  if (in.has(key)) return read_number(in, key, 0, most);
-  return total == 0 ? 0 : default_client_quota(total);
+std::string above_total(const Setting& total) {
+  return "above " + total.path() + "; lower it, or raise the total";
+}
+
+std::string to_http_method(const Setting& key) {
+  constexpr std::array<std::string_view, 7> methods = {"GET", "HEAD", "POST", "PUT", "PATCH", "DELETE", "OPTIONS"};
+  const auto method = std::ranges::find(methods, lower(key.text()), lower);
+  if (method != methods.end()) return std::string(*method);
+  key.error("must be GET, HEAD, POST, PUT, PATCH, DELETE or OPTIONS");
+  return {};
 }
 
 }  // namespace
 
-Limits read_limits(const Section& in) {
+Limits read_limits(const Keys& in) {
   Limits out;
-  out.connections = read_number(in, "http.limits.connections", 1, max_connections);
-  out.connections_per_client =
-      read_per_client(in, "http.limits.connectionsPerClient", out.connections, max_connections);
-  out.uploads = read_number(in, "http.limits.uploads", 1, max_uploads);
-  out.uploads_per_client = read_per_client(in, "http.limits.uploadsPerClient", out.uploads, max_uploads);
-  out.upload_bytes = read_number(in, "http.limits.uploadBytes", 0, max_bytes);
-  out.upload_bytes_per_client = read_per_client(in, "http.limits.uploadBytesPerClient", out.upload_bytes, max_bytes);
+  const Setting connections = in.bind(out.connections, "connections", "20000",
+                                      "Maximum connections of all clients together", limit_range(1, max_connections));
+  out.connections_per_client = default_client_quota(out.connections);
+  in.bind(out.connections_per_client, "connectionsPerClient", "",
+          "Maximum connections per address (IPv6: per /64); default: 3/4 of the total; 0 means unlimited",
+          limit_range(0, max_connections))
+      .unused_if(out.connections_per_client > out.connections, above_total(connections));
+  const Setting uploads = in.bind(out.uploads, "uploads", "1000",
+                                  "Maximum open upload sessions of all clients together", limit_range(1, max_uploads));
+  out.uploads_per_client = default_client_quota(out.uploads);
+  in.bind(out.uploads_per_client, "uploadsPerClient", "",
+          "Maximum open uploads per user or anonymous address; default: 3/4 of the total; 0 means unlimited",
+          limit_range(0, max_uploads))
+      .unused_if(out.uploads_per_client > out.uploads, above_total(uploads));
+  const Setting bytes =
+      in.bind(out.upload_bytes, "uploadBytes", "0",
+              "Maximum bytes in all open uploads; 0 means limited only by the disk", limit_range(0, max_bytes));
+  if (out.upload_bytes != 0) out.upload_bytes_per_client = default_client_quota(out.upload_bytes);
+  in.bind(out.upload_bytes_per_client, "uploadBytesPerClient", "",
+          "Maximum bytes in open uploads per user or anonymous address; default: 3/4 of the total; 0 means unlimited",
+          limit_range(0, max_bytes))
+      .unused_if(out.upload_bytes != 0 && out.upload_bytes_per_client > out.upload_bytes, above_total(bytes));
   return out;
 }
 
-http::RateLimits read_rate_limits(const Section& in) {
-  constexpr std::array<std::string_view, 7> methods = {"GET", "HEAD", "POST", "PUT", "PATCH", "DELETE", "OPTIONS"};
+http::RateLimits read_rate_limits(const Keys& in) {
   http::RateLimits out;
-  if (in.has("http.ratelimit.rate")) {
-    out.rate = static_cast<std::uint32_t>(read_number(in, "http.ratelimit.rate", 1, http::max_request_rate));
-  }
-  const Value* list = in.find("http.ratelimit.methods");
-  if (list == nullptr) return out;
-  for (const Value& entry : list->items) {
-    const Value* name = entry.find("method");
-    const Value* text = entry.find("rate");
-    const auto method = std::ranges::find(methods, lower(name != nullptr ? name->text : ""), lower);
-    const std::int64_t rate = text != nullptr ? parse_integer(text->text).value_or(0) : 0;
-    if (method == methods.end()) {
-      in.error("http.ratelimit.methods.method", "must be GET, HEAD, POST, PUT, PATCH, DELETE or OPTIONS");
-    } else if (rate < 1 || rate > http::max_request_rate) {
-      in.error("http.ratelimit.methods.rate", fmt::format("must be 1 to {}", http::max_request_rate));
-    } else if (!out.methods.emplace(*method, static_cast<std::uint32_t>(rate)).second) {
-      in.error("http.ratelimit.methods", "names " + std::string(*method) + " twice; remove one entry");
-    }
+  in.bind(out.rate, "rate", "", "Requests per second for all methods together", limit_range(1, http::max_request_rate));
+  const Keys methods = in.list("methods", "Rate limits per method");
+  for (const Keys& entry : methods.entries()) {
+    std::string method;
+    std::uint32_t rate = 0;
+    const std::string problem = "must be 1 to " + std::to_string(http::max_request_rate);
+    entry.bind(method, "method", "", "HTTP method", to_http_method);
+    entry.bind(rate, "rate", "", "Requests per second", {1, http::max_request_rate, problem})
+        .error_if(rate == 0, problem)
+        .unused_if(out.rate != 0 && rate > out.rate,
+                   "above http.ratelimit.rate; lower it, or raise the rate of all methods");
+    if (method.empty()) continue;
+    if (!out.methods.emplace(method, rate).second) methods.error("names " + method + " twice; remove one entry");
   }
   return out;
 }

@@ -5,7 +5,7 @@
 #include <cstdint>
 
 #include "base/per_client_quota.h"
-#include "host/config/section.h"
+#include "host/config/keys.h"
 #include "net/http/server/rate_limiter.h"
 #include "net/http/server/server.h"
 #include "registry/registry.h"
@@ -23,9 +23,9 @@ struct Limits {
 };
 
 // Reads the section. A per-client limit defaults to three quarters of the total limit.
-Limits read_limits(const Section& in);
+Limits read_limits(const Keys& in);
 
 // Reads http.ratelimit.
-http::RateLimits read_rate_limits(const Section& in);
+http::RateLimits read_rate_limits(const Keys& in);
 
 }  // namespace hansa::config

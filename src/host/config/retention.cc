@@ -4,116 +4,62 @@
 
 #include <limits>
 
-#include "host/config/key_values.h"
-#include "host/config/units.h"
-
 namespace hansa::config {
 namespace {
 
-class RetentionReader {
- public:
-  explicit RetentionReader(Problems& problems) : problems_(problems) {}
+void limit_entries(const Setting& list, std::size_t most) {
+  if (list.size() > most) list.error(fmt::format("has {} entries; at most {}", list.size(), most));
+}
 
-  maintenance::RetentionPolicy policy(const Value& value, const std::string& at) {
-    maintenance::RetentionPolicy out;
-    out.repositories = compiled<oci::Glob>(value, "repositories", at);
-    if (out.repositories.empty()) problems_.warn(at, "has no repositories, so it applies to none");
-    out.delete_referrers = flag(value, "deleteReferrers", false);
-    // Options::retention_of() clears this for a repository outside a namespace.
-    out.referrers_follow_subject = value.find("deleteReferrers") == nullptr;
-    out.delete_untagged = flag(value, "deleteUntagged", true);
-    if (const Value* list = value.find("keepTags")) {
-      limit(list->items.size(), max_keep_tags, at + ".keepTags");
-      for (std::size_t i = 0; i < list->items.size(); ++i) {
-        out.keep_tags.push_back(rules(list->items[i], fmt::format("{}.keepTags[{}]", at, i)));
-      }
-    }
-    if (const Value* untagged = value.find("keepUntagged")) {
-      out.keep_untagged = rules(*untagged, at + ".keepUntagged");
-      if (!out.delete_untagged) problems_.warn(at + ".keepUntagged", "has no effect while deleteUntagged is false");
-    }
-    return out;
+template <class Pattern>
+std::vector<Pattern> to_retention_patterns(const Setting& key) {
+  limit_entries(key, max_patterns);
+  return to_patterns<Pattern>(key);
+}
+
+void read_keep_rules(const Keys& in, maintenance::KeepRules& out) {
+  constexpr IntegerRange count{0, std::numeric_limits<std::int32_t>::max(),
+                               "must be a non-negative integer, not \"{value}\""};
+  constexpr DurationRange age{{}, io::Duration::max(), "must be a duration like 168h, not \"{value}\""};
+  in.bind(out.most_recently_pushed, "mostRecentlyPushedCount", "0", "Keep this many of the most recently pushed",
+          count);
+  in.bind(out.most_recently_pulled, "mostRecentlyPulledCount", "0", "Keep this many of the most recently pulled",
+          count);
+  in.bind_optional(out.pushed_within, "pushedWithin", "", "Keep those pushed within this duration", age);
+  in.bind_optional(out.pulled_within, "pulledWithin", "", "Keep those pulled within this duration", age);
+}
+
+void read_retention_policy(const Keys& in, maintenance::RetentionPolicy& out) {
+  in.bind(out.repositories, "repositories", "", "Patterns of the repositories to which the policy applies",
+          to_retention_patterns<oci::Glob>, Type::texts);
+  if (out.repositories.empty()) in.warn("has no repositories, so it applies to none");
+  const Setting referrers =
+      in.bind(out.delete_referrers, "deleteReferrers", "false", "Remove referrers whose subject no longer exists");
+  // Options::retention_of() clears this for a repository outside a namespace.
+  out.referrers_follow_subject = !referrers.present();
+  in.bind(out.delete_untagged, "deleteUntagged", "true", "Remove untagged manifests");
+  const Keys tags = in.list("keepTags", "Rules for the tags to keep");
+  limit_entries(tags, max_keep_tags);
+  for (const Keys& entry : tags.entries()) {
+    maintenance::KeepRules& rules = out.keep_tags.emplace_back();
+    entry.bind(rules.patterns, "patterns", "", "Regular expressions of the tags to which the rule applies",
+               to_retention_patterns<maintenance::TagPattern>, Type::texts);
+    read_keep_rules(entry, rules);
   }
-
-  void limit(std::size_t count, std::size_t most, const std::string& at) {
-    if (count > most) problems_.error(at, fmt::format("has {} entries; at most {}", count, most));
-  }
-
- private:
-  maintenance::KeepRules rules(const Value& value, const std::string& at) {
-    maintenance::KeepRules out;
-    out.patterns = compiled<maintenance::TagPattern>(value, "patterns", at);
-    out.most_recently_pushed = count(value, "mostRecentlyPushedCount", at);
-    out.most_recently_pulled = count(value, "mostRecentlyPulledCount", at);
-    out.pushed_within = duration(value, "pushedWithin", at);
-    out.pulled_within = duration(value, "pulledWithin", at);
-    return out;
-  }
-
-  template <typename Pattern>
-  std::vector<Pattern> compiled(const Value& value, std::string_view key, const std::string& at) {
-    std::vector<Pattern> out;
-    const Value* list = value.find(key);
-    if (list == nullptr) return out;
-    const std::string here = at + "." + std::string(key);
-    limit(list->items.size(), max_patterns, here);
-    for (const Value& item : list->items) {
-      auto pattern = Pattern::compile(item.text);
-      if (pattern) {
-        out.push_back(*std::move(pattern));
-      } else {
-        problems_.error(here, pattern.error().message);
-      }
-    }
-    return out;
-  }
-
-  static bool flag(const Value& value, std::string_view key, bool fallback) {
-    const Value* found = value.find(key);
-    return found == nullptr ? fallback : parse_bool(found->text).value_or(fallback);
-  }
-
-  std::size_t count(const Value& value, std::string_view key, const std::string& at) {
-    const Value* found = value.find(key);
-    if (found == nullptr) return 0;
-    const auto number = parse_integer(found->text);
-    if (number && *number >= 0 && *number <= std::numeric_limits<std::int32_t>::max()) {
-      return static_cast<std::size_t>(*number);
-    }
-    problems_.error(at + "." + std::string(key), "must be a non-negative integer, not \"" + found->text + "\"");
-    return 0;
-  }
-
-  std::optional<io::Duration> duration(const Value& value, std::string_view key, const std::string& at) {
-    const Value* found = value.find(key);
-    if (found == nullptr) return std::nullopt;
-    const auto parsed = parse_duration(found->text);
-    if (parsed && *parsed >= io::Duration::zero()) return parsed;
-    problems_.error(at + "." + std::string(key), "must be a duration like 168h, not \"" + found->text + "\"");
-    return std::nullopt;
-  }
-
-  Problems& problems_;
-};
+  const Keys untagged = in.feature("keepUntagged", "Rule for the untagged manifests to keep");
+  read_keep_rules(untagged, out.keep_untagged.emplace());
+  if (!untagged.present()) out.keep_untagged.reset();
+  if (!out.delete_untagged) untagged.warn("has no effect while deleteUntagged is false");
+}
 
 }  // namespace
 
-RetentionSection read_retention(const Section& in, io::Duration gc_delay) {
-  RetentionSection out;
-  out.delay = gc_delay;
-  const Value* tree = in.find("storage.retention");
-  if (tree == nullptr) return out;
-  out.canonical = canonical_text(without_defaults(*tree, "storage.retention"));
-  if (in.has("storage.retention.delay")) out.delay = in.duration("storage.retention.delay");
-  if (out.delay < io::Duration::zero()) in.error("storage.retention.delay", "must not be negative");
-  out.rules.dry_run = in.flag("storage.retention.dryRun");
-  const Value* policies = in.find("storage.retention.policies");
-  if (policies == nullptr) return out;
-  RetentionReader reader(in.problems());
-  reader.limit(policies->items.size(), max_policies, "storage.retention.policies");
-  for (std::size_t i = 0; i < policies->items.size(); ++i) {
-    out.rules.policies.push_back(reader.policy(policies->items[i], fmt::format("storage.retention.policies[{}]", i)));
-  }
+maintenance::Retention read_retention_rules(const Keys& in) {
+  maintenance::Retention out;
+  in.bind(out.dry_run, "dryRun", "false", "Only report what the policies would remove");
+  const Keys policies = in.list("policies", "Retention policies by repository");
+  limit_entries(policies, max_policies);
+  for (const Keys& entry : policies.entries()) read_retention_policy(entry, out.policies.emplace_back());
   return out;
 }
 

@@ -4,7 +4,7 @@
 #include <string>
 
 #include "base/io/clock.h"
-#include "host/config/section.h"
+#include "host/config/keys.h"
 #include "registry/maintenance/retention/retention.h"
 
 namespace hansa::config {
@@ -20,8 +20,8 @@ struct RetentionSection {
   bool operator==(const RetentionSection& other) const { return delay == other.delay && canonical == other.canonical; }
 };
 
-// Reads the section and reports errors in `problems`. `gc_delay` is the default for `delay`.
-RetentionSection read_retention(const Section& in, io::Duration gc_delay);
+// Reads dryRun and the policies of a retention section. The result is incomplete if an error was reported.
+maintenance::Retention read_retention_rules(const Keys& in);
 
 // Warns about each policy, entry of keepTags and pattern that certainly has no effect, because an earlier one matches
 // first. `path` names the list of policies. The rules of the file and of namespaces are both checked with this.

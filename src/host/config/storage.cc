@@ -9,7 +9,6 @@
 
 #include "base/oci/name.h"
 #include "host/config/storage_driver.h"
-#include "host/config/units.h"
 #include "registry/maintenance/options.h"
 
 namespace hansa::config {
@@ -17,95 +16,77 @@ namespace {
 
 constexpr std::uint64_t min_cache_size = 16 * MiB;
 
-std::optional<maintenance::TimeWindow> read_gc_window(const Section& in) {
-  constexpr std::string_view key = "storage.gcTimeWindow";
-  const std::string text = in.text(key);
-  if (text.empty()) return std::nullopt;
-  const auto window = maintenance::parse_time_window(text);
-  if (!window) in.error(key, "must be two different times in UTC like \"22:00-06:00\", not \"" + text + "\"");
+std::optional<maintenance::TimeWindow> to_time_window(const Setting& key) {
+  if (!key.filled()) return std::nullopt;
+  const auto window = maintenance::parse_time_window(key.text());
+  if (!window) key.error("must be two different times in UTC like \"22:00-06:00\", not \"" + key.text() + "\"");
   return window;
 }
 
-void warn_without_gc(const Section& in, const std::string& section) {
-  const std::string what = "has no effect while " + section + ".gc is false; set that to true, or remove this key";
-  for (const char* key : {"storage.gcDelay", "storage.gcInterval"}) {
-    if (in.has(key) && in.duration(key) != io::Duration::zero()) in.warn(key, what);
-  }
-  if (!in.text("storage.gcTimeWindow").empty()) in.warn("storage.gcTimeWindow", what);
-  if (in.has("storage.retention")) in.warn("storage.retention", what);
+void warn_about_short_grace(const Setting& key, io::Duration grace) {
+  if (!key.present() || grace >= maintenance::smallest_grace) return;
+  key.warn("is raised to " + format_duration(maintenance::smallest_grace) +
+           "; with so short a delay, parts of an image can be collected while its push is still running");
 }
 
-void read_collection(const Section& in, StoreSettings& out) {
-  out.gc_delay = in.duration("storage.gcDelay");
-  out.gc_interval = in.duration("storage.gcInterval");
-  out.gc_window = read_gc_window(in);
-  for (const char* key : {"storage.gcDelay", "storage.gcInterval"}) {
-    if (in.duration(key) < io::Duration::zero()) in.error(key, "must not be negative");
-  }
-  if (out.gc && out.gc_interval == io::Duration::zero()) {
-    in.error("storage.gcInterval", "0 (collect once) is not supported; use a duration, or set storage.gc to false");
-  }
-  out.retention = read_retention(in, out.gc_delay);
-  const std::pair<const char*, io::Duration> graces[] = {{"storage.gcDelay", out.gc_delay},
-                                                         {"storage.retention.delay", out.retention.delay}};
-  for (const auto& [key, grace] : graces) {
-    if (out.gc && in.has(key) && grace >= io::Duration::zero() && grace < maintenance::smallest_grace) {
-      in.warn(key, "is raised to " + format_duration(maintenance::smallest_grace) +
-                       "; with so short a delay, parts of an image can be collected while its push is still running");
-    }
+void read_collection(const Keys& in, bool is_default_store, StoreSettings& out) {
+  constexpr io::Duration zero{};
+  in.bind(out.gc, "gc", is_default_store ? "true" : "false", "Remove unreferenced content (garbage collection)");
+  const Setting delay =
+      in.bind(out.gc_delay, "gcDelay", "1h", "Grace period before unreferenced content is removed", not_negative);
+  const Setting interval =
+      in.bind(out.gc_interval, "gcInterval", "1h", "Interval between garbage collections", any_duration);
+  if (out.gc_interval < zero) interval.error(not_negative.problem);
+  const Setting window = in.bind(
+      out.gc_window, "gcTimeWindow", "",
+      "Time of day in UTC during which periodic garbage collection may start, such as 22:00-06:00", to_time_window);
+  const Keys retention = in.section("retention", "Policies that decide which tags and manifests are kept");
+  out.retention = {.delay = out.gc_delay, .rules = read_retention_rules(retention), .canonical = retention.canonical()};
+  const Setting untagged_delay =
+      retention.bind(out.retention.delay, "delay", "",
+                     "Grace period before untagged manifests are removed; default: gcDelay", not_negative);
+  if (out.gc) {
+    interval.error_if(out.gc_interval == zero,
+                      "0 (collect once) is not supported; use a duration, or set storage.gc to false");
+    warn_about_short_grace(delay, out.gc_delay);
+    warn_about_short_grace(untagged_delay, out.retention.delay);
+  } else {
+    const std::string what = "has no effect while " + in.path() + ".gc is false; set that to true, or remove this key";
+    if (delay.present() && out.gc_delay != zero) delay.warn(what);
+    if (interval.present() && out.gc_interval != zero) interval.warn(what);
+    if (window.filled()) window.warn(what);
+    if (retention.present()) retention.warn(what);
   }
   // Without this, the node would take a delay of zero to mean gcDelay.
   out.retention.delay = std::max(out.retention.delay, maintenance::smallest_grace);
 }
 
-// Reads the store whose keys `in` has under "storage". `section` is their place in the file.
-void read_store(const Section& in, const std::string& section, StoreSettings& out) {
-  out.gc = in.flag(in.has("storage.gc") || section == "storage" ? "storage.gc" : "storage.subPaths.*.gc");
-  read_collection(in, out);
-  if (!out.gc) warn_without_gc(in, section);
-  out.bucket = read_storage_driver(in);
-  if (out.bucket) out.bucket->section = section + ".storageDriver";
-  out.hydrate_blobs = in.flag("storage.hydrateBlobOnRead");
-  out.redirect_blob_url = in.flag("storage.redirectBlobURL");
-  if (out.redirect_blob_url && !in.has("storage.storageDriver")) {
-    in.error("storage.redirectBlobURL", "needs a bucket; set " + section + ".storageDriver, or remove it");
-  }
-  if (!out.redirect_blob_url && !in.text("storage.storageDriver.redirectendpoint").empty()) {
-    in.warn("storage.storageDriver.redirectendpoint", "has no effect while " + section + ".redirectBlobURL is false");
-  }
-}
+// The keys of a store that mean different things for the default store and for a sub-path.
+struct StoreKeys {
+  Setting root;
+  bool has_driver = false;  // Also true if storageDriver is invalid.
+  CacheDriver cache_driver;
+};
 
-// Appends messages about keys under "storage" to `out` as messages about the same keys under `section`.
-void append_relocated(const std::vector<std::string>& messages, const std::string& section,
-                      std::vector<std::string>& out) {
-  for (const auto& message : messages) out.push_back(section + message.substr(std::string_view("storage").size()));
-}
-
-SubPath read_sub_path(const std::string& route, const Value& value, const std::string& data_directory,
-                      Problems& problems) {
-  const std::string section = "storage.subPaths." + route;
-  if (route.rfind('/') != 0 || !oci::RepositoryName::parse(route.substr(1))) {
-    problems.error(section, "must be named by / and the first component of repository names, such as /team");
-  }
-  // The keys of a sub-path have the types and defaults of those under "storage", so the same code reads them.
-  const Value tree{.kind = Value::Kind::map, .text = {}, .items = {}, .fields = {{"storage", value}}};
-  Problems own;
-  const Section in(tree, own);
-  SubPath out;
-  out.route = route;
-  read_store(in, section, out);
-  if (in.has("storage.cacheDriver")) {
-    own.warn("storage.cacheDriver", "has no effect, because all stores share the metadata of the default store");
-  }
-  if (!out.bucket) out.zot_root = absolute_directory(in.text("storage.rootDirectory"));
-  if (!out.zot_root.empty() && out.zot_root != data_directory) {
-    own.warn("storage.rootDirectory",
-             "is only read once, to import zot's images; the blobs of all routes are stored in " + data_directory +
-                 ", which needs the space for them");
-  }
-  append_relocated(own.errors, section, problems.errors);
-  append_relocated(own.warnings, section, problems.warnings);
-  return out;
+StoreKeys read_store(const Keys& in, bool is_default_store, StoreSettings& out) {
+  const Setting root = in.declare(Type::text, "rootDirectory", "", "Data directory; required without storageDriver");
+  const Setting dedupe =
+      in.accept(Type::boolean, "dedupe", "true", "No effect, because content is always deduplicated");
+  in.accept(Type::duration, "gcMaxSchedulerDelay", "", "No effect; a setting of zot's scheduler");
+  in.accept(Type::boolean, "commit", "true", "No effect, because a push is always durable before it is acknowledged");
+  in.accept(Type::boolean, "fastRestart", "true", "No effect, because startup never scans the content");
+  read_collection(in, is_default_store, out);
+  in.bind(
+        out.hydrate_blobs, "hydrateBlobOnRead", "false",
+        "Let HEAD and ranged GET mount a missing blob from a readable repository, if the client has the action create")
+      .reloaded();
+  const Keys driver = in.section("storageDriver", "Bucket that stores the content and, by default, the metadata");
+  in.bind(out.redirect_blob_url, "redirectBlobURL", "false",
+          "Redirect downloads of large blobs to the bucket; only the client then verifies them")
+      .error_if(out.redirect_blob_url && !driver.present(), "needs a bucket; set " + driver.path() + ", or remove it");
+  out.bucket = read_storage_driver(driver.if_present());
+  return {root, driver.present(),
+          read_cache_driver(in.when(is_default_store), driver.present(), dedupe.text() == "true")};
 }
 
 // Garbage collection of a store deletes the objects in its directory that it has no record of.
@@ -141,40 +122,29 @@ void warn_about_hidden_policies(const Storage& storage, Problems& problems) {
   }
 }
 
-void read_sub_paths(const Section& in, Storage& out) {
-  constexpr std::string_view key = "storage.subPaths";
-  const Value* routes = in.find(key);
-  if (routes == nullptr || routes->fields.empty()) return;
-  const auto differs = [&in](const Value::Field& route) {
-    return (route.value.find("storageDriver") != nullptr) != in.has("storage.storageDriver");
-  };
-  if (std::ranges::any_of(routes->fields, differs)) {
-    in.error(key,
-             "cannot mix local disks and buckets; give a storageDriver either to storage and to each sub-path, "
-             "or to none of them");
-    return;
+void read_sub_paths(const Keys& routes, bool has_driver, Storage& out) {
+  const bool too_many = routes.size() > max_sub_paths;
+  if (too_many) routes.error(fmt::format("may have at most {} entries", max_sub_paths));
+  bool mixed = false;
+  for (const auto& [route, in] : routes.when(!too_many).named_entries()) {
+    if (route.rfind('/') != 0 || !oci::RepositoryName::parse(route.substr(1))) {
+      in.error("must be named by / and the first component of repository names, such as /team");
+    }
+    SubPath& path = out.sub_paths.emplace_back();
+    path.route = route;
+    const StoreKeys store = read_store(in, /*is_default_store=*/false, path);
+    mixed = mixed || store.has_driver != has_driver;
+    if (!path.bucket) path.zot_root = absolute_directory(store.root.text());
+    if (path.zot_root.empty() || path.zot_root == out.root) continue;
+    store.root.warn("is only read once, to import zot's images; the blobs of all routes are stored in " + out.root +
+                    ", which needs the space for them");
   }
-  if (routes->fields.size() > max_sub_paths) {
-    in.error(key, fmt::format("may have at most {} entries", max_sub_paths));
-    return;
-  }
-  const std::string data_directory = absolute_directory(in.text("storage.rootDirectory"));
-  for (const auto& [route, value] : routes->fields) {
-    out.sub_paths.push_back(read_sub_path(route, value, data_directory, in.problems()));
-  }
+  routes.error_if(mixed,
+                  "cannot mix local disks and buckets; give a storageDriver either to storage and to each sub-path, "
+                  "or to none of them");
   std::ranges::sort(out.sub_paths, {}, &SubPath::route);
-  check_stores_are_separate(out, in.problems());
-  warn_about_hidden_policies(out, in.problems());
-}
-
-std::uint64_t read_cache_size(const Section& in) {
-  constexpr std::string_view key = "storage.cacheSize";
-  if (in.has(key) && !in.has("storage.storageDriver") && in.text("role") != "cache")
-    in.warn(key, "has no effect without storage.storageDriver");
-  const auto size = parse_size(in.text(key));
-  if (size && *size >= min_cache_size) return *size;
-  in.error(key, "must be a size like \"10GiB\" of at least 16MiB, not \"" + in.text(key) + "\"");
-  return default_cache_size;
+  check_stores_are_separate(out, routes.problems());
+  warn_about_hidden_policies(out, routes.problems());
 }
 
 }  // namespace
@@ -186,16 +156,20 @@ std::string absolute_directory(const std::string& path) {
   return directory;
 }
 
-Storage read_storage(const Section& in) {
+Storage read_storage(const Keys& in) {
   Storage out;
-  read_store(in, "storage", out);
-  out.verify_every = in.duration("storage.verifyEvery");
-  if (out.verify_every < io::Duration::zero()) in.error("storage.verifyEvery", "must not be negative");
-  out.cache_size = read_cache_size(in);
-  CacheDriver driver = read_cache_driver(in);
-  out.dynamodb = std::move(driver.dynamodb);
-  out.redis = std::move(driver.redis);
-  read_sub_paths(in, out);
+  StoreKeys store = read_store(in, /*is_default_store=*/true, out);
+  out.root = absolute_directory(store.root.text());
+  out.dynamodb = std::move(store.cache_driver.dynamodb);
+  out.redis = std::move(store.cache_driver.redis);
+  in.bind(out.verify_every, "verifyEvery", "24h",
+          "Age at which a blob's verification expires, so that the blob is hashed again", not_negative);
+  in.bind(out.cache_size, "cacheSize", "10GiB",
+          "Maximum size of the local cache of the blobs in a bucket, or of a cache node",
+          ToBytes{"must be a size like \"10GiB\" of at least 16MiB, not \"{value}\"", min_cache_size});
+  const Keys routes = in.map(
+      "subPaths", "Separate settings or buckets, selected by the first component of the repository name", "One store");
+  read_sub_paths(routes, store.has_driver, out);
   return out;
 }
 

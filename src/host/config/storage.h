@@ -10,8 +10,8 @@
 #include "base/bytes.h"
 #include "base/io/clock.h"
 #include "host/config/cache_driver.h"
+#include "host/config/keys.h"
 #include "host/config/retention.h"
-#include "host/config/section.h"
 #include "registry/maintenance/gc/time_window.h"
 #include "store/object_store/settings.h"
 
@@ -57,7 +57,7 @@ struct Storage : StoreSettings {
 // Returns `path` as an absolute, normalized path without a final slash. Empty text stays empty.
 std::string absolute_directory(const std::string& path);
 
-// Reads the section except for `root`, and reports errors in `problems`.
-Storage read_storage(const Section& in);
+// Reads the section. `root` is empty if the file does not set it, because its default depends on the node's role.
+Storage read_storage(const Keys& in);
 
 }  // namespace hansa::config

@@ -3,6 +3,7 @@
 #include <fmt/core.h>
 
 #include <algorithm>
+#include <ranges>
 
 #include "base/strings.h"
 
@@ -36,6 +37,14 @@ const Value* Value::find(std::string_view key) const {
   const std::string wanted = lower(key);
   const auto found = std::ranges::find_if(fields, [&wanted](const auto& field) { return lower(field.name) == wanted; });
   return found == fields.end() ? nullptr : &found->value;
+}
+
+const Value* Value::find_path(std::string_view path) const {
+  const Value* at = this;
+  for (const auto name : std::views::split(path, '.')) {
+    if (at != nullptr) at = at->find(std::string_view(name));
+  }
+  return at;
 }
 
 Result<void> add_field(Value& map, std::string_view key, Value value) {

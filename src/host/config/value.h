@@ -27,7 +27,8 @@ struct Value {
   bool split = false;         // This map was created by "::" in a key, so later keys may add to it.
 
   bool scalar() const { return kind == Kind::boolean || kind == Kind::number || kind == Kind::text; }
-  const Value* find(std::string_view key) const;  // Case-insensitive. Returns null if the key is absent.
+  const Value* find(std::string_view key) const;        // Case-insensitive. Returns null if the key is absent.
+  const Value* find_path(std::string_view path) const;  // Does the same through several levels, as in "tls.cert".
 };
 
 struct Value::Field {
@@ -35,6 +36,7 @@ struct Value::Field {
   Value value;
 };
 
+// Converts ASCII letters to lower case.
 std::string lower(std::string_view text);
 
 // Adds a field to a map, splitting the key at "::". Fails with ErrorCode::invalid for a duplicate key.

@@ -3,33 +3,27 @@
 #include <algorithm>
 
 namespace hansa::config {
-
-namespace rows {
-// clang-format off: one row per key
-constexpr Key accounts_keys[] = {
-    {"http.auth.apikey", boolean, built, "false", "Lets users create API keys and log in with them"},
-    {"http.auth.apikeyMaxLifetime", duration, reloaded, "0s",
-     "Time after its creation at which every API key expires; 0 means unlimited (not in zot)"},
-    {"http.auth.recheckInterval", duration, reloaded, "10m",
-     "Interval at which providers and directories are asked about the owners of keys and sessions (not in zot)"},
-    {"http.auth.linkedSources", texts, reloaded, "",
-     "Sources in which a name is one person: htpasswd, local, ldap, certificate, workload, openid:KEY (not in zot)"},
-    {"http.auth.secureSession", boolean, reloaded, "false", "Restricts cookies to HTTPS even for plain requests"},
-};
-// clang-format on
-}  // namespace rows
-
 namespace {
 
-void read_accounts_feature(const Section& file, Config& out) {
-  const Section in = file.object("http.auth");
-  Accounts settings{.secure_session = in.flag("secureSession"),
-                    .max_key_lifetime = in.interval("apikeyMaxLifetime"),
-                    .recheck_interval = in.interval("recheckInterval", std::chrono::seconds(1)),
-                    .linked_sources = in.texts("linkedSources")};
-  std::ranges::sort(settings.linked_sources);
-  out.http.auth.settings.set(std::move(settings));
-  out.http.auth.api_keys = in.flag("apikey");
+void read_accounts_feature(const Keys& file, Config& config) {
+  const Keys in = file.at("http.auth");
+  Accounts out;
+  in.bind(config.http.auth.api_keys, "apikey", "false", "Lets users create API keys and log in with them");
+  in.bind(out.max_key_lifetime, "apikeyMaxLifetime", "0s",
+          "Time after its creation at which every API key expires; 0 means unlimited (not in zot)")
+      .reloaded();
+  in.bind(out.recheck_interval, "recheckInterval", "10m",
+          "Interval at which providers and directories are asked about the owners of keys and sessions (not in zot)",
+          {.min = std::chrono::seconds(1)})
+      .reloaded();
+  in.bind(
+        out.linked_sources, "linkedSources", "",
+        "Sources in which a name is one person: htpasswd, local, ldap, certificate, workload, openid:KEY (not in zot)")
+      .reloaded();
+  in.bind(out.secure_session, "secureSession", "false", "Restricts cookies to HTTPS even for plain requests")
+      .reloaded();
+  std::ranges::sort(out.linked_sources);
+  config.http.auth.settings.set(std::move(out));
 }
 
 void check_accounts_feature(const ValidFile& file) {
@@ -56,7 +50,7 @@ void check_accounts_feature(const ValidFile& file) {
   if (logins.api_keys && logins.htpasswd.empty() && !logins.local_users && !has_remote_users) {
     section.warn("apikey", "no user can create a key; configure htpasswd, ldap or openid in http.auth");
   }
-  if (logins.api_keys && file.in.optional_text("http.auth.apikey") == "false") {
+  if (logins.api_keys && file.in.has("http.auth.apikey") && !section.has("apikey")) {
     section.warn("apikey", "is false, but the providers of http.auth.openid always enable API keys; remove it");
   }
   if (!logins.api_keys) section.warn_unused({"apikeyMaxLifetime"}, "without API keys; set apikey, or remove this");
@@ -65,6 +59,6 @@ void check_accounts_feature(const ValidFile& file) {
 
 }  // namespace
 
-constinit const Feature accounts_feature{rows::accounts_keys, read_accounts_feature, check_accounts_feature};
+constinit const Feature accounts_feature{read_accounts_feature, check_accounts_feature};
 
 }  // namespace hansa::config

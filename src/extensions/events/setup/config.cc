@@ -12,38 +12,9 @@
 
 #include "base/bytes.h"
 #include "base/crypto/digest.h"
-#include "host/config/section.h"
 #include "net/http/protocol/text.h"
 
 namespace hansa::config {
-
-namespace rows {
-// clang-format off: one row per key
-constexpr Key events_keys[] = {
-    {"extensions.events", object, reloaded, "", "Send CloudEvents about changes"},
-    {"extensions.events.enable", boolean, built, "false", "Record and deliver events"},
-    {"extensions.events.source", text, built, "zotregistry.dev", "The source attribute of each event"},
-    {"extensions.events.typePrefix", text, built, "zotregistry", "First part of each event type"},
-    {"extensions.events.sinks", objects, built, "", "Receivers of the events; at most 16"},
-    {"extensions.events.sinks.type", text, built, "", "http or nats"},
-    {"extensions.events.sinks.address", text, built, "", "URL; nats accepts several, separated by commas"},
-    {"extensions.events.sinks.channel", text, built, "", "NATS subject; for http, the optional attribute channel"},
-    {"extensions.events.sinks.timeout", duration, built, "30s", "Time limit for one attempt"},
-    {"extensions.events.sinks.proxy", text, built, "", "URL of a proxy, instead of HTTP_PROXY; http only"},
-    {"extensions.events.sinks.headers", free, built, "", "Further request headers by name; http only"},
-    {"extensions.events.sinks.credentials", object, built, "", "Login at the receiver"},
-    {"extensions.events.sinks.credentials.username", text, built, "", "User name; takes precedence over token"},
-    {"extensions.events.sinks.credentials.password", text, built, "", "Password"},
-    {"extensions.events.sinks.credentials.file", text, built, "", "NATS credentials file, instead of the other logins"},
-    {"extensions.events.sinks.credentials.token", text, built, "", "Bearer token, or NATS token"},
-    {"extensions.events.sinks.tlsConfig", object, built, "", "TLS settings; all files are PEM"},
-    {"extensions.events.sinks.tlsConfig.caCertFile", text, built, "", "Trusted certificate authorities"},
-    {"extensions.events.sinks.tlsConfig.certFile", text, built, "", "Client certificate"},
-    {"extensions.events.sinks.tlsConfig.keyFile", text, built, "", "Key of the client certificate"},
-};
-// clang-format on
-}  // namespace rows
-
 namespace {
 
 constexpr std::size_t sink_id_digits = 16;
@@ -64,143 +35,130 @@ std::string_view sink_authority(std::string_view url, std::initializer_list<std:
   return {};
 }
 
-void read_sink_headers(const Section& in, events::SinkSettings& out) {
-  const Value* headers = in.find("headers");
+void read_sink_headers(const Setting& key, events::SinkSettings& out) {
+  const Value* headers = key.value();
   if (headers == nullptr) return;
-  if (headers->kind != Value::Kind::map) in.error("headers", "must be an object of header names and values");
+  if (headers->kind != Value::Kind::map) key.error("must be an object of header names and values");
   const bool has_login = !out.username.empty() || !out.token.empty();
   for (const auto& [name, value] : headers->fields) {
     if (!value.scalar() || !http::is_valid_field(name, value.text)) {
-      in.error("headers", "\"" + name + "\" must be a header name whose value is one line of text");
+      key.error("\"" + name + "\" must be a header name whose value is one line of text");
     } else if (std::ranges::find(reserved_event_headers, lower(name)) != reserved_event_headers.end()) {
-      in.error("headers", "\"" + name + "\" is set by Hansa; remove it");
+      key.error("\"" + name + "\" is set by Hansa; remove it");
     } else if (has_login && lower(name) == "authorization") {
-      in.error("headers", "\"" + name + "\" conflicts with credentials; remove one of them");
+      key.error("\"" + name + "\" conflicts with credentials; remove one of them");
     } else {
       out.headers.emplace_back(name, value.text);
     }
   }
 }
 
-// No message quotes an address, because many contain a secret.
-void read_http_sink(const Section& in, events::SinkSettings& out) {
-  const std::string_view authority = sink_authority(out.address, {"http://", "https://"});
-  if (authority.empty()) in.error("address", "must be an http or https URL without spaces and without a fragment");
-  if (authority.contains('@')) in.error("address", "must not contain a user name; put the login in credentials");
-  out.proxy = in.text("proxy");
-  if (!out.proxy.empty() && sink_authority(out.proxy, {"http://", "https://", "socks5://", "socks5h://"}).empty()) {
-    in.error("proxy", "must be an http, https or socks5 URL");
-  }
-  if (!http::is_valid_field("Ce-Channel", out.channel)) in.error("channel", "must be one line of text");
-  if (!is_visible_ascii(out.token)) in.error("credentials.token", "must contain no spaces and no line breaks");
-  if (!out.credentials_file.empty()) in.warn("credentials.file", "has no effect on an http sink");
-  out.credentials_file.clear();
-  read_sink_headers(in, out);
-}
-
 bool is_dotted_name(const std::string& name) {
   return is_visible_ascii(name) && !("." + name + ".").contains("..");
 }
 
-void read_nats_sink(const Section& in, events::SinkSettings& out) {
+// No message quotes an address, because many contain a secret.
+void check_http_sink(const Setting& address, const Setting& channel, const Setting& proxy) {
+  const std::string authority(sink_authority(address.text(), {"http://", "https://"}));
+  if (authority.empty()) address.error("must be an http or https URL without spaces and without a fragment");
+  if (authority.contains('@')) address.error("must not contain a user name; put the login in credentials");
+  if (proxy.filled() && sink_authority(proxy.text(), {"http://", "https://", "socks5://", "socks5h://"}).empty()) {
+    proxy.error("must be an http, https or socks5 URL");
+  }
+  if (!http::is_valid_field("Ce-Channel", channel.text())) channel.error("must be one line of text");
+}
+
+void read_nats_sink(const Setting& address, const Setting& channel, events::SinkSettings& out) {
   std::erase(out.address, ' ');  // zot accepts spaces after the commas.
   const auto is_server = [](const auto part) {
     const std::string_view url(part);
     return !(url.contains("://") ? sink_authority(url, {"nats://", "tls://"}) : sink_authority(url, {""})).empty();
   };
   if (out.address.empty() || !std::ranges::all_of(std::views::split(out.address, ','), is_server)) {
-    in.error("address", "must be a URL like nats://host:4222 or tls://host:4222, or several separated by commas");
+    address.error("must be a URL like nats://host:4222 or tls://host:4222, or several separated by commas");
   }
   const std::string subject = "." + out.channel + ".";
   if (!is_dotted_name(out.channel) || subject.contains(".*.") || subject.contains(".>.")) {
-    in.error("channel", "must be a NATS subject without wildcards, such as registry.events");
-  }
-  for (const char* key : {"proxy", "headers"}) {
-    if (in.find(key) != nullptr) in.warn(key, "has no effect on a nats sink");
+    channel.error("must be a NATS subject without wildcards, such as registry.events");
   }
 }
 
-events::SinkSettings read_sink(const Section& in) {
-  events::SinkSettings out;
-  out.address = in.text("address");
-  out.channel = in.text("channel");
-  out.timeout = in.timeout("timeout");
-  const Section login = in.object("credentials");
-  out.username = login.text("username");
-  out.password = login.text("password");
-  out.token = login.text("token");
-  out.credentials_file = login.text("file");
-  if (out.username.empty() && !out.password.empty()) login.warn("password", "has no effect without username");
-  const Section tls = in.object("tlsConfig");
-  out.ca_file = tls.text("caCertFile");
-  out.certificate_file = tls.text("certFile");
-  out.key_file = tls.text("keyFile");
-  if (out.certificate_file.empty() != out.key_file.empty()) {
-    tls.error(out.key_file.empty() ? "keyFile" : "certFile", "is missing; set both certFile and keyFile, or neither");
+void read_sink_login(const Keys& in, events::SinkSettings& out) {
+  const Setting username = in.bind(out.username, "username", "", "User name; takes precedence over token");
+  in.bind(out.password, "password", "", "Password").unused_if(!username.filled(), "without username");
+  const Setting file = in.bind(out.credentials_file, "file", "", "NATS credentials file, instead of the other logins");
+  const Setting token = in.bind(out.token, "token", "", "Bearer token, or NATS token");
+  if (out.type == events::SinkType::http) {
+    if (!is_visible_ascii(out.token)) token.error("must contain no spaces and no line breaks");
+    if (file.filled()) file.warn("has no effect on an http sink");
+    out.credentials_file.clear();
   }
-  const std::string type = in.text("type");
+  const bool uses_file = !out.credentials_file.empty();
+  for (const Setting& key : {username, token}) key.unused_if(uses_file, "beside credentials.file; remove one of them");
+  token.unused_if(!uses_file && username.filled(), "beside credentials.username; remove one of them");
+}
+
+void read_sink_tls(const Keys& in, events::SinkSettings& out) {
+  in.bind(out.ca_file, "caCertFile", "", "Trusted certificate authorities");
+  const Setting certificate = in.bind(out.certificate_file, "certFile", "", "Client certificate");
+  const Setting key = in.bind(out.key_file, "keyFile", "", "Key of the client certificate");
+  require_both_or_neither(certificate, key, "set both certFile and keyFile, or neither");
+  in.unused_if(out.address.starts_with("http://") && !out.proxy.starts_with("https://"),
+               "because address starts with http://; use https://, or remove this");
+}
+
+events::SinkSettings read_sink(const Keys& in) {
+  events::SinkSettings out;
+  std::string type;
+  in.bind(type, "type", "", "http or nats")
+      .error_if(type != "http" && type != "nats", "must be http or nats, not \"" + type + "\"");
+  if (type == "nats") out.type = events::SinkType::nats;
+  const Setting address = in.bind(out.address, "address", "", "URL; nats accepts several, separated by commas");
+  const Setting channel = in.bind(out.channel, "channel", "", "NATS subject; for http, the optional attribute channel");
+  in.bind_timeout(out.timeout, "timeout", "30s", "Time limit for one attempt");
+  const Setting proxy = in.bind(out.proxy, "proxy", "", "URL of a proxy, instead of HTTP_PROXY; http only");
+  const Setting headers = in.declare(Type::free, "headers", "", "Further request headers by name; http only");
+  read_sink_login(in.section("credentials", "Login at the receiver"), out);
+  read_sink_tls(in.section("tlsConfig", "TLS settings; all files are PEM"), out);
   if (type == "http") {
-    read_http_sink(in, out);
+    check_http_sink(address, channel, proxy);
+    read_sink_headers(headers, out);
   } else if (type == "nats") {
-    out.type = events::SinkType::nats;
-    read_nats_sink(in, out);
-  } else {
-    in.error("type", "must be http or nats, not \"" + type + "\"");
+    read_nats_sink(address, channel, out);
+    for (const Setting& key : {proxy, headers}) key.warn_if(key.present(), "has no effect on a nats sink");
+    out.proxy.clear();
   }
   const std::string hash = crypto::sha256(type + "\n" + out.address + "\n" + out.channel);
   out.id = hex_encode(as_bytes(hash)).substr(0, sink_id_digits);
   return out;
 }
 
-events::Producer read_producer(const Section& in) {
-  const events::Producer out{.source = in.text_or_default("source"), .type_prefix = in.text_or_default("typePrefix")};
-  if (!is_visible_ascii(out.source)) in.error("source", "must be a URI reference, such as registry.example.com/a");
-  if (!is_dotted_name(out.type_prefix)) {
-    in.error("typePrefix", "must have no spaces, no dot at either end and no two dots in a row");
-  }
-  return out;
-}
-
-events::Settings read_events(const Section& in) {
-  const Section section = in.object("extensions.events");
-  const std::vector<Section> sinks = section.objects("sinks");
-  if (!section.has("enable") && !sinks.empty()) section.warn("sinks", "have no effect without \"enable\": true");
-  if (!section.flag("enable")) return {};
-  if (sinks.empty()) section.warn("sinks", "is empty, so no events are sent");
-  if (sinks.size() > events::max_sinks) {
-    section.error("sinks", fmt::format("must have at most {} entries", events::max_sinks));
-  }
-  events::Settings out{.producer = read_producer(section), .sinks = {}};
+void read_events_feature(const Keys& file, Config& config) {
+  const Keys section = file.at("extensions").section("events", "Send CloudEvents about changes", State::reloaded);
+  bool enabled = false;
+  const Setting enable = section.bind(enabled, "enable", "false", "Record and deliver events");
+  const Keys in = section.when(enabled);
+  events::Settings out;
+  in.bind(out.producer.source, "source", "zotregistry.dev", "The source attribute of each event", text_or_default)
+      .error_if(!is_visible_ascii(out.producer.source), "must be a URI reference, such as registry.example.com/a");
+  in.bind(out.producer.type_prefix, "typePrefix", "zotregistry", "First part of each event type", text_or_default)
+      .error_if(!is_dotted_name(out.producer.type_prefix),
+                "must have no spaces, no dot at either end and no two dots in a row");
+  const Keys sinks = section.list("sinks", "Receivers of the events; at most 16");
+  if (!enable.present() && sinks.size() > 0) sinks.warn("have no effect without \"enable\": true");
   std::set<std::string> ids;
-  for (const Section& sink : sinks) {
+  for (const Keys& sink : sinks.when(enabled).entries()) {
     std::string& id = out.sinks.emplace_back(read_sink(sink)).id;
     while (!ids.insert(id).second) id += '+';  // Two sinks may differ only in their headers or credentials.
   }
-  return out;
-}
-
-void read_events_feature(const Section& file, Config& out) {
-  out.extensions.set(read_events(file));
-}
-
-void check_events_feature(const ValidFile& file) {
-  if (file.config.extensions.get<events::Settings>().sinks.empty()) return;
-  for (const Section& sink : file.given.objects("extensions.events.sinks")) {
-    const Section login = sink.object("credentials");
-    if (sink.text("type") == "nats" && login.find("file") != nullptr) {
-      login.warn_unused({"username", "token"}, "beside credentials.file; remove one of them");
-    } else if (login.find("username") != nullptr) {
-      login.warn_unused({"token"}, "beside credentials.username; remove one of them");
-    }
-    if (sink.text("address").starts_with("http://") && !sink.text("proxy").starts_with("https://")) {
-      sink.warn_unused({"tlsConfig"}, "because address starts with http://; use https://, or remove this");
-    }
-  }
+  if (enabled && out.sinks.empty()) sinks.warn("is empty, so no events are sent");
+  if (out.sinks.size() > events::max_sinks) sinks.error(fmt::format("must have at most {} entries", events::max_sinks));
+  config.extensions.set(std::move(out));
 }
 
 }  // namespace
 
-constinit const Feature events_feature{rows::events_keys, read_events_feature, check_events_feature};
+constinit const Feature events_feature{read_events_feature};
 
 std::string shared_event_settings(const events::Settings& settings) {
   std::set<std::string> ids;

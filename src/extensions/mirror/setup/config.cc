@@ -9,229 +9,154 @@
 #include <utility>
 
 #include "extensions/mirror/content_rules.h"
-#include "host/config/units.h"
 #include "net/upstream/remote/remote_client.h"
 
 namespace hansa::config {
-
-namespace rows {
-// clang-format off: one row per key
-constexpr Key mirror_keys[] = {
-    {"extensions.sync", object, reloaded, "", "Mirror other registries"},
-    {"extensions.sync.enable", boolean, built, "true", "Mirror the registries below"},
-    {"extensions.sync.downloadDir", text, accepted, "", "No effect, because blobs go straight to the store"},
-    {"extensions.sync.credentialsFile", text, built, "", "JSON file with a username and a password for each host"},
-    {"extensions.sync.registries", objects, built, "", "Upstream registries, in the order in which they are asked"},
-    {"extensions.sync.registries.urls", texts, built, "", "URLs of one registry, in order of preference"},
-    {"extensions.sync.registries.onDemand", boolean, built, "false", "Fetch content when a client requests it"},
-    {"extensions.sync.registries.onDemandInBackground", boolean, built, "false",
-     "Answer a miss with 404 and fetch the image afterwards"},
-    {"extensions.sync.registries.manifestCheckInterval", duration, built, "0s",
-     "How long a tag is served without asking the upstream again"},
-    {"extensions.sync.registries.namespaces", texts, built, "",
-     "Further hosts that select this upstream in containerd's ns parameter"},
-    {"extensions.sync.registries.maxSize", text, built, "0",
-     "Size such as 50GiB above which the least recently pulled images are evicted; 0 means no limit"},
-    {"extensions.sync.registries.pollInterval", duration, built, "0s",
-     "Interval of the periodic sync of content; 0 turns it off"},
-    {"extensions.sync.registries.platforms", texts, built, "",
-     "Platforms such as linux/amd64 that periodic sync copies; empty means all"},
-    {"extensions.sync.registries.content", objects, built, "",
-     "Repositories to mirror; the first matching entry applies"},
-    {"extensions.sync.registries.content.prefix", text, built, "", "Pattern for the upstream's repository names"},
-    {"extensions.sync.registries.content.destination", text, built, "",
-     "Local path below which the repositories appear"},
-    {"extensions.sync.registries.content.stripPrefix", boolean, built, "false",
-     "Remove the fixed part of the prefix from the local names"},
-    {"extensions.sync.registries.content.tags", object, built, "", "Tags that periodic sync copies"},
-    {"extensions.sync.registries.content.tags.regex", text, built, "",
-     "Regular expression for the tags that periodic sync copies"},
-    {"extensions.sync.registries.content.tags.excludeRegex", text, built, "",
-     "Regular expression for the tags that periodic sync skips"},
-    {"extensions.sync.registries.content.tags.semver", boolean, built, "false",
-     "Copy only the tags that are semantic versions"},
-    {"extensions.sync.registries.content.tags.newest", integer, built, "0",
-     "Copy only this many of the highest semantic versions; 0 means all tags"},
-    {"extensions.sync.registries.content.platforms", texts, built, "",
-     "Replaces the upstream's platforms for this entry"},
-    {"extensions.sync.registries.onlySigned", boolean, built, "false",
-     "Mirror only images that have a signature, which is not verified"},
-    {"extensions.sync.registries.syncLegacyCosignTags", boolean, built, "true",
-     "Copy cosign's .sig, .att and .sbom tags along with an image"},
-    {"extensions.sync.registries.cacheSignatures", boolean, built, "true",
-     "Fetch the signatures of each image that is cached on demand"},
-    {"extensions.sync.registries.followDeletions", boolean, built, "false",
-     "Remove the tags and attachments that the upstream has deleted"},
-    {"extensions.sync.registries.forwardRanges", boolean, built, "false",
-     "Answer ranges and HEAD of a blob that has not arrived yet from the upstream, without verification"},
-    {"extensions.sync.registries.tlsVerify", boolean, built, "true", "Verify the upstream's certificate"},
-    {"extensions.sync.registries.allowedHosts", texts, built, "",
-     "host:port of internal servers that the upstream may name as its token service or in redirects (not in zot)"},
-    {"extensions.sync.registries.certDir", text, built, "",
-     "Directory with CAs in *.crt, and a client certificate in NAME.cert and NAME.key"},
-    {"extensions.sync.registries.maxRetries", integer, built, "2", "Retries of a failed request"},
-    {"extensions.sync.registries.retryDelay", duration, built, "1s", "Delay before a retry"},
-    {"extensions.sync.registries.maxRetryDelay", duration, built, "",
-     "If set, the delay doubles with each retry up to this value"},
-    {"extensions.sync.registries.syncTimeout", duration, built, "3h", "Time limit for the copy of one image"},
-    {"extensions.sync.registries.responseHeaderTimeout", duration, built, "30s",
-     "Time limit for the headers of a response"},
-    {"extensions.sync.registries.reqConcurrent", integer, built, "16",
-     "Maximum concurrent downloads, and other requests, per node and URL"},
-    {"extensions.sync.registries.reqPerSec", number, built, "", "Maximum requests per second, per node and URL"},
-    {"extensions.sync.registries.credentialHelper", text, built, "",
-     "ecr, gcp or oauth2; takes precedence over credentialsFile"},
-    {"extensions.sync.registries.oauth2CredentialHelper", object, built, "",
-     "Settings of the credential helper oauth2"},
-    {"extensions.sync.registries.oauth2CredentialHelper.tokenURL", text, built, "", "URL of the token endpoint"},
-    {"extensions.sync.registries.oauth2CredentialHelper.assertionFile", text, built, "",
-     "File with a signed assertion, read for each new token"},
-    {"extensions.sync.registries.oauth2CredentialHelper.signingFile", text, built, "",
-     "JSON file with the key and the claims for signing assertions"},
-    {"extensions.sync.registries.oauth2CredentialHelper.grantType", text, built, "client_credentials",
-     "Grant type, or the URN of jwt-bearer or token-exchange"},
-    {"extensions.sync.registries.oauth2CredentialHelper.clientID", text, built, "", "Client identifier"},
-    {"extensions.sync.registries.oauth2CredentialHelper.clientSecretFile", text, built, "",
-     "File with the client secret"},
-    {"extensions.sync.registries.oauth2CredentialHelper.scopes", texts, built, "", "Scopes to request"},
-    {"extensions.sync.registries.oauth2CredentialHelper.username", text, built, "<token>",
-     "User name that is sent to the registry with the token"},
-    {"extensions.sync.registries.oauth2CredentialHelper.audience", text, built, "", "Target of a token exchange"},
-    {"extensions.sync.registries.oauth2CredentialHelper.subjectTokenType", text, built, "",
-     "Type of the token that is exchanged; a JWT by default"},
-    {"extensions.sync.registries.oauth2CredentialHelper.requestedTokenType", text, built, "",
-     "Type of the token that an exchange returns; an access token by default"},
-    {"extensions.sync.registries.stream", boolean, accepted, "true",
-     "No effect, because blobs are always streamed, also over plain HTTP"},
-    {"extensions.sync.registries.maxConcurrentStreams", integer, accepted, "",
-     "No effect, because every download is streamed; see reqConcurrent"},
-    {"extensions.sync.registries.preserveDigest", boolean, accepted, "true",
-     "No effect, because manifests are never converted"},
-    {"extensions.sync.registries.disableHTTP2", boolean, accepted, "",
-     "No effect, because upstreams are always reached with HTTP/1.1"},
-    {"extensions.sync.registries.maxIdleConnsPerHost", integer, accepted, "",
-     "No effect, because all upstreams share one pool of connections"},
-};
-// clang-format on
-}  // namespace rows
-
 namespace {
 
-upstream::OAuth2Settings read_oauth2(const Section& in) {
-  return {.token_url = in.text("tokenURL"),
-          .assertion_file = in.text("assertionFile"),
-          .signing_file = in.text("signingFile"),
-          .grant_type = in.text("grantType"),
-          .client_id = in.text("clientID"),
-          .client_secret_file = in.text("clientSecretFile"),
-          .scopes = in.texts("scopes"),
-          .username = in.text("username"),
-          .audience = in.text("audience"),
-          .subject_token_type = in.text("subjectTokenType"),
-          .requested_token_type = in.text("requestedTokenType")};
+void read_oauth2(const Keys& in, upstream::OAuth2Settings& out) {
+  in.bind(out.token_url, "tokenURL", "", "URL of the token endpoint");
+  in.bind(out.assertion_file, "assertionFile", "", "File with a signed assertion, read for each new token");
+  in.bind(out.signing_file, "signingFile", "", "JSON file with the key and the claims for signing assertions");
+  in.bind(out.grant_type, "grantType", "client_credentials", "Grant type, or the URN of jwt-bearer or token-exchange");
+  in.bind(out.client_id, "clientID", "", "Client identifier");
+  in.bind(out.client_secret_file, "clientSecretFile", "", "File with the client secret");
+  in.bind(out.scopes, "scopes", "", "Scopes to request");
+  in.bind(out.username, "username", "<token>", "User name that is sent to the registry with the token");
+  in.bind(out.audience, "audience", "", "Target of a token exchange");
+  in.bind(out.subject_token_type, "subjectTokenType", "", "Type of the token that is exchanged; a JWT by default");
+  in.bind(out.requested_token_type, "requestedTokenType", "",
+          "Type of the token that an exchange returns; an access token by default");
 }
 
-void read_credential_helper(const Section& in, upstream::Settings& out) {
-  const std::string name = in.text("credentialHelper");
-  if (name == "ecr") {
-    out.credential_helper = upstream::CredentialHelper::ecr;
-  } else if (name == "gcp") {
-    out.credential_helper = upstream::CredentialHelper::gcp;
-  } else if (name == "oauth2") {
-    out.credential_helper = upstream::CredentialHelper::oauth2;
-    out.oauth2 = read_oauth2(in.object("oauth2CredentialHelper"));
-  } else if (!name.empty()) {
-    in.error("credentialHelper", "must be ecr, gcp or oauth2, not \"" + name + "\"");
-  }
-  if (name != "oauth2" && in.find("oauth2CredentialHelper") != nullptr) {
-    in.warn("oauth2CredentialHelper", "has no effect unless credentialHelper is oauth2");
-  }
+upstream::CredentialHelper to_credential_helper(const Setting& key) {
+  if (key.text() == "ecr") return upstream::CredentialHelper::ecr;
+  if (key.text() == "gcp") return upstream::CredentialHelper::gcp;
+  if (key.text() == "oauth2") return upstream::CredentialHelper::oauth2;
+  if (key.filled()) key.error("must be ecr, gcp or oauth2, not \"" + key.text() + "\"");
+  return upstream::CredentialHelper::none;
 }
 
-double read_request_rate(const Section& in) {
-  const auto text = in.optional_text("reqPerSec");
-  if (!text) return 0;
+double to_request_rate(const Setting& key) {
+  if (!key.present()) return 0;
+  const std::string text = key.text();
   char* end = nullptr;
-  const double rate = std::strtod(text->c_str(), &end);
+  const double rate = std::strtod(text.c_str(), &end);
   if (*end == '\0' && std::isfinite(rate) && rate > 0) return rate;
-  in.error("reqPerSec", "must be a number greater than 0, not \"" + *text + "\"; remove it for no limit");
+  key.error("must be a number greater than 0, not \"" + text + "\"; remove it for no limit");
   return 0;
 }
 
-upstream::Settings read_connection(const Section& in) {
-  upstream::Settings out = read_registry_access(in);
-  out.urls = in.texts("urls");
-  out.max_retries = static_cast<int>(in.count("maxRetries", 0));
-  out.retry_delay = in.interval("retryDelay");
-  if (in.has("maxRetryDelay")) out.max_retry_delay = in.interval("maxRetryDelay");
-  if (out.max_retry_delay.value_or(out.retry_delay) < out.retry_delay) {
-    in.error("maxRetryDelay", "must not be less than retryDelay, which is " + format_duration(out.retry_delay));
+void read_connection(const Keys& in, upstream::Settings& out) {
+  in.bind(out.urls, "urls", "", "URLs of one registry, in order of preference");
+  in.bind(out.tls_verify, "tlsVerify", "true", "Verify the upstream's certificate");
+  in.bind(out.allowed_hosts, "allowedHosts", "",
+          "host:port of internal servers that the upstream may name as its token service or in redirects (not in zot)",
+          to_allowed_hosts, Type::texts);
+  const bool plain = std::ranges::all_of(out.urls, [](const std::string& url) { return url.starts_with("http://"); });
+  const Setting cert_dir = read_registry_credentials(in, out);
+  cert_dir.unused_if(plain, "on urls that start with http://; use https://, or remove this");
+  in.bind(out.max_retries, "maxRetries", "2", "Retries of a failed request", {.min = 0});
+  constexpr std::string_view no_retries = "while maxRetries is 0; raise that, or remove this";
+  in.bind(out.retry_delay, "retryDelay", "1s", "Delay before a retry").unused_if(out.max_retries == 0, no_retries);
+  in.bind_optional(out.max_retry_delay, "maxRetryDelay", "",
+                   "If set, the delay doubles with each retry up to this value")
+      .unused_if(out.max_retries == 0, no_retries)
+      .error_if(out.max_retry_delay.value_or(out.retry_delay) < out.retry_delay,
+                "must not be less than retryDelay, which is " + format_duration(out.retry_delay));
+  in.bind_timeout(out.sync_timeout, "syncTimeout", "3h", "Time limit for the copy of one image");
+  in.bind_timeout(out.response_header_timeout, "responseHeaderTimeout", "30s",
+                  "Time limit for the headers of a response");
+  in.bind(out.concurrent_requests, "reqConcurrent", "16",
+          "Maximum concurrent downloads, and other requests, per node and URL", {.min = 1});
+  in.bind(out.requests_per_second, "reqPerSec", "", "Maximum requests per second, per node and URL", to_request_rate,
+          Type::number);
+  in.accept(Type::boolean, "stream", "true", "No effect, because blobs are always streamed, also over plain HTTP");
+  in.accept(Type::integer, "maxConcurrentStreams", "",
+            "No effect, because every download is streamed; see reqConcurrent");
+  in.accept(Type::boolean, "preserveDigest", "true", "No effect, because manifests are never converted");
+  in.accept(Type::boolean, "disableHTTP2", "", "No effect, because upstreams are always reached with HTTP/1.1");
+  in.accept(Type::integer, "maxIdleConnsPerHost", "", "No effect, because all upstreams share one pool of connections");
+}
+
+void read_content(const Keys& in, bool polls, mirror::ContentSettings& out) {
+  constexpr std::string_view only_periodic =
+      "on pulls, but only on periodic sync and hansa sync; set pollInterval, or remove this";
+  in.bind(out.prefix, "prefix", "", "Pattern for the upstream's repository names");
+  in.bind(out.destination, "destination", "", "Local path below which the repositories appear");
+  in.bind(out.strip_prefix, "stripPrefix", "false", "Remove the fixed part of the prefix from the local names");
+  const Keys tags = in.section("tags", "Tags that periodic sync copies");
+  tags.unused_if(!polls, only_periodic);
+  tags.bind_optional(out.tag_regex, "regex", "", "Regular expression for the tags that periodic sync copies");
+  tags.bind_optional(out.tag_exclude_regex, "excludeRegex", "",
+                     "Regular expression for the tags that periodic sync skips");
+  tags.bind_optional(out.semver, "semver", "false", "Copy only the tags that are semantic versions");
+  if (out.semver == false) out.semver.reset();  // Members compare this, so the default has one form.
+  tags.bind(out.newest, "newest", "0", "Copy only this many of the highest semantic versions; 0 means all tags",
+            {.min = 0});
+  in.bind_optional(out.platforms, "platforms", "", "Replaces the upstream's platforms for this entry")
+      .unused_if(!polls, only_periodic);
+}
+
+// Reads what is mirrored, and whether on demand or periodically.
+void read_modes(const Keys& in, mirror::UpstreamSettings& out) {
+  const Setting on_demand = in.bind(out.on_demand, "onDemand", "false", "Fetch content when a client requests it");
+  in.bind(out.on_demand_in_background, "onDemandInBackground", "false",
+          "Answer a miss with 404 and fetch the image afterwards")
+      .error_if(out.on_demand_in_background && !out.on_demand, "needs \"onDemand\": true");
+  const Setting check_interval = in.bind(out.manifest_check_interval, "manifestCheckInterval", "0s",
+                                         "How long a tag is served without asking the upstream again");
+  if (const bool trusts_local = out.manifest_check_interval > io::Duration::zero(); trusts_local && !out.on_demand) {
+    check_interval.error("needs \"onDemand\": true");
+  } else if (trusts_local && out.on_demand_in_background) {
+    check_interval.error("conflicts with onDemandInBackground, which never checks a local tag");
   }
-  out.sync_timeout = in.timeout("syncTimeout");
-  out.concurrent_requests = static_cast<std::size_t>(in.count("reqConcurrent", 1));
-  out.requests_per_second = read_request_rate(in);
-  return out;
+  const Setting poll_interval =
+      in.bind(out.poll_interval, "pollInterval", "0s", "Interval of the periodic sync of content; 0 turns it off");
+  const Setting platforms = in.bind(out.platforms, "platforms", "",
+                                    "Platforms such as linux/amd64 that periodic sync copies; empty means all");
+  const bool polls = out.poll_interval > io::Duration::zero();
+  for (const Keys& entry : in.list("content", "Repositories to mirror; the first matching entry applies").entries()) {
+    read_content(entry, polls, out.content.emplace_back());
+  }
+  const bool periodic = polls && !out.content.empty();
+  if (polls && !periodic) {
+    poll_interval.warn("has no effect without content; [{\"prefix\": \"**\"}] selects all repositories");
+  } else if (!periodic && !out.on_demand) {
+    on_demand.warn("is not set, and neither is pollInterval, so nothing is mirrored automatically");
+  }
+  platforms.warn_if(!periodic && !out.platforms.empty(),
+                    "applies only to periodic sync; on demand, only the platforms that clients pull are fetched");
 }
 
-mirror::ContentSettings read_content(const Section& in) {
-  mirror::ContentSettings out = read_content_selection(in);
-  out.newest = static_cast<std::size_t>(in.object("tags").count("newest", 0));
-  if (in.find("platforms") != nullptr) out.platforms = in.texts("platforms");
-  return out;
-}
-
-mirror::UpstreamSettings read_behavior(const Section& in) {
-  mirror::UpstreamSettings out;
-  out.on_demand = in.flag("onDemand");
-  out.on_demand_in_background = in.flag("onDemandInBackground");
-  out.poll_interval = in.interval("pollInterval");
-  out.manifest_check_interval = in.interval("manifestCheckInterval");
-  out.only_signed = in.flag("onlySigned");
-  out.legacy_cosign_tags = in.flag("syncLegacyCosignTags");
-  out.cache_signatures = in.flag("cacheSignatures");
-  out.follow_deletions = in.flag("followDeletions");
-  out.forward_ranges = in.flag("forwardRanges");
-  for (const Section& entry : in.objects("content")) out.content.push_back(read_content(entry));
-  out.platforms = in.texts("platforms");
-  out.namespaces = in.texts("namespaces");
+void read_behavior(const Keys& in, mirror::UpstreamSettings& out) {
+  read_modes(in, out);
+  const Setting hosts =
+      in.bind(out.namespaces, "namespaces", "", "Further hosts that select this upstream in containerd's ns parameter");
   for (std::string& name : out.namespaces) {
-    if (name.empty() || name.contains('/')) {
-      in.error("namespaces", "must list registry hosts such as \"docker.io\", not \"" + name + "\"");
-    }
+    hosts.error_if(name.empty() || name.contains('/'),
+                   "must list registry hosts such as \"docker.io\", not \"" + name + "\"");
     name = lower(name);
   }
-  if (const auto text = in.optional_text("maxSize")) {
-    const auto size = parse_size(*text);
-    if (!size) in.error("maxSize", "must be a size like \"50GiB\", not \"" + *text + "\"");
-    out.max_bytes = size.value_or(0);
-  }
-  return out;
+  in.bind(out.max_bytes, "maxSize", "0",
+          "Size such as 50GiB above which the least recently pulled images are evicted; 0 means no limit",
+          ToBytes{"must be a size like \"50GiB\", not \"{value}\""});
+  in.bind(out.only_signed, "onlySigned", "false", "Mirror only images that have a signature, which is not verified");
+  in.bind(out.legacy_cosign_tags, "syncLegacyCosignTags", "true",
+          "Copy cosign's .sig, .att and .sbom tags along with an image");
+  in.bind(out.cache_signatures, "cacheSignatures", "true",
+          "Fetch the signatures of each image that is cached on demand");
+  in.bind(out.follow_deletions, "followDeletions", "false",
+          "Remove the tags and attachments that the upstream has deleted");
+  in.bind(out.forward_ranges, "forwardRanges", "false",
+          "Answer ranges and HEAD of a blob that has not arrived yet from the upstream, without verification");
 }
 
-void check_modes(const Section& in, const mirror::UpstreamSettings& settings) {
-  const bool polls = settings.poll_interval > io::Duration::zero();
-  const bool periodic = polls && !settings.content.empty();
-  const bool trusts_local = settings.manifest_check_interval > io::Duration::zero();
-  if (settings.on_demand_in_background && !settings.on_demand) {
-    in.error("onDemandInBackground", "needs \"onDemand\": true");
-  } else if (settings.on_demand_in_background && trusts_local) {
-    in.error("manifestCheckInterval", "conflicts with onDemandInBackground, which never checks a local tag");
-  }
-  if (trusts_local && !settings.on_demand) in.error("manifestCheckInterval", "needs \"onDemand\": true");
-  if (polls && !periodic) {
-    in.warn("pollInterval", "has no effect without content; [{\"prefix\": \"**\"}] selects all repositories");
-  } else if (!periodic && !settings.on_demand) {
-    in.warn("onDemand", "is not set, and neither is pollInterval, so nothing is mirrored automatically");
-  }
-  if (!periodic && !settings.platforms.empty()) {
-    in.warn("platforms", "applies only to periodic sync; on demand, only the platforms that clients pull are fetched");
-  }
-}
-
-SyncRegistry read_registry(const Section& in) {
-  SyncRegistry out{.connection = read_connection(in), .behavior = read_behavior(in)};
+SyncRegistry read_registry(const Keys& in) {
+  SyncRegistry out;
+  read_connection(in, out.connection);
+  read_behavior(in, out.behavior);
   out.behavior.sync_timeout = out.connection.sync_timeout;
-  check_modes(in, out.behavior);
   // Both messages start with the key.
   if (const auto checked = upstream::remote::check_settings(out.connection); !checked) {
     in.problems().errors.push_back(checked.error().message);
@@ -248,79 +173,43 @@ std::string bracketed(const std::vector<std::string>& words) {
   return out + "]";
 }
 
-Sync read_sync(const Section& in) {
+void read_mirror_feature(const Keys& file, Config& config) {
+  const Keys section = file.at("extensions").section("sync", "Mirror other registries", State::reloaded);
+  const Keys in = section.enabled("true", "Mirror the registries below");
+  in.accept(Type::text, "downloadDir", "", "No effect, because blobs go straight to the store");
+  const Setting credentials =
+      in.declare(Type::text, "credentialsFile", "", "JSON file with a username and a password for each host");
+  const Keys registries = in.list("registries", "Upstream registries, in the order in which they are asked");
+  if (registries.size() == 0) registries.warn("is empty, so nothing is mirrored");
+  const bool too_many = registries.size() > max_sync_registries;
+  if (too_many) registries.error(fmt::format("must have at most {} entries", max_sync_registries));
   Sync out;
-  if (!in.enabled("extensions.sync")) return out;
-  const Section section = in.object("extensions.sync");
-  const auto entries = section.objects("registries");
-  if (entries.empty()) section.warn("registries", "is empty, so nothing is mirrored");
-  if (entries.size() > max_sync_registries) {
-    section.error("registries", fmt::format("must have at most {} entries", max_sync_registries));
-    return out;
-  }
-  for (const Section& entry : entries) {
+  for (const Keys& entry : registries.when(!too_many).entries()) {
     out.registries.push_back(read_registry(entry));
-    out.registries.back().connection.credentials_file = section.text("credentialsFile");
+    out.registries.back().connection.credentials_file = credentials.text();
   }
-  return out;
-}
-
-void read_mirror_feature(const Section& file, Config& out) {
-  out.extensions.set(read_sync(file));
-}
-
-void check_mirror_feature(const ValidFile& file) {
-  const std::vector<SyncRegistry>& registries = file.config.extensions.get<Sync>().registries;
-  if (registries.empty()) return;
-  const Section sync = file.given.object("extensions.sync");
   const auto has_helper = [](const SyncRegistry& registry) {
     return registry.connection.credential_helper != upstream::CredentialHelper::none;
   };
-  if (std::ranges::all_of(registries, has_helper)) {
-    sync.warn_unused({"credentialsFile"}, "because every registry has a credentialHelper; remove one of them");
-  }
-  const std::vector<Section> entries = sync.objects("registries");
-  for (std::size_t i = 0; i < registries.size(); ++i) {
-    const auto& [connection, behavior] = registries[i];
-    if (connection.max_retries == 0) {
-      entries[i].warn_unused({"retryDelay", "maxRetryDelay"}, "while maxRetries is 0; raise that, or remove this");
-    }
-    if (std::ranges::all_of(connection.urls, [](const std::string& url) { return url.starts_with("http://"); })) {
-      entries[i].warn_unused({"certDir"}, "on urls that start with http://; use https://, or remove this");
-    }
-    if (behavior.poll_interval > io::Duration::zero()) continue;
-    for (const Section& content : entries[i].objects("content")) {
-      content.warn_unused({"tags", "platforms"},
-                          "on pulls, but only on periodic sync and hansa sync; set pollInterval, or remove this");
-    }
-  }
+  credentials.unused_if(!out.registries.empty() && std::ranges::all_of(out.registries, has_helper),
+                        "because every registry has a credentialHelper; remove one of them");
+  config.extensions.set(std::move(out));
 }
 
 }  // namespace
 
-constinit const Feature mirror_feature{rows::mirror_keys, read_mirror_feature, check_mirror_feature};
+constinit const Feature mirror_feature{read_mirror_feature};
 
-upstream::Settings read_registry_access(const Section& in) {
-  upstream::Settings out;
+Setting read_registry_credentials(const Keys& in, upstream::Settings& out) {
   out.section = in.path();
-  out.tls_verify = in.flag("tlsVerify");
-  out.cert_dir = in.text("certDir");
-  out.allowed_hosts = in.allowed_hosts();
-  out.response_header_timeout = in.timeout("responseHeaderTimeout");
-  read_credential_helper(in, out);
-  return out;
-}
-
-mirror::ContentSettings read_content_selection(const Section& in) {
-  const Section tags = in.object("tags");
-  mirror::ContentSettings out{.prefix = in.text("prefix"),
-                              .tag_regex = tags.optional_text("regex"),
-                              .tag_exclude_regex = tags.optional_text("excludeRegex"),
-                              .semver = tags.flag("semver"),
-                              .destination = in.text("destination"),
-                              .strip_prefix = in.flag("stripPrefix")};
-  if (out.semver == false) out.semver.reset();  // Members compare this, so the default has one form.
-  return out;
+  in.bind(out.credential_helper, "credentialHelper", "", "ecr, gcp or oauth2; takes precedence over credentialsFile",
+          to_credential_helper);
+  const bool uses_oauth2 = out.credential_helper == upstream::CredentialHelper::oauth2;
+  const Keys oauth2 = in.section("oauth2CredentialHelper", "Settings of the credential helper oauth2");
+  if (oauth2.present() && !uses_oauth2) oauth2.warn("has no effect unless credentialHelper is oauth2");
+  read_oauth2(oauth2.when(uses_oauth2), out.oauth2);
+  return in.bind(out.cert_dir, "certDir", "",
+                 "Directory with CAs in *.crt, and a client certificate in NAME.cert and NAME.key");
 }
 
 std::string shared_content_settings(const mirror::ContentSettings& content) {

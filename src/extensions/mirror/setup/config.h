@@ -32,10 +32,10 @@ Result<Sync> on_demand_mirrors(const std::vector<std::string>& urls);
 // members of a cluster. Paths, timeouts and rate limits may differ and are omitted.
 std::string shared_sync_settings(const Sync& sync);
 
-// The parts that push mirrors have too. The first reads the keys for TLS, allowed hosts, the timeout of a response and
-// the credential helper. The second reads an entry of `content`, except `platforms` and `tags.newest`.
-upstream::Settings read_registry_access(const Section& in);
-mirror::ContentSettings read_content_selection(const Section& in);
+// Reads the keys of a registry that push mirrors have too: the credential helper and certDir. Returns the latter.
+Setting read_registry_credentials(const Keys& in, upstream::Settings& out);
+
+// Returns the part of shared_sync_settings() for one entry of `content`.
 std::string shared_content_settings(const mirror::ContentSettings& content);
 
 extern const Feature mirror_feature;

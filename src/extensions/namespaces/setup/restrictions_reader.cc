@@ -170,12 +170,11 @@ Result<namespaces::Restrictions> read_restrictions(PolicyEvidence evidence, std:
   // A warning about a key is an error here, because a key that this version ignores may be a rule that keeps images.
   if (!problems.warnings.empty()) return restriction_error_of(problems.warnings.front());
 
-  const Section file(tree, problems);
+  const Keys file(tree, problems);
   namespaces::Restrictions restrictions{
-      .policy = nullptr, .retention = read_retention(file, {}).rules, .patterns = rewriter.count()};
-  for (const Section& entry : file.object("extensions.policy").objects("rules")) {
+      .policy = nullptr, .retention = read_retention_rules(file.at("storage.retention")), .patterns = rewriter.count()};
+  for (const Keys& entry : file.at(rules_path).entries()) {
     settings.rules.push_back(read_policy_rule(entry, evidence));
-    warn_about_idle_rule(entry);
   }
   if (!problems.errors.empty()) return restriction_error_of(problems.errors.front());
   warn_about_hidden_rules(restrictions.retention, "retention", problems);

@@ -16,9 +16,7 @@ struct PolicyEvidence {
 };
 PolicyEvidence policy_evidence_of(const Config& config);
 
-// Reads one entry of extensions.policy.rules, and reports errors to the section.
-policy::Rule read_policy_rule(const Section& in, PolicyEvidence evidence);
-// Warns about such a rule, or an option of it, that has no effect.
-void warn_about_idle_rule(const Section& rule);
+// Reads one entry of extensions.policy.rules. It also warns about a rule, or an option of it, that has no effect.
+policy::Rule read_policy_rule(const Keys& in, PolicyEvidence evidence);
 
 }  // namespace hansa::config

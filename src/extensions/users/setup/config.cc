@@ -1,23 +1,16 @@
 #include "extensions/users/setup/config.h"
 
 namespace hansa::config {
-
-namespace rows {
-// clang-format off: one row per key
-constexpr Key users_keys[] = {
-    {"http.auth.localUsers", boolean, built, "false", "Keeps users and their passwords in the metadata (not in zot)"},
-};
-// clang-format on
-}  // namespace rows
-
 namespace {
 
-void read_users_feature(const Section& file, Config& out) {
-  out.http.auth.local_users = file.object("http.auth").flag("localUsers");
+void read_users_feature(const Keys& file, Config& config) {
+  const Keys in = file.at("http.auth");
+  in.bind(config.http.auth.local_users, "localUsers", "false",
+          "Keeps users and their passwords in the metadata (not in zot)");
 }
 
 }  // namespace
 
-constinit const Feature users_feature{rows::users_keys, read_users_feature};
+constinit const Feature users_feature{read_users_feature};
 
 }  // namespace hansa::config
