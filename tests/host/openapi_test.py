@@ -127,7 +127,7 @@ class OpenApi(ht.TestCase):
         subprocess.run([program, '--config-file', ht.ROOT / 'tests/schemathesis/schemathesis.toml', 'run',
                         ht.ROOT / 'docs/reference/openapi.yaml', '--url', url, '--auth', 'alice:secret'],
                        cwd=self.directory, check=True)
-        Administrator(url, mt.SECONDS).expect(200, 'GET', '/v2/_hansa/users')  # The run has not locked itself out.
+        Administrator(url, mt.SECONDS).expect(200, 'GET', '/v2/_hansa/admin/users')  # The login still works.
 
     def test_the_examples_work_and_responses_have_exactly_the_described_fields(self):
         url = self.start_node()
