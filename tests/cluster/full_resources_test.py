@@ -228,7 +228,10 @@ class ManagedEtcd(full_etcd.Row, ct.TestCase):
     def follow(self, advice):
         self.credential = self.patiently(lambda: lt.start_session(self.members[0].url, nt.ROOT))
         advice.says('delete images')
-        self.delete(self.pushed[1:])
+        try:
+            self.delete(self.pushed[1:])
+        except fr.Refused as refusal:  # The tombstones have used up the space for deletes, so these must go first.
+            advice = fr.Advice(refusal.message, self.members[0].config)
         self.patiently(lambda: self.purge(advice))
 
     def while_waiting(self, advice):
