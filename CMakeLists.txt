@@ -62,7 +62,7 @@ include(cmake/ui.cmake)
 include(cmake/install.cmake)
 
 enable_testing()
-include(cmake/fuzz.cmake)
 if(HANSA_TESTS)
   include(cmake/tests.cmake)
 endif()
+include(cmake/fuzz.cmake)
