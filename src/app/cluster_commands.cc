@@ -1,22 +1,18 @@
-#include "app/cluster_commands.h"
-
+// The `hansa cluster` commands and `hansa client-config`. init and recover work directly on the data directory.
 #include <fmt/core.h>
-#include "host/bootstrap/cluster_discovery.h"
 
-#include <CLI/CLI.hpp>
 #include <algorithm>
-#include <cstdio>
-#include <filesystem>
+#include <functional>
 #include <utility>
 
+#include "app/core_commands.h"
 #include "app/help.h"
 #include "app/mirrors.h"
 #include "app/placement_output.h"
-#include "base/json.h"
-#include "host/admin/admin_socket.h"
+#include "base/strings.h"
+#include "host/admin/paths.h"
+#include "host/bootstrap/cluster_discovery.h"
 #include "host/cli/cluster_init.h"
-#include "host/cli/command_parts.h"
-#include "host/server/data_directory.h"
 
 namespace hansa::cli {
 namespace {
@@ -24,20 +20,7 @@ namespace {
 constexpr int status_degraded = 3;  // Exit codes of `cluster status`.
 constexpr int status_down = 4;
 
-Result<config::Config> target(const ClusterArguments& arguments) {
-  if (arguments.root.empty()) return load_or_default(arguments.config);
-  if (!arguments.config.empty()) {
-    return make_error(ErrorCode::invalid, "give either a configuration file or --root, not both");
-  }
-  std::vector<std::string> running = server::bucket_directories(arguments.root);
-  std::erase_if(running, [](const std::string& directory) {
-    std::error_code ignored;
-    return !std::filesystem::exists(directory + "/" + std::string(admin::socket_name), ignored);
-  });
-  if (running.size() < 2) return built_in_at(running.empty() ? arguments.root : running.front());
-  return make_error(ErrorCode::invalid, "several nodes use " + arguments.root +
-                                            "; give the configuration file of one, or --root " + running.front());
-}
+constexpr const char* cluster_status_path = "/v2/_hansa/cluster";
 
 std::string text(const Json& json, const char* name) {
   const auto found = json.find(name);
@@ -57,34 +40,15 @@ std::string percent_free(const Json& member) {
   return fmt::format("{}%", static_cast<int>(hundred * member.value("disk_available", 0.0) / total));
 }
 
-// Describes the blobs that a member still has to fetch, such as "12 blobs, 3.4 MB, 5 s left".
+// Describes the blobs that a member still has to fetch, such as "12 blobs, 3.4 MiB, 5s left".
 std::string missing_text(const Json& member) {
   const auto repair = member.value("repair", Json::object());
   const auto pending = repair.value("pending", std::uint64_t{0});
   if (pending == 0) return "-";
-  constexpr double megabyte = 1e6;
-  char bytes[32];
-  std::snprintf(bytes, sizeof bytes, "%.1f MB", repair.value("pending_bytes", 0.0) / megabyte);
-  std::string out = (repair.value("scanning", false) ? "at least " : "") + std::to_string(pending) +
-                    (pending == 1 ? " blob, " : " blobs, ") + bytes;
+  std::string out = (repair.value("scanning", false) ? "at least " : "") + format_count(pending, "blob", "blobs") + ", " + format_size(json_number(repair, "pending_bytes"));
   const auto left = repair.find("seconds_left");
-  if (left != repair.end() && left->is_number()) out += ", " + left->dump() + " s left";
+  if (left != repair.end() && left->is_number()) out += ", " + seconds_cell(*left) + " left";
   return out;
-}
-
-void print_rows(const std::vector<std::vector<std::string>>& rows) {
-  std::vector<std::size_t> widths;
-  for (const auto& row : rows) {
-    widths.resize(std::max(widths.size(), row.size()));
-    for (std::size_t i = 0; i < row.size(); ++i) widths[i] = std::max(widths[i], row[i].size());
-  }
-  for (const auto& row : rows) {
-    for (std::size_t i = 0; i < row.size(); ++i) {
-      const int width = i + 1 < row.size() ? static_cast<int>(widths[i]) + 2 : 0;
-      std::printf("%-*s", width, row[i].c_str());
-    }
-    std::printf("\n");
-  }
 }
 
 // Returns "healthy", "degraded" or "down".
@@ -131,26 +95,26 @@ std::string voter_role(const Json& voter) {
 }
 
 void print_stateless_members(const Json& status) {
-  std::vector<std::vector<std::string>> rows{{"MEMBER", "ID", "ALIVE", "UPLOADS", "DISK FREE", "VERSION", "URL"}};
+  Rows rows{{"MEMBER", "ID", "ALIVE", "UPLOADS", "DISK FREE", "VERSION", "URL"}};
   for (const auto& member : status.value("members", Json::array())) {
     const bool alive = member.value("alive", false);
     rows.push_back({member_name(status, text(member, "id")), text(member, "id"), yes_no(member, "alive"),
                     alive ? text(member, "uploads") : "unknown", alive ? percent_free(member) : "unknown",
                     text(member, "version"), text(member, "url")});
   }
-  print_rows(rows);
+  print_line(format_rows(rows));
   const auto bucket = status.value("bucket", Json::object());
-  std::printf("\n");
+  print_line();
   for (const auto& store : bucket.value("stores", Json::array())) {
-    std::printf("store %s: %s, %s\n", text(store, "name").c_str(), text(store, "location").c_str(),
-                store.value("reachable", false) ? "reachable" : "NOT reachable");
+    print_line(fmt::format("store {}: {}, {}", text(store, "name"), text(store, "location"),
+                store.value("reachable", false) ? "reachable" : "NOT reachable"));
   }
-  std::printf("cache: %s of %s on this node\n", format_size(json_number(bucket, "cache_bytes")).c_str(),
-              format_size(json_number(bucket, "cache_limit")).c_str());
+  print_line(fmt::format("cache: {} of {} on this node", format_size(json_number(bucket, "cache_bytes")),
+              format_size(json_number(bucket, "cache_limit"))));
 }
 
 void print_storing_members(const Json& status) {
-  std::vector<std::vector<std::string>> rows{
+  Rows rows{
       {"MEMBER", "ID", "STATE", "ALIVE", "STORES BLOBS", "DISK FREE", "MISSING BLOBS", "VERSION", "URL"}};
   for (const auto& member : status.value("members", Json::array())) {
     const bool alive = member.value("alive", false);
@@ -158,12 +122,12 @@ void print_storing_members(const Json& status) {
                     yes_no(member, "alive"), yes_no(member, "in_layout"), alive ? percent_free(member) : "unknown",
                     alive ? missing_text(member) : "unknown", text(member, "version"), text(member, "url")});
   }
-  print_rows(rows);
+  print_line(format_rows(rows));
   const auto shares = placement_rows(status);
   if (shares.empty()) return;
-  std::printf("\n");
-  for (const std::string& line : placement_lines(status)) std::printf("%s\n", line.c_str());
-  print_rows(shares);
+  print_line();
+  for (const std::string& line : placement_lines(status)) print_line( line);
+  print_line(format_rows(shares));
 }
 
 // Prints how far an upgrade has come.
@@ -181,255 +145,212 @@ void print_format(const Json& status) {
     line +=
         fmt::format("; {} of {} members support {}", std::ranges::count(supported, highest), supported.size(), highest);
   }
-  std::printf("%s\n", line.c_str());
+  print_line( line);
 }
 
 void print_unready_members(const Json& status) {
   for (const auto& member : status.value("members", Json::array())) {
     if (member.value("unready_reason", "").empty()) continue;
-    std::printf("not ready: member %s %s\n", member_name(status, text(member, "id")).c_str(),
-                text(member, "unready_reason").c_str());
+    print_line(fmt::format("not ready: member {} {}", member_name(status, text(member, "id")),
+                text(member, "unready_reason")));
   }
 }
 
-void print_status(const ClusterArguments& arguments, const Json& status) {
-  std::printf("%s\n\n", headline(status).c_str());
+void print_status(const Commands& commands, const Json& status) {
+  print_line(fmt::format("{}\n", headline(status)));
   if (status.contains("bucket")) {
     print_stateless_members(status);
   } else {
     print_storing_members(status);
   }
-  std::printf("\n");
+  print_line();
   print_format(status);
   if (status.contains("metadata") && status["metadata"].contains("reachable")) {  // Absent on a single node.
     const auto& metadata = status["metadata"];
     const bool log = text(metadata, "kind") == "log";
     const std::string store = log ? "commit log at " + text(metadata, "location") : "etcd " + text(metadata, "version");
-    std::printf("metadata: %s, %s; this node has applied revision %s of %s\n", store.c_str(),
-                metadata.value("reachable", false) ? "reachable" : "NOT reachable", text(metadata, "applied").c_str(),
-                text(metadata, "target").c_str());
+    print_line(fmt::format("metadata: {}, {}; this node has applied revision {} of {}", store,
+                metadata.value("reachable", false) ? "reachable" : "NOT reachable", text(metadata, "applied"),
+                text(metadata, "target")));
     if (log) {
-      std::printf("log: entry %s, format %s; newest checkpoint: %s\n", text(metadata, "entry").c_str(),
-                  text(metadata, "format").c_str(), text(metadata, "checkpoint").c_str());
+      print_line(fmt::format("log: entry {}, format {}; newest checkpoint: {}", text(metadata, "entry"),
+                  text(metadata, "format"), text(metadata, "checkpoint")));
     }
-    if (text(metadata, "alarm") != "-") std::printf("ALARM: %s\n", text(metadata, "alarm").c_str());
+    if (text(metadata, "alarm") != "-") print_line(fmt::format("ALARM: {}", text(metadata, "alarm")));
   }
   if (status.contains("voters") && status["voters"].contains("members")) {
-    std::vector<std::vector<std::string>> rows{{"MEMBER", "ETCD ID", "RESPONDS", "ROLE"}};
+    Rows rows{{"MEMBER", "ETCD ID", "RESPONDS", "ROLE"}};
     for (const auto& voter : status["voters"].value("members", Json::array())) {
       rows.push_back({member_name(status, voter.value("node", "")), text(voter, "member"), yes_no(voter, "answers"),
                       voter_role(voter)});
     }
-    std::printf("\n");
-    print_rows(rows);
+    print_line();
+    print_line(format_rows(rows));
   }
-  for (const auto print : arguments.status_printers) print(status);
+  for (const auto print : commands.status_printers) print(status);
   const auto problems = status.value("degraded", std::vector<std::string>{});
-  if (health_text(status) != "healthy") std::printf("\n");
+  if (health_text(status) != "healthy") print_line();
   for (const auto& line : problems) {
-    std::printf("degraded: %s\n", line.c_str());
+    print_line(fmt::format("degraded: {}", line));
   }
   print_unready_members(status);
   for (const auto& rule : status.value("drift", Json::array())) {
-    std::printf("drift: %s differs between members: %s\n", text(rule, "rule").c_str(),
-                drift_groups(status, rule).c_str());
+    print_line(fmt::format("drift: {} differs between members: {}", text(rule, "rule"),
+                drift_groups(status, rule)));
   }
   for (const auto& line : status.value("balancing", std::vector<std::string>{})) {
-    std::printf("balancing: %s\n", line.c_str());
+    print_line(fmt::format("balancing: {}", line));
   }
 }
 
-int show_status(const ClusterArguments& arguments, const config::Config& config) {
-  const auto answer = admin::request_answer(server::node_directory(config), "cluster status");
-  if (!answer && answer.error().code == ErrorCode::unavailable) {  // The server is starting.
+Result<void> show_status(const Commands& commands, Call& call) {
+  auto answer = call.send({.path = cluster_status_path});
+  if (!answer && is_starting(answer.error())) {
     const std::string& reason = answer.error().message;
-    const Json starting = {{"health", "down"}, {"degraded", Json::array({reason})}, {"members", Json::array()}};
-    std::printf("%s\n", (arguments.json ? starting.dump() : "down: " + reason).c_str());
-    return status_down;
+    call.print({{"health", "down"}, {"degraded", Json::array({reason})}, {"members", Json::array()}}, "down: " + reason);
+    call.set_exit_code(status_down);
+    return {};
   }
-  if (!answer) return fail(answer.error());
-  const auto status = parse_json(*answer);
-  if (arguments.json || !status.is_object()) {
-    std::printf("%s\n", answer->c_str());
-  } else {
-    print_status(arguments, status);
-  }
-  if (!status.is_object()) return command_failed;
-  if (health_text(status) == "healthy") return 0;
-  return health_text(status) == "degraded" ? status_degraded : status_down;
+  HANSA_TRY(const Json status, std::move(answer));
+  call.print(status, std::bind_front(print_status, std::cref(commands)));
+  const std::string health = health_text(status);
+  if (health != "healthy") call.set_exit_code(health == "degraded" ? status_degraded : status_down);
+  return {};
 }
 
-int show_answer(const config::Config& config, const std::string& command) {
-  const auto answer = admin::request_answer(server::node_directory(config), command);
-  if (!answer) return fail(answer.error());
-  std::printf("%s\n", answer->c_str());
-  return 0;
+Request operation_request(const char* name, const Call& call) {
+  return {.method = "POST", .path = fmt::format("{}/{}", cluster_status_path, name), .query = call.fields()};
 }
 
-// The blobs that only members which are down have would be given up with the last of them.
-int forget_member(const ClusterArguments& arguments, const config::Config& config) {
-  const auto answer = admin::request_answer(server::node_directory(config), "cluster status");
-  if (!answer) return fail(answer.error());
-  const auto status = parse_json(*answer);
-  const auto unavailable = status.is_object() ? status.value("unavailable_blobs", std::uint64_t{0}) : 0;
-  const bool counting = status.is_object() && status.value("counting_blobs", false);
-  if ((unavailable == 0 && !counting) || arguments.discard_blobs)
-    return show_answer(config, "cluster forget " + arguments.member);
+// Returns the handler of a command that prints the message of the operation `name`.
+Handler cluster_operation(const char* name) {
+  return [name](Call& call) {
+    return call.show(operation_request(name, call), [](const Json& answer) { print_line(text(answer, "message")); });
+  };
+}
+
+// Needs --discard-blobs while only members that are down have some blobs, which would be lost with the last of them.
+Result<void> forget_member(Call& call) {
+  HANSA_TRY(const Json status, call.send({.path = cluster_status_path}));
+  const std::uint64_t unavailable = json_number(status, "unavailable_blobs");
+  const bool loses_nothing = unavailable == 0 && !json_flag(status, "counting_blobs");
+  if (loses_nothing || call.has("--discard-blobs")) return cluster_operation("forget")(call);
   if (unavailable == 0) {
-    return fail(make_error(ErrorCode::unavailable,
+    return make_error(ErrorCode::unavailable,
                            "nothing was changed, because the blobs that only members which are down have are still "
-                           "being counted; try again in a minute"));
+                           "being counted; try again in a minute");
   }
-  return fail(make_error(ErrorCode::precondition,
+  return make_error(ErrorCode::precondition,
                          "nothing was changed, because only members that are down have " +
                              format_count(unavailable, "blob", "blobs") +
                              ", which could be lost.\nStart these members again, or join their disks as new members. "
-                             "If the disks are destroyed, add --discard-blobs, and push the affected images again"));
+                             "If the disks are destroyed, add --discard-blobs, and push the affected images again");
 }
 
-// Returns exit code 0 if the member may stop. Otherwise prints the reason and returns 1.
-int show_may_stop(const ClusterArguments& arguments, const config::Config& config) {
-  const auto answer = admin::request_answer(server::node_directory(config), "cluster may-stop " + arguments.member);
-  if (!answer) return fail(answer.error());
-  const auto json = parse_json(*answer);
-  const bool may = json.is_object() && json.value("may_stop", false);
-  if (arguments.json) {
-    std::printf("%s\n", answer->c_str());
-  } else {
-    std::printf("%s%s\n", may ? "yes" : "no: ", may ? "" : text(json, "reason").c_str());
+Result<void> show_may_stop(Call& call) {
+  HANSA_TRY(Client* const client, call.client());
+  // Behind a load balancer, the member that answers is a random one.
+  if (!call.has("MEMBER") && !client->registry().empty()) {
+    return make_error(ErrorCode::invalid, "name the MEMBER, or the configuration file of the node on this machine");
   }
-  return may ? 0 : command_failed;
+  HANSA_TRY(const Json answer, client->send(operation_request("may-stop", call)));
+  const bool may = json_flag(answer, "may_stop");
+  call.print(answer, may ? "yes" : "no: " + text(answer, "reason"));
+  if (!may) call.set_exit_code(command_failed);
+  return {};
 }
 
-int check_update(const config::Config& config) {
-  if (!config.cluster.discovery) return fail(make_error(ErrorCode::invalid, "check-update needs cluster.discovery"));
-  const auto note = bootstrap::check_cluster_update(config);
-  if (!note) return fail(note.error());
-  std::printf("%s\n", note->c_str());
-  return 0;
+Result<void> show_join_url(Call& call) {
+  return call.show({.method = "POST", .path = admin::join_url_path}, [](const Json& answer) { print_line(text(answer, "join")); });
 }
 
-int run_init(const ClusterArguments& arguments, const config::Config& config) {
-  const auto created = init_cluster(config);
-  if (!created) return fail(created.error());
-  if (arguments.json) {
-    std::printf("%s\n", Json{{"join", created->join_url}, {"records", created->records}}.dump().c_str());
-    return 0;
+Result<void> check_update(Call& call) {
+  HANSA_TRY(const config::Config config, call.config());
+  if (!config.cluster.discovery) return make_error(ErrorCode::invalid, "check-update needs cluster.discovery");
+  HANSA_TRY(const std::string note, bootstrap::check_cluster_update(config));
+  call.print({{"message", note}}, note);
+  return {};
+}
+
+Result<void> run_init(Call& call) {
+  HANSA_TRY(const config::Config config, call.config());
+  if (config.storage.bucket) {
+    return make_error(ErrorCode::unsupported,
+                           "a cluster on a bucket needs no init; run hansa serve with this file on each machine");
   }
-  std::printf("%s\n", created->join_url.c_str());
-  std::fflush(stdout);  // Keeps the URL first if both streams go to one pipe.
-  std::fprintf(
-      stderr,
-      "Created the cluster%s. Start this member with: hansa serve CONFIG\nAdd other machines with: hansa serve --join "
-      "URL CONFIG\nThe join URL (hansa://...) is valid for one day; hansa cluster token prints a new one.\n",
-      created->records > 0 ? (fmt::format(" with {} metadata records from this node", created->records)).c_str() : "");
-  return 0;
+  HANSA_TRY(const InitResult created, init_cluster(config));
+  call.print({{"join", created.join_url}, {"records", created.records}}, created.join_url);
+  if (call.json()) return {};
+  print_note(fmt::format(
+      "Created the cluster{}. Start this member with: hansa serve CONFIG\nAdd other machines with: hansa serve --join "
+      "URL CONFIG\nThe join URL (hansa://...) is valid for one day; hansa cluster token prints a new one.",
+      created.records > 0 ? fmt::format(" with {} metadata records from this node", created.records) : ""));
+  return {};
 }
 
-// Explains why init and recover do not apply to a bucket.
-int refuse_on_bucket(const ClusterArguments& arguments) {
-  if (arguments.init->parsed()) {
-    return fail(make_error(ErrorCode::unsupported,
-                           "a cluster on a bucket needs no init; run hansa serve with this file on each machine"));
-  }
-  return fail(make_error(ErrorCode::unsupported,
+Result<void> run_recover(Call& call) {
+  HANSA_TRY(const config::Config config, call.config());
+  if (config.storage.bucket) {
+    return make_error(ErrorCode::unsupported,
                          "a cluster on a bucket has no quorum to lose; start new nodes with this file. If its "
-                         "commit log is damaged, run hansa metadata restore-log latest CONFIG"));
+                         "commit log is damaged, run hansa metadata restore-log latest CONFIG");
+  }
+  Consent consent{.discard_newer = call.has("--discard-newer")};
+  if (call.has("--credentials")) consent.suspend_credentials = call.text("--credentials") == "suspend";
+  HANSA_TRY(const auto notes, recover_cluster(config, consent));
+  call.print({{"notes", notes}}, strings::join(notes, "\n"));
+  return {};
 }
 
-int show_mirrors(const ClusterArguments& arguments, const config::Config& config) {
-  const auto format = parse_mirror_format(arguments.format);
-  if (!format) return fail(format.error());
-  const auto status = admin::request_answer(server::node_directory(config), "cluster status");
-  if (!status) return fail(status.error());
-  const auto addresses = mirror_addresses(*status, arguments.client);
-  if (!addresses) return fail(addresses.error());
-  const auto file = mirror_file(*format, *addresses, arguments.name);
-  if (!file) return fail(file.error());
-  std::printf("%s", file->c_str());
-  return 0;
+Result<void> show_client_config(Call& call) {
+  HANSA_TRY(const MirrorFormat format, parse_mirror_format(call.text("FORMAT")));
+  HANSA_TRY(const Json status, call.send({.path = cluster_status_path}));
+  HANSA_TRY(const auto addresses, mirror_addresses(format_json(status), call.text("--client")));
+  HANSA_TRY(const std::string file, mirror_file(format, addresses, call.text("--name")));
+  call.print({{"addresses", addresses}, {"file", file}}, std::string(strings::trim_end(file)));
+  return {};
+}
+
+void add_cluster_operations(Command& cluster) {
+  const Option member = argument("MEMBER", "Name or id of the member, as in `hansa cluster status`").field("member");
+  const auto add = [&cluster](const char* name, const char* summary, const char* details, Options options = {}) {
+    cluster.verb(name, summary, std::move(options)).details(details).anywhere(cluster_operation(name));
+  };
+  add("drain", "Remove a live member once the others have all its blobs", drain_help, {member});
+  add("undrain", "Cancel a drain, or allow a drained member to start again", undrain_help, {member});
+  cluster.verb("forget", "Remove a member that is permanently lost",
+       {member, flag("--discard-blobs", "Accept the loss of blobs that no live member has")}).details(forget_help).anywhere(forget_member);
+  cluster.verb("may-stop", "Check whether a member can be stopped safely now",
+       {argument("MEMBER", "Name or id of the member (default on a node: that node)").optional().field("member")})
+      .details(may_stop_help).anywhere(show_may_stop);
+  add("replicas", "Change how many members store each blob", replicas_help, {argument("COUNT", "A number from 2 to 16, or \"all\"").field("count")});
+  add("clear-alarm", "Clear the metadata alarm and resume garbage collection", clear_alarm_help);
+  add("checkpoint", "Write a checkpoint of the commit log to the bucket now", checkpoint_help);
+  add("raise-format", "End an upgrade by switching to this version's newest format", raise_format_help);
 }
 
 }  // namespace
 
-CLI::App* add_cluster_commands(CLI::App& app, ClusterArguments& out) {
-  auto* cluster = app.add_subcommand("cluster", "Create, inspect and administer a cluster");
-  cluster->require_subcommand(1);
-  cluster->footer(cluster_help);
-  const auto add = [&](const char* name, const char* summary, const char* details) {
-    auto* command = cluster->add_subcommand(name, summary);
-    command->footer(details);
-    command->add_option("--root", out.root, "Data directory, instead of a configuration file");
-    return command;
-  };
-  const auto config = [&out](CLI::App* command) {
-    command->add_option("CONFIG", out.config, "Configuration file of this machine");
-  };
-  out.init = add("init", "Create a cluster with this machine as its first member", init_help);
-  out.status = add("status", "Show the members, the etcd voters and any problems", status_help);
-  out.drain = add("drain", "Remove a live member once the others have all its blobs", drain_help);
-  out.undrain = add("undrain", "Cancel a drain, or allow a drained member to start again", undrain_help);
-  out.forget = add("forget", "Remove a member that is permanently lost", forget_help);
-  out.forget->add_flag("--discard-blobs", out.discard_blobs, "Accept the loss of blobs that no live member has");
-  out.may_stop = add("may-stop", "Check whether a member can be stopped safely now", may_stop_help);
-  out.check_update = cluster->add_subcommand("check-update", "Ask the members whether a configuration may be applied");
-  out.check_update->footer(check_update_help)->add_option("CONFIG", out.config, "The new configuration")->required();
-  out.token = add("token", "Print a join URL that is valid for one day", token_help);
-  out.clear_alarm = add("clear-alarm", "Clear the metadata alarm and resume garbage collection", clear_alarm_help);
-  out.recover = add("recover", "Continue from this voter after the etcd quorum is permanently lost", recover_help);
-  out.recover->add_flag("--discard-newer", out.discard_newer, "Accept the loss of what only other voters had");
-  out.recover->add_option("--credentials", out.credentials, "What becomes of users, roles, robots and keys")
-      ->check(CLI::IsMember({"keep", "suspend"}));
-  out.checkpoint = add("checkpoint", "Write a checkpoint of the commit log to the bucket now", checkpoint_help);
-  out.raise_format =
-      add("raise-format", "End an upgrade by switching to this version's newest format", raise_format_help);
-  out.replicas = add("replicas", "Change how many members store each blob", replicas_help);
-  out.replicas->add_option("COUNT", out.count, "A number from 2 to 16, or \"all\"")->required();
-  for (auto* command : {out.init, out.status, out.may_stop}) command->add_flag("--json", out.json, "Print JSON");
-  for (auto* command : {out.drain, out.undrain, out.forget})
-    command->add_option("MEMBER", out.member, "Name or id of the member, as in `hansa cluster status`")->required();
-  out.may_stop->add_option("MEMBER", out.member, "Name or id of the member (default: this member)");
-  for (auto* command : {out.may_stop, out.init, out.status, out.drain, out.undrain, out.forget, out.token,
-                        out.clear_alarm, out.recover, out.checkpoint, out.raise_format, out.replicas})
-    config(command);
-  out.mirrors = app.add_subcommand("mirrors", "Print a client configuration that lists all members as mirrors");
-  out.mirrors->footer(mirrors_help);
-  out.mirrors->add_option("FORMAT", out.format, "containerd (hosts.toml) or podman (registries.conf)")->required();
-  config(out.mirrors);
-  out.mirrors->add_option("--root", out.root, "Data directory, instead of a configuration file");
-  out.mirrors->add_option("--name", out.name,
-                          "Registry name used in image references (default: the first member's address)");
-  out.mirrors->add_option("--client", out.client,
-                          "Name of the client machine; each name gets its own order of members");
-  return cluster;
-}
-
-int run_cluster_command(ClusterArguments arguments) {
-  // In "may-stop CONFIG" the only argument is the configuration, not a member.
-  const bool only_config = arguments.may_stop->parsed() && arguments.config.empty() && arguments.root.empty();
-  if (only_config && std::filesystem::is_regular_file(arguments.member)) arguments.config.swap(arguments.member);
-  const auto config = target(arguments);
-  if (!config) return fail(config.error());
-  if (arguments.mirrors->parsed()) return show_mirrors(arguments, *config);
-  const bool offline = arguments.init->parsed() || arguments.recover->parsed();
-  if (offline && config->storage.bucket) return refuse_on_bucket(arguments);
-  if (arguments.checkpoint->parsed()) return show_answer(*config, "cluster checkpoint");
-  if (arguments.raise_format->parsed()) return show_answer(*config, "cluster raise-format");
-  if (arguments.replicas->parsed()) return show_answer(*config, "cluster replicas " + arguments.count);
-  if (arguments.init->parsed()) return run_init(arguments, *config);
-  if (arguments.recover->parsed()) {
-    Consent consent{.discard_newer = arguments.discard_newer};
-    if (!arguments.credentials.empty()) consent.suspend_credentials = arguments.credentials == "suspend";
-    return print_notes(recover_cluster(*config, consent));
-  }
-  if (arguments.status->parsed()) return show_status(arguments, *config);
-  if (arguments.may_stop->parsed()) return show_may_stop(arguments, *config);
-  if (arguments.check_update->parsed()) return check_update(*config);
-  if (arguments.drain->parsed()) return show_answer(*config, "cluster drain " + arguments.member);
-  if (arguments.undrain->parsed()) return show_answer(*config, "cluster undrain " + arguments.member);
-  if (arguments.forget->parsed()) return forget_member(arguments, *config);
-  if (arguments.clear_alarm->parsed()) return show_answer(*config, "cluster clear-alarm");
-  return show_answer(*config, "cluster token");
+void add_cluster_commands(Commands& commands) {
+  Command& cluster = commands.add(Topic::server, "cluster", "Create, inspect and administer a cluster").details(cluster_help);
+  const char* const offline = "it rewrites the data directory of a stopped server";
+  cluster.verb("init", "Create a cluster with this machine as its first member").details(init_help).local(offline, run_init);
+  cluster.verb("token", "Print a join URL that is valid for one day").details(token_help)
+      .local("the URL gives a machine all data and secrets", show_join_url);
+  cluster.verb("status", "Show the members, the etcd voters and any problems").details(status_help)
+      .anywhere(std::bind_front(show_status, std::cref(commands)));
+  add_cluster_operations(cluster);
+  cluster.verb("check-update", "Ask the members whether a configuration may be applied",
+        {argument("CONFIG", "The new configuration"), flag("--json", "Print JSON")}).details(check_update_help).standalone(check_update);
+  cluster.verb("recover", "Continue from this voter after the etcd quorum is permanently lost",
+        {flag("--discard-newer", "Accept the loss of what only other voters had"),
+         text_option("--credentials", "CHOICE", "What becomes of users, roles, robots and keys").choices({"keep", "suspend"})})
+      .details(recover_help).local(offline, run_recover);
+  commands.add(Topic::server, "client-config", "Print a configuration for containerd or podman that lists all members",
+        {argument("FORMAT", "containerd (hosts.toml) or podman (registries.conf)"),
+         text_option("--name", "NAME", "Registry name in image references (default: the first member's address)"),
+         text_option("--client", "NAME", "Name of the client machine; each name gets its own order of members")})
+      .details(client_config_help).anywhere(show_client_config);
 }
 
 }  // namespace hansa::cli

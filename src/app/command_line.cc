@@ -4,31 +4,24 @@
 
 #include <unistd.h>
 
-#include <CLI/CLI.hpp>
 #include <algorithm>
 #include <cstdio>
 #include <cstdlib>
-#include <filesystem>
-#include <iostream>
+#include <array>
 #include <optional>
 #include <span>
 #include <string_view>
 
 #include "app/application.h"
-#include "app/cluster_commands.h"
-#include "app/gc_command.h"
-#include "app/healthcheck_command.h"
+#include "app/core_commands.h"
 #include "app/help.h"
 #include "base/io/asio/event_loops.h"
 #include "base/io/asio/scheduling.h"
 #include "base/memory_limit.h"
 #include "base/version.h"
-#include "host/cli/command_parts.h"
-#include "host/cli/commands.h"
-#include "host/cli/offline_node.h"
-#include "host/config/check.h"
+#include "host/admin/paths.h"
+#include "host/cli/parser.h"
 #include "host/config/key_table.h"
-#include "host/server/config_report.h"
 #include "host/server/container.h"
 #include "host/server/data_directory.h"
 #include "host/server/heap_trimmer.h"
@@ -63,9 +56,8 @@ std::optional<int> prepare_process(std::span<char*> arguments) {
   return *exit_code;
 }
 
-constexpr int failed = command_failed;
-constexpr int usage = command_usage;
-constexpr std::uint64_t max_scrub_rate = 1'000'000;  // MiB per second.
+// Unlike the other commands, `hansa verify` does not need the server, so it must not hang with it.
+constexpr io::Duration fixed_keys_timeout = std::chrono::seconds(5);
 
 void announce(const server::Application& application, const std::string& description) {
   const auto& config = application.config();
@@ -95,11 +87,14 @@ std::string cluster_page_url(const server::Application& application) {
   return fmt::format("{}{}:{}/cluster", config.http.tls ? "https://" : "http://", host, application.port());
 }
 
-int serve(const std::string& file, const std::string& join, const Commands& commands) {
+// Returns the exit code.
+int serve(const Call& call, const Commands& commands) {
+  const std::string file = call.text("CONFIG");
+  const std::string join = call.text("--join");
   server::block_signals();
   auto loaded = file.empty() ? load_or_default(file) : config::load(file);
   if (!loaded) return fail(loaded.error());
-  ServePlan plan{.file = file, .join = join, .config = *std::move(loaded)};
+  ServePlan plan{.call = call, .file = file, .join = join, .config = *std::move(loaded)};
   for (const auto& adjust : commands.before_serving) {
     if (const auto adjusted = adjust(plan); !adjusted) return fail(adjusted.error());
   }
@@ -128,12 +123,23 @@ int serve(const std::string& file, const std::string& join, const Commands& comm
                            {"status_page", cluster_page_url(application)}});
   application.run();
   application.stop();
-  return application.failed() ? failed : 0;
+  return application.failed() ? command_failed : 0;
 }
 
-int verify(const std::string& file) {
+// Returns the keys whose values differ from those of the running server, which reads them only when it starts.
+Result<std::vector<std::string>> keys_awaiting_restart(const config::Config& config) {
+  if (config.cache_node) return std::vector<std::string>();
+  HANSA_TRY(const auto client, Client::on_socket(server::node_directory(config)));
+  HANSA_TRY(const Json values, client->send({.path = admin::fixed_keys_path, .idle_timeout = fixed_keys_timeout}));
+  config::Fingerprints running;
+  for (const auto& entry : values.items()) running[entry.key()] = json_string(values, entry.key());
+  return config::changed_keys(running, config.key_values.fixed);
+}
+
+Result<void> verify(Call& call) {
+  const std::string file = call.text("CONFIG");
   const auto loaded = config::load(file);
-  if (!loaded) return fail(loaded.error());
+  if (!loaded) return loaded.error();
   std::vector<std::string> warnings = loaded->warnings;
   // A missing file is only a warning, because verify may run on another machine than the server.
   if (const std::string& path = loaded->http.auth.htpasswd; !path.empty()) {
@@ -145,173 +151,55 @@ int verify(const std::string& file) {
   }
   for (const server::ExtensionType* type : server::extension_types()) {
     if (type->verify == nullptr) continue;
-    if (auto valid = type->verify(*loaded, warnings); !valid) return fail(std::move(valid).error().with_context(file));
+    if (auto valid = type->verify(*loaded, warnings); !valid) return std::move(valid).error().with_context(file);
   }
-  for (const std::string& key : server::keys_awaiting_restart_of_server(*loaded)) {
+  for (const std::string& key : keys_awaiting_restart(*loaded).value_or(std::vector<std::string>())) {
     warnings.push_back(key + ": differs from the value in the running server, and takes effect only after a restart");
   }
-  for (const auto& warning : warnings) {
-    std::fprintf(stderr, "hansa: %s: warning: %s\n", file.c_str(), warning.c_str());
-  }
-  std::printf("%s: the configuration is valid\n", file.c_str());
-  return 0;
+  for (const auto& warning : warnings) print_note("hansa: " + file + ": warning: " + warning);
+  call.print({{"warnings", warnings}}, file + ": the configuration is valid");
+  return {};
 }
 
-struct ScrubFindings {
-  std::size_t corrupt = 0;
-  std::size_t unreadable = 0;
-  std::uint64_t missing = 0;
-  std::uint64_t unlisted = 0;
-  bool on_bucket = false;
-};
-
-int print_scrub(std::uint64_t checked, std::uint64_t bytes, const ScrubFindings& found) {
-  std::printf("%llu blobs checked (%llu bytes), %zu corrupt\n", static_cast<unsigned long long>(checked),
-              static_cast<unsigned long long>(bytes), found.corrupt);
-  if (found.corrupt > 0 && found.on_bucket) {
-    std::printf("the corrupt blobs are marked as damaged and are not served; push them again to repair them\n");
-  } else if (found.corrupt > 0) {
-    std::printf(
-        "the corrupt blobs were moved to the \"quarantine\" directory and are not served; push them again to repair "
-        "them\n");
-  }
-  if (found.unreadable > 0 && found.on_bucket) {
-    std::printf("%zu blobs could not be read from the bucket; the log has the provider's answers\n", found.unreadable);
-  } else if (found.unreadable > 0) {
-    std::printf("%zu blobs are unreadable because of disk errors; check the disk and replace it\n", found.unreadable);
-  }
-  if (found.missing > 0) {
-    std::printf(
-        "%llu missing: images reference these blobs, but their files are gone; push the images again to repair them\n",
-        static_cast<unsigned long long>(found.missing));
-  }
-  if (found.unlisted > 0) {
-    std::printf("%llu directories and files could not be listed; see the log for their paths\n",
-                static_cast<unsigned long long>(found.unlisted));
-  }
-  return found.corrupt + found.unreadable + found.missing + found.unlisted == 0 ? 0 : failed;
+Result<void> print_schema(Call&) {
+  std::fputs(config::print_json_schema().c_str(), stdout);
+  return {};
 }
 
-int scrub_offline(const config::Config& config, std::uint64_t rate, server::ServerLog& log) {
-  OfflineNode offline(config, log);
-  if (const auto started = start_offline(offline, config); !started) return fail(started.error());
-  const auto report = server::wait_for_result(offline.executor(), offline.node().scrub(nullptr, rate));
-  if (!report) return fail(report.error());
-  for (const auto& digest : report->corrupt) std::printf("corrupt %s\n", digest.text().c_str());
-  for (const auto& digest : report->unreadable) std::printf("unreadable %s\n", digest.text().c_str());
-  for (const auto& digest : report->first_missing) std::printf("missing %s\n", digest.text().c_str());
-  return print_scrub(report->checked, report->checked_bytes,
-                     {.corrupt = report->corrupt.size(),
-                      .unreadable = report->unreadable.size(),
-                      .missing = report->missing,
-                      .unlisted = report->unlisted,
-                      .on_bucket = config.storage.bucket.has_value()});
+Result<void> print_version(Call& call) {
+  call.print({{"version", program_version}, {"distributionSpec", config::spec_version}},
+             fmt::format("hansa {} (distribution-spec {})", program_version, config::spec_version));
+  return {};
 }
 
-// Prints the server's scrub response (see host/admin/admin_socket.h) and derives the exit code.
-struct ScrubLines {
-  ScrubFindings found;
-  bool done = false;
-  int code = failed;
-
-  void handle_line(std::string_view line) {
-    std::istringstream words{std::string(line)};
-    std::string kind;
-    words >> kind;
-    if (kind == "corrupt") {
-      ++found.corrupt;
-      std::printf("%s\n", std::string(line).c_str());
-    } else if (kind == "unreadable") {
-      ++found.unreadable;
-      std::printf("%s\n", std::string(line).c_str());
-    } else if (kind == "missing") {
-      std::printf("%s\n", std::string(line).c_str());
-    } else if (kind == "lost") {
-      words >> found.missing;
-    } else if (kind == "unlisted") {
-      words >> found.unlisted;
-    } else if (kind == "done") {
-      std::uint64_t checked = 0;
-      std::uint64_t bytes = 0;
-      words >> checked >> bytes;
-      done = true;
-      code = print_scrub(checked, bytes, found);
-    } else if (kind == "error") {
-      done = true;
-      std::fprintf(stderr, "hansa: server error: %s\n", std::string(line.substr(6)).c_str());
-    } else if (kind == "progress" && ::isatty(STDERR_FILENO) == 1) {
-      std::fprintf(stderr, "%s\n", std::string(line).c_str());
-    }
+void add_all_commands(Commands& commands) {
+  const Option json = flag("--json", "Print JSON");
+  commands.add(Topic::server, "serve", "Run the registry",
+           {argument("CONFIG", "Configuration file in zot's format, JSON or YAML").optional(),
+            text_option("--join", "URL", "Join URL of a cluster, if this machine is no member yet, or of a cache node")
+                .may_be_empty().from_environment("HANSA_JOIN")})
+      .details(serve_help)
+      .standalone([&commands](Call& call) -> Result<void> {
+        call.set_exit_code(serve(call, commands));
+        return {};
+      });
+  commands.add(Topic::server, "verify", "Check a configuration file", {argument("CONFIG", "Configuration file"), json})
+      .details(verify_help).standalone(verify);
+  commands.add(Topic::server, "schema", "Print the JSON schema of the configuration").details(schema_help).standalone(print_schema);
+  add_healthcheck_command(commands);
+  add_cluster_commands(commands);
+  add_login_commands(commands);
+  add_maintenance_commands(commands);
+  commands.add(Topic::client, "version", "Print the version, as do -v and --version", {json}).standalone(print_version);
+  for (const server::ExtensionType* type : server::extension_types()) {
+    if (type->add_commands != nullptr) type->add_commands(commands);
   }
-};
-
-// `rate` is in bytes per second. 0 means unlimited.
-int scrub(const std::string& file, std::uint64_t rate) {
-  const auto config = load_or_default(file);
-  if (!config) return fail(config.error());
-  std::error_code ignored;
-  if (!config->storage.bucket && !std::filesystem::is_directory(config->storage.root, ignored)) {
-    return fail(make_error(ErrorCode::not_found, config->storage.root + ": no such directory; nothing to check"));
-  }
-  ScrubLines lines;
-  lines.found.on_bucket = config->storage.bucket.has_value();
-  const std::string command = fmt::format("scrub {}", rate);
-  const auto asked = admin::send_command(server::node_directory(*config), command,
-                                         [&lines](std::string_view line) { lines.handle_line(line); });
-  if (asked && lines.done) return lines.code;
-  if (asked) return fail(make_error(ErrorCode::disconnected, "the server stopped before the scrub finished"));
-  if (asked.error().code != ErrorCode::not_found) return fail(asked.error());
-  const auto clock = io::asio::real_clock();
-  const auto log = quiet_log(*clock);
-  if (!log) return fail(log.error());
-  return scrub_offline(*config, rate, **log);
 }
 
-// Returns a message with a suggestion if argv[1] is not a command. CLI11 would only report a missing subcommand.
-std::optional<std::string> unknown_command(const CLI::App& app, int argc, char** argv) {
-  if (argc < 2 || argv[1][0] == '-') return std::nullopt;
-  std::vector<std::string> known;
-  std::string list;
-  for (const CLI::App* command : app.get_subcommands([](const CLI::App*) { return true; })) {
-    if (command->check_name(argv[1])) return std::nullopt;
-    list += (list.empty() ? "" : ", ") + known.emplace_back(command->get_name());
-  }
-  const std::string near = config::nearest(argv[1], known);
-  const std::string hint = near.empty() ? "the commands are " + list : "did you mean \"" + near + "\"?";
-  return "unknown command \"" + std::string(argv[1]) + "\"; " + hint + " (see hansa --help)";
-}
-
-CLI::App* add_serve_command(CLI::App& app, std::string& file, std::string& join) {
-  auto* command = app.add_subcommand("serve", "Run the registry")->footer(serve_help);
-  command->add_option("CONFIG", file, "Configuration file in zot's format, JSON or YAML");
-  command
-      ->add_option("--join", join,
-                   "Join URL of a cluster, used if this machine is not a member yet, or of a cache node")
-      ->envname("HANSA_JOIN");
-  return command;
-}
-
-CLI::App* add_scrub_command(CLI::App& app, std::string& file, std::uint64_t& rate) {
-  auto* command = app.add_subcommand("scrub", "Verify all stored blobs against their digests")->footer(scrub_help);
-  command->add_option("CONFIG", file, "Configuration file of the registry");
-  command->add_option("--rate", rate, "Maximum read rate in MiB per second (default 0: unlimited)")
-      ->check(CLI::Range(std::uint64_t{0}, max_scrub_rate));
-  return command;
-}
-
-// Returns the exit code if the arguments are wrong or ask for help.
-std::optional<int> parse_arguments(CLI::App& app, int argc, char** argv) {
-  try {
-    const bool only_version =
-        argc == 2 && (std::string_view(argv[1]) == "--version" || std::string_view(argv[1]) == "-v");
-    if (only_version) app.require_subcommand(0);
-    app.parse(argc, argv);
-  } catch (const CLI::ParseError& error) {
-    const bool help = error.get_exit_code() == 0;
-    if (!help) std::cerr << "hansa: " << error.what() << "; see hansa --help\n";
-    return help ? app.exit(error) : usage;
-  }
-  return std::nullopt;
+Result<Invocation> parse_arguments(const Command& program, int argc, char** argv) {
+  const std::string_view only = argc == 2 ? argv[1] : "";
+  constexpr std::array version = {"hansa", "version"};
+  return parse_command_line(program, argc, only == "--version" || only == "-v" ? version.data() : argv);
 }
 
 }  // namespace
@@ -320,46 +208,20 @@ int run_command_line(int argc, char** argv, std::vector<const server::ExtensionT
   set_memory_limit(io::asio::memory_limit());
   server::limit_heap_arenas(io::asio::usable_cores());
   server::install_extensions(std::move(extensions));
-  CLI::App app("Hansa, an OCI registry", "hansa");
-  app.footer(main_help);
-  app.require_subcommand(1);
-  bool show_version = false;  // Like the command "version", it leads to the end of this function.
-  app.add_flag("-v,--version", show_version, "Print the version");
-  Commands commands(app);
-  std::string file;
-  std::string join;
-  commands.add(add_serve_command(app, file, join), [&] { return serve(file, join, commands); });
-  auto* verify_command = app.add_subcommand("verify", "Check a configuration file")->footer(verify_help);
-  verify_command->add_option("CONFIG", file, "Configuration file")->required();
-  commands.add(verify_command, [&] { return verify(file); });
-  commands.add(app.add_subcommand("schema", "Print the JSON schema of the configuration")->footer(schema_help), [] {
-    std::printf("%s", config::print_json_schema().c_str());
+  Commands commands;
+  add_all_commands(commands);
+  const Command program{.name = "hansa", .summary = "Hansa, an OCI registry", .footer = main_help, .verbs = std::move(commands.all)};
+  const auto invocation = parse_arguments(program, argc, argv);
+  if (!invocation) {
+    fail(invocation.error());
+    return command_usage;
+  }
+  if (invocation->wants_help) {
+    print_line(help_text(*invocation->command, invocation->path));
     return 0;
-  });
-  std::uint64_t scrub_rate = 0;
-  commands.add(add_scrub_command(app, file, scrub_rate), [&] { return scrub(file, scrub_rate * MiB); });
-  commands.add(add_healthcheck_command, run_healthcheck_command);
-  commands.add(add_gc_command, run_gc_command);
-  for (const server::ExtensionType* type : server::extension_types()) {
-    if (type->add_commands != nullptr) type->add_commands(commands);
   }
-  app.add_subcommand("version", "Print the version")->footer("");
-  ClusterArguments cluster;
-  cluster.status_printers = commands.status_printers;
-  const auto run_cluster = [&cluster] { return run_cluster_command(cluster); };
-  commands.add(add_cluster_commands(app, cluster), run_cluster);
-  commands.add(cluster.mirrors, run_cluster);
-
-  if (const auto unknown = unknown_command(app, argc, argv)) {
-    std::fprintf(stderr, "hansa: %s\n", unknown->c_str());
-    return usage;
-  }
-  if (const auto exit_code = parse_arguments(app, argc, argv)) return *exit_code;
   if (const auto exit_code = prepare_process({argv, static_cast<std::size_t>(argc)})) return *exit_code;
-  if (const auto exit_code = commands.run()) return *exit_code;
-  std::printf("hansa %s (distribution-spec %s)\n", std::string(program_version).c_str(),
-              std::string(config::spec_version).c_str());
-  return 0;
+  return Call(*invocation->command, invocation->values).run();
 }
 
 }  // namespace hansa::cli

@@ -1,17 +1,14 @@
-#include "app/healthcheck_command.h"
-
+// `hansa healthcheck` requests a health endpoint once, for containers that have no other HTTP client.
 #include <fmt/core.h>
 
-#include <CLI/CLI.hpp>
+#include <algorithm>
 #include <csignal>
 
+#include "app/core_commands.h"
 #include "app/help.h"
 #include "base/io/asio/event_loops.h"
 #include "base/io/wait.h"
-#include "host/cli/command_parts.h"
-#include "host/config/units.h"
 #include "net/http/client/client.h"
-
 #include "net/cloud/url.h"
 
 namespace hansa::cli {
@@ -59,7 +56,7 @@ io::Task<void> request_health_into(http::Client* client, HealthTarget target, io
   if (response) {
     *out = response->status;
   } else if (response.error().code == ErrorCode::timeout) {
-    *out = make_error(ErrorCode::timeout, "no response within " + config::format_duration(timeout));
+    *out = make_error(ErrorCode::timeout, "no response within " + format_duration(timeout));
   } else {
     *out = response.error();
   }
@@ -80,36 +77,30 @@ Result<int> request_health(const HealthTarget& target, io::Duration timeout, boo
   return status;
 }
 
-}  // namespace
-
-void add_healthcheck_command(CLI::App& app, HealthcheckArguments& arguments) {
-  auto* command = app.add_subcommand("healthcheck", "Check whether a running server is ready");
-  command->alias("ready")->footer(healthcheck_help);
-  auto* file = command->add_option("CONFIG", arguments.config, "Configuration file of the running server");
-  command->add_option("--url", arguments.url, "URL of the server, instead of a configuration file")->excludes(file);
-  command->add_option("-e,--endpoint", arguments.endpoint, "Endpoint to request (default: readyz)")
-      ->check(CLI::IsMember({"livez", "readyz", "startupz"}));
-  command->add_option("--timeout", arguments.timeout, "Time limit of the request (default: 2s)")
-      ->check([](const std::string& text) -> std::string {
-        // A bare number would mean nanoseconds.
-        const bool valid = config::parse_duration(text) && config::parse_integer(text).value_or(0) == 0;
-        return valid ? "" : "must be a duration with a unit, like 2s";
-      });
-  command->add_flag("--insecure-skip-verify", arguments.skip_verify, "Accept any TLS certificate");
-  arguments.command = command;
+Result<void> run_healthcheck(Call& call) {
+  std::signal(SIGPIPE, SIG_IGN);
+  const std::string endpoint = call.has("--endpoint") ? call.text("--endpoint") : "readyz";
+  HANSA_TRY(const HealthTarget target, call.has("--url") ? health_target_of_url(call.text("--url"), endpoint)
+                                            : health_target_of_config(call.text("CONFIG"), endpoint));
+  io::Duration timeout = call.duration("--timeout").value_or(default_health_timeout);
+  if (timeout == io::Duration::zero()) timeout = default_health_timeout;
+  auto status = request_health(target, std::min(timeout, max_health_timeout), call.has("--insecure-skip-verify"));
+  if (!status) return std::move(status).error().with_context(target.url());
+  if (*status / 100 == 2) return {};
+  return make_error(ErrorCode::unavailable, fmt::format("{}: the status is {}", target.url(), *status));
 }
 
-int run_healthcheck_command(const HealthcheckArguments& arguments) {
-  std::signal(SIGPIPE, SIG_IGN);
-  const auto target = arguments.url.empty() ? health_target_of_config(arguments.config, arguments.endpoint)
-                                            : health_target_of_url(arguments.url, arguments.endpoint);
-  if (!target) return fail(target.error());
-  io::Duration timeout = config::parse_duration(arguments.timeout).value_or(default_health_timeout);
-  if (timeout <= io::Duration::zero()) timeout = default_health_timeout;
-  const auto status = request_health(*target, std::min(timeout, max_health_timeout), arguments.skip_verify);
-  if (!status) return fail(Error(status.error()).with_context(target->url()));
-  if (*status / 100 == 2) return 0;
-  return fail(make_error(ErrorCode::unavailable, fmt::format("{}: the status is {}", target->url(), *status)));
+}  // namespace
+
+void add_healthcheck_command(Commands& commands) {
+  Command& command = commands.add(Topic::server, "healthcheck", "Check whether a running server is ready",
+      {argument("CONFIG", "Configuration file of the running server (default: 127.0.0.1:5000)").optional(),
+       text_option("--url", "URL", "URL of the server, instead of CONFIG; a path replaces the endpoint").excludes("CONFIG"),
+       text_option("-e,--endpoint", "NAME", "Endpoint to request (default: readyz)").choices({"livez", "readyz", "startupz"}),
+       duration_option("--timeout", "Time limit of the request (default: 2s)"),
+       flag("--insecure-skip-verify", "Accept any TLS certificate")});
+  command.alias = "ready";
+  command.details(healthcheck_help).standalone(run_healthcheck);
 }
 
 }  // namespace hansa::cli

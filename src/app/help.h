@@ -8,6 +8,14 @@ inline constexpr const char* main_help = R"(Examples:
   hansa serve config.json              Run a registry with a configuration file
   hansa cluster init config.json       Create a cluster and print its join URL
   hansa serve --join URL config.json   Add this machine to that cluster
+  hansa login registry.example.org     Administer a registry from this machine
+
+A command with CONFIG or --root asks the node on this machine and needs no login. With --registry
+HOST it uses the network, and the login of hansa, docker, podman or skopeo. With none of them it
+uses $HANSA_REGISTRY, or else the registry of `hansa login`, or else the default data directory.
+
+A DURATION is like 90d or 1h30m, and a SIZE like 100GiB or "1.2 GiB". A TIME is like 2026-12-29
+(its start in UTC) or 2026-12-29T14:30:00Z, or a duration that counts from now.
 
 Run `hansa COMMAND --help` for the details of a command.
 Exit codes: 0 success, 1 failure, 2 usage error.)";
@@ -23,6 +31,16 @@ Examples:
   hansa serve --join URL config.json   Join a cluster
   hansa serve --join CACHE_URL         Run a cache node on port 5000 of all addresses
   hansa serve --mirror docker.io       Run a pull-through cache of Docker Hub on 127.0.0.1:5000)";
+
+inline constexpr const char* login_help =
+    R"(Checks the login, and stores it unencrypted in ~/.config/hansa/logins.json, which only you can read.
+Without --username, it first tries the login that hansa, docker, podman or skopeo has stored.
+See docs/how-to/administer-from-anywhere.md.
+
+Examples:
+  hansa login registry.example.org
+  hansa login registry.example.org --ca-file ca.crt --username ann --password-stdin < api-key
+  hansa login http://localhost:5000)";
 
 inline constexpr const char* verify_help =
     R"(Reports every error in the file. Warns about keys that have no effect or contradict
@@ -45,29 +63,30 @@ inline constexpr const char* schema_help = R"(Example:
 
 inline constexpr const char* scrub_help =
     R"(Uses the running server if there is one. Corrupt blobs are moved to quarantine.
-Exits with code 1 if any blob is corrupt, unreadable or missing.
+Exits with code 1 if any blob is corrupt, unreadable or missing. A cluster member fetches missing
+blobs instead. In a cluster on disks, the command checks only the node that it reaches.
 
 Examples:
   hansa scrub config.json
-  hansa scrub --rate 50 config.json    Read at most 50 MiB per second)";
+  hansa scrub --rate 50MiB config.json    Read at most 50 MiB per second)";
 
 inline constexpr const char* gc_help = R"(Examples:
   hansa gc config.json
   hansa gc --dry-run config.json
   hansa gc --undo --repository team/app config.json)";
 
-inline constexpr const char* mirrors_help =
+inline constexpr const char* client_config_help =
     R"(A client that uses the generated configuration needs no load balancer, because it fails over by itself.
 The first line of the output shows where to install the file.
+See docs/how-to/load-balancers-and-mirrors.md.
 
 Examples:
-  hansa mirrors containerd config.json --name registry.example --client worker1
-  hansa mirrors podman config.json --name registry.example)";
+  hansa client-config containerd config.json --name registry.example --client worker1
+  hansa client-config podman config.json --name registry.example)";
 
 inline constexpr const char* cluster_help =
-    R"(Run these commands on a member. init and recover need its server to be stopped.
-The others need it to be running. Nodes on a bucket need no init or join URL: start each with the
-same configuration.
+    R"(init and recover need the member's server to be stopped, and the others need a running one.
+Nodes on a bucket need no init or join URL: start each with the same configuration.
 
 Example: create a cluster
   hansa cluster init config.json       On the first machine; prints the join URL
@@ -123,7 +142,7 @@ Examples:
 
 inline constexpr const char* check_update_help =
     R"(It runs on any machine that reaches cluster.discovery.nodes. It fails if that list lacks a member, or if the last
-member in it may not stop now. The Helm chart runs it before an upgrade or a rollback.
+member in it may not stop now. The Helm chart runs it before an upgrade or a rollback. It succeeds if no member answers.
 
 Example:
   hansa cluster check-update new-config.json)";

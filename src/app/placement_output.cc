@@ -48,7 +48,7 @@ std::vector<std::string> placement_lines(const Json& status) {
   }
   if (to_fetch + to_drop == 0) return lines;
   lines.push_back("rebalancing: " + format_size(to_fetch) + " to fetch, " + format_size(to_drop) + " to drop");
-  if (seconds > 0) lines.back() += fmt::format(", about {} s left", seconds);
+  if (seconds > 0) lines.back() += ", about " + seconds_cell(seconds) + " left";
   return lines;
 }
 

@@ -21,6 +21,7 @@
 namespace hansa::cli {
 
 struct Command;
+struct Option;
 
 // Prints an answer for people, with the functions of host/cli/output.h.
 using Printer = std::function<void(const Json& answer)>;
@@ -30,7 +31,7 @@ class Call {
   using Values = std::map<std::string, std::vector<std::string>>;  // Of the options that were given, by their names.
 
   Call(const Command& command, Values values);
-  // Runs the handler, prints its error, and returns the exit code.
+  // Checks the values against their declarations, runs the handler, prints any error, and returns the exit code.
   int run();
   // Sets the exit code of a handler that returns no error.
   void set_exit_code(int code) { exit_code_ = code; }
@@ -48,7 +49,8 @@ class Call {
   Json fields() const;
   bool json() const { return has("--json"); }
 
-  // Returns the client of the selected registry (host/cli/target.h). It lives as long as this call.
+  // Returns the client of the registry that CONFIG, --root or --registry selects. Without them, it is the default
+  // registry (host/cli/target.h), or else the server on the default data directory. It lives as long as this call.
   Result<Client*> client();
   // Returns the configuration that CONFIG or --root selects, or the built-in one. Fails if neither was given and the
   // user has a default registry, because the user would expect the command to act on that one.
@@ -71,6 +73,10 @@ class Call {
   Result<void> list(Request request, const char* name, const Columns& columns);
 
  private:
+  Json json_value(const Option& option) const;
+  // Returns the name of the selected registry, or an empty string for a node on this machine.
+  Result<std::string> selected_registry() const;
+
   const Command& command_;
   Values values_;
   io::WallTime began_;  // Relative times count from here.

@@ -33,7 +33,7 @@ struct Request {
   std::optional<std::string> raw_body = std::nullopt;  // Sent instead of `body`, as application/octet-stream.
   // The parameter that takes the member "next" of a page. It is in the body if there is one, and else in the query.
   std::string cursor = "last";
-  std::optional<io::Duration> patience = std::nullopt;  // If set, the request fails after this long without a byte.
+  std::optional<io::Duration> idle_timeout = std::nullopt;  // The longest wait for a byte, instead of a day.
 };
 
 // Returns whether Client::on_socket() found no server. The code of that error is not_found.

@@ -19,6 +19,9 @@ inline constexpr int command_usage = 2;
 // Prints the error with "hansa: " before each of its lines and returns command_failed.
 int fail(const Error& error);
 
+// Returns an empty string if the variable is not set.
+std::string environment_value(const char* name);
+
 // Returns the path that `file` names from the working directory, for a process that has another one.
 std::string absolute_path(const std::string& file);
 

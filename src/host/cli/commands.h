@@ -62,7 +62,10 @@ struct Command {
   Handler handler = nullptr;
   std::list<Command> verbs = {};
 
-  // Adds a verb and returns it. All other methods return this command.
+  // Returns null if the command has no such option.
+  const Option* find_option(std::string_view option_name) const;
+
+  // Adds a verb and returns it. The methods after this one return this command.
   Command& verb(const char* verb_name, const char* verb_summary, Options verb_options = {});
   Command& with(Options more);
   // Sets the text below the options. Lines that start with two spaces are examples.
@@ -81,6 +84,10 @@ struct Command {
   // The command addresses no registry, like `hansa schema`. Adds no option.
   Command& standalone(Handler run);
 };
+
+// Returns --ca-file, --cert-file and --key-file, and the files that a call has named with them.
+Options tls_options();
+io::HttpTls tls_files_of(const Call& call);
 
 struct Commands {
   std::list<Command> all;

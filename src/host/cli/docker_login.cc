@@ -1,29 +1,34 @@
-#include "extensions/users/setup/docker_login.h"
+#include "host/cli/docker_login.h"
 
 #include <unistd.h>
 
-#include <cstdlib>
 #include <optional>
 #include <string_view>
 #include <utility>
+#include <vector>
 
 #include "base/crypto/base64.h"
 #include "base/io/asio/posix_disk.h"
 #include "base/io/asio/posix_process.h"
 #include "base/json.h"
+#include "base/io/asio/event_loops.h"
+#include "host/cli/command_parts.h"
+#include "host/server/main_thread.h"
 #include "net/cloud/exchange.h"
 
 namespace hansa::cli {
 namespace {
 
-std::string docker_config_file() {
-  const auto variable = [](const char* name) {
-    const char* const value = std::getenv(name);
-    return std::string(value != nullptr ? value : "");
-  };
-  if (std::string file = variable("REGISTRY_AUTH_FILE"); !file.empty()) return file;
-  const std::string directory = variable("DOCKER_CONFIG");
-  return (directory.empty() ? variable("HOME") + "/.docker" : directory) + "/config.json";
+std::vector<std::string> container_login_files() {
+  if (std::string file = environment_value("REGISTRY_AUTH_FILE"); !file.empty()) return {file};
+  if (const std::string docker = environment_value("DOCKER_CONFIG"); !docker.empty()) return {docker + "/config.json"};
+  const std::string runtime = environment_value("XDG_RUNTIME_DIR");
+  std::vector<std::string> files = {
+      runtime.empty() ? "/run/containers/" + std::to_string(::getuid()) + "/auth.json" : runtime + "/containers/auth.json",
+      user_config_directory() + "/containers/auth.json", environment_value("HOME") + "/.docker/config.json"};
+  // A file that this user cannot read has no login of this user. Often only root may enter /run/containers.
+  std::erase_if(files, [](const std::string& file) { return ::access(file.c_str(), R_OK) != 0; });
+  return files;
 }
 
 // Some tools store a URL instead of the host. podman also stores logins for parts of a registry, which do not count.
@@ -57,22 +62,33 @@ io::Task<Result<std::string>> login_from_helper(std::string helper, std::string 
 
 }  // namespace
 
-io::Task<Result<std::string>> docker_authorization(std::string host) {
-  const std::string file = docker_config_file();
-  const auto disk = io::asio::posix_disk();
-  const auto text = co_await cloud::read_credential_file(*disk, file);
-  if (!text && text.error().code != ErrorCode::not_found) co_return text.error();
-  const Json config = parse_json(text.value_or("{}"));
-  if (!config.is_object()) co_return make_error(ErrorCode::invalid, file + ": is not a JSON object");
-  std::string helper = json_string(json_member(config, "credHelpers"), host);
-  if (helper.empty()) helper = json_string(config, "credsStore");
-  std::string login;
-  if (!helper.empty()) {
-    HANSA_CO_TRY(login, co_await login_from_helper(helper, host));
+std::string user_config_directory() {
+  const std::string directory = environment_value("XDG_CONFIG_HOME");
+  return directory.empty() ? environment_value("HOME") + "/.config" : directory;
+}
+
+Result<Json> read_login_file(const std::string& file) {
+  const auto text = cloud::read_credential_file_now(*io::asio::posix_disk(), file);
+  if (!text && text.error().code != ErrorCode::not_found) return text.error();
+  Json content = text && !text->empty() ? parse_json(*text) : Json::object();
+  if (!content.is_object()) return make_error(ErrorCode::invalid, file + ": is not a JSON object; repair or delete it");
+  return content;
+}
+
+Result<StoredLogin> find_docker_login(const std::string& host) {
+  for (const std::string& file : container_login_files()) {
+    HANSA_TRY(const Json config, read_login_file(file));
+    std::string helper = json_string(json_member(config, "credHelpers"), host);
+    if (helper.empty()) helper = json_string(config, "credsStore");
+    std::string login;
+    if (!helper.empty()) {
+      io::asio::EventLoops loops(1);
+      HANSA_TRY(login, server::wait_for_result(loops.executor(0), login_from_helper(helper, host)));
+    }
+    if (login.empty()) login = login_in_file(config, host);
+    if (!login.empty()) return StoredLogin{.encoded = login, .file = file};
   }
-  if (login.empty()) login = login_in_file(config, host);
-  if (!login.empty()) co_return "Basic " + login;
-  co_return make_error(ErrorCode::not_found, file + " has no login for " + host + "; run: docker login " + host);
+  return StoredLogin{};
 }
 
 }  // namespace hansa::cli

@@ -7,6 +7,8 @@
 #include <string>
 #include <vector>
 
+#include "base/io/clock.h"
+
 namespace hansa::cli {
 
 // How a value is written. host/cli/values.h has the formats.
@@ -46,7 +48,7 @@ struct Option {
   Option required() &&;
   // Lets an argument be omitted. If it is the last one given and looks like a configuration file, it counts as CONFIG.
   Option optional() &&;
-  Option repeated() &&;
+  Option repeated() &&;  // Not for an argument.
   // Accepts "". Other options refuse it, so that an unset shell variable cannot pass for "all users".
   Option may_be_empty() &&;
   Option choices(std::vector<std::string> values) &&;
@@ -74,6 +76,6 @@ Option past_time_option(const char* names, const char* summary);
 Option future_time_option(const char* names, const char* summary);
 
 // Returns what is wrong with `value`, such as "must be a size such as 100GiB", or an empty string.
-std::string problem_with(const Option& option, const std::string& value);
+std::string problem_with(const Option& option, const std::string& value, io::WallTime now);
 
 }  // namespace hansa::cli

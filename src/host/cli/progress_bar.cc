@@ -7,6 +7,8 @@
 #include <cstdio>
 #include <utility>
 
+#include "host/cli/output.h"
+
 namespace hansa::cli {
 namespace {
 
@@ -27,13 +29,13 @@ std::string format_bar_line(double fraction, const std::string& text, std::size_
 
 void ProgressBar::show(double fraction, const std::string& text) {
   if (::isatty(STDERR_FILENO) != 1) {
-    if (++updates_ % updates_per_plain_line == 0) std::fprintf(stderr, "%s\n", text.c_str());
+    if (++updates_ % updates_per_plain_line == 0) print_note(text);
     return;
   }
   winsize window{};
   const bool known = ::ioctl(STDERR_FILENO, TIOCGWINSZ, &window) == 0 && window.ws_col > 0;
   const std::size_t columns = known ? window.ws_col : default_terminal_columns;
-  std::fprintf(stderr, "\r%s\033[K", format_bar_line(fraction, text, columns).c_str());
+  std::fprintf(stderr, "\r%s\033[K", format_bar_line(fraction, printable(text), columns).c_str());
   shown_ = true;
 }
 

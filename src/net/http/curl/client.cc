@@ -39,7 +39,10 @@ class ResponseBody final : public io::ByteSource {
 
 class CurlClient final : public io::HttpClient {
  public:
-  CurlClient(io::asio::EventLoops& loops, ProxySettings proxies) : loops_(loops), proxies_(std::move(proxies)) {
+  CurlClient(io::asio::EventLoops& loops, ProxySettings proxies, std::string unix_socket) : loops_(loops), proxies_(std::move(proxies)), unix_socket_(std::move(unix_socket)) {
+  // There is no matching cleanup, because an abandoned resolver thread may outlive every client.
+  static const CURLcode initialized = curl_global_init(CURL_GLOBAL_DEFAULT);
+  HANSA_ASSERT(initialized == CURLE_OK, "libcurl can be initialized");
     for (std::size_t i = 0; i < loops_.size(); ++i) {
       multis_.push_back(std::make_unique<Multi>(loops_.loop(i)));
       loops_.executor(i).post(io::asio::block_sigpipe);
@@ -64,6 +67,7 @@ class CurlClient final : public io::HttpClient {
   io::Task<Result<io::HttpAnswer>> send(io::HttpExchange request) override {
     io::Executor& executor = (co_await io::current_context()).executor();
     Route route;
+    route.unix_socket = unix_socket_;
     HANSA_CO_TRY(route.origin, parse_origin(request.url));
     HANSA_CO_TRY(std::vector<std::string> lines, header_lines(request));
     if (request.use_proxy) route.proxy = proxy_for(proxies_, route.origin);
@@ -94,6 +98,7 @@ class CurlClient final : public io::HttpClient {
 
   io::asio::EventLoops& loops_;
   const ProxySettings proxies_;
+  const std::string unix_socket_;
   const std::unique_ptr<io::Clock> clock_ = io::asio::real_clock();
   TlsCache tls_{*clock_};
   std::vector<std::unique_ptr<Multi>> multis_;  // One for each loop.
@@ -102,10 +107,11 @@ class CurlClient final : public io::HttpClient {
 }  // namespace
 
 std::unique_ptr<io::HttpClient> make_client(io::asio::EventLoops& loops, ProxySettings proxies) {
-  // There is no matching cleanup, because an abandoned resolver thread may outlive every client.
-  static const CURLcode initialized = curl_global_init(CURL_GLOBAL_DEFAULT);
-  HANSA_ASSERT(initialized == CURLE_OK, "libcurl can be initialized");
-  return std::make_unique<CurlClient>(loops, std::move(proxies));
+  return std::make_unique<CurlClient>(loops, std::move(proxies), "");
+}
+
+std::unique_ptr<io::HttpClient> make_socket_client(io::asio::EventLoops& loops, std::string path) {
+  return std::make_unique<CurlClient>(loops, ProxySettings{}, std::move(path));
 }
 
 }  // namespace hansa::http::curl

@@ -12,6 +12,7 @@
 #pragma once
 
 #include <memory>
+#include <string>
 
 #include "base/io/asio/event_loops.h"
 #include "base/io/http_client.h"
@@ -22,5 +23,7 @@ namespace hansa::http::curl {
 // Returns a client for tasks that run on `loops`. Masks SIGPIPE on the loop threads.
 std::unique_ptr<io::HttpClient> make_client(io::asio::EventLoops& loops,
                                             ProxySettings proxies = proxies_from_environment());
+// Like make_client(), but every request goes to the Unix socket at `path`, which has at most 107 bytes.
+std::unique_ptr<io::HttpClient> make_socket_client(io::asio::EventLoops& loops, std::string path);
 
 }  // namespace hansa::http::curl

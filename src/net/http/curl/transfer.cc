@@ -53,6 +53,7 @@ void set_connection_options(Options& options, const io::HttpExchange& request, c
   options.set(CURLOPT_CONNECTTIMEOUT_MS, whole_milliseconds(request.connect_timeout));
   options.set(CURLOPT_MAXAGE_CONN, max_connection_idle_seconds);
   options.set(CURLOPT_TCP_KEEPALIVE, 1L);
+  if (!route.unix_socket.empty()) options.set(CURLOPT_UNIX_SOCKET_PATH, route.unix_socket.c_str());
   // Empty values stop libcurl from reading the environment.
   options.set(CURLOPT_PROXY, route.proxy.c_str());
   options.set(CURLOPT_NOPROXY, "");

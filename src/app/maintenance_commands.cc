@@ -1,0 +1,118 @@
+// `hansa gc` runs, previews or undoes garbage collection, and `hansa scrub` verifies the stored blobs.
+#include <fmt/core.h>
+#include <unistd.h>
+
+#include <filesystem>
+#include <string>
+#include <system_error>
+#include <utility>
+
+#include "app/core_commands.h"
+#include "app/help.h"
+#include "host/admin/paths.h"
+#include "host/cli/offline_node.h"
+
+namespace hansa::cli {
+namespace {
+
+// In bytes per second. The minimum refuses a rate whose unit was forgotten.
+constexpr std::uint64_t min_scrub_rate = 64 * KiB;
+constexpr std::uint64_t max_scrub_rate = std::uint64_t{1'000'000} * MiB;
+
+Result<void> run_gc(Call& call) {
+  Json items = Json::array();
+  std::uint64_t omitted = 0;
+  const auto on_line = [&](const Json& line) {
+    omitted += json_number(line, "omitted");
+    if (const auto item = find_json_string(line, "item")) call.json() ? items.push_back(*item) : print_line(*item);
+  };
+  const char* const path = call.has("--undo") ? admin::gc_undo_path : admin::gc_path;
+  HANSA_TRY(Json result, call.stream({.method = "POST", .path = path, .body = call.fields()}, on_line));
+  result["items"] = std::move(items);
+  result["omitted"] = omitted;
+  call.print(result, json_string(result, "message"));
+  return {};
+}
+
+std::string scrubbed_amount(const Json& report) {
+  return fmt::format("{} blobs checked ({})", json_number(report, "checked"),
+                     format_size(json_number(report, "checkedBytes")));
+}
+
+void print_scrub_progress(const Json& line) {
+  if (line.contains("progress") && ::isatty(STDERR_FILENO) == 1) print_note(scrubbed_amount(line["progress"]));
+}
+
+void print_scrub(const Json& report) {
+  const auto corrupt = json_strings(report, "corrupt");
+  const auto unreadable = json_strings(report, "unreadable");
+  const bool on_bucket = json_flag(report, "onBucket");
+  for (const std::string& digest : corrupt) print_line("corrupt " + digest);
+  for (const std::string& digest : unreadable) print_line("unreadable " + digest);
+  for (const std::string& digest : json_strings(report, "firstMissing")) print_line("missing " + digest);
+  print_line(fmt::format("{}, {} corrupt", scrubbed_amount(report), corrupt.size()));
+  if (!corrupt.empty()) {
+    print_line(fmt::format("the corrupt blobs {} and are not served; push them again to repair them",
+                           on_bucket ? "are marked as damaged" : "were moved to the \"quarantine\" directory"));
+  }
+  if (!unreadable.empty()) {
+    print_line(fmt::format("{} blobs {}", unreadable.size(),
+                           on_bucket ? "could not be read from the bucket; the log has the provider's answers"
+                                     : "are unreadable because of disk errors; check the disk and replace it"));
+  }
+  if (const std::uint64_t missing = json_number(report, "missing"); missing > 0) {
+    print_line(fmt::format(
+        "{} missing: images reference these blobs, but their files are gone; push the images again to repair them",
+        missing));
+  }
+  if (const std::uint64_t unlisted = json_number(report, "unlisted"); unlisted > 0) {
+    print_line(fmt::format("{} directories and files could not be listed; see the log for their paths", unlisted));
+  }
+}
+
+Result<Json> scrub_offline(const Call& call) {
+  HANSA_TRY(const config::Config config, call.config());
+  std::error_code ignored;
+  if (!config.storage.bucket && !std::filesystem::is_directory(config.storage.root, ignored)) {
+    return make_error(ErrorCode::not_found, config.storage.root + ": no such directory; nothing to check");
+  }
+  const auto clock = io::asio::real_clock();
+  HANSA_TRY(const auto log, quiet_log(*clock));
+  OfflineNode offline(config, *log);
+  HANSA_RETURN_IF_ERROR(start_offline(offline, config));
+  const std::uint64_t rate = call.number("--rate").value_or(0);
+  HANSA_TRY(const auto report, server::wait_for_result(offline.executor(), offline.node().scrub(nullptr, rate)));
+  return admin::scrub_result(report, config.storage.bucket.has_value());
+}
+
+Result<void> run_scrub(Call& call) {
+  auto answer = call.stream({.method = "POST", .path = admin::scrub_path, .body = call.fields()}, print_scrub_progress);
+  if (!answer && is_not_running(answer.error())) answer = scrub_offline(call);
+  HANSA_TRY(const Json report, std::move(answer));
+  call.print(report, print_scrub);
+  const bool is_intact = json_member(report, "corrupt").empty() && json_member(report, "unreadable").empty() &&
+                         json_number(report, "missing") == 0 && json_number(report, "unlisted") == 0;
+  if (!is_intact) call.set_exit_code(command_failed);
+  return {};
+}
+
+}  // namespace
+
+void add_maintenance_commands(Commands& commands) {
+  commands
+      .add(Topic::images, "gc", "Run garbage collection and retention now",
+           {flag("--dry-run", "List what would be removed, without removing it").excludes("--undo").field("dryRun"),
+            flag("--undo", "Restore recently removed manifests and tags that are still recoverable"),
+            text_option("--repository", "NAME", "Limit --undo to this repository").needs("--undo").field("repository")})
+      .details(gc_help)
+      .anywhere(run_gc);
+  commands
+      .add(Topic::images, "scrub", "Verify all stored blobs against their digests",
+           {size_option("--rate", "Read at most this much per second (default: no limit)")
+                .range(min_scrub_rate, max_scrub_rate)
+                .field("bytesPerSecond")})
+      .details(scrub_help)
+      .anywhere(run_scrub);
+}
+
+}  // namespace hansa::cli

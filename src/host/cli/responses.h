@@ -1,0 +1,42 @@
+// Reads the refusals and the progress streams (host/api/admin/progress.h) of the admin API.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <memory>
+#include <string>
+#include <utility>
+
+#include "base/io/byte_source.h"
+#include "base/json.h"
+
+namespace hansa::cli {
+
+inline constexpr std::size_t max_answer_bytes = 64 * MiB;  // Of one JSON answer, or of one line of a stream.
+
+// Converts an entry of a response's "errors" as host/cli/client.h describes. `entry` is null if there was none.
+Error refusal_of(int status, const Json& entry);
+
+// Both methods fail with the server's error if the operation failed, and with ErrorCode::disconnected if the stream was
+// interrupted. The connection stays open until the result has been read or the reader is destroyed.
+//
+// Thread safety: use it on the event loop that opened the body.
+class ProgressReader final : public io::ByteSource {
+ public:
+  explicit ProgressReader(std::shared_ptr<io::ByteSource> body) : body_(std::move(body)) {}
+
+  // Returns the next line that is not empty, such as {"item": ...}. Do not call it again after {"result": ...}.
+  io::Task<Result<Json>> next();
+  // Reads the raw bytes of the "data" lines. They end at the first item or at the result.
+  io::Task<Result<std::size_t>> read(Bytes out) override;
+
+ private:
+  io::Task<Result<std::string>> read_line();
+  io::Task<Result<std::size_t>> read_body(Bytes out);
+
+  const std::shared_ptr<io::ByteSource> body_;
+  std::string unread_;           // What has arrived after the last line.
+  std::uint64_t data_left_ = 0;  // Of the current "data" line.
+};
+
+}  // namespace hansa::cli
