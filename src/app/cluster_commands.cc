@@ -45,7 +45,8 @@ std::string missing_text(const Json& member) {
   const auto repair = member.value("repair", Json::object());
   const auto pending = repair.value("pending", std::uint64_t{0});
   if (pending == 0) return "-";
-  std::string out = (repair.value("scanning", false) ? "at least " : "") + format_count(pending, "blob", "blobs") + ", " + format_size(json_number(repair, "pending_bytes"));
+  std::string out = (repair.value("scanning", false) ? "at least " : "") + format_count(pending, "blob", "blobs") +
+                    ", " + format_size(json_number(repair, "pending_bytes"));
   const auto left = repair.find("seconds_left");
   if (left != repair.end() && left->is_number()) out += ", " + seconds_cell(*left) + " left";
   return out;
@@ -107,15 +108,14 @@ void print_stateless_members(const Json& status) {
   print_line();
   for (const auto& store : bucket.value("stores", Json::array())) {
     print_line(fmt::format("store {}: {}, {}", text(store, "name"), text(store, "location"),
-                store.value("reachable", false) ? "reachable" : "NOT reachable"));
+                           store.value("reachable", false) ? "reachable" : "NOT reachable"));
   }
   print_line(fmt::format("cache: {} of {} on this node", format_size(json_number(bucket, "cache_bytes")),
-              format_size(json_number(bucket, "cache_limit"))));
+                         format_size(json_number(bucket, "cache_limit"))));
 }
 
 void print_storing_members(const Json& status) {
-  Rows rows{
-      {"MEMBER", "ID", "STATE", "ALIVE", "STORES BLOBS", "DISK FREE", "MISSING BLOBS", "VERSION", "URL"}};
+  Rows rows{{"MEMBER", "ID", "STATE", "ALIVE", "STORES BLOBS", "DISK FREE", "MISSING BLOBS", "VERSION", "URL"}};
   for (const auto& member : status.value("members", Json::array())) {
     const bool alive = member.value("alive", false);
     rows.push_back({member_name(status, text(member, "id")), text(member, "id"), text(member, "state"),
@@ -126,7 +126,7 @@ void print_storing_members(const Json& status) {
   const auto shares = placement_rows(status);
   if (shares.empty()) return;
   print_line();
-  for (const std::string& line : placement_lines(status)) print_line( line);
+  for (const std::string& line : placement_lines(status)) print_line(line);
   print_line(format_rows(shares));
 }
 
@@ -145,14 +145,14 @@ void print_format(const Json& status) {
     line +=
         fmt::format("; {} of {} members support {}", std::ranges::count(supported, highest), supported.size(), highest);
   }
-  print_line( line);
+  print_line(line);
 }
 
 void print_unready_members(const Json& status) {
   for (const auto& member : status.value("members", Json::array())) {
     if (member.value("unready_reason", "").empty()) continue;
     print_line(fmt::format("not ready: member {} {}", member_name(status, text(member, "id")),
-                text(member, "unready_reason")));
+                           text(member, "unready_reason")));
   }
 }
 
@@ -170,11 +170,11 @@ void print_status(const Commands& commands, const Json& status) {
     const bool log = text(metadata, "kind") == "log";
     const std::string store = log ? "commit log at " + text(metadata, "location") : "etcd " + text(metadata, "version");
     print_line(fmt::format("metadata: {}, {}; this node has applied revision {} of {}", store,
-                metadata.value("reachable", false) ? "reachable" : "NOT reachable", text(metadata, "applied"),
-                text(metadata, "target")));
+                           metadata.value("reachable", false) ? "reachable" : "NOT reachable",
+                           text(metadata, "applied"), text(metadata, "target")));
     if (log) {
       print_line(fmt::format("log: entry {}, format {}; newest checkpoint: {}", text(metadata, "entry"),
-                  text(metadata, "format"), text(metadata, "checkpoint")));
+                             text(metadata, "format"), text(metadata, "checkpoint")));
     }
     if (text(metadata, "alarm") != "-") print_line(fmt::format("ALARM: {}", text(metadata, "alarm")));
   }
@@ -195,8 +195,7 @@ void print_status(const Commands& commands, const Json& status) {
   }
   print_unready_members(status);
   for (const auto& rule : status.value("drift", Json::array())) {
-    print_line(fmt::format("drift: {} differs between members: {}", text(rule, "rule"),
-                drift_groups(status, rule)));
+    print_line(fmt::format("drift: {} differs between members: {}", text(rule, "rule"), drift_groups(status, rule)));
   }
   for (const auto& line : status.value("balancing", std::vector<std::string>{})) {
     print_line(fmt::format("balancing: {}", line));
@@ -207,7 +206,8 @@ Result<void> show_status(const Commands& commands, Call& call) {
   auto answer = call.send({.path = cluster_status_path});
   if (!answer && is_starting(answer.error())) {
     const std::string& reason = answer.error().message;
-    call.print({{"health", "down"}, {"degraded", Json::array({reason})}, {"members", Json::array()}}, "down: " + reason);
+    call.print({{"health", "down"}, {"degraded", Json::array({reason})}, {"members", Json::array()}},
+               "down: " + reason);
     call.set_exit_code(status_down);
     return {};
   }
@@ -237,14 +237,14 @@ Result<void> forget_member(Call& call) {
   if (loses_nothing || call.has("--discard-blobs")) return cluster_operation("forget")(call);
   if (unavailable == 0) {
     return make_error(ErrorCode::unavailable,
-                           "nothing was changed, because the blobs that only members which are down have are still "
-                           "being counted; try again in a minute");
+                      "nothing was changed, because the blobs that only members which are down have are still "
+                      "being counted; try again in a minute");
   }
   return make_error(ErrorCode::precondition,
-                         "nothing was changed, because only members that are down have " +
-                             format_count(unavailable, "blob", "blobs") +
-                             ", which could be lost.\nStart these members again, or join their disks as new members. "
-                             "If the disks are destroyed, add --discard-blobs, and push the affected images again");
+                    "nothing was changed, because only members that are down have " +
+                        format_count(unavailable, "blob", "blobs") +
+                        ", which could be lost.\nStart these members again, or join their disks as new members. "
+                        "If the disks are destroyed, add --discard-blobs, and push the affected images again");
 }
 
 Result<void> show_may_stop(Call& call) {
@@ -261,7 +261,8 @@ Result<void> show_may_stop(Call& call) {
 }
 
 Result<void> show_join_url(Call& call) {
-  return call.show({.method = "POST", .path = admin::join_url_path}, [](const Json& answer) { print_line(text(answer, "join")); });
+  return call.show({.method = "POST", .path = admin::join_url_path},
+                   [](const Json& answer) { print_line(text(answer, "join")); });
 }
 
 Result<void> check_update(Call& call) {
@@ -276,7 +277,7 @@ Result<void> run_init(Call& call) {
   HANSA_TRY(const config::Config config, call.config());
   if (config.storage.bucket) {
     return make_error(ErrorCode::unsupported,
-                           "a cluster on a bucket needs no init; run hansa serve with this file on each machine");
+                      "a cluster on a bucket needs no init; run hansa serve with this file on each machine");
   }
   HANSA_TRY(const InitResult created, init_cluster(config));
   call.print({{"join", created.join_url}, {"records", created.records}}, created.join_url);
@@ -292,8 +293,8 @@ Result<void> run_recover(Call& call) {
   HANSA_TRY(const config::Config config, call.config());
   if (config.storage.bucket) {
     return make_error(ErrorCode::unsupported,
-                         "a cluster on a bucket has no quorum to lose; start new nodes with this file. If its "
-                         "commit log is damaged, run hansa metadata restore-log latest CONFIG");
+                      "a cluster on a bucket has no quorum to lose; start new nodes with this file. If its "
+                      "commit log is damaged, run hansa metadata restore-log latest CONFIG");
   }
   Consent consent{.discard_newer = call.has("--discard-newer")};
   if (call.has("--credentials")) consent.suspend_credentials = call.text("--credentials") == "suspend";
@@ -318,12 +319,18 @@ void add_cluster_operations(Command& cluster) {
   };
   add("drain", "Remove a live member once the others have all its blobs", drain_help, {member});
   add("undrain", "Cancel a drain, or allow a drained member to start again", undrain_help, {member});
-  cluster.verb("forget", "Remove a member that is permanently lost",
-       {member, flag("--discard-blobs", "Accept the loss of blobs that no live member has")}).details(forget_help).anywhere(forget_member);
-  cluster.verb("may-stop", "Check whether a member can be stopped safely now",
-       {argument("MEMBER", "Name or id of the member (default on a node: that node)").optional().field("member")})
-      .details(may_stop_help).anywhere(show_may_stop);
-  add("replicas", "Change how many members store each blob", replicas_help, {argument("COUNT", "A number from 2 to 16, or \"all\"").field("count")});
+  cluster
+      .verb("forget", "Remove a member that is permanently lost",
+            {member, flag("--discard-blobs", "Accept the loss of blobs that no live member has")})
+      .details(forget_help)
+      .anywhere(forget_member);
+  cluster
+      .verb("may-stop", "Check whether a member can be stopped safely now",
+            {argument("MEMBER", "Name or id of the member (default on a node: that node)").optional().field("member")})
+      .details(may_stop_help)
+      .anywhere(show_may_stop);
+  add("replicas", "Change how many members store each blob", replicas_help,
+      {argument("COUNT", "A number from 2 to 16, or \"all\"").field("count")});
   add("clear-alarm", "Clear the metadata alarm and resume garbage collection", clear_alarm_help);
   add("checkpoint", "Write a checkpoint of the commit log to the bucket now", checkpoint_help);
   add("raise-format", "End an upgrade by switching to this version's newest format", raise_format_help);
@@ -332,25 +339,38 @@ void add_cluster_operations(Command& cluster) {
 }  // namespace
 
 void add_cluster_commands(Commands& commands) {
-  Command& cluster = commands.add(Topic::server, "cluster", "Create, inspect and administer a cluster").details(cluster_help);
+  Command& cluster =
+      commands.add(Topic::server, "cluster", "Create, inspect and administer a cluster").details(cluster_help);
   const char* const offline = "it rewrites the data directory of a stopped server";
-  cluster.verb("init", "Create a cluster with this machine as its first member").details(init_help).local(offline, run_init);
-  cluster.verb("token", "Print a join URL that is valid for one day").details(token_help)
+  cluster.verb("init", "Create a cluster with this machine as its first member")
+      .details(init_help)
+      .local(offline, run_init);
+  cluster.verb("token", "Print a join URL that is valid for one day")
+      .details(token_help)
       .local("the URL gives a machine all data and secrets", show_join_url);
-  cluster.verb("status", "Show the members, the etcd voters and any problems").details(status_help)
+  cluster.verb("status", "Show the members, the etcd voters and any problems")
+      .details(status_help)
       .anywhere(std::bind_front(show_status, std::cref(commands)));
   add_cluster_operations(cluster);
-  cluster.verb("check-update", "Ask the members whether a configuration may be applied",
-        {argument("CONFIG", "The new configuration"), flag("--json", "Print JSON")}).details(check_update_help).standalone(check_update);
-  cluster.verb("recover", "Continue from this voter after the etcd quorum is permanently lost",
-        {flag("--discard-newer", "Accept the loss of what only other voters had"),
-         text_option("--credentials", "CHOICE", "What becomes of users, roles, robots and keys").choices({"keep", "suspend"})})
-      .details(recover_help).local(offline, run_recover);
-  commands.add(Topic::server, "client-config", "Print a configuration for containerd or podman that lists all members",
-        {argument("FORMAT", "containerd (hosts.toml) or podman (registries.conf)"),
-         text_option("--name", "NAME", "Registry name in image references (default: the first member's address)"),
-         text_option("--client", "NAME", "Name of the client machine; each name gets its own order of members")})
-      .details(client_config_help).anywhere(show_client_config);
+  cluster
+      .verb("check-update", "Ask the members whether a configuration may be applied",
+            {argument("CONFIG", "The new configuration"), flag("--json", "Print JSON")})
+      .details(check_update_help)
+      .standalone(check_update);
+  cluster
+      .verb("recover", "Continue from this voter after the etcd quorum is permanently lost",
+            {flag("--discard-newer", "Accept the loss of what only other voters had"),
+             text_option("--credentials", "CHOICE", "What becomes of users, roles, robots and keys")
+                 .choices({"keep", "suspend"})})
+      .details(recover_help)
+      .local(offline, run_recover);
+  commands
+      .add(Topic::server, "client-config", "Print a configuration for containerd or podman that lists all members",
+           {argument("FORMAT", "containerd (hosts.toml) or podman (registries.conf)"),
+            text_option("--name", "NAME", "Registry name in image references (default: the first member's address)"),
+            text_option("--client", "NAME", "Name of the client machine; each name gets its own order of members")})
+      .details(client_config_help)
+      .anywhere(show_client_config);
 }
 
 }  // namespace hansa::cli

@@ -5,9 +5,9 @@
 #include <unistd.h>
 
 #include <algorithm>
+#include <array>
 #include <cstdio>
 #include <cstdlib>
-#include <array>
 #include <optional>
 #include <span>
 #include <string_view>
@@ -174,18 +174,23 @@ Result<void> print_version(Call& call) {
 
 void add_all_commands(Commands& commands) {
   const Option json = flag("--json", "Print JSON");
-  commands.add(Topic::server, "serve", "Run the registry",
+  commands
+      .add(Topic::server, "serve", "Run the registry",
            {argument("CONFIG", "Configuration file in zot's format, JSON or YAML").optional(),
             text_option("--join", "URL", "Join URL of a cluster, if this machine is no member yet, or of a cache node")
-                .may_be_empty().from_environment("HANSA_JOIN")})
+                .may_be_empty()
+                .from_environment("HANSA_JOIN")})
       .details(serve_help)
       .standalone([&commands](Call& call) -> Result<void> {
         call.set_exit_code(serve(call, commands));
         return {};
       });
   commands.add(Topic::server, "verify", "Check a configuration file", {argument("CONFIG", "Configuration file"), json})
-      .details(verify_help).standalone(verify);
-  commands.add(Topic::server, "schema", "Print the JSON schema of the configuration").details(schema_help).standalone(print_schema);
+      .details(verify_help)
+      .standalone(verify);
+  commands.add(Topic::server, "schema", "Print the JSON schema of the configuration")
+      .details(schema_help)
+      .standalone(print_schema);
   add_healthcheck_command(commands);
   add_cluster_commands(commands);
   add_login_commands(commands);
@@ -210,7 +215,8 @@ int run_command_line(int argc, char** argv, std::vector<const server::ExtensionT
   server::install_extensions(std::move(extensions));
   Commands commands;
   add_all_commands(commands);
-  const Command program{.name = "hansa", .summary = "Hansa, an OCI registry", .footer = main_help, .verbs = std::move(commands.all)};
+  const Command program{
+      .name = "hansa", .summary = "Hansa, an OCI registry", .footer = main_help, .verbs = std::move(commands.all)};
   const auto invocation = parse_arguments(program, argc, argv);
   if (!invocation) {
     fail(invocation.error());

@@ -8,8 +8,8 @@
 #include "app/help.h"
 #include "base/io/asio/event_loops.h"
 #include "base/io/wait.h"
-#include "net/http/client/client.h"
 #include "net/cloud/url.h"
+#include "net/http/client/client.h"
 
 namespace hansa::cli {
 namespace {
@@ -81,7 +81,7 @@ Result<void> run_healthcheck(Call& call) {
   std::signal(SIGPIPE, SIG_IGN);
   const std::string endpoint = call.has("--endpoint") ? call.text("--endpoint") : "readyz";
   HANSA_TRY(const HealthTarget target, call.has("--url") ? health_target_of_url(call.text("--url"), endpoint)
-                                            : health_target_of_config(call.text("CONFIG"), endpoint));
+                                                         : health_target_of_config(call.text("CONFIG"), endpoint));
   io::Duration timeout = call.duration("--timeout").value_or(default_health_timeout);
   if (timeout == io::Duration::zero()) timeout = default_health_timeout;
   auto status = request_health(target, std::min(timeout, max_health_timeout), call.has("--insecure-skip-verify"));
@@ -93,12 +93,15 @@ Result<void> run_healthcheck(Call& call) {
 }  // namespace
 
 void add_healthcheck_command(Commands& commands) {
-  Command& command = commands.add(Topic::server, "healthcheck", "Check whether a running server is ready",
-      {argument("CONFIG", "Configuration file of the running server (default: 127.0.0.1:5000)").optional(),
-       text_option("--url", "URL", "URL of the server, instead of CONFIG; a path replaces the endpoint").excludes("CONFIG"),
-       text_option("-e,--endpoint", "NAME", "Endpoint to request (default: readyz)").choices({"livez", "readyz", "startupz"}),
-       duration_option("--timeout", "Time limit of the request (default: 2s)"),
-       flag("--insecure-skip-verify", "Accept any TLS certificate")});
+  Command& command =
+      commands.add(Topic::server, "healthcheck", "Check whether a running server is ready",
+                   {argument("CONFIG", "Configuration file of the running server (default: 127.0.0.1:5000)").optional(),
+                    text_option("--url", "URL", "URL of the server, instead of CONFIG; a path replaces the endpoint")
+                        .excludes("CONFIG"),
+                    text_option("-e,--endpoint", "NAME", "Endpoint to request (default: readyz)")
+                        .choices({"livez", "readyz", "startupz"}),
+                    duration_option("--timeout", "Time limit of the request (default: 2s)"),
+                    flag("--insecure-skip-verify", "Accept any TLS certificate")});
   command.alias = "ready";
   command.details(healthcheck_help).standalone(run_healthcheck);
 }

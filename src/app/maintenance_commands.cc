@@ -9,6 +9,7 @@
 
 #include "app/core_commands.h"
 #include "app/help.h"
+#include "host/admin/node_routes.h"
 #include "host/admin/paths.h"
 #include "host/cli/offline_node.h"
 
@@ -82,7 +83,7 @@ Result<Json> scrub_offline(const Call& call) {
   HANSA_RETURN_IF_ERROR(start_offline(offline, config));
   const std::uint64_t rate = call.number("--rate").value_or(0);
   HANSA_TRY(const auto report, server::wait_for_result(offline.executor(), offline.node().scrub(nullptr, rate)));
-  return admin::scrub_result(report, config.storage.bucket.has_value());
+  return admin::scrub_json(report, config.storage.bucket.has_value());
 }
 
 Result<void> run_scrub(Call& call) {

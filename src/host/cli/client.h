@@ -28,8 +28,8 @@ struct Request {
   std::string path;  // Such as "/v2/_hansa/users/{name}".
   // The values of the path's {parameters}, in order. One that could select another route, such as "a/b", is refused.
   std::vector<std::string> names = {};
-  Json query = nullptr;  // An object of strings, numbers and booleans.
-  Json body = nullptr;   // Null sends none.
+  Json query = nullptr;                                // An object of strings, numbers and booleans.
+  Json body = nullptr;                                 // Null sends none.
   std::optional<std::string> raw_body = std::nullopt;  // Sent instead of `body`, as application/octet-stream.
   // The parameter that takes the member "next" of a page. It is in the body if there is one, and else in the query.
   std::string cursor = "last";

@@ -42,7 +42,7 @@ config::Config built_in_at(const std::string& root) {
 }
 
 Result<std::unique_ptr<server::ServerLog>> quiet_log(io::Clock& clock) {
-  return server::ServerLog::open(clock, {.level = LogLevel::warn, .file = {}, .text = true});
+  return server::ServerLog::open(clock, {.level = LogLevel::warn, .file = {}, .text = true, .standard_error = true});
 }
 
 Result<std::string> read_password(const char* prompt) {

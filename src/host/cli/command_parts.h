@@ -32,7 +32,7 @@ Result<config::Config> load_or_default(const std::string& file);
 // Returns the built-in configuration with `root` as its data directory.
 config::Config built_in_at(const std::string& root);
 
-// Opens the log for short-lived commands, which prints warnings and errors as text on standard output.
+// Opens the log for short-lived commands, which prints warnings and errors as text on standard error.
 Result<std::unique_ptr<server::ServerLog>> quiet_log(io::Clock& clock);
 
 // Reads a password from the terminal without showing it, or else one line of standard input. A password is never an

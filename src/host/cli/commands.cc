@@ -7,8 +7,7 @@ namespace hansa::cli {
 namespace {
 
 Options options_for_a_node() {
-  return {argument("CONFIG", "Configuration file of a node on this machine").optional(),
-          flag("--json", "Print JSON"),
+  return {argument("CONFIG", "Configuration file of a node on this machine").optional(), flag("--json", "Print JSON"),
           text_option("--root", "DIR", "Data directory of a node, instead of CONFIG").excludes("CONFIG")};
 }
 
@@ -59,7 +58,8 @@ Command& Command::exactly_one_of(Options alternatives) {
 Command& Command::anywhere(Handler run) {
   reach = Reach::anywhere;
   handler = std::move(run);
-  Option registry = text_option("--registry", "HOST", "Registry to ask over the network (default: that of hansa login)");
+  Option registry =
+      text_option("--registry", "HOST", "Registry to ask over the network (default: that of hansa login)");
   registry.excluded = {"CONFIG", "--root"};
   return with(options_for_a_node()).with({registry}).with(tls_options());
 }

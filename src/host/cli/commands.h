@@ -89,13 +89,14 @@ struct Command {
 Options tls_options();
 io::HttpTls tls_files_of(const Call& call);
 
-struct Commands {
+class Commands {
+ public:
   std::list<Command> all;
   std::vector<std::function<Result<void>(ServePlan&)>> before_serving;
   std::vector<void (*)(const Json& status)> status_printers;  // Each adds to `hansa cluster status`.
 
   Command& add(Topic topic, const char* name, const char* summary, Options options = {});
-  // Returns a command of the core, to which an extension may add options. REQUIRES: it has been added.
+  // Returns a command, to which an extension may add options or verbs. REQUIRES: it has been added.
   Command& find(std::string_view name);
 };
 

@@ -8,10 +8,10 @@
 #include <vector>
 
 #include "base/crypto/base64.h"
+#include "base/io/asio/event_loops.h"
 #include "base/io/asio/posix_disk.h"
 #include "base/io/asio/posix_process.h"
 #include "base/json.h"
-#include "base/io/asio/event_loops.h"
 #include "host/cli/command_parts.h"
 #include "host/server/main_thread.h"
 #include "net/cloud/exchange.h"
@@ -23,9 +23,10 @@ std::vector<std::string> container_login_files() {
   if (std::string file = environment_value("REGISTRY_AUTH_FILE"); !file.empty()) return {file};
   if (const std::string docker = environment_value("DOCKER_CONFIG"); !docker.empty()) return {docker + "/config.json"};
   const std::string runtime = environment_value("XDG_RUNTIME_DIR");
-  std::vector<std::string> files = {
-      runtime.empty() ? "/run/containers/" + std::to_string(::getuid()) + "/auth.json" : runtime + "/containers/auth.json",
-      user_config_directory() + "/containers/auth.json", environment_value("HOME") + "/.docker/config.json"};
+  std::vector<std::string> files = {runtime.empty() ? "/run/containers/" + std::to_string(::getuid()) + "/auth.json"
+                                                    : runtime + "/containers/auth.json",
+                                    user_config_directory() + "/containers/auth.json",
+                                    environment_value("HOME") + "/.docker/config.json"};
   // A file that this user cannot read has no login of this user. Often only root may enter /run/containers.
   std::erase_if(files, [](const std::string& file) { return ::access(file.c_str(), R_OK) != 0; });
   return files;

@@ -46,77 +46,96 @@ std::string Option::name() const {
 }
 
 Option Option::required() && {
-is_required = true;
-return std::move(*this);
+  is_required = true;
+  return std::move(*this);
 }
 
 Option Option::optional() && {
-is_required = false;
-return std::move(*this);
+  is_required = false;
+  return std::move(*this);
 }
 
 Option Option::repeated() && {
-is_repeated = true;
-return std::move(*this);
+  is_repeated = true;
+  return std::move(*this);
 }
 
 Option Option::may_be_empty() && {
-accepts_empty = true;
-return std::move(*this);
+  accepts_empty = true;
+  return std::move(*this);
 }
 
 Option Option::choices(std::vector<std::string> values) && {
-allowed = std::move(values);
-return std::move(*this);
+  allowed = std::move(values);
+  return std::move(*this);
 }
 
 Option Option::range(std::uint64_t lowest, std::uint64_t highest) && {
-min = lowest; max = highest;
-return std::move(*this);
+  min = lowest;
+  max = highest;
+  return std::move(*this);
 }
 
 Option Option::or_word(std::string value) && {
-word = std::move(value);
-return std::move(*this);
+  word = std::move(value);
+  return std::move(*this);
 }
 
 Option Option::needs(std::string other) && {
-needed.push_back(std::move(other));
-return std::move(*this);
+  needed.push_back(std::move(other));
+  return std::move(*this);
 }
 
 Option Option::excludes(std::string other) && {
-excluded.push_back(std::move(other));
-return std::move(*this);
+  excluded.push_back(std::move(other));
+  return std::move(*this);
 }
 
 Option Option::field(std::string member) && {
-json_name = std::move(member);
-return std::move(*this);
+  json_name = std::move(member);
+  return std::move(*this);
 }
 
 Option Option::from_environment(std::string environment_variable) && {
-variable = std::move(environment_variable);
-return std::move(*this);
+  variable = std::move(environment_variable);
+  return std::move(*this);
 }
 
-Option argument(const char* name, const char* summary) { return text_option(name, "", summary).required(); }
+Option argument(const char* name, const char* summary) {
+  return text_option(name, "", summary).required();
+}
 
-Option text_option(const char* names, const char* value_name, const char* summary) { return {names, value_name, summary}; }
+Option text_option(const char* names, const char* value_name, const char* summary) {
+  return {names, value_name, summary};
+}
 
-Option flag(const char* names, const char* summary) { return {names, "", summary, ValueKind::none}; }
+Option flag(const char* names, const char* summary) {
+  return {names, "", summary, ValueKind::none};
+}
 
-Option file_option(const char* names, const char* summary) { return {names, "FILE", summary, ValueKind::file}; }
+Option file_option(const char* names, const char* summary) {
+  return {names, "FILE", summary, ValueKind::file};
+}
 
-Option number_option(const char* names, const char* summary) { return {names, "N", summary, ValueKind::number}; }
+Option number_option(const char* names, const char* summary) {
+  return {names, "N", summary, ValueKind::number};
+}
 
-Option size_option(const char* names, const char* summary) { return {names, "SIZE", summary, ValueKind::size}; }
+Option size_option(const char* names, const char* summary) {
+  return {names, "SIZE", summary, ValueKind::size};
+}
 
-Option duration_option(const char* names, const char* summary) { return {names, "DURATION", summary, ValueKind::duration}; }
+Option duration_option(const char* names, const char* summary) {
+  return {names, "DURATION", summary, ValueKind::duration};
+}
 
-Option past_time_option(const char* names, const char* summary) { return {names, "TIME", summary, ValueKind::past_time}; }
+Option past_time_option(const char* names, const char* summary) {
+  return {names, "TIME", summary, ValueKind::past_time};
+}
 
-Option future_time_option(const char* names, const char* summary) { return {names, "TIME", summary, ValueKind::future_time}; }
+Option future_time_option(const char* names, const char* summary) {
+  return {names, "TIME", summary, ValueKind::future_time};
+}
 
 std::string problem_with(const Option& option, const std::string& value, io::WallTime now) {
   if (value.empty()) return option.accepts_empty || option.kind == ValueKind::none ? "" : "must not be empty";

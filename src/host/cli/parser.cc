@@ -16,9 +16,8 @@ namespace {
 
 constexpr std::size_t summary_column = 30;
 constexpr std::array topic_headings = {  // In the order of Topic.
-    "Commands for servers and clusters", "Commands for this client",
-    "Commands for users and access",     "Commands for images and space",
-    "Commands for mirrors and caches",   "Commands for backups and migration"};
+    "Commands for servers and clusters", "Commands for this client",        "Commands for users and access",
+    "Commands for images and space",     "Commands for mirrors and caches", "Commands for backups and migration"};
 
 void declare_to_parser(const Command& command, CLI::App& parser) {
   for (const Option& option : command.options) {
@@ -149,7 +148,8 @@ std::string help_text(const Command& command, const std::string& path) {
   for (const auto& [names, exclusive] : command.choices) {
     text += fmt::format("\n\nGive {} one of {}.", exclusive ? "exactly" : "at least", strings::join(names, ", "));
   }
-  if (!command.local_reason.empty()) text += "\n\nThis command runs only on a node, because " + command.local_reason + ".";
+  if (!command.local_reason.empty())
+    text += "\n\nThis command runs only on a node, because " + command.local_reason + ".";
   return command.footer.empty() ? text : text + "\n\n" + command.footer;
 }
 

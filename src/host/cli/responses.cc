@@ -2,9 +2,7 @@
 
 #include <fmt/core.h>
 
-#include <algorithm>
 #include <array>
-#include <cstring>
 #include <span>
 
 #include "base/io/http_retry.h"
@@ -70,30 +68,7 @@ io::Task<Result<Json>> ProgressReader::next() {
   if (const Json& error = json_member(line, "error"); !error.is_null()) {
     co_return refusal_of(static_cast<int>(json_number(error, "status")), error);
   }
-  if (line.contains("result")) {
-    // Only a connection whose response was read to its end can carry the next request.
-    std::array<std::byte, 1> none{};
-    static_cast<void>(co_await body_->read(none));
-  }
   co_return line;
-}
-
-io::Task<Result<std::size_t>> ProgressReader::read(Bytes out) {
-  while (data_left_ == 0) {
-    HANSA_CO_TRY(const Json line, co_await next());
-    if (line.contains("item") || line.contains("result")) co_return std::size_t{0};
-    data_left_ = json_number(line, "data");
-  }
-  std::size_t count = std::min<std::uint64_t>(out.size(), data_left_);
-  if (unread_.empty()) {
-    HANSA_CO_TRY(count, co_await read_body(out.first(count)));
-  } else {
-    count = std::min(count, unread_.size());
-    std::memcpy(out.data(), unread_.data(), count);
-    unread_.erase(0, count);
-  }
-  data_left_ -= count;
-  co_return count;
 }
 
 }  // namespace hansa::cli

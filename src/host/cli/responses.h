@@ -2,7 +2,6 @@
 #pragma once
 
 #include <cstddef>
-#include <cstdint>
 #include <memory>
 #include <string>
 #include <utility>
@@ -17,26 +16,21 @@ inline constexpr std::size_t max_answer_bytes = 64 * MiB;  // Of one JSON answer
 // Converts an entry of a response's "errors" as host/cli/client.h describes. `entry` is null if there was none.
 Error refusal_of(int status, const Json& entry);
 
-// Both methods fail with the server's error if the operation failed, and with ErrorCode::disconnected if the stream was
-// interrupted. The connection stays open until the result has been read or the reader is destroyed.
-//
 // Thread safety: use it on the event loop that opened the body.
-class ProgressReader final : public io::ByteSource {
+class ProgressReader {
  public:
   explicit ProgressReader(std::shared_ptr<io::ByteSource> body) : body_(std::move(body)) {}
 
   // Returns the next line that is not empty, such as {"item": ...}. Do not call it again after {"result": ...}.
+  // Fails with the server's error if the operation failed, and with ErrorCode::disconnected if the stream ends early.
   io::Task<Result<Json>> next();
-  // Reads the raw bytes of the "data" lines. They end at the first item or at the result.
-  io::Task<Result<std::size_t>> read(Bytes out) override;
 
  private:
   io::Task<Result<std::string>> read_line();
   io::Task<Result<std::size_t>> read_body(Bytes out);
 
   const std::shared_ptr<io::ByteSource> body_;
-  std::string unread_;           // What has arrived after the last line.
-  std::uint64_t data_left_ = 0;  // Of the current "data" line.
+  std::string unread_;  // What has arrived after the last line.
 };
 
 }  // namespace hansa::cli

@@ -39,10 +39,11 @@ class ResponseBody final : public io::ByteSource {
 
 class CurlClient final : public io::HttpClient {
  public:
-  CurlClient(io::asio::EventLoops& loops, ProxySettings proxies, std::string unix_socket) : loops_(loops), proxies_(std::move(proxies)), unix_socket_(std::move(unix_socket)) {
-  // There is no matching cleanup, because an abandoned resolver thread may outlive every client.
-  static const CURLcode initialized = curl_global_init(CURL_GLOBAL_DEFAULT);
-  HANSA_ASSERT(initialized == CURLE_OK, "libcurl can be initialized");
+  CurlClient(io::asio::EventLoops& loops, ProxySettings proxies, std::string unix_socket)
+      : loops_(loops), proxies_(std::move(proxies)), unix_socket_(std::move(unix_socket)) {
+    // There is no matching cleanup, because an abandoned resolver thread may outlive every client.
+    static const CURLcode initialized = curl_global_init(CURL_GLOBAL_DEFAULT);
+    HANSA_ASSERT(initialized == CURLE_OK, "libcurl can be initialized");
     for (std::size_t i = 0; i < loops_.size(); ++i) {
       multis_.push_back(std::make_unique<Multi>(loops_.loop(i)));
       loops_.executor(i).post(io::asio::block_sigpipe);

@@ -31,7 +31,7 @@ struct Route {
   Origin origin;
   std::string proxy;                       // Empty for a direct connection.
   std::shared_ptr<const TlsMaterial> tls;  // Null for http.
-  std::string unix_socket;  // If set, it replaces the address of the origin.
+  std::string unix_socket;                 // If set, it replaces the address of the origin.
 };
 
 class Transfer final : private Multi::Observer {
