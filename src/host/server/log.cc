@@ -171,10 +171,11 @@ ServerLog::ServerLog(io::Clock& clock, LogOptions options)
     : clock_(clock),
       options_(std::move(options)),
       level_(options_.level),
-      writer_(std::make_unique<LogWriter>([this](std::uint64_t lost) {
-        return format(LogLevel::error, "failed to write earlier lines of this log", {{"count", lost}},
-                      std::source_location::current());
-      })) {}
+      writer_(std::make_unique<LogWriter>(options_.standard_error ? STDERR_FILENO : STDOUT_FILENO,
+                                          [this](std::uint64_t lost) {
+                                            return format(LogLevel::error, "failed to write earlier lines of this log",
+                                                          {{"count", lost}}, std::source_location::current());
+                                          })) {}
 
 ServerLog::~ServerLog() = default;
 

@@ -22,8 +22,8 @@ class LogWriter;
 
 struct LogOptions {
   LogLevel level = LogLevel::info;
-  std::string file;   // Appended to, and created with mode 0600. Empty means standard output.
-  bool text = false;  // Write readable text instead of JSON.
+  std::string file;             // Appended to, and created with mode 0600. Empty means standard output.
+  bool text = false;            // Write readable text instead of JSON.
   bool standard_error = false;  // Without a file, write there instead of to standard output.
 };
 

@@ -95,7 +95,7 @@ void LogWriter::write_batch() {
 }
 
 std::uint64_t LogWriter::put(std::string_view text) {
-  const int descriptor = file_ >= 0 ? file_ : STDOUT_FILENO;
+  const int descriptor = file_ >= 0 ? file_ : stream_;
   std::string_view line_end = within_line_ ? "\n" : "";
   std::string_view rest = text;
   int error = write_log_text(descriptor, line_end);

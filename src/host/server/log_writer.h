@@ -1,4 +1,4 @@
-// LogWriter appends lines to a file or to standard output, in the order of the calls.
+// LogWriter appends lines to a file or to a standard stream, in the order of the calls.
 //
 // It drops no line to keep up: if the output is slow, callers wait. Lines that the system refuses, as on a full disk,
 // are counted, and the count is written as soon as the output accepts lines again.
@@ -29,8 +29,8 @@ class LogWriter {
  public:
   using LossReport = std::function<std::string(std::uint64_t lost_lines)>;  // Returns a line.
 
-  // Writes to standard output until open() succeeds.
-  explicit LogWriter(LossReport loss_report) : loss_report_(std::move(loss_report)) {}
+  // Writes to the descriptor `stream` until open() succeeds.
+  LogWriter(int stream, LossReport loss_report) : stream_(stream), loss_report_(std::move(loss_report)) {}
   ~LogWriter();  // Writes the current batch.
   LogWriter(const LogWriter&) = delete;
   LogWriter& operator=(const LogWriter&) = delete;
@@ -51,6 +51,7 @@ class LogWriter {
   bool start_thread() HANSA_REQUIRES(batch_mutex_);
   void write_old_batches();
 
+  const int stream_;
   const LossReport loss_report_;
 
   Mutex output_mutex_;  // Taken before batch_mutex_, so that other threads can add lines during a write.
