@@ -185,6 +185,6 @@ export const previewRetention = (namespace: string, retention: Entry[], signal?:
     timeoutMs: previewTimeoutMs,
   });
 
-/** `as` names another user or a robot, which only administrators may ask about. */
+/** `as` names another user or a robot, for administrators and the owners of its namespace. */
 export const fetchDecision = (question: { action: string; repository: string; as: string }) =>
   requestJson<Decision>(withQuery('/v2/_hansa/can-i', question));
