@@ -8,6 +8,7 @@
 #include "base/io/wait.h"
 #include "base/strings.h"
 #include "catalog/plan/plan_activity.h"
+#include "extensions/accounts/account_edit.h"
 #include "extensions/accounts/lifetime.h"
 #include "extensions/accounts/times.h"
 #include "extensions/users/passwords.h"

@@ -140,7 +140,9 @@ export const addMember = (namespace: string, member: Member) =>
   request(pathOf(namespace, 'members'), { method: 'PUT', body: member });
 
 export const removeMember = (namespace: string, { user, group, source }: Member, confirm: boolean) =>
-  request(withQuery(pathOf(namespace, 'members'), { user, group, source, confirm: String(confirm) }), { method: 'DELETE' });
+  request(withQuery(pathOf(namespace, 'members'), { user, group, source, confirm: String(confirm) }), {
+    method: 'DELETE',
+  });
 
 export const fetchRobots = async (namespace: string, signal: AbortSignal) =>
   (await requestJson<{ robots: Robot[] }>(pathOf(namespace, 'robots'), { signal })).robots;

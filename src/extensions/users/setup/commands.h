@@ -3,7 +3,7 @@
 
 namespace hansa::cli {
 
-struct Commands;
+class Commands;
 
 void add_users_command(Commands& commands);
 

@@ -12,7 +12,10 @@ const maxShownTags = 5;
 export type RowActions = (entry: ActivityEntry, change: TagChange | undefined) => ComponentChildren;
 
 function Author({ entry: { user, method, credential } }: { entry: ActivityEntry }) {
-  const methodText = method.replace(/^(htpasswd|local)$/, 'password').replace('api_key', 'API key').replaceAll('_', ' ');
+  const methodText = method
+    .replace(/^(htpasswd|local)$/, 'password')
+    .replace('api_key', 'API key')
+    .replaceAll('_', ' ');
   if (!user) return <span class="quiet">{methodText || 'the registry'}</span>;
   return (
     <>
