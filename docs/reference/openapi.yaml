@@ -153,6 +153,9 @@ paths:
               additionalProperties: false
               properties:
                 repository: {type: string, description: The default is all repositories.}
+                dryRun:
+                  type: boolean
+                  description: Only lists the tags that retention would remove again. The result lacks `files` and `impossible`.
       responses:
         '200': {$ref: '#/components/responses/Stream'}
         default: {$ref: '#/components/responses/Error'}

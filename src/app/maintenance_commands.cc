@@ -102,7 +102,8 @@ Result<void> run_scrub(Call& call) {
 void add_maintenance_commands(Commands& commands) {
   commands
       .add(Topic::images, "gc", "Run garbage collection and retention now",
-           {flag("--dry-run", "List what would be removed, without removing it").excludes("--undo").field("dryRun"),
+           {flag("--dry-run", "List what would be removed, or removed again after --undo, and change nothing")
+                .field("dryRun"),
             flag("--undo", "Restore recently removed manifests and tags that are still recoverable"),
             text_option("--repository", "NAME", "Limit --undo to this repository").needs("--undo").field("repository")})
       .details(gc_help)

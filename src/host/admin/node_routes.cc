@@ -51,6 +51,15 @@ api::JsonAnswer undo_collection(node::Node& node, std::optional<oci::RepositoryN
                  {"impossible", done.impossible}};
 }
 
+api::JsonAnswer preview_undo(node::Node& node, std::optional<oci::RepositoryName> only, api::Progress& progress) {
+  HANSA_CO_TRY(const auto found, co_await node.undo_dry_run(std::move(only), items_of(progress)));
+  const std::string message = fmt::format(
+      "dry run: would restore {} manifests and {} tags, unless their blobs were deleted; a manifest without a tag is "
+      "collected again after its grace period",
+      found.manifests, found.tags);
+  co_return Json{{"message", message}, {"manifests", found.manifests}, {"tags", found.tags}};
+}
+
 api::JsonAnswer scrub(node::Node& node, std::uint64_t rate, api::Progress& progress) {
   const auto update = [&progress](const blob::ScrubReport& now) {
     progress.update({{"checked", now.checked}, {"checkedBytes", now.checked_bytes}});
@@ -67,8 +76,9 @@ Result<api::LongOperation> prepare_collection(node::Node& node, api::AdminCall& 
 
 Result<api::LongOperation> prepare_undo(node::Node& node, api::AdminCall& call) {
   const auto only = call.body.optional<oci::RepositoryName>("repository");
+  const bool dry_run = call.body.flag("dryRun");
   HANSA_RETURN_IF_ERROR(call.finish());
-  return api::LongOperation(std::bind_front(undo_collection, std::ref(node), only));
+  return api::LongOperation(std::bind_front(dry_run ? preview_undo : undo_collection, std::ref(node), only));
 }
 
 Result<api::LongOperation> prepare_scrub(node::Node& node, api::AdminCall& call) {

@@ -333,6 +333,9 @@ class Node {
   // Restores what earlier cycles removed, optionally for one repository only.
   virtual io::Task<Result<maintenance::RestoreReport>> undo_collection(
       std::optional<oci::RepositoryName> only, std::function<void(const std::string&)> report) = 0;
+  // Counts what that would restore and reports what retention would then remove again, without changing anything.
+  virtual io::Task<Result<maintenance::RestoreReport>> undo_dry_run(std::optional<oci::RepositoryName> only,
+                                                                    std::function<void(const std::string&)> report) = 0;
 };
 
 }  // namespace hansa::node

@@ -49,6 +49,10 @@ class NodeBase : public Node {
       std::optional<oci::RepositoryName> only, std::function<void(const std::string&)> report) override {
     return maintenance_->gc_restore().restore(std::move(only), std::move(report));
   }
+  io::Task<Result<maintenance::RestoreReport>> undo_dry_run(std::optional<oci::RepositoryName> only,
+                                                            std::function<void(const std::string&)> report) override {
+    return maintenance_->gc_restore().dry_run(std::move(only), std::move(report));
+  }
   Status status() override;
   io::Task<Result<std::string>> cluster_status() override;
   HealthSummary health() override;
