@@ -111,7 +111,7 @@ class Snapshot {
   virtual Revision revision() const = 0;
   virtual Result<std::unique_ptr<KeyValue>> get(std::string_view key) = 0;  // Returns null if the key is absent.
   // Returns at most `limit` keys that start with `prefix` and are greater than `after`, in byte order. An empty `after`
-  // starts at the first key.
+  // starts at the first key. Fewer than `limit` keys mean that no further one exists.
   virtual Result<std::vector<KeyValue>> range(std::string_view prefix, std::string_view after, std::size_t limit) = 0;
 };
 

@@ -179,7 +179,8 @@ io::Task<Result<std::size_t>> ImageCopy::copy_referrers(oci::Digest subject, std
 
 io::Task<Result<void>> ImageCopy::remove_unlisted(const oci::Digest& subject,
                                                   const std::vector<upstream::ListedReferrer>& listed) {
-  HANSA_CO_TRY(const auto stored, context_.ports.catalog.read(catalog::attachments_of, target_.local, subject));
+  HANSA_CO_TRY(const auto stored,
+               context_.ports.catalog.read(catalog::attachments_of, target_.local, subject, catalog::max_attachments));
   for (const auto& [digest, tag] : stored) {
     const auto is_it = [&](const upstream::ListedReferrer& entry) { return entry.descriptor.digest == digest; };
     if (tag || std::ranges::any_of(listed, is_it)) continue;
