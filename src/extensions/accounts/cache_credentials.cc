@@ -8,7 +8,6 @@
 #include "base/crypto/mac.h"
 #include "base/io/wait.h"
 #include "catalog/catalog.h"
-#include "extensions/accounts/suspension.h"
 
 namespace hansa::accounts {
 namespace {
@@ -87,15 +86,6 @@ io::Task<Result<void>> CacheCredentials::revoke(std::string id) {
   catalog::Planner planner = [&](const catalog::Planning& planning) { return plan_cache_revocation(planning, id); };
   HANSA_CO_RETURN_IF_ERROR(co_await catalog_.submit(std::move(planner)));
   co_return {};
-}
-
-io::Task<Result<void>> CacheCredentials::enable(std::string id) {
-  if (!id.empty()) {
-    HANSA_CO_TRY(const auto enabled, co_await enable_cache_credentials(catalog_, std::move(id)));
-    if (!enabled.empty()) co_return {};
-  }
-  co_return make_error(ErrorCode::not_found, Subject::request,
-                       "no suspended cache credential has this id; see hansa cache list");
 }
 
 CacheCredentials::Checked CacheCredentials::find(std::string credential, std::string client, bool recent) {

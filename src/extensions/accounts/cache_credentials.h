@@ -35,8 +35,6 @@ class CacheCredentials {
   Result<bool> any();
   // Fails with ErrorCode::not_found.
   io::Task<Result<void>> revoke(std::string id);
-  // Enables a suspended credential. Fails with ErrorCode::not_found.
-  io::Task<Result<void>> enable(std::string id);
 
   using Checked = io::Task<Result<std::shared_ptr<const CacheCredentialRecord>>>;
   // Returns the record of a credential that `client` presents. An acknowledged revocation holds as it does for API keys

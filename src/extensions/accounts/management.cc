@@ -2,11 +2,8 @@
 
 #include <utility>
 
-#include "base/json.h"
 #include "extensions/accounts/login_requirement.h"
-#include "extensions/accounts/suspension.h"
 #include "extensions/accounts/times.h"
-#include "registry/auth/audited_change.h"
 
 namespace hansa::accounts {
 namespace {
@@ -43,15 +40,11 @@ Json description_of(const ApiKeyRecord& key, std::int64_t now_ms) {
 }
 
 template <class Record, class Context>
-std::string page_text(const char* name, const Page<Record>& page, const Context& context) {
+Json page_json(const char* name, const Page<Record>& page, const Context& context) {
   Json json = {{name, Json::array()}};
   for (const Record& record : page.records) json[name].push_back(description_of(record, context));
   if (!page.next.empty()) json["next"] = page.next;
-  return format_json(json);
-}
-
-std::string revoked_text(std::size_t count) {
-  return Json{{"revoked", count}}.dump();
+  return json;
 }
 
 }  // namespace
@@ -65,34 +58,42 @@ void Management::record(std::string_view action, const Actor& actor, std::string
                  .detail = std::move(detail)});
 }
 
-io::Task<Result<std::string>> Management::list(CredentialKind kind, ListQuery query, std::string current) {
+io::Task<Result<Json>> Management::list(CredentialKind kind, ListQuery query, std::string current) {
   if (kind == CredentialKind::session) {
     HANSA_CO_TRY(const auto page, co_await accounts_.sessions().list(std::move(query)));
-    co_return page_text("sessions", page, current);
+    co_return page_json("sessions", page, current);
   }
   HANSA_CO_TRY(const auto page, co_await accounts_.api_keys().list(std::move(query)));
-  co_return page_text("apiKeys", page, io::unix_ms(accounts_.catalog().wall_time()));
+  co_return page_json("apiKeys", page, io::unix_ms(accounts_.catalog().wall_time()));
 }
 
-io::Task<Result<std::string>> Management::revoke(CredentialKind kind, Selection selection, Actor actor) {
+io::Task<Result<Json>> Management::revoke(CredentialKind kind, Selection selection, Actor actor) {
   const auto& [id, user] = selection;
   if (id.empty() && user.empty()) {
     co_return make_error(ErrorCode::invalid, Subject::request, "name the id or the user to revoke");
   }
   if (kind == CredentialKind::session) {
     auto task = id.empty() ? accounts_.sessions().revoke_all(user) : accounts_.sessions().revoke(id, user);
-    HANSA_CO_TRY(const auto sessions, co_await auth::audited_change(std::move(task)));
+    HANSA_CO_TRY(const auto sessions, co_await std::move(task));
     for (const SessionRecord& session : sessions) record("session_revoked", actor, session.id, session.user);
     if (id.empty()) HANSA_CO_RETURN_IF_ERROR(co_await accounts_.signing_keys().revoke_tokens(user));
-    co_return revoked_text(sessions.size());
+    co_return Json{{"revoked", sessions.size()}};
   }
   auto task = id.empty() ? accounts_.api_keys().revoke_all(user) : accounts_.api_keys().revoke(id, user);
-  HANSA_CO_TRY(const auto api_keys, co_await auth::audited_change(std::move(task)));
+  HANSA_CO_TRY(const auto api_keys, co_await std::move(task));
   for (const ApiKeyRecord& key : api_keys) record("api_key_revoked", actor, key.id, key.user);
-  co_return revoked_text(api_keys.size());
+  co_return Json{{"revoked", api_keys.size()}};
 }
 
-io::Task<Result<std::string>> Management::release_name(std::string user, Actor actor) {
+io::Task<Result<Json>> Management::release_name(std::string user, Actor actor) {
+  // The name of a local user cannot be released, because the user would stay listed and count as an administrator. That
+  // also holds while http.auth.localUsers is off, because the users stay stored.
+  HANSA_CO_TRY(const UserRecord before, co_await accounts_.bindings().current(user));
+  if (before.binding_of(std::string(local_origin)) != nullptr) {
+    co_return make_error(
+        ErrorCode::wrong_state,
+        "\"" + user + "\" is a local user; hansa users delete frees the name, and needs http.auth.localUsers");
+  }
   // Keys that no login has bound yet would otherwise go to the next subject.
   HANSA_CO_RETURN_IF_ERROR(co_await revoke(CredentialKind::session, {.user = user}, actor));
   HANSA_CO_RETURN_IF_ERROR(co_await revoke(CredentialKind::api_key, {.user = user}, actor));
@@ -103,44 +104,37 @@ io::Task<Result<std::string>> Management::release_name(std::string user, Actor a
     record("name_released", actor, user, origin);
     origins.push_back(origin);
   }
-  co_return format_json({{"released", std::move(origins)}});
+  co_return Json{{"released", std::move(origins)}};
 }
 
-io::Task<Result<std::string>> Management::allow_anonymous(Actor actor) {
+io::Task<Result<Json>> Management::allow_anonymous(Actor actor) {
   HANSA_CO_RETURN_IF_ERROR(co_await waive_logins(accounts_.catalog()));
   record("logins_waived", actor, "", "");
-  co_return std::string("{}");
+  co_return Json::object();
 }
 
-io::Task<Result<std::string>> Management::enable_keys(Selection selection, Actor actor) {
-  HANSA_CO_TRY(const auto ids, co_await enable_api_keys(accounts_.catalog(), selection.id, selection.user));
-  for (const std::string& id : ids) record("api_key_enabled", actor, id, selection.user);
-  co_return Json{{"enabled", ids.size()}}.dump();
-}
-
-io::Task<Result<std::string>> Management::create_api_key(KeyRequest request, std::string address) {
+io::Task<Result<Json>> Management::create_api_key(KeyRequest request, std::string address) {
   const Actor actor{.identity = request.creator, .address = std::move(address)};
-  HANSA_CO_TRY(const CreatedKey created,
-               co_await auth::audited_change(accounts_.api_keys().create(std::move(request))));
+  HANSA_CO_TRY(const CreatedKey created, co_await accounts_.api_keys().create(std::move(request)));
   record("api_key_created", actor, created.record.id, created.record.label);
   Json json = description_of(created.record, created.record.created_ms);
   json["apiKey"] = created.secret;
-  co_return format_json(json);
+  co_return json;
 }
 
-io::Task<Result<std::string>> Management::list_signing_keys() {
+io::Task<Result<Json>> Management::list_signing_keys() {
   HANSA_CO_TRY(const auto entries, co_await accounts_.signing_keys().list());
   Json listed = Json::array();
   for (const SigningKeysRecord::Key& key : entries) {
     listed.push_back({{"id", key.id}, {"createdAt", format_time(key.created_ms)}, {"current", key.retired_ms == 0}});
     if (key.retired_ms != 0) listed.back()["retiredAt"] = format_time(key.retired_ms);
   }
-  co_return Json{{"signingKeys", std::move(listed)}}.dump();
+  co_return Json{{"signingKeys", std::move(listed)}};
 }
 
-io::Task<Result<std::string>> Management::rotate_signing_key(bool revoke_old, Actor actor) {
+io::Task<Result<Json>> Management::rotate_signing_key(bool revoke_old, Actor actor) {
   const Rotation rotation = revoke_old ? Rotation::revoke_old : Rotation::keep_old;
-  HANSA_CO_TRY(std::string id, co_await auth::audited_change(accounts_.signing_keys().rotate(rotation)));
+  HANSA_CO_TRY(std::string id, co_await accounts_.signing_keys().rotate(rotation));
   record("signing_key_rotated", actor, std::move(id), revoke_old ? "the old keys were revoked" : "");
   co_return co_await list_signing_keys();
 }

@@ -1,6 +1,7 @@
-// Management lists and changes sessions and keys on behalf of a user or an administrator, for the HTTP API and the
-// admin socket alike. It records each change in the audit log and answers in JSON (docs/reference/api.md). The caller
-// decides who may do what. The methods fail like those of Sessions, ApiKeys and StoredSigningKeys.
+// Management lists and changes sessions and keys on behalf of a user or an administrator. It answers in JSON
+// (docs/reference/api.md), and fails like Sessions, ApiKeys and StoredSigningKeys.
+//
+// The caller decides who may do what. It must not cancel a change, because the audit event follows the commit.
 //
 // Thread safety: all methods may be called concurrently. `accounts` must outlive the object.
 #pragma once
@@ -9,6 +10,7 @@
 #include <string>
 #include <string_view>
 
+#include "base/json.h"
 #include "extensions/accounts/accounts.h"
 #include "registry/auth/audit.h"
 
@@ -35,22 +37,21 @@ class Management {
 
   // Returns {"sessions": [...]} or {"apiKeys": [...]}, with "next" if there is another page. The session with the id
   // `current` is marked.
-  io::Task<Result<std::string>> list(CredentialKind kind, ListQuery query, std::string current = {});
+  io::Task<Result<Json>> list(CredentialKind kind, ListQuery query, std::string current = {});
   // Returns {"revoked": number}. All of a user's sessions include the tokens. Fails with invalid if the
   // selection is empty.
-  io::Task<Result<std::string>> revoke(CredentialKind kind, Selection selection, Actor actor);
-  // Revokes all of a user's credentials and frees the name for any source. Returns {"released": [origins]}.
-  io::Task<Result<std::string>> release_name(std::string user, Actor actor);
+  io::Task<Result<Json>> revoke(CredentialKind kind, Selection selection, Actor actor);
+  // Revokes all of a user's credentials and frees the name for any source. Returns {"released": [origins]}. Fails
+  // with ErrorCode::wrong_state for a local user.
+  io::Task<Result<Json>> release_name(std::string user, Actor actor);
   // Lets members without logins serve (login_requirement.h). Returns {}.
-  io::Task<Result<std::string>> allow_anonymous(Actor actor);
-  // Enables the suspended API keys of the selection, or all if it is empty. Returns {"enabled": number}.
-  io::Task<Result<std::string>> enable_keys(Selection selection, Actor actor);
+  io::Task<Result<Json>> allow_anonymous(Actor actor);
   // Returns the key's description, and its secret as "apiKey".
-  io::Task<Result<std::string>> create_api_key(KeyRequest request, std::string address);
+  io::Task<Result<Json>> create_api_key(KeyRequest request, std::string address);
 
   // Both return {"signingKeys": [...]}.
-  io::Task<Result<std::string>> list_signing_keys();
-  io::Task<Result<std::string>> rotate_signing_key(bool revoke_old, Actor actor);
+  io::Task<Result<Json>> list_signing_keys();
+  io::Task<Result<Json>> rotate_signing_key(bool revoke_old, Actor actor);
 
  private:
   void record(std::string_view action, const Actor& actor, std::string object, std::string detail) const;

@@ -86,11 +86,7 @@ class NodeSource final : public Source {
 
   io::Task<Result<Stream>> open_snapshot() override {
     const std::string id = random_.hex(snapshot_id_bytes);
-    auto task = std::make_unique<jobs::TaskLeader>(node_.metadata(), node_.catalog(),
-                                                   std::string(catalog::backup_task_prefix) + id);
-    // A store that refuses writes can still be backed up, because the caller notices a blob that has been swept.
-    const auto held = co_await task->hold();
-    if (!held && held.error().code == ErrorCode::cancelled) co_return held.error();
+    HANSA_CO_TRY(auto task, co_await hold_blobs(node_, random_));
     HANSA_CO_RETURN_IF_ERROR(co_await node_.catalog().barrier());
     std::unique_ptr<io::File> file;
     HANSA_CO_TRY(const Contents contents, co_await buffer_snapshot(directory_ + "/backup-" + id, file));
@@ -135,6 +131,14 @@ class NodeSource final : public Source {
 };
 
 }  // namespace
+
+io::Task<Result<std::unique_ptr<jobs::TaskLeader>>> hold_blobs(node::Node& node, io::Random& random) {
+  const std::string name = std::string(catalog::backup_task_prefix) + random.hex(snapshot_id_bytes);
+  auto task = std::make_unique<jobs::TaskLeader>(node.metadata(), node.catalog(), name);
+  const auto held = co_await task->hold();
+  if (!held && held.error().code == ErrorCode::cancelled) co_return held.error();
+  co_return task;
+}
 
 std::unique_ptr<Source> make_node_source(node::Node& node, io::Disk& disk, io::Random& random, std::string directory) {
   return std::make_unique<NodeSource>(node, disk, random, std::move(directory));

@@ -7,6 +7,7 @@
 #include <string>
 
 #include "base/io/random.h"
+#include "catalog/jobs/task_leader.h"
 #include "extensions/backup/entry.h"
 #include "extensions/backup/streams.h"
 
@@ -30,8 +31,12 @@ class Source {
   virtual io::Task<Result<std::uint64_t>> stored_size(BlobEntry blob) = 0;
 };
 
+// Asks garbage collection to keep the data of all blobs until the result is destroyed. Fails only if it is cancelled: a
+// store that refuses writes can still be backed up, because a backup notices a blob that has been swept.
+io::Task<Result<std::unique_ptr<jobs::TaskLeader>>> hold_blobs(node::Node& node, io::Random& random);
+
 // Reads from a node of this process. A snapshot is buffered in a file without a name in `directory`. All references
-// must outlive the source and its streams.
+// must outlive the source and its streams. This source has no state, so several executors may share it.
 std::unique_ptr<Source> make_node_source(node::Node& node, io::Disk& disk, io::Random& random, std::string directory);
 
 }  // namespace hansa::backup

@@ -89,7 +89,7 @@ std::string image_json(const oci::Digest& digest, const Status& status, const st
 
 }  // namespace
 
-io::Task<Result<std::string>> describe_scans(const Ports& ports, std::string trivy) {
+io::Task<Result<Json>> describe_scans(const Ports& ports, std::string trivy) {
   HANSA_CO_RETURN_IF_ERROR(co_await ports.catalog.barrier());
   Census census(ports.catalog);
   auto step = [&census] { return census.step(); };
@@ -103,7 +103,7 @@ io::Task<Result<std::string>> describe_scans(const Ports& ports, std::string tri
     HANSA_CO_TRY(const auto stored, read_database(view, kind));
     out["databases"][std::string(to_string(kind))] = database_json(stored.record);
   }
-  co_return format_json(out);
+  co_return out;
 }
 
 io::Task<Result<std::string>> describe_image(const Ports& ports, ReportReader& reports, oci::RepositoryName repository,

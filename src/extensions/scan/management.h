@@ -1,4 +1,4 @@
-// What operators and clients can ask about scans, as the JSON of docs/reference/cli.md and api.md. It needs no trivy.
+// What operators and clients can ask about scans, as the JSON of docs/reference/openapi.yaml. It needs no trivy.
 //
 // Thread safety: the functions may be called from any executor.
 #pragma once
@@ -7,6 +7,7 @@
 #include <string>
 #include <string_view>
 
+#include "base/json.h"
 #include "extensions/scan/ports.h"
 #include "extensions/scan/results/report_reader.h"
 
@@ -16,7 +17,7 @@ inline constexpr std::size_t max_listed_failures = 100;
 
 // Returns the state of the databases and the number of images in each state. Reads every manifest record. `trivy` is
 // the path of the program on this node, or empty.
-io::Task<Result<std::string>> describe_scans(const Ports& ports, std::string trivy);
+io::Task<Result<Json>> describe_scans(const Ports& ports, std::string trivy);
 
 // Returns the state and the findings of one manifest. The caller checks the client's permission. Fails with
 // ErrorCode::not_found if the repository lacks the manifest.

@@ -5,7 +5,6 @@
 #include "base/io/wait.h"
 #include "base/json.h"
 #include "extensions/trust/records.h"
-#include "registry/auth/audited_change.h"
 
 namespace hansa::trust {
 
@@ -42,7 +41,7 @@ io::Task<Result<KeyChanges>> KeyStore::store_keys(Store store, std::string conte
   catalog::Planner planner = [&](const catalog::Planning& planning) {
     return plan_addition(planning, addition, changes);
   };
-  HANSA_CO_RETURN_IF_ERROR(co_await auth::audited_change(catalog_.submit(std::move(planner), catalog::Weight::heavy)));
+  HANSA_CO_RETURN_IF_ERROR(co_await catalog_.submit(std::move(planner), catalog::Weight::heavy));
   record("trust_key_added", actor, changes.added);
   record("trust_key_renamed", actor, changes.renamed);
   co_return changes;
@@ -53,7 +52,7 @@ KeyStore::Keys KeyStore::remove(std::string id, std::optional<Store> store, Acto
   catalog::Planner planner = [&](const catalog::Planning& planning) {
     return plan_removal(planning, id, store, removed);
   };
-  HANSA_CO_RETURN_IF_ERROR(co_await auth::audited_change(catalog_.submit(std::move(planner), catalog::Weight::heavy)));
+  HANSA_CO_RETURN_IF_ERROR(co_await catalog_.submit(std::move(planner), catalog::Weight::heavy));
   record("trust_key_removed", actor, removed);
   co_return removed;
 }
@@ -80,7 +79,7 @@ void KeyStore::record(std::string_view action, const Actor& actor, const std::ve
   }
 }
 
-std::string keys_json(const std::vector<Key>& keys) {
+Json keys_json(const std::vector<Key>& keys) {
   Json list = Json::array();
   for (const Key& key : keys) {
     Json& entry = list.emplace_back();
@@ -95,7 +94,7 @@ std::string keys_json(const std::vector<Key>& keys) {
     if (!key.expires.empty()) entry["expiresAt"] = key.expires;
     if (key.suspended) entry["suspended"] = true;
   }
-  return format_json({{"keys", std::move(list)}});
+  return {{"keys", std::move(list)}};
 }
 
 }  // namespace hansa::trust

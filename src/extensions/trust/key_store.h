@@ -1,4 +1,4 @@
-// KeyStore lists and changes the trusted keys, for the HTTP API, the admin socket and the import alike. It records each
+// KeyStore lists and changes the trusted keys, for the admin API and the import alike. It records each
 // change in the audit log. The caller decides who may do what. An acknowledged change holds on every node.
 //
 // Besides the errors named below, the methods fail like Catalog::submit().
@@ -13,6 +13,7 @@
 #include <vector>
 
 #include "base/io/task.h"
+#include "base/json.h"
 #include "catalog/catalog.h"
 #include "extensions/trust/keys.h"
 #include "registry/auth/audit.h"
@@ -57,6 +58,6 @@ class KeyStore {
 };
 
 // Returns {"keys": [...]} as in docs/reference/api.md.
-std::string keys_json(const std::vector<Key>& keys);
+Json keys_json(const std::vector<Key>& keys);
 
 }  // namespace hansa::trust

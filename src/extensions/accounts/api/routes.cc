@@ -1,38 +1,22 @@
 #include "extensions/accounts/api/routes.h"
 
-#include <nlohmann/json.hpp>
-#include <string_view>
+#include <optional>
 #include <utility>
 
 #include "base/json.h"
 #include "extensions/accounts/times.h"
-#include "host/api/api.h"
+#include "host/api/admin/route.h"
 #include "host/api/body.h"
 #include "host/api/credentials.h"
 #include "registry/auth/stored_users.h"
-
-#include "base/strings.h"
 
 namespace hansa::api {
 namespace {
 
 using accounts::CredentialKind;
-using Answer = io::Task<Result<http::Response>>;
 
 constexpr std::uint64_t max_key_request_bytes = 8 * 1024;  // As in zot.
 constexpr std::size_t default_admin_page = 100;
-
-Error bad_request(std::string message) {
-  return make_error(ErrorCode::invalid, Subject::request, std::move(message));
-}
-
-Result<http::Response> private_json(Result<std::string> body, int status = 200) {
-  HANSA_TRY(std::string text, std::move(body));
-  http::Response response = json_response(std::move(text));
-  response.status = status;
-  response.headers.add("Cache-Control", "no-store");
-  return response;
-}
 
 accounts::Actor actor_of(const Call& call) {
   return {.identity = call.caller.login.identity, .address = call.credentials.address};
@@ -43,42 +27,26 @@ std::string session_of(const Call& call) {
   return caller.method == auth::Method::session ? caller.credential : std::string();
 }
 
-// Returns an empty string if the parameter is absent. An empty value must not pass for "all".
-Result<std::string> single_parameter(const Call& call, const std::string& name) {
-  const auto values = call.request.query.all(name);
-  if (values.empty()) return std::string();
-  if (values.size() > 1 || values[0].empty()) return bad_request("the parameter " + name + " needs exactly one value");
-  return std::string(values[0]);
+// Reads a field that zot's clients send as null if it is empty.
+template <class T>
+T nullable_field(RequestFields& body, const char* name) {
+  return body.value(name).is_null() ? T() : body.required<T>(name);
 }
 
-Result<accounts::KeyRequest> parse_key_request(const std::string& body) {
+Result<accounts::KeyRequest> parse_key_request(RequestFields& body) {
   accounts::KeyRequest request;
-  std::string expiration;
-  try {
-    const auto json = parse_json(body).get<nlohmann::json::object_t>();
-    for (const auto& [name, value] : json) {
-      if (value.is_null()) continue;
-      if (name == "label") {
-        value.get_to(request.label);
-      } else if (name == "scopes") {
-        value.get_to(request.scopes);
-      } else if (name == "expirationDate") {
-        value.get_to(expiration);
-      } else {  // A misspelled restriction would yield a key with all rights.
-        return bad_request("unknown field \"" + name + "\"; the fields are label, scopes and expirationDate");
-      }
-    }
-  } catch (const nlohmann::json::exception&) {
-    return bad_request(R"(the body must have the form {"label": "...", "scopes": ["..."], "expirationDate": "..."})");
+  request.label = nullable_field<std::string>(body, "label");
+  request.scopes = nullable_field<std::vector<std::string>>(body, "scopes");
+  if (const auto expiration = nullable_field<std::string>(body, "expirationDate"); !expiration.empty()) {
+    const auto expires_ms = accounts::parse_time(expiration);
+    if (!expires_ms) body.refuse("expirationDate", "must be an RFC 3339 time, such as 2030-01-31T00:00:00Z");
+    request.expires_ms = expires_ms.value_or(0);
   }
-  if (expiration.empty()) return request;
-  const auto expires_ms = accounts::parse_time(expiration);
-  if (!expires_ms) return bad_request("expirationDate must be an RFC 3339 time, such as 2030-01-31T00:00:00Z");
-  request.expires_ms = *expires_ms;
+  HANSA_RETURN_IF_ERROR(body.finish());
   return request;
 }
 
-Answer log_out(AccountRoutes ports, Call& call) {
+io::Task<Result<http::Response>> log_out(AccountRoutes ports, Call& call) {
   // As in zot, the header of the web interface is not needed. The API has already refused requests from other sites.
   nlohmann::json body = nlohmann::json::object();
   if (std::string id = session_id_in(all_cookies(call.request)); !id.empty()) {
@@ -88,21 +56,19 @@ Answer log_out(AccountRoutes ports, Call& call) {
       if (!url.empty()) body["endSessionUrl"] = url;
     }
   }
-  HANSA_CO_TRY(http::Response response, private_json(body.dump()));
+  http::Response response = json_response(format_json(body));
+  response.headers.add("Cache-Control", "no-store");
   for (std::string& cookie : ports.browsers.removal(call.credentials)) {
     response.headers.add("Set-Cookie", std::move(cookie));
   }
   co_return response;
 }
 
-Answer create_key(AccountRoutes ports, Call& call) {
-  BodyMemory::Reservation memory(*call.services.bodies, call.credentials.client);
-  HANSA_CO_TRY(const std::string body,
-               co_await read_body(call.request, max_key_request_bytes, Subject::request, memory));
-  HANSA_CO_TRY(accounts::KeyRequest request, parse_key_request(body));
-  // The client decides when the body arrives, and a key would outlast a change of the password in the meantime.
-  HANSA_CO_TRY(const auth::Admission caller, co_await call.services.authenticator.authenticate(call.credentials));
-  if (!caller.privileges.account) co_return auth::unauthenticated_error("the login has ended");
+JsonAnswer create_key(AccountRoutes ports, AdminCall& call) {
+  // An empty body is refused, because a script that has lost its scopes would get a key with all rights.
+  if (call.text.empty()) co_return field_error(ErrorCode::invalid, "body", "must be a JSON object");
+  HANSA_CO_TRY(accounts::KeyRequest request, parse_key_request(call.body));
+  const auth::Admission& caller = call.caller;
   const auto checks = ports.checks();
   HANSA_CO_RETURN_IF_ERROR(co_await checks->check_before_new_key(caller.login));
   request.creator = caller.login.identity;
@@ -110,57 +76,61 @@ Answer create_key(AccountRoutes ports, Call& call) {
   request.password_fingerprint = checks->ports().users.password_fingerprint(request.creator.user).value_or("");
   if (auth::is_stored_password(caller.login)) request.login_stamp = caller.login.password_fingerprint;
   request.user_agent = call.credentials.user_agent;
-  co_return private_json(co_await ports.management.create_api_key(std::move(request), call.credentials.address), 201);
+  co_return co_await ports.management.create_api_key(std::move(request), call.credentials.address);
 }
 
 template <CredentialKind kind>
-Answer list_own(AccountRoutes ports, Call& call) {
-  accounts::ListQuery query{.user = call.access.identity().user};
-  co_return private_json(co_await ports.management.list(kind, std::move(query), session_of(call)));
+JsonAnswer list_own(AccountRoutes ports, AdminCall& call) {
+  return ports.management.list(kind, {.user = call.access.identity().user}, session_of(call));
 }
 
 template <CredentialKind kind>
-Answer revoke_own(AccountRoutes ports, Call& call) {
-  accounts::Selection selection;
-  selection.user = call.access.identity().user;
-  HANSA_CO_TRY(selection.id, single_parameter(call, "id"));
-  if (selection.id.empty()) co_return bad_request("the parameter id is missing");
+JsonAnswer revoke_own(AccountRoutes ports, AdminCall& call) {
+  call.query.require("id");
+  accounts::Selection selection{.id = call.query.word("id"), .user = call.access.identity().user};
+  HANSA_CO_RETURN_IF_ERROR(call.finish());
   auto revoked = co_await ports.management.revoke(kind, std::move(selection), actor_of(call));
   // zot answers 200 for an unknown id.
-  if (!revoked && revoked.error().code == ErrorCode::not_found) revoked = std::string(R"({"revoked":0})");
-  co_return private_json(std::move(revoked));
+  if (!revoked && revoked.error().code == ErrorCode::not_found) co_return Json{{"revoked", 0}};
+  co_return revoked;
 }
 
 template <CredentialKind kind>
-Answer list_any(AccountRoutes ports, Call& call) {
-  accounts::ListQuery query{.after = std::string(call.request.query.get("last").value_or("")),
-                            .limit = default_admin_page};
-  HANSA_CO_TRY(query.user, single_parameter(call, "user"));
-  if (const auto count = call.request.query.get("n")) {
-    query.limit = strings::parse_number<decltype(query.limit)>(*count).value_or(0);
-    if (query.limit == 0) {
-      co_return bad_request("the parameter n must be a positive number");
-    }
-  }
-  co_return private_json(co_await ports.management.list(kind, std::move(query), session_of(call)));
+JsonAnswer list_any(AccountRoutes ports, AdminCall& call) {
+  accounts::ListQuery query{.user = call.query.word("user"),
+                            .after = call.query.word("last"),
+                            .limit = call.query.page_size(default_admin_page, accounts::max_page_size)};
+  HANSA_CO_RETURN_IF_ERROR(call.finish());
+  co_return co_await ports.management.list(kind, std::move(query), session_of(call));
 }
 
 template <CredentialKind kind>
-Answer revoke_any(AccountRoutes ports, Call& call) {
-  accounts::Selection selection;
-  HANSA_CO_TRY(selection.id, single_parameter(call, "id"));
-  HANSA_CO_TRY(selection.user, single_parameter(call, "user"));
-  co_return private_json(co_await ports.management.revoke(kind, std::move(selection), actor_of(call)));
+JsonAnswer revoke_any(AccountRoutes ports, AdminCall& call) {
+  accounts::Selection selection{.id = call.query.word("id"), .user = call.query.word("user")};
+  HANSA_CO_RETURN_IF_ERROR(call.finish());
+  co_return co_await ports.management.revoke(kind, std::move(selection), actor_of(call));
 }
 
-Answer list_signing_keys(AccountRoutes ports, Call& /*call*/) {
-  co_return private_json(co_await ports.management.list_signing_keys());
+JsonAnswer list_signing_keys(AccountRoutes ports, AdminCall& /*call*/) {
+  return ports.management.list_signing_keys();
 }
 
-Answer rotate_signing_key(AccountRoutes ports, Call& call) {
-  const std::string_view revoke = call.request.query.get("revoke").value_or("false");
-  if (revoke != "true" && revoke != "false") co_return bad_request("the parameter revoke must be true or false");
-  co_return private_json(co_await ports.management.rotate_signing_key(revoke == "true", actor_of(call)));
+JsonAnswer rotate_signing_key(AccountRoutes ports, AdminCall& call) {
+  const bool revoke_old = call.query.flag("revoke");
+  HANSA_CO_RETURN_IF_ERROR(call.finish());
+  co_return co_await ports.management.rotate_signing_key(revoke_old, actor_of(call));
+}
+
+JsonAnswer release_bound_name(AccountRoutes ports, AdminCall& call) {
+  call.query.require("user");
+  std::string user = call.query.word("user");
+  HANSA_CO_RETURN_IF_ERROR(call.finish());
+  co_return co_await ports.management.release_name(std::move(user), actor_of(call));
+}
+
+JsonAnswer allow_anonymous(AccountRoutes ports, AdminCall& call) {
+  HANSA_CO_RETURN_IF_ERROR(call.finish());
+  co_return co_await ports.management.allow_anonymous(actor_of(call));
 }
 
 }  // namespace
@@ -168,27 +138,27 @@ Answer rotate_signing_key(AccountRoutes ports, Call& call) {
 std::vector<Route> account_routes(AccountRoutes ports) {
   using http::Method;
   std::vector<Route> routes;
-  const auto add = [&](Method method, std::string pattern, Need need, Answer (*handler)(AccountRoutes, Call&)) {
-    routes.push_back({.method = method,
-                      .pattern = std::move(pattern),
-                      .need = need,
-                      .handler = [ports, handler](Call& call) { return handler(ports, call); },
-                      .body_limit = max_key_request_bytes});
+  routes.push_back({Method::post, "/zot/auth/logout", Need::nothing, std::bind_front(log_out, ports)});
+  const auto add = [&](AdminRoute route, JsonAnswer (*handler)(AccountRoutes, AdminCall&)) {
+    route.body_limit = max_key_request_bytes;
+    route.own_account = route.need == Need::user;
+    routes.push_back(json_route(std::move(route), std::bind_front(handler, ports)));
   };
-  add(Method::post, "/zot/auth/logout", Need::nothing, log_out);
-  add(Method::get, "/zot/auth/sessions", Need::user, list_own<CredentialKind::session>);
-  add(Method::del, "/zot/auth/sessions", Need::user, revoke_own<CredentialKind::session>);
+  add({Method::get, "/zot/auth/sessions", Need::user}, list_own<CredentialKind::session>);
+  add({Method::del, "/zot/auth/sessions", Need::user}, revoke_own<CredentialKind::session>);
   if (ports.api_keys) {
-    add(Method::get, "/zot/auth/apikey", Need::user, list_own<CredentialKind::api_key>);
-    add(Method::post, "/zot/auth/apikey", Need::user, create_key);
-    add(Method::del, "/zot/auth/apikey", Need::user, revoke_own<CredentialKind::api_key>);
+    add({Method::get, "/zot/auth/apikey", Need::user}, list_own<CredentialKind::api_key>);
+    add({.method = Method::post, .pattern = "/zot/auth/apikey", .need = Need::user, .status = 201}, create_key);
+    add({Method::del, "/zot/auth/apikey", Need::user}, revoke_own<CredentialKind::api_key>);
   }
-  add(Method::get, "/v2/_hansa/admin/sessions", Need::admin, list_any<CredentialKind::session>);
-  add(Method::del, "/v2/_hansa/admin/sessions", Need::admin, revoke_any<CredentialKind::session>);
-  add(Method::get, "/v2/_hansa/admin/apikeys", Need::admin, list_any<CredentialKind::api_key>);
-  add(Method::del, "/v2/_hansa/admin/apikeys", Need::admin, revoke_any<CredentialKind::api_key>);
-  add(Method::get, "/v2/_hansa/admin/signing-keys", Need::admin, list_signing_keys);
-  add(Method::post, "/v2/_hansa/admin/signing-keys", Need::admin, rotate_signing_key);
+  add({Method::get, all_sessions_path, Need::admin}, list_any<CredentialKind::session>);
+  add({Method::del, all_sessions_path, Need::admin}, revoke_any<CredentialKind::session>);
+  add({Method::get, all_api_keys_path, Need::admin}, list_any<CredentialKind::api_key>);
+  add({Method::del, all_api_keys_path, Need::admin}, revoke_any<CredentialKind::api_key>);
+  add({Method::get, signing_keys_path, Need::admin}, list_signing_keys);
+  add({Method::post, signing_keys_path, Need::admin}, rotate_signing_key);
+  add({Method::del, bound_names_path, Need::full_admin}, release_bound_name);
+  add({Method::post, allow_anonymous_path, Need::local}, allow_anonymous);
   return routes;
 }
 

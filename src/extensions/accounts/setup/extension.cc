@@ -1,6 +1,5 @@
 #include <utility>
 
-#include "base/json.h"
 #include "extensions/accounts/node_part.h"
 #include "extensions/accounts/setup/account_service.h"
 #include "extensions/accounts/setup/commands.h"
@@ -21,37 +20,6 @@ constexpr io::Duration max_time_to_publish_users = std::chrono::minutes(1);
 io::Task<void> store_last_key_uses(accounts::KeyUsage& usage, Logger& log) {
   const auto stored = co_await io::with_deadline(last_key_use_flush_limit, usage.flush());
   if (!stored) log.info("failed to save when API keys were last used", {{"error", stored.error().message}});
-}
-
-// Without its binding, a local user would still be listed and count as an administrator. That also holds
-// while http.auth.localUsers is off, because the users stay stored.
-io::Task<Result<void>> check_not_local(accounts::Bindings& bindings, std::string user) {
-  HANSA_CO_TRY(const accounts::UserRecord record, co_await bindings.current(user));
-  if (record.binding_of(std::string(accounts::local_origin)) == nullptr) co_return {};
-  co_return make_error(
-      ErrorCode::invalid,
-      "\"" + user + "\" is a local user; hansa users delete frees the name, and needs http.auth.localUsers");
-}
-
-// `line` is a JSON object: {"verb": "list" or "revoke", "kind": "sessions" or "apiKeys", "id", "user", "after"} or
-// {"verb": "signing-keys" or "rotate", "revokeOld"}. The answer is the JSON of the HTTP API.
-io::Task<Result<std::string>> run_auth_request(accounts::Management& management, accounts::Bindings& bindings,
-                                               std::string line) {
-  const auto request = parse_json(line);
-  if (!request.is_object()) co_return make_error(ErrorCode::invalid, "the request is malformed or too long");
-  const auto text = [&request](const char* name) { return hansa::json_string(request, name); };
-  const accounts::Actor actor{.identity = {}, .address = auth::admin_socket_address};
-  const std::string verb = text("verb");
-  if (verb == "signing-keys") co_return co_await management.list_signing_keys();
-  if (verb == "rotate") co_return co_await management.rotate_signing_key(json_flag(request, "revokeOld"), actor);
-  if (verb == "enable") co_return co_await management.enable_keys({.id = text("id"), .user = text("user")}, actor);
-  if (verb == "release") HANSA_CO_RETURN_IF_ERROR(co_await check_not_local(bindings, text("user")));
-  if (verb == "release") co_return co_await management.release_name(text("user"), actor);
-  if (verb == "allow-anonymous") co_return co_await management.allow_anonymous(actor);
-  const auto kind = text("kind") == "sessions" ? accounts::CredentialKind::session : accounts::CredentialKind::api_key;
-  if (verb == "list") co_return co_await management.list(kind, {.user = text("user"), .after = text("after")});
-  if (verb == "revoke") co_return co_await management.revoke(kind, {.id = text("id"), .user = text("user")}, actor);
-  co_return make_error(ErrorCode::invalid, "this server does not know the request");
 }
 
 Result<void> configure_accounts_node(const config::Config&, const SystemPorts*, node::Options& options) {
@@ -223,7 +191,6 @@ Result<void> AccountService::start(const config::Config&, Endpoints& endpoints) 
                                          .checks = [this] { return current()->checks; },
                                          .api_keys = api_keys_}),
                     std::back_inserter(endpoints.routes));
-  endpoints.verbs["auth"] = std::bind_front(run_auth_request, std::ref(management_), std::ref(accounts_.bindings()));
   return {};
 }
 

@@ -1,11 +1,12 @@
 #include "extensions/backup/access/review.h"
 
+#include <set>
+#include <string>
 #include <utility>
 
 #include "base/json.h"
-#include "extensions/accounts/suspension.h"
 #include "extensions/backup/access/grants.h"
-#include "registry/auth/audited_change.h"
+#include "host/api/admin/route.h"
 
 namespace hansa::backup {
 namespace {
@@ -32,6 +33,42 @@ Json describe_grant(const Grant& grant) {
           {"detail", grant.detail}};
 }
 
+api::JsonAnswer review_grants(catalog::Catalog& catalog, bool resumes, api::AdminCall& call) {
+  RequestFields& query = call.query;
+  const Grant wanted{query.word("kind"), query.word("id"), query.word("user"), query.word("namespace")};
+  const std::string after = query.word("last");
+  HANSA_CO_RETURN_IF_ERROR(call.finish());
+  const GrantFilter selects = [&wanted](const Grant& grant) {
+    const auto fits = [](const std::string& filter, const std::string& value) {
+      return filter.empty() || filter == value;
+    };
+    return grant.suspended && fits(wanted.kind, grant.kind) && fits(wanted.id, grant.id) &&
+           fits(wanted.user, grant.user) && fits(wanted.name_space, grant.name_space);
+  };
+  HANSA_CO_RETURN_IF_ERROR(co_await catalog.barrier());
+  auto step = resumes ? toggle_page(catalog, after, selects) : list_page(catalog, after, selects);
+  HANSA_CO_TRY(const GrantPage page, co_await std::move(step));
+  Json answer = {{"grants", Json::array()}};
+  if (!page.next.empty()) answer["next"] = page.next;
+  for (const Grant& grant : page.grants) {
+    answer["grants"].push_back(describe_grant(grant));
+    if (resumes) call.audit("access_resumed", grant.id, grant.kind);
+  }
+  co_return answer;
+}
+
+io::Task<Result<void>> end_all_sessions(accounts::Sessions& sessions) {
+  accounts::ListQuery query;
+  do {
+    HANSA_CO_TRY(const auto page, co_await sessions.list(query));
+    std::set<std::string> users;
+    for (const accounts::SessionRecord& session : page.records) users.insert(session.user);
+    for (const std::string& user : users) HANSA_CO_RETURN_IF_ERROR(co_await sessions.revoke_all(user));
+    query.after = page.next;
+  } while (!query.after.empty());
+  co_return {};
+}
+
 }  // namespace
 
 io::Task<Result<void>> suspend_grants(catalog::Catalog& catalog) {
@@ -46,33 +83,17 @@ io::Task<Result<void>> suspend_grants(catalog::Catalog& catalog) {
 
 io::Task<Result<void>> end_restored_access(accounts::Accounts& accounts, bool suspend) {
   if (suspend) HANSA_CO_RETURN_IF_ERROR(co_await suspend_grants(accounts.catalog()));
-  co_return co_await accounts::end_restored_logins(accounts);
+  HANSA_CO_RETURN_IF_ERROR(co_await end_all_sessions(accounts.sessions()));
+  HANSA_CO_RETURN_IF_ERROR(co_await accounts.signing_keys().rotate(accounts::Rotation::revoke_old));
+  co_return {};
 }
 
-io::Task<Result<std::string>> review_grants(catalog::Catalog& catalog, auth::Audit audit, std::string request) {
-  const Json fields = parse_json(request);
-  if (!fields.is_object()) co_return make_error(ErrorCode::invalid, "the request is malformed or too long");
-  const GrantFilter selects = [&fields](const Grant& grant) {
-    const auto fits = [&fields](const char* name, const std::string& value) {
-      const std::string wanted = json_string(fields, name);
-      return wanted.empty() || wanted == value;
-    };
-    return grant.suspended && fits("kind", grant.kind) && fits("id", grant.id) && fits("user", grant.user) &&
-           fits("namespace", grant.name_space);
-  };
-  const std::string after = json_string(fields, "after");
-  const bool resumes = json_flag(fields, "resume");
-  if (after.empty()) HANSA_CO_RETURN_IF_ERROR(co_await catalog.barrier());
-  auto step = resumes ? auth::audited_change(toggle_page(catalog, after, selects)) : list_page(catalog, after, selects);
-  HANSA_CO_TRY(const GrantPage page, co_await std::move(step));
-  Json answer = {{"grants", Json::array()}, {"next", page.next}};
-  for (const Grant& grant : page.grants) {
-    answer["grants"].push_back(describe_grant(grant));
-    if (!resumes) continue;
-    audit.record(
-        {.action = "access_resumed", .client = auth::admin_socket_address, .object = grant.id, .detail = grant.kind});
-  }
-  co_return format_json(answer);
+void add_review_routes(std::vector<api::Route>& routes, catalog::Catalog& catalog) {
+  routes.push_back(api::json_route({.pattern = suspended_path, .need = api::Need::full_admin},
+                                   std::bind_front(review_grants, std::ref(catalog), false)));
+  routes.push_back(api::json_route({.method = http::Method::post, .pattern = resume_path, .need = api::Need::local},
+                                   std::bind_front(review_grants, std::ref(catalog), true)));
+  routes.back().audited = false;  // Each grant has its own audit event, and most pages may resume none.
 }
 
 }  // namespace hansa::backup

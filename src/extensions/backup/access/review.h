@@ -4,11 +4,11 @@
 // catalog::Catalog::submit(), and can be repeated after an error.
 #pragma once
 
-#include <string>
+#include <vector>
 
 #include "catalog/catalog.h"
 #include "extensions/accounts/accounts.h"
-#include "registry/auth/audit.h"
+#include "host/api/route.h"
 
 namespace hansa::backup {
 
@@ -18,9 +18,11 @@ io::Task<Result<void>> suspend_grants(catalog::Catalog& catalog);
 // Ends all sessions and tokens of metadata that has gone back in time. With `suspend`, it also suspends all grants.
 io::Task<Result<void>> end_restored_access(accounts::Accounts& accounts, bool suspend);
 
-// Answers the admin socket with one page of suspended grants: {"grants": [...], "next"}. `request` is a JSON object
-// with "after", and with "kind", "id", "user" and "namespace", each of which narrows the result unless it is empty.
-// With "resume", those grants are valid again.
-io::Task<Result<std::string>> review_grants(catalog::Catalog& catalog, auth::Audit audit, std::string request);
+inline constexpr const char* suspended_path = "/v2/_hansa/admin/suspended";
+inline constexpr const char* resume_path = "/v2/_hansa/local/suspended/resume";
+
+// Adds the routes that list and resume one page of suspended grants. Only the local operator may resume, because the
+// restore may have brought back an administrator whose access had ended.
+void add_review_routes(std::vector<api::Route>& routes, catalog::Catalog& catalog);
 
 }  // namespace hansa::backup

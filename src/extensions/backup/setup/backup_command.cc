@@ -1,9 +1,9 @@
 // `hansa backup` adds a generation to a directory or a bucket, and lists, verifies and prunes the generations.
 #include <sys/stat.h>
 
+#include <fmt/core.h>
 #include <cstddef>
 #include <cstdint>
-#include <cstdio>
 #include <string>
 #include <utility>
 
@@ -11,8 +11,7 @@
 #include "extensions/backup/prune.h"
 #include "extensions/backup/setup/backup_parts.h"
 #include "extensions/backup/setup/commands.h"
-#include "host/cli/command_parts.h"
-#include "host/cli/commands.h"
+#include "host/cli/offline_report.h"
 #include "host/server/data_directory.h"
 
 namespace hansa::cli {
@@ -22,6 +21,7 @@ constexpr const char* backup_help =
     R"(Adds a generation with the metadata and blobs of one point in time, and copies only the blobs that
 DESTINATION lacks. The registry keeps serving. In a cluster on disks, run this on any one member.
 A backup contains private images and the records of API keys, so keep it private.
+The exit code is 1 if the generation is incomplete or damaged. See docs/how-to/back-up-and-restore.md.
 
 DESTINATION is a directory, a URL (s3://, gs://, azure://) whose query sets keys of storageDriver,
 or a configuration file with storage.storageDriver.
@@ -33,67 +33,61 @@ Examples:
   hansa backup --verify /mnt/backup
   hansa backup --prune --keep 7 /mnt/backup)";
 
-struct BackupArguments {
-  CLI::App* command = nullptr;
-  std::string destination;
-  std::string config;
-  std::size_t keep = 0;          // 0 keeps all generations.
-  std::uint64_t generation = 0;  // 0 selects the newest.
-  bool list = false;
-  bool verify = false;
-  bool prune = false;
-};
-
-// Returns false if the generation is incomplete.
-Result<bool> add_generation(const config::Config& config, OfflineNode& offline, backup::Destination& destination) {
+Result<void> add_generation(OfflineReport& out, const config::Config& config, OfflineNode& offline,
+                            backup::Destination& destination) {
   HANSA_TRY(const auto source, open_backup_source(config, offline));
   ProgressPrinter progress(offline.ports().clock);
   const backup::BackupPorts ports{*source, destination, offline.ports().clock, offline.ports().random, progress};
   HANSA_TRY(const auto report, run_interruptible(offline.executor(), backup::back_up(ports)));
-  std::printf("wrote %s; copied %s (%s)\n", describe_generation(report.generation).c_str(),
-              format_count(report.copied_blobs, "new blob", "new blobs").c_str(),
-              format_size(report.copied_bytes).c_str());
-  std::fflush(stdout);
-  for (const auto& [digest, reason] : report.missing) {
-    std::fprintf(stderr, "hansa: failed to read %s %s\n", digest.text().c_str(), reason.c_str());
-  }
-  return report.missing.empty();
+  out.answer = generation_json(report.generation);
+  out.add(fmt::format("wrote {}; copied {} ({})", describe_generation(report.generation),
+                      format_count(report.copied_blobs, "new blob", "new blobs"), format_size(report.copied_bytes)),
+          {{"copiedBlobs", report.copied_blobs}, {"copiedBytes", report.copied_bytes}});
+  if (report.missing.empty()) return {};
+  for (const auto& [digest, why] : report.missing) print_note("hansa: failed to read " + digest.text() + " " + why);
+  return make_error(ErrorCode::corrupt,
+                    "the generation is incomplete, because the registry could not supply these blobs. Start the "
+                    "members that are down, or push or delete the images that `hansa scrub` finds damaged");
 }
 
-Result<void> prune_generations(OfflineNode& host, backup::Destination& destination, std::size_t keep) {
+Result<void> prune_generations(OfflineReport& out, OfflineNode& host, backup::Destination& destination,
+                               std::size_t keep) {
   ProgressPrinter progress(host.ports().clock);
   HANSA_TRY(const auto report,
             run_interruptible(host.executor(), backup::prune(destination, keep, host.ports().random, progress)));
-  std::printf("removed %s and %s\n", format_count(report.generations, "generation", "generations").c_str(),
-              format_count(report.files, "file", "files").c_str());
+  out.add(fmt::format("removed {} and {}", format_count(report.generations, "generation", "generations"),
+                      format_count(report.files, "file", "files")),
+          {{"removedGenerations", report.generations}, {"removedFiles", report.files}});
   return {};
 }
 
-Result<void> list_generations(io::Executor& executor, backup::Destination& destination) {
+Result<void> list_generations(OfflineReport& out, io::Executor& executor, backup::Destination& destination) {
   HANSA_RETURN_IF_ERROR(run_interruptible(executor, destination.open()));
   HANSA_TRY(const auto numbers, run_interruptible(executor, destination.generations()));
   Result<void> result;
+  out.answer["generations"] = Json::array();
   for (const std::uint64_t number : numbers) {
     const auto generation = run_interruptible(executor, destination.read_generation(number));
     if (!generation && generation.error().code == ErrorCode::cancelled) return generation.error();
     if (!generation) {
-      std::printf("generation %s: %s\n", std::to_string(number).c_str(), generation.error().message.c_str());
+      out.add(fmt::format("generation {}: {}", number, generation.error().message));
       result = make_error(ErrorCode::corrupt, "not all generations can be read");
       continue;
     }
     const std::string missing = "; INCOMPLETE, without " + format_count(generation->missing, "blob", "blobs");
-    std::printf("%s%s\n", describe_generation(*generation).c_str(), generation->missing == 0 ? "" : missing.c_str());
+    out.add(describe_generation(*generation) + (generation->missing == 0 ? "" : missing));
+    out.answer["generations"].push_back(generation_json(*generation));
   }
   return result;
 }
 
-Result<void> verify_generation(OfflineNode& host, backup::Destination& destination, std::uint64_t number) {
-  HANSA_TRY(auto generation, find_generation(host.executor(), destination, number));
+Result<void> verify_generation(OfflineReport& out, OfflineNode& host, backup::Destination& destination) {
+  HANSA_TRY(auto generation, find_generation(host.executor(), destination, out.call.number("--generation")));
   ProgressPrinter progress(host.ports().clock);
   HANSA_TRY(const auto verified,
             run_interruptible(host.executor(), backup::verify(destination, std::move(generation), progress)));
   if (verified.damaged.empty()) {
-    std::printf("verified %s\n", describe_generation(verified.generation).c_str());
+    out.add("verified " + describe_generation(verified.generation), generation_json(verified.generation));
     return {};
   }
   print_damage(verified);
@@ -103,57 +97,34 @@ Result<void> verify_generation(OfflineNode& host, backup::Destination& destinati
                         "registry still has them");
 }
 
-Result<void> run_backup(const BackupArguments& arguments, Logger& log) {
-  const bool reads_registry = !arguments.list && !arguments.verify && !arguments.prune;
-  HANSA_TRY(const auto config, reads_registry ? load_or_default(arguments.config) : config::Config());
-  if (reads_registry) {
-    HANSA_RETURN_IF_ERROR(check_outside_data_directory(arguments.destination, config));
-  }
-  OfflineNode offline(config, log);
-  HANSA_TRY(const auto place, BackupPlace::open(arguments.destination, offline));
-  backup::Destination& destination = place->destination();
-  if (arguments.list) return list_generations(offline.executor(), destination);
-  if (arguments.verify) return verify_generation(offline, destination, arguments.generation);
-  if (arguments.prune) return prune_generations(offline, destination, arguments.keep);
-  HANSA_TRY(const bool complete, add_generation(config, offline, destination));
-  if (!complete) {
-    return make_error(ErrorCode::corrupt,
-                      "the generation is incomplete, because the registry could not supply these blobs. Start the "
-                      "members that are down, or push or delete the images that `hansa scrub` finds damaged");
-  }
-  if (arguments.keep == 0) return {};
-  return prune_generations(offline, destination, arguments.keep);
-}
-
-void define_backup_command(CLI::App& app, BackupArguments& arguments) {
-  auto* command = app.add_subcommand("backup", "Back up the registry to a directory or a bucket")->footer(backup_help);
-  command->add_option("DESTINATION", arguments.destination, "Directory or bucket that holds the backups")->required();
-  command->add_option("CONFIG", arguments.config, "Configuration file of the registry");
-  auto* keep = command->add_option("--keep", arguments.keep, "Afterwards, remove all but this many generations")
-                   ->check(CLI::PositiveNumber);
-  auto* list = command->add_flag("--list", arguments.list, "Only list the generations")->excludes(keep);
-  auto* verify = command->add_flag("--verify", arguments.verify, "Only read a generation and check it");
-  verify->excludes(keep, list);
-  command->add_flag("--prune", arguments.prune, "Only remove generations")->needs(keep);
-  command->add_option("--generation", arguments.generation, "Generation to verify (default: the newest)")
-      ->check(CLI::PositiveNumber)
-      ->needs(verify);
-  arguments.command = command;
-}
-
-int run_backup_command(const BackupArguments& arguments) {
+Result<void> run_backup(OfflineReport& out) {
   ::umask(owner_only_umask);
-  const auto clock = io::asio::real_clock();
-  const auto log = quiet_log(*clock);
-  if (!log) return fail(log.error());
-  const auto done = run_backup(arguments, **log);
-  return done ? 0 : fail(done.error());
+  const Call& call = out.call;
+  const bool reads_registry = !call.has("--list") && !call.has("--verify") && !call.has("--prune");
+  HANSA_TRY(const auto config, reads_registry ? call.config() : config::Config());
+  if (reads_registry) HANSA_RETURN_IF_ERROR(check_outside_data_directory(call.text("DESTINATION"), config));
+  OfflineNode offline(config, out.log);
+  HANSA_TRY(const auto place, BackupPlace::open(call.text("DESTINATION"), offline));
+  backup::Destination& destination = place->destination();
+  if (call.has("--list")) return list_generations(out, offline.executor(), destination);
+  if (call.has("--verify")) return verify_generation(out, offline, destination);
+  if (reads_registry) HANSA_RETURN_IF_ERROR(add_generation(out, config, offline, destination));
+  if (const auto keep = call.number("--keep")) return prune_generations(out, offline, destination, *keep);
+  return {};
 }
 
 }  // namespace
 
 void add_backup_command(Commands& commands) {
-  commands.add(define_backup_command, run_backup_command);
+  commands.add(Topic::backup, "backup", "Back up the registry to a directory or a bucket")
+      .with({argument("DESTINATION", "Directory or bucket that holds the backups"),
+             number_option("--keep", "Then keep only this many generations, and the newest complete one").range(1),
+             flag("--list", "Only list the generations").excludes("--keep"),
+             flag("--verify", "Only read a generation and check it").excludes("--keep").excludes("--list"),
+             flag("--prune", "Only remove generations").needs("--keep"),
+             number_option("--generation", "Generation to verify (default: the newest)").range(1).needs("--verify")})
+      .details(backup_help)
+      .local("a backup contains all images and the hashes of all secrets", with_report(run_backup));
 }
 
 }  // namespace hansa::cli

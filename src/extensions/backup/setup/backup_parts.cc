@@ -13,7 +13,8 @@
 #include <system_error>
 #include <variant>
 
-#include "extensions/backup/setup/backup_verbs.h"
+#include "extensions/backup/setup/served_source.h"
+#include "host/cli/client.h"
 #include "host/cli/command_parts.h"
 #include "host/config/store_url.h"
 #include "host/server/system_ports.h"
@@ -48,7 +49,6 @@ Result<std::unique_ptr<BackupPlace>> BackupPlace::open(const std::string& argume
     HANSA_TRY(place->bucket_, server::open_object_store(driver, settings));
     place->storage_ = backup::make_bucket_storage(*place->bucket_);
   } else {
-    if (argument.empty()) return make_error(ErrorCode::invalid, "the directory of the backups must have a name");
     std::string root = std::filesystem::absolute(argument).lexically_normal().string();
     while (root.ends_with('/')) root.pop_back();
     place->storage_ = backup::make_directory_storage(ports.disk, ports.random, std::move(root));
@@ -69,12 +69,12 @@ Result<void> check_outside_data_directory(const std::string& destination, const 
 Result<std::unique_ptr<backup::Source>> open_backup_source(const config::Config& config, OfflineNode& offline) {
   const node::Ports& ports = offline.ports();
   if (!config.storage.bucket) {
-    auto server = admin::connect_to_source(config.storage.root);
-    if (server || server.error().code != ErrorCode::not_found) return server;
+    auto server = backup::connect_to_source(config.storage.root, offline.loops());
+    if (server || !is_not_running(server.error())) return server;
     if (!ports.disk.info(config.storage.root + "/hansa.db")) {
-      server.error().message +=
-          ", and it is not the data directory of a single node. In a cluster, use a running member";
-      return server;
+      return make_error(ErrorCode::not_found,
+                        "no server is running on " + config.storage.root +
+                            ", and it is not the data directory of a single node. In a cluster, use a running member");
     }
   }
   HANSA_RETURN_IF_ERROR(offline.start_existing());
@@ -104,17 +104,17 @@ void ProgressPrinter::advance(std::uint64_t bytes) {
 }
 
 Result<backup::Generation> find_generation(io::Executor& executor, backup::Destination& destination,
-                                           std::uint64_t number) {
+                                           std::optional<std::uint64_t> number) {
   HANSA_RETURN_IF_ERROR(run_interruptible(executor, destination.open()));
-  return run_interruptible(executor, destination.read_generation(number == 0 ? std::nullopt : std::optional(number)));
+  return run_interruptible(executor, destination.read_generation(number));
 }
 
 void print_damage(const backup::VerifiedGeneration& verified) {
   for (const auto& [digest, problem] : verified.damaged | std::views::take(max_printed_damage)) {
-    std::fprintf(stderr, "hansa: %s\n", problem.c_str());
+    print_note("hansa: " + problem);
   }
   if (verified.damaged.size() > max_printed_damage) {
-    std::fprintf(stderr, "hansa: and %zu more\n", verified.damaged.size() - max_printed_damage);
+    print_note(fmt::format("hansa: and {} more", verified.damaged.size() - max_printed_damage));
   }
 }
 
@@ -123,6 +123,12 @@ std::string describe_generation(const backup::Generation& generation) {
   return fmt::format("generation {} of {}: {}, {}, {}", generation.number, generation.created,
                      format_count(contents.repositories, "repository", "repositories"),
                      format_count(contents.tags, "tag", "tags"), format_size(contents.bytes));
+}
+
+Json generation_json(const backup::Generation& generation) {
+  const backup::Contents& contents = generation.contents;
+  return {{"generation", generation.number}, {"createdAt", generation.created}, {"repositories", contents.repositories},
+          {"tags", contents.tags},           {"bytes", contents.bytes},         {"missingBlobs", generation.missing}};
 }
 
 }  // namespace hansa::cli

@@ -6,6 +6,7 @@
 #include <optional>
 #include <string>
 
+#include "base/json.h"
 #include "extensions/backup/destination.h"
 #include "extensions/backup/progress.h"
 #include "extensions/backup/source.h"
@@ -53,12 +54,14 @@ class ProgressPrinter final : public backup::ProgressMeter {
   io::MonotonicTime printed_at_{};
 };
 
-// Reads the generation `number`, or the newest if it is 0.
+// Reads the generation `number`, or else the newest.
 Result<backup::Generation> find_generation(io::Executor& executor, backup::Destination& destination,
-                                           std::uint64_t number);
+                                           std::optional<std::uint64_t> number);
 // Prints the first of the damaged blobs on standard error.
 void print_damage(const backup::VerifiedGeneration& verified);
 // Returns text such as "generation 7 of 2026-11-24T03:25:00Z: 12 repositories, 340 tags, 1.2 GiB".
 std::string describe_generation(const backup::Generation& generation);
+// Returns the same for --json.
+Json generation_json(const backup::Generation& generation);
 
 }  // namespace hansa::cli

@@ -10,11 +10,11 @@ namespace hansa::cli {
 
 class CredentialsChoice {
  public:
-  // This object must outlive the parsing of the command line.
-  void add_to(CLI::App& command) {
-    command.add_option("--credentials", word_, "What becomes of users, roles, robots and keys")
-        ->check(CLI::IsMember({"keep", "suspend"}));
+  static Option option() {
+    return text_option("--credentials", "CHOICE", "What becomes of users, roles, robots and keys")
+        .choices({"keep", "suspend"});
   }
+  explicit CredentialsChoice(const Call& call) : word_(call.text("--credentials")) {}
 
   bool is_made() const { return !word_.empty(); }
   bool suspends() const { return word_ == "suspend"; }

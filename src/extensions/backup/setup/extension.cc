@@ -2,8 +2,8 @@
 #include "host/server/extension.h"
 #include "extensions/accounts/node_part.h"
 #include "extensions/backup/access/review.h"
-#include "extensions/backup/setup/backup_verbs.h"
 #include "extensions/backup/setup/commands.h"
+#include "extensions/backup/setup/served_source.h"
 #include "host/bootstrap/metadata_restore.h"
 #include "host/server/data_directory.h"
 #include "host/server/main_thread.h"
@@ -26,19 +26,12 @@ class BackupExtension final : public Extension {
 
   Result<void> start(const config::Config& config, Endpoints& endpoints) override {
     source_ = backup::make_node_source(host_.node, host_.disk, host_.random, node_directory(config));
-    endpoints.streaming_verbs["read"] = std::bind_front(&BackupExtension::read, this);
-    endpoints.verbs["suspended"] = std::bind_front(backup::review_grants, std::ref(host_.node.catalog()), host_.audit);
+    backup::add_source_routes(endpoints.routes, {*source_, host_.node, host_.random});
+    backup::add_review_routes(endpoints.routes, host_.node.catalog());
     return {};
   }
 
  private:
-  io::Task<std::string> read(int connection, std::string request) {
-    if (request == admin::snapshot_request)
-      host_.log.info("received an admin command", {{"command", "read " + request}});
-    co_await admin::answer_read(connection, std::move(request), *source_);
-    co_return "";
-  }
-
   Host& host_;
   std::unique_ptr<backup::Source> source_;
 };

@@ -1,6 +1,6 @@
 // `hansa restore` writes a generation of `hansa backup` into an empty registry of any kind.
+#include <fmt/core.h>
 #include <cstdint>
-#include <cstdio>
 #include <filesystem>
 #include <memory>
 #include <optional>
@@ -16,8 +16,7 @@
 #include "host/bootstrap/cluster_creation.h"
 #include "host/bootstrap/cluster_settings.h"
 #include "host/cli/cluster_init.h"
-#include "host/cli/command_parts.h"
-#include "host/cli/commands.h"
+#include "host/cli/offline_report.h"
 #include "host/server/data_directory.h"
 #include "net/pki/cluster_directory.h"
 #include "store/meta/etcd/grpc_channel.h"
@@ -30,21 +29,12 @@ constexpr const char* backup_restore_help =
 That may be another kind of deployment than the one that was backed up. In a cluster, run this on one
 machine and follow the printed instructions. After an interruption, run it again.
 
-If the blobs still exist and only the metadata is lost, see `hansa metadata`.
+Most losses have a quicker remedy. See docs/how-to/undo-a-loss.md.
 
 Examples:
   hansa restore /mnt/backup config.json
   hansa restore --generation 12 's3://backups/registry?region=eu-central-1' config.json
   hansa restore --credentials suspend /mnt/backup config.json)";
-
-struct RestoreArguments {
-  CLI::App* command = nullptr;
-  std::string source;
-  std::string config;
-  std::uint64_t generation = 0;  // 0 selects the newest.
-  CredentialsChoice credentials;
-  bool allow_missing = false;
-};
 
 bool is_disk_cluster(const config::Config& config) {
   return config.cluster.configured && !config.storage.bucket;
@@ -120,9 +110,9 @@ Result<void> check_damage(const backup::VerifiedGeneration& verified, bool allow
 }
 
 // Reads only the metadata, so that the operator is not asked after a verification of hours.
-Result<void> check_credentials_choice(const RestoreArguments& arguments, OfflineNode& offline,
-                                      backup::Destination& from, const backup::Generation& generation) {
-  if (arguments.credentials.is_made()) return {};
+Result<void> check_credentials_choice(const CredentialsChoice& choice, OfflineNode& offline, backup::Destination& from,
+                                      const backup::Generation& generation) {
+  if (choice.is_made()) return {};
   HANSA_TRY(const auto count, run_interruptible(offline.executor(), backup::count_credentials(from, generation)));
   if (count == 0) return {};
   return make_error(ErrorCode::precondition, "nothing was restored, because the generation has " +
@@ -130,14 +120,15 @@ Result<void> check_credentials_choice(const RestoreArguments& arguments, Offline
                                                  generation.created + ".\n" + credentials_question);
 }
 
-Result<void> restore_content(const RestoreArguments& arguments, const config::Config& config, Logger& log) {
+Result<void> restore_content(OfflineReport& out, const config::Config& config) {
+  const CredentialsChoice choice(out.call);
   config::Config node_config = config;
   if (is_disk_cluster(config)) node_config.cluster.etcd.reset();
-  OfflineNode offline(node_config, log);
-  HANSA_TRY(const auto place, BackupPlace::open(arguments.source, offline));
+  OfflineNode offline(node_config, out.log);
+  HANSA_TRY(const auto place, BackupPlace::open(out.call.text("SOURCE"), offline));
   backup::Destination& from = place->destination();
-  HANSA_TRY(auto generation, find_generation(offline.executor(), from, arguments.generation));
-  HANSA_RETURN_IF_ERROR(check_credentials_choice(arguments, offline, from, generation));
+  HANSA_TRY(auto generation, find_generation(offline.executor(), from, out.call.number("--generation")));
+  HANSA_RETURN_IF_ERROR(check_credentials_choice(choice, offline, from, generation));
   std::optional<ExternalEtcd> etcd;
   if (is_disk_cluster(config) && config.cluster.etcd) {
     HANSA_RETURN_IF_ERROR(etcd.emplace(*config.cluster.etcd, offline.executor()).open());
@@ -153,21 +144,20 @@ Result<void> restore_content(const RestoreArguments& arguments, const config::Co
   if (config.storage.bucket || has_file(config.storage.root + "/hansa.db")) HANSA_RETURN_IF_ERROR(start());
   HANSA_TRY(const auto verified,
             run_interruptible(offline.executor(), backup::verify(from, std::move(generation), progress)));
-  HANSA_RETURN_IF_ERROR(check_damage(verified, arguments.allow_missing));
+  HANSA_RETURN_IF_ERROR(check_damage(verified, out.call.has("--allow-missing")));
   if (!ports) HANSA_RETURN_IF_ERROR(start());
   const auto after = is_disk_cluster(config) ? backup::AfterRestore::copy_to_etcd : backup::AfterRestore::serve;
-  const auto credentials = arguments.credentials.suspends() ? backup::Credentials::suspend : backup::Credentials::keep;
+  const auto credentials = choice.suspends() ? backup::Credentials::suspend : backup::Credentials::keep;
   HANSA_RETURN_IF_ERROR(
       run_interruptible(offline.executor(), backup::restore(*ports, from, verified, after, credentials)));
   if (is_disk_cluster(config)) progress.begin("copying the metadata to etcd", 0);
   if (etcd) HANSA_RETURN_IF_ERROR(etcd->copy_from(offline.node().metadata()));
-  std::printf("restored %s\n", describe_generation(verified.generation).c_str());
+  out.add("restored " + describe_generation(verified.generation), generation_json(verified.generation));
   if (verified.replicas) {
-    std::printf("The registry had %s replicas of each blob, which %s.\n", std::to_string(*verified.replicas).c_str(),
-                is_disk_cluster(config) ? "holds again unless cluster.replicas says otherwise"
-                                        : "applies only to a cluster on disks");
+    out.add(fmt::format("The registry had {} replicas of each blob, which {}.", *verified.replicas,
+                        is_disk_cluster(config) ? "holds again unless cluster.replicas says otherwise"
+                                                : "applies only to a cluster on disks"));
   }
-  std::fflush(stdout);
   return {};
 }
 
@@ -190,39 +180,25 @@ Result<std::string> finish_deployment(const config::Config& config) {
          " CONFIG\nThe URL is valid for one day; hansa cluster token prints a new one.";
 }
 
-Result<void> restore_generation(const RestoreArguments& arguments, const config::Config& config, Logger& log) {
+Result<void> restore_generation(OfflineReport& out) {
+  HANSA_TRY(const auto config, out.call.config());
   HANSA_RETURN_IF_ERROR(check_machine(config));
-  HANSA_RETURN_IF_ERROR(restore_content(arguments, config, log));
+  HANSA_RETURN_IF_ERROR(restore_content(out, config));
   HANSA_TRY(const std::string next, finish_deployment(config));
-  std::printf("%s\n%s\n", next.c_str(), arguments.credentials.note().c_str());
+  out.add(next);
+  out.add(CredentialsChoice(out.call).note());
   return {};
-}
-
-void define_restore_command(CLI::App& app, RestoreArguments& arguments) {
-  auto* command = app.add_subcommand("restore", "Restore a backup into an empty registry")->footer(backup_restore_help);
-  command->add_option("SOURCE", arguments.source, "Directory or bucket that holds the backups")->required();
-  command->add_option("CONFIG", arguments.config, "Configuration file of the new registry");
-  command->add_option("--generation", arguments.generation, "Generation to restore (default: the newest)")
-      ->check(CLI::PositiveNumber);
-  command->add_flag("--allow-missing", arguments.allow_missing, "Restore even if blobs are missing or damaged");
-  arguments.credentials.add_to(*command);
-  arguments.command = command;
-}
-
-int run_restore_command(const RestoreArguments& arguments) {
-  const auto clock = io::asio::real_clock();
-  const auto log = quiet_log(*clock);
-  if (!log) return fail(log.error());
-  const auto config = load_or_default(arguments.config);
-  if (!config) return fail(config.error());
-  const auto done = restore_generation(arguments, *config, **log);
-  return done ? 0 : fail(done.error());
 }
 
 }  // namespace
 
 void add_restore_command(Commands& commands) {
-  commands.add(define_restore_command, run_restore_command);
+  commands.add(Topic::backup, "restore", "Restore a backup into an empty registry")
+      .with({argument("SOURCE", "Directory or bucket that holds the backups"),
+             number_option("--generation", "Generation to restore (default: the newest)").range(1),
+             flag("--allow-missing", "Restore even if blobs are missing or damaged"), CredentialsChoice::option()})
+      .details(backup_restore_help)
+      .local("it writes the storage of a stopped registry", with_report(restore_generation));
 }
 
 }  // namespace hansa::cli

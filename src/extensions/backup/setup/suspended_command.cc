@@ -1,14 +1,11 @@
-// `hansa suspended` lists and resumes the access that a restore has suspended.
-#include <cstdio>
+// `hansa suspended` lists and resumes the access that a restore has suspended. `hansa auth enable` and
+// `hansa cache enable` resume one kind of it.
 #include <string>
 #include <vector>
 
-#include "base/json.h"
 #include "extensions/backup/access/grants.h"
+#include "extensions/backup/access/review.h"
 #include "extensions/backup/setup/commands.h"
-#include "host/cli/command_parts.h"
-#include "host/cli/commands.h"
-#include "host/server/data_directory.h"
 
 namespace hansa::cli {
 namespace {
@@ -25,61 +22,75 @@ Examples:
   hansa suspended resume --kind trust config.json
   hansa suspended resume --all config.json)";
 
-struct SuspendedArguments : VerbArguments {
-  std::string kind;
-  std::string id;
-  std::string user;
-  std::string name_space;
-};
+constexpr const char* why_resuming_is_local = "it makes access valid that may have been revoked";
 
-Result<void> run_suspended_verb(const config::Config& config, const std::string& verb,
-                                const SuspendedArguments& arguments) {
-  const bool resumes = verb == "resume";
-  Json request = {{"resume", resumes},
-                  {"kind", arguments.kind},
-                  {"id", arguments.id},
-                  {"user", arguments.user},
-                  {"namespace", arguments.name_space}};
-  Json grants = Json::array();
-  do {
-    HANSA_TRY(const Json page, ask_in_json(server::node_directory(config), "suspended", request));
-    for (const Json& grant : json_member(page, "grants")) grants.push_back(grant);
-    request["after"] = json_string(page, "next");
-  } while (!json_string(request, "after").empty());
-  if (resumes && grants.empty()) {
-    return make_error(ErrorCode::not_found, "nothing that is suspended matches; see `hansa suspended list`");
-  }
-  if (arguments.json) {
-    std::puts(format_json({{"grants", std::move(grants)}}).c_str());
-    return {};
-  }
-  if (!grants.empty()) print_table(grants, {{"KIND", "kind"}, {"ID", "id"}, {"USER", "user"}, {"DETAIL", "detail"}});
-  std::printf("%zu %s\n", grants.size(), resumes ? "resumed; `hansa suspended list` shows what remains" : "suspended");
+// Returns the grants that were resumed. `what` names them in the error if there are none.
+Result<Json> resume_grants(Call& call, const Json& selection, const std::string& what) {
+  HANSA_TRY(Json grants, call.collect({.method = "POST", .path = backup::resume_path, .query = selection}, "grants"));
+  if (grants.empty()) return make_error(ErrorCode::not_found, what + " matches; see `hansa suspended list`");
+  return grants;
+}
+
+void print_grants(const Call& call, const Json& grants, const std::string& state) {
+  call.print({{"grants", grants}}, [&](const Json&) {
+    if (!grants.empty()) print_table(grants, {{"KIND", "kind"}, {"ID", "id"}, {"USER", "user"}, {"DETAIL", "detail"}});
+    print_line(std::to_string(grants.size()) + " " + state);
+  });
+}
+
+Result<void> list_suspended(Call& call) {
+  HANSA_TRY(const Json grants, call.collect({.path = backup::suspended_path, .query = call.fields()}, "grants"));
+  print_grants(call, grants, "suspended");
   return {};
 }
 
-void define_suspended_command(CLI::App& app, SuspendedArguments& arguments) {
-  arguments.command = app.add_subcommand("suspended", "List or resume the access that a restore has suspended");
-  arguments.command->footer(suspended_help)->require_subcommand(1);
-  // An unset shell variable must not pass for "all".
-  const auto not_empty = [](const std::string& value) { return std::string(value.empty() ? "must not be empty" : ""); };
-  CLI::App* const list = arguments.add_json_verb("list", "List what is suspended");
-  CLI::App* const resume = arguments.add_json_verb("resume", "Make it valid again")->add_option_group("What to resume");
-  for (CLI::App* const verb : {list, resume}) {
-    verb->add_option("--kind", arguments.kind, "Only this kind")
-        ->check(CLI::IsMember(std::vector<std::string>(backup::grant_kinds.begin(), backup::grant_kinds.end())));
-    verb->add_option("--id", arguments.id, "Only what has this id in the list")->check(not_empty);
-    verb->add_option("--user", arguments.user, "Only what belongs to this user")->check(not_empty);
-    verb->add_option("--namespace", arguments.name_space, "Only what belongs to this namespace")->check(not_empty);
-  }
-  resume->add_flag("--all")->description("Everything");
-  resume->require_option(1, 0);
+Result<void> resume_suspended(Call& call) {
+  HANSA_TRY(const Json grants, resume_grants(call, call.fields(), "nothing that is suspended"));
+  print_grants(call, grants, "resumed; `hansa suspended list` shows what remains");
+  return {};
+}
+
+Result<void> enable_suspended_keys(Call& call) {
+  Json selection = call.fields();
+  selection["kind"] = "key";
+  HANSA_TRY(const Json keys, resume_grants(call, selection, "no suspended API key"));
+  call.print({{"enabled", keys.size()}}, "enabled " + format_count(keys.size(), "API key", "API keys"));
+  return {};
+}
+
+Result<void> enable_suspended_cache(Call& call) {
+  const std::string id = call.text("--id");
+  HANSA_RETURN_IF_ERROR(resume_grants(call, {{"kind", "cache"}, {"id", id}}, "no suspended cache credential"));
+  call.print({{"id", id}}, "enabled " + id);
+  return {};
 }
 
 }  // namespace
 
 void add_suspended_command(Commands& commands) {
-  commands.add_verbs(define_suspended_command, run_suspended_verb);
+  Command& command = commands.add(Topic::backup, "suspended", "List or resume the access that a restore has suspended");
+  command.details(suspended_help);
+  const std::vector<std::string> kinds(backup::grant_kinds.begin(), backup::grant_kinds.end());
+  Options selection = {text_option("--kind", "KIND", "Only this kind").choices(kinds).field("kind"),
+                       text_option("--id", "ID", "Only what has this id in the list").field("id"),
+                       text_option("--user", "NAME", "Only what belongs to this user").field("user"),
+                       text_option("--namespace", "NAME", "Only what belongs to this namespace").field("namespace")};
+  command.verb("list", "List what is suspended", selection).anywhere(list_suspended);
+  selection.push_back(flag("--all", "Everything"));
+  command.verb("resume", "Make it valid again")
+      .at_least_one_of(selection)
+      .local(why_resuming_is_local, resume_suspended);
+
+  commands.find("auth")
+      .verb("enable", "Enable API keys that a restore suspended")
+      .exactly_one_of({text_option("--key", "ID", "This API key").field("id"),
+                       text_option("--user", "NAME", "All API keys of this user").field("user"),
+                       flag("--all", "The API keys of all users")})
+      .local(why_resuming_is_local, enable_suspended_keys);
+  commands.find("cache")
+      .verb("enable", "Enable a credential that a restore suspended")
+      .with({text_option("--id", "ID", "Its id, as `hansa cache list` shows it").required()})
+      .local(why_resuming_is_local, enable_suspended_cache);
 }
 
 }  // namespace hansa::cli

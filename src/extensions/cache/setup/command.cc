@@ -1,97 +1,57 @@
-// `hansa cache` asks the running server to create, list or revoke the credentials of cache nodes.
-#include <cstdint>
-#include <cstdio>
-#include <nlohmann/json.hpp>
-#include <nlohmann/json_fwd.hpp>
+// `hansa cache` creates, lists or revokes the credentials of cache nodes.
 #include <string>
-#include <vector>
 
 #include "base/version.h"
 #include "extensions/cache/join_url.h"
 #include "extensions/cache/setup/cache_application.h"
 #include "extensions/cache/setup/commands.h"
 #include "extensions/cache/setup/config.h"
-#include "host/cli/command_parts.h"
-#include "host/cli/commands.h"
-#include "host/server/data_directory.h"
 
 namespace hansa::cli {
 namespace {
 
-struct CacheArguments : VerbArguments {
-  std::string site;
-  std::vector<std::string> urls;
-  std::string id;
-  bool trust_clients = false;
-};
-
 constexpr const char* cache_help =
-    R"(Run these commands on any store node. Cache nodes with credentials for the same site share one cache.
-`hansa cluster status` lists the cache nodes that are running.
+    R"(Any store node acts for all. Cache nodes with credentials for the same site share one cache.
+`hansa cluster status` lists the cache nodes that are running. See docs/how-to/run-cache-nodes.md.
 
 Examples:
   hansa cache create --site berlin config.json   Print a join URL
   hansa serve --join URL                         On each cache node
-  hansa cache list config.json
-  hansa cache revoke --id 3f9c0a51d2e7 config.json)";
+  hansa cache list
+  hansa cache revoke --id 3f9c0a51d2e7)";
 
-Result<void> run_cache_verb(const config::Config& config, const std::string& verb, const CacheArguments& arguments) {
-  const nlohmann::json request = {{"verb", verb},
-                                  {"site", arguments.site},
-                                  {"trusted", arguments.trust_clients},
-                                  {"urls", arguments.urls},
-                                  {"id", arguments.id}};
-  HANSA_TRY(nlohmann::json answer, ask_in_json(server::node_directory(config), "cache", request));
-  if (arguments.json) {
-    std::puts(answer.dump().c_str());
-  } else if (verb == "list") {
-    print_table(answer["credentials"], {{"ID", "id"},
-                                        {"SITE", "site"},
-                                        {"TRUSTS CLIENTS", "trusted"},
-                                        {"SUSPENDED", "suspended"},
-                                        {"CREATED", "createdAt"}});
-  } else if (verb == "enable") {
-    std::printf("enabled %s\n", answer.value("id", "").c_str());
-  } else if (verb == "revoke") {
-    std::printf("revoked %s; its cache nodes serve no further request\n", answer.value("id", "").c_str());
-  } else {
-    std::puts(answer.value("join", "").c_str());
-    std::fflush(stdout);  // Keeps the URL first if both streams go to one pipe.
-    std::fprintf(stderr,
-                 "Created the credential %s. Keep the URL secret; it cannot be shown again.\nStart any number of cache "
-                 "nodes with: hansa serve --join URL\n",
-                 answer.value("id", "").c_str());
-  }
-  return {};
+Result<void> create_cache_join_url(Call& call) {
+  const Request request{.method = "POST", .path = api::new_cache_credential_path, .body = call.fields()};
+  return call.show(request, [](const Json& answer) {
+    print_line(json_string(answer, "join"));
+    print_note("Created the credential " + json_string(answer, "id") +
+               ". Keep the URL secret; it cannot be shown again.");
+    print_note("Start any number of cache nodes with: hansa serve --join URL");
+  });
 }
 
-void define_cache_command(CLI::App& app, CacheArguments& arguments) {
-  arguments.command = app.add_subcommand("cache", "Create, list or revoke the credentials of cache nodes");
-  arguments.command->footer(cache_help)->require_subcommand(1);
-  CLI::App* const create = arguments.add_json_verb("create", "Create a credential and print its join URL");
-  create->add_option("--site", arguments.site, "Name of the site whose nodes share one cache")->required();
-  create
-      ->add_option(
-          "--url", arguments.urls,
-          "URL at which the site reaches the registry; may be repeated (default: http.externalUrl, or members)")
-      ->allow_extra_args(false);
-  create->add_flag("--trust-clients", arguments.trust_clients,
-                   "Let the nodes vouch for the certificates and addresses of their clients");
-  arguments.add_json_verb("list", "List the credentials");
-  for (CLI::App* change : {arguments.add_json_verb("revoke", "Revoke a credential"),
-                           arguments.add_json_verb("enable", "Enable a credential that a restore suspended")}) {
-    change->add_option("--id", arguments.id, "Its id, as `hansa cache list` shows it")->required();
-  }
+Result<void> list_cache_credentials(Call& call) {
+  const Columns columns = {{"ID", "id"},
+                           {"SITE", "site"},
+                           {"TRUSTS CLIENTS", "trusted"},
+                           {"SUSPENDED", "suspended"},
+                           {"CREATED", "createdAt"}};
+  return call.list({.path = api::cache_credentials_path}, "credentials", columns);
 }
 
-void print_cache_nodes(const nlohmann::json& status) {
-  nlohmann::json nodes = status.value("cache_nodes", nlohmann::json::array());
+Result<void> revoke_cache_credential(Call& call) {
+  return call.show({.method = "DELETE", .path = api::cache_credentials_path, .query = call.fields()},
+                   "revoked " + call.text("--id") + "; its cache nodes serve no further request");
+}
+
+void print_cache_nodes(const Json& status) {
+  Json nodes = json_member(status, "cache_nodes");
   if (nodes.empty()) return;
-  for (nlohmann::json& node : nodes) {
-    node["used"] = format_size(node.value("cache_bytes", std::uint64_t{0})) + " of " +
-                   format_size(node.value("cache_limit", std::uint64_t{0}));
+  for (Json& node : nodes) {
+    node["used"] =
+        format_size(json_number(node, "cache_bytes")) + " of " + format_size(json_number(node, "cache_limit"));
   }
-  std::printf("\n");
+  print_line();
   print_table(nodes, {{"CACHE NODE", "url"},
                       {"SITE", "site"},
                       {"CACHED", "used"},
@@ -144,7 +104,19 @@ Result<void> serve_as_cache_node(ServePlan& plan) {
 }  // namespace
 
 void add_cache_command(Commands& commands) {
-  commands.add_verbs(define_cache_command, run_cache_verb);
+  Command& command = commands.add(Topic::replication, "cache", "Manage the credentials of cache nodes");
+  command.details(cache_help);
+  command.verb("create", "Create a credential and print its join URL")
+      .with({text_option("--site", "NAME", "Name of the site whose nodes share one cache").field("site").required(),
+             text_option("--url", "URL", "Where the site reaches the registry (default: http.externalUrl, or members)")
+                 .field("urls")
+                 .repeated(),
+             flag("--trust-clients", "Let the nodes vouch for clients' certificates and addresses").field("trusted")})
+      .local("the join URL is a secret", create_cache_join_url);
+  command.verb("list", "List the credentials").anywhere(list_cache_credentials);
+  command.verb("revoke", "Revoke a credential")
+      .with({text_option("--id", "ID", "Its id, as `hansa cache list` shows it").field("id").required()})
+      .anywhere(revoke_cache_credential);
   commands.before_serving.emplace_back(serve_as_cache_node);
   commands.status_printers.push_back(print_cache_nodes);
 }

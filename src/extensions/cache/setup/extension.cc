@@ -16,10 +16,10 @@
 #include "extensions/cache/setup/cache_application.h"
 #include "extensions/cache/setup/commands.h"
 #include "extensions/cache/setup/config.h"
+#include "host/api/admin/route.h"
 #include "host/bootstrap/own_address.h"
 #include "host/node/components.h"
 #include "host/server/extension.h"
-#include "registry/auth/audit.h"
 
 namespace hansa::server {
 namespace {
@@ -40,14 +40,8 @@ Result<void> configure_cache_node(const config::Config&, const SystemPorts*, nod
   return {};
 }
 
-// The requests of `hansa cache` on the admin socket. Each request and each answer is a JSON object:
-//
-//   {verb: "create", site, trusted, urls}   ->  {id, site, trusted, createdAt, join}
-//   {verb: "list"}                          ->  {credentials: [{id, site, trusted, createdAt}]}
-//   {verb: "revoke", id}                    ->  {id}
-struct CacheVerbPorts {
+struct CacheRoutePorts {
   accounts::CacheCredentials& credentials;
-  auth::Audit audit;
   std::function<std::vector<std::string>()> default_servers;  // For a join URL without `urls`. May block.
 };
 
@@ -59,49 +53,44 @@ Json cache_credential_json(const accounts::CacheCredentialRecord& record) {
           {"createdAt", accounts::format_time(record.created_ms)}};
 }
 
-io::Task<Result<std::string>> create_cache_credential(const CacheVerbPorts& ports, const Json& request) {
-  std::vector<std::string> urls;
-  for (const auto& url : request.value("urls", Json::array())) {
-    if (url.is_string()) urls.push_back(url.get<std::string>());
-  }
-  if (urls.empty()) urls = co_await io::blocking(io::Pool::names, ports.default_servers);
-  auto servers = cache::parse_join_servers(urls);
+api::JsonAnswer create_cache_credential(CacheRoutePorts ports, api::AdminCall& call) {
+  const auto site = call.body.required<std::string>("site");
+  const bool trusted = call.body.flag("trusted");
+  auto urls = call.body.optional<std::vector<std::string>>("urls");
+  HANSA_CO_RETURN_IF_ERROR(call.finish());
+  if (!urls || urls->empty()) urls = co_await io::blocking(io::Pool::names, ports.default_servers);
+  auto servers = cache::parse_join_servers(*urls);
   if (!servers) co_return std::move(servers).error().with_context("name the store nodes with --url");
-  HANSA_CO_TRY(auto created,
-               co_await ports.credentials.create(hansa::json_string(request, "site"), json_flag(request, "trusted")));
-  ports.audit.record({.action = "cache_credential_created",
-                      .client = auth::admin_socket_address,
-                      .object = created.record.id,
-                      .detail = created.record.site + (created.record.trusted ? ", trusted" : "")});
+  HANSA_CO_TRY(auto created, co_await ports.credentials.create(site, trusted));
+  call.audit("cache_credential_created", created.record.id, site + (trusted ? ", trusted" : ""));
   Json answer = cache_credential_json(created.record);
   answer["join"] = to_string(cache::JoinUrl{*std::move(servers), std::move(created.credential)});
-  co_return answer.dump();
+  co_return answer;
 }
 
-io::Task<Result<std::string>> answer_cache(CacheVerbPorts ports, std::string request) {
-  const auto json = parse_json(request);
-  if (!json.is_object()) co_return make_error(ErrorCode::invalid, "the request is malformed or too long");
-  const std::string verb = hansa::json_string(json, "verb");
-  if (verb == "create") co_return co_await create_cache_credential(ports, json);
-  Json answer;
-  if (verb == "list") {
-    HANSA_CO_TRY(const auto records, co_await ports.credentials.list());
-    answer["credentials"] = Json::array();
-    for (const auto& record : records) answer["credentials"].push_back(cache_credential_json(record));
-  } else if (verb == "revoke") {
-    const std::string id = hansa::json_string(json, "id");
-    HANSA_CO_RETURN_IF_ERROR(co_await ports.credentials.revoke(id));
-    ports.audit.record({.action = "cache_credential_revoked", .client = auth::admin_socket_address, .object = id});
-    answer["id"] = id;
-  } else if (verb == "enable") {
-    const std::string id = hansa::json_string(json, "id");
-    HANSA_CO_RETURN_IF_ERROR(co_await ports.credentials.enable(id));
-    ports.audit.record({.action = "cache_credential_enabled", .client = auth::admin_socket_address, .object = id});
-    answer["id"] = id;
-  } else {
-    co_return make_error(ErrorCode::invalid, "this server does not know the request");
-  }
-  co_return answer.dump();
+api::JsonAnswer list_cache_credentials(CacheRoutePorts ports, api::AdminCall& /*call*/) {
+  HANSA_CO_TRY(const auto records, co_await ports.credentials.list());
+  Json answer = {{"credentials", Json::array()}};
+  for (const auto& record : records) answer["credentials"].push_back(cache_credential_json(record));
+  co_return answer;
+}
+
+api::JsonAnswer revoke_cache_credential(CacheRoutePorts ports, api::AdminCall& call) {
+  call.query.require("id");
+  const std::string id = call.query.word("id");
+  HANSA_CO_RETURN_IF_ERROR(call.finish());
+  HANSA_CO_RETURN_IF_ERROR(co_await ports.credentials.revoke(id));
+  call.audit("cache_credential_revoked", id);
+  co_return Json{{"id", id}};
+}
+
+void add_cache_routes(std::vector<api::Route>& routes, const CacheRoutePorts& ports) {
+  const auto add = [&](api::AdminRoute route, auto handler) {
+    routes.push_back(api::json_route(std::move(route), std::bind_front(handler, ports)));
+  };
+  add({http::Method::post, api::new_cache_credential_path, api::Need::local}, create_cache_credential);
+  add({http::Method::get, api::cache_credentials_path, api::Need::full_admin}, list_cache_credentials);
+  add({http::Method::del, api::cache_credentials_path, api::Need::full_admin}, revoke_cache_credential);
 }
 
 class CacheExtension final : public Extension {
@@ -142,10 +131,7 @@ Result<void> CacheExtension::start(const config::Config& config, Endpoints& endp
       cache::Gateway::Options{.secret = node.secret(), .external_url = external_url_});
   endpoints.filters.emplace_back([this](http::Handler api) { return gateway_->before(std::move(api)); });
   inner_status_ = std::exchange(endpoints.status, [this] { return cluster_status(); });
-  endpoints.verbs["cache"] =
-      std::bind_front(answer_cache, CacheVerbPorts{.credentials = accounts::of(node).cache_credentials(),
-                                                   .audit = host_.audit,
-                                                   .default_servers = [this] { return default_servers(); }});
+  add_cache_routes(endpoints.routes, {accounts::of(node).cache_credentials(), [this] { return default_servers(); }});
   add_metrics(endpoints.metrics);
   return read_client_authority();
 }

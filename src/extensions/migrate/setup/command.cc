@@ -2,7 +2,6 @@
 #include <algorithm>
 
 #include <fmt/core.h>
-#include <cstdio>
 #include <filesystem>
 #include <optional>
 #include <string>
@@ -21,9 +20,8 @@
 #include "extensions/migrate/setup/zot_import.h"
 #include "extensions/migrate/zot/bolt_file.h"
 #include "extensions/migrate/zot/user_data.h"
-#include "host/cli/command_parts.h"
-#include "host/cli/commands.h"
 #include "host/cli/offline_node.h"
+#include "host/cli/offline_report.h"
 #include "host/config/config.h"
 #include "host/config/storage.h"
 #include "host/config/store_url.h"
@@ -40,6 +38,7 @@ and the originals are not changed.
 
 If the destination is on a bucket, its nodes may keep running and blobs are uploaded. With only the
 configuration file, the command adopts what zot has changed in that bucket since the first start.
+See docs/how-to/migrate-from-zot.md and docs/how-to/migrate-from-docker-registry.md.
 
 Examples:
   hansa import /var/lib/zot config.json
@@ -48,19 +47,6 @@ Examples:
   hansa import --remove-originals config.json
   hansa import /var/lib/registry config.json --copy                   From docker-registry's disk
   hansa import 's3://images/registry?region=eu-west-1' config.json    From docker-registry's bucket)";
-
-struct ImportArguments {
-  CLI::App* command = nullptr;
-  std::string source;
-  std::string config;
-  std::string root;
-  std::string repository;
-  bool copy = false;
-  bool overwrite = false;
-  bool users = false;
-  bool collect_untagged = false;
-  bool remove_originals = false;  // If set, `source` is the configuration file.
-};
 
 // Returns true if `source` is a bucket, or a directory in which docker-registry has stored repositories.
 bool names_docker_registry(const std::string& source) {
@@ -91,7 +77,8 @@ Result<importer::ImportReport> import_docker_registry(OfflineNode& offline, cons
 }
 
 // Imports from `source`/meta.db and prints a summary. Fails if the file is missing or a user's data was skipped.
-Result<void> import_users(OfflineNode& offline, const config::Config& config, const std::string& source, Logger& log) {
+Result<void> import_users(OfflineReport& out, OfflineNode& offline, const config::Config& config,
+                          const std::string& source) {
   namespace zot = importer::zot;
   const auto disk = io::asio::posix_disk();
   const std::string path = source + "/meta.db";
@@ -104,81 +91,60 @@ Result<void> import_users(OfflineNode& offline, const config::Config& config, co
   HANSA_TRY(auto local_users, server::htpasswd_users(config));
   auto report = server::wait_for_result(
       offline.executor(),
-      zot::import_user_data(accounts::of(offline.node()), *records, std::move(id), std::move(local_users), log));
+      zot::import_user_data(accounts::of(offline.node()), *records, std::move(id), std::move(local_users), out.log));
   if (!report) return std::move(report).error().with_context(path);
-  std::puts((fmt::format("{} API keys and {} stars and bookmarks imported", report->api_keys, report->marks)).c_str());
+  out.add(fmt::format("{} API keys and {} stars and bookmarks imported", report->api_keys, report->marks),
+          {{"apiKeys", report->api_keys}, {"marks", report->marks}});
   if (report->skipped == 0) return {};
   return make_error(ErrorCode::corrupt, fmt::format("the data of {} users is incomplete", report->skipped));
 }
 
-// Removes the imported layouts from every root directory, prints what it did, and returns the exit code.
-int remove_originals(const config::Storage& storage) {
+// Removes the imported layouts from every root directory, and continues after a failure in one of them.
+Result<void> remove_originals(OfflineReport& out, const config::Storage& storage) {
   const std::string& root = storage.root;
-  if (const auto refused = server::check_not_root(root); !refused) return fail(refused.error());
+  HANSA_RETURN_IF_ERROR(server::check_not_root(root));
   auto imports = server::in_place_imports(storage);
   std::erase_if(imports, [](const importer::ImportOptions& one) {
     std::error_code ignored;
     return !std::filesystem::exists(std::filesystem::path(one.source) / import_marker, ignored);
   });
   if (imports.empty()) imports.push_back({.source = root, .repository = {}});  // Its error says that there is none.
-  int status = 0;
   for (const importer::ImportOptions& one : imports) {
     const auto removed = importer::remove_originals(*io::asio::posix_disk(), one.source, root);
     if (!removed) {
-      status = fail(removed.error());
+      out.call.set_exit_code(fail(removed.error()));
       continue;
     }
-    for (const auto& kept : removed->kept) std::printf("kept: %s\n", kept.c_str());
-    std::printf("removed %zu files and %zu complete OCI layouts; %s/%s lists what was not imported\n", removed->files,
-                removed->layouts, one.source.c_str(), std::string(import_marker).c_str());
+    for (const auto& kept : removed->kept) out.add("kept: " + kept);
+    out.add(fmt::format("removed {} files and {} complete OCI layouts; {}/{} lists what was not imported",
+                        removed->files, removed->layouts, one.source, import_marker));
   }
-  return status;
+  return {};
 }
 
-Result<config::Config> import_target(const ImportArguments& arguments) {
-  if (arguments.root.empty()) return load_or_default(arguments.config);
-  if (!arguments.config.empty()) {
-    return make_error(ErrorCode::invalid, "give either a configuration file or --root, not both");
-  }
-  return built_in_at(arguments.root);
-}
-
-// Works on the repositories that zot left in a bucket.
-int adoption_command(const config::Config& config, server::AdoptionWork work) {
-  const auto clock = io::asio::real_clock();
-  const auto log = quiet_log(*clock);
-  if (!log) return fail(log.error());
-  OfflineNode offline(config, **log);
-  if (const auto started = offline.start(); !started) return fail(started.error());
-  const auto answer = server::wait_for_result(offline.executor(), server::run_adoption(offline.node(), work));
-  if (!answer) return fail(answer.error());
-  std::printf("%s\n", answer->c_str());
-  return 0;
-}
-
-bool names_a_configuration(const ImportArguments& arguments) {
-  const std::string extension = std::filesystem::path(arguments.source).extension();
-  return arguments.config.empty() && arguments.root.empty() &&
+bool names_a_configuration(const Call& call) {
+  const std::string extension = std::filesystem::path(call.text("SOURCE")).extension();
+  return !call.has("CONFIG") && !call.has("--root") &&
          (extension == ".json" || extension == ".yaml" || extension == ".yml");
 }
 
-int adopt_changes_command(const std::string& file) {
-  const auto config = config::load(file);
-  if (!config) return fail(config.error());
-  if (config->storage.bucket) return adoption_command(*config, server::AdoptionWork::adopt_changes);
-  return fail(make_error(ErrorCode::invalid, "the source is missing; usage: hansa import SOURCE " + file));
-}
-
-int remove_originals_command(const std::string& file) {
-  const auto config = config::load(file);
-  if (!config) return fail(config.error());
-  if (config->storage.bucket) return adoption_command(*config, server::AdoptionWork::remove_originals);
-  return remove_originals(config->storage);
+// Works on what zot has left in the registry's own storage. The only argument is then the configuration file.
+Result<void> work_on_originals(OfflineReport& out, server::AdoptionWork work) {
+  const std::string file = out.call.text("SOURCE");
+  HANSA_TRY(const auto config, config::load(file));
+  if (!config.storage.bucket) {
+    if (work == server::AdoptionWork::remove_originals) return remove_originals(out, config.storage);
+    return make_error(ErrorCode::invalid, "the source is missing; usage: hansa import SOURCE " + file);
+  }
+  OfflineNode offline(config, out.log);
+  HANSA_RETURN_IF_ERROR(offline.start());
+  HANSA_TRY(const auto done, server::wait_for_result(offline.executor(), server::run_adoption(offline.node(), work)));
+  out.add(done);
+  return {};
 }
 
 // Returns the options for `source`, which may be one of the configuration's own directories.
-importer::ImportOptions import_options(const config::Storage& storage, const std::string& source,
-                                       const ImportArguments& arguments) {
+importer::ImportOptions import_options(const config::Storage& storage, const std::string& source, const Call& call) {
   importer::ImportOptions options{.source = source, .repository = {}};
   if (!storage.bucket) {
     const auto own = server::in_place_imports(storage);
@@ -186,111 +152,101 @@ importer::ImportOptions import_options(const config::Storage& storage, const std
       options = *found;
     }
   }
-  options.repository = arguments.repository;
-  options.copy = arguments.copy || storage.bucket.has_value();
-  options.overwrite = arguments.overwrite;
+  options.repository = call.text("--name");
+  options.copy = call.has("--copy") || storage.bucket.has_value();
+  options.overwrite = call.has("--overwrite");
   return options;
 }
 
-void print_import_report(const importer::ImportReport& report) {
-  for (const auto& problem : report.problems) std::fprintf(stderr, "hansa: not imported: %s\n", problem.c_str());
-  for (const auto& tag : report.import_tags) std::printf("tagged an image without a usable name as %s\n", tag.c_str());
+void report_import(OfflineReport& out, const importer::ImportReport& report) {
+  for (const auto& problem : report.problems) print_note("hansa: not imported: " + problem);
+  for (const auto& tag : report.import_tags) out.add("tagged an image without a usable name as " + tag);
   if (report.absent_children > 0) {
-    std::printf("%zu manifests that indexes list are not in the source\n", report.absent_children);
+    out.add(fmt::format("{} manifests that indexes list are not in the source", report.absent_children));
   }
-  std::printf("%zu repositories, %zu manifests, %zu tags, %zu blobs imported; %zu problems\n", report.repositories,
-              report.manifests, report.tags, report.blobs, report.problems.size());
+  out.add(fmt::format("{} repositories, {} manifests, {} tags, {} blobs imported; {} problems", report.repositories,
+                      report.manifests, report.tags, report.blobs, report.problems.size()),
+          {{"repositories", report.repositories},
+           {"manifests", report.manifests},
+           {"tags", report.tags},
+           {"blobs", report.blobs},
+           {"problems", report.problems}});
+  if (!report.problems.empty()) out.call.set_exit_code(command_failed);
 }
 
-int import_docker_registry_command(const ImportArguments& arguments, OfflineNode& offline,
-                                   const config::Storage& storage) {
-  const auto report =
-      import_docker_registry(offline, arguments.source, arguments.copy || storage.bucket,
-                             {.overwrite = arguments.overwrite, .collect_untagged = arguments.collect_untagged});
-  if (!report) return fail(report.error());
-  print_import_report(*report);
-  return report->problems.empty() ? 0 : command_failed;
-}
-
-int run_import_command(const ImportArguments& arguments) {
-  if (arguments.remove_originals) return remove_originals_command(arguments.source);
-  if (names_a_configuration(arguments)) return adopt_changes_command(arguments.source);
-  const bool from_docker_registry = names_docker_registry(arguments.source);
-  if (from_docker_registry ? arguments.users || !arguments.repository.empty() : arguments.collect_untagged) {
-    return fail(make_error(
-        ErrorCode::invalid,
-        "--users and --name apply only to OCI layouts, and --collect-untagged only to the storage of docker-registry"));
-  }
-  const auto config = import_target(arguments);
-  if (!config) return fail(config.error());
-  std::string source = std::filesystem::absolute(arguments.source).lexically_normal().string();
+// Imports a directory with OCI layouts, or an archive of one. `offline` must have started.
+Result<void> import_oci_layouts(OfflineReport& out, OfflineNode& offline, const config::Config& config) {
+  std::string source = absolute_path(out.call.text("SOURCE"));
   while (source.size() > 1 && source.ends_with('/')) source.pop_back();
-  const auto clock = io::asio::real_clock();
-  const auto log = quiet_log(*clock);
-  if (!log) return fail(log.error());
-  OfflineNode offline(*config, **log);
-  if (const auto started = start_offline(offline, *config); !started) return fail(started.error());
-  if (from_docker_registry) return import_docker_registry_command(arguments, offline, config->storage);
-  importer::ImportOptions options = import_options(config->storage, source, arguments);
+  importer::ImportOptions options = import_options(config.storage, source, out.call);
   const bool in_place = options.in_place;
   std::optional<importer::UnpackedArchive> archive;
   if (std::error_code ignored; std::filesystem::is_regular_file(source, ignored)) {
-    std::fprintf(stderr, "hansa: unpacking %s\n", source.c_str());
-    if (auto unpacked = archive.emplace(offline.directory()).unpack(source); !unpacked) return fail(unpacked.error());
+    print_note("hansa: unpacking " + source);
+    HANSA_RETURN_IF_ERROR(archive.emplace(offline.directory()).unpack(source));
     const std::string name = std::filesystem::path(source).filename();
     if (options.repository.empty()) options.repository = name.substr(0, name.find(".tar"));
     options.source = archive->directory();
   }
   if (in_place) {
-    const auto first = importer::begin_import(source, offline.node().status().repositories > 0);
-    if (!first) return fail(first.error());
-    options.overwrite = options.overwrite || *first;
+    HANSA_TRY(const bool first, importer::begin_import(source, offline.node().status().repositories > 0));
+    options.overwrite = options.overwrite || first;
   }
-  const auto report = importer::import_layouts(offline.node().registry(), offline.executor(), options, **log);
-  if (!report) return fail(report.error());
-  if (in_place && report->transient_problems == 0) {
-    if (const auto marked = importer::write_import_marker(source, *report); !marked) return fail(marked.error());
-  }
-  print_import_report(*report);
+  HANSA_TRY(const auto report,
+            importer::import_layouts(offline.node().registry(), offline.executor(), options, out.log));
+  if (in_place && report.transient_problems == 0) HANSA_RETURN_IF_ERROR(importer::write_import_marker(source, report));
+  report_import(out, report);
   // A key is a credential, so a directory that someone else prepared must not bring one along unasked.
-  if (arguments.users) {
-    if (const auto users = import_users(offline, *config, source, **log); !users) return fail(users.error());
+  if (out.call.has("--users")) {
+    HANSA_RETURN_IF_ERROR(import_users(out, offline, config, source));
   } else if (std::error_code ignored; !in_place && std::filesystem::exists(source + "/meta.db", ignored)) {
-    std::puts("zot's API keys, stars and bookmarks were not imported; add --users to import them");
+    out.add("zot's API keys, stars and bookmarks were not imported; add --users to import them");
   }
-  if (report->unchanged > 0) {
-    std::printf("%zu layouts were imported earlier and are unchanged\n", report->unchanged);
-  } else if (report->repositories == 0 && report->problems.empty() && !arguments.users) {
-    return fail(make_error(ErrorCode::not_found,
-                           source + ": no OCI layout found (a directory with oci-layout and index.json)"));
+  if (report.unchanged > 0) {
+    out.add(fmt::format("{} layouts were imported earlier and are unchanged", report.unchanged));
+  } else if (report.repositories == 0 && report.problems.empty() && !out.call.has("--users")) {
+    return make_error(ErrorCode::not_found,
+                      source + ": no OCI layout found (a directory with oci-layout and index.json)");
   }
-  return report->problems.empty() ? 0 : command_failed;
+  return {};
 }
 
-void define_import_command(CLI::App& app, ImportArguments& arguments) {
-  auto* command = app.add_subcommand("import", "Import OCI image layouts, or the storage of zot or docker-registry");
-  command->footer(import_help);
-  command->add_option("SOURCE", arguments.source, "Directory with OCI layouts at any depth, or root of docker-registry")
-      ->required();
-  auto* config = command->add_option("CONFIG", arguments.config, "Configuration file of the destination registry");
-  command->add_option("--root", arguments.root, "Data directory, instead of a configuration file");
-  command->add_option("--name", arguments.repository, "Repository for a single layout (default: its directory name)");
-  command->add_flag("--copy", arguments.copy, "Copy blobs instead of linking them, as needed across file systems");
-  command->add_flag("--overwrite", arguments.overwrite, "Replace existing tags that point to a different image");
-  command->add_flag("--collect-untagged", arguments.collect_untagged,
-                    "Leave the untagged images of docker-registry to garbage collection");
-  command->add_flag("--users", arguments.users, "Also import API keys, stars and bookmarks from zot's meta.db");
-  command
-      ->add_flag("--remove-originals", arguments.remove_originals,
-                 "Delete the imported layouts from the data directory; the only argument is the configuration file")
-      ->excludes(config);
-  arguments.command = command;
+Result<void> run_image_import(OfflineReport& out) {
+  const Call& call = out.call;
+  if (call.has("--remove-originals")) return work_on_originals(out, server::AdoptionWork::remove_originals);
+  if (names_a_configuration(call)) return work_on_originals(out, server::AdoptionWork::adopt_changes);
+  const bool from_docker_registry = names_docker_registry(call.text("SOURCE"));
+  if (from_docker_registry ? call.has("--users") || call.has("--name") : call.has("--collect-untagged")) {
+    return make_error(
+        ErrorCode::invalid,
+        "--users and --name apply only to OCI layouts, and --collect-untagged only to the storage of docker-registry");
+  }
+  HANSA_TRY(const auto config, call.config());
+  OfflineNode offline(config, out.log);
+  HANSA_RETURN_IF_ERROR(start_offline(offline, config));
+  if (!from_docker_registry) return import_oci_layouts(out, offline, config);
+  const bool copy = call.has("--copy") || config.storage.bucket;
+  const importer::DistributionOptions options{.overwrite = call.has("--overwrite"),
+                                              .collect_untagged = call.has("--collect-untagged")};
+  HANSA_TRY(const auto report, import_docker_registry(offline, call.text("SOURCE"), copy, options));
+  report_import(out, report);
+  return {};
 }
 
 }  // namespace
 
 void add_import_command(Commands& commands) {
-  commands.add(define_import_command, run_import_command);
+  commands.add(Topic::backup, "import", "Import OCI image layouts, or the storage of zot or docker-registry")
+      .with({argument("SOURCE", "Directory with OCI layouts at any depth, an archive, or the root of docker-registry"),
+             text_option("--name", "REPOSITORY", "Repository for a single layout (default: its directory name)"),
+             flag("--copy", "Copy blobs instead of linking them, as needed across file systems"),
+             flag("--overwrite", "Replace existing tags that point to a different image"),
+             flag("--collect-untagged", "Leave the untagged images of docker-registry to garbage collection"),
+             flag("--users", "Also import API keys, stars and bookmarks from zot's meta.db"),
+             flag("--remove-originals", "Delete what only zot needs; the only argument is the configuration file")
+                 .excludes("CONFIG")})
+      .details(import_help)
+      .local("it writes the storage of the registry directly", with_report(run_image_import));
 }
 
 }  // namespace hansa::cli

@@ -12,6 +12,7 @@
 #include "extensions/migrate/zot/trust_material.h"
 #include "extensions/trust/key_store.h"
 #include "extensions/trust/verifier.h"
+#include "host/api/admin/route.h"
 #include "host/config/config.h"
 #include "host/server/extension.h"
 #include "host/server/system_ports.h"
@@ -129,6 +130,17 @@ Result<void> Migration::import_layouts(const config::Storage& storage) {
   return {};
 }
 
+api::JsonAnswer answer_adoption(node::Node& node, AdoptionWork work, api::AdminCall& call) {
+  HANSA_CO_RETURN_IF_ERROR(call.finish());
+  HANSA_CO_TRY(const std::string message, co_await run_adoption(node, work));
+  co_return Json{{"message", message}};
+}
+
+api::Route adoption_route(const char* path, node::Node& node, AdoptionWork work) {
+  return api::json_route({.method = http::Method::post, .pattern = path, .need = api::Need::admin, .first_loop = true},
+                         std::bind_front(answer_adoption, std::ref(node), work));
+}
+
 Result<void> Migration::start(const config::Config& config, Endpoints& endpoints) {
   node::Node& node = host_.node;
   if (!config.storage.bucket) HANSA_RETURN_IF_ERROR(import_layouts(config.storage));
@@ -144,8 +156,9 @@ Result<void> Migration::start(const config::Config& config, Endpoints& endpoints
     trust::KeyStore keys(node.catalog(), host_.audit);
     import_zot_trust(host_, config, keys);
   }
-  endpoints.operations["adopt"] = [&node] { return run_adoption(node, AdoptionWork::adopt_changes); };
-  endpoints.operations["remove-originals"] = [&node] { return run_adoption(node, AdoptionWork::remove_originals); };
+  endpoints.routes.push_back(adoption_route("/v2/_hansa/cluster/adopt", node, AdoptionWork::adopt_changes));
+  endpoints.routes.push_back(
+      adoption_route("/v2/_hansa/cluster/remove-originals", node, AdoptionWork::remove_originals));
   return {};
 }
 

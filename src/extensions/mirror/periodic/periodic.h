@@ -67,14 +67,6 @@ struct Counters {
   Usage usage;  // Of the whole cluster, as of the latest check. Measured only while some upstream has a limit.
 };
 
-// The state of a run that an operator started.
-struct RunProgress {
-  double fraction = 0;     // Of the whole work, from 0 to 1. It never decreases.
-  std::uint64_t tags = 0;  // Finished.
-  std::uint64_t fetched_bytes = 0;
-  std::string current;  // The "repository:tag" that was started last.
-};
-
 // Both functions are optional, and are called on the caller's executor.
 struct RunObserver {
   std::function<void(const RunProgress&)> on_progress = nullptr;

@@ -5,10 +5,7 @@
 #include <cstdint>
 #include <optional>
 #include <string>
-#include <string_view>
 #include <vector>
-
-#include "base/result.h"
 
 namespace hansa::mirror::periodic {
 
@@ -56,8 +53,12 @@ struct UpstreamStatus {
   Usage usage;
 };
 
-// Returns the output of `hansa sync status --json` (docs/reference/cli.md) as one line.
-std::string to_json(const std::vector<UpstreamStatus>& upstreams);
-Result<std::vector<UpstreamStatus>> status_from_json(std::string_view text);  // Fails with ErrorCode::invalid.
+// The state of a run that an operator started.
+struct RunProgress {
+  double fraction = 0;     // Of the whole work, from 0 to 1. It never decreases.
+  std::uint64_t tags = 0;  // Finished.
+  std::uint64_t fetched_bytes = 0;
+  std::string current;  // The "repository:tag" that was started last.
+};
 
 }  // namespace hansa::mirror::periodic

@@ -12,6 +12,7 @@
 
 #include "catalog/testing/fixture.h"
 #include "extensions/mirror/periodic/periodic.h"
+#include "extensions/mirror/periodic/report_json.h"
 #include "extensions/mirror/periodic/round_worker.h"
 #include "extensions/mirror/testing/memory_upstream.h"
 
@@ -75,7 +76,9 @@ class Rounds : public ::testing::Test {
   }
   UpstreamStatus status(const std::string& id = "a") {
     const auto all = sim::run(f.world, f.executor, members.at(id)->periodic->status());
-    return status_from_json(to_json(all.value())).value().at(0);
+    UpstreamStatus first;
+    EXPECT_TRUE(read_json(json_of(all.value().at(0)), first, Strictness::complete));
+    return first;
   }
   Result<Tally> run(const std::string& target, RunObserver observer = {}) {
     return sim::run(f.world, f.executor, members.at("a")->periodic->run(target, std::move(observer)));

@@ -1,141 +1,71 @@
-// `hansa sync` shows the state of the mirror, or asks the running server to sync now.
+// `hansa sync` shows the state of the mirror, or syncs now.
 #include <cstdint>
-#include <cstdio>
 #include <ctime>
-#include <filesystem>
-#include <optional>
-#include <sstream>
 #include <string>
-#include <string_view>
-#include <system_error>
 #include <utility>
+#include <vector>
 
+#include "extensions/mirror/periodic/report_json.h"
 #include "extensions/mirror/setup/commands.h"
 #include "extensions/mirror/setup/config.h"
 #include "extensions/mirror/setup/sync_output.h"
-#include "host/admin/admin_socket.h"
-#include "host/cli/command_parts.h"
-#include "host/cli/commands.h"
 #include "host/cli/progress_bar.h"
-#include "host/server/data_directory.h"
 
 namespace hansa::cli {
 namespace {
 
-constexpr const char* sync_help = R"(`run` exits with code 1 if a tag or a list failed. Ctrl-C cancels it.
+constexpr const char* sync_run_help =
+    R"(The command prints a line for each tag that was copied, was skipped or failed, and exits with 1 if anything failed.
+Ctrl-C cancels the run, and what has arrived stays. See docs/how-to/mirror-other-registries.md.
 
 Examples:
-  hansa sync status config.json
-  hansa sync run config.json                       Sync all upstreams that have a pollInterval
-  hansa sync run docker.io config.json             Sync one of them
-  hansa sync run library/alpine:3.20 config.json   Copy one image, also into a pull-through cache)";
+  hansa sync run                       Sync all upstreams that have pollInterval and content
+  hansa sync run docker.io             Sync one of them, by its name in `hansa sync status`
+  hansa sync run library/alpine:3.20   Copy one image by its local name, also into a pull-through cache)";
 
-struct SyncArguments {
-  CLI::App* command = nullptr;
-  CLI::App* run = nullptr;
-  std::string config;
-  std::string target;  // An upstream or a repository. Empty means all upstreams with periodic sync.
-  bool json = false;
-};
+template <class Report>
+Result<Report> read_sync_report(const Json& json) {
+  Report report;
+  if (read_json(json, report, Strictness::complete)) return report;
+  return make_error(ErrorCode::corrupt, "the server's report is malformed; use the server's version of hansa");
+}
 
-// Prints the server's response to "sync run" (see host/admin/admin_socket.h) and derives the exit code.
-class SyncLines {
- public:
-  void handle_line(std::string_view line) {
-    const std::size_t space = line.find(' ');
-    const std::string_view kind = line.substr(0, space);
-    const std::string rest(space == std::string_view::npos ? "" : line.substr(space + 1));
-    std::istringstream words(rest);
-    if (kind == "syncing") {
-      mirror::periodic::RunProgress progress;
-      words >> progress.fraction >> progress.tags >> progress.fetched_bytes >> progress.current;
-      progress.fraction /= 1000;
-      bar_.show(progress.fraction, format_sync_progress(progress));
-    } else if (kind == "told") {
-      print(rest);
-    } else if (kind == "synced") {
-      mirror::periodic::Tally tally;
-      words >> tally.repositories >> tally.copied >> tally.unchanged >> tally.skipped >> tally.failed >>
-          tally.fetched_bytes;
-      print(format_sync_summary(tally));
-      code_ = tally.failed == 0 ? 0 : command_failed;
-    } else if (kind == "error") {
-      clear_bar();
-      code_ = fail(make_error(ErrorCode::invalid, rest));
+// Returns the last line of the stream. With --json, the lines of the tags go to standard error.
+Result<Json> follow_sync(Call& call) {
+  ProgressBar bar;
+  const auto print = call.json() ? print_note : print_line;
+  return call.stream({.method = "POST", .path = api::sync_path, .body = call.fields()}, [&](const Json& line) {
+    if (const Json& state = json_member(line, "progress"); state.is_object()) {
+      const mirror::periodic::RunProgress now{.fraction = static_cast<double>(json_number(state, "permille")) / 1000,
+                                              .tags = json_number(state, "tags"),
+                                              .fetched_bytes = json_number(state, "fetchedBytes"),
+                                              .current = printable(json_string(state, "current"))};
+      bar.show(now.fraction, format_sync_progress(now));
+    } else if (line.contains("item") || line.contains("omitted")) {
+      bar.clear();
+      print(find_json_string(line, "item").value_or("(lines were omitted, because this output was read too slowly)"));
     }
-  }
-
-  std::optional<int> code() const { return code_; }
-
-  void clear_bar() { bar_.clear(); }
-
- private:
-  void print(const std::string& line) {
-    clear_bar();
-    std::puts(line.c_str());
-    std::fflush(stdout);
-  }
-
-  std::optional<int> code_;
-  ProgressBar bar_;
-};
-
-int fail_to_ask(Error error) {
-  if (error.code == ErrorCode::not_found) error.message += "; hansa sync needs a running server (hansa serve)";
-  return fail(error);
+  });
 }
 
-int run_sync(const std::string& root, const std::string& target) {
-  SyncLines lines;
-  const auto asked = admin::send_command(root, target.empty() ? "sync run" : "sync run " + target,
-                                         [&lines](std::string_view line) { lines.handle_line(line); });
-  lines.clear_bar();
-  if (const auto code = lines.code()) return *code;
-  return fail_to_ask(asked ? make_error(ErrorCode::disconnected, "the server stopped before the sync finished")
-                           : asked.error());
+Result<void> run_sync(Call& call) {
+  HANSA_TRY(const Json answer, follow_sync(call));
+  HANSA_TRY(const auto tally, read_sync_report<mirror::periodic::Tally>(answer));
+  call.print(answer, format_sync_summary(tally));
+  if (tally.failed > 0) call.set_exit_code(command_failed);
+  return {};
 }
 
-int print_sync_status(const std::string& root, bool json) {
-  const auto answer = admin::request_answer(root, "sync status");
-  if (!answer) return fail_to_ask(answer.error());
-  if (json) {
-    std::puts(answer->c_str());
-    return 0;
-  }
-  const auto upstreams = mirror::periodic::status_from_json(*answer);
-  if (!upstreams) return fail(upstreams.error());
-  std::fputs(format_sync_status(*upstreams, std::int64_t{std::time(nullptr)} * 1000).c_str(), stdout);
-  return 0;
+Result<void> show_sync_status(Call& call) {
+  HANSA_TRY(const Json answer, call.send({.path = api::upstreams_path}));
+  HANSA_TRY(const auto upstreams,
+            read_sync_report<std::vector<mirror::periodic::UpstreamStatus>>(json_member(answer, "upstreams")));
+  call.print(answer, format_sync_status(upstreams, std::int64_t{std::time(nullptr)} * 1000));
+  return {};
 }
 
-// Tells whether the only argument of `sync run` is CONFIG and not TARGET.
-bool names_configuration(const std::string& argument) {
-  std::error_code ignored;
-  return argument.ends_with(".json") || argument.ends_with(".yaml") || argument.ends_with(".yml") ||
-         argument.starts_with('/') || argument.starts_with('.') || std::filesystem::is_regular_file(argument, ignored);
-}
-
-void define_sync_command(CLI::App& app, SyncArguments& arguments) {
-  arguments.command = app.add_subcommand("sync", "Show or run the sync with upstream registries");
-  arguments.command->footer(sync_help)->require_subcommand(1);
-  auto* status = arguments.command->add_subcommand("status", "Show the last round and the size of each upstream");
-  status->add_option("CONFIG", arguments.config, "Configuration file of the running server");
-  status->add_flag("--json", arguments.json, "Print JSON");
-  arguments.run = arguments.command->add_subcommand("run", "Sync now, and wait for the end");
-  arguments.run->add_option("TARGET", arguments.target,
-                            "Upstream, REPOSITORY or REPOSITORY:TAG (default: all upstreams with periodic sync)");
-  arguments.run->add_option("CONFIG", arguments.config, "Configuration file of the running server");
-}
-
-int run_sync_command(SyncArguments arguments) {
-  if (arguments.config.empty() && names_configuration(arguments.target)) std::swap(arguments.config, arguments.target);
-  const auto config = load_or_default(arguments.config);
-  if (!config) return fail(config.error());
-  const std::string root = server::node_directory(*config);
-  return arguments.run->parsed() ? run_sync(root, arguments.target) : print_sync_status(root, arguments.json);
-}
-
-Result<void> serve_as_mirror(const std::vector<std::string>& urls, ServePlan& plan) {
+Result<void> serve_as_mirror(ServePlan& plan) {
+  const std::vector<std::string> urls = plan.call.texts("--mirror");
   if (urls.empty()) return {};
   HANSA_TRY(config::Sync sync, config::on_demand_mirrors(urls));
   plan.config.extensions.set(std::move(sync));
@@ -146,14 +76,15 @@ Result<void> serve_as_mirror(const std::vector<std::string>& urls, ServePlan& pl
 }  // namespace
 
 void add_sync_command(Commands& commands) {
-  commands.add(define_sync_command, run_sync_command);
-  const auto urls = std::make_shared<std::vector<std::string>>();
-  CLI::App* const serve = commands.app().get_subcommand("serve");
-  serve->add_option("--mirror", *urls, "Cache this registry, without a configuration file; may be repeated")
-      ->type_name("URL")
-      ->allow_extra_args(false)
-      ->excludes(serve->get_option("CONFIG"));
-  commands.before_serving.emplace_back([urls](ServePlan& plan) { return serve_as_mirror(*urls, plan); });
+  Command& command = commands.add(Topic::replication, "sync", "Show or run the copying from upstream registries");
+  command.verb("status", "Show the last round and the size of each upstream").anywhere(show_sync_status);
+  command.verb("run", "Sync now, and wait for the end")
+      .with({argument("TARGET", "Upstream, REPOSITORY or REPOSITORY:TAG").optional().field("target")})
+      .details(sync_run_help)
+      .anywhere(run_sync);
+  commands.find("serve").with(
+      {text_option("--mirror", "URL", "Cache this registry, without a configuration").repeated().excludes("CONFIG")});
+  commands.before_serving.emplace_back(serve_as_mirror);
 }
 
 }  // namespace hansa::cli

@@ -1,7 +1,14 @@
-// The commands of this extension.
+// The commands of this extension, and the paths of the routes that they request.
 #pragma once
 
 #include "host/cli/commands.h"
+
+namespace hansa::api {
+
+inline constexpr const char* upstreams_path = "/v2/_hansa/mirrors";
+inline constexpr const char* sync_path = "/v2/_hansa/admin/sync";
+
+}  // namespace hansa::api
 
 namespace hansa::cli {
 

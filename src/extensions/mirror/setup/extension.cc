@@ -1,23 +1,19 @@
 // Connects extensions.sync to the node, the distribution API, `hansa sync` and the metrics.
-#include <chrono>
-
-#include <fmt/core.h>
-#include <cstddef>
 #include <cstdint>
 #include <functional>
 #include <optional>
 #include <string>
 #include <utility>
 
-#include "base/bytes.h"
 #include "base/io/scope.h"
 #include "base/io/task.h"
-#include "base/io/wait.h"
 #include "extensions/mirror/mirror.h"
 #include "extensions/mirror/periodic/periodic.h"
+#include "extensions/mirror/periodic/report_json.h"
 #include "extensions/mirror/setup/commands.h"
 #include "extensions/mirror/setup/config.h"
 #include "extensions/mirror/setup/mirroring.h"
+#include "host/api/admin/route.h"
 #include "host/api/operations.h"
 #include "host/server/extension.h"
 #include "host/server/main_thread.h"
@@ -25,72 +21,27 @@
 namespace hansa::server {
 namespace {
 
-using mirror::periodic::RunProgress;
-using mirror::periodic::Tally;
-
-constexpr io::Duration sync_progress_interval = std::chrono::milliseconds(200);
-constexpr std::size_t max_unsent_bytes = 4 * MiB;  // Further lines are dropped while the client does not read.
-
-std::string progress_line(const RunProgress& progress) {
-  return fmt::format("syncing {} {} {} {}\n", static_cast<int>(progress.fraction * 1000), progress.tags,
-                     progress.fetched_bytes, progress.current);
-}
-
-std::string last_sync_line(const Result<Tally>& tally) {
-  if (!tally) return "error " + tally.error().message + "\n";
-  std::string line = "synced";
-  for (const std::uint64_t count :
-       {tally->repositories, tally->copied, tally->unchanged, tally->skipped, tally->failed, tally->fetched_bytes}) {
-    line += fmt::format(" {}", count);
-  }
-  return line + "\n";
-}
-
-io::Task<void> keep_sync_result(io::Task<Result<Tally>> run, std::optional<Result<Tally>>* out) {
-  out->emplace(co_await std::move(run));
-}
-
-io::Task<std::string> answer_sync_status(mirror::periodic::Periodic& periodic) {
-  const auto status = co_await periodic.status();
-  if (!status) co_return "error " + status.error().message + "\n";
-  co_return "answer " + mirror::periodic::to_json(*status) + "\n";
-}
-
-io::Task<std::string> answer_sync_run(mirror::periodic::Periodic& periodic, int connection, std::string target) {
-  RunProgress progress;
-  std::string unsent;
+api::JsonAnswer sync_now(mirror::periodic::Periodic& periodic, std::string target, api::Progress& progress) {
   mirror::periodic::RunObserver observer;
-  observer.on_progress = [&progress](const RunProgress& now) { progress = now; };
-  observer.on_event = [&unsent](const std::string& line) {
-    if (unsent.size() >= max_unsent_bytes) return;
-    unsent += "told " + line + "\n";
-    if (unsent.size() >= max_unsent_bytes) unsent += "told (lines are omitted until this output has been read)\n";
+  observer.on_progress = [&progress](const mirror::periodic::RunProgress& now) {
+    progress.update({{"permille", static_cast<unsigned>(now.fraction * 1000)},
+                     {"tags", now.tags},
+                     {"fetchedBytes", now.fetched_bytes},
+                     {"current", now.current}});
   };
-  std::optional<Result<Tally>> result;
-  io::TaskContext& context = co_await io::current_context();
-  io::TaskScope scope(context.executor());
-  scope.spawn("sync run", keep_sync_result(periodic.run(std::move(target), std::move(observer)), &result));
-  bool wanted = true;
-  while (wanted && !result) {
-    const auto slept = co_await io::sleep_for(sync_progress_interval);
-    wanted = slept.has_value();
-    if (wanted && !result)
-      wanted = co_await admin::send_while_connected(connection, std::exchange(unsent, {}) + progress_line(progress));
-  }
-  co_await scope.close();
-  co_return unsent + last_sync_line(*result);
+  observer.on_event = [&progress](const std::string& line) { progress.add(line); };
+  observer.on_progress({});
+  HANSA_CO_TRY(const auto tally, co_await periodic.run(std::move(target), std::move(observer)));
+  co_return json_of(tally);
 }
 
-io::Task<std::string> answer_sync(mirror::periodic::Periodic& periodic, Logger& log, int connection,
-                                  std::string request) {
-  constexpr std::string_view run = "run ";
-  if (request == "status") co_return co_await answer_sync_status(periodic);
-  if (!(request + " ").starts_with(run)) co_return "error unknown command \"sync " + request + "\"\n";
-  log.info("received an admin command", {{"command", "sync " + request}});
-  co_return co_await answer_sync_run(periodic, connection, request.substr(std::min(request.size(), run.size())));
+Result<api::LongOperation> prepare_sync(mirror::periodic::Periodic& periodic, api::AdminCall& call) {
+  std::string target = call.body.word("target");
+  HANSA_RETURN_IF_ERROR(call.finish());
+  return api::LongOperation(std::bind_front(sync_now, std::ref(periodic), std::move(target)));
 }
 
-io::Task<Result<http::Response>> mirror_status(api::Call& call, mirror::periodic::Periodic& periodic) {
+api::JsonAnswer mirror_status(mirror::periodic::Periodic& periodic, api::AdminCall& call) {
   HANSA_CO_TRY(auto upstreams, co_await periodic.status());
   if (!api::may_see_errors(call)) {
     for (auto& upstream : upstreams) {
@@ -98,7 +49,7 @@ io::Task<Result<http::Response>> mirror_status(api::Call& call, mirror::periodic
       if (upstream.running) upstream.running->tally.errors.clear();
     }
   }
-  co_return api::status_response(mirror::periodic::to_json(upstreams));
+  co_return Json{{"upstreams", json_of(upstreams)}};
 }
 
 struct UpstreamNumbers {
@@ -239,9 +190,10 @@ class MirrorExtension final : public Extension {
 Result<void> MirrorExtension::start(const config::Config& /*config*/, Endpoints& endpoints) {
   apply_upstreams();
   endpoints.registry = &part_.mirror->registry();
-  endpoints.streaming_verbs["sync"] = std::bind_front(answer_sync, std::ref(*part_.periodic), std::ref(host_.log));
-  const auto status = [this](api::Call& call) { return mirror_status(call, *part_.periodic); };
-  endpoints.routes.push_back({.pattern = "/v2/_hansa/mirrors", .need = api::Need::status, .handler = status});
+  endpoints.routes.push_back(api::json_route({http::Method::get, api::upstreams_path, api::Need::status},
+                                             std::bind_front(mirror_status, std::ref(*part_.periodic))));
+  endpoints.routes.push_back(api::stream_route({http::Method::post, api::sync_path, api::Need::full_admin},
+                                               std::bind_front(prepare_sync, std::ref(*part_.periodic))));
   endpoints.metrics.before_scrape([this, &registry = endpoints.metrics] { export_metrics(registry); });
   return {};
 }

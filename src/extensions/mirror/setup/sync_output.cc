@@ -4,9 +4,9 @@
 
 #include <algorithm>
 #include <chrono>
+#include <utility>
 
 #include "host/cli/command_parts.h"
-#include "host/config/units.h"
 
 namespace hansa::cli {
 namespace {
@@ -17,15 +17,15 @@ using SyncRow = std::vector<std::string>;
 // Rounds down to seconds or, from an hour on, to minutes.
 std::string sync_span(std::int64_t ms) {
   const std::chrono::seconds span(std::max<std::int64_t>(ms / 1000, 1));
-  return config::format_duration(span < std::chrono::hours(1) ? span : span - span % std::chrono::minutes(1));
+  return format_duration(span < std::chrono::hours(1) ? span : span - span % std::chrono::minutes(1));
 }
 
 SyncRow sync_row(const UpstreamStatus& upstream, std::int64_t now_ms) {
   std::string mode = upstream.on_demand ? "on demand" : "";
   std::string next = "-";
   if (upstream.poll_interval_ms != 0) {
-    mode += (mode.empty() ? "every " : ", every ") +
-            config::format_duration(std::chrono::milliseconds(upstream.poll_interval_ms));
+    mode +=
+        (mode.empty() ? "every " : ", every ") + format_duration(std::chrono::milliseconds(upstream.poll_interval_ms));
     next = upstream.running ? "running" : "in " + sync_span(upstream.next_ms - now_ms);
   }
   std::string size = (upstream.usage.partial ? ">" : "") + format_size(upstream.usage.bytes);
@@ -44,15 +44,16 @@ std::string sync_problems(const UpstreamStatus& upstream) {
   std::string text;
   const auto add = [&](const auto& round, const char* which) {
     if (!round || round->tally.failed == 0) return;
-    text += "\n" + upstream.name + ": " + format_count(round->tally.failed, "failure", "failures") + " in the " +
-            which + " round\n";
-    for (const std::string& error : round->tally.errors) text += "  " + error + "\n";
+    text += "\n\n" + upstream.name + ": " + format_count(round->tally.failed, "failure", "failures") + " in the " +
+            which + " round";
+    for (const std::string& error : round->tally.errors) text += "\n  " + error;
   };
   add(upstream.last, "last");
   add(upstream.running, "running");
   if (!upstream.usage.limit_can_be_met()) {
-    text += "\n" + upstream.name + ": the size limit cannot be met, because " + format_size(upstream.usage.kept_bytes) +
-            " are selected by periodic sync or were also pushed; raise maxSize or sync less\n";
+    text += "\n\n" + upstream.name + ": the size limit cannot be met, because " +
+            format_size(upstream.usage.kept_bytes) +
+            " are selected by periodic sync or were also pushed; raise maxSize or sync less";
   }
   return text;
 }
@@ -60,18 +61,10 @@ std::string sync_problems(const UpstreamStatus& upstream) {
 }  // namespace
 
 std::string format_sync_status(const std::vector<UpstreamStatus>& upstreams, std::int64_t now_ms) {
-  if (upstreams.empty()) return "no upstream is configured; see extensions.sync\n";
+  if (upstreams.empty()) return "no upstream is configured; see extensions.sync";
   std::vector<SyncRow> rows{{"UPSTREAM", "MODE", "SIZE", "NEXT", "LAST", "COPIED", "UNCHANGED", "SKIPPED", "FAILED"}};
   for (const UpstreamStatus& upstream : upstreams) rows.push_back(sync_row(upstream, now_ms));
-  std::vector<std::size_t> widths(rows.front().size());
-  for (const SyncRow& row : rows) {
-    for (std::size_t i = 0; i < row.size(); ++i) widths[i] = std::max(widths[i], row[i].size());
-  }
-  std::string text;
-  for (const SyncRow& row : rows) {
-    for (std::size_t i = 0; i + 1 < row.size(); ++i) text += row[i] + std::string(widths[i] - row[i].size() + 2, ' ');
-    text += row.back() + "\n";
-  }
+  std::string text = format_rows(std::move(rows));
   for (const UpstreamStatus& upstream : upstreams) text += sync_problems(upstream);
   return text;
 }

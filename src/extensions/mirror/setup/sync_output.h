@@ -9,7 +9,7 @@
 
 namespace hansa::cli {
 
-// Returns the table of upstreams, followed by their problems.
+// Returns the table of upstreams, followed by their problems, without a final newline.
 std::string format_sync_status(const std::vector<mirror::periodic::UpstreamStatus>& upstreams, std::int64_t now_ms);
 
 // Returns one line without a newline, such as " 42%  17 tags  1.2 GiB  alpine:3.20".

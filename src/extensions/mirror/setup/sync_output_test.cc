@@ -24,7 +24,7 @@ TEST(SyncOutput, StatusShowsATableAndTheProblems) {
             "quay.io    every 1h   3.0 MiB of 1.5 KiB  in 59m  1m ago  2       0          0        1\n"
             "\nquay.io: 1 failure in the last round\n  app:v1: denied\n"
             "\nquay.io: the size limit cannot be met, because 2.0 KiB are selected by periodic sync or were also "
-            "pushed; raise maxSize or sync less\n");
+            "pushed; raise maxSize or sync less");
 }
 
 TEST(SyncOutput, BarFitsTheTerminal) {

@@ -20,7 +20,7 @@
 #include "extensions/scan/scanner.h"
 #include "extensions/scan/setup/commands.h"
 #include "extensions/scan/setup/config.h"
-#include "host/api/api.h"
+#include "host/api/admin/route.h"
 #include "host/api/body.h"
 #include "host/server/data_directory.h"
 #include "host/server/extension.h"
@@ -77,7 +77,9 @@ class ScanExtension final : public Extension {
 
  private:
   Result<void> open_scanner(const config::Config& config);
-  io::Task<Result<std::string>> run_verb(std::string verb);
+  void add_admin_routes(std::vector<api::Route>& routes);
+  api::JsonAnswer get_status(api::AdminCall& call);
+  api::JsonAnswer request_work(std::string_view key, api::AdminCall& call);
   io::Task<Result<http::Response>> get_result(api::Call& call);
   io::Task<Result<http::Response>> get_overview(api::Call& call);
 
@@ -133,7 +135,7 @@ constexpr std::size_t max_ignore_file_bytes = 4 * MiB;
 constexpr io::Duration database_download_timeout = std::chrono::hours(2);
 
 Error scanning_is_off() {
-  return make_error(ErrorCode::unsupported, "this node does not scan; add extensions.search.cve to its configuration");
+  return make_error(ErrorCode::wrong_state, "this node does not scan; add extensions.search.cve to its configuration");
 }
 
 Result<std::shared_ptr<const scan::Trivy>> make_trivy(io::Disk& disk, const std::string& program,
@@ -170,7 +172,7 @@ std::string registry_host(const std::string& external_url) {
 }
 
 Result<void> ScanExtension::start(const config::Config& config, Endpoints& endpoints) {
-  endpoints.verbs["scan"] = std::bind_front(&ScanExtension::run_verb, this);
+  add_admin_routes(endpoints.routes);
   const auto& settings = config.extensions.get<config::Scans>();
   if (!settings) return {};
   parts_ = std::make_unique<ScanParts>(host_, *host_.services.get<events::Recorder*>(), *settings);
@@ -186,12 +188,11 @@ Result<void> ScanExtension::start(const config::Config& config, Endpoints& endpo
     parts.scope.spawn("scan sweeper", parts.sweeper.run());
     if (parts.scanner) parts.scanner->start(parts.scope);
   });
-  endpoints.routes.push_back({.pattern = "/v2/{name}/_hansa/scan/{reference}",
-                              .need = api::Need::read,
-                              .handler = std::bind_front(&ScanExtension::get_result, this)});
-  endpoints.routes.push_back({.pattern = "/v2/_hansa/vulnerabilities",
-                              .need = api::Need::identity,
-                              .handler = std::bind_front(&ScanExtension::get_overview, this)});
+  endpoints.routes.push_back(
+      api::response_route({.pattern = "/v2/{name}/_hansa/scan/{reference}", .need = api::Need::read},
+                          std::bind_front(&ScanExtension::get_result, this)));
+  endpoints.routes.push_back(api::response_route({.pattern = "/v2/_hansa/vulnerabilities", .need = api::Need::identity},
+                                                 std::bind_front(&ScanExtension::get_overview, this)));
   add_scan_metrics(endpoints.metrics, parts_->ports, parts_->scanner != nullptr);
   return {};
 }
@@ -228,15 +229,26 @@ Result<void> ScanExtension::reload(const config::Config& /*fresh*/, config::Conf
   return {};
 }
 
-io::Task<Result<std::string>> ScanExtension::run_verb(std::string verb) {
+void ScanExtension::add_admin_routes(std::vector<api::Route>& routes) {
+  const auto add = [&routes](http::Method method, const char* path, auto handler) {
+    routes.push_back(api::json_route({method, path, api::Need::full_admin}, handler));
+  };
+  add(http::Method::get, api::scans_path, std::bind_front(&ScanExtension::get_status, this));
+  add(http::Method::post, api::scan_retry_path, std::bind_front(&ScanExtension::request_work, this, scan::keys::retry));
+  add(http::Method::post, api::scan_update_path,
+      std::bind_front(&ScanExtension::request_work, this, scan::keys::update));
+}
+
+api::JsonAnswer ScanExtension::get_status(api::AdminCall& /*call*/) {
   if (!parts_) co_return scanning_is_off();
-  if (verb == "status") co_return co_await scan::describe_scans(parts_->ports, parts_->trivy);
-  if (verb != "retry" && verb != "update") co_return make_error(ErrorCode::invalid, "unknown command scan " + verb);
-  host_.log.info("received an admin command", {{"command", "scan " + verb}});
-  const bool retry = verb == "retry";
-  HANSA_CO_RETURN_IF_ERROR(co_await scan::request_work(parts_->ports, retry ? scan::keys::retry : scan::keys::update));
-  co_return std::string(retry ? "the failed scans will be repeated" : "the databases will be checked now") +
-      "; see hansa scan status";
+  co_return co_await scan::describe_scans(parts_->ports, parts_->trivy);
+}
+
+api::JsonAnswer ScanExtension::request_work(std::string_view key, api::AdminCall& call) {
+  HANSA_CO_RETURN_IF_ERROR(call.finish());
+  if (!parts_) co_return scanning_is_off();
+  HANSA_CO_RETURN_IF_ERROR(co_await scan::request_work(parts_->ports, key));
+  co_return Json::object();
 }
 
 io::Task<Result<http::Response>> ScanExtension::get_result(api::Call& call) {

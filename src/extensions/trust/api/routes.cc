@@ -3,87 +3,86 @@
 #include <optional>
 #include <utility>
 
-#include "host/api/api.h"
-#include "host/api/body.h"
-#include "host/api/caller.h"
+#include "host/api/admin/route.h"
 
 namespace hansa::api {
 namespace {
 
-using Answer = io::Task<Result<http::Response>>;
-
 constexpr const char* cosign_path = "/v2/_zot/ext/cosign";
 constexpr const char* notation_path = "/v2/_zot/ext/notation";
-constexpr const char* keys_path = "/v2/_hansa/admin/trust-keys";
-
-Error bad_parameter(std::string message) {
-  return make_error(ErrorCode::invalid, Subject::request, std::move(message));
-}
-
-Result<http::Response> keys_response(Result<std::vector<trust::Key>> found) {
-  HANSA_TRY(const auto keys, std::move(found));
-  http::Response response = json_response(trust::keys_json(keys));
-  response.headers.add("Cache-Control", "no-store");
-  response.headers.add("X-Content-Type-Options", "nosniff");
-  return response;
-}
 
 trust::Actor administrator(const Call& call) {
   return {.identity = call.caller.login.identity, .address = call.credentials.address};
 }
 
-Answer upload(trust::KeyStore& keys, Call& call, trust::Store store) {
-  BodyMemory::Reservation memory(*call.services.bodies, call.credentials.client);
-  HANSA_CO_TRY(std::string body, co_await read_body(call.request, trust::max_upload_bytes, Subject::request, memory));
-  HANSA_CO_RETURN_IF_ERROR(co_await renew_caller(call));
-  std::string name(call.request.query.get("name").value_or(""));
-  co_return keys_response(co_await keys.add(store, std::move(body), std::move(name), administrator(call)));
-}
-
-Answer upload_public_key(trust::KeyStore& keys, Call& call) {
-  const auto store = trust::parse_store(call.request.query.get("truststoreType").value_or("cosign"));
-  if (!store || !trust::is_for_cosign(*store)) {
-    co_return bad_parameter("the parameter truststoreType must be cosign, cosignCa, sigstoreRoot or identity");
+std::optional<trust::Store> read_store(RequestFields& query) {
+  const auto store = trust::parse_store(query.word("store"));
+  if (query.has("store") && !store) {
+    query.refuse("store", "must be cosign, cosignCa, sigstoreRoot, identity, ca, signingAuthority or tsa");
   }
-  co_return co_await upload(keys, call, *store);
+  return store;
 }
 
-Answer upload_certificates(trust::KeyStore& keys, Call& call) {
-  const auto store = trust::parse_store(call.request.query.get("truststoreType").value_or("ca"));
-  if (!store || trust::is_for_cosign(*store)) {
-    co_return bad_parameter("the parameter truststoreType must be ca, signingAuthority or tsa");
+JsonAnswer upload(trust::KeyStore& keys, AdminCall& call, trust::Store store, std::string name) {
+  HANSA_CO_TRY(const auto added, co_await keys.add(store, std::string(call.text), name, administrator(call)));
+  co_return trust::keys_json(added);
+}
+
+// Like zot, this ignores unknown parameters.
+JsonAnswer upload_like_zot(trust::KeyStore& keys, bool for_cosign, AdminCall& call) {
+  const http::Query& query = call.request.query;
+  const auto store = trust::parse_store(query.get("truststoreType").value_or(for_cosign ? "cosign" : "ca"));
+  if (!store || trust::is_for_cosign(*store) != for_cosign) {
+    const std::string stores =
+        for_cosign ? "cosign, cosignCa, sigstoreRoot or identity" : "ca, signingAuthority or tsa";
+    co_return field_error(ErrorCode::invalid, "truststoreType", "must be " + stores);
   }
-  co_return co_await upload(keys, call, *store);
+  co_return co_await upload(keys, call, *store, std::string(query.get("name").value_or("")));
 }
 
-Answer list_keys(trust::KeyStore& keys, Call& /*call*/) {
-  co_return keys_response(co_await keys.list());
+JsonAnswer add_keys(trust::KeyStore& keys, trust::Settings settings, AdminCall& call) {
+  call.query.require("store");
+  const auto store = read_store(call.query);
+  std::string name = call.query.word("name");
+  HANSA_CO_RETURN_IF_ERROR(call.query.finish());
+  HANSA_CO_TRY(Json answer, co_await upload(keys, call, *store, std::move(name)));
+  if (const bool for_cosign = trust::is_for_cosign(*store); !(for_cosign ? settings.cosign : settings.notation)) {
+    const std::string tool = for_cosign ? "cosign" : "notation";
+    answer["warning"] = "this has no effect until extensions.trust." + tool + " is true";
+  }
+  co_return answer;
 }
 
-Answer remove_key(trust::KeyStore& keys, Call& call) {
-  const auto store_name = call.request.query.get("store");
-  const auto store = store_name ? trust::parse_store(*store_name) : std::nullopt;
-  if (store_name && !store) co_return bad_parameter("the parameter store must be that of a listed key");
-  std::string id(call.request.query.get("id").value_or(""));
-  co_return keys_response(co_await keys.remove(std::move(id), store, administrator(call)));
+JsonAnswer list_keys(trust::KeyStore& keys, AdminCall& /*call*/) {
+  HANSA_CO_TRY(const auto all, co_await keys.list());
+  co_return trust::keys_json(all);
+}
+
+JsonAnswer remove_key(trust::KeyStore& keys, AdminCall& call) {
+  const auto store = read_store(call.query);
+  std::string id = call.query.word("id");
+  HANSA_CO_RETURN_IF_ERROR(call.query.finish());
+  HANSA_CO_TRY(const auto removed, co_await keys.remove(std::move(id), store, administrator(call)));
+  co_return trust::keys_json(removed);
 }
 
 }  // namespace
 
 std::vector<Route> trust_routes(trust::KeyStore& keys, trust::Settings settings) {
+  using http::Method;
   std::vector<Route> routes;
-  if (!settings.enabled()) return routes;
-  const auto add = [&](http::Method method, const char* path, Answer (*handler)(trust::KeyStore&, Call&)) {
-    routes.push_back({.method = method,
-                      .pattern = path,
-                      .need = Need::admin,
-                      .handler = [&keys, handler](Call& call) { return handler(keys, call); },
-                      .body_limit = trust::max_upload_bytes});
+  const auto add = [&](AdminRoute route, auto handler, auto... arguments) {
+    route.body_limit = trust::max_upload_bytes;
+    route.raw_body = true;
+    routes.push_back(json_route(std::move(route), std::bind_front(handler, std::ref(keys), arguments...)));
   };
-  if (settings.cosign) add(http::Method::post, cosign_path, upload_public_key);
-  if (settings.notation) add(http::Method::post, notation_path, upload_certificates);
-  add(http::Method::get, keys_path, list_keys);
-  add(http::Method::del, keys_path, remove_key);
+  if (settings.cosign) add({Method::post, cosign_path, Need::admin}, upload_like_zot, true);
+  if (settings.notation) add({Method::post, notation_path, Need::admin}, upload_like_zot, false);
+  // An API key with the scope "admin" manages the trusted keys only once the configuration has enabled a tool.
+  const Need need = settings.enabled() ? Need::admin : Need::full_admin;
+  add({Method::get, trust_keys_path, need}, list_keys);
+  add({Method::del, trust_keys_path, need}, remove_key);
+  add({Method::post, trust_keys_path, Need::full_admin}, add_keys, settings);
   return routes;
 }
 

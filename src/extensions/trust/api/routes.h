@@ -1,8 +1,8 @@
 // The routes with which administrators manage trusted keys (docs/reference/api.md):
 //
-//   POST         /v2/_zot/ext/cosign           zot's upload of a public key.
-//   POST         /v2/_zot/ext/notation         zot's upload of certificates.
-//   GET, DELETE  /v2/_hansa/admin/trust-keys   Lists or removes both.
+//   POST               /v2/_zot/ext/cosign           zot's upload of a public key, if cosign is enabled.
+//   POST               /v2/_zot/ext/notation         zot's upload of certificates, if notation is enabled.
+//   GET, POST, DELETE  /v2/_hansa/admin/trust-keys   Lists, adds or removes both.
 #pragma once
 
 #include <string>
@@ -14,7 +14,10 @@
 
 namespace hansa::api {
 
-// Returns no route unless a tool is enabled. `keys` must outlive the routes.
+// It is also served while verification is off, so that keys can be added first.
+inline constexpr const char* trust_keys_path = "/v2/_hansa/admin/trust-keys";
+
+// `keys` must outlive the routes.
 std::vector<Route> trust_routes(trust::KeyStore& keys, trust::Settings settings);
 
 // Returns the paths that extension discovery lists.

@@ -4,10 +4,8 @@
 #include <utility>
 #include <vector>
 
-#include "base/crypto/base64.h"
 #include "base/io/asio/posix_process.h"
 #include "base/io/every.h"
-#include "base/json.h"
 #include "extensions/trust/api/routes.h"
 #include "extensions/trust/key_store.h"
 #include "extensions/trust/keyless.h"
@@ -22,28 +20,6 @@ namespace hansa::server {
 namespace {
 
 constexpr std::string_view cosign_directory = "/_keyless";  // No repository of an imported layout has this name.
-
-// `request` is a JSON object: {"verb": "list"}, {"verb": "add", "store", "name", "content" in base64} or
-// {"verb": "remove", "id", "store" or not}. Returns the JSON of the HTTP API.
-io::Task<Result<std::string>> answer_trust(trust::KeyStore& keys, std::string request) {
-  const auto json = parse_json(request);
-  if (!json.is_object()) co_return make_error(ErrorCode::invalid, "the request is malformed or too long");
-  const auto text = [&json](const char* name) { return hansa::json_string(json, name); };
-  const trust::Actor actor{.address = auth::admin_socket_address};
-  const std::string verb = text("verb");
-  const auto store = trust::parse_store(text("store"));
-  auto content = crypto::base64_decode(text("content"));
-  Result<std::vector<trust::Key>> concerned = make_error(ErrorCode::invalid, "this server does not know the request");
-  if (verb == "list") {
-    concerned = co_await keys.list();
-  } else if (verb == "add" && store && content) {
-    concerned = co_await keys.add(*store, *std::move(content), text("name"), actor);
-  } else if (verb == "remove" && (store || text("store").empty())) {
-    concerned = co_await keys.remove(text("id"), store, actor);
-  }
-  if (!concerned) co_return std::move(concerned).error();
-  co_return trust::keys_json(*concerned);
-}
 
 // It offers its trust::Verifier in Host::services, unless verification is off.
 class TrustExtension final : public Extension {
@@ -64,9 +40,8 @@ class TrustExtension final : public Extension {
 };
 
 Result<void> TrustExtension::start(const config::Config& config, Endpoints& endpoints) {
-  // `hansa trust` also works while verification is off, so that keys can be added before it is enabled.
-  endpoints.verbs["trust"] = std::bind_front(answer_trust, std::ref(keys_));
   const auto& settings = config.extensions.get<trust::Settings>();
+  std::ranges::move(api::trust_routes(keys_, settings), std::back_inserter(endpoints.routes));
   if (!settings.enabled()) return {};
   keyless_.emplace(trust::KeylessPorts{host_.node.metadata(), host_.node.catalog(), *process_, host_.disk, host_.log,
                                        process_->find(settings.cosign_path).value_or(""),
@@ -83,7 +58,6 @@ Result<void> TrustExtension::start(const config::Config& config, Endpoints& endp
                                              {host_.log, LogLevel::warn, "failed to remove old verdicts of cosign"}));
   });
   host_.services.set<trust::Verifier*>(service_.get());
-  std::ranges::move(api::trust_routes(keys_, settings), std::back_inserter(endpoints.routes));
   endpoints.metrics.before_scrape([this, &registry = endpoints.metrics] {
     const trust::Statistics now = service_->statistics();
     registry.counter("hansa_trust_signature_reads_total", "Signature manifests that were read and checked")

@@ -5,6 +5,7 @@
 #include "extensions/ui/caller.h"
 #include "extensions/ui/pages.h"
 #include "extensions/ui/setup/config.h"
+#include "host/api/admin/route.h"
 #include "host/api/operations.h"
 #include "host/api/route.h"
 #include "host/config/config.h"
@@ -19,7 +20,7 @@ Json cycle_json(const maintenance::CycleReport& cycle, bool with_error) {
           {"error", with_error || cycle.error.empty() ? cycle.error : "the log of the node has the reason"}};
 }
 
-io::Task<Result<http::Response>> collection_status(api::Call& call, node::Node& node, const config::Storage& storage) {
+api::JsonAnswer collection_status(api::Call& call, node::Node& node, const config::Storage& storage) {
   const node::Status status = node.status();
   const auto& cycle = status.last_collection;
   const Json body = {{"enabled", storage.gc},
@@ -35,7 +36,7 @@ io::Task<Result<http::Response>> collection_status(api::Call& call, node::Node& 
                       {{"verifiedBytes", status.scrubbed_bytes},
                        {"corruptBlobs", status.corrupt_blobs},
                        {"missingBlobs", status.missing_blobs}}}};
-  co_return api::status_response(format_json(body));
+  co_return body;
 }
 
 class WebUi final : public Extension {
@@ -49,7 +50,7 @@ class WebUi final : public Extension {
     const auto collection = [this, storage = config.storage](api::Call& call) {
       return collection_status(call, node_, storage);
     };
-    endpoints.routes.push_back({.pattern = "/v2/_hansa/gc", .need = api::Need::status, .handler = collection});
+    endpoints.routes.push_back(api::json_route({.pattern = "/v2/_hansa/gc", .need = api::Need::status}, collection));
     return {};
   }
 

@@ -1,0 +1,154 @@
+#include "extensions/backup/setup/served_source.h"
+
+#include <chrono>
+#include <optional>
+#include <utility>
+
+#include "base/io/wait.h"
+#include "host/api/admin/route.h"
+#include "host/cli/client.h"
+
+namespace hansa::backup {
+namespace {
+
+constexpr const char* hold_path = "/v2/_hansa/local/backup/hold";
+constexpr const char* snapshot_path = "/v2/_hansa/local/backup/snapshot";
+constexpr const char* blob_path = "/v2/_hansa/local/backup/blob";
+constexpr const char* blob_size_path = "/v2/_hansa/local/backup/blob-size";
+
+constexpr io::Duration hold_probe_interval = std::chrono::milliseconds(100);
+
+// A body that never ends, and keeps the blobs from garbage collection until its client leaves. It consists of newlines,
+// because the server notices a closed connection only when it writes.
+class HoldingBody final : public io::ByteSource {
+ public:
+  explicit HoldingBody(std::unique_ptr<jobs::TaskLeader> hold) : hold_(std::move(hold)) {}
+
+  io::Task<Result<std::size_t>> read(Bytes out) override {
+    HANSA_CO_RETURN_IF_ERROR(co_await io::sleep_for(hold_probe_interval));
+    out.front() = std::byte{'\n'};
+    co_return std::size_t{1};
+  }
+
+ private:
+  const std::unique_ptr<jobs::TaskLeader> hold_;
+};
+
+Result<http::Response> stream_response(Result<Stream> opened) {
+  HANSA_TRY(Stream stream, std::move(opened));
+  http::Response response;
+  response.headers.add("Content-Type", "application/octet-stream");
+  response.body = http::StreamBody{.source = std::move(stream), .length = std::nullopt};
+  return response;
+}
+
+Json query_of(const BlobEntry& blob) {
+  return {{"repository", blob.repository.text()}, {"digest", blob.digest.text()}, {"size", blob.size}};
+}
+
+Result<BlobEntry> blob_in(RequestFields& query) {
+  BlobEntry blob{.repository = query.required<oci::RepositoryName>("repository"),
+                 .digest = query.required<oci::Digest>("digest"),
+                 .size = query.required<std::uint64_t>("size")};
+  HANSA_RETURN_IF_ERROR(query.finish());
+  return blob;
+}
+
+io::Task<Result<http::Response>> serve_hold(ServedSource served, api::AdminCall& /*call*/) {
+  HANSA_CO_TRY(auto hold, co_await hold_blobs(served.node, served.random));
+  co_return stream_response(Stream(std::make_shared<HoldingBody>(std::move(hold))));
+}
+
+io::Task<Result<http::Response>> serve_snapshot(ServedSource served, api::AdminCall& /*call*/) {
+  co_return stream_response(co_await served.source.open_snapshot());
+}
+
+io::Task<Result<http::Response>> serve_blob(ServedSource served, api::AdminCall& call) {
+  HANSA_CO_TRY(BlobEntry blob, blob_in(call.query));
+  co_return stream_response(co_await served.source.open_blob(std::move(blob)));
+}
+
+api::JsonAnswer serve_blob_size(ServedSource served, api::AdminCall& call) {
+  HANSA_CO_TRY(BlobEntry blob, blob_in(call.query));
+  HANSA_CO_TRY(const std::uint64_t size, co_await served.source.stored_size(std::move(blob)));
+  co_return Json{{"size", size}};
+}
+
+// Gives the failure of a request the code that Source promises: `disconnected` only if the server is gone. That takes
+// another request, because a running server also closes the connection if it finds damage in the middle of a blob.
+io::Task<Error> source_error(cli::Client& client, Error error) {
+  if (error.code == ErrorCode::cancelled) co_return error;
+  const auto running = co_await client.open({.path = "/startupz"});
+  if (!running) co_return make_error(ErrorCode::disconnected, "lost the connection to the server: " + error.message);
+  if (error.code != ErrorCode::disconnected) co_return error;
+  co_return make_error(ErrorCode::unavailable, "the server could not read it to the end; see the server's log");
+}
+
+class ServerStream final : public io::ByteSource {
+ public:
+  // `hold` is null, or a response that stays open as long as this stream.
+  ServerStream(cli::Client& client, Stream body, Stream hold)
+      : client_(client), body_(std::move(body)), hold_(std::move(hold)) {}
+
+  io::Task<Result<std::size_t>> read(Bytes out) override {
+    const auto got = co_await body_->read(out);
+    if (!got) co_return co_await source_error(client_, got.error());
+    co_return got;
+  }
+
+ private:
+  cli::Client& client_;
+  const Stream body_;
+  const Stream hold_;
+};
+
+class ServerSource final : public Source {
+ public:
+  explicit ServerSource(std::unique_ptr<cli::Client> client) : client_(std::move(client)) {}
+
+  // The hold is a request of its own, because the server closes the snapshot once it has sent the last entry, and the
+  // command has then still to copy blobs.
+  io::Task<Result<Stream>> open_snapshot() override {
+    HANSA_CO_TRY(Stream hold, co_await client_->open({.path = hold_path}));
+    co_return co_await open({.path = snapshot_path}, std::move(hold));
+  }
+
+  io::Task<Result<Stream>> open_blob(BlobEntry blob) override {
+    return open({.path = blob_path, .query = query_of(blob)});
+  }
+
+  io::Task<Result<std::uint64_t>> stored_size(BlobEntry blob) override {
+    HANSA_CO_TRY(Stream answer, co_await open({.path = blob_size_path, .query = query_of(blob)}));
+    HANSA_CO_TRY(const std::string text, co_await io::read_to_end(std::move(answer), max_entry_line));
+    co_return json_number(parse_json(text), "size");
+  }
+
+ private:
+  io::Task<Result<Stream>> open(cli::Request request, Stream hold = nullptr) {
+    auto body = co_await client_->open(std::move(request));
+    if (!body) co_return co_await source_error(*client_, body.error());
+    co_return Stream(std::make_shared<ServerStream>(*client_, *std::move(body), std::move(hold)));
+  }
+
+  const std::unique_ptr<cli::Client> client_;
+};
+
+}  // namespace
+
+void add_source_routes(std::vector<api::Route>& routes, ServedSource served) {
+  // A backup makes a request for each blob, so only the request for its snapshot is logged.
+  const auto local = [](std::string path) {
+    return api::AdminRoute{.pattern = path, .need = api::Need::local, .logged = path == snapshot_path};
+  };
+  routes.push_back(api::response_route(local(hold_path), std::bind_front(serve_hold, served)));
+  routes.push_back(api::response_route(local(snapshot_path), std::bind_front(serve_snapshot, served)));
+  routes.push_back(api::response_route(local(blob_path), std::bind_front(serve_blob, served)));
+  routes.push_back(api::json_route(local(blob_size_path), std::bind_front(serve_blob_size, served)));
+}
+
+Result<std::unique_ptr<Source>> connect_to_source(const std::string& directory, io::asio::EventLoops& loops) {
+  HANSA_TRY(auto client, cli::Client::on_socket(directory, &loops));
+  return std::make_unique<ServerSource>(std::move(client));
+}
+
+}  // namespace hansa::backup
