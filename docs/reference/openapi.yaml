@@ -243,7 +243,7 @@ paths:
           example: raise-format
           schema:
             type: string
-            enum: [drain, undrain, forget, clear-alarm, checkpoint, raise-format, adopt, remove-originals, replicas]
+            enum: [drain, undrain, forget, clear-alarm, checkpoint, raise-format, replicas]
         - {name: count, in: query, description: 'A number from 2 to 16, or all. replicas needs it.', schema: {type: string}}
         - {name: member, in: query, description: 'A name or id. drain, undrain and forget need it.', schema: {type: string}}
       responses:
@@ -288,6 +288,280 @@ paths:
       summary: Revokes one key with the keys that it created, or all keys of a user. An unknown id gets 404.
       parameters: *selection
       responses: *revoked
+  /v2/_hansa/admin/names:
+    delete:
+      operationId: releaseName
+      tags: [administration]
+      summary: Revokes a user's credentials, and lets another person or source take the name. A local user gets 409.
+      parameters:
+        - {name: user, in: query, required: true, example: leaver, schema: {type: string, minLength: 1}}
+      responses:
+        '200':
+          description: The sources to which the name was bound.
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [released]
+                properties: {released: {type: array, items: {type: string}}}
+        default: {$ref: '#/components/responses/Error'}
+  /v2/_hansa/local/allow-anonymous:
+    post:
+      operationId: allowAnonymous
+      tags: [administration]
+      summary: Lets members without http.auth serve in a cluster that has had logins.
+      x-local: true
+      responses:
+        '200': {$ref: '#/components/responses/Accepted'}
+        default: {$ref: '#/components/responses/Error'}
+  /v2/_hansa/admin/scans:
+    get:
+      operationId: scanStatus
+      tags: [administration]
+      summary: The state of the scanner. Like the next two routes, it returns 409 without extensions.search.cve.
+      responses:
+        '200':
+          description: The databases, the number of images in each state, and up to 100 failures.
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [trivy, running, databases, images, failures]
+                properties:
+                  trivy: {type: string, nullable: true, description: The program of this node.}
+                  running: {type: integer, description: The scans that this node is running.}
+                  databases:
+                    type: object
+                    description: Has `vulnerabilities` and `java`.
+                    additionalProperties:
+                      type: object
+                      properties:
+                        source: {type: string}
+                        digest: {type: string, nullable: true}
+                        updatedAt: {type: string, nullable: true}
+                        checkedAt: {type: string, format: date-time, nullable: true}
+                        error: {type: string}
+                        failures: {type: integer}
+                  images:
+                    type: object
+                    description: Has `scanned`, `outdated`, `pending`, `failed` and `not_scanned`.
+                    additionalProperties: {type: integer}
+                  failures:
+                    type: array
+                    items:
+                      type: object
+                      properties:
+                        repository: {type: string}
+                        digest: {type: string}
+                        reason: {type: string}
+                        attempts: {type: integer}
+                        failedAt: {type: string, format: date-time, nullable: true}
+        default: {$ref: '#/components/responses/Error'}
+  /v2/_hansa/admin/scans/retry:
+    post:
+      operationId: retryScans
+      tags: [administration]
+      summary: Asks all nodes to repeat the failed scans.
+      responses:
+        '200': {$ref: '#/components/responses/Accepted'}
+        default: {$ref: '#/components/responses/Error'}
+  /v2/_hansa/admin/scans/update:
+    post:
+      operationId: updateScanDatabases
+      tags: [administration]
+      summary: Asks all nodes to look for new databases.
+      responses:
+        '200': {$ref: '#/components/responses/Accepted'}
+        default: {$ref: '#/components/responses/Error'}
+  /v2/_hansa/admin/sync:
+    post:
+      operationId: runSync
+      tags: [administration]
+      summary: Copies from upstream registries now. Closing the connection cancels the run.
+      description: |
+        An item is a line of text about one tag. The progress has `permille`, `tags`, `fetchedBytes` and `current`. The
+        result has the fields of SyncRound without its times.
+      requestBody:
+        content:
+          application/json:
+            schema:
+              type: object
+              additionalProperties: false
+              properties:
+                target:
+                  type: string
+                  description: An upstream, REPOSITORY or REPOSITORY:TAG. The default is all upstreams with periodic sync.
+      responses:
+        '200': {$ref: '#/components/responses/Stream'}
+        default: {$ref: '#/components/responses/Error'}
+  /v2/_hansa/admin/cache-credentials:
+    get:
+      operationId: listCacheCredentials
+      tags: [administration]
+      summary: The credentials of cache nodes, without their secrets.
+      responses:
+        '200':
+          description: All credentials.
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [credentials]
+                properties:
+                  credentials: {type: array, items: {$ref: '#/components/schemas/CacheCredential'}}
+        default: {$ref: '#/components/responses/Error'}
+    delete:
+      operationId: revokeCacheCredential
+      tags: [administration]
+      summary: Revokes a credential, whose nodes then serve no further request. An unknown id gets 404.
+      parameters:
+        - {name: id, in: query, required: true, schema: {type: string, minLength: 1}}
+      responses:
+        '200':
+          description: The revoked credential.
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [id]
+                properties: {id: {type: string}}
+        default: {$ref: '#/components/responses/Error'}
+  /v2/_hansa/local/cache-credentials:
+    post:
+      operationId: createCacheCredential
+      tags: [administration]
+      summary: Creates a credential for the cache nodes of a site.
+      x-local: true
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              required: [site]
+              additionalProperties: false
+              properties:
+                site: {type: string}
+                trusted: {type: boolean}
+                urls: {type: array, items: {type: string}, description: 'The default is http.externalUrl, or three members.'}
+      responses:
+        '200':
+          description: The credential with its join URL.
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/CacheCredential'
+        default: {$ref: '#/components/responses/Error'}
+  /v2/_hansa/admin/suspended:
+    get:
+      operationId: listSuspended
+      tags: [administration]
+      summary: The access that a restore has suspended. Each parameter narrows the selection.
+      parameters: &grantSelection
+        - {name: kind, in: query, schema: {type: string, enum: [user, role, public, robot, key, cache, trust]}}
+        - {name: id, in: query, schema: {type: string}}
+        - {name: user, in: query, schema: {type: string}}
+        - {name: namespace, in: query, schema: {type: string}}
+        - {name: last, in: query, description: The field `next` of the previous page., schema: {type: string}}
+      responses:
+        '200': {$ref: '#/components/responses/Grants'}
+        default: {$ref: '#/components/responses/Error'}
+  /v2/_hansa/local/suspended/resume:
+    post:
+      operationId: resumeSuspended
+      tags: [administration]
+      summary: Makes one page of the selected access valid again.
+      x-local: true
+      parameters: *grantSelection
+      responses:
+        '200': {$ref: '#/components/responses/Grants'}
+        default: {$ref: '#/components/responses/Error'}
+  /v2/_hansa/local/backup/hold:
+    get:
+      operationId: holdBlobs
+      tags: [administration]
+      summary: Keeps garbage collection from deleting blobs until the client closes the connection.
+      x-local: true
+      responses:
+        '200':
+          description: Newlines without an end.
+          content: {application/octet-stream: {schema: {type: string, format: binary}}}
+        default: {$ref: '#/components/responses/Error'}
+  /v2/_hansa/local/backup/snapshot:
+    get:
+      operationId: readBackupSnapshot
+      tags: [administration]
+      summary: The records and the list of blobs at one revision.
+      x-local: true
+      responses:
+        '200':
+          description: The entries of docs/design/backup.md.
+          content: {application/octet-stream: {schema: {type: string, format: binary}}}
+        default: {$ref: '#/components/responses/Error'}
+  /v2/_hansa/local/backup/blob:
+    get:
+      operationId: readBackupBlob
+      tags: [administration]
+      summary: A blob of the snapshot, even if it has been deleted since.
+      x-local: true
+      parameters: &backupBlob
+        - {name: repository, in: query, required: true, schema: {type: string}}
+        - {name: digest, in: query, required: true, schema: {type: string}}
+        - {name: size, in: query, required: true, schema: {type: integer, minimum: 0}}
+      responses:
+        '200':
+          description: The content. The connection closes early if it is damaged.
+          content: {application/octet-stream: {schema: {type: string, format: binary}}}
+        default: {$ref: '#/components/responses/Error'}
+  /v2/_hansa/local/backup/blob-size:
+    get:
+      operationId: readBackupBlobSize
+      tags: [administration]
+      summary: The stored size of a blob, which can differ from the size that a manifest declares.
+      x-local: true
+      parameters: *backupBlob
+      responses:
+        '200':
+          description: In bytes.
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [size]
+                properties: {size: {type: integer}}
+        default: {$ref: '#/components/responses/Error'}
+  /v2/_hansa/cluster/adopt:
+    post:
+      operationId: adoptChanges
+      tags: [administration]
+      summary: On a bucket, adopts what zot has changed there since the first start.
+      requestBody: {content: {application/json: {schema: {type: object, additionalProperties: false}}}}
+      responses:
+        '200':
+          description: What was done.
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [message]
+                properties: {message: {type: string}}
+        default: {$ref: '#/components/responses/Error'}
+  /v2/_hansa/cluster/remove-originals:
+    post:
+      operationId: removeOriginals
+      tags: [administration]
+      summary: On a bucket, deletes what only zot needs. zot cannot use the bucket afterwards.
+      requestBody: {content: {application/json: {schema: {type: object, additionalProperties: false}}}}
+      responses:
+        '200':
+          description: What was done.
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [message]
+                properties: {message: {type: string}}
+        default: {$ref: '#/components/responses/Error'}
   /v2/_hansa/admin/signing-keys:
     get:
       operationId: listSigningKeys
@@ -1103,7 +1377,7 @@ paths:
     post:
       operationId: trustCosignKeys
       tags: [administration]
-      summary: Trusts cosign public keys. Like the next two routes, it needs extensions.trust.
+      summary: Trusts cosign public keys. Like the next route, it needs extensions.trust.
       parameters:
         - {name: name, in: query, description: The signer that verdicts show., example: release, schema: {type: string}}
         - {name: truststoreType, in: query, schema: {type: string, enum: [cosign, cosignCa, sigstoreRoot, identity], default: cosign}}
@@ -1139,6 +1413,22 @@ paths:
       tags: [administration]
       summary: The trusted keys and certificates.
       responses: *trustKeys
+    post:
+      operationId: addTrustKeys
+      tags: [administration]
+      summary: Trusts keys, certificates or a keyless signer, also before their tool is enabled.
+      parameters:
+        - {name: name, in: query, schema: {type: string}}
+        - name: store
+          in: query
+          required: true
+          schema: {type: string, enum: [cosign, ca, signingAuthority, tsa, cosignCa, sigstoreRoot, identity]}
+      requestBody:
+        required: true
+        content: {application/octet-stream: {schema: {type: string, format: binary}}}
+      responses:
+        '200': {$ref: '#/components/responses/TrustKeys'}
+        default: {$ref: '#/components/responses/Error'}
     delete:
       operationId: removeTrustKey
       tags: [administration]
@@ -1431,6 +1721,24 @@ components:
     Revoked:
       description: The number of revoked credentials. They are refused on every node from now on.
       content: {application/json: {schema: {type: object, required: [revoked], properties: {revoked: {type: integer}}}}}
+    Accepted:
+      description: The request is stored, and all nodes act on it.
+      content: {application/json: {schema: {type: object, properties: {}}}}
+    Grants:
+      description: A page of grants. A page before the last may be empty.
+      content:
+        application/json:
+          schema:
+            type: object
+            required: [grants]
+            properties:
+              next: {type: string, description: Present if there is another page.}
+              grants:
+                type: array
+                items:
+                  type: object
+                  required: [kind, id, user, namespace, detail]
+                  additionalProperties: {type: string}
     Sessions:
       description: A page of sessions.
       content:
@@ -1477,6 +1785,7 @@ components:
             type: object
             required: [keys]
             properties:
+              warning: {type: string, description: Present if the added keys have no effect yet.}
               keys:
                 type: array
                 items:
@@ -1690,6 +1999,16 @@ components:
                 items:
                   type: object
                   properties: {name: {type: string}, path: {type: string}, installed: {type: string}, fixed: {type: string}}
+    CacheCredential:
+      type: object
+      required: [id, site, trusted, suspended, createdAt]
+      properties:
+        id: {type: string}
+        site: {type: string}
+        trusted: {type: boolean, description: Its nodes may vouch for the certificates and addresses of their clients.}
+        suspended: {type: boolean}
+        createdAt: {type: string, format: date-time}
+        join: {type: string, description: The secret URL. Present only when the credential is created.}
     Session:
       type: object
       required: [id, user, createdAt, expiresAt]
@@ -1851,10 +2170,12 @@ components:
         repositories: {type: integer}
         copied: {type: integer}
         unchanged: {type: integer}
-        skipped: {type: integer}
+        skipped:
+          type: integer
+          description: Tags that onlySigned or retention excludes, that have another source, or whose type is unsupported.
         failed: {type: integer}
         fetchedBytes: {type: integer}
-        retry: {type: boolean}
+        retry: {type: boolean, description: The next round comes early.}
         errors: {type: array, items: {type: string}, description: Empty unless the caller may read every repository.}
     CollectionStatus:
       type: object

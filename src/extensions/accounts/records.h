@@ -133,7 +133,7 @@ struct ApiKeyRecord : catalog::RecordBase {
   std::string password_fingerprint;
   bool owner_left = false;
   bool imported = false;
-  bool suspended = false;  // See suspension.h.
+  bool suspended = false;  // Set by a restore (extensions/backup/access/grants.h).
   std::int64_t created_ms = 0;
   std::int64_t expires_ms = 0;    // 0 means never.
   std::int64_t last_used_ms = 0;  // 0 means never.
@@ -166,7 +166,7 @@ struct CacheCredentialRecord : catalog::RecordBase {
   std::string hash;  // The SHA-256 of the secret, in hexadecimal.
   std::string site;
   bool trusted = false;    // The cache nodes may vouch for the addresses and certificates of their clients.
-  bool suspended = false;  // See suspension.h.
+  bool suspended = false;  // Set by a restore (extensions/backup/access/grants.h).
   std::int64_t created_ms = 0;
 };
 
@@ -179,7 +179,7 @@ struct RobotRecord : catalog::RecordBase {
   std::string secret_id;  // Public. Each secret has another.
   std::string hash;       // The SHA-256 of the secret, in hexadecimal.
   bool disabled = false;
-  bool suspended = false;  // See suspension.h.
+  bool suspended = false;  // Set by a restore (extensions/backup/access/grants.h).
   std::int64_t created_ms = 0;
   std::int64_t secret_set_ms = 0;
   std::int64_t expires_ms = 0;  // 0 means never.

@@ -19,7 +19,8 @@ struct OfflineReport {
   void add(std::string_view line, const Json& fields = Json::object());
 };
 
-// Returns a handler that calls `run`. With --json it then prints the answer, also after an error if a step had finished.
+// Returns a handler that calls `run`. With --json it then prints the answer, also after an error if a step had
+// finished.
 Handler with_report(Result<void> (*run)(OfflineReport& report));
 
 }  // namespace hansa::cli

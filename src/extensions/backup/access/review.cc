@@ -1,5 +1,7 @@
 #include "extensions/backup/access/review.h"
 
+#include <algorithm>
+#include <iterator>
 #include <set>
 #include <string>
 #include <utility>
@@ -18,11 +20,20 @@ io::Task<Result<GrantPage>> toggle_page(catalog::Catalog& catalog, std::string a
   co_return page;
 }
 
+// A page is small enough for one commit. A list joins several, because each request may cross a slow network.
 io::Task<Result<GrantPage>> list_page(catalog::Catalog& catalog, std::string after, GrantFilter selects) {
-  auto read = [&](catalog::Snapshot& view) { return read_grants(view, after); };
-  HANSA_CO_TRY(GrantPage page, co_await catalog.read_view(io::Pool::query, std::move(read)));
-  std::erase_if(page.grants, std::not_fn(selects));
-  co_return page;
+  constexpr int pages_per_answer = 16;
+  const auto read = [&](catalog::Snapshot& view) -> Result<GrantPage> {
+    GrantPage joined{.grants = {}, .next = after};
+    for (int count = 0; count < pages_per_answer; ++count) {
+      HANSA_TRY(const GrantPage page, read_grants(view, joined.next));
+      std::ranges::copy_if(page.grants, std::back_inserter(joined.grants), selects);
+      joined.next = page.next;
+      if (page.next.empty()) break;
+    }
+    return joined;
+  };
+  co_return co_await catalog.read_view(io::Pool::query, read);
 }
 
 Json describe_grant(const Grant& grant) {

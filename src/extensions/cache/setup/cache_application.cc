@@ -119,7 +119,7 @@ Result<cache::CacheNode::Options> CacheApplication::node_options(cache::JoinUrl 
       listener;  // Without the default addresses of a member, which do not know a port that the kernel chose.
   listener.http = config_.http;
   listener.cluster.url = settings_.url;
-  HANSA_TRY(cache::Server self, cache::parse_server(own_address(listener, port(), network_facts()).url));
+  HANSA_TRY(cache::Server self, cache::parse_server(own_address(listener, port(), bootstrap::network_facts()).url));
   blob::CacheOptions limits;
   limits.max_bytes = config_.storage.cache_size;
   limits.verify_every = config_.storage.verify_every;

@@ -124,7 +124,7 @@ constexpr std::size_t members_in_join_url = 3;
 Result<void> CacheExtension::start(const config::Config& config, Endpoints& endpoints) {
   node::Node& node = host_.node;
   external_url_ = config.http.external_url;
-  own_url_ = [config] { return own_address(config, config.http.port, network_facts()).url; };
+  own_url_ = [config] { return own_address(config, config.http.port, bootstrap::network_facts()).url; };
   if (config.http.tls) client_ca_ = config.http.tls->client_ca;
   gateway_.emplace(
       cache::Gateway::Ports{accounts::of(node).cache_credentials(), *endpoints.registry, roster_, host_.clock},

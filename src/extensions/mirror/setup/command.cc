@@ -15,7 +15,7 @@ namespace hansa::cli {
 namespace {
 
 constexpr const char* sync_run_help =
-    R"(The command prints a line for each tag that was copied, was skipped or failed, and exits with 1 if anything failed.
+    R"(The command prints a line for each tag that was copied, was skipped or failed. After a failure it exits with 1.
 Ctrl-C cancels the run, and what has arrived stays. See docs/how-to/mirror-other-registries.md.
 
 Examples:
@@ -30,7 +30,7 @@ Result<Report> read_sync_report(const Json& json) {
   return make_error(ErrorCode::corrupt, "the server's report is malformed; use the server's version of hansa");
 }
 
-// Returns the last line of the stream. With --json, the lines of the tags go to standard error.
+// Returns the counts of the run. With --json, the lines of the tags go to standard error.
 Result<Json> follow_sync(Call& call) {
   ProgressBar bar;
   const auto print = call.json() ? print_note : print_line;
@@ -39,11 +39,11 @@ Result<Json> follow_sync(Call& call) {
       const mirror::periodic::RunProgress now{.fraction = static_cast<double>(json_number(state, "permille")) / 1000,
                                               .tags = json_number(state, "tags"),
                                               .fetched_bytes = json_number(state, "fetchedBytes"),
-                                              .current = printable(json_string(state, "current"))};
+                                              .current = json_string(state, "current")};
       bar.show(now.fraction, format_sync_progress(now));
-    } else if (line.contains("item") || line.contains("omitted")) {
+    } else if (const auto item = find_json_string(line, "item")) {
       bar.clear();
-      print(find_json_string(line, "item").value_or("(lines were omitted, because this output was read too slowly)"));
+      print(*item);
     }
   });
 }
