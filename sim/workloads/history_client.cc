@@ -8,6 +8,7 @@
 #include "host/node/components.h"
 #include "sim/workloads/fault_loop.h"
 #include "sim/workloads/read_blob.h"
+#include "registry/auth/local_operator.h"
 
 namespace hansa::sim {
 namespace {
@@ -76,7 +77,7 @@ io::Task<Result<void>> delete_and_read_blob(node::Node& node, oci::Digest digest
 
 // Fails with ErrorCode::unavailable if a step has failed.
 io::Task<Result<void>> restore_on(node::Node& node, history::RestoreRequest request) {
-  const history::Caller caller = history::local_caller();
+  const history::Caller caller{.access = auth::local_operator().access, .admin = true};
   history::Restorer restorer({node.catalog(), node.components().plane, node.registry(), node.components().hooks},
                              manager_of(node), caller, request);
   HANSA_CO_TRY(const Json answer, co_await restorer.run());
@@ -92,7 +93,7 @@ io::Task<Result<void>> restore_all_on(node::Node& node, std::vector<history::Res
 }
 
 io::Task<Result<void>> purge_on(node::Node& node, std::optional<oci::Digest> digest) {
-  const history::Caller caller = history::local_caller();
+  const history::Caller caller{.access = auth::local_operator().access, .admin = true};
   const history::PurgeRequest request{.repository = kept_repository(), .digest = std::move(digest)};
   HANSA_CO_RETURN_IF_ERROR(co_await history::purge(manager_of(node), caller, request));
   co_return {};

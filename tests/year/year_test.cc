@@ -14,7 +14,7 @@
 #include <limits>
 
 #include "app/testing/all_extensions_installed.h"
-#include "extensions/history/api/routes.h"
+#include "extensions/history/restorer.h"
 #include "extensions/namespaces/owners.h"
 #include "extensions/namespaces/records.h"
 #include "extensions/namespaces/setup/restrictions_reader.h"
@@ -234,15 +234,15 @@ class Year : public ::testing::Test {
   void restore(std::int64_t to_ms, const Team& team) {
     node::Node& host = *fixture_.node;
     const node::Components& parts = host.components();
-    history::Operations operations(manager(), {host.catalog(), parts.plane, host.registry(), parts.hooks});
     const history::Caller writer{.access = fixture_.alice()};
-    Json request = {{"namespace", team.name}, {"to", history::format_instant(to_ms)}};
+    history::RestoreRequest request{.name_space = team.name, .to_ms = to_ms};
     do {
-      const auto page = fixture_.run(operations.run(history::restore_operation, writer, request));
+      history::Restorer restorer({host.catalog(), parts.plane, host.registry(), parts.hooks}, manager(), writer, request);
+      const auto page = fixture_.run(restorer.run());
       ASSERT_TRUE(page) << page.error().message;
       for (const Json& item : json_member(*page, "items")) EXPECT_EQ(json_string(item, "outcome"), "restored") << item;
-      request["last"] = json_string(*page, "next");
-    } while (request["last"] != "");
+      request.after = json_string(*page, "next");
+    } while (!request.after.empty());
   }
 
   // ---- Checks. They ask the catalog and the disk, because a pull would count as use. ----

@@ -12,6 +12,7 @@
 
 #include "catalog/query/snapshot.h"
 #include "catalog/view/activity_tables.h"
+#include "base/oci/short_digest.h"
 
 namespace hansa::catalog {
 
@@ -22,7 +23,7 @@ struct ActivityFilter {
   std::string user = {};
   std::string action = {};
   std::string tag = {};
-  std::string digest = {};  // The old or the new one.
+  std::string digest = {};  // The old or the new one, or its beginning.
   std::string first_key = {};
   std::string before_key = {};
 };
@@ -54,6 +55,14 @@ struct ParentName {
 struct UntaggedPage {
   std::vector<oci::Digest> digests;  // The newest first.
   std::optional<std::int64_t> next;
+};
+
+// The digests of a repository for which a short digest may stand.
+enum class DigestScope : std::uint8_t {
+  pullable,  // Those of its manifests.
+  // Also those of its tombstones, of what they and the manifests reference, and of the former values of its tags. An
+  // image that is gone still counts, so that a pusher cannot take over its short digest. It reads a row for each change.
+  recorded,
 };
 
 class History {
@@ -117,6 +126,9 @@ class History {
   // tombstones that an entry keeps directly. Examines at most `scan` rows. `before` is a page's `next`, or 0.
   Result<UntaggedPage> untagged(const oci::RepositoryName& name, std::int64_t before, std::size_t limit,
                                 std::size_t scan);
+
+  // Returns the whole digest. Fails like oci::ShortDigest::choose().
+  Result<oci::Digest> expand_digest(const oci::RepositoryName& name, const oci::ShortDigest& digest, DigestScope scope);
 
  private:
   Snapshot& view_;

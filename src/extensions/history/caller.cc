@@ -1,15 +1,8 @@
 #include "extensions/history/caller.h"
 
-#include "registry/auth/audit.h"
 #include "registry/permissions.h"
 
 namespace hansa::history {
-
-Caller local_caller() {
-  Caller caller{.access = auth::Access({}, auth::allow_everything()), .admin = true};
-  caller.access.set_client(auth::admin_socket_address);
-  return caller;
-}
 
 bool sees_history(const Caller& caller, const oci::RepositoryName& repository) {
   const auth::Access& who = caller.access;

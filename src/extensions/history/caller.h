@@ -14,14 +14,11 @@ namespace hansa::history {
 
 struct Caller {
   auth::Access access;
-  bool admin = false;
+  bool admin = false;  // An administrator manages every scope, and may purge within the minimum time.
   // Returns the rights that the caller would have in a request with this method for this tag or digest, because an
   // access rule may have conditions on both. If it is null, they are those of `access`.
   std::function<io::Task<Result<auth::Access>>(std::string method, std::string reference)> access_for = nullptr;
 };
-
-// Returns the caller of the admin socket, who may do everything.
-Caller local_caller();
 
 // The history names users and old digests, so an anonymous caller needs more than the permission to read.
 bool sees_history(const Caller& caller, const oci::RepositoryName& repository);

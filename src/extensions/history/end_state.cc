@@ -8,6 +8,7 @@
 
 #include "catalog/query/former_order.h"
 #include "catalog/query/usage.h"
+#include "base/io/wait.h"
 
 namespace hansa::history {
 namespace {
@@ -79,6 +80,8 @@ class TaggedContent {
  private:
   Result<void> add_sizes(Snapshot& view, const oci::Digest& image) {
     HANSA_TRY(const ImageContent content, content_of(view, name_, image, moment_));
+    // A partial image ends the measurement, because too small a sum would let the restore exceed the quota.
+    if (content.truncated) return make_error(ErrorCode::too_many, "an image has too many parts");
     HANSA_RETURN_IF_ERROR(spend_rows(rows_left_, content.examined));
     for (const oci::Digest& part : content.reached) {
       HANSA_TRY(auto references, view.references(name_, part));

@@ -3,6 +3,8 @@
 #include <tuple>
 #include <utility>
 
+#include "base/oci/image_walk.h"
+
 namespace hansa::history {
 namespace {
 
@@ -10,62 +12,58 @@ using catalog::ChangeRow;
 using catalog::History;
 using catalog::Snapshot;
 
-constexpr std::size_t max_image_depth = 32;
-
-class ImageWalk {
+class ContentFinder {
  public:
-  ImageWalk(Snapshot& view, const oci::RepositoryName& name, const Moment& moment)
-      : view_(view), name_(name), moment_(moment) {}
+  ContentFinder(Snapshot& view, const oci::RepositoryName& name, const oci::Digest& root, const Moment& moment)
+      : view_(view), name_(name), moment_(moment), walk_(root) {}
 
-  // Returns false if the manifest is neither present nor kept. Any pusher can attach any number of referrers, so they
-  // have a limit of their own and never make the walk fail.
-  Result<bool> visit(const oci::Digest& digest, std::size_t depth = 0, bool attached = false) {
-    if (content.reached.contains(digest)) return true;
-    content.truncated = content.truncated || depth == max_image_depth;
-    if (depth == max_image_depth || !admit(attached ? attached_ : own_)) return true;
-    HANSA_TRY(const auto present, view_.manifest(name_, digest));
-    HANSA_TRY(const bool kept, History(view_).keeps_tombstone(name_, digest));
-    if (!present && !kept) return false;
-    content.reached.insert(digest);
-    HANSA_RETURN_IF_ERROR(visit_children(digest, depth, attached));
-    if (!present) content.absent.push_back(digest);
-    if (!present && attached) content.returning_referrers.push_back(digest);
-    HANSA_TRY(const auto referrers, History(view_).referrers_of(name_, digest, max_manifests_per_image - listed_ + 1));
-    for (const oci::Digest& referrer : referrers) {
-      if (!admit(listed_)) break;
-      HANSA_TRY(const bool wanted, is_wanted(referrer));
-      if (wanted) HANSA_RETURN_IF_ERROR(visit(referrer, depth + 1, true));
+  Result<ImageContent> find() {
+    while (const auto digest = walk_.next()) HANSA_RETURN_IF_ERROR(visit(*digest));
+    for (const oci::Digest& digest : walk_.push_order()) {
+      if (absent_.contains(digest)) content_.absent.push_back(digest);
     }
-    return true;
+    content_.available = !content_.reached.empty();
+    content_.examined = walk_.push_order().size() + listed_referrers_;
+    content_.truncated = walk_.is_partial() || listed_referrers_ > oci::max_image_manifests;
+    return std::move(content_);
   }
-
-  ImageContent content;
 
  private:
-  bool admit(std::size_t& count) {
-    if (count == max_manifests_per_image) {
-      content.truncated = true;
-      return false;
+  Result<void> visit(const oci::Digest& digest) {
+    HANSA_TRY(const auto present, view_.manifest(name_, digest));
+    HANSA_TRY(const bool kept, History(view_).keeps_tombstone(name_, digest));
+    if (!present && !kept) {
+      content_.lost_children += children_.count(digest);
+      return {};
     }
-    ++count;
-    ++content.examined;
-    return true;
-  }
-
-  Result<void> visit_children(const oci::Digest& digest, std::size_t depth, bool attached) {
+    content_.reached.insert(digest);
+    if (!present) absent_.insert(digest);
+    if (!present && walk_.is_in_attachment()) content_.returning_referrers.push_back(digest);
     HANSA_TRY(const auto references, view_.references(name_, digest));
     if (!references) {
       return make_error(ErrorCode::unavailable, Subject::manifest,
                         "the references of " + digest.text() + " are still loading; try again soon");
     }
-    for (const oci::Digest& child : references->children) {
-      HANSA_TRY(const bool available, visit(child, depth + 1, attached));
-      if (!available) ++content.lost_children;
+    for (const oci::Digest& child : references->children) walk_.add_child(child);
+    if (!walk_.is_partial()) children_.insert(references->children.begin(), references->children.end());
+    return add_referrers(digest);
+  }
+
+  // The referrers of other moments count towards the limit too, because each of them costs queries.
+  Result<void> add_referrers(const oci::Digest& subject) {
+    if (listed_referrers_ > oci::max_image_manifests) return {};
+    HANSA_TRY(const auto referrers,
+              History(view_).referrers_of(name_, subject, oci::max_image_manifests + 1 - listed_referrers_));
+    listed_referrers_ += referrers.size();
+    for (const oci::Digest& referrer : referrers) {
+      HANSA_TRY(const bool existed, existed_at_moment(referrer));
+      if (existed) walk_.add_attachment(referrer);
     }
     return {};
   }
 
-  Result<bool> is_wanted(const oci::Digest& referrer) {
+  // A referrer that garbage collection removed with its image counts as existing. One that a client deleted does not.
+  Result<bool> existed_at_moment(const oci::Digest& referrer) {
     HANSA_TRY(const auto present, view_.manifest_record(name_, referrer));
     HANSA_TRY(const auto tombstone, view_.tombstone(name_, referrer));
     const catalog::ManifestRecord& record = present ? present->record : tombstone->record.manifest;
@@ -75,16 +73,18 @@ class ImageWalk {
     if (next) return next->from.has_value();
     if (present || tombstone->record.swept) return true;
     HANSA_TRY(const bool kept, History(view_).keeps_tombstone(name_, referrer));
-    if (kept) content.withdrawn_referrers.push_back(referrer);
+    if (kept) content_.withdrawn_referrers.push_back(referrer);
     return false;
   }
 
   Snapshot& view_;
   const oci::RepositoryName& name_;
   const Moment& moment_;
-  std::size_t own_ = 0;
-  std::size_t attached_ = 0;
-  std::size_t listed_ = 0;
+  oci::ImageWalk<oci::Digest> walk_;
+  std::set<oci::Digest> children_;
+  std::set<oci::Digest> absent_;
+  std::size_t listed_referrers_ = 0;
+  ImageContent content_;
 };
 
 }  // namespace
@@ -113,9 +113,7 @@ Result<std::optional<ChangeRow>> first_change_after(Snapshot& view, const oci::R
 
 Result<ImageContent> content_of(Snapshot& view, const oci::RepositoryName& name, const oci::Digest& digest,
                                 const Moment& moment) {
-  ImageWalk walk(view, name, moment);
-  HANSA_TRY(walk.content.available, walk.visit(digest));
-  return std::move(walk.content);
+  return ContentFinder(view, name, digest, moment).find();
 }
 
 }  // namespace hansa::history

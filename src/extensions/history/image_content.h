@@ -12,7 +12,6 @@
 
 namespace hansa::history {
 
-inline constexpr std::size_t max_manifests_per_image = 10'000;  // And as many attachments.
 inline constexpr std::size_t max_examined_changes = 100;        // Of one tag or digest.
 
 // A time, or an entry of the history. Entries are compared by their commits, because the clocks of nodes differ.
@@ -34,7 +33,7 @@ struct ImageContent {
   std::vector<oci::Digest> withdrawn_referrers;  // They are kept, but had been deleted by that moment.
   std::size_t lost_children = 0;  // Neither present nor kept. An index may also have been pushed without them.
   std::size_t examined = 0;       // Manifests and tombstones.
-  bool truncated = false;  // It has more than max_manifests_per_image parts or attachments, or they nest too deeply.
+  bool truncated = false;  // The image exceeds a limit of oci::ImageWalk, so the lists are incomplete.
 };
 
 // Includes only the referrers that existed at the moment, because deleting a signature is the way to withdraw it.

@@ -93,11 +93,7 @@ void Manager::audit(const catalog::ActivityRecord& entry) const {
 // A registry with nothing to do passes no barrier, which on a bucket would be a request.
 io::Task<Result<void>> Manager::until_none(Select select, PlanFor plan_for) {
   for (bool current = false;; current = true) {
-    auto query = [&]() -> Result<std::vector<std::string>> {
-      HANSA_TRY(auto view, catalog_.snapshot());
-      return select(view);
-    };
-    HANSA_CO_TRY(const auto keys, co_await io::blocking(io::Pool::metadata, std::move(query)));
+    HANSA_CO_TRY(const auto keys, co_await catalog_.read_view(io::Pool::metadata, select));
     if (keys.empty()) co_return {};
     if ((co_await io::current_context()).cancelled()) co_return make_error(ErrorCode::cancelled, "cancelled");
     for (std::size_t at = 0; current && at < keys.size(); at += catalog::max_entries_per_commit) {
@@ -128,8 +124,7 @@ Result<std::vector<std::string>> Manager::expired_holds(Snapshot& view, std::str
   }
 }
 
-Result<std::vector<LimitUse>> Manager::near_limits(const Shortage& shortage) const {
-  HANSA_TRY(auto view, catalog_.snapshot());
+Result<std::vector<LimitUse>> Manager::near_limits(Snapshot& view, const Shortage& shortage) const {
   HANSA_TRY(const auto groups, catalog::Holds(view).groups());
   std::vector<LimitUse> all;
   for (const auto& [group, weight] : groups) {
@@ -175,12 +170,12 @@ io::Task<Result<void>> Manager::shorten(const LimitUse& reached) {
 }
 
 io::Task<Result<void>> Manager::shorten_at_limits(Shortage shortage) {
-  const auto find = [&] { return near_limits(shortage); };
-  HANSA_CO_TRY(auto near, co_await io::blocking(io::Pool::metadata, find));
+  const auto find = [&](Snapshot& view) { return near_limits(view, shortage); };
+  HANSA_CO_TRY(auto near, co_await catalog_.read_view(io::Pool::metadata, find));
   warn_once(near);
   if (std::ranges::none_of(near, &LimitUse::is_reached) || mutant(Mutant::history_never_gives_way)) co_return {};
   HANSA_CO_RETURN_IF_ERROR(co_await catalog_.barrier());  // The quota may have been raised.
-  HANSA_CO_TRY(near, co_await io::blocking(io::Pool::metadata, find));
+  HANSA_CO_TRY(near, co_await catalog_.read_view(io::Pool::metadata, find));
   for (const LimitUse& use : near) {
     if (use.is_reached()) HANSA_CO_RETURN_IF_ERROR(co_await shorten(use));
   }

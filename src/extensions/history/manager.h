@@ -60,7 +60,7 @@ class Manager final : public Service {
   Result<std::vector<std::string>> expired_holds(catalog::Snapshot& view, std::string& after) const;
   Result<Terms> terms_of(catalog::Snapshot& view, std::string_view scope) const;
   Result<void> admit(catalog::Snapshot& view, const oci::RepositoryName& repository, bool adds_manifest) const;
-  Result<std::vector<LimitUse>> near_limits(const Shortage& shortage) const;
+  Result<std::vector<LimitUse>> near_limits(catalog::Snapshot& view, const Shortage& shortage) const;
   void warn_once(const std::vector<LimitUse>& near);
   io::Task<Result<void>> shorten(const LimitUse& reached);
   io::Task<Result<void>> shorten_at_limits(Shortage shortage);

@@ -56,8 +56,7 @@ class HistoryLimitsTest : public ::testing::Test, public catalog::testing::Fixtu
     return manager_->warnings_of(snapshot, "web").value().size();
   }
   Result<Json> purge_as_owner(const PurgeRequest& request) {
-    Caller owner = local_caller();
-    owner.admin = false;
+    const Caller owner{.access = auth::Access({}, auth::allow_everything())};
     return sim::run(world, executor, purge(*manager_, owner, request));
   }
 

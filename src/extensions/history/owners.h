@@ -60,7 +60,4 @@ class Service {
   virtual void set_targets(Targets targets) = 0;
 };
 
-// `address` is that of the client. The admin socket (auth::admin_socket_address) has no identity.
-catalog::Author author_of(const auth::Identity& caller, std::string_view address = {});
-
 }  // namespace hansa::history

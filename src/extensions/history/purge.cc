@@ -11,6 +11,8 @@
 #include "catalog/plan/plan_parts.h"
 #include "catalog/query/usage.h"
 #include "registry/hooks.h"
+#include "base/oci/image_walk.h"
+#include "registry/permissions.h"
 
 namespace hansa::history {
 namespace {
@@ -18,20 +20,25 @@ namespace {
 constexpr std::size_t max_traced_digests = 1000;
 constexpr std::size_t max_named_tags = 10;  // Of one image.
 
-// Returns the digest and, for a manifest, everything below it.
-Result<std::vector<oci::Digest>> content_below(catalog::Snapshot& view, const oci::RepositoryName& name,
-                                               const oci::Digest& digest) {
-  std::vector<oci::Digest> found{digest};
-  for (std::size_t i = 0; i < found.size(); ++i) {
-    HANSA_TRY(const auto references, view.references(name, found[i]));
-    if (!references) continue;
-    for (const auto* digests : {&references->children, &references->blobs}) {
-      for (const oci::Digest& one : *digests) {
-        if (found.size() < max_traced_digests && !std::ranges::count(found, one)) found.push_back(one);
-      }
+struct TracedContent {
+  std::vector<oci::Digest> digests;
+  bool is_partial = false;
+};
+
+// Returns `root` and, for a manifest, its children and blobs at any depth.
+Result<TracedContent> content_below(catalog::Snapshot& view, const oci::RepositoryName& name, const oci::Digest& root) {
+  TracedContent content;
+  oci::ImageWalk walk(root, max_traced_digests);
+  while (const auto digest = walk.next()) {
+    content.digests.push_back(*digest);
+    HANSA_TRY(const auto references, view.references(name, *digest));
+    if (references) {
+      for (const oci::Digest& child : references->children) walk.add_child(child);
+      for (const oci::Digest& blob : references->blobs) walk.add_child(blob);
     }
+    if (!references || walk.is_partial()) content.is_partial = true;
   }
-  return found;
+  return content;
 }
 
 // Finds the images that have some of the purged content, and that garbage collection will not simply remove.
@@ -41,11 +48,11 @@ class Remains {
       : view_(view), caller_(caller), request_(request), purged_(purged) {}
 
   Result<void> add_to(Json& answer) {
-    HANSA_TRY(const auto digests, content_below(view_, request_.repository, *request_.digest));
-    if (digests.size() == max_traced_digests) answer["truncated"] = true;
+    HANSA_TRY(const TracedContent content, content_below(view_, request_.repository, *request_.digest));
+    if (content.is_partial) answer["truncated"] = true;
     // A base layer is in many images and says little, so the content with the fewest users comes first.
     std::multimap<std::size_t, std::pair<oci::Digest, std::vector<catalog::ParentName>>> by_rarity;
-    for (const oci::Digest& digest : digests) {
+    for (const oci::Digest& digest : content.digests) {
       HANSA_TRY(const auto blob, view_.blob(request_.repository, digest));
       if (blob && !blob->referenced && !blob->manifest) answer["blobs"].push_back(digest.text());
       HANSA_TRY(auto users, catalog::History(view_).users_of(digest, nullptr, 2 * max_named_images));
@@ -281,7 +288,7 @@ class Purge {
 
   // The first commit of the purge also has its entry in the activity log.
   io::Task<Result<void>> until_empty(catalog::Planner step) {
-    const catalog::Activity activity{.author = author_of(caller_.access.identity(), caller_.access.client()),
+    const catalog::Activity activity{.author = registry::author_of(caller_.access.identity(), caller_.access.client()),
                                      .action = "purge",
                                      .scope = request_.repository.text(),
                                      .object = request_.digest ? request_.digest->text() : "all",

@@ -3,7 +3,6 @@
 #include <absl/time/time.h>
 
 #include <algorithm>
-#include <initializer_list>
 #include <utility>
 
 #include "base/strings.h"
@@ -13,141 +12,96 @@ namespace {
 
 constexpr std::int64_t latest_request_ms = 9'999'999'999'999;
 
-Error bad_field(const std::string& field, const std::string& problem) {
-  return make_error(ErrorCode::invalid, Subject::request, field + ": " + problem).with_details({{"field", field}});
-}
-
-// A misspelt "dryRun" or "tag" would make a request do more than its sender meant, and so would an empty value.
-Result<void> check_fields(const Json& fields, std::initializer_list<std::string_view> texts,
-                          std::initializer_list<std::string_view> flags = {}) {
-  if (!fields.is_object()) return make_error(ErrorCode::invalid, Subject::request, "the body must be a JSON object");
-  for (const auto& [name, value] : fields.items()) {
-    if (std::ranges::count(flags, name) != 0) {
-      if (!value.is_boolean()) return bad_field(name, "must be true or false");
-    } else if (std::ranges::count(texts, name) == 0) {
-      return bad_field(name, "is not a field of this request");
-    } else if (json_text(fields, name).empty()) {
-      return bad_field(name, "must be text that is not empty");
-    }
-  }
-  return {};
-}
-
+// Returns a valid name, or empty text if the field is absent.
 template <class Name>
-Result<std::optional<Name>> name_field(const Json& fields, const char* field) {
-  if (!fields.contains(field)) return std::optional<Name>();
-  auto name = Name::parse(json_text(fields, field));
-  if (!name) return bad_field(field, name.error().message);
-  return std::optional(*std::move(name));
+std::string name_text(RequestFields& fields, const char* field) {
+  const auto name = fields.optional<Name>(field);
+  return name ? name->text() : std::string();
 }
 
-template <class Name>
-Result<std::string> name_text(const Json& fields, const char* field) {
-  HANSA_TRY(const auto name, name_field<Name>(fields, field));
-  return name ? std::string(name->text()) : std::string();
-}
-
-Result<oci::RepositoryName> required_repository(const Json& fields) {
-  HANSA_TRY(auto name, name_field<oci::RepositoryName>(fields, "repository"));
-  if (!name) return bad_field("repository", "is required");
-  return *std::move(name);
-}
-
-Result<std::optional<std::int64_t>> time_field(const Json& fields, const char* field) {
-  if (!fields.contains(field)) return std::optional<std::int64_t>();
+std::optional<std::int64_t> time_field(RequestFields& fields, const char* field) {
+  const auto text = fields.optional<std::string>(field);
+  if (!text) return std::nullopt;
   absl::Time time;
-  if (!absl::ParseTime(absl::RFC3339_full, json_text(fields, field), &time, nullptr)) {
-    return bad_field(field, "must be a time such as 2026-01-31T14:30:00Z");
+  if (!absl::ParseTime(absl::RFC3339_full, *text, &time, nullptr)) {
+    fields.refuse(field, "must be a time such as 2026-01-31T14:30:00Z");
   }
-  return std::optional(std::clamp<std::int64_t>(absl::ToUnixMillis(time), 0, latest_request_ms));
-}
-
-Result<std::size_t> page_size(const Json& fields) {
-  if (!fields.contains("n")) return default_page_size;
-  const std::size_t count = strings::parse_number<std::size_t>(json_text(fields, "n")).value_or(0);
-  if (count == 0) return bad_field("n", "must be a positive number");
-  return std::min(count, max_page_size);
+  return std::clamp<std::int64_t>(absl::ToUnixMillis(time), 0, latest_request_ms);
 }
 
 }  // namespace
 
-Result<ActivityQuery> parse_activity_query(const Json& fields) {
-  HANSA_RETURN_IF_ERROR(check_fields(
-      fields, {"repository", "namespace", "user", "action", "tag", "digest", "since", "until", "n", "last"}));
+Result<ActivityQuery> parse_activity_query(RequestFields& fields) {
   ActivityQuery query;
   catalog::ActivityFilter& filter = query.filter;
-  HANSA_TRY(filter.repository, name_text<oci::RepositoryName>(fields, "repository"));
-  HANSA_TRY(filter.name_space, name_text<oci::RepositoryName>(fields, "namespace"));
-  HANSA_TRY(filter.tag, name_text<oci::Tag>(fields, "tag"));
-  HANSA_TRY(filter.digest, name_text<oci::Digest>(fields, "digest"));
-  filter.user = json_text(fields, "user");
-  filter.action = json_text(fields, "action");
-  HANSA_TRY(const auto since, time_field(fields, "since"));
-  HANSA_TRY(const auto until, time_field(fields, "until"));
-  filter.first_key = catalog::activity_key_at(since.value_or(0));
-  filter.before_key = catalog::activity_key_at(until.value_or(latest_request_ms) + 1);
-  if (fields.contains("last")) {
-    filter.before_key = std::min(filter.before_key, std::string(catalog::activity_prefix) + json_text(fields, "last"));
+  filter.repository = name_text<oci::RepositoryName>(fields, "repository");
+  filter.name_space = name_text<oci::RepositoryName>(fields, "namespace");
+  filter.tag = name_text<oci::Tag>(fields, "tag");
+  filter.digest = name_text<oci::ShortDigest>(fields, "digest");
+  filter.user = fields.word("user");
+  filter.action = fields.word("action");
+  filter.first_key = catalog::activity_key_at(time_field(fields, "since").value_or(0));
+  filter.before_key = catalog::activity_key_at(time_field(fields, "until").value_or(latest_request_ms) + 1);
+  if (const std::string last = fields.word("last"); !last.empty()) {
+    filter.before_key = std::min(filter.before_key, std::string(catalog::activity_prefix) + last);
   }
-  HANSA_TRY(query.limit, page_size(fields));
+  query.limit = fields.page_size(default_page_size, max_page_size);
+  HANSA_RETURN_IF_ERROR(fields.finish());
   return query;
 }
 
-Result<UntaggedQuery> parse_untagged_query(const Json& fields) {
-  HANSA_RETURN_IF_ERROR(check_fields(fields, {"repository", "n", "last"}));
-  UntaggedQuery query;
-  HANSA_TRY(query.repository, required_repository(fields));
-  HANSA_TRY(query.limit, page_size(fields));
-  if (!fields.contains("last")) return query;
-  query.before = strings::parse_number<std::int64_t>(json_text(fields, "last")).value_or(0);
-  if (query.before <= 0) return bad_field("last", "must be the value of \"next\" in the previous answer");
+Result<UntaggedQuery> parse_untagged_query(RequestFields& fields) {
+  UntaggedQuery query{.repository = fields.required<oci::RepositoryName>("repository"),
+                      .before = fields.optional<std::int64_t>("last").value_or(0),
+                      .limit = fields.page_size(default_page_size, max_page_size)};
+  if (fields.has("last") && query.before <= 0) fields.refuse("last", "must be the \"next\" of the previous answer");
+  HANSA_RETURN_IF_ERROR(fields.finish());
   return query;
 }
 
-Result<RestoreRequest> parse_restore_request(const Json& fields) {
-  HANSA_RETURN_IF_ERROR(
-      check_fields(fields, {"repository", "namespace", "tag", "digest", "to", "last"}, {"removeNewer", "dryRun"}));
-  RestoreRequest request{.remove_newer = json_flag(fields, "removeNewer"),
-                         .dry_run = json_flag(fields, "dryRun"),
-                         .after = json_text(fields, "last")};
+Result<Parsed<RestoreRequest>> parse_restore_request(RequestFields& fields) {
+  RestoreRequest request{.repository = fields.optional<oci::RepositoryName>("repository"),
+                         .name_space = name_text<oci::RepositoryName>(fields, "namespace"),
+                         .tag = fields.optional<oci::Tag>("tag"),
+                         .to_ms = time_field(fields, "to"),
+                         .remove_newer = fields.flag("removeNewer"),
+                         .dry_run = fields.flag("dryRun"),
+                         .after = fields.word("last")};
+  const auto digest = fields.optional<oci::ShortDigest>("digest");
+  // The cursor of a dry run is "BYTES POSITION".
   if (const std::size_t space = request.after.find(' '); space != std::string::npos) {
     request.previewed_bytes = strings::parse_number<std::uint64_t>(request.after.substr(0, space)).value_or(0);
     request.after.erase(0, space + 1);
   }
-  HANSA_TRY(request.repository, name_field<oci::RepositoryName>(fields, "repository"));
-  HANSA_TRY(request.name_space, name_text<oci::RepositoryName>(fields, "namespace"));
-  HANSA_TRY(request.tag, name_field<oci::Tag>(fields, "tag"));
-  HANSA_TRY(request.digest, name_field<oci::Digest>(fields, "digest"));
-  HANSA_TRY(request.to_ms, time_field(fields, "to"));
-  if (request.repository.has_value() == !request.name_space.empty()) {
-    return bad_field("repository", "name either a repository or a namespace");
+  if (fields.has("repository") == fields.has("namespace")) {
+    fields.refuse("repository", "name either a repository or a namespace");
   }
-  const bool one_image = request.tag || request.digest;
-  if (one_image && !request.repository) return bad_field("repository", "is required for a tag or a digest");
-  if (!one_image && !request.to_ms) return bad_field("to", "is required unless a tag or a digest is named");
-  if (request.digest && request.to_ms) return bad_field("to", "cannot be combined with a digest");
-  return request;
+  const bool one_image = request.tag || digest;
+  if (one_image && !request.repository) fields.refuse("repository", "is required for a tag or a digest");
+  if (!one_image && !request.to_ms) fields.refuse("to", "is required unless a tag or a digest is named");
+  if (digest && request.to_ms) fields.refuse("to", "cannot be combined with a digest");
+  HANSA_RETURN_IF_ERROR(fields.finish());
+  return Parsed{std::move(request), digest};
 }
 
-Result<PurgeRequest> parse_purge_request(const Json& fields) {
-  HANSA_RETURN_IF_ERROR(check_fields(fields, {"repository", "namespace", "digest"}, {"all", "dryRun"}));
-  PurgeRequest request;
-  request.dry_run = json_flag(fields, "dryRun");
-  HANSA_TRY(const auto name_space, name_field<oci::RepositoryName>(fields, "namespace"));
+Result<Parsed<PurgeRequest>> parse_purge_request(RequestFields& fields) {
+  const auto repository = fields.optional<oci::RepositoryName>("repository");
+  const auto name_space = fields.optional<oci::RepositoryName>("namespace");
+  const auto digest = fields.optional<oci::ShortDigest>("digest");
+  const bool all = fields.flag("all");
+  const bool dry_run = fields.flag("dryRun");
   if (name_space) {
-    if (fields.contains("repository") || fields.contains("digest")) {
-      return bad_field("namespace", "cannot be combined with a repository or a digest");
+    if (repository || digest) fields.refuse("namespace", "cannot be combined with a repository or a digest");
+    if (name_space->text().contains('/')) fields.refuse("namespace", "must be the first component of repository names");
+  } else {
+    fields.require("repository");
+    if (digest.has_value() == all) {
+      fields.refuse("digest", "name either a digest, or \"all\" for everything that the repository's history keeps");
     }
-    if (name_space->text().contains('/'))
-      return bad_field("namespace", "must be the first component of repository names");
-    return PurgeRequest{.repository = *name_space, .is_namespace = true, .dry_run = request.dry_run};
   }
-  HANSA_TRY(request.repository, required_repository(fields));
-  HANSA_TRY(request.digest, name_field<oci::Digest>(fields, "digest"));
-  if (request.digest.has_value() == json_flag(fields, "all")) {
-    return bad_field("digest", "name either a digest, or \"all\" for everything that the repository's history keeps");
-  }
-  return request;
+  HANSA_RETURN_IF_ERROR(fields.finish());
+  PurgeRequest request{.repository = name_space ? *name_space : *repository, .is_namespace = name_space.has_value(), .dry_run = dry_run};
+  return Parsed{std::move(request), digest};
 }
 
 std::string format_instant(std::int64_t unix_ms) {

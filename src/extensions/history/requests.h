@@ -1,5 +1,5 @@
-// The requests about the history, in the form of docs/reference/openapi.yaml. Each parser takes a JSON object, in which
-// numbers may also be text, as in a query. It fails with ErrorCode::invalid and names the field. All are pure.
+// The requests about the history, in the form of docs/reference/openapi.yaml. Each parser reads a query or a body, and
+// fails like RequestFields::finish(). All functions are pure.
 #pragma once
 
 #include <cstddef>
@@ -7,8 +7,9 @@
 #include <optional>
 #include <string>
 
-#include "base/json.h"
+#include "base/request_fields.h"
 #include "catalog/query/history.h"
+#include "base/oci/short_digest.h"
 
 namespace hansa::history {
 
@@ -19,29 +20,42 @@ struct ActivityQuery {
   catalog::ActivityFilter filter;
   std::size_t limit = default_page_size;
 };
-Result<ActivityQuery> parse_activity_query(const Json& fields);
+Result<ActivityQuery> parse_activity_query(RequestFields& fields);
 
 struct UntaggedQuery {
   oci::RepositoryName repository;
-  std::int64_t before = 0;
+  std::int64_t before = 0;  // The catalog::UntaggedPage::next of the previous page, or 0.
   std::size_t limit = default_page_size;
 };
-Result<UntaggedQuery> parse_untagged_query(const Json& fields);
+Result<UntaggedQuery> parse_untagged_query(RequestFields& fields);
 
-// With `tag` or `digest` it concerns one image, and otherwise all tags at the time `to_ms`.
+// The members that are set decide what is restored:
+//
+//   tag              the value that the tag lost last
+//   tag and digest   that image, under the tag
+//   digest           that image, without a tag
+//   tag and to_ms    the value that the tag had at that time
+//   to_ms            all tags of the repository or namespace, as they were at that time
 struct RestoreRequest {
   std::optional<oci::RepositoryName> repository = {};  // Either this or `name_space` is set.
   std::string name_space = {};
   std::optional<oci::Tag> tag = {};
   std::optional<oci::Digest> digest = {};
-  std::optional<std::int64_t> to_ms = {};
+  std::optional<std::int64_t> to_ms = {};  // A Unix time. The changes of this millisecond stay.
   bool remove_newer = false;  // Delete the tags and referrers that did not exist at that time.
   bool dry_run = false;
-  // The `next` of the previous answer is this, or "BYTES AFTER" in a dry run.
-  std::string after = {};
+  std::string after = {};  // The RestoreSteps::next of the previous page, or empty for the first page.
+  // The bytes that the earlier pages of a dry run would have added. The cursor carries them, because nothing is stored.
   std::uint64_t previewed_bytes = 0;
 };
-Result<RestoreRequest> parse_restore_request(const Json& fields);
+
+// A request whose `digest` is still unset, because only the catalog can complete the one that the client sent.
+template <class Request>
+struct Parsed {
+  Request request;
+  std::optional<oci::ShortDigest> digest;
+};
+Result<Parsed<RestoreRequest>> parse_restore_request(RequestFields& fields);
 
 struct PurgeRequest {
   oci::RepositoryName repository;
@@ -49,7 +63,7 @@ struct PurgeRequest {
   std::optional<oci::Digest> digest = {};  // Of a manifest or a blob. If it is unset, everything is purged.
   bool dry_run = false;
 };
-Result<PurgeRequest> parse_purge_request(const Json& fields);
+Result<Parsed<PurgeRequest>> parse_purge_request(RequestFields& fields);
 
 // Returns RFC 3339 text with milliseconds.
 std::string format_instant(std::int64_t unix_ms);

@@ -114,9 +114,8 @@ class ChangeScan {
     HANSA_TRY(const auto tombstone, view_.tombstone(name, digest));
     if (present && present->record.first_push_ms() <= times_.to_ms) add_missing_parts(name, digest);
     if (present || (tombstone && tombstone->record.manifest.first_push_ms() > times_.to_ms)) return {};
-    HANSA_TRY(const auto stored, view_.get(deletion.key));
-    HANSA_TRY(const auto entry, catalog::decode<catalog::ActivityRecord>(stored->value));
-    const std::vector<oci::Tag>& last_tags = entry.changes.front().tags;
+    HANSA_TRY(const auto entry, catalog::find_record<catalog::ActivityRecord>(view_, deletion.key));
+    const std::vector<oci::Tag>& last_tags = entry->changes.front().tags;
     if (!tombstone && !last_tags.empty()) return {};  // Its age is unknown, and their steps say whether it is missed.
     // A tag beyond this limit only causes a step that has nothing to do.
     HANSA_TRY(auto changes, History(view_).changes_keeping(name, digest, max_examined_changes));
@@ -225,11 +224,10 @@ Result<void> add_attachment_step(Snapshot& view, const RestoreStep& image, const
 Result<void> require_not_restored(Snapshot& view, const oci::RepositoryName& name, const oci::Tag& tag) {
   HANSA_TRY(const auto last, History(view).changes_of(name, tag.text(), 1));
   if (last.empty()) return {};
-  HANSA_TRY(const auto stored, view.get(last.front().key));
-  HANSA_TRY(const auto entry, catalog::decode<catalog::ActivityRecord>(stored->value));
-  if (entry.action != catalog::cause::restore) return {};
+  HANSA_TRY(const auto entry, catalog::find_record<catalog::ActivityRecord>(view, last.front().key));
+  if (entry->action != catalog::cause::restore) return {};
   const std::string image = name.text() + ":" + tag.text();
-  return make_error(ErrorCode::exists, Subject::request,
+  return make_error(ErrorCode::wrong_state, Subject::request,
                     "the last change of " + image + " was a restore; to change it again, name " + image + "@DIGEST");
 }
 

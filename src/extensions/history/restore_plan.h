@@ -40,7 +40,7 @@ using FindRight = std::function<RestoreRight(const oci::RepositoryName&)>;
 // Returns the next steps, without those that would change nothing. A restore's own changes do not alter the value that
 // a tag had at an earlier time, so it can be repeated. For one image, the tags of its attachments precede its own.
 // Fails with ErrorCode::not_found if the history knows nothing of the namespace or repository, or no earlier value of
-// the tag, and with ErrorCode::exists if only a tag is named and its last change was a restore.
+// the tag, and with ErrorCode::wrong_state if only a tag is named and its last change was a restore.
 Result<RestoreSteps> restore_steps(catalog::Snapshot& view, const RestoreRequest& request, std::int64_t now_ms,
                                    const FindRight& right_in);
 

@@ -14,6 +14,7 @@
 #include "registry/manifest_loader.h"
 #include "registry/permissions.h"
 #include "registry/plane/whole_blob.h"
+#include "base/oci/image_walk.h"
 
 namespace hansa::history {
 namespace {
@@ -22,15 +23,12 @@ constexpr std::size_t max_named_attachments = 100;  // Of one item. The answer a
 
 // Returns the time up to which values of tags may be missing, or 0.
 Result<std::int64_t> dropped_until(catalog::Snapshot& view) {
-  HANSA_TRY(const auto stored, view.get(catalog::activity_dropped_key));
-  if (stored == nullptr) return std::int64_t{0};
-  HANSA_TRY(const auto dropped, catalog::decode<catalog::DroppedActivity>(stored->value));
-  return dropped.until_ms;
+  HANSA_TRY(const auto dropped, catalog::find_or_default<catalog::DroppedActivity>(view, catalog::activity_dropped_key));
+  return dropped.record.until_ms;
 }
 
-Result<std::string> media_type_of(catalog::Catalog& catalog, const oci::RepositoryName& name,
+Result<std::string> media_type_of(catalog::Snapshot& view, const oci::RepositoryName& name,
                                   const oci::Digest& digest) {
-  HANSA_TRY(auto view, catalog.snapshot());
   HANSA_TRY(const auto present, view.manifest(name, digest));
   if (present) return present->media_type;
   HANSA_TRY(const auto tombstone, view.tombstone(name, digest));
@@ -203,8 +201,8 @@ io::Task<Result<void>> Restorer::restore(const RestoreStep& step, Json& outcome)
         fmt::format("the repository lacks {} of the manifests that the index lists", parts.lost_children);
   }
   if (parts.truncated) {
-    outcome["reason"] = fmt::format("the image has more than {} parts; restore the missing ones by their digests",
-                                    max_manifests_per_image);
+    outcome["reason"] = fmt::format("the image has more than {} parts or {} levels; restore the missing ones by their digests",
+                                    oci::max_image_manifests, oci::max_image_depth);
   }
   auto name = [&](catalog::Snapshot& view) { return name_attachments(view, step.repository, parts, outcome); };
   HANSA_CO_RETURN_IF_ERROR(co_await ports_.catalog.read_view(io::Pool::query, std::move(name)));
@@ -232,7 +230,7 @@ io::Task<Result<void>> Restorer::push(auth::Access who, const RestoreStep& step,
                                       bool with_tag) {
   registry::ManifestPush manifest;
   manifest.reference = digest;
-  HANSA_CO_TRY(manifest.media_type, media_type_of(ports_.catalog, step.repository, digest));
+  HANSA_CO_TRY(manifest.media_type, ports_.catalog.read(media_type_of, step.repository, digest));
   HANSA_CO_TRY(manifest.body,
                co_await registry::read_whole_blob(ports_.plane, step.repository, digest, oci::max_manifest_size));
   manifest.check_sizes = false;  // The first push has checked them, or was an import.
@@ -251,7 +249,7 @@ io::Task<Result<void>> Restorer::push(auth::Access who, const RestoreStep& step,
   pushed = co_await submit(std::move(who), step.repository, std::move(manifest));
   if (pushed || end) co_return pushed;
   co_return std::move(pushed).error().with_context(
-      fmt::format("with more than {} tags and manifests, what the restore replaces counts too", max_measured_rows));
+      fmt::format("with more than {} tags and manifests, or an image with too many parts, what the restore replaces counts too", max_measured_rows));
 }
 
 io::Task<Result<void>> Restorer::submit(auth::Access who, const oci::RepositoryName& name,
@@ -323,7 +321,7 @@ io::Task<Result<void>> Restorer::remove_one(const RestoreStep& step) {
   HANSA_CO_TRY(const registry::Amendment rules, co_await ports_.hooks.before_deletion(std::move(deletion)));
   catalog::Planner planner = [&](const catalog::Planning& planning) -> Result<catalog::Plan> {
     HANSA_TRY(catalog::Plan plan, plan_newer_removal(planning, step, request_.dry_run));
-    plan.author = author_of(who.identity(), who.client());
+    plan.author = registry::author_of(who.identity(), who.client());
     plan.cause = catalog::cause::restore;
     if (rules) HANSA_RETURN_IF_ERROR(rules(planning, plan));
     return request_.dry_run ? catalog::Plan{} : std::move(plan);

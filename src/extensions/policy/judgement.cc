@@ -11,6 +11,7 @@
 #include "base/oci/attachment.h"
 #include "catalog/query/reachability.h"
 #include "extensions/policy/attachments.h"
+#include "base/oci/image_walk.h"
 
 namespace hansa::policy {
 namespace {
@@ -322,9 +323,9 @@ io::Task<Outcome> Judgement::limit_platforms(const Pulled& index, int depth) {
   for (const catalog::ReferenceItem& item : shape.references) {
     const bool embedded = is_among(shape.embedded, item.descriptor.digest);
     if (any_allowed && !embedded) continue;
-    if (depth >= scan::max_index_depth || ++judged_children_ > max_judged_children)
+    if (std::cmp_greater_equal(depth, oci::max_image_depth) || ++judged_children_ > max_judged_children)
       co_return odd(fmt::format("it has too many manifests or levels: the limits are {} and {}", max_judged_children,
-                                scan::max_index_depth));
+                                oci::max_image_depth));
     HANSA_CO_TRY(const auto child, co_await examine(item.descriptor.digest));
     if (child && child->is_attestation()) continue;
     Outcome outcome = std::nullopt;

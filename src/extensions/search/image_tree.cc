@@ -2,33 +2,14 @@
 
 #include <algorithm>
 #include <limits>
+#include <ranges>
 #include <utility>
 
 #include "base/oci/attachment.h"
+#include "base/oci/image_walk.h"
 
 namespace hansa::search {
 namespace {
-
-struct TreeWalk {
-  const FindManifest& find;
-  ImageTree tree = {};
-  std::size_t visited = 0;
-
-  Result<void> visit(const ManifestRow& row, const Platform& declared, int depth) {
-    const Outline& outline = row.outline;
-    if (!outline.is_index) tree.leaves.push_back({&row, outline.platform.empty() ? declared : outline.platform});
-    for (const Child& child : outline.children) {
-      if (depth == max_index_depth || tree.leaves.size() == max_image_manifests || ++visited > max_visited_children) {
-        tree.truncated = true;
-        break;
-      }
-      HANSA_TRY(const ManifestRow* found, find(child.digest));
-      if (found == nullptr) tree.absent.push_back(child.platform);
-      if (found != nullptr) HANSA_RETURN_IF_ERROR(visit(*found, child.platform, depth + 1));
-    }
-    return {};
-  }
-};
 
 Instant updated_of(const Outline& outline) {
   return outline.annotated != unknown_time ? outline.annotated : outline.built;
@@ -42,9 +23,26 @@ std::optional<std::string> digest_in_tag(std::string_view tag) {
 }  // namespace
 
 Result<ImageTree> flatten(const ManifestRow& root, const FindManifest& find) {
-  TreeWalk walk{.find = find};
-  HANSA_RETURN_IF_ERROR(walk.visit(root, {}, 0));
-  return std::move(walk.tree);
+  ImageTree tree;
+  // The walk visits the entries of indexes and not digests, because an index may list one manifest for two platforms.
+  const Child root_entry{};
+  oci::ImageWalk walk(&root_entry, 1 + max_visited_children);
+  while (const Child* const entry = walk.next().value_or(nullptr)) {
+    if (tree.leaves.size() == max_described_manifests) {
+      tree.truncated = true;
+      return tree;
+    }
+    HANSA_TRY(const ManifestRow* row, entry == &root_entry ? &root : find(entry->digest));
+    if (row == nullptr) {
+      tree.absent.push_back(entry->platform);
+      continue;
+    }
+    const Outline& outline = row->outline;
+    if (!outline.is_index) tree.leaves.push_back({row, outline.platform.empty() ? entry->platform : outline.platform});
+    for (const Child& child : outline.children | std::views::take(1 + max_visited_children)) walk.add_child(&child);
+  }
+  tree.truncated = walk.is_partial();
+  return tree;
 }
 
 ImageFigures figures_of(const ManifestRow& root, const std::vector<Leaf>& leaves) {

@@ -15,10 +15,10 @@
 
 namespace hansa::search {
 
-// An image is described by its first manifests within these limits. A small index can reach very many through nesting.
-inline constexpr std::size_t max_image_manifests = 256;
+// A search describes an image by its first manifests within these limits, and marks the answer as partial. They are
+// lower than oci::max_image_manifests, because one page of results has many images.
+inline constexpr std::size_t max_described_manifests = 256;
 inline constexpr std::size_t max_visited_children = 1024;
-inline constexpr int max_index_depth = 8;
 
 struct Leaf {
   const ManifestRow* row = nullptr;

@@ -69,9 +69,9 @@ TEST(AddConfig, MarksWhereLabelsAndStepsAreMissing) {
 TEST(Flatten, StopsInIndexesThatNestWithoutEnd) {
   ManifestRow row;
   row.outline.is_index = true;
-  row.outline.children.resize(10);
+  row.outline.children.resize(max_visited_children);
   std::size_t lookups = 0;
-  ASSERT_TRUE(flatten(row, [&](const std::string&) -> Result<const ManifestRow*> { return ++lookups, &row; }));
+  ASSERT_TRUE(flatten(row, [&](const std::string&) -> Result<const ManifestRow*> { return ++lookups, &row; }).value().truncated);
   EXPECT_EQ(lookups, max_visited_children);
 }
 

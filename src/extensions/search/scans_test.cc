@@ -117,7 +117,7 @@ TEST_F(Scans, OnlyACompleteResultHasCountsOfZero) {
 }
 
 TEST_F(Scans, IndexWithUnexaminedManifestsIsNotClean) {
-  Names children(max_image_manifests, scanned(push("app", ""), {}));
+  Names children(max_described_manifests, scanned(push("app", ""), {}));
   put_body("app", "whole", node::testing::index(children));
   children.push_back(children.back());
   put_body("app", "cut", node::testing::index(children));

@@ -1,6 +1,6 @@
 #include "extensions/history/api/routes.h"
 
-#include <memory>
+#include <functional>
 #include <set>
 #include <string>
 #include <utility>
@@ -9,35 +9,21 @@
 #include "extensions/history/lists.h"
 #include "extensions/history/purge.h"
 #include "host/api/api.h"
-#include "host/api/body.h"
+#include "host/api/admin/route.h"
 
 namespace hansa::history {
 namespace {
 
 constexpr std::size_t max_history_request_bytes = 4 * KiB;
-constexpr std::size_t caches_per_range = 1000;
 
 Result<std::set<std::string>> cache_sites(catalog::Snapshot& view) {
   std::set<std::string> sites;
-  for (std::string after;;) {
-    HANSA_TRY(const auto records, view.range(accounts::keys::cache_credential_prefix, after, caches_per_range));
-    for (const meta::KeyValue& stored : records) {
-      HANSA_TRY(auto record, catalog::decode<accounts::CacheCredentialRecord>(stored.value));
-      sites.insert(std::move(record.site));
-    }
-    if (records.size() < caches_per_range) return sites;
-    after = records.back().key;
-  }
-}
-
-// A form sends the filters that were left empty too.
-Json fields_of_query(const http::Query& query) {
-  Json fields = Json::object();
-  for (const char* name :
-       {"repository", "namespace", "user", "action", "tag", "digest", "since", "until", "n", "last"}) {
-    if (const auto value = query.get(name); value && !value->empty()) fields[name] = *value;
-  }
-  return fields;
+  const auto add = [&sites](const meta::KeyValue&, accounts::CacheCredentialRecord record) -> Result<void> {
+    sites.insert(std::move(record.site));
+    return {};
+  };
+  HANSA_RETURN_IF_ERROR(catalog::for_each_record<accounts::CacheCredentialRecord>(view, accounts::keys::cache_credential_prefix, add));
+  return sites;
 }
 
 auth::Access as_writer(auth::Access who, const auth::Credentials& credentials, std::string method) {
@@ -47,7 +33,8 @@ auth::Access as_writer(auth::Access who, const auth::Credentials& credentials, s
   return who;
 }
 
-// The policy asks for the facts of a request only if it has conditions. Without any, the first answer holds for all.
+// Implements Caller::access_for by authenticating again as if the request were a push or a delete. A policy without
+// conditions never asks for the facts of the request, so its first answer is reused for all later steps.
 class ConditionalAccess {
  public:
   explicit ConditionalAccess(api::Call& call) : call_(call) {}
@@ -73,62 +60,67 @@ class ConditionalAccess {
   std::optional<auth::Access> constant_;
 };
 
-}  // namespace
+Caller caller_of(const api::Call& call) {
+  return {.access = call.access, .admin = call.caller.privileges.admin};
+}
 
-io::Task<Result<Json>> Operations::run(std::string operation, const Caller& caller, Json fields) {
-  if (operation == activity_operation) {
-    HANSA_CO_TRY(ActivityQuery query, parse_activity_query(fields));
-    co_return co_await list_activity(manager_, caller, std::move(query));
+// Only a caller who sees the history may use a short digest, because the errors reveal which digests it has.
+io::Task<Result<oci::Digest>> whole_digest(const Manager& manager, const Caller& caller,
+                                           const oci::RepositoryName& name, const oci::ShortDigest& digest) {
+  if (digest.is_whole()) co_return digest.first();
+  HANSA_CO_RETURN_IF_ERROR(require_history(caller, name));
+  co_return co_await manager.catalog().read_current(io::Pool::query, [&](catalog::Snapshot& view) {
+    return catalog::History(view).expand_digest(name, digest, catalog::DigestScope::recorded);
+  });
+}
+
+api::JsonAnswer get_activity(const Manager& manager, api::AdminCall& call) {
+  HANSA_CO_TRY(ActivityQuery query, parse_activity_query(call.query));
+  co_return co_await list_activity(manager, caller_of(call), std::move(query));
+}
+
+api::JsonAnswer get_untagged(const Manager& manager, api::AdminCall& call) {
+  HANSA_CO_TRY(UntaggedQuery query, parse_untagged_query(call.query));
+  co_return co_await list_untagged(manager, caller_of(call), std::move(query));
+}
+
+api::JsonAnswer post_restore(const Manager& manager, Restorer::Ports ports, api::AdminCall& call) {
+  HANSA_CO_TRY(auto parsed, parse_restore_request(call.body));
+  HANSA_CO_RETURN_IF_ERROR(call.finish());
+  auto& [request, digest] = parsed;
+  Caller caller = caller_of(call);
+  caller.access_for = ConditionalAccess(call);
+  if (digest) {
+    HANSA_CO_TRY(request.digest, co_await whole_digest(manager, caller, *request.repository, *digest));
   }
-  if (operation == untagged_operation) {
-    HANSA_CO_TRY(UntaggedQuery query, parse_untagged_query(fields));
-    co_return co_await list_untagged(manager_, caller, std::move(query));
-  }
-  if (operation == purge_operation) co_return co_await purge_and_name_copies(caller, fields);
-  if (operation != restore_operation) co_return make_error(ErrorCode::invalid, "this server does not know the request");
-  HANSA_CO_TRY(const RestoreRequest request, parse_restore_request(fields));
-  Restorer restorer(ports_, manager_, caller, request);
+  Restorer restorer(ports, manager, caller, request);
   co_return co_await restorer.run();
 }
 
-io::Task<Result<Json>> Operations::purge_and_name_copies(const Caller& caller, const Json& fields) {
-  HANSA_CO_TRY(const PurgeRequest request, parse_purge_request(fields));
-  HANSA_CO_TRY(Json answer, co_await purge(manager_, caller, request));
-  HANSA_CO_TRY(answer["caches"], co_await manager_.catalog().read_view(io::Pool::query, cache_sites));
+api::JsonAnswer post_purge(const Manager& manager, api::AdminCall& call) {
+  HANSA_CO_TRY(auto parsed, parse_purge_request(call.body));
+  HANSA_CO_RETURN_IF_ERROR(call.finish());
+  auto& [request, digest] = parsed;
+  const Caller caller = caller_of(call);
+  if (digest) {
+    HANSA_CO_TRY(request.digest, co_await whole_digest(manager, caller, request.repository, *digest));
+  }
+  HANSA_CO_TRY(Json answer, co_await purge(manager, caller, request));
+  HANSA_CO_TRY(answer["caches"], co_await manager.catalog().read_view(io::Pool::query, cache_sites));
   co_return answer;
 }
 
-io::Task<Result<http::Response>> Operations::answer(const char* operation, api::Call& call) {
-  Json fields = fields_of_query(call.request.query);
-  if (call.request.method == http::Method::post) {
-    api::BodyMemory::Reservation memory(*call.services.bodies, call.credentials.client);
-    HANSA_CO_TRY(const std::string body,
-                 co_await api::read_body(call.request, max_history_request_bytes, Subject::request, memory));
-    fields = parse_json(body);
-    // The client decides when the body arrives, and may have lost its rights by then.
-    HANSA_CO_TRY(auth::Admission now, co_await call.services.authenticator.authenticate(call.credentials));
-    call.access = std::move(now.access);
-    call.caller.privileges = now.privileges;
-  }
-  ConditionalAccess conditional(call);
-  const Caller caller{
-      .access = call.access, .admin = call.caller.privileges.admin, .access_for = std::ref(conditional)};
-  HANSA_CO_TRY(const Json json, co_await run(operation, caller, std::move(fields)));
-  http::Response response = api::json_response(format_json(json));
-  response.headers.add("Cache-Control", "no-store");
-  co_return response;
-}
+}  // namespace
 
-std::vector<api::Route> Operations::routes() {
-  const auto route = [this](http::Method method, const char* operation) {
-    return api::Route{.method = method,
-                      .pattern = operation,
-                      .need = api::Need::identity,
-                      .handler = std::bind_front(&Operations::answer, this, operation),
-                      .body_limit = max_history_request_bytes};
+std::vector<api::Route> routes(const Manager& manager, Restorer::Ports ports) {
+  // The handlers check the rights, because those depend on the repositories that a request names.
+  const auto route = [](http::Method method, const char* path, std::function<api::JsonAnswer(api::AdminCall&)> handler) {
+    return api::json_route({.method = method, .pattern = path, .need = api::Need::identity, .body_limit = max_history_request_bytes}, std::move(handler));
   };
-  return {route(http::Method::get, activity_operation), route(http::Method::get, untagged_operation),
-          route(http::Method::post, restore_operation), route(http::Method::post, purge_operation)};
+  return {route(http::Method::get, activity_path, std::bind_front(get_activity, std::cref(manager))),
+          route(http::Method::get, untagged_path, std::bind_front(get_untagged, std::cref(manager))),
+          route(http::Method::post, restores_path, std::bind_front(post_restore, std::cref(manager), ports)),
+          route(http::Method::post, purges_path, std::bind_front(post_purge, std::cref(manager)))};
 }
 
 }  // namespace hansa::history

@@ -1,4 +1,4 @@
-// Connects the history to the catalog, the routes and the admin socket.
+// Connects the history to the catalog and the routes.
 #include <fmt/core.h>
 
 #include <algorithm>
@@ -35,18 +35,17 @@ class HistoryExtension final : public Extension {
  public:
   explicit HistoryExtension(Host& host)
       : host_(host),
-        manager_(*node::part_of<HistoryPart>(host.node).manager),
-        operations_(manager_, {host.node.catalog(), host.node.components().plane, host.node.registry(),
-                               host.node.components().hooks, &host.node.components().maintenance}) {
+        manager_(*node::part_of<HistoryPart>(host.node).manager) {
     manager_.set_log(host.log);
     manager_.set_audit(host.audit.log());
     host.services.set<history::Service*>(&manager_);
   }
 
   Result<void> start(const config::Config&, Endpoints& endpoints) override {
-    std::ranges::move(operations_.routes(), std::back_inserter(endpoints.routes));
-    endpoints.verbs["history"] = std::bind_front(&HistoryExtension::answer_command, this);
-    const io::Duration interval = history::trim_interval(host_.node.components().options.gc.interval);
+    const node::Components& parts = host_.node.components();
+    const history::Restorer::Ports ports{host_.node.catalog(), parts.plane, host_.node.registry(), parts.hooks, &parts.maintenance};
+    std::ranges::move(history::routes(manager_, ports), std::back_inserter(endpoints.routes));
+    const io::Duration interval = history::trim_interval(parts.options.gc.interval);
     call_and_wait(tasks_.executor(), [&] {
       tasks_.spawn("trim history", io::every(interval, [this] { return trim(); },
                                              {host_.log, LogLevel::warn, "failed to trim the history"}));
@@ -73,18 +72,8 @@ class HistoryExtension final : public Extension {
     co_return co_await manager_.trim(history::shortage_of(now));
   }
 
-  // `line` is {"operation", "fields"}.
-  io::Task<Result<std::string>> answer_command(std::string line) {
-    const Json request = parse_json(line);
-    const history::Caller caller = history::local_caller();
-    HANSA_CO_TRY(const Json answer,
-                 co_await operations_.run(json_string(request, "operation"), caller, json_member(request, "fields")));
-    co_return format_json(answer);
-  }
-
   Host& host_;
   history::Manager& manager_;
-  history::Operations operations_;
   io::TaskScope tasks_{host_.loops.executor(0)};
 };
 

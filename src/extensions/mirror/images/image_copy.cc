@@ -6,6 +6,7 @@
 
 #include "catalog/query/image_parts.h"
 #include "extensions/mirror/images/attachments.h"
+#include "base/oci/image_walk.h"
 
 namespace hansa::mirror {
 namespace {
@@ -117,10 +118,10 @@ io::Task<Result<CopyResult>> ImageCopy::copy_root(oci::Reference reference, std:
 io::Task<Result<void>> ImageCopy::copy_tree(oci::Digest digest, const PlatformFilter& platforms, std::size_t depth,
                                             std::optional<oci::Digest> subject) {
   if (!visited_.insert(digest).second) co_return {};
-  if (visited_.size() > max_copied_manifests || depth > max_index_depth) {
+  if (visited_.size() > max_copied_manifests || depth > oci::max_image_depth) {
     co_return make_error(ErrorCode::too_large, Subject::manifest,
                          fmt::format("an image of {} has more than {} manifests or more than {} nested indexes",
-                                     target_.name(), max_copied_manifests, max_index_depth));
+                                     target_.name(), max_copied_manifests, oci::max_image_depth));
   }
   HANSA_CO_TRY(const auto stored, stored_manifest(context_, target_, digest));
   if (stored && stored->kind == oci::ManifestKind::image) {

@@ -18,7 +18,6 @@
 namespace hansa::mirror {
 
 inline constexpr std::size_t max_copied_manifests = 4096;  // Per copy, including those that are here already.
-inline constexpr std::size_t max_index_depth = 8;
 
 class ImageCopy {
  public:

@@ -1,98 +1,45 @@
-// `hansa push-mirrors` shows and steers the replication to other registries, through the admin socket of a node or
-// through the REST API.
+// `hansa push-mirrors` shows and steers the replication to other registries.
 #include <fmt/core.h>
 
 #include <chrono>
-#include <cstdio>
-#include <memory>
 #include <string>
 #include <utility>
 
 #include "base/io/http_retry.h"
 #include "base/io/wait.h"
-#include "extensions/push_mirror/api/operations.h"
+#include "extensions/push_mirror/api/routes.h"
 #include "extensions/push_mirror/api/reports.h"
 #include "extensions/push_mirror/setup/commands.h"
-#include "extensions/users/setup/remote_registry.h"
 #include "host/cli/commands.h"
 #include "host/cli/progress_bar.h"
-#include "host/config/units.h"
-#include "host/server/data_directory.h"
 #include "host/server/main_thread.h"
-#include "net/cloud/timestamp.h"
 
 namespace hansa::cli {
 namespace {
 
 constexpr const char* push_mirrors_help =
-    R"(The rules are in extensions.pushMirrors. With --registry, a command works from any
-machine, with the login that docker stored. `wait` needs the right to read the image, and the others an administrator.
-Otherwise a command asks the server on this machine and needs no login.
+    R"(The rules are in extensions.pushMirrors. `wait` needs the right to read the image, and the other
+commands need an administrator. See docs/how-to/replicate-to-other-registries.md.
 
 Examples:
-  hansa push-mirrors status --watch config.json
+  hansa push-mirrors status --watch
   hansa push-mirrors wait team/app:1.4 --timeout 5m --registry registry.example.org
-  hansa push-mirrors compare west config.json
-  hansa push-mirrors resolve west --image team/app:1.4 --keep source config.json)";
+  hansa push-mirrors resolve west --image team/app:1.4 --keep source)";
 
-constexpr std::chrono::milliseconds push_mirror_poll{200};
+constexpr io::Duration push_mirror_poll = std::chrono::milliseconds(200);
+constexpr io::Duration default_arrival_timeout = std::chrono::minutes(10);
 
-struct PushMirrorArguments {
-  CLI::App* command = nullptr;
-  std::string config;
-  RemoteOptions remote;
-  std::string mirror;
-  std::string image;
-  std::string keep;
-  std::string timeout = "10m";
-  std::uint64_t count = 0;
-  bool all = false;
-  bool keep_target = false;
-  bool watch = false;
-  bool json = false;
-};
+void pause_between_polls(io::asio::EventLoops& loops) {
+  static_cast<void>(server::wait_for_result(loops.executor(0), io::sleep_for(push_mirror_poll)));
+}
 
-class PushMirrorClient {
- public:
-  Result<void> open(const PushMirrorArguments& arguments) {
-    if (arguments.remote.registry.empty()) {
-      HANSA_TRY(const config::Config config, load_or_default(arguments.config));
-      root_ = server::node_directory(config);
-      return {};
-    }
-    RemoteOptions options = arguments.remote;
-    options.may_be_anonymous = true;
-    HANSA_TRY(remote_, RemoteRegistry::open(options));
-    return {};
-  }
-
-  Result<Json> run(const std::string& operation, Json request = Json::object()) {
-    if (remote_ && operation == "status") return remote_->request("GET", push_mirror::admin_path);
-    if (remote_) return remote_->request("POST", push_mirror::admin_path + ("/" + operation), request);
-    request["operation"] = operation;
-    return ask_in_json(root_, "push-mirrors", request);
-  }
-
-  Result<Json> arrival(const std::string& image) {
-    HANSA_TRY(const auto name, push_mirror::parse_image_name(image));
-    if (!remote_) return run("arrival", {{"image", image}});
-    return remote_->request("GET", "/v2/" + name.id.repository.text() + "/_hansa/push-mirrors/" +
-                                       oci::to_string(name.id.reference) +
-                                       (name.expected ? "?digest=" + name.expected->text() : ""));
-  }
-
-  // Waits between two looks at the same thing.
-  void pause() { static_cast<void>(server::wait_for_result(loops_.executor(0), io::sleep_for(push_mirror_poll))); }
-
- private:
-  io::asio::EventLoops loops_{1};
-  std::string root_;
-  std::unique_ptr<RemoteRegistry> remote_;
-};
+Request push_mirror_request(const Call& call, const std::string& operation) {
+  return {.method = "POST", .path = push_mirror::admin_path + ("/" + operation), .body = call.fields()};
+}
 
 std::string digest_or_absence(const Json& item, const char* site) {
-  constexpr std::size_t shown_characters = 19;  // "sha256:" and twelve digits.
-  return find_json_string(item, site).value_or("nothing").substr(0, shown_characters);
+  const auto digest = find_json_string(item, site);
+  return digest ? oci::shorten_digest(*digest) : "nothing";
 }
 
 std::string describe_difference(const Json& item) {
@@ -106,10 +53,6 @@ std::uint64_t items_not_arrived(const Json& mirror) {
   return count;
 }
 
-std::string age_in_seconds(std::uint64_t seconds) {
-  return config::format_duration(std::chrono::seconds(seconds));
-}
-
 void print_push_mirror(const Json& mirror) {
   const std::string name = json_string(mirror, "name");
   const std::uint64_t replicated = json_number(mirror, "replicated");
@@ -118,39 +61,40 @@ void print_push_mirror(const Json& mirror) {
   std::string text = fmt::format(
       "{} -> {}\n  {}{} of {} replicated", name, json_string(mirror, "url"),
       format_bar(total == 0 ? 1 : static_cast<double>(replicated) / static_cast<double>(total)), replicated, total);
-  if (total > replicated) text += ", lag " + age_in_seconds(json_number(mirror, "lagSeconds"));
-  text += fmt::format(
-      "\n  {} pending, {} failed, {}, {} skipped; {}\n", json_number(mirror, "pending"), json_number(mirror, "failed"),
+  if (total > replicated) text += ", lag " + seconds_cell(json_member(mirror, "lagSeconds"));
+  print_line(text);
+  print_line(fmt::format(
+      "  {} pending, {} failed, {}, {} skipped; {}", json_number(mirror, "pending"), json_number(mirror, "failed"),
       format_count(json_number(mirror, "conflicts"), "conflict", "conflicts"), json_number(mirror, "skipped"),
-      node.empty() ? "no node works on it" : "node " + node + " works on it");
+      node.empty() ? "no node works on it" : "node " + node + " works on it"));
   if (const auto checked = static_cast<std::int64_t>(json_number(mirror, "checkedAt")); checked > 0) {
-    text += "  the last check of the target began at " +
-            cloud::format_rfc3339(io::WallTime{std::chrono::seconds(checked)}) + "\n";
+    print_line("  the last check of the target began at " +
+            format_time(io::WallTime{std::chrono::seconds(checked)}));
   }
   if (const std::string error = json_string(mirror, "error"); !error.empty())
-    text += "  the target is away: " + error + "\n";
+    print_line("  the target is away: " + error);
   for (const Json& problem : json_member(mirror, "problems")) {
-    text += fmt::format("  {}: {}: {}\n", json_string(problem, "state"), json_string(problem, "image"),
-                        describe_difference(problem));
+    print_line(fmt::format("  {}: {}: {}", json_string(problem, "state"), json_string(problem, "image"),
+                        describe_difference(problem)));
   }
   if (json_member(mirror, "problems").size() >= push_mirror::max_reported_problems) {
-    text += fmt::format("  Only the first {} are listed. For all differences: hansa push-mirrors compare {}\n",
-                        push_mirror::max_reported_problems, name);
+    print_line(fmt::format("  Only the first {} are listed. For all differences: hansa push-mirrors compare {}",
+                        push_mirror::max_reported_problems, name));
   }
   if (json_number(mirror, "conflicts") > 0) {
-    text += "  To end a conflict: hansa push-mirrors resolve " + name + " --image IMAGE --keep source|target\n";
+    print_line("  To end a conflict: hansa push-mirrors resolve " + name + " --image IMAGE --keep source|target");
   }
   if (const std::uint64_t held = json_number(mirror, "heldDeletes"); held > 0) {
-    text += fmt::format("  {} for: hansa push-mirrors confirm-deletes {} --count {}\n",
-                        format_count(held, "delete waits", "deletes wait"), name, held);
+    print_line(fmt::format("  {} for: hansa push-mirrors confirm-deletes {} --count {}",
+                        format_count(held, "delete waits", "deletes wait"), name, held));
   }
-  std::fputs(text.c_str(), stdout);
 }
 
 // Returns the status once nothing is pending and no requested check is running.
-Result<Json> watch_push_mirrors(PushMirrorClient& client) {
-  for (ProgressBar bar;; client.pause()) {
-    HANSA_TRY(Json status, client.run("status"));
+Result<Json> watch_push_mirrors(Call& call) {
+  io::asio::EventLoops loops{1};
+  for (ProgressBar bar;; pause_between_polls(loops)) {
+    HANSA_TRY(Json status, call.send({.path = push_mirror::admin_path}));
     std::uint64_t replicated = 0;
     std::uint64_t pending = 0;
     std::string note;
@@ -167,160 +111,154 @@ Result<Json> watch_push_mirrors(PushMirrorClient& client) {
   }
 }
 
-Result<bool> show_push_mirrors(PushMirrorClient& client, bool watch, bool as_json) {
-  HANSA_TRY(const Json status, watch ? watch_push_mirrors(client) : client.run("status"));
+Result<void> show_push_mirrors(Call& call, bool watch) {
+  HANSA_TRY(const Json status, watch ? watch_push_mirrors(call) : call.send({.path = push_mirror::admin_path}));
   const Json& mirrors = json_member(status, "mirrors");
-  if (as_json) std::puts(format_json(status).c_str());
-  if (!as_json && mirrors.empty()) std::puts("no push mirror is configured; see extensions.pushMirrors");
+  if (call.json()) print_json(status);
+  if (!call.json() && mirrors.empty()) print_line("no push mirror is configured; see extensions.pushMirrors");
   bool complete = !mirrors.empty();
   for (const Json& mirror : mirrors) {
-    if (!as_json) print_push_mirror(mirror);
+    if (!call.json()) print_push_mirror(mirror);
     complete = complete && items_not_arrived(mirror) == 0 && json_number(mirror, "skipped") == 0;
   }
-  return complete || !watch;
+  if (watch && !complete) call.set_exit_code(command_failed);
+  return {};
 }
 
 // Returns what is still awaited, or empty text. Fails if waiting cannot help.
-Result<std::string> awaited_mirrors(const Json& arrival, const PushMirrorArguments& arguments) {
+Result<std::string> awaited_mirrors(const Json& arrival, const std::string& image, const std::string& only_mirror) {
   std::string awaited;
   bool is_selected = false;
   for (const Json& mirror : json_member(arrival, "mirrors")) {
     const std::string name = json_string(mirror, "name");
     const std::string state = json_string(mirror, "state");
-    if (!arguments.mirror.empty() && name != arguments.mirror) continue;
+    if (!only_mirror.empty() && name != only_mirror) continue;
     is_selected = true;
     if (state == "conflict" || state == "skipped") {
       return make_error(ErrorCode::conflict,
                         fmt::format("{} will not reach {}, where it or a signature has another value "
                                     "({}); ask an administrator",
-                                    arguments.image, name, state));
+                                    image, name, state));
     }
     if (state != "replicated") awaited += fmt::format("{}{} ({})", awaited.empty() ? "" : ", ", name, state);
   }
   if (is_selected) return awaited;
-  return make_error(ErrorCode::not_found, arguments.image + " does not exist, or " +
-                                              (arguments.mirror.empty() ? "no push mirror selects it"
-                                                                        : arguments.mirror + " does not select it"));
+  return make_error(ErrorCode::not_found, image + " does not exist, or " +
+                                              (only_mirror.empty() ? "no push mirror selects it"
+                                                                        : only_mirror + " does not select it"));
 }
 
-Result<bool> wait_for_arrival(PushMirrorClient& client, const PushMirrorArguments& arguments) {
-  const auto timeout = config::parse_duration(arguments.timeout);
-  if (!timeout) return make_error(ErrorCode::invalid, "--timeout: must be a duration such as 90s or 10m");
+Result<void> wait_for_arrival(Call& call) {
+  const std::string image = call.text("IMAGE");
+  HANSA_TRY(const auto name, push_mirror::parse_image_name(image));
+  const std::string reference = name.tag ? name.tag->text() : name.digest->text();
+  Request request{.path = "/v2/" + name.repository.text() + "/_hansa/push-mirrors/" + reference};
+  if (name.tag && name.digest) request.query["digest"] = name.digest->text();
+  const io::Duration timeout = call.duration("--timeout").value_or(default_arrival_timeout);
   const auto clock = io::asio::real_clock();
-  for (const auto began = clock->monotonic();; client.pause()) {
-    const auto arrival = client.arrival(arguments.image);
-    // The registry may be restarting a node.
+  io::asio::EventLoops loops{1};
+  for (const auto began = clock->monotonic();; pause_between_polls(loops)) {
+    const auto arrival = call.send(request);
+    // A transient error does not end the wait, because the registry may be restarting a node.
     if (!arrival && !io::is_transient(arrival.error().code)) return arrival.error();
-    HANSA_TRY(const std::string awaited, arrival ? awaited_mirrors(*arrival, arguments) : arrival.error().message);
-    if (awaited.empty()) break;
-    if (clock->monotonic() - began >= *timeout) {
-      return make_error(ErrorCode::timeout,
-                        arguments.image + " has not arrived within " + arguments.timeout + ": " + awaited);
+    HANSA_TRY(const std::string awaited, arrival ? awaited_mirrors(*arrival, image, call.text("--mirror")) : arrival.error().message);
+    if (arrival && awaited.empty()) {
+      call.print(*arrival, image + " has arrived");
+      return {};
+    }
+    if (clock->monotonic() - began >= timeout) {
+      return make_error(ErrorCode::timeout, image + " has not arrived within " + format_duration(timeout) + ": " + awaited);
     }
   }
-  std::printf("%s has arrived\n", arguments.image.c_str());
-  return true;
 }
 
-Result<bool> compare_with_push_mirror(PushMirrorClient& client, const PushMirrorArguments& arguments) {
-  HANSA_TRY(const Json listing, client.run("compare", {{"mirror", arguments.mirror}}));
+void print_site_differences(const Json& answer) {
+  const Json& differences = json_member(answer, "differences");
+  for (const Json& one : differences) print_line(json_string(one, "image") + ": " + describe_difference(one));
+  print_line(fmt::format("{} equal, {} different", json_number(answer, "equal"), differences.size()));
+}
+
+Result<void> compare_with_push_mirror(Call& call) {
+  Request request = push_mirror_request(call, "compare");
+  HANSA_TRY(const Json listing, call.send(request));
   const std::vector<std::string> repositories = json_strings(listing, "repositories");
   std::uint64_t equal = 0;
   Json differences = Json::array();
   ProgressBar bar;
   for (std::size_t i = 0; i < repositories.size(); ++i) {
-    std::string last;
-    do {
-      bar.show(static_cast<double>(i) / static_cast<double>(repositories.size()), repositories[i]);
-      HANSA_TRY(const Json page,
-                client.run("compare", {{"mirror", arguments.mirror}, {"repository", repositories[i]}, {"last", last}}));
+    bar.show(static_cast<double>(i) / static_cast<double>(repositories.size()), repositories[i]);
+    request.body["repository"] = repositories[i];
+    HANSA_RETURN_IF_ERROR(call.for_each_page(request, [&](const Json& page) {
       equal += json_number(page, "equal");
       for (const Json& difference : json_member(page, "differences")) differences.push_back(difference);
-      last = json_string(page, "next");
-    } while (!last.empty());
+      return true;
+    }));
   }
   bar.clear();
   if (const std::string error = json_string(listing, "catalogError"); !error.empty()) {
-    std::fprintf(stderr, "Repositories that only the target has were not compared: %s\n", error.c_str());
+    print_note("Repositories that only the target has were not compared: " + error);
   }
-  if (arguments.json) {
-    std::puts(format_json({{"equal", equal}, {"differences", differences}}).c_str());
-    return differences.empty();
-  }
-  for (const Json& difference : differences) {
-    std::printf("%s: %s\n", json_string(difference, "image").c_str(), describe_difference(difference).c_str());
-  }
-  std::puts(fmt::format("{} equal, {} different", equal, differences.size()).c_str());
-  return differences.empty();
+  call.print({{"equal", equal}, {"differences", differences}}, print_site_differences);
+  if (!differences.empty()) call.set_exit_code(command_failed);
+  return {};
 }
 
-// Returns false if the command has printed why its exit code is not 0.
-Result<bool> run_push_mirrors_command(const PushMirrorArguments& arguments) {
-  const std::string verb = arguments.command->get_subcommands().front()->get_name();
-  PushMirrorClient client;
-  HANSA_RETURN_IF_ERROR(client.open(arguments));
-  if (verb == "status") return show_push_mirrors(client, arguments.watch, arguments.json);
-  if (verb == "wait") return wait_for_arrival(client, arguments);
-  if (verb == "compare") return compare_with_push_mirror(client, arguments);
-  Json request = {{"mirror", arguments.mirror}};
-  if (verb == "resolve") request.update({{"image", arguments.image}, {"all", arguments.all}, {"keep", arguments.keep}});
-  if (verb == "confirm-deletes") request.update({{"count", arguments.count}, {"keepTarget", arguments.keep_target}});
-  HANSA_TRY(const Json answer, client.run(verb, request));
-  const std::uint64_t count = json_number(answer, "count");
-  if (verb == "check") return show_push_mirrors(client, true, false);
-  if (verb == "reset") std::printf("forgot what %s has\n", arguments.mirror.c_str());
-  if (verb == "resolve") std::printf("resolved %s\n", format_count(count, "conflict", "conflicts").c_str());
-  if (verb == "confirm-deletes") {
-    std::printf("%s %s\n", arguments.keep_target ? "dropped" : "confirmed",
-                format_count(count, "delete", "deletes").c_str());
-  }
-  return true;
+Result<void> check_push_mirror(Call& call) {
+  HANSA_RETURN_IF_ERROR(call.send(push_mirror_request(call, "check")));
+  return show_push_mirrors(call, true);
 }
 
-void define_push_mirrors_command(CLI::App& app, PushMirrorArguments& arguments) {
-  arguments.command = app.add_subcommand("push-mirrors", "Show and steer the replication to other registries");
-  arguments.command->footer(push_mirrors_help)->require_subcommand(1);
-  const auto add_verb = [&](const std::string& name, const char* description) {
-    CLI::App* const verb = arguments.command->add_subcommand(name, description);
-    if (name == "wait")
-      verb->add_option("IMAGE", arguments.image, "REPOSITORY:TAG, with or without @DIGEST")->required();
-    if (name != "wait" && name != "status")
-      verb->add_option("MIRROR", arguments.mirror, "Name of the rule")->required();
-    CLI::Option* const registry = add_remote_options(*verb, arguments.remote);
-    verb->add_option("CONFIG", arguments.config, "Configuration file of the running server")->excludes(registry);
-    return verb;
-  };
-  CLI::App* const status = add_verb("status", "Show the lag, the backlog, the conflicts and the errors");
-  status->add_flag("--watch", arguments.watch,
-                   "Wait until nothing is pending; exit with 1 if something has not arrived");
-  status->add_flag("--json", arguments.json, "Print JSON");
-  CLI::App* const wait = add_verb("wait", "Wait until an image and its signatures have arrived");
-  wait->add_option("--mirror", arguments.mirror, "Wait for this rule only (default: all that select the image)");
-  wait->add_option("--timeout", arguments.timeout, "Exit with 1 after this time")->capture_default_str();
-  add_verb("compare", "List what differs between the two sites, and exit with 1 if anything does")
-      ->add_flag("--json", arguments.json, "Print JSON");
-  add_verb("check", "Retry what has failed, repair what the target has lost, and show the status");
-  CLI::App* const resolve = add_verb("resolve", "Decide a conflict");
-  resolve->add_option("--keep", arguments.keep, "source overwrites the target; target skips this site's value")
-      ->required()
-      ->check(CLI::IsMember({"source", "target"}));
-  auto* const which = resolve->add_option_group("Which conflict");
-  which->add_option("--image", arguments.image, "As the status names it");
-  which->add_flag("--all", arguments.all, "Every conflict of the rule");
-  which->require_option(1);
-  CLI::App* const confirm = add_verb("confirm-deletes", "Decide about the deletes that were held back");
-  CLI::Option* const count = confirm->add_option("--count", arguments.count, "Their number, to carry them out");
-  confirm->add_flag("--keep-target", arguments.keep_target, "Leave the tags at the target")->excludes(count);
-  add_verb("reset", "Forget what was replicated, so that a rebuilt target gets everything that it lacks");
+Result<void> resolve_push_mirror_conflicts(Call& call) {
+  return call.show(push_mirror_request(call, "resolve"), [](const Json& answer) {
+    print_line("resolved " + format_count(json_number(answer, "count"), "conflict", "conflicts"));
+  });
+}
+
+Result<void> confirm_push_mirror_deletes(Call& call) {
+  const char* const verb = call.has("--keep-target") ? "dropped " : "confirmed ";
+  return call.show(push_mirror_request(call, "confirm-deletes"), [verb](const Json& answer) {
+    print_line(verb + format_count(json_number(answer, "count"), "delete", "deletes"));
+  });
+}
+
+Result<void> reset_push_mirror(Call& call) {
+  return call.show(push_mirror_request(call, "reset"), "forgot what " + call.text("MIRROR") + " has");
 }
 
 }  // namespace
 
 void add_push_mirrors_command(Commands& commands) {
-  commands.add(define_push_mirrors_command, [](const PushMirrorArguments& arguments) {
-    const auto succeeded = run_push_mirrors_command(arguments);
-    return !succeeded ? fail(succeeded.error()) : *succeeded ? 0 : command_failed;
-  });
+  Command& command = commands.add(Topic::replication, "push-mirrors", "Manage the copying to other registries");
+  command.details(push_mirrors_help);
+  const Option rule = argument("MIRROR", "Name of the rule").field("mirror");
+  command.verb("status", "Show the lag, the backlog, the conflicts and the errors")
+      .with({flag("--watch", "Wait until nothing is pending")})
+      .details("With --watch, the command exits with 1 if something has not arrived, or if there is no rule.")
+      .anywhere([](Call& call) { return show_push_mirrors(call, call.has("--watch")); });
+  command.verb("wait", "Wait until an image and its signatures have arrived")
+      .with({argument("IMAGE", "REPOSITORY:TAG, REPOSITORY@DIGEST or REPOSITORY:TAG@DIGEST"),
+             text_option("--mirror", "MIRROR", "Wait for this rule only (default: all that select the image)"),
+             duration_option("--timeout", "The longest time to wait (default: 10m)")})
+      .details("The command exits with 1 after the timeout, on a conflict, or if no rule selects the image.")
+      .anywhere(wait_for_arrival);
+  command.verb("compare", "List what differs between the two sites, and exit with 1 if anything does", {rule})
+      .anywhere(compare_with_push_mirror);
+  command.verb("check", "Retry what has failed, and repair what the target has lost", {rule})
+      .details("The command then continues like `status --watch`.")
+      .anywhere(check_push_mirror);
+  const Option keep = text_option("--keep", "SITE", "source overwrites the target; target skips this site's value").required().choices({"source", "target"}).field("keep");
+  command.verb("resolve", "Decide a conflict", {rule, keep})
+      .exactly_one_of({text_option("--image", "IMAGE", "The image, as the status names it").field("image"),
+                       flag("--all", "Every conflict of the rule").field("all")})
+      .details("--image with --keep target also gives up a copy or a delete that keeps failing.")
+      .anywhere(resolve_push_mirror_conflicts);
+  command.verb("confirm-deletes", "Decide about the deletes that were held back", {rule})
+      .with({number_option("--count", "Their number, to carry them out").field("count"),
+             flag("--keep-target", "Leave the tags at the target").excludes("--count").field("keepTarget")})
+      .anywhere(confirm_push_mirror_deletes);
+  command.verb("reset", "Forget what was replicated, as after the target was rebuilt", {rule})
+      .details("What the target lacks is then copied, and what differs is a conflict.")
+      .anywhere(reset_push_mirror);
 }
 
 }  // namespace hansa::cli

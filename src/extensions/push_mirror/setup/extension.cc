@@ -1,4 +1,4 @@
-// Connects extensions.pushMirrors to the routes, the admin socket and the metrics. A reload can change every rule.
+// Connects extensions.pushMirrors to the routes and the metrics. A reload can change every rule.
 #include <algorithm>
 #include <functional>
 #include <map>
@@ -9,7 +9,7 @@
 
 #include "extensions/history/owners.h"
 #include "extensions/mirror/periodic/periodic.h"
-#include "extensions/push_mirror/api/operations.h"
+#include "extensions/push_mirror/api/routes.h"
 #include "extensions/push_mirror/setup/commands.h"
 #include "extensions/push_mirror/setup/config.h"
 #include "host/server/extension.h"
@@ -19,13 +19,6 @@
 
 namespace hansa::server {
 namespace {
-
-io::Task<Result<std::string>> answer_push_mirror_request(push_mirror::Service service, std::string line) {
-  const Json request = parse_json(line);
-  HANSA_CO_TRY(const Json answer, co_await push_mirror::run_operation(service, json_string(request, "operation"),
-                                                                      request, "(admin socket)"));
-  co_return format_json(answer);
-}
 
 void export_push_mirror(metrics::Registry& registry, const std::string& name, const push_mirror::Counters& counters,
                         const push_mirror::Summary& summary) {
@@ -57,9 +50,7 @@ class PushMirrorExtension final : public Extension {
   explicit PushMirrorExtension(Host& host) : host_(host) {}
 
   Result<void> start(const config::Config& config, Endpoints& endpoints) override {
-    const push_mirror::Service service{mirrors_, host_.node.catalog(), host_.log};
-    std::ranges::move(push_mirror::routes(service), std::back_inserter(endpoints.routes));
-    endpoints.verbs["push-mirrors"] = std::bind_front(answer_push_mirror_request, service);
+    std::ranges::move(push_mirror::routes(mirrors_, host_.node.catalog()), std::back_inserter(endpoints.routes));
     endpoints.metrics.before_scrape([this, &registry = endpoints.metrics] { export_metrics(registry); });
     host_.services.get<history::Service*>()->set_targets(std::bind_front(&PushMirrorExtension::locations_of, this));
     return apply(config.extensions.get<config::PushMirrors>());

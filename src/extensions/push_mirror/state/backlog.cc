@@ -77,8 +77,7 @@ io::Task<void> Backlog::follow() {
   }
 }
 
-Result<Backlog::Changes> Backlog::changes_of(const std::vector<std::string>& keys) const {
-  HANSA_TRY(auto view, rule_.ports.catalog.snapshot());
+Result<Backlog::Changes> Backlog::changes_of(catalog::Snapshot& view, const std::vector<std::string>& keys) const {
   ItemReader reader(view, rule_);
   const std::string prefix = items_prefix(rule_.settings.name);
   Changes changes;
@@ -109,7 +108,8 @@ io::Task<Result<void>> Backlog::process_changes() {
     for (const auto& [name, hashes] : replicated_) changes.repositories.insert(name);
     for (const auto& [id, entry] : entries_) changes.repositories.insert(id.repository);
   } else {
-    HANSA_CO_TRY(changes, co_await io::blocking(io::Pool::metadata, [&] { return changes_of(batch.keys); }));
+    const auto read = [&](catalog::Snapshot& view) { return changes_of(view, batch.keys); };
+    HANSA_CO_TRY(changes, co_await rule_.ports.catalog.read_view(io::Pool::metadata, read));
   }
   HANSA_CO_RETURN_IF_ERROR(
       co_await read_items(rule_, changes.items, [this](std::vector<Item> items) -> io::Task<Result<void>> {
@@ -198,11 +198,7 @@ Result<State> Backlog::reread(const ItemId& id) {
 
 io::Task<Result<void>> Backlog::catch_up() {
   HANSA_CO_RETURN_IF_ERROR(co_await rule_.ports.catalog.barrier());
-  catalog::Revision newest = 0;
-  {
-    HANSA_CO_TRY(auto view, rule_.ports.catalog.snapshot());
-    HANSA_CO_TRY(newest, view.mod_of(meta::head_key));
-  }
+  HANSA_CO_TRY(const catalog::Revision newest, rule_.ports.catalog.read(&catalog::Snapshot::mod_of, meta::head_key));
   const io::MonotonicTime deadline = rule_.ports.clock.monotonic() + catch_up_timeout;
   const auto is_scanned = [this] {
     const MutexLock lock(mutex_);

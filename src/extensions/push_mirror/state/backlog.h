@@ -61,7 +61,7 @@ class Backlog {
  private:
   struct Changes;
   io::Task<Result<void>> process_changes();
-  Result<Changes> changes_of(const std::vector<std::string>& keys) const;
+  Result<Changes> changes_of(catalog::Snapshot& view, const std::vector<std::string>& keys) const;
   io::Task<Result<void>> scan(const oci::RepositoryName& repository);
   void update(const Item& item, bool is_fresh);
 

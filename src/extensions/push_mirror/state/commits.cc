@@ -5,25 +5,12 @@
 #include <utility>
 
 #include "extensions/push_mirror/state/item_reader.h"
+#include "catalog/plan/record_writes.h"
 
 namespace hansa::push_mirror {
 namespace {
 
 constexpr std::size_t items_per_commit = 100;
-
-// Adds the write of one key, which had the revision `mod`, to `plan`.
-template <class Record>
-void add_write(catalog::Plan& plan, const catalog::Planning& planning, std::string key, catalog::Revision mod,
-               std::optional<Record> record) {
-  if (!plan.commit) plan.commit.emplace().operation = planning.operation;
-  plan.commit->compares.push_back({.key = key, .equals = mod});
-  if (record) {
-    record->operation = planning.operation;
-    plan.commit->puts.push_back({.key = std::move(key), .value = catalog::encode(*record)});
-  } else {
-    plan.commit->deletes.push_back(std::move(key));
-  }
-}
 
 }  // namespace
 
@@ -36,10 +23,11 @@ io::Task<Result<void>> ItemWriter::save(Item& item, std::optional<ItemRecord> re
     if (!leader || leader->create != leadership_.create || mod != item.record_mod) {
       return make_error(ErrorCode::precondition, "the record of " + item.id.text() + " has changed");
     }
-    catalog::Plan plan;
-    add_write(plan, planning, key, mod, record);
-    plan.commit->compares.push_back({leadership_.key, leadership_.create, meta::Compare::Field::create});
-    return plan;
+    meta::Commit commit = catalog::empty_commit(planning);
+    if (record) catalog::replace_record(commit, key, mod, *record);
+    if (!record) catalog::erase_record(commit, key, mod);
+    commit.compares.push_back({leadership_.key, leadership_.create, meta::Compare::Field::create});
+    return catalog::plan_of(std::move(commit));
   };
   HANSA_CO_TRY(const auto done, co_await rule_.ports.catalog.submit(planner, catalog::Weight::light, key));
   item.record_mod = record ? done.revision : 0;
@@ -54,14 +42,14 @@ io::Task<Result<std::uint64_t>> edit_items(const Rule& rule, const std::vector<I
   for (std::size_t first = 0; first < ids.size(); first += items_per_commit) {
     std::uint64_t changed = 0;
     const auto planner = [&](const catalog::Planning& planning) -> Result<catalog::Plan> {
-      catalog::Plan plan;
+      meta::Commit commit = catalog::empty_commit(planning);
       for (const ItemId& id : std::span(ids).subspan(first, std::min(items_per_commit, ids.size() - first))) {
         HANSA_TRY(const Item item, ItemReader(planning.view, rule).read(id));
-        auto record = edit(item);
-        if (record) add_write(plan, planning, item_key(rule.settings.name, id), item.record_mod, std::move(record));
+        const auto record = edit(item);
+        if (record) catalog::replace_record(commit, item_key(rule.settings.name, id), item.record_mod, *record);
       }
-      changed = plan.commit ? plan.commit->puts.size() : 0;
-      return plan;
+      changed = commit.puts.size();
+      return catalog::plan_of(std::move(commit));
     };
     HANSA_CO_RETURN_IF_ERROR(co_await rule.ports.catalog.submit(planner, catalog::Weight::heavy));
     total += changed;
@@ -77,11 +65,8 @@ io::Task<Result<RuleRecord>> edit_rule(const Rule& rule, std::function<void(Rule
     record = stored.record;
     if (stored.mod == 0) record.started_ms = io::unix_ms(planning.wall);
     edit(record);
-    catalog::Plan plan;
-    if (stored.mod == 0 || catalog::encode(record) != catalog::encode(stored.record)) {
-      add_write(plan, planning, key, stored.mod, std::optional(record));
-    }
-    return plan;
+    if (stored.mod != 0 && catalog::encode(record) == catalog::encode(stored.record)) return catalog::Plan();
+    return catalog::plan_replace(planning, key, stored.mod, record);
   };
   HANSA_CO_RETURN_IF_ERROR(co_await rule.ports.catalog.submit(planner, catalog::Weight::light, key));
   co_return record;
@@ -92,11 +77,12 @@ io::Task<Result<void>> end_silent_leadership(const Rule& rule, catalog::TaskLead
   const auto planner = [&](const catalog::Planning& planning) -> Result<catalog::Plan> {
     HANSA_TRY(const auto stored, read_rule_record(planning.view, rule.settings.name));
     HANSA_TRY(const auto task, planning.view.get(leadership.key));
-    catalog::Plan plan;
-    if (!task || task->create != leadership.create || stored.record.answered_challenges >= challenge) return plan;
-    add_write(plan, planning, task->key, task->mod, std::optional<RuleRecord>());
-    plan.commit->compares.push_back({.key = rule_key(rule.settings.name), .equals = stored.mod});
-    return plan;
+    const bool has_answered = stored.record.answered_challenges >= challenge;
+    if (!task || task->create != leadership.create || has_answered) return catalog::Plan();
+    meta::Commit commit = catalog::empty_commit(planning);
+    catalog::erase_record(commit, task->key, task->mod);
+    commit.compares.push_back({.key = rule_key(rule.settings.name), .equals = stored.mod});
+    return catalog::plan_of(std::move(commit));
   };
   HANSA_CO_RETURN_IF_ERROR(co_await rule.ports.catalog.submit(planner, catalog::Weight::light, leadership.key));
   co_return {};
@@ -107,9 +93,9 @@ io::Task<Result<bool>> end_epoch(catalog::Catalog& catalog, std::string rule, bo
     HANSA_TRY(auto rows, planning.view.range(items_prefix(rule), "", with_items ? items_per_commit : 0));
     HANSA_TRY(const auto own, planning.view.get(rule_key(rule)));
     if (own) rows.push_back(*own);
-    catalog::Plan plan;
-    for (const meta::KeyValue& row : rows) add_write(plan, planning, row.key, row.mod, std::optional<RuleRecord>());
-    return plan;
+    meta::Commit commit = catalog::empty_commit(planning);
+    for (const meta::KeyValue& row : rows) catalog::erase_record(commit, row.key, row.mod);
+    return catalog::plan_of(std::move(commit));
   };
   for (bool found = false;; found = true) {
     HANSA_CO_RETURN_IF_ERROR(co_await catalog.barrier());

@@ -62,29 +62,24 @@ bool attaches_by_suffix(catalog::Snapshot& view, const oci::RepositoryName& repo
   return tagged && oci::subject_of(tag.text(), tagged->manifest.digest);
 }
 
-Error too_many_manifests() {
-  return make_error(ErrorCode::too_many, "the image has more than " + std::to_string(max_image_manifests) +
-                                             " manifests with its attachments; delete some");
-}
-
 // Calls `page` with new snapshots until it returns an empty position. It receives the previous one.
 io::Task<Result<void>> scan_pages(catalog::Catalog& catalog,
                                   std::function<Result<std::string>(catalog::Snapshot&, const std::string&)> page) {
   std::string after;
   co_return co_await io::until_done(io::Pool::metadata, [&]() -> Result<bool> {
-    HANSA_TRY(auto view, catalog.snapshot());
-    HANSA_TRY(after, page(view, after));
+    HANSA_TRY(after, catalog.read(page, after));
     return after.empty();
   });
 }
 
 io::Task<Result<void>> scan_records(catalog::Catalog& catalog, std::string prefix,
                                     std::function<Result<void>(std::string_view rest, std::string_view value)> visit) {
-  co_return co_await scan_pages(catalog, [&](catalog::Snapshot& view, const std::string& after) -> Result<std::string> {
-    HANSA_TRY(const auto rows, view.range(prefix, after, rows_per_page));
+  catalog::RecordScan pages(prefix, rows_per_page);
+  co_return co_await io::until_done(io::Pool::metadata, [&]() -> Result<bool> {
+    HANSA_TRY(const auto rows, catalog.read([&](catalog::Snapshot& view) { return pages.next(view); }));
     for (const meta::KeyValue& row : rows)
       HANSA_RETURN_IF_ERROR(visit(std::string_view(row.key).substr(prefix.size()), row.value));
-    return rows.size() < rows_per_page ? "" : rows.back().key;
+    return pages.done();
   });
 }
 
@@ -95,10 +90,7 @@ bool is_cosign_tag(const oci::Tag& tag) {
 }
 
 Result<catalog::Stored<RuleRecord>> read_rule_record(catalog::Snapshot& view, std::string_view rule) {
-  HANSA_TRY(const auto row, view.get(rule_key(rule)));
-  if (!row) return catalog::Stored<RuleRecord>();
-  HANSA_TRY(RuleRecord record, catalog::decode<RuleRecord>(row->value));
-  return catalog::Stored<RuleRecord>{std::move(record), row->create, row->mod};
+  return catalog::find_or_default<RuleRecord>(view, rule_key(rule));
 }
 
 Result<catalog::Stored<RuleRecord>> read_rule_record(const Rule& rule) {
@@ -122,11 +114,11 @@ Result<void> ItemReader::read_record(Item& item) {
     item.destination = *destination;
     item.record.location = rule_.target->location(*destination);
   }
-  HANSA_TRY(const auto row, view_.get(item_key(rule_.settings.name, item.id)));
-  if (!row) return {};
-  item.record_mod = row->mod;
-  HANSA_TRY(ItemRecord stored, catalog::decode<ItemRecord>(row->value));
-  if (stored.epoch == item.record.epoch && stored.location == item.record.location) item.record = std::move(stored);
+  HANSA_TRY(const auto stored, catalog::find_stored<ItemRecord>(view_, item_key(rule_.settings.name, item.id)));
+  if (!stored) return {};
+  item.record_mod = stored->mod;
+  const ItemRecord& record = stored->record;
+  if (record.epoch == item.record.epoch && record.location == item.record.location) item.record = record;
   return {};
 }
 
@@ -173,7 +165,7 @@ Result<void> ItemReader::read_local(Item& item, bool& is_mirrored) {
   // An image beyond the limit is never sent, so it must differ from every record.
   const auto manifests = manifests_of(repository, item.local->digest);
   if (!manifests && manifests.error().code != ErrorCode::too_many) return manifests.error();
-  item.local->manifests = manifests ? manifests->size() : max_image_manifests + 1;
+  item.local->manifests = manifests ? manifests->size() : oci::max_image_manifests + 1;
   return {};
 }
 
@@ -220,45 +212,44 @@ Result<Item> ItemReader::read(const ItemId& id) {
   return item;
 }
 
+Result<bool> ItemReader::add_children(const oci::RepositoryName& repository, const oci::Digest& digest,
+                                      oci::ImageWalk<oci::Digest>& walk) {
+  HANSA_TRY(const auto manifest, view_.manifest(repository, digest));
+  if (!manifest || manifest->kind != oci::ManifestKind::index) return manifest.has_value();
+  HANSA_TRY(const auto references, view_.references(repository, digest));
+  if (!references) return make_error(ErrorCode::too_many, "this node has not read the index " + digest.text() + " yet");
+  for (const oci::Digest& child : references->children) walk.add_child(child);
+  HANSA_RETURN_IF_ERROR(walk.require_complete());
+  return true;
+}
+
 Result<std::vector<oci::Digest>> ItemReader::manifests_of(const oci::RepositoryName& repository,
                                                           const oci::Digest& digest) {
-  std::vector<oci::Digest> ordered;
-  std::set<oci::Digest> opened;
-  std::vector<std::pair<oci::Digest, bool>> stack{{digest, false}};  // True once its children are above it.
-  while (!stack.empty()) {
-    const auto [next, is_complete] = stack.back();
-    stack.pop_back();
-    if (is_complete) ordered.push_back(next);
-    if (is_complete || !opened.insert(next).second) continue;
-    if (opened.size() > max_image_manifests) return too_many_manifests();
-    HANSA_TRY(const auto manifest, view_.manifest(repository, next));
-    if (!manifest) continue;
-    stack.emplace_back(next, true);
-    if (manifest->kind != oci::ManifestKind::index) continue;
-    HANSA_TRY(const auto references, view_.references(repository, next));
-    if (!references) return make_error(ErrorCode::too_many, "this node has not read the index " + next.text() + " yet");
-    for (const oci::Digest& child : references->children) stack.emplace_back(child, false);
+  std::set<oci::Digest> missing;
+  oci::ImageWalk walk(digest);
+  while (const auto part = walk.next()) {
+    HANSA_TRY(const bool exists, add_children(repository, *part, walk));
+    if (!exists) missing.insert(*part);
   }
+  std::vector<oci::Digest> ordered = walk.push_order();
+  std::erase_if(ordered, [&missing](const oci::Digest& part) { return missing.contains(part); });
   return ordered;
 }
 
 Result<std::vector<ItemId>> ItemReader::attachments_of(const oci::RepositoryName& repository,
                                                        const oci::Digest& digest) {
   std::vector<ItemId> found;
-  std::set<oci::Digest> examined;
-  for (std::vector<oci::Digest> roots{digest}; !roots.empty();) {
-    HANSA_TRY(const auto manifests, manifests_of(repository, roots.back()));
-    roots.pop_back();
-    for (const oci::Digest& subject : manifests) {
-      if (!examined.insert(subject).second) continue;
-      HANSA_TRY(const auto attached, catalog::attachments_of(view_, repository, subject));
-      for (const auto& [manifest, tag] : attached) {
-        if (tag && is_named_after_digest(*tag)) continue;
-        found.push_back({repository, tag ? oci::Reference(*tag) : oci::Reference(manifest)});
-        roots.push_back(manifest);
-      }
-      if (examined.size() + roots.size() > max_image_manifests) return too_many_manifests();
+  oci::ImageWalk walk(digest);
+  while (const auto part = walk.next()) {
+    HANSA_TRY(const bool exists, add_children(repository, *part, walk));
+    if (!exists) continue;
+    HANSA_TRY(const auto attached, catalog::attachments_of(view_, repository, *part));
+    for (const auto& [manifest, tag] : attached) {
+      if (tag && is_named_after_digest(*tag)) continue;
+      found.push_back({repository, tag ? oci::Reference(*tag) : oci::Reference(manifest)});
+      walk.add_attachment(manifest);
     }
+    HANSA_RETURN_IF_ERROR(walk.require_complete());
   }
   return found;
 }

@@ -12,10 +12,9 @@
 
 #include "extensions/push_mirror/rule.h"
 #include "extensions/push_mirror/state/decisions.h"
+#include "base/oci/image_walk.h"
 
 namespace hansa::push_mirror {
-
-inline constexpr std::size_t max_image_manifests = 20'000;  // With its children and attachments.
 
 // Returns true for a tag like "sha256-<hex>.sig". Without the suffix, it names an image or an index of referrers.
 bool is_cosign_tag(const oci::Tag& tag);
@@ -31,7 +30,7 @@ class ItemReader {
 
   Result<Item> read(const ItemId& id);
   // Returns the manifest and its existing children at any depth, each before those that list it. This method and the
-  // next one fail with ErrorCode::too_many beyond max_image_manifests.
+  // next one fail with ErrorCode::too_many beyond the limits of oci::ImageWalk.
   Result<std::vector<oci::Digest>> manifests_of(const oci::RepositoryName& repository, const oci::Digest& digest);
   // Returns the attachments of the manifest and of its children, and their attachments.
   Result<std::vector<ItemId>> attachments_of(const oci::RepositoryName& repository, const oci::Digest& digest);
@@ -40,6 +39,8 @@ class ItemReader {
 
  private:
   Result<bool> is_referrers_index(const oci::RepositoryName& repository, const oci::Tag& tag);
+  // Returns false if the repository lacks the manifest.
+  Result<bool> add_children(const oci::RepositoryName& repository, const oci::Digest& digest, oci::ImageWalk<oci::Digest>& walk);
   Result<void> read_record(Item& item);
   Result<void> read_local(Item& item, bool& is_mirrored);
   Result<void> select_attachment(Item& item, bool is_mirrored);

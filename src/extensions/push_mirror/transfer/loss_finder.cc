@@ -2,7 +2,6 @@
 
 #include <vector>
 
-#include "base/io/wait.h"
 #include "catalog/jobs/parallel.h"
 #include "extensions/push_mirror/state/item_reader.h"
 
@@ -18,8 +17,7 @@ struct ImagePart {
   auto operator<=>(const ImagePart&) const = default;
 };
 
-Result<std::vector<ImagePart>> read_image_parts(const Rule& rule, const Item& item) {
-  HANSA_TRY(auto view, rule.ports.catalog.snapshot());
+Result<std::vector<ImagePart>> read_image_parts(catalog::Snapshot& view, const Rule& rule, const Item& item) {
   HANSA_TRY(const auto manifests, ItemReader(view, rule).manifests_of(item.id.repository, item.local->digest));
   std::set<ImagePart> parts;
   for (const oci::Digest& digest : manifests) {
@@ -47,8 +45,8 @@ io::Task<Result<bool>> target_has(const Rule& rule, const oci::RepositoryName& n
 }  // namespace
 
 io::Task<Result<ItemValue>> LossFinder::find_lost_part(const Item& item) {
-  const auto read = [&] { return read_image_parts(rule_, item); };
-  HANSA_CO_TRY(const std::vector<ImagePart> parts, co_await io::blocking(io::Pool::metadata, read));
+  const auto read = [&](catalog::Snapshot& view) { return read_image_parts(view, rule_, item); };
+  HANSA_CO_TRY(const std::vector<ImagePart> parts, co_await rule_.ports.catalog.read_view(io::Pool::metadata, read));
   ItemValue lost;
   const auto ask = [&](std::size_t i) -> io::Task<Result<void>> {
     if (lost || present_.contains(parts[i].digest)) co_return {};

@@ -8,6 +8,7 @@
 #include "catalog/jobs/parallel.h"
 #include "catalog/query/image_parts.h"
 #include "extensions/push_mirror/state/item_reader.h"
+#include "base/oci/image_walk.h"
 
 namespace hansa::push_mirror {
 namespace {
@@ -17,25 +18,29 @@ constexpr io::Duration max_deletion_wait = std::chrono::minutes(10);
 // A list of the target's tags is used for this long, or for as long as it took to make.
 constexpr io::Duration min_lifetime_of_uses = std::chrono::seconds(1);
 
-// Returns a manifest of the target and its children at any depth.
+bool describes_index(const oci::Descriptor& descriptor) {
+  return oci::manifest_kind(descriptor.media_type) == oci::ManifestKind::index;
+}
+
+// Returns a manifest of the target and its children at any depth. Fails beyond the limits of oci::ImageWalk, because a
+// child that is missing from the result could be deleted.
 io::Task<Result<std::set<oci::Digest>>> manifests_at_target(upstream::remote::TargetRegistry& target,
                                                             const oci::RepositoryName& repository,
                                                             oci::Descriptor root) {
   std::set<oci::Digest> found;
-  for (std::vector<oci::Descriptor> open{std::move(root)}; !open.empty();) {
-    const oci::Descriptor next = open.back();
-    open.pop_back();
-    const bool is_image =
-        oci::manifest_kind(next.media_type).value_or(oci::ManifestKind::image) == oci::ManifestKind::image;
-    if (!found.insert(next.digest).second || is_image) continue;
-    const auto index = co_await target.reads().get_manifest({repository, {}, true}, next.digest);
+  oci::ImageWalk walk(std::pair(root.digest, describes_index(root)));
+  while (const auto part = walk.next()) {
+    const auto& [digest, is_index] = *part;
+    found.insert(digest);
+    if (!is_index) continue;
+    const auto index = co_await target.reads().get_manifest({repository, {}, true}, digest);
     if (!index && index.error().code == ErrorCode::not_found) continue;
     if (!index) co_return index.error();
     HANSA_CO_TRY(const auto parsed,
                  co_await registry::parse_manifest_body(index->media_type, io::share_bytes(index->body)));
-    open.insert(open.end(), parsed.children.begin(), parsed.children.end());
-    if (found.size() + open.size() > max_image_manifests) {
-      co_return make_error(ErrorCode::too_large, "an index at the target has too many children to examine");
+    for (const oci::Descriptor& child : parsed.children) walk.add_child({child.digest, describes_index(child)});
+    if (walk.is_partial()) {
+      co_return make_error(ErrorCode::too_large, "an index at the target has too many children or levels to examine");
     }
   }
   co_return found;

@@ -27,11 +27,7 @@ constexpr std::uint64_t min_piece_bytes = KiB;
 
 io::Task<Result<Sender::Manifest>> load_own_manifest(const Rule& rule, const oci::RepositoryName& repository,
                                                      const oci::Digest& digest) {
-  std::optional<catalog::ManifestState> state;
-  {
-    HANSA_CO_TRY(auto view, rule.ports.catalog.snapshot());
-    HANSA_CO_TRY(state, view.manifest(repository, digest));
-  }
+  HANSA_CO_TRY(const auto state, rule.ports.catalog.read(&catalog::Snapshot::manifest, repository, digest));
   if (!state) co_return make_error(ErrorCode::precondition, "the manifest " + digest.text() + " was deleted meanwhile");
   registry::ManifestLoader loader(rule.ports.plane, 0);
   HANSA_CO_TRY(const auto body, co_await loader.load(repository, digest, state->size));
@@ -110,8 +106,7 @@ io::Task<Result<void>> Sender::send_blobs(const Item& item, const Manifest& mani
   std::vector<oci::Descriptor> blobs = manifest.parsed.blobs;
   for (const oci::Descriptor& layer : manifest.parsed.foreign) {
     // A client has chosen to upload this non-distributable layer, and may have no other source of it.
-    HANSA_CO_TRY(auto view, rule_.ports.catalog.snapshot());
-    HANSA_CO_TRY(const auto stored, view.blob(item.id.repository, layer.digest));
+    HANSA_CO_TRY(const auto stored, rule_.ports.catalog.read(&catalog::Snapshot::blob, item.id.repository, layer.digest));
     if (stored) blobs.push_back(layer);
   }
   co_return co_await jobs::run_parallel(blobs.size(), parallel_blobs,
@@ -141,8 +136,8 @@ Result<std::vector<oci::RepositoryName>> Sender::likely_places(const Item& item,
     const auto destination = rule_.destination(other);
     if (!destination || places.size() == max_asked_repositories || std::ranges::count(places, *destination) > 0)
       continue;
-    HANSA_TRY(const auto records, view.range(items_prefix(rule_.settings.name) + other.text() + ":", "", 1));
-    if (!records.empty()) places.push_back(*destination);
+    HANSA_TRY(const bool was_sent, catalog::has_records(view, items_prefix(rule_.settings.name) + other.text() + ":"));
+    if (was_sent) places.push_back(*destination);
   }
   return places;
 }
@@ -167,11 +162,7 @@ io::Task<Result<oci::RepositoryName>> Sender::place_blob(const Item& item, const
 
 io::Task<Result<void>> Sender::upload(const Item& item, const oci::Digest& digest,
                                       std::optional<oci::RepositoryName> from) {
-  std::optional<catalog::BlobState> state;
-  {
-    HANSA_CO_TRY(auto view, rule_.ports.catalog.snapshot());
-    HANSA_CO_TRY(state, view.blob(item.id.repository, digest));
-  }
+  HANSA_CO_TRY(const auto state, rule_.ports.catalog.read(&catalog::Snapshot::blob, item.id.repository, digest));
   if (!state) co_return make_error(ErrorCode::not_found, "this registry lacks the blob " + digest.text());
   const std::uint64_t size = state->size;
   std::optional<io::Semaphore::Permit> turn;

@@ -5,10 +5,10 @@
 #include <algorithm>
 #include <array>
 #include <iterator>
-#include <set>
 #include <utility>
 
 #include "catalog/records/mirror_records.h"
+#include "base/oci/image_walk.h"
 
 namespace hansa::scan {
 namespace {
@@ -45,25 +45,38 @@ void add_platform(Status& index, Status platform, const oci::Digest& digest) {
   if (index.warning.empty()) index.warning = std::move(platform.warning);
 }
 
-// Visits each manifest below one manifest once.
-class StatusWalk {
+class StatusReader {
  public:
-  StatusWalk(catalog::Snapshot& view, const oci::RepositoryName& repository, const Databases& databases)
+  StatusReader(catalog::Snapshot& view, const oci::RepositoryName& repository, const Databases& databases)
       : view_(view), repository_(repository), databases_(databases) {}
 
-  // Returns nullopt if the repository lacks the manifest, or if it has been visited.
-  Result<std::optional<Status>> visit(const oci::Digest& digest, int depth) {
-    if (!seen_.insert(digest).second) return std::optional<Status>();
-    if (depth > max_index_depth || seen_.size() > max_index_manifests) {
-      return std::optional(unfinished(
-          State::failed,
-          fmt::format("the index has more than {} manifests or {} levels; ask for one platform by its digest",
-                      max_index_manifests, max_index_depth)));
+  Result<Status> read(const oci::Digest& root) {
+    Status index = unfinished(State::not_scanned, "the repository has no such manifest");
+    oci::ImageWalk walk(root, max_index_manifests);
+    while (const auto digest = walk.next()) {
+      HANSA_TRY(auto status, visit(*digest, walk));
+      if (!status) continue;
+      if (*digest == root) {
+        index = *std::move(status);
+      } else {
+        add_platform(index, *std::move(status), *digest);
+      }
     }
+    if (!walk.is_partial()) return index;
+    index.state = State::failed;
+    index.reason = fmt::format("the index has more than {} manifests or {} levels; ask for one platform by its digest",
+                               max_index_manifests, oci::max_image_depth);
+    return index;
+  }
+
+ private:
+  // Returns the status of a manifest without its children, or nullopt if the repository lacks it.
+  Result<std::optional<Status>> visit(const oci::Digest& digest, oci::ImageWalk<oci::Digest>& walk) {
     HANSA_TRY(const auto manifest, view_.manifest_record(repository_, digest));
     if (manifest) {
       const bool is_index = manifest->record.kind == oci::ManifestKind::index;
-      HANSA_TRY(Status status, is_index ? of_index(digest, depth) : of_image(digest, manifest->record));
+      if (is_index && walk.is_partial()) return std::optional<Status>();  // Its list could not change the state.
+      HANSA_TRY(Status status, is_index ? of_index(digest, walk) : of_image(digest, manifest->record));
       return std::optional(std::move(status));
     }
     HANSA_TRY(const catalog::Revision incomplete, view_.mod_of(catalog::keys::incomplete(repository_, digest)));
@@ -71,17 +84,11 @@ class StatusWalk {
     return std::optional(unfinished(State::pending, "the mirror is still fetching the image"));
   }
 
- private:
-  Result<Status> of_index(const oci::Digest& digest, int depth) {
+  Result<Status> of_index(const oci::Digest& digest, oci::ImageWalk<oci::Digest>& walk) {
     HANSA_TRY(const auto references, view_.references(repository_, digest));
     if (!references) return unfinished(State::pending, "the list of platforms is not loaded yet");
-    Status status = unfinished(State::not_scannable, "the index lists no container image that this repository has");
-    for (const oci::Digest& child : references->children) {
-      HANSA_TRY(auto platform, visit(child, depth + 1));
-      if (platform) add_platform(status, *std::move(platform), child);
-      if (seen_.size() > max_index_manifests) break;
-    }
-    return status;
+    for (const oci::Digest& child : references->children) walk.add_child(child);
+    return unfinished(State::not_scannable, "the index lists no container image that this repository has");
   }
 
   Result<Status> of_image(const oci::Digest& digest, const catalog::ManifestRecord& manifest) {
@@ -108,7 +115,6 @@ class StatusWalk {
   catalog::Snapshot& view_;
   const oci::RepositoryName& repository_;
   const Databases& databases_;
-  std::set<oci::Digest> seen_;
 };
 
 }  // namespace
@@ -126,9 +132,7 @@ std::string_view to_string(State state) {
 
 Result<Status> read_status(catalog::Snapshot& view, const oci::RepositoryName& repository, const oci::Digest& digest) {
   HANSA_TRY(const Databases databases, read_databases(view));
-  HANSA_TRY(auto status, StatusWalk(view, repository, databases).visit(digest, 0));
-  if (!status) return unfinished(State::not_scanned, "the repository has no such manifest");
-  return *std::move(status);
+  return StatusReader(view, repository, databases).read(digest);
 }
 
 std::optional<std::string> why_not_scannable(const std::vector<catalog::ReferenceItem>& references) {

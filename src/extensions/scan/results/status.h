@@ -21,9 +21,8 @@
 
 namespace hansa::scan {
 
-// An index with more manifests or more levels below it has the state `failed`.
+// An index with more manifests, or with more than oci::max_image_depth levels, has the state `failed`.
 inline constexpr std::size_t max_index_manifests = 1024;
-inline constexpr int max_index_depth = 4;
 
 enum class State : std::uint8_t {
   not_scanned,    // The registry has no vulnerability database yet, or the repository lacks the manifest.
