@@ -6,9 +6,9 @@
 #include "extensions/history/purge.h"
 #include "extensions/history/restorer.h"
 #include "host/node/components.h"
+#include "registry/auth/local_operator.h"
 #include "sim/workloads/fault_loop.h"
 #include "sim/workloads/read_blob.h"
-#include "registry/auth/local_operator.h"
 
 namespace hansa::sim {
 namespace {

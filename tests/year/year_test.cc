@@ -237,7 +237,8 @@ class Year : public ::testing::Test {
     const history::Caller writer{.access = fixture_.alice()};
     history::RestoreRequest request{.name_space = team.name, .to_ms = to_ms};
     do {
-      history::Restorer restorer({host.catalog(), parts.plane, host.registry(), parts.hooks}, manager(), writer, request);
+      history::Restorer restorer({host.catalog(), parts.plane, host.registry(), parts.hooks}, manager(), writer,
+                                 request);
       const auto page = fixture_.run(restorer.run());
       ASSERT_TRUE(page) << page.error().message;
       for (const Json& item : json_member(*page, "items")) EXPECT_EQ(json_string(item, "outcome"), "restored") << item;

@@ -313,10 +313,11 @@ Result<UntaggedPage> History::untagged(const oci::RepositoryName& name, std::int
 Result<oci::Digest> History::expand_digest(const oci::RepositoryName& name, const oci::ShortDigest& digest,
                                            DigestScope scope) {
   HANSA_TRY(const Snapshot::Id repo, view_.repo_id(name));
-  HANSA_TRY(auto stored, view_.read_->connection().prepare(
-      "SELECT name FROM catalog_digest d WHERE name BETWEEN ?1 AND ?2 AND ("
-      "EXISTS(SELECT 1 FROM catalog_holder WHERE digest=d.id AND repo=?3 AND (manifest_create>0 OR ?4)) OR "
-      "(?4 AND EXISTS(SELECT 1 FROM catalog_ref WHERE digest=d.id AND repo=?3))) LIMIT 2"));
+  HANSA_TRY(auto stored,
+            view_.read_->connection().prepare(
+                "SELECT name FROM catalog_digest d WHERE name BETWEEN ?1 AND ?2 AND ("
+                "EXISTS(SELECT 1 FROM catalog_holder WHERE digest=d.id AND repo=?3 AND (manifest_create>0 OR ?4)) OR "
+                "(?4 AND EXISTS(SELECT 1 FROM catalog_ref WHERE digest=d.id AND repo=?3))) LIMIT 2"));
   const std::string first = digest_blob(digest.first());
   const std::string last = digest_blob(digest.last());
   stored.bind(1, as_bytes(first)).bind(2, as_bytes(last)).bind(3, repo);
@@ -324,7 +325,7 @@ Result<oci::Digest> History::expand_digest(const oci::RepositoryName& name, cons
   HANSA_TRY(auto found, collect_rows<oci::Digest>(stored, first_column_digest));
   if (scope == DigestScope::recorded) {
     HANSA_TRY(auto changed, view_.read_->connection().prepare(
-        "SELECT DISTINCT old FROM catalog_change WHERE scope=?1 AND instr(old, ?2)=1 LIMIT 2"));
+                                "SELECT DISTINCT old FROM catalog_change WHERE scope=?1 AND instr(old, ?2)=1 LIMIT 2"));
     const auto parse = [](const Statement& row) { return oci::Digest::parse(row.column_text(0)); };
     HANSA_TRY(const auto former, collect_rows<oci::Digest>(changed.bind(1, name.text()).bind(2, digest.text()), parse));
     found.insert(found.end(), former.begin(), former.end());

@@ -10,9 +10,9 @@
 #include <string_view>
 #include <vector>
 
+#include "base/oci/short_digest.h"
 #include "catalog/query/snapshot.h"
 #include "catalog/view/activity_tables.h"
-#include "base/oci/short_digest.h"
 
 namespace hansa::catalog {
 

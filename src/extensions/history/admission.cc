@@ -49,10 +49,10 @@ Result<void> Admission::check_changes(catalog::Snapshot& view, const oci::Reposi
   const std::string_view group = catalog::history_group_of(name.text());
   const std::uint64_t shared_limit = percent_of(settings_.max_kept_changes, 100 * groups_at_kept_limit);
   HANSA_TRY(const std::uint64_t shared, recent_changes(view, "", settings_.minimum_time, shared_limit));
-  // Others can fill the registry, but must not stop a group that keeps little.
+  // A full registry lowers the limit but not to 0, so that other groups cannot stop one that keeps little.
   const std::uint64_t limit = shared < shared_limit
                                   ? settings_.max_kept_changes
-                                  : std::max<std::uint64_t>(settings_.max_kept_changes / reserved_kept_fraction, 1);
+                                  : std::max<std::uint64_t>(settings_.max_kept_changes / full_registry_divisor, 1);
   HANSA_TRY(const std::uint64_t own, recent_changes(view, group, settings_.minimum_of(terms.keep_for), limit));
   if (own < limit) return {};
   HANSA_TRY(const auto shares, catalog::Holds(view).repositories_of(group));
@@ -84,7 +84,8 @@ Result<void> Admission::check_bytes(catalog::Snapshot& view, const oci::Reposito
   const std::uint64_t limit = kept_bytes_limit(terms.quota);
   const auto counted = [&](std::uint64_t bytes) { return bytes - std::min(bytes, terms.exempt_bytes); };
   if (counted(kept) < limit) {
-    measured_.drop(group);  // Other repositories may bring it to the same size again.
+    // The measurement is dropped, because the group may return to the same size with different shares.
+    measured_.drop(group);
     return {};
   }
   HANSA_TRY(const catalog::Revision since, catalog::Holds(view).first_within(settings_.minimum_of(terms.keep_for)));
@@ -98,13 +99,14 @@ Result<void> Admission::check_bytes(catalog::Snapshot& view, const oci::Reposito
                                  {.current = bytes, .projected = bytes, .limit = limit});
 }
 
-// A client that repeats a refused push must not cause a measurement each time.
+// Reuses the last measurement until the history shrinks, ages or grows noticeably. A measurement reads every hold, and
+// clients repeat a refused push.
 Result<std::shared_ptr<const Admission::RecentBytes>> Admission::recent_bytes(catalog::Snapshot& view,
                                                                               const std::string& group,
                                                                               catalog::Revision since,
                                                                               std::uint64_t kept) const {
   auto known = measured_.find(group);
-  if (known && known->since == since && kept >= known->kept && kept - known->kept <= kept / remeasured_fraction)
+  if (known && known->since == since && kept >= known->kept && kept - known->kept <= kept / remeasure_divisor)
     return known;
   catalog::Holds holds(view);
   RecentBytes recent{.since = since, .kept = kept};

@@ -1,5 +1,5 @@
-// Admission refuses pushes while the content within the minimum time alone reaches a limit of the history (ADR 73).
-// Older content never causes a refusal, because the next trim ends its holds.
+// Admission refuses a push if the content that was replaced or deleted within the minimum time reaches a limit of the
+// history (ADR 73). Older content never causes a refusal, because Manager::trim() can release it.
 //
 // Thread safety: all methods may be called concurrently. They have the errors of catalog::Snapshot too.
 #pragma once
@@ -18,7 +18,8 @@ class Admission {
  public:
   explicit Admission(const Settings& settings) : settings_(settings) {}
 
-  // Fail with ErrorCode::too_many. The second is for the restores of an owner, which have a higher limit.
+  // Both fail with ErrorCode::too_many if the group of `name` keeps too many changes. The second applies the higher
+  // limit for the restores of an owner.
   Result<void> check_changes(catalog::Snapshot& view, const oci::RepositoryName& name, const Terms& terms) const;
   Result<void> check_owner_changes(catalog::Snapshot& view, const oci::RepositoryName& name, const Terms& terms) const;
   // Fails with a registry::quota_refusal(). At the limit it may read all holds of the namespace.
@@ -33,7 +34,7 @@ class Admission {
     std::map<std::string, std::uint64_t> by_repository = {};
   };
   static constexpr std::uint64_t max_remembered_repositories = 100'000;
-  static constexpr std::uint64_t remeasured_fraction = 32;  // A growth by one such part makes a measurement invalid.
+  static constexpr std::uint64_t remeasure_divisor = 32;  // A group is measured again after it has grown by 1/32.
 
   Result<std::shared_ptr<const RecentBytes>> recent_bytes(catalog::Snapshot& view, const std::string& group,
                                                           catalog::Revision since, std::uint64_t kept) const;

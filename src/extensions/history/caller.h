@@ -20,9 +20,11 @@ struct Caller {
   std::function<io::Task<Result<auth::Access>>(std::string method, std::string reference)> access_for = nullptr;
 };
 
-// The history names users and old digests, so an anonymous caller needs more than the permission to read.
+// Returns true if the caller may read the repository and is logged in. An anonymous caller also needs the right to
+// push, because the history names users and old digests.
 bool sees_history(const Caller& caller, const oci::RepositoryName& repository);
-Result<void> require_history(const Caller& caller, const oci::RepositoryName& repository);  // ErrorCode::denied
+// Fails with ErrorCode::denied unless sees_history() is true.
+Result<void> require_history(const Caller& caller, const oci::RepositoryName& repository);
 // Returns true for administrators and for the owners of `scope`.
 Result<bool> manages(const Manager& manager, catalog::Snapshot& view, const Caller& caller, std::string_view scope);
 

@@ -6,9 +6,9 @@
 #include <set>
 #include <utility>
 
+#include "base/io/wait.h"
 #include "catalog/query/former_order.h"
 #include "catalog/query/usage.h"
-#include "base/io/wait.h"
 
 namespace hansa::history {
 namespace {
@@ -178,7 +178,7 @@ io::Task<Result<std::uint64_t>> EndState::measure(std::string name_space) {
     HANSA_CO_RETURN_IF_ERROR(co_await read_in_steps(catalog_, std::bind_front(&TaggedContent::step, &content)));
     repository_bytes_[name] = total_size(content.sizes);
     sizes.merge(content.sizes);
-    // Names such as "team-b" sort between "team" and "team/a".
+    // The search starts at "team/", because other namespaces such as "team-b" sort between "team" and "team/a".
     auto next = [&](Snapshot& view) { return view.all_repositories(std::max(repository, name_space + "/"), 1); };
     HANSA_CO_TRY(const catalog::NamePage page, co_await catalog_.read_view(io::Pool::query, std::move(next)));
     repository = page.names.empty() ? "" : page.names.front();
@@ -201,7 +201,7 @@ io::Task<Result<EndState::Reasons>> EndState::expiring(const oci::RepositoryName
   rows_left = max_forecast_tags;
   HANSA_CO_RETURN_IF_ERROR(spend_rows(rows_left, state ? state->tags : 0));
   auto evaluate = [&]() -> Result<Reasons> {
-    // Attachments follow their images, so the grace period leaves them out.
+    // The unlimited grace period excludes attachments from the warning, since they expire only with their images.
     HANSA_TRY(auto found, expiring_tags(catalog_, name, policy, io::Duration::max(), edits));
     Reasons reasons;
     for (maintenance::Expiring& one : found) {

@@ -1,5 +1,6 @@
-// EndState tells what a whole restore leaves behind, including the steps of its earlier and later requests: how many
-// bytes, and what the rules in force would remove again. It reads in short steps, and only when it is asked.
+// EndState predicts the state after a whole restore, including its other pages: how many bytes are tagged, and what
+// retention would remove again. A restore is judged by that state, because it may exceed a quota halfway. EndState
+// reads in short steps, and only when it is asked.
 //
 // Thread safety: it serves one request. Everything that it refers to must outlive it.
 #pragma once
@@ -16,9 +17,10 @@
 
 namespace hansa::history {
 
-// Tags of one repository, and as many in its history. Beyond it, the warning says that nothing is known.
+// Retention is predicted for a repository with at most this many tags, and as many in its history. Beyond that, the
+// warning says that the outcome is unknown.
 inline constexpr std::size_t max_forecast_tags = 10'000;
-// Tags and manifests of one namespace. Beyond it, each step must fit the quota.
+// A namespace with more tags and manifests than this is not measured. Each step of its restore must then fit the quota.
 inline constexpr std::size_t max_measured_rows = 200'000;
 
 class EndState {

@@ -102,7 +102,7 @@ Result<std::optional<ChangeRow>> first_change_after(Snapshot& view, const oci::R
     HANSA_TRY(const auto changes, History(view).changes_of(name, changed, max_examined_changes));
     for (const ChangeRow& change : changes) {
       HANSA_TRY(const Moment made, moment_of(view, change));
-      // The restore of a backup writes many entries in one commit.
+      // The key orders the entries of one commit. The restore of a backup writes many of them at once.
       if (std::tie(made.commit, made.key) < std::tie(moment.commit, moment.key)) return first;
       first = change;
     }

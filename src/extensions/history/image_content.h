@@ -12,7 +12,7 @@
 
 namespace hansa::history {
 
-inline constexpr std::size_t max_examined_changes = 100;        // Of one tag or digest.
+inline constexpr std::size_t max_examined_changes = 100;  // Of one tag or digest.
 
 // A time, or an entry of the history. Entries are compared by their commits, because the clocks of nodes differ.
 struct Moment {
@@ -27,16 +27,17 @@ Result<std::optional<catalog::ChangeRow>> first_change_after(catalog::Snapshot& 
 
 struct ImageContent {
   bool available = false;           // The manifest is present or kept.
-  std::set<oci::Digest> reached;    // It and its parts.
+  std::set<oci::Digest> reached;    // The manifest and all its parts that are present or kept.
   std::vector<oci::Digest> absent;  // The kept manifests to push: children before their index, referrers after it.
-  std::vector<oci::Digest> returning_referrers;  // Among `absent`.
+  std::vector<oci::Digest> returning_referrers;  // The attachments among `absent`.
   std::vector<oci::Digest> withdrawn_referrers;  // They are kept, but had been deleted by that moment.
   std::size_t lost_children = 0;  // Neither present nor kept. An index may also have been pushed without them.
-  std::size_t examined = 0;       // Manifests and tombstones.
-  bool truncated = false;  // The image exceeds a limit of oci::ImageWalk, so the lists are incomplete.
+  std::size_t examined = 0;       // The number of manifests and tombstones that were read.
+  bool truncated = false;         // The image exceeds a limit of oci::ImageWalk, so the lists are incomplete.
 };
 
-// Includes only the referrers that existed at the moment, because deleting a signature is the way to withdraw it.
+// Returns the image with the referrers that existed at the moment. A signature that was deleted earlier stays deleted,
+// because that is how a signer withdraws it. Fails with ErrorCode::unavailable while references are loading.
 Result<ImageContent> content_of(catalog::Snapshot& view, const oci::RepositoryName& name, const oci::Digest& digest,
                                 const Moment& moment);
 

@@ -9,15 +9,21 @@
 
 namespace hansa::history {
 
-// The history of a namespace may keep so many times its quota. Otherwise a deletion after each push would evade it.
+// A *group* is all repositories whose names have the same first component, whether or not that is a namespace.
+
+// The history of a namespace may keep this multiple of its quota. Without a limit, a client could evade the quota by
+// deleting each image after its push.
 inline constexpr std::uint64_t kept_bytes_per_quota = 4;
-inline constexpr std::uint64_t groups_at_kept_limit = 5;  // The registry may keep as many changes as so many groups.
-inline constexpr std::uint64_t reserved_kept_fraction =
-    10;                                                // In a full registry, a group has one such part of its limit.
-inline constexpr std::uint64_t hard_bound_factor = 2;  // At this multiple of a limit, the whole group is refused.
-inline constexpr std::uint64_t owner_restore_factor =
-    3;  // An owner restores up to this multiple of the limit of changes.
-inline constexpr std::uint64_t warning_percent = 80;
+// The whole registry may keep this multiple of Settings::max_kept_changes.
+inline constexpr std::uint64_t groups_at_kept_limit = 5;
+// When the registry reaches that, the limit of each group is divided by this. Groups that keep little can still push.
+inline constexpr std::uint64_t full_registry_divisor = 10;
+// At a limit, only the repository that keeps the most is refused. At this multiple of it, the whole group is.
+inline constexpr std::uint64_t hard_bound_factor = 2;
+// An owner may restore up to this multiple of the limit of changes. It exceeds hard_bound_factor, so that the owner can
+// undo the pushes that filled the history.
+inline constexpr std::uint64_t owner_restore_factor = 3;
+inline constexpr std::uint64_t warning_percent = 80;    // From this share of a limit on, there is a warning.
 inline constexpr std::uint64_t shortened_percent = 90;  // Once a limit is reached, holds end until this much is left.
 // A disk is nearly full if less than the larger of these is free. A small disk needs only a third of its size.
 inline constexpr std::uint64_t min_free_disk_percent = 8;
@@ -34,8 +40,8 @@ Refused refusal_of(const std::string& repository, std::uint64_t amount, std::uin
 
 // What a node lacks.
 struct Shortage {
-  std::uint64_t disk_bytes = 0;
-  bool metadata = false;
+  std::uint64_t disk_bytes = 0;  // How much more should be free on its disk.
+  bool metadata = false;         // The metadata store is nearly full.
 };
 struct Capacity {  // In bytes. 0 means that there is no such limit.
   std::uint64_t disk_total = 0;

@@ -90,8 +90,9 @@ void Manager::audit(const catalog::ActivityRecord& entry) const {
   }
 }
 
-// A registry with nothing to do passes no barrier, which on a bucket would be a request.
-io::Task<Result<void>> Manager::until_none(Select select, PlanFor plan_for) {
+// Commits `plan_for` for the keys that `select` returns, until it returns none. The first selection may be stale and
+// only decides whether there is work. An idle registry therefore passes no barrier, which costs a request on a bucket.
+io::Task<Result<void>> Manager::commit_until_none_selected(Select select, PlanFor plan_for) {
   for (bool current = false;; current = true) {
     HANSA_CO_TRY(const auto keys, co_await catalog_.read_view(io::Pool::metadata, select));
     if (keys.empty()) co_return {};
@@ -105,7 +106,8 @@ io::Task<Result<void>> Manager::until_none(Select select, PlanFor plan_for) {
   }
 }
 
-// Advances `after` past the repositories that have no such hold.
+// Returns the entries with expired holds of the first repository after `after` that has any. Advances `after` past the
+// repositories that have none.
 Result<std::vector<std::string>> Manager::expired_holds(Snapshot& view, std::string& after) const {
   std::vector<std::string> keys;
   while (true) {
@@ -174,7 +176,8 @@ io::Task<Result<void>> Manager::shorten_at_limits(Shortage shortage) {
   HANSA_CO_TRY(auto near, co_await catalog_.read_view(io::Pool::metadata, find));
   warn_once(near);
   if (std::ranges::none_of(near, &LimitUse::is_reached) || mutant(Mutant::history_never_gives_way)) co_return {};
-  HANSA_CO_RETURN_IF_ERROR(co_await catalog_.barrier());  // The quota may have been raised.
+  // The limits are read again from a current view, because another node may have raised the quota.
+  HANSA_CO_RETURN_IF_ERROR(co_await catalog_.barrier());
   HANSA_CO_TRY(near, co_await catalog_.read_view(io::Pool::metadata, find));
   for (const LimitUse& use : near) {
     if (use.is_reached()) HANSA_CO_RETURN_IF_ERROR(co_await shorten(use));
@@ -185,7 +188,7 @@ io::Task<Result<void>> Manager::shorten_at_limits(Shortage shortage) {
 io::Task<Result<void>> Manager::trim(Shortage shortage) {
   std::string after;
   Select holds = [this, &after](Snapshot& view) { return expired_holds(view, after); };
-  HANSA_CO_RETURN_IF_ERROR(co_await until_none(std::move(holds), catalog::plan_release_entries));
+  HANSA_CO_RETURN_IF_ERROR(co_await commit_until_none_selected(std::move(holds), catalog::plan_release_entries));
   HANSA_CO_RETURN_IF_ERROR(co_await shorten_at_limits(shortage));
   // Each kind has its own limit, so that pushes cannot flush the record of who changed a member or a rule.
   for (const EntryKind kind : {EntryKind::tags, EntryKind::administrative}) {
@@ -195,7 +198,7 @@ io::Task<Result<void>> Manager::trim(Shortage shortage) {
     PlanFor drop = [](const catalog::Planning& planning, std::span<const std::string> keys) {
       return plan_drop_entries(planning, keys, catalog::Dropping::old_entries);
     };
-    HANSA_CO_RETURN_IF_ERROR(co_await until_none(std::move(surplus), std::move(drop)));
+    HANSA_CO_RETURN_IF_ERROR(co_await commit_until_none_selected(std::move(surplus), std::move(drop)));
   }
   co_return {};
 }
@@ -216,8 +219,8 @@ io::Task<Result<void>> Manager::forget(std::string name_space, Fence fence) {
   PlanFor drop = [&](const catalog::Planning& planning, std::span<const std::string> keys) {
     return fenced(planning, plan_drop_entries(planning, keys, catalog::Dropping::whole_history));
   };
-  HANSA_CO_RETURN_IF_ERROR(co_await until_none(std::move(all), std::move(drop)));
-  // The members of a later namespace of this name must not be able to bring the content back.
+  HANSA_CO_RETURN_IF_ERROR(co_await commit_until_none_selected(std::move(all), std::move(drop)));
+  // All tombstones are marked as purged too, so that a later namespace of this name cannot restore the content.
   Select unpurged = [&name_space](Snapshot& view) -> Result<std::vector<std::string>> {
     HANSA_TRY(const std::string repository, catalog::History(view).unpurged_repository(name_space));
     return std::vector<std::string>(repository.empty() ? 0 : 1, repository);
@@ -226,7 +229,7 @@ io::Task<Result<void>> Manager::forget(std::string name_space, Fence fence) {
     HANSA_TRY(const auto name, oci::RepositoryName::parse(names.front()));
     return fenced(planning, plan_purge(planning, name, nullptr));
   };
-  co_return co_await until_none(std::move(unpurged), std::move(purge));
+  co_return co_await commit_until_none_selected(std::move(unpurged), std::move(purge));
 }
 
 }  // namespace hansa::history

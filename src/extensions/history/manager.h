@@ -1,4 +1,5 @@
 // Manager turns on the history of a catalog, knows how long content is kept and who owns it, and ends what is too old.
+// A *hold* is an entry's claim on the image that a tag has lost, which keeps it restorable (docs/design/history.md).
 //
 // Thread safety: all methods may be called concurrently. The catalog must outlive the object, and none of its calls may
 // be in progress when the object is destroyed.
@@ -40,6 +41,7 @@ class Manager final : public Service {
   void set_log(Logger& log) { log_ = &log; }
 
   catalog::Catalog& catalog() const { return catalog_; }
+  // Returns how long the replaced and deleted images of the repository are kept.
   Result<io::Duration> keep_time(catalog::Snapshot& view, const oci::RepositoryName& repository) const;
   Result<bool> is_owner(catalog::Snapshot& view, const auth::Access& who, std::string_view scope) const;
   // Fails with ErrorCode::too_many if a restore may not make another change. A writer has the limit of a push, so that
@@ -56,7 +58,7 @@ class Manager final : public Service {
  private:
   using Select = std::function<Result<std::vector<std::string>>(catalog::Snapshot&)>;
   using PlanFor = std::function<Result<catalog::Plan>(const catalog::Planning&, std::span<const std::string>)>;
-  io::Task<Result<void>> until_none(Select select, PlanFor plan_for);
+  io::Task<Result<void>> commit_until_none_selected(Select select, PlanFor plan_for);
   Result<std::vector<std::string>> expired_holds(catalog::Snapshot& view, std::string& after) const;
   Result<Terms> terms_of(catalog::Snapshot& view, std::string_view scope) const;
   Result<void> admit(catalog::Snapshot& view, const oci::RepositoryName& repository, bool adds_manifest) const;

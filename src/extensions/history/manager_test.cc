@@ -2,8 +2,11 @@
 
 #include <gtest/gtest.h>
 
+#include "base/oci/image_walk.h"
 #include "catalog/testing/fixture.h"
+#include "extensions/history/lists.h"
 #include "extensions/history/purge.h"
+#include "extensions/history/restore_plan.h"
 
 namespace hansa::history {
 namespace {
@@ -212,6 +215,99 @@ TEST_F(HistoryLimitsTest, PurgeGoesOnBeyondOneCommit) {
   EXPECT_EQ(json_number(purge_as_owner({.repository = name("web/a")}).value(), "purgedManifests"), 101U);
   EXPECT_FALSE(kept("web/a").contains('k'));
   EXPECT_EQ(entries("purge"), 1U);
+}
+
+TEST_F(HistoryLimitsTest, ImageReturnsInPushOrderWithoutAWithdrawnSignature) {
+  start();
+  put("web/a", "child", image({}));
+  put("web/a", "index", catalog::testing::index({"child", "never pushed"}));
+  put("web/a", "withdrawn", catalog::testing::referrer("child", "signature"));
+  for (const char* id : {"withdrawn", "index", "child"}) must(deleting_manifest("web/a", id));
+  catalog::Snapshot snapshot = now();
+  const ImageContent content = content_of(snapshot, name("web/a"), digest("index"), {}).value();
+  EXPECT_EQ(content.absent, (std::vector{digest("child"), digest("index")}));
+  EXPECT_EQ(content.withdrawn_referrers, std::vector{digest("withdrawn")});
+  EXPECT_EQ(content.lost_children, 1U);
+  EXPECT_FALSE(content.truncated);
+}
+
+TEST_F(HistoryLimitsTest, ImageThatNestsTooDeeplyIsMarkedAsTruncated) {
+  start();
+  put("web/a", "0", image({}));
+  for (std::size_t level = 1; level <= oci::max_image_depth + 1; ++level) {
+    put("web/a", std::to_string(level), catalog::testing::referrer(std::to_string(level - 1), "note"));
+  }
+  catalog::Snapshot snapshot = now();
+  EXPECT_TRUE(content_of(snapshot, name("web/a"), digest("0"), {}).value().truncated);
+  EXPECT_FALSE(content_of(snapshot, name("web/a"), digest("1"), {}).value().truncated);
+}
+
+TEST_F(HistoryLimitsTest, RestoreToTheTimeOfAnEntryKeepsThatEntrysChange) {
+  start();
+  for (const char* id : {"first", "second", "third"}) put("web/a", id, image({}), {"prod"});
+  catalog::Snapshot snapshot = now();
+  const auto changes = catalog::History(snapshot).changes_of(name("web/a"), "prod", 3).value();
+  const auto value_at = [&](std::int64_t time_ms) {
+    const auto may_push = [](const oci::RepositoryName&) { return RestoreRight::push; };
+    const auto page = restore_steps(snapshot, {.repository = name("web/a"), .to_ms = time_ms}, time_ms, may_push);
+    return page.value().steps.at(0).target;
+  };
+  EXPECT_EQ(value_at(changes.at(1).time_ms), digest("second"));
+  EXPECT_EQ(value_at(changes.at(1).time_ms - 1), digest("first"));
+}
+
+TEST_F(HistoryLimitsTest, ShortDigestMustMatchOneDigestOfItsRepository) {
+  start();
+  const auto wanted = oci::ShortDigest::parse(oci::shorten_digest(digest("image").text())).value();
+  const auto expand = [&](const char* repository, catalog::DigestScope scope = catalog::DigestScope::recorded) {
+    catalog::Snapshot snapshot = now();
+    return catalog::History(snapshot).expand_digest(name(repository), wanted, scope);
+  };
+  const auto put_similar = [&](const char* repository) {
+    catalog::ManifestPut similar = push(repository, "similar", image({}));
+    similar.digest = wanted.last();
+    must([&](const catalog::Planning& planning) { return plan_put_manifest(planning, similar); });
+  };
+  put("web/a", "image", image({}));
+  must(deleting_manifest("web/a", "image"));
+  put_similar("web/b");
+  EXPECT_EQ(expand("web/a").value(), digest("image"));
+  EXPECT_EQ(expand("web/a", catalog::DigestScope::pullable).error().code, ErrorCode::not_found);
+  EXPECT_EQ(expand("web/c").error().code, ErrorCode::not_found);
+  put_similar("web/a");
+  EXPECT_EQ(expand("web/a").error().code, ErrorCode::invalid);
+
+  must([&](const catalog::Planning& planning) { return plan_delete_manifest(planning, name("web/a"), wanted.last()); });
+  const Caller reader{.access = auth::Access({}, auth::allow_everything())};
+  const auto listed = sim::run(world, executor, list_activity(*manager_, reader, {{.digest = wanted.text()}}));
+  EXPECT_TRUE(!listed && listed.error().code == ErrorCode::invalid);
+}
+
+TEST(HistoryRequests, MistakeNeverWidensARestoreOrAPurge) {
+  const auto accepts = [](auto parse, const std::string& members) {
+    const Json body = parse_json(R"({"repository": "a")" + members + "}");
+    RequestFields fields(body);
+    return parse(fields).has_value();
+  };
+  const std::string to = R"(, "to": "2026-01-31T14:30:00Z")";
+  EXPECT_TRUE(accepts(parse_restore_request, to));
+  EXPECT_TRUE(accepts(parse_purge_request, R"(, "all": true)"));
+  for (const std::string mistake :
+       {R"(, "dryrun": true)", R"(, "dryRun": "true")", R"(, "tag": "")", R"(, "digest": null)",
+        R"(, "digest": "sha256:0123456789ab")", R"(, "namespace": "a")"}) {
+    EXPECT_FALSE(accepts(parse_restore_request, to + mistake)) << mistake;
+    EXPECT_FALSE(accepts(parse_purge_request, R"(, "all": true)" + mistake)) << mistake;
+  }
+  EXPECT_FALSE(accepts(parse_restore_request, ""));
+  EXPECT_FALSE(accepts(parse_purge_request, ""));
+}
+
+TEST(HistoryRefusal, HitsTheLargestRepositoryAtTheLimitAndAllAtTheHardBound) {
+  const std::map<std::string, std::uint64_t> shares = {{"a", 90}, {"b", 10}};
+  EXPECT_EQ(refusal_of("a", 99, 100, shares), Refused::nothing);
+  EXPECT_EQ(refusal_of("a", 100, 100, shares), Refused::repository);
+  EXPECT_EQ(refusal_of("b", 199, 100, shares), Refused::nothing);
+  EXPECT_EQ(refusal_of("new", 200, 100, shares), Refused::group);
 }
 
 TEST(HistoryShortage, BeginsBeforeTheResourceIsFull) {

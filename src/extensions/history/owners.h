@@ -19,7 +19,7 @@ namespace hansa::history {
 // What applies to the history of a namespace.
 struct Terms {
   io::Duration keep_for = {};  // How long replaced and deleted images are kept. A shorter time ends the older holds.
-  std::uint64_t quota = 0;     // In bytes, or 0.
+  std::uint64_t quota = 0;     // In bytes. 0 means that there is none.
   std::uint64_t exempt_bytes = 0;  // So many kept bytes cause no refusal, as they were stored under a larger quota.
 };
 
@@ -40,8 +40,9 @@ class Owners {
 class Service {
  public:
   virtual ~Service() = default;
-  // Call it in the constructor of the extension, and whatever the configuration says: from start() on, holds that are
-  // older than the time in force are ended. `owners` must stay valid until the node has stopped.
+  // Call it in the constructor of the owning extension, even if that extension is turned off. From start() on, the
+  // history ends old holds, and without `owners` it would apply the configured time to every namespace. `owners` must
+  // stay valid until the node has stopped.
   virtual void set_owners(const Owners& owners) = 0;
   // Removes all entries of the namespace and of its repositories, which ends their holds. It takes a commit for every
   // few entries and may be repeated after an error. Call it before the commit that deletes the namespace.

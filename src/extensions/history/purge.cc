@@ -8,10 +8,10 @@
 #include <vector>
 
 #include "base/json_fields.h"
+#include "base/oci/image_walk.h"
 #include "catalog/plan/plan_parts.h"
 #include "catalog/query/usage.h"
 #include "registry/hooks.h"
-#include "base/oci/image_walk.h"
 #include "registry/permissions.h"
 
 namespace hansa::history {
@@ -42,9 +42,10 @@ Result<TracedContent> content_below(catalog::Snapshot& view, const oci::Reposito
 }
 
 // Finds the images that have some of the purged content, and that garbage collection will not simply remove.
-class Remains {
+class RemainingCopies {
  public:
-  Remains(catalog::Snapshot& view, const Caller& caller, const PurgeRequest& request, const catalog::PurgeSet& purged)
+  RemainingCopies(catalog::Snapshot& view, const Caller& caller, const PurgeRequest& request,
+                  const catalog::PurgeSet& purged)
       : view_(view), caller_(caller), request_(request), purged_(purged) {}
 
   Result<void> add_to(Json& answer) {
@@ -101,8 +102,8 @@ class Remains {
 
 // What a purge does in one repository.
 struct Selection {
-  catalog::Revision seen = 0;        // It leaves alone what is newer.
-  std::vector<std::string> entries;  // All their holds end.
+  catalog::Revision selected_at = 0;  // The purge spares what changed after this revision.
+  std::vector<std::string> entries;   // All their holds end.
   catalog::PurgeSet set;
   std::uint64_t manifests = 0;  // Those that are no longer kept afterwards, and their bytes.
   std::uint64_t bytes = 0;
@@ -126,7 +127,7 @@ class Selector {
 
   // Spares what the holds within `minimum` keep.
   Result<Selection> select(const PurgeRequest& request, io::Duration minimum) {
-    selection_.seen = view_.revision();
+    selection_.selected_at = view_.revision();
     HANSA_TRY(since_, holds_.first_within(minimum));
     HANSA_TRY(const auto all, holds_.of(name_));
     auto older = all.begin();
@@ -134,7 +135,7 @@ class Selector {
       ++selection_.protected_holds;
       HANSA_RETURN_IF_ERROR(holds_.count_image(name_, older->digest, counted_));
     }
-    // An unloaded index may protect any manifest.
+    // The purge is refused while references are loading, because a protected index may list any manifest.
     if (older != all.begin()) HANSA_RETURN_IF_ERROR(catalog::require_loaded({.view = view_, .operation = {}}, name_));
     const std::uint64_t protected_manifests = counted_.manifests.size();
     counted_.bytes = 0;
@@ -145,7 +146,8 @@ class Selector {
   }
 
  private:
-  // An image that never had a tag has no hold when retention removes it. A purge would prevent `hansa gc --undo`.
+  // Returns true if a hold within the minimum time reaches the manifest. A manifest without a hold is protected too if
+  // it was collected within that time, because a purge would prevent `hansa gc --undo`.
   Result<bool> protects(const oci::Digest& digest) {
     HANSA_TRY(const bool counted, holds_.is_counted(name_, digest, counted_));
     if (counted) return true;
@@ -257,8 +259,9 @@ class Purge {
     if (!request_.digest) return selection;
     answer_["manifests"] = json_of(selection.set.images);
     answer_["parts"] = json_of(selection.set.parts);
-    // Garbage collection may remove the tombstones, and with them the list of layers, as soon as the holds have ended.
-    HANSA_RETURN_IF_ERROR(Remains(view, caller_, request_, selection.set).add_to(answer_));
+    // The remaining copies are listed before the holds end. Afterwards, garbage collection may remove the tombstones,
+    // and with them the list of layers.
+    HANSA_RETURN_IF_ERROR(RemainingCopies(view, caller_, request_, selection.set).add_to(answer_));
     return selection;
   }
 
@@ -269,7 +272,7 @@ class Purge {
       catalog::Planner release = [some](const catalog::Planning& planning) {
         return plan_release_entries(planning, some);
       };
-      HANSA_CO_RETURN_IF_ERROR(co_await until_empty(std::move(release)));
+      HANSA_CO_RETURN_IF_ERROR(co_await commit_until_empty(std::move(release)));
     }
     // The parts go first, because a repetition finds them only through their images.
     for (auto* digests : {&selection.set.parts, &selection.set.images}) {
@@ -278,16 +281,16 @@ class Purge {
         while (!digests->empty() && some.images.size() < step) some.images.insert(digests->extract(digests->begin()));
         catalog::Planner mark = [&](const catalog::Planning& planning) {
           return plan_purge(planning, name, &some,
-                            caller_.admin && request_.digest ? catalog::after_all_revisions : selection.seen);
+                            caller_.admin && request_.digest ? catalog::after_all_revisions : selection.selected_at);
         };
-        HANSA_CO_RETURN_IF_ERROR(co_await until_empty(std::move(mark)));
+        HANSA_CO_RETURN_IF_ERROR(co_await commit_until_empty(std::move(mark)));
       }
     }
     co_return {};
   }
 
   // The first commit of the purge also has its entry in the activity log.
-  io::Task<Result<void>> until_empty(catalog::Planner step) {
+  io::Task<Result<void>> commit_until_empty(catalog::Planner step) {
     const catalog::Activity activity{.author = registry::author_of(caller_.access.identity(), caller_.access.client()),
                                      .action = "purge",
                                      .scope = request_.repository.text(),

@@ -12,11 +12,11 @@ namespace hansa::history {
 
 inline constexpr std::size_t max_named_images = 100;
 
-// Returns the JSON form of docs/reference/openapi.yaml, in which the caller adds the cache sites. It
-// deletes nothing that a client can pull, and only for an administrator does it end holds within the minimum time.
-// Fails with ErrorCode::denied unless the caller manages the repository, or if the minimum time protects the digest or
-// all that is kept. Fails with ErrorCode::not_found if no manifest or tombstone there has the digest, and like
-// catalog::purge_set(). After an error, a repetition ends the remaining holds.
+// Ends the holds, and returns the answer of docs/reference/openapi.yaml without the cache sites. It deletes nothing
+// that a client can pull. Only an administrator can end holds within the minimum time, so that an owner's stolen key
+// cannot destroy content. Fails with ErrorCode::denied unless the caller manages the repository, or if the minimum time
+// protects all that was named. Fails with ErrorCode::not_found if no manifest or tombstone there has the digest, and
+// like catalog::purge_set(). After an error, a repetition ends the remaining holds.
 io::Task<Result<Json>> purge(const Manager& manager, const Caller& caller, const PurgeRequest& request);
 
 }  // namespace hansa::history

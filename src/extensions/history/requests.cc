@@ -100,7 +100,8 @@ Result<Parsed<PurgeRequest>> parse_purge_request(RequestFields& fields) {
     }
   }
   HANSA_RETURN_IF_ERROR(fields.finish());
-  PurgeRequest request{.repository = name_space ? *name_space : *repository, .is_namespace = name_space.has_value(), .dry_run = dry_run};
+  PurgeRequest request{
+      .repository = name_space ? *name_space : *repository, .is_namespace = name_space.has_value(), .dry_run = dry_run};
   return Parsed{std::move(request), digest};
 }
 

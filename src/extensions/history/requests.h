@@ -7,9 +7,9 @@
 #include <optional>
 #include <string>
 
+#include "base/oci/short_digest.h"
 #include "base/request_fields.h"
 #include "catalog/query/history.h"
-#include "base/oci/short_digest.h"
 
 namespace hansa::history {
 
@@ -42,7 +42,7 @@ struct RestoreRequest {
   std::optional<oci::Tag> tag = {};
   std::optional<oci::Digest> digest = {};
   std::optional<std::int64_t> to_ms = {};  // A Unix time. The changes of this millisecond stay.
-  bool remove_newer = false;  // Delete the tags and referrers that did not exist at that time.
+  bool remove_newer = false;               // Delete the tags and referrers that did not exist at that time.
   bool dry_run = false;
   std::string after = {};  // The RestoreSteps::next of the previous page, or empty for the first page.
   // The bytes that the earlier pages of a dry run would have added. The cursor carries them, because nothing is stored.

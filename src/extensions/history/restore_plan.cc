@@ -21,7 +21,8 @@ struct RestoreTimes {
   std::int64_t now_ms = 0;
 };
 
-// `first` is the first change after the time.
+// Returns true if a wrong clock makes the value at the requested time unknown: `first`, the first change after that
+// time, lies in the future, or a later change has a time before the requested one.
 Result<bool> is_wrongly_timed(Snapshot& view, const oci::RepositoryName& name, const ChangeRow& first,
                               RestoreTimes times) {
   if (first.time_ms > times.now_ms + 2 * catalog::max_clock_skew_ms) return true;
@@ -86,7 +87,8 @@ class ChangeScan {
     return false;
   }
 
-  // A manifest can be pushed again after its children and referrers were collected.
+  // Adds a step for an image that is present but lacks parts. That happens if a client pushes an index again after its
+  // children and referrers were collected.
   void add_missing_parts(const oci::RepositoryName& name, const oci::Digest& digest) {
     if (!walked_.insert(digest).second) return;
     // If the image cannot be examined, its step reports why, and the others go on.
@@ -116,7 +118,8 @@ class ChangeScan {
     if (present || (tombstone && tombstone->record.manifest.first_push_ms() > times_.to_ms)) return {};
     HANSA_TRY(const auto entry, catalog::find_record<catalog::ActivityRecord>(view_, deletion.key));
     const std::vector<oci::Tag>& last_tags = entry->changes.front().tags;
-    if (!tombstone && !last_tags.empty()) return {};  // Its age is unknown, and their steps say whether it is missed.
+    // A collected manifest that had tags gets no step. Its age is unknown, and the steps of its tags report the loss.
+    if (!tombstone && !last_tags.empty()) return {};
     // A tag beyond this limit only causes a step that has nothing to do.
     HANSA_TRY(auto changes, History(view_).changes_keeping(name, digest, max_examined_changes));
     for (const oci::Tag& tag : last_tags) changes.emplace_back().name = tag.text();
@@ -163,7 +166,7 @@ Result<RestoreSteps> point_in_time_steps(Snapshot& view, const RestoreRequest& r
     if (visible && right == RestoreRight::push) HANSA_RETURN_IF_ERROR(scan.add_repository(name, after));
     if (!page.next.empty()) break;
     after.clear();
-    // Names such as "team-b" sort between "team" and "team/a".
+    // The search starts at "team/", because other namespaces such as "team-b" sort between "team" and "team/a".
     HANSA_TRY(repository, History(view).next_changed_repository(std::max(repository, prefix)));
   }
   if (known) return page;
@@ -202,7 +205,8 @@ Result<Moment> moment_of_loss(Snapshot& view, const RestoreStep& step) {
   return latest;
 }
 
-// Without a time, the tag of an attachment is not replaced while another tag uses the image.
+// Adds the step for a tag such as "sha256-<hex>.sig". Unless the request names a time, an existing tag stays while the
+// image has another tag, because the users of that tag rely on the present signatures.
 Result<void> add_attachment_step(Snapshot& view, const RestoreStep& image, const oci::Tag& tag,
                                  std::optional<RestoreTimes> times, std::vector<RestoreStep>& steps) {
   const oci::RepositoryName& name = image.repository;
@@ -220,7 +224,8 @@ Result<void> add_attachment_step(Snapshot& view, const RestoreStep& image, const
   return {};
 }
 
-// A repeated command would put back the image that the first one has replaced.
+// Refuses to undo the last change of a tag if that change was a restore. Otherwise a repeated command would put back
+// the bad image that the first one has replaced.
 Result<void> require_not_restored(Snapshot& view, const oci::RepositoryName& name, const oci::Tag& tag) {
   HANSA_TRY(const auto last, History(view).changes_of(name, tag.text(), 1));
   if (last.empty()) return {};

@@ -14,18 +14,20 @@
 namespace hansa::history {
 
 inline constexpr std::size_t max_steps_per_request = 100;
-// Names and manifests, whether or not they need a step. A request finishes the image that it has begun.
+// A request examines at most this many names and manifests, whether or not they need a step. It exceeds the limit only
+// to finish the image that it has begun.
 inline constexpr std::size_t max_examined_per_request = 2000;
 
-// Brings one tag to its earlier value, brings back one manifest without a tag, or concerns a newer referrer.
+// One step sets a tag to its earlier value, brings back a manifest without a tag, or reports a referrer that was pushed
+// after the requested time.
 struct RestoreStep {
   oci::RepositoryName repository;
   std::optional<oci::Tag> tag;
-  std::optional<oci::Digest> current;  // Of the tag. Without a tag, the newer referrer.
-  std::optional<oci::Digest> target;   // Unset if it did not exist then.
+  std::optional<oci::Digest> current;  // The tag's present value, or without a tag the newer referrer.
+  std::optional<oci::Digest> target;   // The value to restore. It is unset if there was none at that time.
   bool has_wrong_time = false;         // A change is in the future or out of order, so `target` may be wrong.
   Moment moment = {};                  // The attachments of this moment return.
-  catalog::PushOrder order = {};       // The place that the tag gets back.
+  catalog::PushOrder order = {};       // The place among the pushes that the tag gets back.
 };
 
 struct RestoreSteps {

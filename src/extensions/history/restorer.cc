@@ -9,12 +9,12 @@
 
 #include "base/json_fields.h"
 #include "base/oci/attachment.h"
+#include "base/oci/image_walk.h"
 #include "catalog/query/image_parts.h"
 #include "catalog/query/reachability.h"
 #include "registry/manifest_loader.h"
 #include "registry/permissions.h"
 #include "registry/plane/whole_blob.h"
-#include "base/oci/image_walk.h"
 
 namespace hansa::history {
 namespace {
@@ -23,12 +23,12 @@ constexpr std::size_t max_named_attachments = 100;  // Of one item. The answer a
 
 // Returns the time up to which values of tags may be missing, or 0.
 Result<std::int64_t> dropped_until(catalog::Snapshot& view) {
-  HANSA_TRY(const auto dropped, catalog::find_or_default<catalog::DroppedActivity>(view, catalog::activity_dropped_key));
+  HANSA_TRY(const auto dropped,
+            catalog::find_or_default<catalog::DroppedActivity>(view, catalog::activity_dropped_key));
   return dropped.record.until_ms;
 }
 
-Result<std::string> media_type_of(catalog::Snapshot& view, const oci::RepositoryName& name,
-                                  const oci::Digest& digest) {
+Result<std::string> media_type_of(catalog::Snapshot& view, const oci::RepositoryName& name, const oci::Digest& digest) {
   HANSA_TRY(const auto present, view.manifest(name, digest));
   if (present) return present->media_type;
   HANSA_TRY(const auto tombstone, view.tombstone(name, digest));
@@ -95,7 +95,8 @@ Result<std::vector<oci::Digest>> newer_indexes_of(catalog::Snapshot& view, const
 
 Result<catalog::Plan> plan_newer_removal(const catalog::Planning& planning, const RestoreStep& step, bool dry_run) {
   if (step.tag) return plan_delete_tag(planning, step.repository, *step.tag, step.current);
-  if (dry_run) return catalog::Plan{};  // The tags and indexes that earlier steps remove are still there.
+  // A dry run skips the checks below, because it has not removed the tags and indexes of the earlier steps.
+  if (dry_run) return catalog::Plan{};
   HANSA_TRY(const auto tags, planning.view.tags_of(step.repository, *step.current, 1));
   if (tags.empty()) return plan_delete_manifest(planning, step.repository, *step.current);
   return make_error(ErrorCode::referenced, "it has the tag " + tags.front().text() + "; delete that first");
@@ -145,7 +146,7 @@ io::Task<Result<Json>> Restorer::take_steps(const RestoreSteps& page) {
     Json& item = items[i];
     const Result<void> done = co_await take_step(page.steps[i], item);
     if (done) continue;
-    // In an outage, the remaining steps would each wait and fail as well.
+    // If the barrier fails too, the request ends. In an outage, each remaining step would wait and then fail.
     const ErrorCode code = done.error().code;
     if (code == ErrorCode::cancelled) co_return done.error();
     if (code == ErrorCode::unavailable || code == ErrorCode::ambiguous)
@@ -201,8 +202,9 @@ io::Task<Result<void>> Restorer::restore(const RestoreStep& step, Json& outcome)
         fmt::format("the repository lacks {} of the manifests that the index lists", parts.lost_children);
   }
   if (parts.truncated) {
-    outcome["reason"] = fmt::format("the image has more than {} parts or {} levels; restore the missing ones by their digests",
-                                    oci::max_image_manifests, oci::max_image_depth);
+    outcome["reason"] =
+        fmt::format("the image has more than {} parts or {} levels; restore the missing ones by their digests",
+                    oci::max_image_manifests, oci::max_image_depth);
   }
   auto name = [&](catalog::Snapshot& view) { return name_attachments(view, step.repository, parts, outcome); };
   HANSA_CO_RETURN_IF_ERROR(co_await ports_.catalog.read_view(io::Pool::query, std::move(name)));
@@ -213,7 +215,7 @@ io::Task<Result<void>> Restorer::restore(const RestoreStep& step, Json& outcome)
   if (std::exchange(may_exceed_quota_, false))
     outcome["reason"] = "together with the earlier tags, it may exceed a quota";
   if (request_.dry_run) co_return {};
-  // Until now, garbage collection could take an untagged part.
+  // The parts are checked again, because garbage collection could remove them until the tag was set.
   HANSA_CO_TRY(parts, co_await content(step));
   co_return co_await push_parts(step, parts);
 }
@@ -241,15 +243,17 @@ io::Task<Result<void>> Restorer::push(auth::Access who, const RestoreStep& step,
     manifest.if_none_match = !step.current;
   }
   Result<void> pushed = co_await submit(who, step.repository, manifest);
-  // A manifest that is restored without a tag replaces nothing, so the present state is all that counts for it.
+  // After a refusal by a quota, the push is repeated and judged by the end state of the restore. A restore of a single
+  // digest is not, because it replaces nothing.
   if (pushed || !registry::is_quota_refusal(pushed.error()) || (!request_.tag && !request_.to_ms)) co_return pushed;
   const auto end = co_await end_state_->bytes(step.repository);
   if (!end && end.error().code != ErrorCode::too_many) co_return end.error();
   manifest.end_state = end.value_or(registry::EndBytes{UINT64_MAX, UINT64_MAX});
   pushed = co_await submit(std::move(who), step.repository, std::move(manifest));
   if (pushed || end) co_return pushed;
-  co_return std::move(pushed).error().with_context(
-      fmt::format("with more than {} tags and manifests, or an image with too many parts, what the restore replaces counts too", max_measured_rows));
+  co_return std::move(pushed).error().with_context(fmt::format(
+      "with more than {} tags and manifests, or an image with too many parts, what the restore replaces counts too",
+      max_measured_rows));
 }
 
 io::Task<Result<void>> Restorer::submit(auth::Access who, const oci::RepositoryName& name,
@@ -274,7 +278,8 @@ io::Task<Result<void>> Restorer::preview(auth::Access who, const oci::Repository
   for (const catalog::ReferenceItem& item : catalog::references_of(*manifest)) {
     content.emplace(item.descriptor.digest, std::min(item.descriptor.size, catalog::max_counted_size));
   }
-  // The earlier requests may have counted the same content, and the earlier tags may have replaced or shared some.
+  // The rules are first asked with an upper bound, since earlier steps may share or replace content. If only the lower
+  // bound passes, the step succeeds with a note.
   const registry::WritePreview most{
       .earlier_bytes = request_.previewed_bytes + added_bytes_,
       .added_bytes = added,
@@ -311,7 +316,7 @@ io::Task<Result<void>> Restorer::ask_rules(registry::ManifestWrite write) {
   co_return co_await ports_.catalog.read_view(io::Pool::query, std::move(ask));
 }
 
-// Registry::delete_manifest() would apply the limit of kept changes of an ordinary client.
+// Plans the delete itself, because Registry::delete_manifest() would apply an ordinary client's limit of kept changes.
 io::Task<Result<void>> Restorer::remove_one(const RestoreStep& step) {
   const oci::Reference reference = step.tag ? oci::Reference(*step.tag) : oci::Reference(*step.current);
   HANSA_CO_TRY(const auth::Access who, co_await access_for("DELETE", oci::to_string(reference)));

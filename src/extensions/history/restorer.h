@@ -58,7 +58,9 @@ class Restorer {
   std::uint64_t added_bytes_ = 0;
   catalog::Usage::Content added_;
   std::map<oci::RepositoryName, catalog::Usage::Content> previewed_;
-  bool may_exceed_quota_ = false;  // The present step does unless it shares enough with the earlier ones.
+  // Set if a dry run cannot tell whether the present step fits the quota. That depends on how much it shares with the
+  // earlier steps.
+  bool may_exceed_quota_ = false;
 };
 
 }  // namespace hansa::history

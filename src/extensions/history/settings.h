@@ -11,10 +11,12 @@ namespace hansa::history {
 
 // A change is one tag in one entry, one deleted manifest, or one administrative entry.
 struct Settings {
-  io::Duration keep_content_for = {};  // Where Owners names no time.
+  io::Duration keep_content_for = {};  // How long old images are kept where Owners names no time.
   io::Duration keep_entries_for = std::chrono::days(90);
-  std::uint64_t max_changes = 100'000;       // Of those that keep nothing: of tags, and again administrative ones.
-  std::uint64_t max_kept_changes = 100'000;  // Of those that keep content, in one catalog::history_group_of().
+  // The most changes that keep no content. Changes of tags and administrative entries each have this limit.
+  std::uint64_t max_changes = 100'000;
+  // The most changes that keep content, in one catalog::history_group_of().
+  std::uint64_t max_kept_changes = 100'000;
   io::Duration minimum_time = std::chrono::days(3);
 
   // Returns the time within which only an administrator can end a hold, where content is kept for `keep_for`.

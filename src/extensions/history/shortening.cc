@@ -14,10 +14,11 @@
 namespace hansa::history {
 namespace {
 
-// The metadata shrinks only after a collection, so one trim takes a small step.
+// If the metadata store is nearly full, one trim leaves this share of the holds. The step is small, because the store
+// shrinks only after the next collection.
 constexpr std::uint64_t left_percent_for_metadata = 99;
-// The sizes of images differ, so one commit ends only this part of the holds that should suffice on average.
-constexpr std::uint64_t estimated_fraction = 4;
+// One commit ends a quarter of the holds that would suffice at the average size, because the oldest may be larger.
+constexpr std::uint64_t estimate_divisor = 4;
 
 std::vector<LimitUse> only_near(std::vector<LimitUse> uses) {
   std::erase_if(uses,
@@ -49,7 +50,7 @@ Result<std::vector<LimitUse>> near_shared_limits(catalog::Snapshot& view, const 
       {LimitUse::Kind::changes, "", changes, percent_of(settings.max_kept_changes, 100 * groups_at_kept_limit)}};
   if (shortage.metadata)
     uses.push_back({LimitUse::Kind::metadata, "", changes, percent_of(changes, left_percent_for_metadata)});
-  // What earlier trims have released still waits for its collection.
+  // Bytes that wait for collection count as freed. Otherwise each trim would release the same amount again.
   HANSA_TRY(const catalog::Space space, catalog::Usage(view).space_of(""));
   if (shortage.disk_bytes > space.waiting) {
     const std::uint64_t to_free = std::min(space.kept, shortage.disk_bytes - space.waiting);
@@ -68,8 +69,8 @@ Result<std::vector<std::string>> entries_to_end(catalog::Snapshot& view, const L
   const std::uint64_t used = in_bytes ? bytes : changes;
   const std::uint64_t target = is_shortage ? reached.limit : percent_of(reached.limit, shortened_percent);
   if (used <= target || changes == 0) return std::vector<std::string>();
-  const std::uint64_t weight = in_bytes ? (used - target) / (used / changes + 1) / estimated_fraction : used - target;
-  // Where the whole time is shorter than this minimum, the holds end by their age.
+  const std::uint64_t weight = in_bytes ? (used - target) / (used / changes + 1) / estimate_divisor : used - target;
+  // The configured minimum applies to all groups. In one with a shorter time, the holds end by their age instead.
   HANSA_TRY(const catalog::Revision since, catalog::Holds(view).first_within(settings.minimum_time));
   HANSA_TRY(auto oldest,
             catalog::Holds(view).oldest(reached.group, since,

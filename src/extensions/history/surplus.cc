@@ -17,7 +17,8 @@ std::uint64_t weight_up_to(const GroupWeights& groups, std::uint64_t cap) {
   return total;
 }
 
-// Turns the weights into what each group must give up, and returns what remains of `limit`.
+// Cuts the largest groups to a common size at which the total fits `limit`. Replaces each weight with the amount that
+// its group must drop, and returns the unused part of `limit`. With the limit 10, {2, 9, 20} becomes {0, 5, 16}.
 std::uint64_t cut_largest_groups(GroupWeights& groups, std::uint64_t limit) {
   std::uint64_t cap = 0;
   for (std::uint64_t highest = limit; cap < highest;) {
@@ -74,7 +75,8 @@ class SurplusFinder {
     if (keep_times_[row.scope] <= io::Duration::zero()) return false;
     HANSA_TRY(const std::int64_t age_ms, view_.measured_age(row.create));
     if (age_ms >= io::milliseconds_in(keep_times_[row.scope])) return false;
-    // Without this exception, the entries whose holds have ended early would have no limit.
+    // Beyond the minimum time, an entry that is older than all holds of its repository may be dropped. Otherwise the
+    // entries whose holds have ended early would have no limit.
     if (may_be_too_many_ && age_ms >= io::milliseconds_in(settings_.minimum_time)) {
       HANSA_TRY(const auto oldest, catalog::History(view_).oldest_keeping(row.scope, 1));
       if (oldest.empty() || row.create < oldest.front().create) return false;

@@ -12,7 +12,8 @@
 
 namespace hansa::history {
 
-// Members can cause these entries at will, so they go before all other administrative ones.
+// Entries with these actions are dropped before all other administrative ones. Any member can cause them, and could
+// otherwise displace the record of who changed a rule.
 inline constexpr std::string_view description_action = "repository_described";
 inline constexpr std::string_view shortening_action = "history_shortened";
 inline constexpr std::size_t max_surplus_entries = 100'000;  // Of one call.

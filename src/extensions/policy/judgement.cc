@@ -9,9 +9,9 @@
 
 #include "base/io/wait.h"
 #include "base/oci/attachment.h"
+#include "base/oci/image_walk.h"
 #include "catalog/query/reachability.h"
 #include "extensions/policy/attachments.h"
-#include "base/oci/image_walk.h"
 
 namespace hansa::policy {
 namespace {

@@ -16,14 +16,15 @@
 
 namespace hansa::push_mirror {
 
-// Every reader may ask whether an image has arrived, which costs requests to the target.
+// A node confirms at most this many arrivals per rule at once, because any reader can cause these requests to the
+// target.
 inline constexpr std::size_t parallel_confirmations = 4;
 
 struct PushMirror {
   PushMirror(Rule configured, Counters& totals) : rule(std::move(configured)), counters(totals) {}
 
   const Rule rule;
-  Counters& counters;  // They outlast a reload.
+  Counters& counters;  // The extension owns them, so that a reload does not reset the metrics.
   Backlog backlog{rule};
   io::Semaphore confirmations{"confirmations of an arrival", parallel_confirmations};
   std::optional<io::TaskScope> tasks;

@@ -4,6 +4,7 @@
 #include <string>
 
 #include "base/oci/relay.h"
+#include "extensions/push_mirror/api/routes.h"
 #include "extensions/push_mirror/state/decisions.h"
 #include "extensions/push_mirror/transfer/schedule.h"
 
@@ -179,6 +180,53 @@ TEST(PushMirrorDecisions, OverwriteCopiesALostTagOnlyOnRequestOrAfterAPush) {
   EXPECT_EQ(decide(pushed.item, {}, true), Action::write);
   model.save(keep_source(model.item));
   EXPECT_EQ(decide(model.item, {}, true), Action::write);
+}
+
+TEST(PushMirrorDecisions, DeletesThatLeaveLessThanHalfAreHeldBelowTheLimit) {
+  for (const std::uint64_t waiting : {5U, 6U}) {
+    RuleRecord rule;
+    admit_deletes(rule, {.waiting = waiting, .remaining = 10 - waiting, .limit = 100}, 1);
+    EXPECT_EQ(rule.holds_deletes, waiting == 6);
+  }
+}
+
+TEST(PushMirrorDecisions, ResolvingAConflictOverwritesOnlyTheValueThatWasShown) {
+  TagModel model{.target = digest_of("shown")};
+  model.set_source(digest_of("a"));
+  model.work(3);
+  ASSERT_EQ(model.state(), State::conflict);
+  model.save(keep_source(model.item));
+  EXPECT_EQ(decide(model.item, digest_of("shown"), false), Action::write);
+  EXPECT_EQ(decide(model.item, digest_of("later"), false), Action::report_conflict);
+}
+
+TEST(PushMirrorDecisions, OverwriteSparesTheTargetIfThePushPrecedesTheRule) {
+  TagModel model;
+  model.set_source(digest_of("a"));
+  EXPECT_EQ(decide(model.item, digest_of("foreign"), true), Action::write);
+  model.item.local->is_new = false;
+  EXPECT_EQ(decide(model.item, digest_of("foreign"), true), Action::report_conflict);
+}
+
+TEST(PushMirrorDecisions, IndexIsPendingAgainWhenItGetsAChild) {
+  TagModel model;
+  model.set_source(digest_of("a"));
+  model.work(3);
+  ASSERT_EQ(model.state(), State::replicated);
+  ++model.item.local->manifests;
+  EXPECT_EQ(model.state(), State::pending);
+}
+
+TEST(PushMirrorImageName, NeedsATagOrAtLeastThePrintedDigits) {
+  const std::string whole = digest_of("a").text();
+  EXPECT_TRUE(parse_image_name("team/app:v1"));
+  EXPECT_TRUE(parse_image_name("app@" + whole).value().digest->is_whole());
+  EXPECT_TRUE(parse_image_name("app:v1@" + oci::shorten_digest(whole)).value().digest->matches(digest_of("a")));
+  EXPECT_FALSE(parse_image_name("app@" + whole + "0"));
+  for (const char* wrong :
+       {"app", "app:", "app:v1@", "app@sha256", "app@sha256:0123456789a", "app@md5:0123456789ab", "host:5000/app:v1"}) {
+    EXPECT_FALSE(parse_image_name(wrong)) << wrong;
+  }
 }
 
 Job job_for(int number) {

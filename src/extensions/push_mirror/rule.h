@@ -21,9 +21,9 @@ struct RuleSettings {
   std::string name;
   upstream::Settings connection = {};  // Has one URL.
   std::vector<mirror::ContentSettings> content = {};
-  bool overwrite = false;
-  bool deletes = false;
-  std::uint64_t max_deletes = 0;             // Within delete_window, without a confirmation.
+  bool overwrite = false;                    // A new push here replaces a conflicting value at the target.
+  bool deletes = false;                      // A delete here is repeated at the target.
+  std::uint64_t max_deletes = 0;             // More deletes within delete_window need a confirmation.
   std::string reverse_user = {};             // The user as whom the target pushes to this registry, or empty.
   std::uint64_t bytes_per_second = 0;        // 0 means no limit.
   std::size_t concurrency = 1;               // Images in transfer.
@@ -47,10 +47,12 @@ struct Ports {
 struct Rule {
   Ports ports;
   RuleSettings settings;
-  // The content is copied from this registry, so it is what these rules call the upstream.
+  // Selects repositories and tags with the rules of a pull mirror. The direction is reversed: their "upstream" is this
+  // registry, and their "local" name is the name at the target.
   mirror::ContentRules content;
   std::unique_ptr<upstream::remote::TargetRegistry> target;
 
+  // Returns the name of the repository at the target, or nullopt if the rule does not select it.
   std::optional<oci::RepositoryName> destination(const oci::RepositoryName& repository) const {
     return content.local_name(repository);
   }

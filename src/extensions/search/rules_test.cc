@@ -71,7 +71,9 @@ TEST(Flatten, StopsInIndexesThatNestWithoutEnd) {
   row.outline.is_index = true;
   row.outline.children.resize(max_visited_children);
   std::size_t lookups = 0;
-  ASSERT_TRUE(flatten(row, [&](const std::string&) -> Result<const ManifestRow*> { return ++lookups, &row; }).value().truncated);
+  ASSERT_TRUE(flatten(row, [&](const std::string&) -> Result<const ManifestRow*> { return ++lookups, &row; })
+                  .value()
+                  .truncated);
   EXPECT_EQ(lookups, max_visited_children);
 }
 

@@ -8,8 +8,8 @@
 #include "extensions/accounts/records.h"
 #include "extensions/history/lists.h"
 #include "extensions/history/purge.h"
-#include "host/api/api.h"
 #include "host/api/admin/route.h"
+#include "host/api/api.h"
 
 namespace hansa::history {
 namespace {
@@ -22,7 +22,8 @@ Result<std::set<std::string>> cache_sites(catalog::Snapshot& view) {
     sites.insert(std::move(record.site));
     return {};
   };
-  HANSA_RETURN_IF_ERROR(catalog::for_each_record<accounts::CacheCredentialRecord>(view, accounts::keys::cache_credential_prefix, add));
+  HANSA_RETURN_IF_ERROR(
+      catalog::for_each_record<accounts::CacheCredentialRecord>(view, accounts::keys::cache_credential_prefix, add));
   return sites;
 }
 
@@ -114,8 +115,11 @@ api::JsonAnswer post_purge(const Manager& manager, api::AdminCall& call) {
 
 std::vector<api::Route> routes(const Manager& manager, Restorer::Ports ports) {
   // The handlers check the rights, because those depend on the repositories that a request names.
-  const auto route = [](http::Method method, const char* path, std::function<api::JsonAnswer(api::AdminCall&)> handler) {
-    return api::json_route({.method = method, .pattern = path, .need = api::Need::identity, .body_limit = max_history_request_bytes}, std::move(handler));
+  const auto route = [](http::Method method, const char* path,
+                        std::function<api::JsonAnswer(api::AdminCall&)> handler) {
+    return api::json_route(
+        {.method = method, .pattern = path, .need = api::Need::identity, .body_limit = max_history_request_bytes},
+        std::move(handler));
   };
   return {route(http::Method::get, activity_path, std::bind_front(get_activity, std::cref(manager))),
           route(http::Method::get, untagged_path, std::bind_front(get_untagged, std::cref(manager))),

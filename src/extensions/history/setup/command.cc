@@ -14,7 +14,8 @@
 namespace hansa::cli {
 namespace {
 
-constexpr const char* history_help = R"(A DIGEST may be as short as the commands print it. See docs/how-to/restore-tags.md.
+constexpr const char* history_help =
+    R"(A DIGEST may be as short as the commands print it. See docs/how-to/restore-tags.md.
 
 Examples:
   hansa history log --repository team/web --tag prod --since 2026-01-31
@@ -22,7 +23,8 @@ Examples:
   hansa history restore team --namespace --to 2h --dry-run
   hansa history purge team/web@sha256:4f2a09c1d7e3)";
 
-constexpr const char* history_restore_help = R"(REPOSITORY:TAG alone undoes the last change of the tag. With the time of an entry of the log,
+constexpr const char* history_restore_help =
+    R"(REPOSITORY:TAG alone undoes the last change of the tag. With the time of an entry of the log,
 --to keeps that entry's change and undoes all later ones. The command exits with 1 if it could not restore everything.)";
 
 constexpr const char* history_purge_help =
@@ -68,11 +70,22 @@ Json activity_rows(const Json& entries) {
 }
 
 void print_activity(const Json& answer) {
-  print_table(activity_rows(json_member(answer, "entries")), {{"TIME", "time"}, {"USER", "user"}, {"CREDENTIAL", "credential"}, {"ACTION", "action"}, {"IN", "scope"}, {"OBJECT", "object"}, {"DETAIL", "detail"}});
+  print_table(activity_rows(json_member(answer, "entries")), {{"TIME", "time"},
+                                                              {"USER", "user"},
+                                                              {"CREDENTIAL", "credential"},
+                                                              {"ACTION", "action"},
+                                                              {"IN", "scope"},
+                                                              {"OBJECT", "object"},
+                                                              {"DETAIL", "detail"}});
 }
 
 void print_untagged(const Json& answer) {
-  print_table(json_member(answer, "images"), {{"DIGEST", "digest"}, {"LAST TAG", "lastTag"}, {"PUSHED", "pushedAt"}, {"BY", "pushedBy"}, {"PULLABLE", "pullable"}, {"KEPT", "kept"}});
+  print_table(json_member(answer, "images"), {{"DIGEST", "digest"},
+                                              {"LAST TAG", "lastTag"},
+                                              {"PUSHED", "pushedAt"},
+                                              {"BY", "pushedBy"},
+                                              {"PULLABLE", "pullable"},
+                                              {"KEPT", "kept"}});
 }
 
 Result<void> show_history_list(Call& call, const char* path, const char* list, const Printer& for_people) {
@@ -93,10 +106,13 @@ void print_restore_item(const Json& item) {
   const std::string tag = json_string(item, "tag");
   const std::string reason = json_string(item, "reason");
   print_line(fmt::format("{:8}  {}{}  {} -> {}{}", json_string(item, "outcome"), json_string(item, "repository"),
-              tag.empty() ? "" : ":" + tag, short_digest(item, "from"), short_digest(item, "to"), reason.empty() ? "" : "  (" + reason + ")"));
+                         tag.empty() ? "" : ":" + tag, short_digest(item, "from"), short_digest(item, "to"),
+                         reason.empty() ? "" : "  (" + reason + ")"));
   for (const Json& one : json_member(item, "attachments")) {
-    const char* const fate = json_flag(one, "restored") ? "with the attachment" : "without the attachment that was deleted before,";
-    print_line(fmt::format("          {} {} {}", fate, json_string(one, "digest"), format_json(json_member(one, "artifactType"))));
+    const char* const fate =
+        json_flag(one, "restored") ? "with the attachment" : "without the attachment that was deleted before,";
+    print_line(fmt::format("          {} {} {}", fate, json_string(one, "digest"),
+                           format_json(json_member(one, "artifactType"))));
   }
   if (item.contains("moreAttachments"))
     print_line(fmt::format("          and {} more attachments", json_number(item, "moreAttachments")));
@@ -117,13 +133,14 @@ Result<void> run_history_restore(Call& call) {
     return true;
   }));
   std::string summary = fmt::format("{}{} restored, {} removed, {} newer left in place, {} failed",
-                          call.has("--dry-run") ? "dry run, nothing was changed: " : "", counts["restored"],
-                          counts["removed"], counts["newer"], counts["failed"]);
+                                    call.has("--dry-run") ? "dry run, nothing was changed: " : "", counts["restored"],
+                                    counts["removed"], counts["newer"], counts["failed"]);
   if (counts["warned"] > 0) {
     summary += fmt::format("\nThe rules in force would remove {} of them again; see the warnings.", counts["warned"]);
   }
   if (all.contains("incompleteUntil")) {
-    summary += fmt::format("\nEntries up to {} have been dropped, so changes before then may not be undone.", json_string(all, "incompleteUntil"));
+    summary += fmt::format("\nEntries up to {} have been dropped, so changes before then may not be undone.",
+                           json_string(all, "incompleteUntil"));
   }
   call.print(all, summary);
   if (counts["failed"] == 0) return {};
@@ -137,7 +154,8 @@ void print_purged(const Json& answer) {
   print_line(verb + format_count(json_number(answer, "purgedManifests"), "manifest", "manifests") + ", with " +
              format_size(json_number(answer, "purgedBytes")) + " that only the history kept");
   if (const std::uint64_t left = json_number(answer, "protectedChanges"); left > 0) {
-    print_line(fmt::format("the content of {} stays: only an administrator may purge within the minimum time", format_count(left, "change", "changes")));
+    print_line(fmt::format("the content of {} stays: only an administrator may purge within the minimum time",
+                           format_count(left, "change", "changes")));
   }
 }
 
@@ -150,7 +168,8 @@ void print_remaining_copies(const Json& answer) {
     std::string state;
     for (const std::string& tag : json_strings(image, "tags")) strings::append_item(state, ", ", "tag " + tag);
     if (state.empty()) state = json_flag(image, "pullable") ? "pullable by digest" : "kept by the history";
-    print_line(fmt::format("  image {}@{} ({}), which has {}", json_string(image, "repository"), json_string(image, "digest"), state, short_digest(image, "shares")));
+    print_line(fmt::format("  image {}@{} ({}), which has {}", json_string(image, "repository"),
+                           json_string(image, "digest"), state, short_digest(image, "shares")));
   }
   if (json_flag(answer, "truncated")) print_line("  further images or tags");
   if (json_flag(answer, "hiddenImages")) print_line("  images that you may not see; ask an administrator");
@@ -172,7 +191,8 @@ Result<void> run_history_purge(Call& call) {
   if (body.contains("digest")) {
     advice = "if the image still has a tag, delete it and purge again";
   } else if (!call.has("--namespace")) {
-    advice = fmt::format("that names one repository, and `hansa history purge --namespace {}` names all of the namespace",
+    advice =
+        fmt::format("that names one repository, and `hansa history purge --namespace {}` names all of the namespace",
                     catalog::history_group_of(call.text("NAME")));
   }
   return make_error(ErrorCode::not_found, "the history keeps nothing of " + call.text("NAME") + "; " + advice);
@@ -201,7 +221,8 @@ void add_history_command(Commands& commands) {
       .with({argument("NAME", "REPOSITORY[:TAG][@DIGEST], or a namespace"),
              past_time_option("--to", "The time to go back to").field("to"),
              flag("--namespace", "Include all repositories below NAME"),
-             flag("--remove-newer", "Delete the tags and attachments that did not exist then").field("removeNewer"), dry_run})
+             flag("--remove-newer", "Delete the tags and attachments that did not exist then").field("removeNewer"),
+             dry_run})
       .details(history_restore_help)
       .anywhere(run_history_restore);
   command.verb("purge", "Stop keeping an image, or all images with a layer")

@@ -33,9 +33,7 @@ Result<void> configure_history_node(const config::Config& config, const SystemPo
 
 class HistoryExtension final : public Extension {
  public:
-  explicit HistoryExtension(Host& host)
-      : host_(host),
-        manager_(*node::part_of<HistoryPart>(host.node).manager) {
+  explicit HistoryExtension(Host& host) : host_(host), manager_(*node::part_of<HistoryPart>(host.node).manager) {
     manager_.set_log(host.log);
     manager_.set_audit(host.audit.log());
     host.services.set<history::Service*>(&manager_);
@@ -43,7 +41,8 @@ class HistoryExtension final : public Extension {
 
   Result<void> start(const config::Config&, Endpoints& endpoints) override {
     const node::Components& parts = host_.node.components();
-    const history::Restorer::Ports ports{host_.node.catalog(), parts.plane, host_.node.registry(), parts.hooks, &parts.maintenance};
+    const history::Restorer::Ports ports{host_.node.catalog(), parts.plane, host_.node.registry(), parts.hooks,
+                                         &parts.maintenance};
     std::ranges::move(history::routes(manager_, ports), std::back_inserter(endpoints.routes));
     const io::Duration interval = history::trim_interval(parts.options.gc.interval);
     call_and_wait(tasks_.executor(), [&] {
@@ -59,7 +58,7 @@ class HistoryExtension final : public Extension {
   history::Capacity capacity() const {
     const node::Options& options = host_.node.components().options;
     const node::Status status = host_.node.status();
-    // On a bucket, the disk has only caches.
+    // On a bucket, the disk does not count. It has only caches, so ending holds would not free it.
     return {.disk_total = options.bucket ? 0 : status.disk_total,
             .disk_available = status.disk_available,
             .disk_reserved = options.cluster ? options.cluster->min_free_space : 0,
@@ -77,7 +76,7 @@ class HistoryExtension final : public Extension {
   io::TaskScope tasks_{host_.loops.executor(0)};
 };
 
-// A member with a shorter time would end the holds of all.
+// All members must have the same settings, because the one with the shortest time would end the holds for all.
 void add_history_rules(const config::Config& config, Rules& rules) {
   const auto text = [](const history::Settings& s) {
     // The default adds nothing, so that the text equals that of a version without the minimum time.

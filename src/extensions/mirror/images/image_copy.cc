@@ -4,9 +4,9 @@
 
 #include <algorithm>
 
+#include "base/oci/image_walk.h"
 #include "catalog/query/image_parts.h"
 #include "extensions/mirror/images/attachments.h"
-#include "base/oci/image_walk.h"
 
 namespace hansa::mirror {
 namespace {

@@ -18,6 +18,7 @@ namespace {
 struct RoutePorts {
   const Mirrors& mirrors;
   catalog::Catalog& catalog;
+  Logger& log;
 };
 
 // Returns the mirror that the body names. Call it after all other fields were read, because it finishes the request.
@@ -28,8 +29,11 @@ Result<std::shared_ptr<PushMirror>> requested_mirror(RoutePorts ports, api::Admi
 }
 
 // Records a decision before it is carried out. It can take many commits, so one that fails may have had an effect.
-void audit_decision(const api::AdminCall& call, std::string_view action) {
-  call.audit(action, json_string(call.body.json(), "mirror"), format_json(call.body.json()));
+void audit_decision(RoutePorts ports, const api::AdminCall& call, std::string_view action) {
+  const std::string request = format_json(call.body.json());
+  call.audit(action, json_string(call.body.json(), "mirror"), request);
+  ports.log.info("began to change a push mirror",
+                 {{"action", action}, {"request", request}, {"user", call.access.identity().user}});
 }
 
 // A check also retries the failed items at once, such as a tag whose signature had a conflict.
@@ -108,7 +112,7 @@ api::JsonAnswer post_resolve(RoutePorts ports, api::AdminCall& call) {
     HANSA_CO_TRY(ItemId id, item_named(mirror->backlog, image));
     ids.push_back(std::move(id));
   }
-  audit_decision(call, "push_mirror_conflicts_decided");
+  audit_decision(ports, call, "push_mirror_conflicts_decided");
   HANSA_CO_TRY(const auto count, co_await edit_items(mirror->rule, ids, keep == "source" ? keep_source : keep_target));
   if (count == 0 && !image.empty()) {
     co_return make_error(ErrorCode::wrong_state, Subject::request, image + " has no conflict; see the status");
@@ -130,7 +134,7 @@ api::JsonAnswer post_confirm_deletes(RoutePorts ports, api::AdminCall& call) {
                                      "--count {0}, or drop them with --keep-target",
                                      ids.size(), mirror->rule.settings.connection.urls.front()));
   }
-  audit_decision(call, "push_mirror_deletes_decided");
+  audit_decision(ports, call, "push_mirror_deletes_decided");
   HANSA_CO_TRY(const auto count, co_await edit_items(mirror->rule, ids, keeps ? keep_target : allow_deletion));
   HANSA_CO_RETURN_IF_ERROR(co_await edit_rule(mirror->rule, [](RuleRecord& record) {
     record.holds_deletes = false;
@@ -145,7 +149,7 @@ api::JsonAnswer post_reset(RoutePorts ports, api::AdminCall& call) {
   if (name.contains('/')) call.body.refuse("mirror", "must not contain a slash");
   const auto mirror = requested_mirror(ports, call);
   if (!mirror && mirror.error().code != ErrorCode::not_found) co_return mirror.error();
-  audit_decision(call, "push_mirror_reset");
+  audit_decision(ports, call, "push_mirror_reset");
   HANSA_CO_TRY(const bool had_records, co_await end_epoch(ports.catalog, name, !mirror));
   if (!mirror && !had_records) co_return mirror.error();
   co_return Json::object();
@@ -170,8 +174,8 @@ Result<ImageName> parse_image_name(std::string_view text) {
   return image;
 }
 
-std::vector<api::Route> routes(const Mirrors& mirrors, catalog::Catalog& catalog) {
-  const RoutePorts ports{mirrors, catalog};
+std::vector<api::Route> routes(const Mirrors& mirrors, catalog::Catalog& catalog, Logger& log) {
+  const RoutePorts ports{mirrors, catalog, log};
   const auto post = [ports](const std::string& name, api::JsonAnswer (*handler)(RoutePorts, api::AdminCall&)) {
     return api::json_route({.method = http::Method::post,
                             .pattern = admin_path + ("/" + name),
@@ -182,10 +186,13 @@ std::vector<api::Route> routes(const Mirrors& mirrors, catalog::Catalog& catalog
   api::Route arrival =
       api::json_route({.pattern = "/v2/{name}/_hansa/push-mirrors/{reference}", .need = api::Need::read},
                       std::bind_front(get_arrival, ports));
-  arrival.implies_existence = false;
   return {api::json_route({.pattern = admin_path, .need = api::Need::admin}, std::bind_front(get_status, ports)),
-          post("compare", post_compare), post("check", post_check), post("resolve", post_resolve),
-          post("confirm-deletes", post_confirm_deletes), post("reset", post_reset), std::move(arrival)};
+          post("compare", post_compare),
+          post("check", post_check),
+          post("resolve", post_resolve),
+          post("confirm-deletes", post_confirm_deletes),
+          post("reset", post_reset),
+          std::move(arrival)};
 }
 
 }  // namespace hansa::push_mirror

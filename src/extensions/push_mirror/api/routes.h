@@ -23,6 +23,6 @@ struct ImageName {
 Result<ImageName> parse_image_name(std::string_view text);
 
 // The arguments must outlive the routes.
-std::vector<api::Route> routes(const Mirrors& mirrors, catalog::Catalog& catalog);
+std::vector<api::Route> routes(const Mirrors& mirrors, catalog::Catalog& catalog, Logger& log);
 
 }  // namespace hansa::push_mirror

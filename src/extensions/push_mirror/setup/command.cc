@@ -7,8 +7,8 @@
 
 #include "base/io/http_retry.h"
 #include "base/io/wait.h"
-#include "extensions/push_mirror/api/routes.h"
 #include "extensions/push_mirror/api/reports.h"
+#include "extensions/push_mirror/api/routes.h"
 #include "extensions/push_mirror/setup/commands.h"
 #include "host/cli/commands.h"
 #include "host/cli/progress_bar.h"
@@ -68,25 +68,24 @@ void print_push_mirror(const Json& mirror) {
       format_count(json_number(mirror, "conflicts"), "conflict", "conflicts"), json_number(mirror, "skipped"),
       node.empty() ? "no node works on it" : "node " + node + " works on it"));
   if (const auto checked = static_cast<std::int64_t>(json_number(mirror, "checkedAt")); checked > 0) {
-    print_line("  the last check of the target began at " +
-            format_time(io::WallTime{std::chrono::seconds(checked)}));
+    print_line("  the last check of the target began at " + format_time(io::WallTime{std::chrono::seconds(checked)}));
   }
   if (const std::string error = json_string(mirror, "error"); !error.empty())
     print_line("  the target is away: " + error);
   for (const Json& problem : json_member(mirror, "problems")) {
     print_line(fmt::format("  {}: {}: {}", json_string(problem, "state"), json_string(problem, "image"),
-                        describe_difference(problem)));
+                           describe_difference(problem)));
   }
   if (json_member(mirror, "problems").size() >= push_mirror::max_reported_problems) {
     print_line(fmt::format("  Only the first {} are listed. For all differences: hansa push-mirrors compare {}",
-                        push_mirror::max_reported_problems, name));
+                           push_mirror::max_reported_problems, name));
   }
   if (json_number(mirror, "conflicts") > 0) {
     print_line("  To end a conflict: hansa push-mirrors resolve " + name + " --image IMAGE --keep source|target");
   }
   if (const std::uint64_t held = json_number(mirror, "heldDeletes"); held > 0) {
     print_line(fmt::format("  {} for: hansa push-mirrors confirm-deletes {} --count {}",
-                        format_count(held, "delete waits", "deletes wait"), name, held));
+                           format_count(held, "delete waits", "deletes wait"), name, held));
   }
 }
 
@@ -143,9 +142,9 @@ Result<std::string> awaited_mirrors(const Json& arrival, const std::string& imag
     if (state != "replicated") awaited += fmt::format("{}{} ({})", awaited.empty() ? "" : ", ", name, state);
   }
   if (is_selected) return awaited;
-  return make_error(ErrorCode::not_found, image + " does not exist, or " +
-                                              (only_mirror.empty() ? "no push mirror selects it"
-                                                                        : only_mirror + " does not select it"));
+  return make_error(ErrorCode::not_found,
+                    image + " does not exist, or " +
+                        (only_mirror.empty() ? "no push mirror selects it" : only_mirror + " does not select it"));
 }
 
 Result<void> wait_for_arrival(Call& call) {
@@ -161,13 +160,15 @@ Result<void> wait_for_arrival(Call& call) {
     const auto arrival = call.send(request);
     // A transient error does not end the wait, because the registry may be restarting a node.
     if (!arrival && !io::is_transient(arrival.error().code)) return arrival.error();
-    HANSA_TRY(const std::string awaited, arrival ? awaited_mirrors(*arrival, image, call.text("--mirror")) : arrival.error().message);
+    HANSA_TRY(const std::string awaited,
+              arrival ? awaited_mirrors(*arrival, image, call.text("--mirror")) : arrival.error().message);
     if (arrival && awaited.empty()) {
       call.print(*arrival, image + " has arrived");
       return {};
     }
     if (clock->monotonic() - began >= timeout) {
-      return make_error(ErrorCode::timeout, image + " has not arrived within " + format_duration(timeout) + ": " + awaited);
+      return make_error(ErrorCode::timeout,
+                        image + " has not arrived within " + format_duration(timeout) + ": " + awaited);
     }
   }
 }
@@ -246,7 +247,10 @@ void add_push_mirrors_command(Commands& commands) {
   command.verb("check", "Retry what has failed, and repair what the target has lost", {rule})
       .details("The command then continues like `status --watch`.")
       .anywhere(check_push_mirror);
-  const Option keep = text_option("--keep", "SITE", "source overwrites the target; target skips this site's value").required().choices({"source", "target"}).field("keep");
+  const Option keep = text_option("--keep", "SITE", "source overwrites the target; target skips this site's value")
+                          .required()
+                          .choices({"source", "target"})
+                          .field("keep");
   command.verb("resolve", "Decide a conflict", {rule, keep})
       .exactly_one_of({text_option("--image", "IMAGE", "The image, as the status names it").field("image"),
                        flag("--all", "Every conflict of the rule").field("all")})

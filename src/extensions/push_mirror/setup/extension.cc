@@ -50,7 +50,8 @@ class PushMirrorExtension final : public Extension {
   explicit PushMirrorExtension(Host& host) : host_(host) {}
 
   Result<void> start(const config::Config& config, Endpoints& endpoints) override {
-    std::ranges::move(push_mirror::routes(mirrors_, host_.node.catalog()), std::back_inserter(endpoints.routes));
+    std::ranges::move(push_mirror::routes(mirrors_, host_.node.catalog(), host_.log),
+                      std::back_inserter(endpoints.routes));
     endpoints.metrics.before_scrape([this, &registry = endpoints.metrics] { export_metrics(registry); });
     host_.services.get<history::Service*>()->set_targets(std::bind_front(&PushMirrorExtension::locations_of, this));
     return apply(config.extensions.get<config::PushMirrors>());

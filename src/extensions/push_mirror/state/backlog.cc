@@ -118,7 +118,8 @@ io::Task<Result<void>> Backlog::process_changes() {
       }));
   for (const oci::RepositoryName& repository : changes.repositories)
     HANSA_CO_RETURN_IF_ERROR(co_await scan(repository));
-  epoch_.create = epoch.create;  // Not before now, so that a failure is followed by a scan of everything.
+  // The epoch is recorded last, so that a failure above makes the next call scan everything.
+  epoch_.create = epoch.create;
   {
     const MutexLock lock(mutex_);
     scanned_ = true;
@@ -189,7 +190,8 @@ void Backlog::listen(Listener listener) {
   for (const auto& [id, entry] : entries_) listener_(id, entry, false);
 }
 
-// follow() may replace the result with an older one, but then the feed has the change between the two.
+// This needs no ordering with follow(). If follow() overwrites the entry with an older state, the feed still has the
+// newer change, and follow() reads the item again.
 Result<State> Backlog::reread(const ItemId& id) {
   HANSA_TRY(const Item item, read_item(rule_, id));
   update(item, true);

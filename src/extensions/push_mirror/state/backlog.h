@@ -34,10 +34,11 @@ class Backlog {
     catalog::Revision pushed = 0;  // 0 if it was deleted.
     std::uint64_t manifests = 0;
     ItemValue last_synced = {};
-    std::int64_t since_ms = 0;
+    std::int64_t since_ms = 0;  // The Unix time since which the item has been waiting.
     catalog::PushOrder order = {};
   };
-  // `is_fresh` tells a single change from one of many that a scan has found.
+  // `is_fresh` is true if the item has just changed, and false if a scan has found it. Fresh items need not wait for a
+  // long backlog.
   using Listener = std::function<void(const ItemId& id, const Entry& entry, bool is_fresh)>;
 
   explicit Backlog(const Rule& rule);  // `rule` must outlive it.
@@ -72,7 +73,7 @@ class Backlog {
   mutable Mutex mutex_;
   bool scanned_ HANSA_GUARDED_BY(mutex_) = false;
   std::map<ItemId, Entry> entries_ HANSA_GUARDED_BY(mutex_);
-  // Hashes of the references. They are only counted.
+  // The replicated items are only counted, so a hash of each reference suffices and saves memory.
   std::map<oci::RepositoryName, std::unordered_set<std::size_t>> replicated_ HANSA_GUARDED_BY(mutex_);
 };
 

@@ -4,8 +4,8 @@
 #include <span>
 #include <utility>
 
-#include "extensions/push_mirror/state/item_reader.h"
 #include "catalog/plan/record_writes.h"
+#include "extensions/push_mirror/state/item_reader.h"
 
 namespace hansa::push_mirror {
 namespace {

@@ -37,8 +37,9 @@ io::Task<Result<RuleRecord>> edit_rule(const Rule& rule, std::function<void(Rule
 io::Task<Result<void>> end_silent_leadership(const Rule& rule, catalog::TaskLeadership leadership,
                                              std::uint64_t challenge);
 
-// Ends the epoch of a rule, which need not be configured. Returns false if it has no record. `with_items` deletes the
-// void records too, which the worker of a configured rule does itself.
+// Deletes the record of a rule, so that all its item records are ignored. Returns false if there was nothing to delete.
+// `with_items` deletes the item records too. Pass it for a rule that is no longer configured, because that rule has no
+// worker to do so.
 io::Task<Result<bool>> end_epoch(catalog::Catalog& catalog, std::string rule, bool with_items);
 
 }  // namespace hansa::push_mirror

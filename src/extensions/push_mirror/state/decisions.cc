@@ -12,10 +12,10 @@ namespace {
 // Only a client's delete travels in every direction. Any other removal follows the copies away from the image's origin,
 // because each site sees only its own order of pushes and its own pulls. For example, if an image went from east to
 // west to north, east's retention removes it at all three, and west's only at west.
-bool has_expired_copy(const Item& item) {
+bool must_stay_at_target(const Item& item) {
   const ItemRecord& record = item.record;
   if (record.source_push == 0 || item.removal == Removal::client) return false;
-  // After an unconfirmed write, the target may still have the earlier value, which may be its own.
+  // The target keeps a value that this site did not write. After an unconfirmed write it may still have such a value.
   if (!record.written_by_source || (record.last_synced && !record.unconfirmed_writes.empty())) return true;
   if (item.removal == Removal::relayed_retention || item.removal == Removal::relayed_unknown) return false;
   return record.from_other_site || (item.expired && item.expired->from_site);
@@ -25,12 +25,13 @@ State state_after_deletion(const Item& item, bool deletes) {
   const ItemRecord& record = item.record;
   if (item.record_mod == 0) return State::ignored;
   if (!record.last_synced && record.unconfirmed_writes.empty()) return State::obsolete;
-  // What the other site has now was pushed after that delete, even if it is the same digest.
+  // A delete that came from the target is not sent back. Whatever the target has now was pushed after that delete, even
+  // if it has the same digest.
   if (item.deleted_by_target && record.unconfirmed_writes.empty()) return State::obsolete;
-  // Such a referrer was collected with its image, and the target decides for itself when that is garbage.
+  // A referrer whose image is gone here is not deleted at the target, which collects it together with its own image.
   if (item.id.tag() == nullptr && !item.subject_exists) return State::obsolete;
   if (record.keeps_target) return State::kept;
-  if (has_expired_copy(item)) return State::expired;
+  if (must_stay_at_target(item)) return State::expired;
   if (!deletes || !item.selected) return State::kept;
   if (record.source_push != 0) return State::held;
   if (record.conflict) return State::conflict;
@@ -98,7 +99,7 @@ ItemRecord current_record(const Item& item) {
   if (item.local)
     record.from_other_site = item.local->from_site || (record.from_other_site && record.last_synced == item.value());
   if (item.local && item.local->from_target) {
-    // Both sites had this value, even if the target has changed or deleted it before this site could look.
+    // A value that the target pushed here counts as synced, even if the target has changed or deleted it since.
     record.last_synced = item.local->digest;
     record.unconfirmed_writes.clear();
     record.synced_manifests = 0;
@@ -114,9 +115,11 @@ Action decide(const Item& item, const ItemValue& at_target, bool overwrite) {
       at_target ? std::ranges::count(record.unconfirmed_writes, *at_target) > 0 : record.delete_approved;
   if (at_target == record.last_synced || is_own_write) return Action::write;
   if (!overwrite || !item.local) return Action::report_conflict;
-  // Without a push since the last shared value, this site may be the one that was set back by a restore.
+  // `overwrite` applies only to a push that followed the last sync. Without one, this site may have the older value, as
+  // after the restore of a backup.
   const bool was_pushed = item.local->is_new && record.last_synced != item.local->digest;
-  // The target's retention may have removed it, and would take it for the newest image if it came back unasked.
+  // An unchanged tag that the target has lost is not sent again. The target's retention may have removed it, and would
+  // then take it for the newest image.
   const bool has_changed = item.record.source_push != item.pushed() || record.last_synced != item.local->digest;
   return was_pushed || (!at_target && has_changed) ? Action::write : Action::report_conflict;
 }

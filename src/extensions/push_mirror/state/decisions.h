@@ -18,13 +18,13 @@ inline constexpr std::chrono::milliseconds delete_window = std::chrono::hours(1)
 // An item as this registry has it.
 struct Local {
   oci::Digest digest;
-  catalog::Revision pushed = 0;
+  catalog::Revision pushed = 0;  // The revision of its last push or restore.
   std::int64_t pushed_ms = 0;
   std::uint64_t manifests = 1;    // It and those of its children that exist.
   bool is_new = false;            // It was pushed in the rule's present epoch and under its present mapping.
   bool from_target = false;       // It is new, and the target pushed it.
   bool from_site = false;         // The push mirror of any site pushed it. Once the record has it, this may be false.
-  catalog::PushOrder order = {};  // It precedes `pushed` if the item was restored.
+  catalog::PushOrder order = {};  // The place among the pushes. A restored item has its original place.
   std::int64_t origin_ms = 0;     // For a tag, when a client pushed it at any site (catalog::PushTime).
 };
 
@@ -32,7 +32,7 @@ struct Local {
 enum class Removal : std::uint8_t {
   client,             // A client deleted it, here or at a site that said so.
   retention,          // The retention of this site removed it.
-  unknown,            // The history does not say, so it may have been that too.
+  unknown,            // The history does not say, so it is treated like `retention`.
   relayed_retention,  // Another site deleted it here and named retention as the cause.
   relayed_unknown,    // Another site deleted it here and named no cause, as earlier versions do.
 };
@@ -41,7 +41,8 @@ Removal removal_of(const catalog::ActivityRecord& entry, bool by_site_user);
 // Returns what the target is told about the delete (base/oci/relay.h).
 std::string_view relay_cause(Removal removal);
 
-// From `replicated` on, a later state is further from having arrived.
+// docs/design/push-mirrors.md describes each state. The order matters: from `replicated` on, a later state is further
+// from having arrived, so the state of an image is the greatest among it and its attachments.
 enum class State : std::uint8_t {
   ignored,   // The rule does not select it, or it exists nowhere.
   obsolete,  // Only a useless record is left.
@@ -57,19 +58,20 @@ enum class State : std::uint8_t {
 };
 std::string_view to_string(State state);
 
+// All that the decisions need to know about an item. ItemReader reads it from one snapshot.
 struct Item {
   ItemId id;
-  oci::RepositoryName destination = {};
+  oci::RepositoryName destination = {};  // The repository at the target.
   std::optional<Local> local = {};
   std::optional<Local> expired = {};   // The tag that retention has removed, for as long as the catalog knows it.
-  Removal removal = Removal::unknown;  // Only without `local`.
+  Removal removal = Removal::unknown;  // It has a meaning only if `local` is unset.
   bool deleted_by_target = false;      // The history says that the other site has deleted it here.
   ItemValue subject = {};              // Set for an attachment: a referrer, or one of cosign's tags.
   bool subject_exists = false;
-  bool selected = false;
+  bool selected = false;      // The content rules select it, or the image to which it is attached.
   bool has_tag_above = true;  // False for an attachment that no tag keeps, which the target may collect at any time.
   ItemRecord record = {};     // Blank, except for its epoch and its location, if there is no valid one.
-  catalog::Revision record_mod = 0;  // Also of a void record.
+  catalog::Revision record_mod = 0;  // 0 if there is no record, not even one of an earlier epoch.
   State state = State::ignored;
 
   ItemValue value() const { return local ? ItemValue(local->digest) : std::nullopt; }
@@ -79,7 +81,8 @@ struct Item {
 // `deletes` is the rule's setting. Only a record that was written after the target answered makes an item `replicated`.
 State state_of(const Item& item, bool deletes);
 
-// Returns the record as it applies to the item's present value. Every other record is derived from it.
+// Returns the stored record, brought up to date with the last push or deletion at this site. The functions below start
+// from it, so a conflict or an error of an earlier value never applies to a later one.
 ItemRecord current_record(const Item& item);
 
 enum class Action : std::uint8_t {
@@ -87,15 +90,20 @@ enum class Action : std::uint8_t {
   write,  // Give the target this site's value, which may mean deleting the item.
   report_conflict,
 };
+// Writes only over a value that this site knows: the last synced one, or one of its own unconfirmed writes. Any other
+// value is a conflict, unless the rule has `overwrite` and the item was pushed here since it was last synced.
 Action decide(const Item& item, const ItemValue& at_target, bool overwrite);
 
-// The records before a write, once both sites are equal, and after a conflict or an error was found.
+// The next functions return the record to store at one step of a transfer. before_write() must be stored before the
+// request is sent, and after_arrival() once the target has the value. Both require that this site has the item.
 ItemRecord before_write(const Item& item, const ItemValue& at_target);
 ItemRecord after_arrival(const Item& item);
 ItemRecord after_conflict(const Item& item, const ItemValue& at_target, std::int64_t now_ms);
 ItemRecord after_error(const Item& item, std::string error, std::int64_t now_ms);
-ItemRecord after_conflict_ended(const Item& item);  // Of a deleted item, whose deletion must be allowed again.
-// The record of an attachment whose image the target lacks. If the two went together, it may get both again.
+// For a deleted item whose conflict has gone away. Its delete needs a new approval.
+ItemRecord after_conflict_ended(const Item& item);
+// For an attachment whose image the target lacks. The record forgets that it had arrived, so that it is sent again with
+// the image. Otherwise its absence would be a conflict.
 ItemRecord after_loss(const Item& item);
 // The record of a deleted item that stays at the target.
 ItemRecord after_keeping(const Item& item);
@@ -112,10 +120,11 @@ std::optional<ItemRecord> complete_again(const Item& item);
 struct Deletes {
   std::uint64_t waiting = 0;
   std::uint64_t remaining = 0;  // The items that this site still has.
-  std::uint64_t limit = 0;
+  std::uint64_t limit = 0;      // RuleSettings::max_deletes.
 };
-// Counts the waiting deletes as allowed, or sets RuleRecord::holds_deletes. They add up over delete_window, because a
-// script empties a registry one tag at a time.
+// Approves all waiting deletes by adding them to RuleRecord::recent_deletes, or none by setting holds_deletes. It
+// approves them if the total within delete_window exceeds neither `limit` nor `remaining`. The total counts, because a
+// script empties a registry one tag at a time. For example, 6 deletes that leave 4 tags are held at any limit.
 void admit_deletes(RuleRecord& rule, const Deletes& deletes, std::int64_t now_ms);
 
 }  // namespace hansa::push_mirror

@@ -41,10 +41,11 @@ Result<void> read_last_change(catalog::Snapshot& view, const RuleSettings& setti
     item.local->from_site = item.local->from_site || !author.relayed.empty();
     return {};
   }
-  // Garbage collection may leave no entry, so the last one of a referrer may be that of its push.
+  // If the last entry is a push, the cause of the removal stays unknown. Garbage collection can remove a referrer
+  // without an entry.
   if (!entry.record.changes.empty() && entry.record.changes.front().to) return {};
   item.deleted_by_target = !settings.reverse_user.empty() && author.user == settings.reverse_user;
-  // An entry that precedes the last known push describes an earlier value.
+  // An entry that precedes the last known push is ignored, because it describes an earlier value.
   if (entry.create > item.record.source_push)
     item.removal = removal_of(entry.record, is_site_user(settings, author.user));
   return {};
@@ -98,7 +99,8 @@ Result<catalog::Stored<RuleRecord>> read_rule_record(const Rule& rule) {
   return read_rule_record(view, rule.settings.name);
 }
 
-// Such an index is derived from the referrers, and each site has its own. `cosign copy` puts the subject at its tag.
+// An index under the tag "sha256-<hex>" lists the referrers of that digest. It is not replicated, because each site
+// derives its own. The exception is an index with that very digest, which `cosign copy` stores under such a tag.
 Result<bool> ItemReader::is_referrers_index(const oci::RepositoryName& repository, const oci::Tag& tag) {
   if (!is_named_after_digest(tag)) return false;
   HANSA_TRY(const auto tagged, view_.tag(repository, tag));
@@ -162,14 +164,15 @@ Result<void> ItemReader::read_local(Item& item, bool& is_mirrored) {
   }
   HANSA_RETURN_IF_ERROR(read_last_change(view_, rule_.settings, item));
   if (!item.local) return {};
-  // An image beyond the limit is never sent, so it must differ from every record.
+  // An image beyond the limit gets a count that no record has, so that it never appears to be replicated.
   const auto manifests = manifests_of(repository, item.local->digest);
   if (!manifests && manifests.error().code != ErrorCode::too_many) return manifests.error();
   item.local->manifests = manifests ? manifests->size() : oci::max_image_manifests + 1;
   return {};
 }
 
-// An attachment is selected with its image. If that has no tag, or is in another repository, the name decides.
+// An attachment is selected if a tag of its image is. If the image has no tag, or is in another repository, the rule's
+// tag filters are applied to the attachment's own tag.
 Result<void> ItemReader::select_attachment(Item& item, bool is_mirrored) {
   const oci::RepositoryName& repository = item.id.repository;
   HANSA_TRY(const auto subject, view_.manifest(repository, *item.subject));

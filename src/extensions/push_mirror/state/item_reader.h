@@ -10,9 +10,9 @@
 #include <set>
 #include <vector>
 
+#include "base/oci/image_walk.h"
 #include "extensions/push_mirror/rule.h"
 #include "extensions/push_mirror/state/decisions.h"
-#include "base/oci/image_walk.h"
 
 namespace hansa::push_mirror {
 
@@ -40,7 +40,8 @@ class ItemReader {
  private:
   Result<bool> is_referrers_index(const oci::RepositoryName& repository, const oci::Tag& tag);
   // Returns false if the repository lacks the manifest.
-  Result<bool> add_children(const oci::RepositoryName& repository, const oci::Digest& digest, oci::ImageWalk<oci::Digest>& walk);
+  Result<bool> add_children(const oci::RepositoryName& repository, const oci::Digest& digest,
+                            oci::ImageWalk<oci::Digest>& walk);
   Result<void> read_record(Item& item);
   Result<void> read_local(Item& item, bool& is_mirrored);
   Result<void> select_attachment(Item& item, bool is_mirrored);

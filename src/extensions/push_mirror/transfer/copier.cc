@@ -12,7 +12,8 @@
 namespace hansa::push_mirror {
 namespace {
 
-// Most registries have no conditional write. This limits the time in which a push there can be overwritten.
+// A tag is read again before it is written if the first read is older than this. Most registries have no conditional
+// write, so this bounds the time in which a push at the target can be overwritten.
 constexpr io::Duration max_lookup_age = std::chrono::seconds(1);
 constexpr std::size_t parallel_attachments = 8;
 constexpr int max_attachment_rounds = 3;  // More may be pushed while the first ones are sent.
@@ -38,7 +39,7 @@ io::Task<Result<void>> Copier::copy_alone(ItemId id, bool distrusts_record) {
     co_return {};
   }
   if (item.local) co_return co_await outcomes_.finish(item, co_await make_equal(item));
-  // A deletion that came from the target needs no confirmation, and one that it has made too needs no record.
+  // The item was deleted here. If the target lacks it too, only the record is deleted, which needs no approval.
   const auto at_target = co_await value_at_target(rule_, item);
   if (!at_target) co_return co_await outcomes_.finish(item, at_target.error());
   co_return *at_target ? Result<void>{} : co_await writer_.save(item, std::nullopt);
@@ -63,7 +64,8 @@ io::Task<Result<void>> Copier::write(Item& item, const ItemValue& at_target, io:
   Sender::Manifest manifest;
   const auto prepare = [&](std::size_t step) -> io::Task<Result<void>> {
     if (step == 0) co_return co_await writer_.save(item, before_write(item, at_target));
-    // Some registries refuse an attachment without its image, and others never collect it.
+    // The image is sent before its attachment. Without it, some registries refuse the attachment, and others never
+    // collect it.
     if (item.subject_exists && item.has_tag_above)
       HANSA_CO_RETURN_IF_ERROR(co_await sender_.send_if_absent(item, *item.subject));
     HANSA_CO_TRY(manifest, co_await sender_.send_references(item, item.local->digest));
@@ -71,7 +73,7 @@ io::Task<Result<void>> Copier::write(Item& item, const ItemValue& at_target, io:
   };
   HANSA_CO_RETURN_IF_ERROR(co_await jobs::run_parallel(2, 2, prepare));
   if (item.id.tag() == nullptr) co_return co_await rule_.target->put_manifest(item.destination, manifest);
-  // These include the attachments of attachments, so no copy waits for one that waits for it.
+  // Only an image sends attachments, at all depths. If attachments did so too, two copies could wait for each other.
   if (!item.subject) HANSA_CO_RETURN_IF_ERROR(co_await send_attachments(item, manifest));
   if (!item.subject) HANSA_CO_RETURN_IF_ERROR(co_await await_turn_(item.id));
   if (rule_.ports.clock.monotonic() - looked > max_lookup_age) {

@@ -1,5 +1,5 @@
-// LossFinder asks the target of a rule for the children and blobs of images in one repository. It asks only once for
-// what they share, so it serves one pass. The errors are those of the target and of catalog::Snapshot.
+// LossFinder asks the target of a rule for the children and blobs of images in one repository. It remembers which parts
+// the target has, so create a new one for each check. The errors are those of the target and of catalog::Snapshot.
 //
 // Thread safety: use it on one executor. The rule and the items must outlive the tasks.
 #pragma once

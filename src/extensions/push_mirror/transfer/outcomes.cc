@@ -65,7 +65,8 @@ io::Task<Result<void>> Outcomes::report_conflict(Item& item, const ItemValue& at
 io::Task<Result<ItemValue>> value_at_target(const Rule& rule, const Item& item) {
   HANSA_CO_TRY(const ItemValue at_target, co_await look_up_item(rule, item));
   if (at_target || (item.local && !item.record.last_synced)) co_return at_target;
-  // A proxy without its registry may answer 404 to everything, and may have got it back before the ping.
+  // An absence counts only if it is seen again after a successful ping, because a proxy whose registry is down may
+  // answer 404 to everything.
   HANSA_CO_RETURN_IF_ERROR(co_await rule.target->ping());
   co_return co_await look_up_item(rule, item);
 }

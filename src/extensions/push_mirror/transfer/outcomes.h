@@ -1,5 +1,6 @@
-// Outcomes records conflicts and errors. It tells an item that the target refuses, which must not hold back others,
-// from a target that is away, which would otherwise cost a request and a commit for every waiting item.
+// Outcomes records conflicts and errors. After a failure it probes the target. If the target answers, the error is
+// recorded for that item, and the others go on. If it does not, the whole rule waits, because an outage would otherwise
+// cost a request and a commit for every item.
 //
 // Thread safety: use it on one executor. Its arguments must outlive it and its tasks.
 #pragma once

@@ -5,10 +5,10 @@
 #include <utility>
 
 #include "base/oci/attachment.h"
+#include "base/oci/image_walk.h"
 #include "catalog/jobs/parallel.h"
 #include "catalog/query/image_parts.h"
 #include "extensions/push_mirror/state/item_reader.h"
-#include "base/oci/image_walk.h"
 
 namespace hansa::push_mirror {
 namespace {
@@ -19,7 +19,7 @@ constexpr io::Duration max_deletion_wait = std::chrono::minutes(10);
 constexpr io::Duration min_lifetime_of_uses = std::chrono::seconds(1);
 
 bool describes_index(const oci::Descriptor& descriptor) {
-  return oci::manifest_kind(descriptor.media_type) == oci::ManifestKind::index;
+  return oci::manifest_kind(descriptor.media_type).value_or(oci::ManifestKind::image) == oci::ManifestKind::index;
 }
 
 // Returns a manifest of the target and its children at any depth. Fails beyond the limits of oci::ImageWalk, because a
@@ -96,7 +96,8 @@ io::Task<Result<void>> Remover::remove_one(Item& item, std::optional<Uses>& uses
   if (action == Action::none) co_return co_await writer_.save(item, std::nullopt);
   if (!item.record.delete_approved) co_return co_await writer_.save(item, after_conflict_ended(item));
   if (item.subject && !item.subject_exists) {
-    // It went with its image here. An image that the target still has keeps its signatures.
+    // An attachment that was removed with its image here stays while the target has the image, so that the image does
+    // not become unsigned there.
     HANSA_CO_TRY(const auto image, co_await target.find_manifest(item.destination, *item.subject));
     if (image) co_return co_await writer_.save(item, std::nullopt);
   } else if (item.subject && !item.has_tag_above) {
@@ -108,7 +109,7 @@ io::Task<Result<void>> Remover::remove_one(Item& item, std::optional<Uses>& uses
         co_await target.delete_manifest(item.destination, item.id.reference, relay_cause(item.removal));
     const ErrorCode code = deleted ? ErrorCode::not_found : deleted.error().code;
     if (code != ErrorCode::not_found && code != ErrorCode::unsupported && code != ErrorCode::invalid) co_return deleted;
-    // A registry that knows only digests may answer 404, too.
+    // The tag is read again even after a 404, because a registry that deletes only by digest may also answer 404.
     HANSA_CO_TRY(const ItemValue left, co_await value_at_target(rule_, item));
     if (!left) co_return co_await writer_.save(item, std::nullopt);
     if (deleted || left != at_target)
@@ -122,14 +123,14 @@ io::Task<Result<void>> Remover::remove_one(Item& item, std::optional<Uses>& uses
 io::Task<Result<bool>> Remover::is_subject_tagged(const Item& item, std::optional<Uses>& uses) {
   HANSA_CO_RETURN_IF_ERROR(co_await refresh_uses(item.destination, uses));
   HANSA_CO_TRY(const auto subjects, subjects_above(rule_, item));
-  if (subjects.size() > catalog::max_examined_owners) co_return true;  // The list is incomplete.
+  if (subjects.size() > catalog::max_examined_owners) co_return true;  // The list is incomplete, so a tag may exist.
   for (const oci::Digest& subject : subjects) {
     const auto [first, last] = uses->of_manifest.equal_range(subject);
     for (auto entry = first; entry != last; ++entry) {
       const auto& [tag, value] = entry->second;
       if (oci::subject_of(tag.text(), value)) continue;  // It names an attachment.
       HANSA_CO_TRY(const auto left, co_await rule_.target->find_manifest(item.destination, tag));
-      if (left) co_return true;  // The list is older than the latest deletes.
+      if (left) co_return true;  // The tag is read again, because this run may have deleted it.
     }
   }
   co_return uses->denial.has_value();
@@ -145,7 +146,8 @@ io::Task<Result<void>> Remover::refresh_uses(const oci::RepositoryName& destinat
 io::Task<Result<void>> Remover::remove_by_digest(const Item& item, const oci::Digest& digest,
                                                  std::optional<Uses>& uses) {
   HANSA_CO_RETURN_IF_ERROR(co_await refresh_uses(item.destination, uses));
-  // An index that cannot be read may well list an image, but hardly a referrer that no index here needs.
+  // If the target hides an index, no image is deleted by its digest, because that index may list it. A referrer is
+  // still deleted: an index hardly lists one that no index here needs.
   if (uses->denial && item.id.tag() != nullptr) co_return *uses->denial;
   HANSA_CO_TRY(const auto turn, co_await deletions_.take(item.id.repository.text(), max_deletion_wait));
   HANSA_CO_RETURN_IF_ERROR(check_unused(item, digest, *uses));
@@ -191,7 +193,7 @@ Result<void> Remover::check_unused(const Item& item, const oci::Digest& digest, 
                                 decide(other, value, false) == Action::write;
     if (!is_deleted_too) return still_needed(digest, tag);
   }
-  // Such a tag may be on its way to the target.
+  // A selected tag at this site prevents the delete too, because it may be on its way to the target.
   HANSA_TRY(const auto tags, reader.tags_above(item.id.repository, digest));
   for (const oci::Tag& tag : tags) {
     HANSA_TRY(const Item other, reader.read({item.id.repository, tag}));

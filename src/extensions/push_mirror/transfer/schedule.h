@@ -18,7 +18,8 @@ namespace hansa::push_mirror {
 
 inline constexpr io::Duration first_job_retry = std::chrono::milliseconds(500);
 inline constexpr io::Duration max_job_retry = std::chrono::minutes(5);
-// A job that has run for longer no longer counts against the concurrency, until there are that many times as many.
+// A job that has run for slow_job_time no longer counts against the concurrency, so large images do not delay small
+// ones. At most slow_job_factor times the concurrency run in all.
 inline constexpr io::Duration slow_job_time = std::chrono::seconds(2);
 inline constexpr std::size_t slow_job_factor = 4;
 

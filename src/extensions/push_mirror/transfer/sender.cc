@@ -13,11 +13,12 @@ namespace {
 
 constexpr std::size_t parallel_blobs = 16;    // Of one manifest.
 constexpr std::size_t parallel_children = 4;  // Of one index.
-// Each use renews an entry, so shared layers stay. For other blobs the catalog names the likely places.
+// For this many recently used blobs, the sender remembers a repository of the target from which it can mount them. For
+// other blobs, it asks the repositories that have the blob at this site.
 constexpr std::uint64_t remembered_blobs = 4'096;
 constexpr std::size_t max_examined_repositories = 64;  // That have a blob here.
 constexpr std::size_t max_asked_repositories = 4;      // At the target, including the one that needs the blob.
-// Larger blobs take turns, so that small images get past them.
+// Only a few blobs above this size are uploaded at once, so that they cannot delay small images.
 constexpr std::uint64_t max_small_blob_bytes = 4 * MiB;
 constexpr std::size_t parallel_large_blobs = 8;
 constexpr io::Duration max_upload_wait = std::chrono::hours(24);
@@ -37,7 +38,7 @@ io::Task<Result<Sender::Manifest>> load_own_manifest(const Rule& rule, const oci
 
 }  // namespace
 
-// Waits before it hands out bytes, because many blobs fit into one read.
+// Limits the bandwidth. It waits before it returns bytes and not afterwards, because a small blob needs only one read.
 class Sender::PacedBlob final : public io::ByteSource {
  public:
   PacedBlob(Sender& sender, std::shared_ptr<blob::BlobReader> reader) : sender_(sender), reader_(std::move(reader)) {}
@@ -105,8 +106,9 @@ io::Task<Result<void>> Sender::send_if_absent(const Item& item, oci::Digest dige
 io::Task<Result<void>> Sender::send_blobs(const Item& item, const Manifest& manifest) {
   std::vector<oci::Descriptor> blobs = manifest.parsed.blobs;
   for (const oci::Descriptor& layer : manifest.parsed.foreign) {
-    // A client has chosen to upload this non-distributable layer, and may have no other source of it.
-    HANSA_CO_TRY(const auto stored, rule_.ports.catalog.read(&catalog::Snapshot::blob, item.id.repository, layer.digest));
+    // A non-distributable layer is sent if a client has uploaded it here, because clients may have no other source.
+    HANSA_CO_TRY(const auto stored,
+                 rule_.ports.catalog.read(&catalog::Snapshot::blob, item.id.repository, layer.digest));
     if (stored) blobs.push_back(layer);
   }
   co_return co_await jobs::run_parallel(blobs.size(), parallel_blobs,

@@ -20,7 +20,7 @@
 namespace hansa::push_mirror {
 namespace {
 
-// No new change waits for this. It paces the elections, the retries, the deletes and the requested checks.
+// The interval of elections, retries, deletes and requested checks. A new push wakes the worker at once.
 constexpr io::Duration worker_tick = std::chrono::milliseconds(250);
 constexpr io::Duration max_probe_delay = std::chrono::seconds(5);
 constexpr io::Duration pause_after_failed_step = std::chrono::seconds(5);
@@ -149,7 +149,8 @@ class WorkerTerm {
     co_return decided;
   }
 
-  // The catalog forgets why a tag went, so this must not wait for a target that is away.
+  // Records which expired tags the target keeps. This also runs while the target is unreachable, because the catalog
+  // knows only for a limited time that retention removed a tag.
   io::Task<Result<void>> record_expiries() {
     if (!std::exchange(has_expiries_, false)) co_return {};
     const auto ids = backlog_.find([](const ItemId&, const auto& entry) { return entry.state == State::expired; });
@@ -212,7 +213,7 @@ class WorkerTerm {
     co_return {};
   }
 
-  // Most items are as recorded, and cost no barrier.
+  // Compares one item with the target. Only a difference goes to the copier, which costs a barrier.
   io::Task<Result<void>> check(const Item& item, LossFinder& losses) {
     if (item.state != State::kept && (item.state != State::replicated || !item.has_tag_above)) co_return {};
     const auto at_target = co_await value_at_target(rule_, item);
@@ -242,8 +243,8 @@ class WorkerTerm {
   io::TaskScope scope_;
 };
 
-// On a bucket, the lease of a dead node lasts 90 s. A node that does not respond may only be cut off from this one, so
-// it is first asked through the metadata.
+// Ends the leadership of a node that answers neither heartbeats nor a challenge in the rule's record. On a bucket, its
+// lease would last another 90 s. The challenge protects a leader that is only cut off from this node.
 io::Task<Result<void>> watch_leader(const Rule& rule, catalog::TaskLeadership leadership) {
   HANSA_CO_TRY(const auto stored, read_rule_record(rule));
   const std::string& node = stored.record.node;

@@ -7,8 +7,8 @@
 #include <iterator>
 #include <utility>
 
-#include "catalog/records/mirror_records.h"
 #include "base/oci/image_walk.h"
+#include "catalog/records/mirror_records.h"
 
 namespace hansa::scan {
 namespace {
