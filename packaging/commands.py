@@ -1,11 +1,12 @@
-"""Reads the commands of a binary from its --help, so that the manual and the completions cannot differ from them."""
+"""Reads the commands of a binary from its --help, for the manual, the completions and the reference."""
 import dataclasses
 import re
 
 from release import run
 
-DESCRIPTION_COLUMN = 30  # Of CLI11's formatter. A longer name has its description on the next line.
-LIST_HEADINGS = ('Positionals:', 'Options:', 'Subcommands:')
+# help_text() in src/host/cli/parser.cc writes these. A long name has its description on the next line.
+LIST_HEADING = re.compile(r'(Arguments|Options|Commands.*):\n')
+ROW = re.compile(r'^  (\S.*?)\s{2,}(\S.*)$', re.MULTILINE)
 
 
 @dataclasses.dataclass
@@ -23,10 +24,14 @@ class Command:
     summary: str
     usage: str
     aliases: list
+    group: str  # The heading under which its parent lists it.
     arguments: list = dataclasses.field(default_factory=list)
     options: list = dataclasses.field(default_factory=list)
     commands: list = dataclasses.field(default_factory=list)
     details: str = ''
+
+    def takes(self, name):
+        return any(name in option.names for option in self.options)
 
     def walk(self):
         yield self
@@ -34,41 +39,24 @@ class Command:
             yield from command.walk()
 
 
-def rows_of(lines):
-    """Yields (name, description) for each row of a list. The lists of an option group are indented further."""
-    column = DESCRIPTION_COLUMN
-    for line, following in zip(lines, [*lines[1:], '']):
-        text, indent = line.strip(), len(line) - len(line.lstrip())
-        if text in LIST_HEADINGS:
-            column = DESCRIPTION_COLUMN + indent
-        elif not text or text.startswith('[') or indent >= column:
-            continue
-        elif following.startswith(' ' * column):
-            yield text, following.strip()
-        else:
-            yield line[:column].strip(), line[column:]
+def parameter_of(term, description):
+    """A term is like `-f,--file FILE`, `--keep source|target`, `--quota SIZE|none` or `--group NAME ...`."""
+    names, _, value = term.partition(' ')
+    choices = value.split()[0].split('|') if value[:1].islower() else []
+    return Parameter(names.split(','), value, choices, description)
 
 
-def parameter_of(name, description):
-    names, _, rest = name.partition(' ')
-    value = re.match(r'(?!REQUIRED\b)[A-Z]+\b', rest)
-    choices = re.search(r':\{(.*?)\}', rest)
-    if variable := re.search(r'\(Env:(\w+)\)', rest):
-        description += f' (default: ${variable[1]})'
-    return Parameter(names.split(','), value[0] if value else '', choices[1].split(',') if choices else [], description)
-
-
-def read_commands(binary, path=('hansa',), aliases=()):
+def read_commands(binary, path=('hansa',), aliases=(), group=''):
     head, *paragraphs = run(binary, *path[1:], '--help').strip().split('\n\n')
     summary, usage = head.splitlines()
-    command = Command(path, summary, usage.removeprefix('Usage: '), list(aliases))
-    while paragraphs and paragraphs[0].startswith((*LIST_HEADINGS, '[Option Group')):
-        lines = paragraphs.pop(0).splitlines()
-        for name, description in rows_of(lines):
-            if lines[0] == 'Subcommands:':
-                first, *others = name.split(', ')
-                command.commands.append(read_commands(binary, (*path, first), others))
+    command = Command(path, summary, usage.removeprefix('Usage: '), list(aliases), group)
+    while not command.options:  # They are the last list.
+        heading = LIST_HEADING.match(paragraphs[0])[1]
+        for term, description in ROW.findall(paragraphs.pop(0)):
+            if heading.startswith('Commands'):
+                first, *others = term.split(', ')
+                command.commands.append(read_commands(binary, (*path, first), others, heading))
             else:
-                (command.options if name.startswith('-') else command.arguments).append(parameter_of(name, description))
+                (command.options if heading == 'Options' else command.arguments).append(parameter_of(term, description))
     command.details = '\n\n'.join(paragraphs).strip()
     return command

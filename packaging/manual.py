@@ -7,6 +7,7 @@ FILES = {
     '/etc/hansa/config.json': 'The configuration of the service hansa.service.',
     '/etc/default/hansa': 'Environment variables of the service, such as HANSA_JOIN. The file is optional.',
     '/var/lib/hansa': 'The data directory of the service. Run commands as its owner, the user hansa.',
+    '~/.config/hansa/logins.json': 'The logins and the default registry of hansa login.',
 }
 
 

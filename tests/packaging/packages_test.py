@@ -134,12 +134,11 @@ class Packages(ht.TestCase):
         shown = ht.run('man', '--warnings', '-E', 'ascii', '-l', self.installed / 'usr/share/man/man1/hansa.1.gz',
                        env=os.environ | {'MANWIDTH': '200'})
         self.assertEqual(shown.stderr, '')
-        documented = re.findall(r'^\| `(hansa [^`]*)`', (ht.ROOT / 'docs/reference/cli.md').read_text(), re.MULTILINE)
-        self.assertGreater(len(documented), 15)
-        for usage in documented:
-            self.assertRegex(shown.stdout, rf'(?m)^ +{re.match(r"[a-z]+( [a-z][a-z-]*)*", usage)[0]}\b')
-            for option in re.findall(r'--[a-z-]+', usage):
-                self.assertRegex(shown.stdout, rf'(?m)^ +(-\w, )?{option}\b')
+        page = (ht.ROOT / 'docs/reference/cli.md').read_text()
+        commands, options = re.findall(r'(?m)^#+ (hansa .*)', page), re.findall(r'(?m)^\| `(?:-\w, )?(--[a-z-]+)', page)
+        self.assertGreater(min(len(commands), len(options)), 15)
+        for name in (*commands, *options):
+            self.assertRegex(shown.stdout, rf'(?m)^ +(-\w, )?{name}\b')
 
     def complete_in_bash(self, line):
         script = 'source "$0"; COMP_WORDS=("$@"); COMP_CWORD=$(($# - 1)); _hansa; echo "${COMPREPLY[@]}"'

@@ -70,6 +70,11 @@ cluster() {
   exec python3 tools/cluster.py "$@"
 }
 
+reference() {
+  if [ -z "${HANSA_BINARY:-}" ]; then build release hansa; fi
+  python3 packaging/reference.py
+}
+
 package() {
   if [[ " $* " =~ \ (-h|--help)\  ]]; then exec python3 packaging/build.py --help; fi
   need "the packages" "${BUILD_PACKAGES[@]}" "${PACKAGING_PACKAGES[@]}"
