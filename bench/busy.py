@@ -99,7 +99,7 @@ def scrub(config_file):
     ended = threading.Event()
     signal.signal(signal.SIGTERM, lambda *_: ended.set())
     while not ended.is_set():
-        subprocess.run([ht.BINARY, 'scrub', config_file, '--rate', str(SCRUB_RATE)], stdout=subprocess.DEVNULL,
+        subprocess.run([ht.BINARY, 'scrub', config_file, '--rate', f'{SCRUB_RATE}MiB'], stdout=subprocess.DEVNULL,
                        stderr=subprocess.DEVNULL, check=True)
 
 

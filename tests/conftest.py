@@ -4,6 +4,7 @@ import os
 import pathlib
 import signal
 import socket
+import tempfile
 
 import pytest
 
@@ -50,6 +51,22 @@ def pytest_runtest_protocol(item):
         yield
 
 
+@pytest.fixture(autouse=True)
+def forget_logins():
+    """Keeps the default registry of a test that runs `hansa login` from the next test."""
+    yield
+    pathlib.Path(os.environ['HANSA_LOGINS_FILE']).unlink(missing_ok=True)
+
+
+def hide_logins_of_developer(config):
+    directory = tempfile.TemporaryDirectory(prefix='hansa-logins-')
+    config.add_cleanup(directory.cleanup)
+    os.chmod(directory.name, 0o755)  # Some tests run commands as another user.
+    os.environ['HANSA_LOGINS_FILE'] = f'{directory.name}/logins.json'
+    for name in ('HANSA_REGISTRY', 'REGISTRY_AUTH_FILE'):
+        os.environ.pop(name, None)
+
+
 @pytest.hookimpl(hookwrapper=True)
 def pytest_runtest_makereport(item):
     report = (yield).get_result()
@@ -89,6 +106,7 @@ def pytest_configure(config):
         # shared session, all workers and their servers together would get only as much as a single node.
         os.setsid()
         config.add_cleanup(terminate_children)  # the terminal's Ctrl-C no longer reaches them
+    hide_logins_of_developer(config)
     lock = socket.socket(socket.AF_UNIX)
     config.add_cleanup(lock.close)
     number = reserve_worker_number(lock)

@@ -36,6 +36,10 @@ class AdminApi(ct.TestCase):
         node.expect(412, 'POST', f'{STATUS}/replicas?count=3', None, root)
         node.expect(200, 'POST', f'{STATUS}/replicas?count=2', None, root)
         self.assertEqual(json.loads(node.expect(200, 'GET', STATUS, None, root).body)['layout']['replicas'], 2)
+        ht.run(ht.BINARY, 'login', cluster.nodes[0].url, '--username', 'root', stdin='secret')
+        for words in (['cluster', 'clear-alarm'], ['client-config', 'podman']):
+            self.assertEqual(ht.run(ht.BINARY, *words).stdout, cluster.hansa(*words, cluster.nodes[0].config).stdout)
+        self.assertIn(f'{other} is alive', ht.run(ht.BINARY, 'cluster', 'forget', other, check=False).stderr)
 
     def test_there_is_no_administrator_without_access_control(self):
         for name, users, user in (('open', None, None), ('closed', USERS, 'root')):

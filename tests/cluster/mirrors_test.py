@@ -1,4 +1,4 @@
-"""Tests that clients configured by `hansa mirrors` fail over when their first member is down."""
+"""Tests that clients configured by `hansa client-config` fail over when their first member is down."""
 import contextlib
 import shutil
 import tomllib
@@ -12,7 +12,7 @@ NAME = 'registry.example'
 
 class Mirrors(ct.SharedCluster):
     def mirrors(self, form, *words):
-        return self.cluster.hansa('mirrors', form, self.cluster.nodes[0].config, '--name', NAME, *words).stdout
+        return self.cluster.hansa('client-config', form, self.cluster.nodes[0].config, '--name', NAME, *words).stdout
 
     def test_both_formats_are_valid_toml_and_list_every_member_once(self):
         urls = {node.url for node in self.cluster.nodes}
@@ -63,6 +63,6 @@ class Mirrors(ct.SharedCluster):
     def test_invalid_arguments_give_clear_errors(self):
         config = self.cluster.nodes[0].config
         for words, text in [(('docker',), 'containerd or podman'), (('podman', '--name', 'a b'), 'not a valid registry name')]:
-            done = self.cluster.hansa('mirrors', words[0], config, *words[1:], check=False)
+            done = self.cluster.hansa('client-config', words[0], config, *words[1:], check=False)
             self.assertNotEqual(done.returncode, 0)
             self.assertIn(text, done.stderr)

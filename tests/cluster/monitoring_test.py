@@ -115,11 +115,8 @@ class Monitoring(ct.SharedCluster):
             for text in ('matches several members', self.one.name, self.two.name, self.three.name):
                 self.assertIn(text, done.stderr, verb)
 
-    def test_json_flag_is_a_usage_error_where_it_has_no_effect(self):
-        for words in (['token'], ['clear-alarm'], ['recover'], ['drain', 'x'], ['undrain', 'x'], ['forget', 'x']):
-            done = self.command(*words, '--json')
-            self.assertEqual(done.returncode, 2, words)
-            self.assertIn('--json', done.stderr)
+    def test_the_join_url_is_also_printed_as_json(self):
+        self.assertRegex(json.loads(self.command('token', '--json').stdout)['join'], '^hansa://')
 
     def test_frozen_voter_degrades_the_cluster(self):
         leader = self.cluster.wait_leader()

@@ -411,12 +411,12 @@ class Scrub(CorruptionCase):
             if not running:
                 server.stop()
             began = time.monotonic()
-            done = subprocess.run([str(ht.BINARY), 'scrub', str(server.config_file), '--rate', '1'], capture_output=True, text=True,
+            done = subprocess.run([str(ht.BINARY), 'scrub', str(server.config_file), '--rate', '1MiB'], capture_output=True, text=True,
                                   timeout=60)
             self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
             self.assertIn('2 blobs checked', done.stdout)
             self.assertGreater(time.monotonic() - began, 1.9, 'two blobs of 1 MiB, at 1 MiB a second')
-        for rate in ('-1', 'fast', '1000001'):
+        for rate in ('-1', 'fast', '1000001MiB'):
             done = subprocess.run([str(ht.BINARY), 'scrub', str(server.config_file), '--rate', rate], capture_output=True, text=True)
             self.assertEqual(done.returncode, 2, done.stderr)
             self.assertIn('--rate', done.stderr)

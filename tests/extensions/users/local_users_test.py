@@ -321,7 +321,7 @@ class OneNode(ht.TestCase):
         def remote(*words, **options):
             return hansa_users(*words, '--registry', self.node.name, '--ca-file', tls.ca, env=env, **options)
 
-        self.assertIn(f'docker login {self.node.name}', remote('list', check=False).stderr)
+        self.assertIn(f'hansa login {self.node.name}', remote('list', check=False).stderr)
         stored.write_text(json.dumps({'auths': {self.node.name: {'auth': ROOT['Authorization'].split()[1]}}}))
         self.assertNotEqual(hansa_users('list', '--registry', self.node.name, env=env, check=False).returncode, 0)
         remote('create', 'ann', '--group', 'dev', '--group', 'ops', stdin='first-secret\n')

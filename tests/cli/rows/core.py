@@ -1,0 +1,27 @@
+"""The commands that exist without extensions.
+
+A single node refuses the operations of a cluster. tests/cluster/admin_api_test.py runs some of them on a cluster.
+"""
+from command_rows import Row
+
+LOAD = [r'"history":\{.*"step_seconds":\d+\}', r'\d+%',
+        r'"(disk_available|requests|sent|received|applied|lag|revision)":\d+']
+
+
+def prepare(site):
+    site.push('app', 'v1')
+    site.hansa('gc')
+
+
+ROWS = [
+    Row('gc', shows='retention removed 0 tags'),
+    Row('gc --dry-run', shows='nothing was removed'),
+    Row('gc --undo --repository app', shows='restored 0 manifests'),
+    Row('scrub --rate "1.5 GiB"', shows='0 corrupt'),
+    Row('cluster status', shows='healthy: single node', varies=LOAD),
+    Row('cluster raise-format', shows='already has format'),
+    Row('cluster checkpoint', shows='only to nodes on a bucket', code=1),
+    *(Row(f'cluster {words}', shows='not part of a cluster', code=1)
+      for words in ('drain n1', 'undrain n1', 'forget n1', 'may-stop n1', 'replicas 3', 'clear-alarm')),
+    Row('client-config podman', shows='a single node needs no mirrors', code=1),
+]

@@ -1,0 +1,46 @@
+"""Describes the commands that tests/cli/transports_test.py runs over the socket and over TLS.
+
+A file in tests/cli/rows has a list ROWS, and gets a Site of its own. It may define configure(config, site), which runs
+before the start, and prepare(site), which runs before the first row.
+"""
+import dataclasses
+import json as json_module
+import typing
+
+import hansa_testing as ht
+
+PASSWORD = 'root-secret'
+ROOT = f'root:{PASSWORD}'
+
+
+@dataclasses.dataclass
+class Row:
+    """A command without `hansa` and without its target. It runs four times, and {name} differs in each run."""
+    line: str
+    shows: str = ''  # Text that the output for people must contain.
+    code: int = 0
+    stdin: str = ''
+    before: typing.Callable = None  # Called with the site and the name before each run. May return more {values}.
+    varies: typing.Sequence = ()  # Regular expressions for the parts of the output that differ between any two runs.
+    network_only: bool = False
+
+
+class Site:
+    """`registry` has TLS, local users and the administrator root. `other` is a running registry without logins."""
+
+    def __init__(self, directory, other):
+        self.directory, self.other = directory, other
+        self.registry = ht.Server(directory / 'registry', tls=ht.Certificates(directory / 'tls'), config={
+            'http': {'auth': {'localUsers': True, 'apikey': True}}, 'extensions': {}})
+
+    def hansa(self, *words, stdin=''):
+        return ht.run(ht.BINARY, *words, self.registry.config_file, stdin=stdin).stdout
+
+    def push(self, repository, tag, content=b'image'):
+        return self.registry.push_image(repository, tag, seed=ht.sha256(content), user=ROOT)
+
+    def request(self, method, path, json=None):
+        body = None if json is None else json_module.dumps(json)
+        response = self.registry.request(method, path, body, {'Content-Type': 'application/json'}, ROOT)
+        assert response.status < 300, (response.status, response.body)
+        return json_module.loads(response.body or '{}')
