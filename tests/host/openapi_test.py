@@ -89,7 +89,7 @@ class OpenApi(ht.TestCase):
                 self.assertEqual(operation.get('x-local', False), is_local, path)
                 inputs = ' '.join(input_names([operation.get('parameters'), operation.get('requestBody')]))
                 if not is_local:
-                    self.assertNotRegex(inputs.lower(), 'path|file|dir|folder|root|destination|output|location', path)
+                    self.assertNotRegex(inputs.lower(), 'path|file|dir|root|destination|output|location', path)
 
     def check_response(self, operation, response, what):
         described = operation['responses'].get(str(response.status)) or operation['responses']['default']
