@@ -94,12 +94,6 @@ std::vector<Route> operation_routes(const std::string& metrics_path) {
   return routes;
 }
 
-http::Response status_response(std::string json) {
-  http::Response response = json_response(std::move(json));
-  response.headers.set("Cache-Control", "no-store");
-  return response;
-}
-
 bool may_see_errors(const Call& call) {
   return call.caller.privileges.admin || call.access.policy()->reads_everything(call.access.identity());
 }

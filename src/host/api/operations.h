@@ -19,9 +19,8 @@ io::Task<Result<http::Response>> check_liveness(Call& call);
 // Returns these routes. An empty `metrics_path` omits the metrics.
 std::vector<Route> operation_routes(const std::string& metrics_path);
 
-// These two are for routes with Need::status.
-http::Response status_response(std::string json);
-// An error message can name any repository, and the permission to see the status does not include reading them.
+// Returns true if a route with Need::status may show error messages to this caller. A message can name any repository,
+// and the permission to see the status does not include reading them.
 bool may_see_errors(const Call& call);
 
 }  // namespace hansa::api

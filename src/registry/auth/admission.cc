@@ -17,13 +17,17 @@ using PolicyPtr = std::shared_ptr<const AccessPolicy>;
 // Allows what both of two policies allow.
 class NarrowedPolicy final : public AccessPolicy {
  public:
-  NarrowedPolicy(PolicyPtr base, PolicyPtr limit) : base_(std::move(base)), limit_(std::move(limit)) {}
+  // `stored_admin` says that the caller is a local administrator, whom `base` does not know.
+  NarrowedPolicy(PolicyPtr base, PolicyPtr limit, bool stored_admin = false)
+      : base_(std::move(base)), limit_(std::move(limit)), stored_admin_(stored_admin) {}
 
   bool allows(const Identity& caller, Action action, const oci::RepositoryName& repository) const override {
     if (mutant(Mutant::scope_unchecked)) return base_->allows(caller, action, repository);
     return limit_->allows(caller, action, repository) && base_->allows(caller, action, repository);
   }
-  bool is_admin(const Identity& caller) const override { return limit_->is_admin(caller) && base_->is_admin(caller); }
+  bool is_admin(const Identity& caller) const override {
+    return limit_->is_admin(caller) && (stored_admin_ || base_->is_admin(caller));
+  }
   bool allows_catalog(const Identity& caller) const override {
     return limit_->allows_catalog(caller) && base_->allows_catalog(caller);
   }
@@ -55,6 +59,7 @@ class NarrowedPolicy final : public AccessPolicy {
  private:
   const PolicyPtr base_;
   const PolicyPtr limit_;
+  const bool stored_admin_;
 };
 
 // `configured` is the policy of the configuration for this request.
@@ -90,7 +95,9 @@ PolicyPtr policy_for(const AuthSettings& settings, const Credentials& credential
     configured = with_namespaces(std::move(configured), namespaces, std::move(member));
   }
   if (login.rights == Rights::configured) return configured;
-  return std::make_shared<NarrowedPolicy>(std::move(configured), login.policy);
+  const bool stored_admin =
+      !settings.policy && !has_namespaces && settings.stored_users && settings.stored_users->is_administrator(login);
+  return std::make_shared<NarrowedPolicy>(std::move(configured), login.policy, stored_admin);
 }
 
 Identity with_configured_groups(const AuthSettings& settings, const Login& login) {
