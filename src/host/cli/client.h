@@ -25,7 +25,7 @@ struct Remote;  // See host/cli/target.h.
 
 struct Request {
   std::string method = "GET";
-  std::string path;  // Such as "/v2/_hansa/users/{name}".
+  std::string path;  // Such as "/v2/_hansa/admin/users/{user}".
   // The values of the path's {parameters}, in order. One that could select another route, such as "a/b", is refused.
   std::vector<std::string> names = {};
   Json query = nullptr;                                // An object of strings, numbers and booleans.

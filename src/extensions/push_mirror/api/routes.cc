@@ -177,6 +177,7 @@ Result<ImageName> parse_image_name(std::string_view text) {
 std::vector<api::Route> routes(const Mirrors& mirrors, catalog::Catalog& catalog, Logger& log) {
   const RoutePorts ports{mirrors, catalog, log};
   const auto post = [ports](const std::string& name, api::JsonAnswer (*handler)(RoutePorts, api::AdminCall&)) {
+    // The OpenAPI document describes these routes together as "/v2/_hansa/admin/push-mirrors/{operation}".
     return api::json_route({.method = http::Method::post,
                             .pattern = admin_path + ("/" + name),
                             .need = api::Need::admin,
