@@ -44,6 +44,8 @@ def strict(node):
 
 def example_request(path, operation):
     """Returns the target, the body and the headers that the examples of an operation describe, or None."""
+    if any(p.get('required') and 'example' not in p for p in operation.get('parameters', [])):
+        return None
     examples = [parameter for parameter in operation.get('parameters', []) if 'example' in parameter]
     path = path.format(**{p['name']: p['example'] for p in examples if p['in'] == 'path'})
     query = urllib.parse.urlencode({p['name']: p['example'] for p in examples if p['in'] == 'query'}, doseq=True)

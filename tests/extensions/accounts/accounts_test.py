@@ -266,6 +266,26 @@ class Administration(AccountsCase):
         for secret in (key['apiKey'], browser['Cookie'].split('=')[1]):
             self.assertNotIn(secret, self.audit.read_text() + self.node.log())
 
+    def test_an_administrator_revokes_a_stolen_key_from_another_machine(self):
+        registry = f'http://{self.node.name}'
+
+        def remotely(user, *words):
+            ht.run(ht.BINARY, 'login', registry, '--username', user, '--password-stdin', stdin=USERS[user])
+            return ht.run(ht.BINARY, 'auth', *words, '--registry', registry, check=False)
+
+        stolen, other = self.new_key(label='stolen'), self.new_key()
+        token = self.token(stolen['login'])
+        self.assertEqual(remotely('bob', 'revoke', '--key', stolen['uuid']).returncode, 1)
+        self.assertEqual(self.status('GET', MANIFEST, headers=token), 200)
+
+        [line] = [line for line in remotely('root', 'keys', '--user', 'ann').stdout.splitlines() if 'stolen' in line]
+        self.assertEqual(remotely('root', 'revoke', '--key', line.split()[0]).stdout, 'revoked 1 API key\n')
+        self.assertEqual([self.status('GET', MANIFEST, user=key['login']) for key in (stolen, other)], [401, 200])
+        self.assertEqual(self.status('GET', MANIFEST, headers=token), 401)
+        self.node.stop()
+        self.assertEqual([(event['subject'], event['object']) for event in self.audited('api_key_revoked')],
+                         [('root', stolen['uuid'])])
+
     def test_tokens_outlive_a_rotation_unless_the_old_keys_are_revoked(self):
         before = self.token('ann')
         rotated = self.get_json('/v2/_hansa/admin/signing-keys', 'POST', user='root')['signingKeys']

@@ -1,4 +1,5 @@
 """Tests `hansa backup` and `hansa restore` on a single node, with a directory as the destination."""
+import contextlib
 import json
 import os
 import shutil
@@ -6,6 +7,7 @@ import stat
 
 import pytest
 
+import admin_socket
 import backup_testing as bk
 import bucket_testing as bt
 import cache_testing as cache
@@ -59,6 +61,37 @@ class Generations(Case):
         self.assertIsNone(last.tag('team/app', 'old')[0])
         for path in (self.backup, *self.backup.rglob('*')):
             self.assertEqual(stat.S_IMODE(path.stat().st_mode) & 0o077, 0, path)
+
+    def test_each_command_reports_in_json(self):
+        server = self.server()
+        bt.client(server).push_image('app', 'v1')
+
+        def report(*words):
+            return json.loads(hansa(*words, '--json').stdout)
+        written = report('backup', '--keep', '1', self.backup, server.config_file)
+        self.assertEqual((written['generation'], written['copiedBlobs'], written['removedGenerations']), (1, 4, 0))
+        self.assertEqual([one['tags'] for one in report('backup', '--list', self.backup)['generations']], [1])
+        layouts = self.directory / 'layouts'
+        for words in (('backup', '--verify', self.backup), ('restore', self.backup, self.prepared().config_file),
+                      ('export', layouts, server.config_file), ('import', '--copy', layouts, self.prepared('imported').config_file)):
+            self.assertEqual(report(*words)['tags'], 1, words)
+
+    def test_blobs_are_kept_until_the_connection_of_a_backup_closes(self):
+        server = self.server(config={'storage': {'gcDelay': '1s', 'gcInterval': '1s'}})
+        with contextlib.closing(admin_socket.Connection(server.root)) as connection:
+            connection.request('GET', '/v2/_hansa/local/backup/hold')
+            hold = connection.getresponse()
+            self.assertEqual(hold.status, 200)
+            digest = ht.sha256(b'unused')
+            self.assertEqual(server.request('POST', f'/v2/app/blobs/uploads/?digest={digest}', b'unused', ht.OCTETS).status, 201)
+
+            def is_listed():
+                return digest.encode() in admin_socket.request(server.root, 'GET', '/v2/_hansa/local/backup/snapshot').body
+            ht.wait_for(lambda: not is_listed(), bk.SECONDS, "the blob's record is collected")
+            ht.wait_for(lambda: bt.hansa(server, 'gc', check=False).returncode == 0, bk.SECONDS, 'a collection')
+            file = server.root / bk.file_of(digest)
+            self.assertTrue(file.exists())
+        ht.wait_for(lambda: not file.exists(), bk.SECONDS, 'the blob is swept')
 
     def test_copy_of_a_data_directory_is_restored_as_the_refusal_says(self):
         server = self.server()
@@ -235,6 +268,18 @@ class BadInput(Case):
         self.source.start()
         self.assertIn(f'{blobs[1]} in app', refusal('backup', '--keep', '1', self.backup, self.source.config_file))
         self.assertRegex(hansa('backup', '--list', self.backup).stdout, '^generation 1 .*\ngeneration 2 .*INCOMPLETE')
+
+    def test_damage_in_the_middle_of_a_blob_does_not_end_the_backup(self):
+        _, blobs = bt.client(self.source).push_image('app', 'v2', layer_size=3_000_000)
+        self.source.stop()
+        file = self.source.root / bk.file_of(blobs[1])
+        content = bytearray(file.read_bytes())
+        content[-100] ^= 1
+        file.chmod(0o600)
+        file.write_bytes(content)
+        self.source.start()
+        self.assertRegex(refusal('backup', self.backup, self.source.config_file), f'{blobs[1]} in app.*\n.*is incomplete')
+        self.assertEqual([(self.backup / bk.file_of(blob)).exists() for blob in blobs], [True, False, True])
 
     def test_destination_inside_the_data_directory_is_refused(self):
         root, link = self.source.root, self.directory / 'link'
