@@ -1,8 +1,9 @@
 // The project's single error type. Operational errors are returned as values (base/result.h), and broken invariants
 // abort the process (base/assert.h). Exceptions never cross a module boundary.
 //
-// An error has a code and a subject, so that one function in `api` can map any error to the code and status of the
+// An error has a code and a subject, so that one function in `host/api` can map any error to the code and status of the
 // distribution specification. For example, (not_found, blob) is BLOB_UNKNOWN and (invalid, digest) is DIGEST_INVALID.
+// Comments write such a pair as not_found(blob).
 //
 // The message is shown to operators and to clients. It states what is wrong, where, and what to do. It must not contain
 // a secret. No caller may decide by its words: what a caller needs belongs in the code, the cause or the details.
@@ -66,7 +67,7 @@ enum class ErrorCause : std::uint8_t {
   no_credentials,    // The request had no credentials, as opposed to wrong ones.
   voters_unsettled,  // etcd refuses a membership change until all members have been connected for a few seconds.
   log_forked,        // A restore needs the operator to choose a branch of the commit log.
-  metadata_full,     // etcd is out of space, as opposed to a disk. The message names the way out.
+  metadata_full,     // etcd is out of space, as opposed to a disk. The message says how to free space.
 };
 
 // Values for programs, which the API sends as members of an error's "detail" (docs/reference/api.md).
@@ -81,7 +82,8 @@ struct [[nodiscard]] Error {
   std::source_location where;
   std::shared_ptr<const ErrorDetail> details = {};  // Null for most errors. A pointer keeps every Result small.
 
-  // Every HANSA_TRY moves and destroys an error. Inline, that would be a large part of the program and of its build.
+  // These are defined out of line. Every HANSA_TRY moves and destroys an error, so inline copies would be a large part
+  // of the program and of its build time.
   Error();
   Error(const Error&);
   Error(Error&&) noexcept;

@@ -11,9 +11,10 @@
 
 namespace hansa {
 
-// The full sizes of all caches add up to about a quarter of this limit.
+// With at least this many bytes of memory, the caches have their full sizes, which add up to about a quarter of it.
+// Below it they shrink in proportion: a limit of 512 MiB turns a cache of 64 MiB into one of 16 MiB.
 inline constexpr std::uint64_t memory_for_full_caches = 2 * GiB;
-inline constexpr std::uint64_t max_cache_reduction = 16;
+inline constexpr std::uint64_t max_cache_reduction = 16;  // No cache shrinks by more than this factor.
 
 // `bytes` is nullopt if there is no limit. It applies to the caches that are created afterwards.
 void set_memory_limit(std::optional<std::uint64_t> bytes);

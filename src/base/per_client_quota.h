@@ -25,8 +25,8 @@ class PerClientQuota {
   // `limit` is the maximum for one client. If it is 0, nothing is counted or limited.
   //
   // `total` is the size of the resource, or 0 to enforce only `limit`. A client may use default_client_quota() of what
-  // the other clients leave free, so that some remains for a new client. If `limit` exceeds
-  // default_client_quota(total), a client may use all that is free.
+  // the other clients leave free, so that some remains for a new client. For example, if `total` is 100 and the others
+  // use 60, a client may use 30. If `limit` exceeds default_client_quota(total), a client may use all that is free.
   explicit PerClientQuota(std::size_t limit, std::size_t total = 0) : limit_(limit), total_(total) {}
 
   // Acquires `count` units. Returns false and changes nothing if the client would exceed its quota.

@@ -1,4 +1,5 @@
-// Authenticated encryption with AES-256-GCM (NIST SP 800-38D), for secrets that are stored in the metadata.
+// Authenticated encryption with AES-256-GCM (NIST SP 800-38D), for secrets that are stored in the metadata. The
+// functions are thread-safe. A key or a nonce of another size than those below aborts the process.
 #pragma once
 
 #include <cstddef>

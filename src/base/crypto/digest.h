@@ -14,7 +14,7 @@ std::string sha256_hex(std::string_view bytes);  // In lower-case hexadecimal.
 // MD5 detects transmission errors in the protocols that prescribe it. It gives no security.
 std::string md5(std::string_view bytes);
 
-// Incremental SHA-256, used for the checksum at the end of a snapshot. Not thread-safe.
+// Incremental SHA-256, for input that arrives in pieces. Not thread-safe.
 
 inline constexpr std::size_t sha256_bytes = 32;
 

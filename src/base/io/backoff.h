@@ -20,7 +20,7 @@ constexpr Duration doubled(Duration first, std::uint64_t doublings, Duration lim
   return delay;
 }
 
-// Returns a uniformly distributed delay below `bound`, or zero.
+// Returns a uniformly distributed delay below `bound`, or zero if `bound` is not positive.
 inline Duration full_jitter(Duration bound, Random& random) {
   const auto nanoseconds = static_cast<std::uint64_t>(std::max(bound, Duration(1)).count());
   return Duration(static_cast<Duration::rep>(random.below(nanoseconds)));

@@ -1,5 +1,5 @@
 // The interface for requests to servers outside the cluster, such as object stores, DynamoDB and upstream registries.
-// The production implementation uses libcurl (http/curl/). The simulator answers from a script. Deadlines and
+// The production implementation uses libcurl (net/http/curl/). The simulator answers from a script. Deadlines and
 // cancellation come from the task's context.
 //
 // The client sends each request once and never follows a redirect, because only the caller knows whether a request may
@@ -54,15 +54,16 @@ struct HttpExchange {
   std::string url;  // http or https. The path and the query are sent exactly as they are written.
   HttpHeaders headers;
   std::shared_ptr<ByteSource> body;  // Null if there is no body.
-  std::uint64_t body_size = 0;
+  std::uint64_t body_size = 0;       // The length of `body` in bytes.
   HttpTls tls = {};
   Duration connect_timeout = default_connect_timeout;
   // The longest time without progress while the client waits for the server. Time that the caller spends before it
   // supplies or reads bytes does not count.
   Duration idle_timeout = default_idle_timeout;
   bool use_proxy = true;  // False ignores HTTP_PROXY and HTTPS_PROXY, as link-local metadata services require.
-  // The server's address must be of this class or a more exposed one. Behind a proxy, that applies to the addresses to
-  // which its name resolves on this machine.
+  // The most internal class of address that the server may have. For example, private_network permits 10.0.0.7 and all
+  // public addresses, but not 127.0.0.1. The default permits every address. Behind a proxy, the rule applies to the
+  // addresses to which the server's name resolves on this machine.
   AddressClass deepest_address = AddressClass::local;
 };
 

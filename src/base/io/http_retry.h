@@ -17,7 +17,8 @@ struct RetryPolicy {
   Duration first_delay =
       std::chrono::milliseconds(100);  // The bound of the first pause. It doubles for each later one.
   Duration max_delay = std::chrono::seconds(2);
-  // Attempts that may time out. Each takes long, and proxies commonly give up on the waiting client after 60 s.
+  // with_retries() gives up after this many timeouts, even if attempts remain. Each timeout takes long, and proxies
+  // commonly give up on the waiting client after 60 s.
   int timeouts = 2;
 };
 

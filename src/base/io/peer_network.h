@@ -2,7 +2,8 @@
 // of a commit log. The production implementation uses HTTP/1.1 and authenticates everything but the bodies. The
 // simulated one delays, drops, duplicates and reorders messages.
 //
-// Each call is delivered at most once. If the response is lost, the call fails with ErrorCode::ambiguous.
+// Each call is delivered at most once. If the response is lost, the call fails with ErrorCode::ambiguous. If the peer
+// cannot be reached, it fails with ErrorCode::unavailable. An error of the peer's handler is returned to the caller.
 #pragma once
 
 #include <functional>

@@ -21,13 +21,15 @@
 namespace hansa::io {
 
 struct RefreshRules {
-  std::string_view what;                   // Names the fetches in error messages. It must be a string literal.
-  Duration fetch_timeout;                  // Limits the whole wait of a caller that needs a new value.
-  Duration fetch_retry_interval;           // For this long after a failure, such callers get its error.
-  Duration refresh_timeout;                // Limits the wait of a caller that could also use the stale value.
-  Duration refresh_timeout_after_failure;  // The same if the last fetch has failed.
-  Duration refresh_retry_interval;         // Between refreshes that fail.
-  bool repeat_cancelled_refresh = false;   // The next caller repeats it at once, and not after that interval.
+  std::string_view what;          // Names the fetches in error messages. It must be a string literal.
+  Duration fetch_timeout;         // Limits the whole wait of a caller that needs a new value.
+  Duration fetch_retry_interval;  // For this long after a failure, such callers get its error.
+  Duration refresh_timeout;       // Limits the wait of a caller that could also use the stale value.
+  // Replaces refresh_timeout if the last fetch has failed.
+  Duration refresh_timeout_after_failure;
+  Duration refresh_retry_interval;  // The pause after a failed refresh.
+  // If true, the next caller repeats a cancelled refresh at once instead of after refresh_retry_interval.
+  bool repeat_cancelled_refresh = false;
 };
 
 // The times count from the end of the fetch. Without a time, the value never becomes stale or invalid.
@@ -41,7 +43,8 @@ struct Fetched {
 template <class T>
 class RefreshedValue {
  public:
-  // If T has ==, it stays the same pointer while fetches return an equal value, so that a change is cheap to detect.
+  // If T has ==, get() returns the same pointer while fetches return an equal value, so that a change is cheap to
+  // detect.
   using Value = std::shared_ptr<const T>;
   // These two run on the executor of a caller, never concurrently. `masked` means that a valid value remains.
   using Fetch = std::function<Task<Result<Fetched<T>>>()>;

@@ -1,7 +1,7 @@
 // ServerMetrics defines all metrics of a Hansa server (see docs/reference/metrics.md).
 //
-// The `api` module updates the request metrics. The figures of the node and the listener are pulled from a callback at
-// each scrape.
+// The `host/api` module updates the request metrics. The figures of the node and the listener are pulled from a
+// callback at each scrape.
 //
 // Thread safety: all methods are thread-safe.
 #pragma once
@@ -38,7 +38,7 @@ struct MetadataNumbers {
   std::uint64_t commits = 0;           // Cumulative.
   std::uint64_t unknown_commits = 0;   // Cumulative. Commits whose outcome the store did not report.
   std::uint64_t resyncs = 0;           // Cumulative. Full reloads of the view.
-  std::uint64_t view_differences = 0;  // Cumulative.
+  std::uint64_t view_differences = 0;  // Cumulative. Mismatches found between the views of members.
   std::uint64_t size = 0;              // Size of the store in bytes.
   std::uint64_t used = 0;              // The bytes that count against `limit`.
   std::uint64_t limit = 0;             // The bytes at which pushes are refused, or 0.
@@ -57,14 +57,14 @@ struct ReplicationNumbers {
 
 // Figures of a cluster on disks in which each blob is assigned to only some members.
 struct PlacementNumbers {
-  std::uint64_t replicas = 0;  // 0 means all.
-  std::uint64_t unavailable_blobs = 0;
-  std::uint64_t assigned_bytes = 0;
-  std::uint64_t surplus_bytes = 0;
-  std::uint64_t dropped_bytes = 0;  // Cumulative.
-  std::uint64_t remote_bytes = 0;   // Cumulative.
+  std::uint64_t replicas = 0;           // Replicas per blob. 0 means that every member stores every blob.
+  std::uint64_t unavailable_blobs = 0;  // Blobs that are stored only on members that are down.
+  std::uint64_t assigned_bytes = 0;     // This member's share of the blobs.
+  std::uint64_t surplus_bytes = 0;      // Replicas that this member has yet to hand over or drop.
+  std::uint64_t dropped_bytes = 0;      // Cumulative.
+  std::uint64_t remote_bytes = 0;       // Cumulative. Read from peers for blobs that are not assigned here.
   std::uint64_t extra_copy_bytes = 0;
-  bool full = false;
+  bool full = false;  // This member takes no new replicas for lack of space.
 };
 
 // The voters of a managed etcd, without learners.
@@ -104,13 +104,13 @@ struct LogNumbers {
 
 // Figures of read leases (cluster/read_lease/settings.h). All but the first two are cumulative.
 struct ReadLeaseNumbers {
-  bool held = false;
-  std::uint64_t readers = 0;
+  bool held = false;          // This node has a lease.
+  std::uint64_t readers = 0;  // Nodes that are registered to take leases.
   std::uint64_t reads = 0;
-  std::uint64_t waits = 0;
+  std::uint64_t waits = 0;  // Writes and answers that waited for nodes with leases.
   double wait_seconds = 0;
-  std::uint64_t expired_waits = 0;
-  std::uint64_t revocations = 0;
+  std::uint64_t expired_waits = 0;  // Waits that lasted until the lease of a silent node had run out.
+  std::uint64_t revocations = 0;    // Leases of other nodes that this node revoked.
 };
 
 // The figures that are read at each scrape. Cumulative ones count from the start of the process.

@@ -16,22 +16,23 @@
 namespace hansa::oci {
 
 inline constexpr std::string_view signature_suffix = ".sig";
-// Of cosign's tags for signatures, attestations and bills of materials.
+// The suffixes of cosign's tags for signatures, attestations and bills of materials.
 inline constexpr std::array<std::string_view, 3> cosign_suffixes = {signature_suffix, ".att", ".sbom"};
 
 // The artifact types of signatures. A bundle of Sigstore may also hold an attestation.
 inline constexpr std::array<std::string_view, 3> signature_types = {"application/vnd.dev.cosign.artifact.sig.v1+json",
                                                                     "application/vnd.dev.sigstore.bundle.v0.3+json",
                                                                     "application/vnd.cncf.notary.signature"};
-// Also accepts other versions of the bundle.
+// Returns true for one of `signature_types`, and for any other version of the Sigstore bundle.
 bool is_signature_type(std::string_view artifact_type);
 
 // Returns the tag "sha256-<hex><suffix>", or nullopt for a digest that is too long for a tag. Without a suffix it is
 // the tag of the index of referrers (distribution-spec, "Referrers Tag Schema").
 std::optional<Tag> attachment_tag(const Digest& subject, std::string_view suffix);
-// Returns those tags of the subject: that of its referrers, and cosign's.
+// Returns the subject's attachment_tag() without a suffix and with each of `cosign_suffixes`.
 std::vector<Tag> attachment_tags(const Digest& subject);
-// The reverse, for any suffix that starts with a dot. The name alone does not make an attachment; see subject_of().
+// Returns the digest in a tag of the form "sha256-<hex>" or "sha256-<hex>.<anything>", and otherwise nullopt. Such a
+// name alone does not make an attachment; see subject_of().
 std::optional<Digest> subject_in_tag(std::string_view tag);
 inline bool has_digest_form(const Tag& tag) {
   return subject_in_tag(tag.text()).has_value();

@@ -1,5 +1,6 @@
-// A Digest identifies content as "<algorithm>:<hex hash>" (image-spec, descriptor.md#digests). The `api` module parses
-// digests once, and all other modules use this type instead of strings. The hash is stored inline, so copies are cheap.
+// A Digest identifies content as "<algorithm>:<hex hash>" (image-spec, descriptor.md#digests). The `host/api` module
+// parses digests once, and all other modules use this type instead of strings. The hash is stored inline, so copies are
+// cheap.
 #pragma once
 
 #include <array>
@@ -46,7 +47,8 @@ class Digest {
   std::array<std::byte, 64> hash_{};
 };
 
-// Computes a digest incrementally. Its state is never persisted (H12). Not thread-safe.
+// Computes a digest incrementally. Its state must not be persisted, because a power failure can lose bytes that were
+// already hashed (H12). Not thread-safe.
 class Hasher {
  public:
   explicit Hasher(Algorithm algorithm);

@@ -7,8 +7,8 @@
 
 namespace hansa::oci {
 
-// An export sets this annotation of index.json. Its entries are in the order of their pushes, whatever the times of the
-// files are.
+// An export sets this annotation in index.json to state that the entries are listed in the order of their pushes. An
+// import then uses that order instead of the times of the files.
 inline constexpr const char* push_order_annotation = "hansa.in-push-order";
 
 // Returns "imported-" followed by the first digits of the digest.

@@ -10,8 +10,8 @@ inline constexpr std::string_view header = "Hansa-Relay";
 
 inline constexpr std::string_view copy = "copy";            // The push of a push mirror.
 inline constexpr std::string_view client = "client";        // A client made this delete at some site.
-inline constexpr std::string_view retention = "retention";  // Retention made it at some site.
-inline constexpr std::string_view unknown = "unknown";
+inline constexpr std::string_view retention = "retention";  // Retention made this delete at some site.
+inline constexpr std::string_view unknown = "unknown";      // The sender gave no cause that this version knows.
 
 // Returns one of the causes above, or empty text for a client's own request. `value` is that of the header. A version
 // of Hansa that sends none is recognised by its user agent.

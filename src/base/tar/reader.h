@@ -20,9 +20,9 @@
 namespace hansa::tar {
 
 struct Limits {
-  std::size_t entries = 0;
-  // Of the decompressed archive, with its headers and skipped entries. The same limit applies to all that read()
-  // returns, which can be more, because a sparse file does not store its zeros.
+  std::size_t entries = 0;  // The maximum number of entries. Neither limit takes 0 to mean "unlimited".
+  // The maximum size of the decompressed archive, with its headers and skipped entries. The same limit applies to all
+  // that read() returns, which can be more, because a sparse file does not store its zeros.
   std::uint64_t bytes = 0;
 };
 

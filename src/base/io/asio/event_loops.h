@@ -1,5 +1,5 @@
 // The production executors: one Boost.Asio io_context and thread per core, plus the thread pools for blocking work.
-// Only `http` and this module's .cc files may access the io_context, through base/io/asio/native.h.
+// Only `net/http` and this module's .cc files may access the io_context, through base/io/asio/native.h.
 #pragma once
 
 #include <cstddef>

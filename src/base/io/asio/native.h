@@ -1,5 +1,5 @@
-// Loop is an Executor backed by one io_context and one thread. Only `http` and this module's .cc files may include this
-// header. All other code uses io::Executor, which also documents the threading rules.
+// Loop is an Executor backed by one io_context and one thread. Only `net/http` and this module's .cc files may include
+// this header. All other code uses io::Executor, which also documents the threading rules.
 //
 // Posting from the loop's own thread makes no system call.
 #pragma once
