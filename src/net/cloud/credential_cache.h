@@ -28,7 +28,8 @@ inline constexpr io::Duration expiry_margin = std::chrono::seconds(10);
 // validity of an instance's credentials during an outage without changing their date.
 inline constexpr io::Duration min_credential_lifetime = std::chrono::minutes(1);
 inline constexpr io::Duration renewal_interval = std::chrono::seconds(15);  // Between early renewals that fail.
-// An early renewal delays a request, and must leave it most of its time. A read of the commit log has 5 s.
+// Limits a renewal while the old credentials are still valid. It is short because the renewal delays a request, which
+// may itself have only 5 s, as a read of the commit log does.
 inline constexpr io::Duration renewal_timeout = std::chrono::seconds(2);
 inline constexpr io::Duration credential_fetch_timeout = std::chrono::seconds(30);  // Without valid credentials.
 // Neither failures nor rejections cause fetches more often than this.

@@ -15,7 +15,7 @@
 
 namespace hansa::cloud {
 
-// A page of 1,000 keys of 1 KiB fits even if every byte is escaped.
+// The default limit of a response body. A page of 1,000 keys of 1 KiB fits even if every byte is escaped.
 inline constexpr std::size_t max_response_bytes = 8 * MiB;
 inline constexpr std::size_t max_credential_file_bytes = 1 * MiB;
 inline constexpr std::size_t max_quoted_bytes = 400;

@@ -21,10 +21,16 @@ struct OutgoingPolicy {
   std::string key = {};                         // The configuration key of `allowed_hosts`, for messages.
 };
 
-// Returns which addresses `target` may have. `service_address` is the class of the configured server's own address.
+// Returns the most internal class of address that `target` may have, so that another server cannot direct requests at
+// internal services. `service_address` is the class of the configured server's own address.
+// - A configured origin or an allowed host may have any address.
+// - Another target may be private if it and all origins use verified https, and the service is not public.
+// - Every other target must be public.
 io::AddressClass deepest_address_for(const Url& target, const OutgoingPolicy& policy, io::AddressClass service_address);
 
-// Fails with ErrorCode::precondition unless the service may send its clients' credentials to `endpoint`.
+// Succeeds if credentials may be sent to `endpoint`: it is a configured origin or an allowed host, or it and all
+// configured origins use verified https. Fails with ErrorCode::precondition otherwise, because an attacker on the
+// network could have named it.
 Result<void> check_credentials_endpoint(const Url& endpoint, const OutgoingPolicy& policy);
 
 class GuardedClient final : public io::HttpClient {

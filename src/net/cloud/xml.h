@@ -12,8 +12,8 @@
 
 namespace hansa::cloud {
 
-// Of tags and attributes, each of which can take over 100 bytes of memory. It allows 100 for each of the 5,000
-// blobs on a page of Azure.
+// The maximum number of tags and attributes in a document, each of which can take over 100 bytes of memory. It allows
+// 100 for each of the 5,000 blobs on a page of Azure.
 inline constexpr std::size_t max_xml_markup = 500'000;
 
 // Fails with ErrorCode::invalid if `text` is not XML, or exceeds max_response_bytes or max_xml_markup.

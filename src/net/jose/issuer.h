@@ -35,8 +35,8 @@ struct IssuerOptions {
   // A file with a bearer token for the requests of both documents, or empty. It is read for each fetch, because such
   // tokens rotate. See may_receive_token().
   std::string token_file = {};
-  std::vector<std::string> allowed_hosts = {};  // These two become the cloud::OutgoingPolicy.
-  std::string allowed_hosts_key = "allowedHosts";
+  std::vector<std::string> allowed_hosts = {};     // See cloud::OutgoingPolicy.
+  std::string allowed_hosts_key = "allowedHosts";  // The configuration key of `allowed_hosts`, for messages.
 
   // Returns true if a token with these claims says that it comes from this provider.
   bool is_named_by(const Claims& claims) const;

@@ -32,8 +32,8 @@
 namespace hansa::peer {
 
 inline constexpr std::size_t max_join_bytes = 64 * 1024;  // Maximum size of a join request or response.
-// Per event loop. Heartbeats visit the members in turn, so a pool smaller than the cluster would never have the right
-// connection, and each ping would cost a TLS handshake.
+// The maximum number of idle connections per event loop. Heartbeats visit the members in turn, so a pool smaller than
+// the cluster would never have the right connection, and each ping would cost a TLS handshake.
 inline constexpr std::size_t max_idle_peer_connections = 512;
 
 struct PeerTls {
@@ -55,7 +55,8 @@ struct PeerOptions {
   std::size_t replay_capacity = 65'536;  // The capacity of the ReplayGuard.
 };
 
-// Returns the "host:port" of a member. It is invoked for every call.
+// Returns the "host:port" of a member, or nullopt, which fails the call with ErrorCode::unavailable. It is invoked for
+// every call.
 using Resolver = std::function<std::optional<std::string>(io::NodeId)>;
 // Handles a join request. The sender does not have the secret yet, so the handler must authenticate the request.
 using JoinHandler = std::function<io::Task<Result<std::string>>(std::string request, std::string client_address)>;

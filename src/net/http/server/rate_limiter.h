@@ -28,8 +28,9 @@ struct RateLimits {
   bool operator==(const RateLimits&) const = default;
 };
 
-// Counters that are started within one second. Beyond them, all further paths of a client share one of as many spare
-// counters. Passing such requests would let a flood switch the limit off, and refusing them would lock out all clients.
+// The maximum number of counters for pairs of client and path within one second. Beyond it, all further paths of a
+// client share a counter, which a hash of the client selects from a second set of this size. Passing such requests
+// would let a flood switch the limit off, and refusing them would lock out all clients.
 inline constexpr std::size_t max_rate_counters = 65536;
 
 // Thread-safe.

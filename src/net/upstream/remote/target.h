@@ -35,8 +35,8 @@ struct ManifestUpload {
 // registries set it in any case.
 struct TagWrite {
   oci::Tag tag;
-  std::optional<oci::Digest> previous;
-  std::int64_t pushed_ms = 0;  // See base/oci/push_time.h. It is not sent if it is 0.
+  std::optional<oci::Digest> previous;  // If unset, the tag must not exist.
+  std::int64_t pushed_ms = 0;           // See base/oci/push_time.h. It is not sent if it is 0.
 };
 
 class TargetRegistry {
