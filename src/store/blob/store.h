@@ -43,12 +43,13 @@ class BlobReader {
   virtual io::Task<Result<void>> verify(std::uint64_t offset, std::uint64_t length) = 0;
   // Returns true if verify() would not need to read the disk for this range.
   virtual bool is_verified(std::uint64_t offset, std::uint64_t length) const = 0;
-  // Reads verified bytes at `offset`. Returns fewer than out.size() only at the end of the blob.
+  // Reads verified bytes at `offset`. A reader of a stored file returns fewer than out.size() only at the end of the
+  // blob. See is_partial() for a blob that is still arriving.
   virtual io::Task<Result<std::size_t>> read(std::uint64_t offset, Bytes out) = 0;
   // Returns a file descriptor for sendfile() of verified ranges, or -1 if there is none.
   virtual int descriptor() const = 0;
-  // Returns true if the blob is still being fetched. Reads then wait for the data; the bytes received so far are
-  // correct.
+  // Returns true if the blob is still being fetched. Reads then wait for the data and may be short. Their bytes may be
+  // unverified: only the last bytes are withheld until the digest matches, so the caller must read to the end.
   virtual bool is_partial() const { return false; }
 };
 

@@ -1,5 +1,6 @@
 // MetadataStore is an ordered key-value store with revisions and compare-and-commit transactions. It is the source of
-// truth for all metadata. A single node uses SQLite and a cluster uses etcd. See docs/design/metadata.md.
+// truth for all metadata. A single node uses SQLite and a cluster uses etcd or a commit log in a bucket or in DynamoDB.
+// See docs/design/metadata.md.
 //
 // Every commit creates one revision. As in etcd, a key has a create revision (when it was last created), a mod revision
 // (when it was last changed) and a version (the number of writes since it was created). The store adds the key `head`

@@ -23,7 +23,8 @@ namespace hansa::object_store {
 // A store counts as failing after this many failed calls in a row, until a call succeeds or this time has passed.
 inline constexpr std::uint64_t failures_for_outage = 2;
 inline constexpr io::Duration outage_memory = std::chrono::minutes(1);
-// The same for the calls that store content, which alone end such a failure before this time.
+// Like outage_memory, for upload_error(). Only a successful call that stores content ends that failure early, because a
+// bucket may serve reads and still refuse writes.
 inline constexpr io::Duration upload_failure_memory = std::chrono::seconds(5);
 
 class CountingStore final : public ObjectStore {

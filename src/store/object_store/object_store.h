@@ -76,9 +76,9 @@ class ObjectStore {
 
   // Stores or replaces an object. The provider verifies a checksum of the body.
   virtual io::Task<Result<void>> put(std::string key, io::SharedBytes body, ObjectKind kind) = 0;
-  // Stores a metadata object unless the key exists, in one attempt. Only success is a fact. ErrorCode::exists means
-  // that the provider reported an existing object or a concurrent write, and after any error the caller must read the
-  // key to learn the outcome. Fails with ErrorCode::unsupported if the provider has no conditional writes.
+  // Stores a metadata object unless the key exists, in one attempt. Only success tells the outcome. ErrorCode::exists
+  // means that the provider reported an existing object or a concurrent write, and after any error the caller must read
+  // the key to learn the outcome. Fails with ErrorCode::unsupported if the provider has no conditional writes.
   virtual io::Task<Result<void>> create(std::string key, io::SharedBytes body) = 0;
   // Fails with ErrorCode::range if the range begins at or after the end of the object.
   virtual io::Task<Result<ObjectBody>> get(std::string key, std::optional<ByteRange> range) = 0;

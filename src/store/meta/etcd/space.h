@@ -1,8 +1,8 @@
 // Decides, as pure functions, which commits a filling etcd still takes and what the operator is told (H15).
 //
 // At its quota etcd raises the alarm NOSPACE and refuses every put, also those of a removal. Each purpose of a commit
-// therefore has a lower limit of its own, and leaves space for the next step of the way out. See
-// docs/adr/0074-a-way-out-of-a-full-etcd.md.
+// therefore has a lower limit of its own. Pushes stop first, which leaves space for deletions, and deletions stop
+// before the purges and the garbage collection that free the space. See docs/adr/0074-a-way-out-of-a-full-etcd.md.
 #pragma once
 
 #include <cstdint>

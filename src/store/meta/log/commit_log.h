@@ -18,13 +18,13 @@
 
 namespace hansa::meta::log {
 
-// DynamoDB's limit is 400 KiB for an item with its key and attribute names.
+// The maximum size of an item's value. DynamoDB's limit is 400 KiB for an item with its key and attribute names.
 inline constexpr std::size_t max_item_bytes = 390 * KiB;
 
 // Items are numbered separately in each series.
 enum class Series : std::uint8_t {
   entry,  // Batches of commits.
-  trim,   // Trim points.
+  trim,   // Trim points, which announce that older entries will be deleted.
   probe,  // Items with which a node checks that create() refuses an existing item.
 };
 
@@ -50,7 +50,7 @@ class CommitLog {
   // Reads with strong consistency. Returns nullopt only if the service said that this item does not exist. A missing
   // bucket or table is an error.
   virtual io::Task<Result<std::optional<std::string>>> get(ItemName name) = 0;
-  // Creates the item unless it exists, in a single attempt. Only success is a fact. After any error, including
+  // Creates the item unless it exists, in a single attempt. Only success tells the outcome. After any error, including
   // ErrorCode::exists, the caller must read the item to learn the outcome, and the write may still take effect later.
   virtual io::Task<Result<void>> create(ItemName name, io::SharedBytes value) = 0;
   // Succeeds if the item is absent.

@@ -70,9 +70,10 @@ struct Timings {
   io::Duration verify_interval = std::chrono::minutes(1);        // How often Store::verify() runs by itself.
   io::Duration retry_interval = std::chrono::milliseconds(250);  // The first delay after a failure; see log_backoff().
   io::Duration read_timeout = std::chrono::seconds(5);           // For one read of an item.
-  // A node that has not seen the end of the log for this long looks behind an empty slot before it relies on it.
+  // A node that has not seen the end of the log for this long also looks for later entries before it takes an absent
+  // entry for the end, because that entry may have been lost.
   io::Duration look_ahead_after = std::chrono::seconds(1);
-  // For one create. SeaweedFS delays overlapping writes of a key in steps of 2 s.
+  // Limits one create. It is long because SeaweedFS delays overlapping writes of a key in steps of 2 s.
   io::Duration write_timeout = std::chrono::seconds(15);
   io::Duration forward_timeout = std::chrono::seconds(3);  // For the preferred writer. The next gets twice as long.
   io::Duration barrier_deadline = std::chrono::seconds(5);
@@ -111,8 +112,8 @@ struct StoreOptions {
   std::function<void(const Error&)> on_stop = nullptr;
   // If true, ready() returns before the store has written anything, and writes fail until join() has succeeded.
   bool joins_later = false;
-  // Set it if the provider is known to be away. ready() then returns at once if the view's file has at least this
-  // revision, and the store behaves as in an outage until it has checked the view against the log.
+  // Set it if the bucket or table is known to be unreachable. ready() then returns at once if the view's file has at
+  // least this revision, and the store behaves as in an outage until it has checked the view against the log.
   std::optional<EarlierBarrier> start_from_view = std::nullopt;
   Timings timings;
   std::size_t checkpoint_part_bytes = 8 * MiB;  // The size at which a checkpoint continues in another object.
@@ -147,9 +148,9 @@ class Store : public ReplicatedStore, public InheritedView {
   // Opens the view's file and starts the store on its executor. Does not wait for the log. The projections must outlive
   // the store.
   //
-  // ready() waits while the provider is away. It fails with ErrorCode::unsupported if the provider has no create-only
-  // writes or the log has a newer format, with corrupt if the log was lost, went back or is damaged, with denied if the
-  // metadata can be read anonymously, and with the provider's unauthenticated, denied or invalid.
+  // ready() waits while the provider is unreachable. It fails with ErrorCode::unsupported if the provider has no
+  // create-only writes or the log has a newer format, with corrupt if the log was lost, went back or is damaged, with
+  // denied if the metadata can be read anonymously, and with the provider's unauthenticated, denied or invalid.
   static Result<std::unique_ptr<Store>> open(StorePorts ports, StoreOptions options,
                                              std::vector<sqlite::Projection*> projections);
 
