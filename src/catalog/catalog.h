@@ -47,7 +47,8 @@ inline constexpr std::string_view all_records;
 // Set in meta::BarrierResult::round if a lease took the place of the barrier. Reads of one scope have the same round
 // until that scope changes.
 inline constexpr std::uint64_t leased_round = std::uint64_t{1} << 63U;
-// Set beside leased_round if uploads wait for leases too, so that the view lacks no blob and no repository.
+// Set together with leased_round if the commits of uploads also wait for nodes with leases. The view then has every
+// acknowledged blob and repository, so the caller may answer "not found" without a barrier.
 inline constexpr std::uint64_t complete_round = std::uint64_t{1} << 62U;
 constexpr bool is_leased(const meta::BarrierResult& result) {
   return (result.round & leased_round) != 0;
@@ -168,9 +169,11 @@ class Catalog {
     const ReadLeases* const leases = leases_;
     return leases == nullptr || leases->is_stable(scope, revision);
   }
-  // `leases` may be null. Otherwise it must exist until it has been replaced and all calls have returned.
+  // If `leases` is null, begin_read() always passes a barrier. Otherwise it must exist until it has been replaced and
+  // all calls have returned.
   void set_read_leases(ReadLeases* leases) { leases_ = leases; }
-  // Makes submit() add each change of a tag to the history. The rule of set_read_leases() applies to `rules`.
+  // Makes submit() add each change of a tag to the history. Null turns that off. `rules` must exist until it has been
+  // replaced and all calls have returned.
   void set_history(const HistoryRules* rules) { history_ = rules; }
   // Returns true if any barrier that this process started within the last `span` (of boot time) has succeeded.
   bool passed_within(io::Duration span) const;

@@ -1,6 +1,7 @@
 // RecentPulls is the set of manifests that clients have pulled by digest from this node and whose records may still
-// need a renewal. The registry adds to it, and maintenance empties it (registry/maintenance/gc/pull_renewer.h).
-// Only stored manifests enter it, which bounds its size. It drops none, because that one would be collected in use.
+// need a renewal, which resets their age for garbage collection. The registry adds to it, and maintenance empties it
+// (registry/maintenance/gc/pull_renewer.h). Only stored manifests enter it, which bounds its size. It never evicts an
+// entry, because garbage collection could then remove a manifest that is in use.
 //
 // Thread safety: all methods may be called from any thread. note() does no I/O and does not allocate for a manifest
 // that is already in the set.

@@ -66,7 +66,8 @@ struct Plan {
 // The commit names `uploaded` unless the store has a sound object of a digest that is already referenced. A key that it
 // replaces goes to the trash. Call object_use() (catalog/object_use.h) before discarding `uploaded`. The planner fails
 // with ErrorCode::conflict if it has no object to name, and the content must then be uploaded again: `uploaded` is
-// below the horizon or in the trash, or it is absent and the store's record is absent or damaged.
+// older than the horizon (see HorizonRecord) or in the trash, or it is absent and the store's record is absent or
+// damaged.
 struct ObjectSource {
   std::string store;
   // A complete object whose content matched the digest. nullopt selects the object that the store already has.
@@ -122,12 +123,13 @@ struct ManifestPut {
   // valid. `current` is the tag's current digest, or null. An empty callback allows everything.
   std::function<Result<void>(const oci::Tag&, const oci::Digest* current)> may_put_tag;
   std::function<Result<void>(bool exists)> may_put_manifest;  // Called once, whether or not there are tags.
-  bool check_sizes = true;
+  bool check_sizes = true;  // False skips the check of the descriptors' sizes, as imports and restores do.
   std::optional<ObjectSource> object = std::nullopt;  // The manifest body in a bucket. `receipts` is then ignored.
   std::string upstream = {};    // ManifestRecord::upstream. Only the planners in plan_mirror.h may get a value here.
   std::string credential = {};  // See ManifestRecord::first_credential.
-  // If the manifest is absent, the history must keep it, or the push fails with ErrorCode::not_found. Its tombstone
-  // then stands in for its blobs.
+  // True for a restore from the history. If the manifest is absent, the history must keep its tombstone, or the push
+  // fails with ErrorCode::not_found. Its blobs need not be present in the repository, because the tombstone has
+  // protected them.
   bool from_history = false;
   std::int64_t origin_ms = 0;  // When the tags were pushed at another site (base/oci/push_time.h), or 0.
 };

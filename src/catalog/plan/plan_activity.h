@@ -12,7 +12,7 @@ namespace hansa::catalog {
 
 inline constexpr std::size_t max_activity_text = 1024;  // In bytes, for each text of an entry. The rest is cut off.
 
-// An administrative change. Administrators and the owners of `scope` see it. No member may hold a secret.
+// An administrative change. Administrators and the owners of `scope` see it. No field may hold a secret.
 struct Activity {
   Author author;
   std::string action;       // A constant in snake case, such as "member_added".
@@ -25,7 +25,8 @@ struct Activity {
 // entry's key is new, so it causes no conflict.
 void add_activity(const Planning& planning, const Activity& activity, Plan& plan);
 
-// The same for a complete record, whose `operation` it sets. Its key has the time `order_ms` if that is the later one.
+// Like add_activity(), for a complete record. The entry's key contains the later of `record.time_ms` and `order_ms`, so
+// a caller can sort the entry after one from a node whose clock is ahead.
 void add_activity_record(const Planning& planning, ActivityRecord record, Plan& plan, std::int64_t order_ms = 0);
 
 }  // namespace hansa::catalog

@@ -19,7 +19,7 @@ struct TagClaim {
 struct MirrorChange {
   oci::RepositoryName repository;
   oci::Digest digest;
-  std::string upstream;  // Its name.
+  std::string upstream;  // The result of upstream::Client::name().
   std::optional<TagClaim> claim = std::nullopt;
 };
 
@@ -50,15 +50,16 @@ Result<Plan> plan_evict(const Planning& planning, const oci::RepositoryName& nam
 // is empty for any other blob, and if the link is younger than `min_age` ticks.
 Result<Plan> plan_note_blob_use(const Planning& planning, const oci::RepositoryName& name, const oci::Digest& digest,
                                 std::uint64_t min_age);
-// Deletes such a blob, like plan_delete_blob(). The plan is empty unless its link still has the revision `mod`, so a
-// blob that was used or pushed meanwhile stays.
+// Deletes a mirrored blob that no manifest needs, like plan_delete_blob(). The plan is empty unless its link still has
+// the revision `mod`, so a blob that was used or pushed meanwhile stays.
 Result<Plan> plan_evict_blob(const Planning& planning, const oci::RepositoryName& name, const oci::Digest& digest,
                              Revision mod, const TaskLeadership& task);
 
 // Deletes a tag that came from `upstream`, because the upstream no longer has it. The plan is empty for any other tag.
 Result<Plan> plan_remove_mirrored_tag(const Planning& planning, const oci::RepositoryName& name, const oci::Tag& tag,
                                       const std::string& upstream);
-// Deletes the records of such tags that retention has removed (plan_retention.h), up to max_sweep_records.
+// Deletes the records that retention saved when it removed these tags (plan_retention.h). It considers only the first
+// max_sweep_records tags.
 Result<Plan> plan_forget_expired(const Planning& planning, const oci::RepositoryName& name,
                                  const std::vector<oci::Tag>& tags);
 

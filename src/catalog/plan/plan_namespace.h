@@ -1,5 +1,6 @@
-// A namespace accepts content only while its *open marker* exists. Its deletion removes the marker first, so nothing
-// that its roles have allowed can arrive after the names have fallen to other rules. The rules in plan.h apply.
+// A namespace accepts content only while its *open marker* exists. The deletion of a namespace removes the marker
+// first. Otherwise a push that a role in the namespace has authorized could commit after the deletion, when other
+// access rules govern the repository. The rules in plan.h apply.
 #pragma once
 
 #include <string>

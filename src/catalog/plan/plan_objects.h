@@ -35,7 +35,7 @@ Result<Plan> plan_trash_objects(const Planning& planning, const std::vector<Obje
 // can name its key again.
 Result<Plan> plan_trash_deleted(const Planning& planning, const std::vector<TrashEntry>& entries,
                                 const std::optional<TaskLeadership>& task);
-// Raises the horizon to `tick`. The plan is empty if it is not lower than that.
+// Raises the horizon (see HorizonRecord) to `tick`. The plan is empty if the horizon is already at or above it.
 Result<Plan> plan_raise_horizon(const Planning& planning, TickNumber tick, const std::optional<TaskLeadership>& task);
 
 }  // namespace hansa::catalog

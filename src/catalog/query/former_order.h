@@ -1,4 +1,5 @@
-// Finds the place in the order of pushes that a restore from the history gives back. The functions follow the rules of
+// A tag or manifest that is restored from the history gets back its old place in the order of pushes, so that retention
+// does not take it for the newest. These functions find that place. They have the errors and the thread rule of
 // Snapshot.
 #pragma once
 
@@ -10,7 +11,8 @@ namespace hansa::catalog {
 // Returns the place of the last push of a manifest, also if it is deleted. An unknown one counts as pushed now.
 Result<PushOrder> former_order(Snapshot& view, const oci::RepositoryName& name, const oci::Digest& digest);
 
-// Returns the place that the tag had when it last pointed to `digest`. If it never did, that of the manifest.
+// Returns the place that the tag had when it last pointed to `digest`. If the history has no such change, returns the
+// place of the manifest.
 Result<PushOrder> former_order(Snapshot& view, const oci::RepositoryName& name, const oci::Digest& digest,
                                const oci::Tag& tag);
 

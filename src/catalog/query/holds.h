@@ -1,5 +1,6 @@
 // Queries of the entries that keep content, by their age and size (docs/design/history.md). They read the transaction
-// of a Snapshot, and have its errors and its thread rule. A *group* is a history_group_of(), or empty for all groups.
+// of a Snapshot, and have its errors and its thread rule. A *group* is the first component of repository names
+// (history_group_of()). history.h defines entries and their weights.
 #pragma once
 
 #include <cstdint>
@@ -18,9 +19,10 @@ namespace hansa::catalog {
 
 inline constexpr Revision after_all_revisions = std::numeric_limits<std::int64_t>::max();
 
+// An entry's protection of one manifest, which can be restored for as long as the hold lasts.
 struct Hold {
-  std::string key;  // Of its entry.
-  Revision create = 0;
+  std::string key;      // Of its entry.
+  Revision create = 0;  // The revision that created the entry.
   oci::Digest digest;
 };
 
@@ -33,16 +35,20 @@ struct KeepingEntries {
 struct CountedContent {
   std::set<std::pair<std::int64_t, std::int64_t>> manifests;  // The ids of the repository and the digest.
   std::set<std::int64_t> blobs;
-  std::uint64_t bytes = 0;  // Distinct bytes of deleted manifests, without what their repository still has in others.
+  // The size of the counted manifests that are deleted, and of their blobs. Each blob counts once, and not at all if a
+  // present manifest of its repository references it.
+  std::uint64_t bytes = 0;
 };
 
 class Holds {
  public:
   explicit Holds(Snapshot& view) : view_(view) {}
 
-  // Returns the first revision whose records may be younger than `time` on the GC clock.
+  // Returns the first revision whose records may be younger than `time` on the GC clock. Returns 0 if all records may
+  // be.
   Result<Revision> first_within(io::Duration time);
-  // Returns the oldest entries of a group that were created before `before`, until they have `weight`.
+  // Returns the oldest entries with holds that were created before revision `before`, until their weights add up to at
+  // least `weight`. An empty `group` selects all groups.
   Result<KeepingEntries> oldest(std::string_view group, Revision before, std::uint64_t weight);
   // Return the weights of all groups that keep content, and of the repositories of one group.
   Result<std::map<std::string, std::uint64_t>> groups();

@@ -14,8 +14,9 @@
 
 namespace hansa::catalog {
 
-inline constexpr std::size_t max_examined_tags = 10'000;     // Of one manifest.
-inline constexpr std::size_t max_examined_owners = 256;      // Of one manifest, at all depths together.
+inline constexpr std::size_t max_examined_tags = 10'000;  // Of one manifest.
+// The indexes and subjects that are searched above one manifest, at all depths together.
+inline constexpr std::size_t max_examined_owners = 256;
 inline constexpr std::size_t max_listed_attachments = 2000;  // In one query.
 inline constexpr std::size_t max_attachments = 20'000;       // Of one manifest.
 
@@ -28,12 +29,13 @@ struct AttachedManifest {
 Result<std::vector<AttachedManifest>> attachments_of(Snapshot& view, const oci::RepositoryName& name,
                                                      const oci::Digest& subject, std::size_t limit = max_attachments);
 
-// Returns the manifests to which `digest` is directly attached. They need not exist.
+// Returns the manifests to which `digest` is directly attached. They need not exist. It examines only the first
+// max_examined_tags tags.
 Result<std::vector<oci::Digest>> subjects_of(Snapshot& view, const oci::RepositoryName& name,
                                              const oci::Digest& digest);
 
-// Returns a tag that `wanted` accepts, of the manifest or of one that it is a part of. Fails with ErrorCode::too_many
-// if it finds none within the limits above.
+// Returns a tag that `wanted` accepts, of the manifest or of one that it is a part of. Returns nullopt if there is
+// none. Fails with ErrorCode::too_many if a limit above ends the search before it finds one.
 Result<std::optional<oci::Tag>> find_tag_above(Snapshot& view, const oci::RepositoryName& name,
                                                const oci::Digest& digest,
                                                const std::function<bool(const oci::Tag&)>& wanted);

@@ -61,7 +61,7 @@ class MirroredLinks {
   Snapshot& view_;
 };
 
-// Returns true if the mirror must leave the tag alone. An imported tag counts as mirrored.
+// Returns true if a client pushed the tag, so that the mirror must not change it. An imported tag counts as mirrored.
 bool is_pushed(const TagRecord& tag);
 Result<bool> has_pushed_tag(Snapshot& view, const oci::RepositoryName& name, const oci::Digest& digest);
 
@@ -98,7 +98,7 @@ struct IncompleteId {
 Result<std::vector<IncompleteId>> list_incomplete(Snapshot& view, const std::optional<IncompleteId>& after,
                                                   std::size_t limit);
 
-// What incomplete manifests claim about a blob. It proves nothing.
+// What incomplete manifests claim about a blob. The values have not been checked against the blob's content.
 struct AwaitedBlob {
   std::string upstream;
   std::string media_type;

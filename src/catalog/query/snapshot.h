@@ -261,7 +261,8 @@ class Snapshot final : public meta::Snapshot {
                                            const std::function<bool(const oci::RepositoryName&)>& readable = nullptr);
   // Lists every repository that has ever had a record, for sweeps.
   Result<NamePage> all_repositories(std::string_view after, std::size_t limit);
-  // Lists referrers whose artifact type is in `types`, or all referrers if `types` is empty.
+  // Lists referrers whose artifact type is in `types`, or all referrers if `types` is empty. The page ends after
+  // `limit` referrers, or once their annotations have reached `max_bytes`.
   Result<ReferrerPage> list_referrers(const oci::RepositoryName& name, const oci::Digest& subject,
                                       const std::vector<std::string>& types, const std::optional<oci::Digest>& after,
                                       std::size_t limit, std::size_t max_bytes);

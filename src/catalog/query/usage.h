@@ -1,6 +1,6 @@
-// The account of space: the bytes that the registry and each namespace store, by what keeps them (view/space.h). A
-// namespace is the first component of repository names, and the empty name stands for the registry. A foreign layer
-// or the child of an index counts only while it is stored.
+// Queries for the bytes that the registry and each namespace store, by what keeps them (view/space.h). A namespace is
+// the first component of repository names, and the empty name stands for the registry. A foreign layer or the child of
+// an index counts only while it is stored.
 //
 // The view keeps the sums, so the time of these queries does not depend on what is stored, unless noted. They have the
 // errors and the thread rule of Snapshot.
@@ -43,9 +43,11 @@ class Usage {
   Result<NamespaceUsage> of(std::string_view name);
   // Returns the bytes that only the history keeps.
   Result<std::uint64_t> kept_by(std::string_view name);
-  // Returns by how many bytes the usage grows if `manifest` is pushed to a repository of the namespace.
-  // With `assumed`, the content in it is taken as counted already, and that of the manifest is added to it.
-  using Content = std::set<std::pair<oci::Digest, std::uint64_t>>;  // With the sizes.
+  // Digests with their sizes in bytes.
+  using Content = std::set<std::pair<oci::Digest, std::uint64_t>>;
+  // Returns by how many bytes the usage grows if `manifest` is pushed to a repository of the namespace. To add up
+  // several pushes, pass the same `assumed` to each call: a call skips the content in it and inserts what it counts, so
+  // a shared layer counts once.
   Result<std::uint64_t> added_by(std::string_view name, const oci::Digest& digest, const oci::Manifest& manifest,
                                  Content* assumed = nullptr);
 
@@ -65,10 +67,12 @@ class Usage {
   // A pushed manifest to which no tag leads, or a blob of unattached_in().
   enum class Loose : std::uint8_t { manifest, blob };
   using Item = std::pair<oci::RepositoryName, oci::Digest>;
-  // Lists them in order. It reads a row for each repository that it passes, and for each item that it returns.
+  // Lists the loose manifests or blobs of the namespace, ordered by repository and digest. It reads a row for each
+  // repository that it passes, and for each item that it returns.
   Result<std::vector<Item>> loose_items(Loose kind, std::string_view name, const std::optional<Item>& after,
                                         std::size_t limit);
   static std::string loose_items_query(Loose kind);  // Returns its SQL, whose plan a test checks.
+  // Returns true if the manifest is present and no tag leads to it.
   Result<bool> is_untagged(const Item& manifest);
   // Returns true if the manifest has lost a tag, an index or its subject since its record was last written.
   Result<bool> is_left_over(const Item& manifest);

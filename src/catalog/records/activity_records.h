@@ -45,17 +45,20 @@ struct PushOrder {
 // When a client pushed a tag. Unlike a PushOrder, it has a meaning at other sites (ADR 82).
 struct PushTime {
   std::int64_t wall_ms = 0;  // By the clock of the site that received the push.
-  bool is_copied = false;    // That is another site, whose push mirror has stated the time.
+  bool is_copied = false;    // True if another site received the push, and its push mirror has stated the time.
 };
 
-// Tags that one commit changed in the same way.
+// Tags that one commit changed in the same way. For manifests A and B:
+// - A tag moves: `from` is A, `to` is B, and `tags` has the tag.
+// - A is deleted: `from` is A, `deletes_manifest` is true, and `tags` has the tags that A had.
+// - B is a new referrer, or returns after a deletion: `to` is B, and `tags` is empty.
 struct TagChange {
   std::optional<oci::Digest> from = {};  // Unset if the tags are new.
   std::optional<oci::Digest> to = {};    // Unset if they were removed.
   std::vector<oci::Tag> tags = {};
-  bool deletes_manifest = false;            // `from` was deleted too. If not, empty `tags` mean that `to` has arrived.
+  bool deletes_manifest = false;            // The manifest `from` was deleted.
   bool keeps = false;                       // The entry keeps `from` and its parts from garbage collection.
-  std::vector<PushOrder> pushed = {};       // When each of the first `tags` was set to `from`.
+  std::vector<PushOrder> pushed = {};       // When tags[i] was set to `from`. May be shorter than `tags`.
   std::vector<PushTime> push_times = {};    // Parallel to `pushed`, or empty.
   std::optional<oci::Digest> subject = {};  // Of a manifest that has arrived or was deleted.
 };

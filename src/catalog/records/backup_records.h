@@ -27,8 +27,8 @@ struct RestoreRecord : RecordBase {
 // Returns the error for a catalog that has a RestoreRecord.
 Error unfinished_restore();
 
-// A restore cannot reproduce revisions. It gives all tags and manifests this revision of their push, which precedes
-// every real push, and a rank that orders them among themselves.
+// A restore cannot reproduce revisions. It records this revision as the push of all tags and manifests, so that they
+// precede every later push. A rank (restored_rank()) preserves their order among themselves.
 inline constexpr Revision restored_revision = 1;
 // Returns 0 for a record without a rank. A higher rank means a later push.
 std::uint64_t restored_rank(const RecordBase& record);

@@ -30,8 +30,9 @@ struct AliveRecord : RecordBase {
   std::optional<std::uint64_t> seconds_left;  // Estimated time until backfill completes, if known.
   std::uint64_t sent = 0;      // Payload bytes sent to clients and peers during this run (base/io/traffic.h).
   std::uint64_t received = 0;  // Payload bytes received from them.
-  // The revision of the node record for whose drain the node no longer serves clients that depend on it, or 0. A drain
-  // ends only when this matches. The first record of an active node omits it, and a drain does not wait for that.
+  // The node's consent to the end of its drain. Once no client depends on a draining node, it stores the mod revision
+  // of its NodeRecord here; until then the value is 0. plan_leave() requires that revision, so consent to an earlier
+  // drain does not count. The field is unset in the first record of an active node, and a drain then does not wait.
   std::optional<Revision> may_leave_at;
   // The remaining fields are set only under a layout with a number of replicas.
   bool full = false;          // The disk has too little free space for new replicas.
@@ -81,7 +82,8 @@ struct StatsRecord : RecordBase {
   static const Codec<StatsRecord> codec;
   std::uint64_t pulls = 0;  // Total, including evicted entries.
   std::int64_t last_ms = 0;
-  // GC clock time after which no existing tag or manifest without an entry was pulled; 0 if none was ever pulled.
+  // The GC clock time of the latest pull whose entry was evicted although its tag or manifest existed, or 0 if there
+  // was none. A tag or manifest without an entry may have been pulled up to this time.
   std::int64_t forgotten_ms = 0;
   PullCounts entries;
 };
@@ -101,7 +103,8 @@ inline constexpr std::string_view reader_prefix = "reader/";  // Followed by the
 
 inline constexpr io::Duration default_read_lease = std::chrono::seconds(2);
 inline constexpr io::Duration min_read_lease = std::chrono::milliseconds(100);
-// A node that cannot tell who the readers are waits this long, so a higher value needs a new format.
+// Raising this limit needs a new format of the registry, because a node that cannot tell who the readers are assumes
+// that every lease has ended after this time.
 inline constexpr io::Duration max_read_lease = std::chrono::seconds(10);
 
 struct ReaderRecord : RecordBase {

@@ -16,7 +16,7 @@ inline constexpr std::size_t max_incomplete_body = 32 * 1024;  // In bytes.
 inline constexpr std::size_t max_incomplete_manifests = 256;   // Per repository.
 inline constexpr std::size_t max_pending_tags = 256;           // Per repository.
 inline constexpr std::size_t max_tags_per_incomplete = 32;     // One commit must be able to set them all.
-// Concurrent commits can exceed the limits per repository.
+// The most records that one scan reads. It is above the limits per repository, which concurrent commits can exceed.
 inline constexpr std::size_t max_incomplete_scanned = 4096;
 inline constexpr std::chrono::milliseconds incomplete_lifetime = std::chrono::hours(24);  // On the GC clock.
 
@@ -31,7 +31,7 @@ std::string pending_tag(const oci::RepositoryName& name, const oci::Tag& tag);
 // A manifest that may be served, and whose arrived blobs are safe from garbage collection.
 struct IncompleteManifest : RecordBase {
   static const Codec<IncompleteManifest> codec;
-  std::string upstream;  // Its name.
+  std::string upstream;  // The result of upstream::Client::name().
   std::string media_type;
   std::string body;
 };

@@ -15,11 +15,13 @@
 
 namespace hansa::catalog {
 
-// Older versions read only stats/<name>, so they would take the content of the pages for never pulled.
+// Pages are written only from this format of the registry on. Older versions read only stats/<name>, and would conclude
+// that the tags and manifests in the pages were never pulled.
 inline constexpr std::uint32_t pull_pages_format = 3;
 inline constexpr std::size_t max_pull_page_entries = 32;  // A larger page is split.
 inline constexpr std::string_view last_pull_bound = "~";  // Greater than every id.
-// Stands for pulls that a node had no memory to attribute. Each reference of the repository may have had one.
+// The id for pulls whose tag or digest a node could not record, for example for lack of memory. Retention must assume
+// that any tag or manifest of the repository was pulled at that time.
 inline constexpr std::string_view any_reference = "*";
 
 struct PullPageRecord : RecordBase {

@@ -1,5 +1,5 @@
-// The place of a tag or a manifest in the order of pushes, by which retention ranks it and tells its age. It lasts
-// through every way of bringing the record back (ADR 71).
+// The place of a tag or a manifest in the order of pushes, by which retention ranks it and tells its age. A record
+// keeps its place when it is restored from the history, from a backup or by `hansa gc --undo` (ADR 71).
 //
 // Thread safety: the functions are pure.
 #pragma once

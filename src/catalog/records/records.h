@@ -139,7 +139,7 @@ struct ManifestRecord : RecordBase {
 };
 ManifestRecord make_manifest_record(const oci::Manifest& manifest);
 
-// In the later two states, no push may use the tombstone's blobs and `hansa gc --undo` ignores it (P8).
+// In the states `kept` and `purged`, no push may use the tombstone's blobs and `hansa gc --undo` ignores it (P8).
 enum class TombstoneState : std::uint8_t {
   recent,
   kept,    // Its grace period is over, and it stays only for the history of tags.
@@ -150,7 +150,8 @@ enum class TombstoneState : std::uint8_t {
 struct ManifestTombstone : RecordBase {
   static const Codec<ManifestTombstone> codec;
   ManifestRecord manifest;  // The deleted record, including the operation that wrote it (H8).
-  // True if garbage collection, not a client, deleted the manifest. Only then can it be restored (plan_retention.h).
+  // True if garbage collection, not a client, deleted the manifest. Only then can `hansa gc --undo` restore it
+  // (plan_retention.h).
   bool swept = false;
   TombstoneState state = TombstoneState::recent;
   Revision deleted_mod = 0;  // If the tombstone was rewritten, the revision of the original delete; otherwise 0 (H14).

@@ -19,9 +19,11 @@
 
 namespace hansa::catalog {
 
+// An entry is `administrative` if it has no TagChange, `keeping` if one of them has TagChange::keeps, and else `tags`.
 enum class EntryKind : std::uint8_t { administrative, tags, keeping };
 
-// In catalog_change, this and a digest name the deletion or the return of a manifest. It sorts after all tags.
+// In catalog_change, the deletion or arrival of a manifest has a name such as "~sha256:...", which sorts after all
+// tags.
 inline constexpr std::string_view deleted_manifest_mark = "~";
 
 Result<void> create_activity_tables(meta::sqlite::Connection& connection);

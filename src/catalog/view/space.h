@@ -1,4 +1,4 @@
-// The parts of the account of space, and the rule that assigns each stored blob to one of them (ADR 72).
+// The parts into which stored bytes are divided, and the rule that assigns each stored blob to one of them (ADR 72).
 #pragma once
 
 #include <array>
@@ -23,16 +23,18 @@ struct Space {
   bool operator==(const Space&) const = default;
 };
 
-// How a record uses a blob. The first six are the parts of Space, in their order.
+// How a record uses a blob. The first six are the parts of Space, in their order. `deleted` is the link of a blob that
+// a client has deleted.
 enum class BlobUse : std::uint8_t { tagged, untagged, kept, mirrored, waiting, unattached, deleted };
 inline constexpr std::array space_parts{&Space::tagged,   &Space::untagged, &Space::kept,
                                         &Space::mirrored, &Space::waiting,  &Space::unattached};
 
 // The records that use one blob, in a namespace or in the whole registry.
 struct BlobUses {
-  // Those that prove that the bytes exist. A reference to a foreign layer or to the child of an index does not.
+  // The number of records that prove that the bytes exist. A reference to a foreign layer or to the child of an index
+  // does not.
   std::int64_t stored = 0;
-  std::array<std::int64_t, space_parts.size() + 1> by_use{};
+  std::array<std::int64_t, space_parts.size() + 1> by_use{};  // The number of records, indexed by BlobUse.
 
   // Returns the part in which the blob would count if it were stored.
   std::optional<BlobUse> first_use() const {
