@@ -22,7 +22,7 @@ struct Object {
   std::string key;
   std::uint64_t size = 0;  // In bytes.
   // Opaque ASCII text of at most max_checksums_length characters, which the object's record must preserve. It is empty
-  // for small and for adopted objects, which are hashed whole before a range of them is served.
+  // for small objects and for those adopted from zot's bucket. Both are hashed whole before a range of them is served.
   std::string checksums;
 
   bool operator==(const Object&) const = default;

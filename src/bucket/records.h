@@ -9,7 +9,7 @@
 namespace hansa::bucket {
 
 Object object_of(const catalog::ObjectEntry& entry);
-// REQUIRES: Storage created the object.
+// Returns the catalog's description of a new object. REQUIRES: Storage created the object, so its key has a GC tick.
 catalog::BucketObject record_of(const Object& object);
 
 // Returns the handler for StoragePorts::on_damage. The catalog must outlive it.

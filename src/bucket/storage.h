@@ -92,8 +92,10 @@ struct StorageStats {
   std::uint64_t damaged_objects = 0;  // Reads that found an object missing or wrong.
 };
 
+// As the `length` of Storage::open(), selects the rest of the blob.
 inline constexpr std::uint64_t to_end = std::numeric_limits<std::uint64_t>::max();
-// A smaller blob is not worth the additional round trip of a redirect.
+// Clients are redirected to the bucket only for reads of at least this many bytes. A smaller read is not worth the
+// additional round trip.
 inline constexpr std::uint64_t min_redirect_size = 1 * MiB;
 inline constexpr io::Duration presigned_url_lifetime = std::chrono::minutes(20);
 
@@ -123,7 +125,7 @@ class Storage {
   // the caller may also read outside the range.
   //
   // Fails with ErrorCode::corrupt (Subject::blob) if the object is missing or wrong and on_damage knows no other, and
-  // with ErrorCode::too_many if too many blobs are being read past the cache.
+  // with ErrorCode::too_many if too many blobs are being streamed without the cache.
   io::Task<Result<std::shared_ptr<blob::BlobReader>>> open(Object object, std::uint64_t offset = 0,
                                                            std::uint64_t length = to_end,
                                                            std::vector<Span> further = {});
