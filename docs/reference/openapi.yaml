@@ -693,7 +693,7 @@ paths:
         - {name: user, in: query, schema: {type: string}}
         - {name: action, in: query, schema: {type: string}}
         - {name: tag, in: query, schema: {type: string}}
-        - {name: digest, in: query, description: The old or the new digest of a tag., schema: {type: string}}
+        - {name: digest, in: query, description: 'The old or the new digest of a tag, with at least 12 digits.', schema: {type: string}}
         - {name: since, in: query, schema: {type: string, format: date-time}}
         - {name: until, in: query, schema: {type: string, format: date-time}}
         - &historyPageSize {name: n, in: query, schema: {type: integer, default: 100, minimum: 1, maximum: 1000}}
@@ -798,8 +798,8 @@ paths:
                 repository: {type: string}
                 namespace: {type: string, description: 'Instead of a repository, this name and all below it.'}
                 tag: {type: string, description: 'Alone, it gets the digest that it lost last, unless a restore did that (409).'}
-                digest: {type: string}
-                to: {type: string, format: date-time, description: Required without `tag` and `digest`.}
+                digest: &shortDigest {type: string, description: Its first 12 digits suffice. An ambiguous one gets 400.}
+                to: {type: string, format: date-time, description: Required without `tag` and `digest`. Changes at this time stay.}
                 removeNewer: {type: boolean, description: Deletes the tags and referrers that did not exist at that time.}
                 dryRun: {type: boolean, description: 'Checks content, permissions, rules and quotas.'}
                 last: {type: string}
@@ -857,7 +857,7 @@ paths:
               properties:
                 repository: {type: string}
                 namespace: {type: string, description: 'Instead of a repository, everything under this first component of names.'}
-                digest: {type: string}
+                digest: *shortDigest
                 all: {type: boolean, description: 'Instead of a digest, everything that the repository keeps.'}
                 dryRun: {type: boolean}
       responses:
@@ -1459,14 +1459,11 @@ paths:
                 properties:
                   mirrors: {type: array, items: {$ref: '#/components/schemas/PushMirror'}}
         default: {$ref: '#/components/responses/Error'}
-  /v2/_hansa/admin/push-mirrors/{operation}:
+  /v2/_hansa/admin/push-mirrors/compare:
     post:
-      operationId: operatePushMirror
+      operationId: comparePushMirror
       tags: [administration]
-      summary: Runs the command of this name in `hansa push-mirrors`.
-      parameters:
-        - {name: operation, in: path, required: true, example: compare,
-           schema: {type: string, enum: [compare, check, resolve, confirm-deletes, reset]}}
+      summary: Lists what differs between the two sites. It changes nothing.
       requestBody:
         required: true
         content:
@@ -1477,28 +1474,128 @@ paths:
               required: [mirror]
               properties:
                 mirror: {type: string, description: The name of the rule.}
-                repository: {type: string, description: 'For compare. Without it, the answer lists the repositories.'}
-                last: {type: string, description: For compare. The field `next` of the previous page.}
-                keep: {type: string, enum: [source, target], description: For resolve.}
-                image: {type: string, description: 'For resolve, as the status names it.'}
-                all: {type: boolean, description: 'For resolve, instead of `image`.'}
-                count: {type: integer, description: For confirm-deletes. It must equal `heldDeletes`.}
-                keepTarget: {type: boolean, description: For confirm-deletes. Drops the deletes.}
+                repository: {type: string, description: 'Without it, the answer lists the repositories.'}
+                last: {type: string, description: The field `next` of the previous page.}
       responses:
         '200':
-          description: The result.
+          description: The repositories, or a page of the differences in one.
           content:
             application/json:
               schema:
                 type: object
                 properties:
-                  count: {type: integer, description: The conflicts or deletes that were decided.}
                   repositories: {type: array, items: {type: string}, description: Those of both sites by their names here.}
                   catalogError: {type: string, description: 'Why the repositories of the target are unknown, or empty.'}
                   equal: {type: integer}
                   differences: {type: array, items: {$ref: '#/components/schemas/PushMirrorItem'}}
                   next: {type: string, description: Empty on the last page.}
         default: {$ref: '#/components/responses/Error'}
+
+  /v2/_hansa/admin/push-mirrors/check:
+    post:
+      operationId: checkPushMirror
+      tags: [administration]
+      summary: Retries what has failed, and repairs what the target has lost.
+      requestBody:
+        required: true
+        content:
+          application/json:
+            example: {mirror: west}
+            schema:
+              type: object
+              required: [mirror]
+              properties:
+                mirror: {type: string, description: The name of the rule.}
+      responses:
+        '200':
+          description: The check was requested. The status has `checking` until it ends.
+          content:
+            application/json:
+              schema:
+                type: object
+        default: {$ref: '#/components/responses/Error'}
+
+  /v2/_hansa/admin/push-mirrors/resolve:
+    post:
+      operationId: resolvePushMirrorConflicts
+      tags: [administration]
+      summary: Decides conflicts. An image without one gets 409.
+      requestBody:
+        required: true
+        content:
+          application/json:
+            example: {mirror: west, keep: source, all: true}
+            schema:
+              type: object
+              required: [mirror, keep]
+              properties:
+                mirror: {type: string, description: The name of the rule.}
+                keep: {type: string, enum: [source, target]}
+                image: {type: string, description: As the status names it.}
+                all: {type: boolean, description: Instead of `image`.}
+      responses:
+        '200':
+          description: The number of conflicts that were decided.
+          content:
+            application/json:
+              schema:
+                type: object
+                properties:
+                  count: {type: integer}
+        default: {$ref: '#/components/responses/Error'}
+
+  /v2/_hansa/admin/push-mirrors/confirm-deletes:
+    post:
+      operationId: confirmPushMirrorDeletes
+      tags: [administration]
+      summary: Carries out or drops the deletes that were held back.
+      requestBody:
+        required: true
+        content:
+          application/json:
+            example: {mirror: west, count: 0}
+            schema:
+              type: object
+              required: [mirror]
+              properties:
+                mirror: {type: string, description: The name of the rule.}
+                count: {type: integer, minimum: 0, description: Any number but `heldDeletes` gets 409.}
+                keepTarget: {type: boolean, description: Drops the deletes.}
+      responses:
+        '200':
+          description: The number of deletes that were decided.
+          content:
+            application/json:
+              schema:
+                type: object
+                properties:
+                  count: {type: integer}
+        default: {$ref: '#/components/responses/Error'}
+
+  /v2/_hansa/admin/push-mirrors/reset:
+    post:
+      operationId: resetPushMirror
+      tags: [administration]
+      summary: Forgets what was replicated, also for a rule that was removed.
+      requestBody:
+        required: true
+        content:
+          application/json:
+            example: {mirror: west}
+            schema:
+              type: object
+              required: [mirror]
+              properties:
+                mirror: {type: string, description: The name of the rule.}
+      responses:
+        '200':
+          description: The rule begins again.
+          content:
+            application/json:
+              schema:
+                type: object
+        default: {$ref: '#/components/responses/Error'}
+
   /v2/{name}/_hansa/push-mirrors/{reference}:
     get:
       operationId: pushMirrorArrival
@@ -1510,7 +1607,7 @@ paths:
         - {name: digest, in: query, description: The value that the tag must have., schema: {type: string}}
       responses:
         '200':
-          description: The rules that select the image. There are none if it does not exist.
+          description: The rules that select the image. There are none if it does not exist, but an unknown short digest gets 404.
           content:
             application/json:
               schema:

@@ -7,6 +7,7 @@ import email.utils
 import json
 import os
 import time
+import types
 import urllib.parse
 
 import pytest
@@ -179,47 +180,36 @@ class OneNode(OnOneNode):
             refusal = dev.call('restores', 400, **{'repository': 'team/fixed', 'to': before} | fields)
             self.assertEqual(refusal['errors'][0]['detail']['field'], field)
 
-    def test_kept_content_is_hidden_survives_a_backup_and_goes_with_a_purge(self):
-        admin, dev, _, _ = self.start(config(kt.FAST_GC, keepContentFor='1h'))
-        (amd, amd_blob), (arm, arm_blob) = (dev.push_untagged('team/web', text) for text in (b'amd', b'arm'))
-        index = dev.push_index('team/web', 'prod', [amd, arm])
-        sbom, sbom_blob = dev.push_untagged('team/web', b'sbom', subject=arm)
-        withdrawn, _ = dev.push_untagged('team/web', b'withdrawn', subject=amd)
-        dev.delete('team/web', withdrawn)
-        leaked, (_, secret, shared) = dev.push_image('team/web', 'leaked')
-        dev.expect(201, 'POST', f'/v2/team/other/blobs/uploads/?mount={shared}&from=team/web')
-        layer = dev.blob('team/other', shared).body
-        other = dev.push_manifest('team/other', 'v1', ct.manifest_of(layer, []))
-        before, amd_body = dev.now(), dev.body('team/web', amd)
-        for reference in (index, amd, 'leaked'):
-            dev.delete('team/web', reference)
-        dev.delete('team/web', amd_blob, 'blobs')
-        purged = self.history('purge', f'team/web@{leaked}').stdout
-        self.assertIn(f'team/other@{other} (tag v1)', purged)
-        self.assertIn('backups', purged)
-        self.await_collection(dev)
-        ht.wait_for(lambda: not has_file(self.node, secret), SECONDS, 'the purged layer is gone')
-        self.assertEqual([has_file(self.node, blob) for blob in (amd_blob, arm_blob, sbom_blob, shared)], [True] * 4)
+    def test_commands_accept_the_digests_and_times_that_they_print(self):
+        _, dev, _, _ = self.start(config(keepContentFor='1h'))
+        digests = [dev.push_image('team/web', 'prod', seed=seed)[0] for seed in (1, 2, 3)]
 
-        kt.hansa('backup', self.directory / 'backup', self.node.config_file)
-        copy = kt.prepared_server(self, users=USERS, config=config(keepContentFor='1h'))
-        kt.hansa('restore', self.directory / 'backup', copy.config_file)
-        copy.start()
-        for client in (dev, Client(f'http://127.0.0.1:{copy.port}', 'dev:secret')):
-            for digest in (index, amd, arm, amd_blob, arm_blob):
-                client.expect(404, 'GET', f'/v2/team/web/blobs/{digest}')
-            client.expect(202, 'POST', f'/v2/team/other/blobs/uploads/?mount={arm_blob}&from=team/web')
-            for body in (amd_body, json.dumps(ct.manifest_of(b'arm', [])) + ' '):
-                client.expect((400, 404), 'PUT', '/v2/team/web/manifests/x', body, {'Content-Type': ht.OCI_MANIFEST})
-            expected = {'prod': 'restored', 'leaked': 'failed'}
-            self.assertLessEqual(expected.items(), client.restore(repository='team/web', to=before, dryRun=True).items())
-            client.expect(404, 'GET', '/v2/team/web/manifests/prod')
-            self.assertLessEqual(expected.items(), client.restore(repository='team/web', to=before).items())
-            for digest in (index, amd, arm, sbom, amd_blob, arm_blob, sbom_blob):
-                client.blob('team/web', digest)
-            client.expect(404, 'GET', f'/v2/team/web/manifests/{withdrawn}')
-            self.assertEqual(client.changes(action='restore', tag='prod'), [('restore', 'dev', ['prod'], None, index)])
-        self.assertEqual(admin.call('activity', action='purge')['entries'][-1]['object'], leaked)
+        def log(*words):
+            """Returns the time and the new digest of each row, the oldest first."""
+            return [(row.split()[0], row.split()[-1]) for row in self.history('log', *words).stdout.splitlines()[:0:-1]]
+        rows = log('--tag', 'prod')
+        times, printed = zip(*rows)
+        self.assertEqual(list(printed), [digest[:19] for digest in digests])
+        self.assertEqual(log('--digest', printed[0]), rows[:2])
+        self.assertEqual(log('--tag', 'prod', '--since', times[0].partition('T')[0]), rows)
+        self.assertEqual(log('--since', times[1], '--until', times[1]), [rows[1]])
+        self.history('restore', 'team/web', '--to', times[1])
+        self.assertEqual(dev.tag('team/web', 'prod')[0], digests[1])
+        dev.delete('team/web', digests[0])
+        self.history('restore', f'team/web:prod@{printed[0]}')
+        self.assertEqual(dev.tag('team/web', 'prod')[0], digests[0])
+        dev.delete('team/web', digests[2])
+        self.assertIn(f'purged {digests[2]}', self.history('purge', f'team/web@{printed[2]}').stdout)
+
+    def test_short_digest_is_refused_if_it_is_ambiguous_or_the_repository_is_hidden(self):
+        admin, dev, _, _ = self.start(config(keepContentFor='1h'))
+        digest, _ = admin.push_image('secret/app', 'v1')
+        similar = {'mediaType': ht.OCI_MANIFEST, 'digest': digest[:19].ljust(len(digest), '0'), 'size': 100}
+        admin.expect(201, 'PUT', '/v2/secret/app/manifests/index',
+                     json.dumps({'schemaVersion': 2, 'mediaType': INDEX, 'manifests': [similar]}), {'Content-Type': INDEX})
+        for verb in ('restore', 'purge'):
+            self.assertRegex(self.history(verb, f'secret/app@{digest[:19]}', check=False).stderr, f'ambiguous.*{digest}')
+            dev.call(f'{verb}s', 403, repository='secret/app', digest=digest[:19])
 
     def test_limits_refuse_changes_rather_than_drop_kept_content(self):
         settings = config({'gcInterval': '1s'}, keepContentFor='1h', maxChanges=2, maxKeptChanges=150)
@@ -251,6 +241,88 @@ class OneNode(OnOneNode):
         self.assertEqual(dev.changes()[1:], [('retention', '', ['build'], digest, None), ('gc_undo', '', ['build'], None, digest)])
         self.node.stop()
         self.assertRegex(audit.read_text(), f'"action":"retention".*"from":"{digest}"')
+
+
+class KeptContent(ht.TestCase):
+    """Images were deleted, one was purged, and garbage collection has run. `copy` is restored from a later backup.
+
+    The tests share both servers, because a collection takes seconds. They restore only in team/restored.
+    """
+
+    @classmethod
+    def setUpClass(cls):
+        site = OnOneNode()
+        site.setUp()
+        cls.addClassCleanup(site.doCleanups)
+        cls.admin, cls.dev, _, _ = site.start(config(kt.FAST_GC, keepContentFor='1h'))
+        cls.node, dev = site.node, cls.dev
+        cls.leaked, (_, cls.secret, cls.shared) = dev.push_image('team/restored', 'leaked')
+        dev.expect(201, 'POST', f'/v2/team/other/blobs/uploads/?mount={cls.shared}&from=team/restored')
+        cls.other = dev.push_manifest('team/other', 'v1', ct.manifest_of(dev.blob('team/other', cls.shared).body, []))
+        cls.hidden, cls.restored = cls.push_and_delete('team/hidden'), cls.push_and_delete('team/restored')
+        dev.delete('team/restored', 'leaked')
+        cls.purge_output = site.history('purge', f'team/restored@{cls.leaked}').stdout
+        site.await_collection(dev)
+        ht.wait_for(lambda: not has_file(cls.node, cls.secret), SECONDS, 'the purged layer is gone')
+
+        kt.hansa('backup', site.directory / 'backup', cls.node.config_file)
+        copy = kt.prepared_server(site, users=USERS, config=config(keepContentFor='1h'))
+        kt.hansa('restore', site.directory / 'backup', copy.config_file)
+        copy.start()
+        cls.copy = Client(f'http://127.0.0.1:{copy.port}', 'dev:secret')
+
+    @classmethod
+    def push_and_delete(cls, repository):
+        """Pushes an index with two platforms and two attachments, and deletes it with one platform and its blob."""
+        def push(text, subject=None):
+            return cls.dev.push_untagged(repository, f'{repository} {text}'.encode(), subject)
+        (amd, amd_blob), (arm, arm_blob) = push('amd'), push('arm')
+        index = cls.dev.push_index(repository, 'prod', [amd, arm])
+        (sbom, sbom_blob), (withdrawn, _) = push('sbom', arm), push('withdrawn', amd)
+        cls.dev.delete(repository, withdrawn)
+        image = types.SimpleNamespace(
+            index=index, parts=[index, amd, arm, amd_blob, arm_blob], attached=[sbom, sbom_blob], arm_blob=arm_blob,
+            withdrawn=withdrawn, amd_body=cls.dev.body(repository, amd), before=cls.dev.now())
+        for digest in (index, amd):
+            cls.dev.delete(repository, digest)
+        cls.dev.delete(repository, amd_blob, 'blobs')
+        return image
+
+    def test_purge_names_the_remaining_copies_and_is_in_the_log(self):
+        self.assertIn(f'team/other@{self.other} (tag v1)', self.purge_output)
+        self.assertIn('backups', self.purge_output)
+        self.assertEqual(self.admin.call('activity', action='purge')['entries'][-1]['object'], self.leaked)
+
+    def test_collection_removes_only_the_purged_layer_that_no_image_shares(self):
+        digests = [self.secret, self.shared, *self.hidden.parts, *self.hidden.attached]
+        self.assertEqual([digest for digest in digests if not has_file(self.node, digest)], [self.secret])
+
+    def test_kept_content_cannot_be_pulled(self):
+        for client in (self.dev, self.copy):
+            for digest in self.hidden.parts:
+                client.expect(404, 'GET', f'/v2/team/hidden/blobs/{digest}')
+
+    def test_kept_blobs_can_neither_be_mounted_nor_referenced(self):
+        for client in (self.dev, self.copy):
+            client.expect(202, 'POST', f'/v2/team/other/blobs/uploads/?mount={self.hidden.arm_blob}&from=team/hidden')
+            for body in (self.hidden.amd_body, json.dumps(ct.manifest_of(b'team/hidden arm', [])) + ' '):
+                client.expect((400, 404), 'PUT', '/v2/team/hidden/manifests/x', body, {'Content-Type': ht.OCI_MANIFEST})
+
+    def test_restore_brings_back_all_but_what_was_purged_or_withdrawn(self):
+        self.check_restore(self.dev)
+
+    def test_backup_has_the_kept_content(self):
+        self.check_restore(self.copy)
+
+    def check_restore(self, client):
+        image, expected = self.restored, {'prod': 'restored', 'leaked': 'failed'}.items()
+        self.assertLessEqual(expected, client.restore(repository='team/restored', to=image.before, dryRun=True).items())
+        client.expect(404, 'GET', '/v2/team/restored/manifests/prod')
+        self.assertLessEqual(expected, client.restore(repository='team/restored', to=image.before).items())
+        for digest in image.parts + image.attached:
+            client.blob('team/restored', digest)
+        client.expect(404, 'GET', f'/v2/team/restored/manifests/{image.withdrawn}')
+        self.assertEqual(client.changes(action='restore', tag='prod'), [('restore', 'dev', ['prod'], None, image.index)])
 
 
 class HostileRobot(OnOneNode):

@@ -312,7 +312,9 @@ class Selection(Case):
         good, leaked = (digest(push(self.east, 'app', 'v1')) for _ in range(2))
         self.arrive()
         ht.run(ht.BINARY, 'history', 'restore', f'app:v1@{good}', self.east.config_file)
-        self.command('wait', f'app:v1@{good}')
+        for image in (f'app:v1@{good}', f'app:v1@{good[:19]}', f'app@{good[:19]}'):
+            self.command('wait', image)
+        self.command('wait', f'app:v1@{leaked[:19]}', code=1)
         self.assertEqual(value(self.west, 'app', 'v1'), good)
         purged = ht.run(ht.BINARY, 'history', 'purge', f'app@{leaked}', self.east.config_file).stdout
         self.assertIn(f'target {mt.host_of(self.proxy.url)}/app', purged)

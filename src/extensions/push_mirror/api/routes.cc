@@ -11,6 +11,7 @@
 #include "extensions/push_mirror/api/reports.h"
 #include "extensions/push_mirror/state/commits.h"
 #include "host/api/admin/route.h"
+#include "host/api/api.h"
 
 namespace hansa::push_mirror {
 namespace {
@@ -45,9 +46,13 @@ api::JsonAnswer get_status(RoutePorts ports, api::AdminCall& /*call*/) {
   return report_status(ports.mirrors);
 }
 
-api::JsonAnswer get_arrival(RoutePorts ports, api::AdminCall& call) {
-  ImageName image{.repository = call.repository, .digest = call.query.optional<oci::ShortDigest>("digest")};
-  HANSA_CO_RETURN_IF_ERROR(call.finish());
+// This route is limited by PushMirror::confirmations and takes no turn of the admin API. It waits for the target, so
+// the pipelines that poll during a target's outage would otherwise use up the turns of all users.
+io::Task<Result<http::Response>> get_arrival(RoutePorts ports, api::Call& call) {
+  ImageName image{call.repository};
+  if (const auto expected = call.request.query.get("digest")) {
+    HANSA_CO_TRY(image.digest, oci::ShortDigest::parse(*expected));
+  }
   if (call.parameter.contains(':')) {
     HANSA_CO_TRY(image.digest, oci::ShortDigest::parse(call.parameter));
   } else {
@@ -61,7 +66,10 @@ api::JsonAnswer get_arrival(RoutePorts ports, api::AdminCall& call) {
     HANSA_CO_TRY(digest, co_await ports.catalog.read_current(io::Pool::query, expand));
   }
   ItemId id{image.repository, image.tag ? oci::Reference(*image.tag) : oci::Reference(*digest)};
-  co_return co_await report_arrival(ports.mirrors, std::move(id), digest);
+  HANSA_CO_TRY(const Json arrival, co_await report_arrival(ports.mirrors, std::move(id), digest));
+  http::Response response = api::json_response(format_json(arrival));
+  response.headers.add("Cache-Control", "no-store");
+  co_return response;
 }
 
 api::JsonAnswer post_compare(RoutePorts ports, api::AdminCall& call) {
@@ -176,24 +184,22 @@ Result<ImageName> parse_image_name(std::string_view text) {
 
 std::vector<api::Route> routes(const Mirrors& mirrors, catalog::Catalog& catalog, Logger& log) {
   const RoutePorts ports{mirrors, catalog, log};
-  const auto post = [ports](const std::string& name, api::JsonAnswer (*handler)(RoutePorts, api::AdminCall&)) {
-    // The OpenAPI document describes these routes together as "/v2/_hansa/admin/push-mirrors/{operation}".
-    return api::json_route({.method = http::Method::post,
-                            .pattern = admin_path + ("/" + name),
-                            .need = api::Need::admin,
-                            .read_only = name == "compare"},
-                           std::bind_front(handler, ports));
+  using Handler = api::JsonAnswer (*)(RoutePorts, api::AdminCall&);
+  const auto post = [ports](const char* path, Handler handler, bool read_only = false) {
+    return api::json_route(
+        {.method = http::Method::post, .pattern = path, .need = api::Need::admin, .read_only = read_only},
+        std::bind_front(handler, ports));
   };
-  api::Route arrival =
-      api::json_route({.pattern = "/v2/{name}/_hansa/push-mirrors/{reference}", .need = api::Need::read},
-                      std::bind_front(get_arrival, ports));
   return {api::json_route({.pattern = admin_path, .need = api::Need::admin}, std::bind_front(get_status, ports)),
-          post("compare", post_compare),
-          post("check", post_check),
-          post("resolve", post_resolve),
-          post("confirm-deletes", post_confirm_deletes),
-          post("reset", post_reset),
-          std::move(arrival)};
+          post("/v2/_hansa/admin/push-mirrors/compare", post_compare, /*read_only=*/true),
+          post("/v2/_hansa/admin/push-mirrors/check", post_check),
+          post("/v2/_hansa/admin/push-mirrors/resolve", post_resolve),
+          post("/v2/_hansa/admin/push-mirrors/confirm-deletes", post_confirm_deletes),
+          post("/v2/_hansa/admin/push-mirrors/reset", post_reset),
+          {.pattern = "/v2/{name}/_hansa/push-mirrors/{reference}",
+           .need = api::Need::read,
+           .handler = std::bind_front(get_arrival, ports),
+           .implies_existence = false}};
 }
 
 }  // namespace hansa::push_mirror
