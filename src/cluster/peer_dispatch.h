@@ -3,8 +3,10 @@
 //
 // Arguments and results are compact JSON objects with the following fields ("?" means optional):
 //
-//   ping            {} -> {node, boot, sending, leaving, load?, error?, changes?}
-//                   Stateless nodes add their load figures, and why they cannot reach the caller.
+//   ping            {} -> {node, boot, sending, leaving, load?, error?, changes?, condition?, reached?,
+//                          reaches_others?}
+//                   Only stateless nodes add `load`. `error` says why the peer cannot reach the caller. If it can,
+//                   `reached` is the caller's boot nonce. See HeartbeatMonitor::Report for the other fields.
 //                   In a large cluster, `changes` maps the members whose state has just changed to that state.
 //   blob.get        {digest, offset, background, distance} -> {size, distance} + the bytes from `offset` on
 //                   See GetOptions in replication/blob_wire.h. The handler never starts a fetch of its own (T9).

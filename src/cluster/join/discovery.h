@@ -64,14 +64,15 @@ struct ListedMember {
 
 std::string make_members_query(std::string_view secret, std::string_view nonce);
 bool is_members_query(std::string_view message);
-// These two fail like their counterparts above.
+// These two fail like reply_to_discovery() and read_discovery_reply(), respectively.
 Result<std::string> reply_with_members(std::string_view secret, std::string_view query,
                                        const std::vector<ListedMember>& members);
 Result<std::vector<ListedMember>> read_members_reply(std::string_view secret, std::string_view nonce,
                                                      std::string_view message);
 
-// Decides whether an orchestrator may stop the members that `nodes` lacks, and restart the others from the last to the
-// first. Fails with conflict and advice for the operator if not.
+// Decides whether an orchestrator may roll out a configuration whose cluster.discovery.nodes is `nodes`. A rollout
+// stops the unlisted members and restarts the listed ones from the last to the first. The check therefore fails with
+// conflict and advice if a member is not in `nodes`, or if the last listed member must not stop now (`needed_for`).
 Result<void> check_update(const std::vector<std::string>& nodes, const std::vector<ListedMember>& members);
 
 }  // namespace hansa::cluster

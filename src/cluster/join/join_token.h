@@ -5,7 +5,7 @@
 //
 // The fingerprint lets the new node authenticate the member. The MAC, keyed with the cluster secret, prevents forgery.
 // Incrementing the cluster's token generation revokes all earlier tokens. Expiry depends on the wall clock, an
-// exception to P10.
+// exception to the rule that correctness does not depend on it (P10).
 #pragma once
 
 #include <cstdint>

@@ -94,10 +94,8 @@ struct RecoverPorts {
 // ErrorCode::precondition if this machine has no etcd data of its own.
 io::Task<Result<NewCluster>> recover(RecoverPorts ports, ClusterPlace place, EtcdSettings settings);
 
-// Creates the identity of a new cluster on this machine: a nonce, a secret and a certificate authority, which exclude
-// the members of the old cluster. Private to this module.
-
-// Writes the cluster directory for `nonce`, with the keys first and cluster.json last. The files are durable on return.
+// Writes the directory of the new cluster `nonce`, with a new secret and certificate authority, which exclude the
+// members of the old cluster. It writes cluster.json last. The files are durable on return. Private to this module.
 Result<void> write_new_cluster(io::Disk& disk, io::Clock& clock, io::Random& random, const ClusterPlace& place,
                                const EtcdSettings& settings, const std::string& nonce);
 

@@ -14,7 +14,8 @@ namespace hansa::managed_etcd {
 // during the call. Each batch also writes the key `head`.
 //
 //  - Tags are copied last, because a tag is visible only if its manifest is not newer than the tag.
-//  - Ranks preserve the order of pushes (catalog::with_ranks()), also for what the history can bring back.
+//  - The copy gives all records new revisions, so the order of pushes is stored in the records as ranks
+//    (catalog::with_ranks()). This includes deleted content that the history of tags can restore.
 //  - Tags of a deleted manifest that was later pushed again, leased keys and the old `head` are not copied.
 //  - The history of the GC clock is cleared, because it refers to revisions of the old store. All content then appears
 //    recent, which is safe.

@@ -65,7 +65,7 @@ struct ClusterState {
   std::vector<Voter> voters;
   std::vector<VoterNode> nodes;
   std::vector<RegistrationEntry> registrations;
-  bool rewound = false;  // Whether Hansa's alarm "rewound" is raised.
+  bool rewound = false;  // Whether Hansa's alarm "rewound" is raised: etcd has gone back to an earlier state.
 };
 
 struct VoterStep {
@@ -82,7 +82,8 @@ std::vector<std::string> degraded(const ClusterState& cluster);
 // Returns true if etcd keeps its quorum without the voter of `node`.
 bool may_stop(const ClusterState& cluster, const std::string& node);
 
-// Whether a node does its part in etcd. The texts are ends of sentences that begin with "this node".
+// Says whether a node votes in etcd as it should. Both texts are empty if it does, or if it is not needed as a voter.
+// `wait` is the end of a sentence that begins with "this node", and `error` is a complete clause.
 struct VoterDuty {
   std::string wait = {};   // Not empty if the node should vote, but does not or has not caught up.
   std::string error = {};  // Not empty if the other voters have a quorum in which its voter takes no part.
@@ -90,9 +91,10 @@ struct VoterDuty {
 };
 VoterDuty duty_of(const ClusterState& cluster, const std::string& node);
 
-// Returns the voter of `node` if it should give up its data although its etcd runs, and otherwise null. That is the
-// case if the others have a quorum without it after a rollback, because its log probably has entries that they have
-// lost (H3). Without the alarm the voter stays, since its absence from the status may be the only sign of such a loss.
+// Returns the voter of `node` if it should archive its data and join as a new member although its etcd runs, and
+// otherwise null. That requires that the alarm "rewound" is raised, the other voters have a quorum, and this voter has
+// been unresponsive for `stuck_delay`. Its log then probably has entries that the others have lost, so it can never
+// follow them (H3). Without the alarm the voter is left alone, because its failure may be the only sign of such a loss.
 const Voter* stuck_voter(const ClusterState& cluster, const std::string& node);
 
 }  // namespace hansa::managed_etcd

@@ -1,4 +1,4 @@
-// VoterTimers measures, over consecutive polls, for how long each member of etcd has taken no part.
+// VoterTimers measures, over consecutive polls, for how long each member of etcd has not responded or has stalled.
 //
 // Thread safety: not thread-safe.
 #pragma once

@@ -2,7 +2,7 @@
 // sending to clients. A liveness lease only shows that a member was alive some seconds ago, which is too old for
 // choosing the target of a redirect or a relay.
 //
-// In a large cluster, a round reaches only some members (see below). A response then names the members whose
+// In a large cluster, a round reaches only some members (see choose_pings()). A response then names the members whose
 // state has just changed, and the caller pings those itself, so a failure is soon known everywhere. This is the
 // dissemination of SWIM (Das, Gupta and Motivala, 2002), except that a node believes only its own pings (ADR 53).
 //
@@ -30,9 +30,6 @@
 
 namespace hansa::cluster {
 
-// Decides which members HeartbeatMonitor pings in one round. A node with at most max_fan_out peers pings all of them.
-// With more, it pings the few that have waited longest, and fills the round with those whose state matters now.
-
 // The pings of a round that go to the members in turn. The rest of max_fan_out goes to urgent ones, if there are any.
 inline constexpr std::size_t rotating_pings = 4;
 
@@ -54,7 +51,9 @@ struct PingCandidate {
   std::uint64_t order = 0;       // Breaks ties. It differs between nodes, so that they do not all ping the same member.
 };
 
-// Returns the members to ping. `peers` counts all other members, and `candidates` are those with no ping in flight.
+// Returns the members to ping in one round. A node with at most max_fan_out peers pings all of them. With more, it
+// pings the few that have waited longest, and fills the round by PingUrgency. `peers` counts all other members, and
+// `candidates` are those with no ping in flight.
 std::vector<io::NodeId> choose_pings(std::vector<PingCandidate> candidates, std::size_t peers);
 
 // Returns the most rounds that a member is omitted between two pings, which is 0 in a small cluster.
@@ -115,7 +114,8 @@ class HeartbeatMonitor {
   std::shared_ptr<const Condition> condition_of(const io::NodeId& id) const;
   // Returns true if a member other than this node and `except` is fresh().
   bool reaches_any(const io::NodeId& except = {}) const;
-  // Returns true if a node that is not among the members has pinged this one since the previous call.
+  // Returns true if a node that is not among the members has pinged this one since the previous call. Always returns
+  // false without `sample_load`.
   bool take_unknown_caller() { return unknown_caller_.exchange(false); }
 
   // Adds `bytes` to the load that this node reports, for as long as the returned handle exists.

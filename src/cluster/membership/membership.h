@@ -19,11 +19,11 @@ namespace hansa::cluster {
 
 // The figures that a member last published in alive/<id> or, if it is stateless, in a heartbeat.
 struct MemberLoad {
-  std::uint64_t requests = 0;  // Requests in progress.
-  std::uint64_t uploads = 0;   // Open upload sessions.
-  std::uint64_t disk_total = 0;
-  std::uint64_t disk_available = 0;
-  std::uint64_t applied = 0;  // The revision of the member's view.
+  std::uint64_t requests = 0;        // Requests in progress.
+  std::uint64_t uploads = 0;         // Open upload sessions.
+  std::uint64_t disk_total = 0;      // In bytes.
+  std::uint64_t disk_available = 0;  // In bytes.
+  std::uint64_t applied = 0;         // The revision of the member's view.
   // The progress of the member's backfill. See catalog::AliveRecord.
   std::uint64_t missing = 0;
   std::uint64_t missing_bytes = 0;

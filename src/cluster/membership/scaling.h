@@ -17,7 +17,8 @@ inline constexpr std::size_t small_cluster_members = 10;
 inline constexpr std::size_t max_fan_out = small_cluster_members - 1;
 
 // Stretches the interval of work that a node does for each member, or that each member causes on every node, so that
-// its rate on one node is no higher than in a cluster of small_cluster_members.
+// its rate on one node is no higher than in a cluster of small_cluster_members. For example, 2 s stays 2 s up to 10
+// members, and becomes 10 s with 50.
 constexpr io::Duration scaled_interval(io::Duration interval, std::size_t members) {
   return interval * static_cast<std::int64_t>(std::max(members, small_cluster_members)) /
          static_cast<std::int64_t>(small_cluster_members);

@@ -1,4 +1,5 @@
-// PlacementService owns and wires the components that a member needs only under a layout with a number of replicas:
+// PlacementService owns and wires the components that a member needs only if each blob is stored on a fixed number of
+// members instead of on all (a "layout with a number of replicas"):
 //
 //   ReplicaConfirmer   confirms replicas to other members, and asks for their confirmations
 //   SurplusDropper     drops the replicas that lie outside their placements
@@ -26,8 +27,8 @@ namespace hansa::cluster {
 
 // Returns `min_free`, or for 0 the default: 2% of the disk or 1 GiB, whichever is more, but at most a third of it.
 std::uint64_t effective_min_free(io::DiskSpace space, std::uint64_t min_free);
-// Returns true if fewer bytes than that are free. A disk that was full needs a quarter more, so that the state does not
-// change with every blob.
+// Returns true if fewer than effective_min_free() bytes are free. A disk that `was_full` stays full until a quarter
+// more is free, so that the state does not change with every blob: with a limit of 4 GiB, until 5 GiB are free.
 bool is_disk_full(io::DiskSpace space, std::uint64_t min_free, bool was_full);
 
 // FreeSpace decides whether this node's disk is full. A full disk still has a reserve for the metadata, for manifests

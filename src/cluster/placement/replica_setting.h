@@ -32,8 +32,9 @@ class ReplicaSetting {
   // Returns why the configured number is not in effect, or an empty string.
   std::string problem() const;
 
-  // Runs the command, and returns a message for the operator. Fails with ErrorCode::invalid if `count` is malformed,
-  // with ErrorCode::precondition if the configuration decides, and like catalog::plan_set_replicas().
+  // Sets the number for the operator's command, and returns a message for the operator. `replicas` may be
+  // catalog::all_replicas. Fails with ErrorCode::precondition if any member is configured with another number, and like
+  // catalog::plan_set_replicas().
   io::Task<Result<std::string>> set(std::uint64_t replicas);
 
  private:

@@ -88,8 +88,11 @@ class SurplusDropper {
 // outside the layout has no surplus, because it is about to join or to leave.
 bool is_surplus(const catalog::Placement& placement, std::string_view self, const oci::Digest& digest);
 
-// Returns the R members that store the blob in place of its placement while some members are full. Returns none if
-// `self` cannot rely on them: if it is one of them, or if they lack its zone and have fewer than R zones.
+// Returns the blob's placement as computed without the members whose disks are full. It has R members, where R is the
+// layout's number of replicas. The result is empty if `self` must not rely on it:
+// - A member of the layout is unknown, or fewer than R members are left.
+// - `self` is one of the R.
+// - Two of them share a zone and none is in the zone of `self`, whose replica thus adds a zone.
 std::vector<std::string> substitute_placement(const catalog::Placement& placement, const MemberList& members,
                                               std::string_view self, const oci::Digest& digest);
 

@@ -40,8 +40,9 @@ class SurplusReplicas {
   std::vector<Attempt> due(io::MonotonicTime now, std::size_t count) const;
   // Returns true if add() and clear() have not touched the file since due() returned `attempt`.
   bool is_current(const Attempt& attempt) const;
-  // These two end an attempt, and do nothing unless it is current. If other files are waiting for space, postpone()
-  // gives up a file that has reached the longest wait.
+  // These two end an attempt, and do nothing unless it is current. remove() stops tracking the file, and postpone()
+  // schedules another attempt. While the table is crowded (see wait_for_space()), postpone() instead stops tracking a
+  // file whose wait has reached max_drop_retry_delay, with the effect of note_incomplete().
   void remove(const Attempt& attempt);
   void postpone(const Attempt& attempt, io::MonotonicTime now);
   void clear();
@@ -49,7 +50,8 @@ class SurplusReplicas {
   // Records that a surplus file may exist that is not tracked. take_incomplete() returns and resets that state.
   void note_incomplete();
   bool take_incomplete();
-  // Returns true if at least half of the limit is unused. Otherwise the caller is taken to be waiting for space.
+  // Returns true if at least half of the table's limit is unused. Otherwise marks the table as crowded until the next
+  // call, so that postpone() frees entries. It never blocks.
   bool wait_for_space();
   Totals totals() const;
 

@@ -20,12 +20,13 @@ class Lease {
     std::uint64_t floor_changes = 0;
   };
 
-  // Not positive if there is no lease.
+  // Returns the time until the lease ends. It is zero or negative if there is no lease.
   io::Duration remaining(io::BootTime now) const { return io::Duration(until_.load()) - now.since_boot; }
   Revision floor() const { return floor_; }
 
   // Promises not to answer from a view older than `revision`, which must be committed.
   void raise_floor(Revision revision);
+  // Call it before the barrier, and pass the result to grant(). The lease counts from `now`, not from the grant.
   Renewal begin_renewal(io::BootTime now) const;
   // Extends the lease after the barrier has succeeded and a view up to `revision` has shown that the registration
   // created at `registration` is active. Has no effect if that registration was ended.

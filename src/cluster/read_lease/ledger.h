@@ -14,10 +14,11 @@
 
 namespace hansa::read_lease {
 
+// A process that is registered to take read leases.
 struct Reader {
   std::string boot;
   std::string node;
-  io::Duration span{};
+  io::Duration span{};  // The length of its leases.
   Revision create = 0;  // The revisions of its record.
   Revision mod = 0;
   std::optional<io::MonotonicTime> revoked_at = std::nullopt;  // When this node learned that it is revoked.
@@ -33,7 +34,7 @@ class Ledger {
 
   // Records that the view has reached `revision`, which changed a scope if `scoped`. `now` must follow its commit.
   void apply(Revision revision, bool scoped, io::MonotonicTime now);
-  // Begins with a view at `revision`, of whose history nothing is known to be stable. Call it once, before apply().
+  // Begins with a view at `revision`, and treats all changes up to it as not yet stable. Call it once, before apply().
   void restart_at(Revision revision, io::MonotonicTime now);
   void confirm(const std::string& boot, Revision revision);
   // Records that another node has found `revision` stable.

@@ -32,8 +32,9 @@ struct Ports {
   const cluster::Membership* members = nullptr;
   std::string node;
   std::string boot;  // Identifies this run of the node, and is never used again.
-  // The upload of a new blob waits for the readers too, so that a lease also proves that a blob is absent. That pays if
-  // a barrier takes far longer than a call between peers. All processes of a cluster must have the same value.
+  // If true, the upload of a new blob waits for the readers like any other write, so a node with a lease can report
+  // that a blob is absent without a barrier. This is worthwhile if a barrier takes far longer than a call between
+  // peers. All processes of a cluster must have the same value.
   bool covers_uploads = false;
 };
 

@@ -80,7 +80,7 @@ Result<catalog::Plan> plan_revoke(const catalog::Planning& planning, const Reade
 // Deletes the record. The plan is empty if this registration is gone. REQUIRES: the reader has no lease and takes none.
 Result<catalog::Plan> plan_remove(const catalog::Planning& planning, const Reader& reader);
 
-// Submits one of the two plans above. Returns true if it changed the record.
+// Submits plan_revoke() or plan_remove(). Returns true if it changed the record.
 io::Task<Result<bool>> submit_for(catalog::Catalog& catalog, Reader reader, decltype(&plan_remove) plan);
 
 }  // namespace hansa::read_lease

@@ -12,12 +12,13 @@ namespace hansa::read_lease {
 
 using meta::Revision;
 
-// Returns how long other nodes must assume that a lease of length `span` lasts. The margin covers the difference
+// Returns how long other nodes must assume that a lease of length `span` lasts. The margin of 10% covers the difference
 // between the rates of two clocks.
 io::Duration with_margin(io::Duration span);
 
-// Returns the scope (catalog/catalog.h) whose answers a write of `key` can change, as a part of `key`. Returns
-// nullopt if no answer under a lease depends on the write. `created` says that the key was absent before.
+// Returns the scope (catalog/catalog.h) whose answers a write of `key` can change, as a part of `key`. Returns nullopt
+// if no answer under a lease depends on the write. `created` says that the key was absent before. For example, the
+// scope of a tag's key is the name of its repository, and a new link to an uploaded blob has none.
 std::optional<std::string_view> scope_of_write(std::string_view key, bool created);
 // Returns true if any write of `commit` has a scope. With `covers_uploads`, a key that is created counts like one that
 // is changed.
@@ -39,6 +40,9 @@ struct RegistrationState {
   io::Duration remaining{};  // Of the lease. Not positive if there is none.
 };
 enum class RegistrationStep : std::uint8_t { wait, enroll, renew, retire };
+// Returns the next step. A process without a record enrolls if it is `wanted` and not stopping. It retires if its
+// record is no longer active, it is stopping, or it has been idle for `idle_limit`. Otherwise it renews a lease that
+// was `used` once at most half of `span` remains.
 RegistrationStep next_registration_step(const RegistrationState& state, io::Duration span, io::Duration idle_limit);
 
 // Returns how long a process waits before it registers again, after it was revoked `revocations` times in a row.

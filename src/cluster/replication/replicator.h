@@ -53,7 +53,8 @@ inline constexpr io::Duration publish_interval = std::chrono::seconds(2);
 inline constexpr std::size_t default_backfill_concurrency = 4;
 // A longer queue of unprocessed changes is dropped and replaced by a new scan.
 inline constexpr std::size_t max_feed_queue = 100'000;
-inline constexpr std::size_t max_unread = 200;  // The same limit for manifests whose references are not loaded yet.
+// The most manifests that may wait for their references to be loaded. More of them also cause a new scan.
+inline constexpr std::size_t max_unread = 200;
 
 struct ReplicationProgress {
   bool scanned = false;          // The scan has finished.

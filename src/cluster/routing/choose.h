@@ -24,7 +24,7 @@ inline constexpr std::uint64_t range_bucket = 16ULL * 1024 * 1024;  // bytes
 // Loads count as equal if they differ by less than this many requests of the current size.
 inline constexpr std::uint64_t load_slack = 2;
 
-// An extra copy costs one transfer, so a blob gets one for this many recent pulls through one node.
+// A blob gets one extra copy for each multiple of this many recent pulls through one node: 9 pulls yield 2 copies.
 inline constexpr double pulls_per_extra_copy = 4;
 
 struct Source {

@@ -23,10 +23,6 @@
 
 namespace hansa::cluster {
 
-// The interface for asking a member's client URL which member answers there, and whether that member is ready.
-//
-// Thread safety: call from an executor's thread.
-
 struct ProbeAnswer {
   int status = 0;    // The HTTP status of /readyz.
   std::string node;  // The id of the member that answered. Empty if the response names none.
@@ -37,6 +33,9 @@ enum class ProbeConnection : std::uint8_t {
   fresh,   // The name is resolved and a connection is opened, as a redirected client would do.
 };
 
+// Asks a member's client URL which member answers there, and whether that member is ready.
+//
+// Thread safety: call probe() from an executor's thread.
 class UrlProber {
  public:
   virtual ~UrlProber() = default;

@@ -40,7 +40,8 @@ struct Condition {
   bool ready = false;
   std::string reason = {};  // Why it is not ready. Anyone may read it, so it has no addresses, paths or errors.
   std::map<Ability, AbilityState> abilities = {};  // Only those that apply to the deployment.
-  // The number of the layout under which it has every blob of its share that a live member has, or 0.
+  // A node's share consists of the blobs that the layout assigns to it. This is the number of the layout whose share
+  // the node has completely, apart from blobs that no live member has. It is 0 while the node is still fetching.
   std::uint64_t share_layout = 0;
   std::uint64_t unobtainable_blobs = 0;  // Blobs of its share that no live member has.
 

@@ -51,6 +51,7 @@ struct StatusInput {
 };
 
 // Returns true if the member's watermark has reached the revision of the newest layout. It may still have exceptions.
+// This is unrelated to a full disk (MemberLoad::full).
 bool is_full(const StatusInput& input, const MemberFigures& member);
 // Returns the members of the layout that are active and alive and can store the replicas of a push.
 std::vector<const MemberFigures*> serving(const StatusInput& input);
@@ -69,8 +70,10 @@ MayStop may_stop(std::string_view id, const StatusInput& input);
 MayStop may_drain(std::string_view id, const StatusInput& input);
 
 inline constexpr std::string_view fetching_share = "is fetching its share of the blobs";
-// Returns what the reporting node, whose disk is new, must wait for until every blob has its replicas again, as the end
-// of a sentence that begins with "this node". Returns empty text if another member may stop as far as blobs go.
+// Returns why the reporting node, which has started on a new disk, must not become ready yet, as the end of a sentence
+// that begins with "this node". It waits until it has fetched its assigned blobs. With a number of replicas, it also
+// waits until the member that it replaces has left the layout and the other ready members have theirs, unless their
+// disks are full. Returns empty text once the wait is over.
 std::string awaited_replicas(const StatusInput& input);
 // Returns true if all members are alive, and one is not yet in the layout or has not yet confirmed the newest one.
 bool is_layout_changing(const StatusInput& input);

@@ -24,18 +24,21 @@ struct PeerEvidence {
   bool reaches_others = false;  // The peer reaches a member other than this node.
 };
 
-// A node ignores a peer that can call no member after this much of its running time. Until then, the only peer of a
-// node has time to notice it.
+// A starting node waits for a call from each peer, but only this long for a peer that reaches no other member. Such a
+// peer may be cut off, or it may be the only other member and not have noticed this node yet.
 inline constexpr io::Duration isolated_peer_wait = std::chrono::seconds(5);
 
 inline constexpr std::string_view not_serving = "is draining or is not a member of the cluster";
 
 // A fault makes a node unready only while a ready peer does better: the peer has no fault that this node does not have,
 // and it has proved the missing ability since the fault began. A fault that all share thus leaves all ready, and some
-// node is always ready.
+// node is always ready. For example, a member that cannot commit becomes unready once a healthy peer has committed
+// since, but all members stay ready while etcd has no quorum.
 std::string unready_reason(const Condition& own, std::span<const PeerEvidence> peers);
 
-// The stricter rule for a process that has never been ready. `uptime` is its running time.
+// Applies the stricter rule for a process that has never been ready. A fault counts even if the better peer has not
+// proved the ability since. In addition, no ability may be in doubt, and the responding peers that can follow the
+// metadata must have reached this process. A node without peers is ready. `uptime` is the process's running time.
 std::string first_unready_reason(const Condition& own, std::span<const PeerEvidence> peers, io::Duration uptime);
 
 // Returns the error of Ability::be_called, or empty text. A majority decides, so that one member with a bad network
