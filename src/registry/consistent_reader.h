@@ -33,8 +33,9 @@ enum class Freshness : std::uint8_t {
   lease,             // Like barrier_or_stale, but a read lease replaces the barrier. The scope must be a repository.
 };
 
-// Returns true if `error` may not be reported from a read that began as `begun`. The upload of a new blob does not wait
-// for nodes with leases, so only a barrier proves that a blob or a repository is absent.
+// Returns true if a read that began as `begun` must be repeated after a barrier before it reports `error`. That is the
+// case if it ran under a read lease and did not find a blob or a repository: an upload does not wait for nodes with
+// leases, so their views may lack it. Returns false if uploads do wait (catalog::complete_round).
 bool needs_barrier(const meta::BarrierResult& begun, const Error& error);
 
 class ConsistentReader {

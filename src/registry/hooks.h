@@ -27,7 +27,8 @@
 
 namespace hansa::registry {
 
-// Belongs to a write that only asks whether it would be refused. Its amendment gets an empty commit, which is dropped.
+// Marks a write as part of a dry run, which only asks whether it would be refused. Its amendment gets an empty commit,
+// which is dropped. The view lacks the earlier writes of the dry run, so these fields give quotas their sizes.
 struct WritePreview {
   std::uint64_t earlier_bytes = 0;         // What the earlier writes of the preview would have added to the namespace.
   std::uint64_t added_bytes = 0;           // What this one would add then.
@@ -87,7 +88,9 @@ class MirrorHook {
   virtual Amendment before_mirroring(MirroredWrite write) = 0;
 };
 
-inline constexpr std::uint64_t max_disguised_manifest = 2 * oci::max_manifest_size;  // Clients have their own limits.
+// The size in bytes of the largest blob that PullHook::check_blob() sees. It exceeds this registry's limit for
+// manifests, because a client may accept a larger one.
+inline constexpr std::uint64_t max_disguised_manifest = 2 * oci::max_manifest_size;
 
 class PullHook {
  public:
@@ -101,11 +104,11 @@ class PullHook {
   virtual io::Task<Result<void>> check_blob(ManifestRead read, std::uint64_t size) = 0;
 };
 
-// Supplies the signatures that a repository lacks so far, which a mirror can.
+// Fetches signatures that a repository does not have yet. The mirror implements it by asking the upstream.
 class SignatureSource {
  public:
   virtual ~SignatureSource() = default;
-  // Stores the signatures of the manifest that its origin has. Does nothing if it has none. The wait is bounded.
+  // Stores the signatures that the upstream has for the manifest, if there are any. The wait is bounded.
   virtual io::Task<Result<void>> fetch_signatures(ManifestRead read) = 0;
 };
 

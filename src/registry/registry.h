@@ -37,8 +37,9 @@ inline constexpr std::size_t max_tags_per_push = 100;
 // entry that exceeds the limit is the last of its page.
 inline constexpr std::size_t max_annotation_bytes = 4 * MiB;
 inline constexpr std::size_t max_page = 1000;  // The default and maximum page size.
-inline constexpr std::size_t max_mount_candidates = 64;
-inline constexpr std::size_t default_uploads = 1000;                     // Open upload sessions per node.
+inline constexpr std::size_t max_mount_candidates =
+    64;                                               // The most source repositories tried by a mount without `from`.
+inline constexpr std::size_t default_uploads = 1000;  // Open upload sessions per node.
 inline constexpr std::size_t default_manifest_cache = 16 * 1024 * 1024;  // In bytes.
 
 // ---- pull -------------------------------------------------------------------------------------------------------
@@ -124,7 +125,7 @@ struct ManifestPush {
   bool check_sizes = true;    // Reject descriptors whose size is not that of the content. An import does not.
   bool from_history = false;  // See catalog::ManifestPut. No client's request may set it.
   std::optional<EndBytes> end_state = std::nullopt;  // Only with `from_history`.
-  std::int64_t origin_ms = 0;                        // See catalog::ManifestPut.
+  std::int64_t origin_ms = 0;                        // Unix time of the push at another site, or 0.
 };
 
 struct ManifestPushed {
@@ -165,14 +166,16 @@ class Registry {
  public:
   virtual ~Registry() = default;
 
-  // These two concern a mirror. The first returns the repository that answers the caller's reads of `requested`. The
-  // second returns true for this registry's own id in upstream::Via.
+  // Returns the repository that answers the caller's reads of `requested`. Only a mirror returns another name.
   virtual oci::RepositoryName local_name(const auth::Access& /*who*/, const oci::RepositoryName& requested) const {
     return requested;
   }
+  // Returns true if `id` is this registry's own id as a mirror (upstream::Via). The API uses it to refuse a request
+  // that the registry has sent to itself.
   virtual bool has_mirror_id(std::string_view /*id*/) const { return false; }
 
-  // head_manifest() and get_manifest() pass a barrier, so they see every acknowledged write (docs/design/metadata.md).
+  // head_manifest() and get_manifest() pass a barrier or use a read lease, so they see every acknowledged write
+  // (docs/design/metadata.md).
   virtual io::Task<Result<ManifestHead>> head_manifest(auth::Access who, oci::RepositoryName repository,
                                                        oci::Reference reference) = 0;
   virtual io::Task<Result<ManifestContent>> get_manifest(auth::Access who, oci::RepositoryName repository,
@@ -197,7 +200,7 @@ class Registry {
                                                  BlobPull pull = {}) = 0;
   virtual io::Task<Result<void>> delete_blob(auth::Access who, oci::RepositoryName repository, oci::Digest digest) = 0;
   // Links a blob from another repository. Returns false if there is no source that the caller may read, in which case
-  // the client should upload the blob.
+  // the client should upload the blob. Without `from`, it searches the repositories that have the blob.
   virtual io::Task<Result<bool>> mount_blob(auth::Access who, oci::RepositoryName repository, oci::Digest digest,
                                             std::optional<oci::RepositoryName> from) = 0;
 

@@ -1,5 +1,5 @@
-// The account of space as users see it: the names of its parts, and what frees each of them (ADR 72). Every message
-// about a lack of space takes its advice from here. Pure functions, except for read_account().
+// Breaks the used space of the registry or of a namespace down into parts, and says what frees each of them (ADR 72).
+// Every message about a lack of space takes its advice from here. Pure functions, except for read_account().
 #pragma once
 
 #include <array>
@@ -13,6 +13,7 @@
 
 namespace hansa::registry {
 
+// `uploads` are the open upload sessions. catalog::Space defines the other parts.
 enum class SpacePart : std::uint8_t { tagged, untagged, kept, mirrored, unattached, uploads, waiting };
 inline constexpr std::array all_space_parts{SpacePart::tagged,   SpacePart::untagged,   SpacePart::kept,
                                             SpacePart::mirrored, SpacePart::unattached, SpacePart::uploads,
@@ -31,7 +32,8 @@ struct SpaceAccount {
   std::uint64_t total() const { return stored.total() + uploads; }
 };
 
-// Reads a few rows, and fails with the errors of the snapshot.
+// Returns the account of the namespace `name`, or of the registry if `name` is empty. `uploads` is the number of bytes
+// in its open uploads, which the view does not know. Reads a few rows, and fails with the errors of the snapshot.
 Result<SpaceAccount> read_account(catalog::Snapshot& view, std::string name, std::uint64_t uploads);
 // Does the same for the registry, with a snapshot of its own.
 Result<SpaceAccount> read_account(catalog::Catalog& catalog, std::uint64_t uploads);

@@ -45,7 +45,7 @@ inline std::string_view namespace_of(const oci::RepositoryName& repository) {
 struct Explanation {
   enum class Rule : std::uint8_t { none, role, visibility, administrator, pattern, scope, open };
   Rule rule = Rule::none;
-  std::string text = {};  // A clause for people. It may name what the caller must not know.
+  std::string text = {};  // A clause for people. It may reveal private names, such as that of a namespace.
 };
 
 struct Identity {
@@ -76,9 +76,10 @@ class AccessPolicy {
   // sets, also across policies and reloads. An empty key means that the set must not be cached.
   virtual std::string read_set_key(const Identity& /*caller*/) const { return {}; }
 
-  // Returns true if a namespace of this name decides about its repositories.
+  // Returns true if the namespace exists. Its roles then decide access to its repositories, instead of accessControl.
   virtual bool has_namespace(std::string_view /*name*/) const { return false; }
-  // Returns the role with which the caller sees and manages a namespace. Scopes other than "admin" leave none.
+  // Returns the role with which the caller may see and manage a namespace. A credential with scopes has Role::none
+  // unless they include "admin", whatever the role of its owner is.
   virtual Role role_in(const Identity& /*caller*/, std::string_view /*name*/) const { return Role::none; }
   virtual Explanation explain(const Identity& /*caller*/, Action, const oci::RepositoryName&) const { return {}; }
 };

@@ -9,13 +9,13 @@
 
 namespace hansa::auth {
 
-// The client of events that a command causes, which needs no login.
+// The value of AuditEvent::client for a request on the admin socket, which has no IP address.
 inline constexpr const char* admin_socket_address = "admin socket";
 
 // Returns the name of a method in logs and in the API, such as "htpasswd" or "api_key".
 std::string_view to_string(Method method);
 
-// No member may hold a secret.
+// One line of the audit log. No field may contain a secret.
 struct AuditEvent {
   std::string_view action;  // A constant in snake case, such as "login", "login_failed" or "api_key_created".
   std::string user = {};    // Who acted, or who the caller claimed to be.

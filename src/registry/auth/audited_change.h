@@ -1,4 +1,4 @@
-// Runs a change that a line of the audit log follows. May be used on any executor.
+// Protects a change from cancellation, so that its caller can write the audit line. May be used on any executor.
 #pragma once
 
 #include <chrono>

@@ -18,10 +18,12 @@ namespace hansa::auth {
 struct Privileges {
   bool account = false;  // Has sessions, keys and preferences. False for a scoped key, or a token with scopes.
   bool metrics = false;  // May read the metrics (accessControl.metrics).
-  bool trusted_with_names = false;  // Is an administrator, or reads the metrics under accessControl.
-  bool status = false;              // May see the status of the cluster.
-  bool admin = false;  // Is named by adminPolicy, or is a local administrator. Never true for an anonymous caller.
-  bool local = false;  // Is the local operator (registry/auth/local_operator.h), who also has all of the above.
+  // May see the metrics that contain private names. True for an administrator, and for a caller to whom accessControl
+  // grants the metrics.
+  bool trusted_with_names = false;
+  bool status = false;  // May see the status of the cluster.
+  bool admin = false;   // Is named by adminPolicy, or is a local administrator. Never true for an anonymous caller.
+  bool local = false;   // Is the local operator (registry/auth/local_operator.h), who also has all of the above.
 };
 
 // An admitted request.

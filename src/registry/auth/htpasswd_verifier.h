@@ -14,8 +14,9 @@
 
 namespace hansa::auth {
 
-inline constexpr std::size_t max_password_checks = 256;
-inline constexpr std::size_t max_removed_users = 100'000;  // That a process remembers.
+inline constexpr std::size_t max_password_checks = 256;  // See CheckLimits::max_checks.
+// Names that left the file are remembered for reassigned_at(). A reload that finds this many forgets them all.
+inline constexpr std::size_t max_removed_users = 100'000;
 inline constexpr io::Duration password_cache_ttl = std::chrono::minutes(5);
 
 // Immutable and thread-safe.
@@ -32,8 +33,10 @@ class HtpasswdVerifier final : public PasswordVerifier {
   // See UserDirectory::password_fingerprint().
   std::optional<std::string> fingerprint(const std::string& user) const;
   io::WallTime reassigned_at(const std::string& user) const;  // See UserDirectory.
-  // Returns true if a login at `time` against the entry `fingerprint` still holds. Another node may have hashed the
-  // same password with another salt, so a different entry is accepted if this node has had its own since before `time`.
+  // Returns true if a login that matched the entry `fingerprint` at `time` is still valid. The user must still be in
+  // the file, with that entry or with one that this node loaded before `time`. The second case covers a login on
+  // another node, whose file may have the same password with another salt. For example, an entry that is changed at
+  // 10:05 invalidates a login from 10:00.
   bool still_holds(const std::string& user, const std::string& fingerprint, io::WallTime time) const;
 
  private:

@@ -97,7 +97,8 @@ class CredentialResolver {
   virtual io::Task<Verdict> resolve(const Identity& named) = 0;
 };
 
-// Keeps a name with one person, although several sources can vouch for it (docs/design/accounts.md).
+// Binds a user name to one source of logins and one Login::subject, so that, for example, "alice" of an identity
+// provider cannot use the account of "alice" in LDAP (docs/design/accounts.md).
 class NameRegistry {
  public:
   virtual ~NameRegistry() = default;
@@ -114,19 +115,22 @@ class UserDirectory {
   // Returns a short value that changes whenever the user's htpasswd entry does, or nullopt if there is no entry. It
   // reveals nothing about the password. Nodes whose files were hashed separately have different values.
   virtual std::optional<std::string> password_fingerprint(const std::string& user) const = 0;
-  // Returns when this process last saw the name return to the htpasswd file with another password, or the epoch.
+  // Returns when this process last saw the name return to the htpasswd file with another entry after it had been
+  // removed, or the epoch if it never did. The name may then belong to another person, so older API keys are invalid.
   virtual io::WallTime reassigned_at(const std::string& user) const = 0;
   // Returns true if accessControl lists the name as a user.
   virtual bool is_listed_in_policy(const std::string& user) const = 0;
 };
 
-// Asks a directory about a user without a password, so that sessions and API keys follow the account of their owner.
+// A user's entry in a directory such as LDAP.
 
 struct DirectoryEntry {
   std::string subject;  // See Login::subject.
   std::vector<std::string> groups;
 };
 
+// Asks a directory about a user without a password, so that sessions and API keys follow the account of their owner.
+//
 // Thread-safe. Implementations bound their own waits and cache nothing. Both methods fail with unavailable if the
 // directory gives no definite answer.
 class GroupLookup {

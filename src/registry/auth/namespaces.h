@@ -37,7 +37,8 @@ class NamespaceRules {
  public:
   NamespaceRules(std::string_view name, bool is_public);
 
-  // `role` must not be Role::none. The name counts only if the source has no subjects.
+  // Grants `role`, which must not be Role::none. The user is identified by `source` and `subject` (see Login::subject),
+  // or by `source` and `name` if `subject` is empty.
   void add_user(Role role, std::string_view source, std::string_view subject, std::string_view name);
   void add_group(Role role, std::string_view source, std::string_view group);
 
@@ -59,8 +60,9 @@ class NamespaceTable {
  public:
   using Entries = std::map<std::string, std::shared_ptr<const NamespaceRules>, std::less<>>;
 
-  // Returns a table with `changes`, in which null removes a namespace. It shares the unchanged parts with this one.
-  // Tables with the same `version` must be equal. `serial` counts the changes that the table has.
+  // Returns a copy of this table with `changes` applied, where a null entry removes a namespace. The copy shares the
+  // unchanged parts. Tables with the same `version` must be equal. `serial` counts all changes of namespaces so far, so
+  // it tells which of two tables is newer.
   std::shared_ptr<const NamespaceTable> with(const Entries& changes, std::string version, std::uint64_t serial) const;
 
   const NamespaceRules* find(std::string_view name) const;  // Returns null if there is no such namespace.
@@ -95,7 +97,8 @@ class Namespaces {
   };
 
   virtual ~Namespaces() = default;
-  // Return true if current(), or recent(), would find no table. They cost almost nothing.
+  // These return true if it is already known that current(), or recent() respectively, would return a null table, so
+  // that the caller can skip that call. False may also mean unknown. They do no I/O.
   virtual bool are_unused() const = 0;
   virtual bool were_unused_recently() const = 0;
   // Returns the table with all acknowledged changes. `passed` is the request's barrier, if it has one. During an outage
@@ -103,14 +106,14 @@ class Namespaces {
   virtual io::Task<Result<Current>> current(std::optional<PassedBarrier> passed) = 0;
   // Returns the table of this node's view, and never waits for the metadata store.
   virtual io::Task<Result<TablePtr>> recent() = 0;
-  // Returns the table that one of the two has last loaded.
+  // Returns the table that current() or recent() has last loaded, or null.
   virtual TablePtr known() const = 0;
 
   virtual AuthMethod& robots() = 0;
   virtual CredentialResolver& robot_resolver() = 0;
 };
 
-// How the policy of the configuration applies to a caller.
+// How the policy of the configuration applies to a caller in the repositories outside all namespaces.
 enum class Elsewhere : std::uint8_t {
   fully,
   public_reads,  // The caller may read what an anonymous one may.
@@ -118,9 +121,9 @@ enum class Elsewhere : std::uint8_t {
 };
 
 struct NamespaceCaller {
-  Identity principal;  // Anonymous if the caller can have no role.
-  bool administrator = false;
-  bool administrator_by_policy = false;
+  Identity principal;                    // Anonymous if the caller can have no role.
+  bool administrator = false;            // By adminPolicy or as a stored user. It is an owner of every namespace.
+  bool administrator_by_policy = false;  // By adminPolicy. Only this makes AccessPolicy::is_admin() true.
   Elsewhere elsewhere = Elsewhere::fully;
 };
 

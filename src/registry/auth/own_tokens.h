@@ -1,8 +1,9 @@
 // Issues and checks Hansa's own tokens (registry/auth/token.h). They exist for clients such as docker, which send a
 // password only if /v2/ returns 401, and then pull anonymously only if the registry offers tokens.
 //
-// A token names the htpasswd entry, session, API key or robot that requested it, and ends with it. A token of an LDAP
-// user names the entry, and holds until it expires, is revoked, or another entry logs in under the name.
+// A token names the htpasswd entry, local user, session, API key or robot that requested it, and is valid only as long
+// as that credential is. The token of an LDAP user names the directory entry. It is valid until it expires or is
+// revoked, or until another entry logs in under the same name.
 #pragma once
 
 #include <memory>

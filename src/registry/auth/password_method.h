@@ -19,11 +19,10 @@
 
 namespace hansa::auth {
 
-// Limits the password checks of one verifier. Concurrent requests with the same user and password share one check,
-// because hundreds of machines behind one address may use the same pull secret. Thread-safe.
-
 inline constexpr std::size_t max_check_waiters = 4096;  // Requests that share one check.
 
+// Limits the password checks of one verifier. Concurrent requests with the same user and password share one check,
+// because hundreds of machines behind one address may use the same pull secret. Thread-safe.
 class CheckLimiter {
  public:
   // See CheckLimits::max_checks.

@@ -3,7 +3,7 @@
 // Only the longest pattern that matches a repository applies. Ties go to the pattern that sorts first. That pattern
 // allows an action if it grants it to the user or one of the user's groups, through defaultPolicy for authenticated
 // users, or through anonymousPolicy for anonymous callers. In addition, admins may always perform adminPolicy's
-// actions.
+// actions. For example, if "**" grants read and "team/**" does not, the user cannot read team/app.
 //
 // A component "${username}" in a pattern stands for the caller's name, which is inserted before the lengths are
 // compared. A pattern that spells the name out takes precedence over the same pattern with the placeholder. Patterns
@@ -99,7 +99,7 @@ class ConfiguredPolicy final : public AccessPolicy {
   Explanation explain(const Identity& caller, Action action, const oci::RepositoryName& repository) const override;
 
   bool has_conditions() const { return has_conditions_; }
-  // These decide like the methods above, which treat every condition as false.
+  // These work like the methods above, but ask `holds` about conditions. The methods above treat them all as false.
   bool allows_if(const Identity& caller, Action action, const oci::RepositoryName& repository,
                  const ConditionTest& holds) const;
   bool is_admin_if(const Identity& caller, const ConditionTest& holds) const;

@@ -28,7 +28,8 @@ class SigningKeys {
   virtual ~SigningKeys() = default;
   // Returns the key for new signatures.
   virtual io::Task<Result<SigningKey>> current() = 0;
-  // Returns nullopt for a key that is unknown or has been retired. `client` has chosen `id`, and counts for limits.
+  // Returns nullopt for a key that is unknown or has been retired. `id` comes from an unverified token, so the lookup
+  // counts against the limits of `client` (Credentials::client).
   virtual io::Task<Result<std::optional<SigningKey>>> find(std::string id, std::string client) = 0;
 };
 

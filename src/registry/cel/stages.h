@@ -8,8 +8,8 @@
 
 namespace hansa::cel {
 
-// The grammar of CEL (langdef.md, "Syntax"), without message literals.
-// Returns a tree of at most max_depth levels, or fails with the position of the first syntax error.
+// Parses the grammar of CEL (langdef.md, "Syntax"), without message literals. Returns a tree of at most max_depth
+// levels, or fails with the position of the first syntax error.
 Result<Node> parse(std::string_view source);
 
 // Resolves the literals, names, macros and functions of a syntax tree. It infers no types beyond those of constants.

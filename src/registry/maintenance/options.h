@@ -46,12 +46,17 @@ using FindRetention = std::function<Result<RepositoryRetention>(const oci::Repos
 
 // How a mirror fills a repository.
 struct MirrorUse {
-  bool cached = false;  // On demand. Without a retention policy, its untagged mirrored images outlast the grace period.
-  bool limited = false;  // A size limit evicts from that cache. Otherwise such an image goes after cache_lifetime.
-  bool synced = false;   // Periodically. The records of removed tags then stay, so that sync does not copy them again.
+  // The mirror fetches images on demand. Unless a retention policy applies, untagged mirrored images are then kept
+  // beyond the grace period.
+  bool cached = false;
+  // The cache has a size limit, which evicts those images. Otherwise they are removed after cache_lifetime.
+  bool limited = false;
+  // The mirror copies tags periodically. The records of tags that retention has removed are then kept, so that the next
+  // sync does not copy those tags again.
+  bool synced = false;
 };
 using FindMirrorUse = std::function<MirrorUse(const oci::RepositoryName&)>;  // It may be called from any thread.
-inline constexpr io::Duration cache_lifetime = std::chrono::days(30);        // Without a pull.
+inline constexpr io::Duration cache_lifetime = std::chrono::days(30);        // Counted from the last pull or fetch.
 
 // The base class has the settings of the default store.
 struct Options : StoreOptions {

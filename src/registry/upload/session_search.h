@@ -45,7 +45,7 @@ inline constexpr io::Duration search_timeout = std::chrono::seconds(1);
 inline constexpr io::Duration busy_search_timeout = std::chrono::seconds(4);
 // How long a search waits for peers that have announced a shutdown. A restarting node is back within moments.
 inline constexpr io::Duration peer_restart_timeout = std::chrono::seconds(3);
-inline constexpr std::size_t max_hints = 10'000;
+inline constexpr std::size_t max_hints = 10'000;  // Remembered owners of sessions. See SessionSearch::hint().
 
 // Describes the data that one node has for a session.
 struct SessionClaim {

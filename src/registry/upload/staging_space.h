@@ -21,7 +21,7 @@ namespace hansa::registry {
 inline constexpr io::Duration idle_limit_when_short = std::chrono::minutes(1);
 // The same for a file from before the start. A client that still wants it has been retrying during the restart.
 inline constexpr io::Duration leftover_limit_when_short = std::chrono::seconds(10);
-// An upload with more bytes ends when it is refused for lack of space. A smaller one can be resumed.
+// An upload that is refused for lack of space is discarded if it has more bytes than this, and is otherwise resumable.
 inline constexpr std::uint64_t max_kept_after_refusal = 1 * MiB;
 
 class StagingSpace {

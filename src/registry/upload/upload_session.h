@@ -94,9 +94,9 @@ class UploadSession {
   std::uint64_t term() const { return term_; }
   UploadReplica& replica() { return replica_; }
 
-  // Appends a request body. Bytes that arrived before an error are kept. Fails with ErrorCode::range if the body does
-  // not continue at size(), or may not. The session ends after ErrorCode::too_large, and after
-  // ErrorCode::out_of_space unless it is small. Requires is_staged().
+  // Appends a request body. Bytes that arrived before an error are kept, unless the plane has lost them or
+  // end_if_refused() discards the session. Fails with ErrorCode::range if the body's range does not start at size(), or
+  // if it has no range and the State requires one. Requires is_staged().
   io::Task<Result<void>> append(AppendOptions options, io::ByteSource& body);
 
   // Verifies the digest, stores the blob and links it to the repository. After an error the call may be repeated unless
@@ -109,8 +109,9 @@ class UploadSession {
   // Returns the ErrorCode::range error for the state offset_unconfirmed.
   Error offset_unconfirmed_error() const;
 
-  // Discards the session if `error` shows that its bytes would only keep other uploads from fitting. Returns the error
-  // for the client.
+  // Discards the session if `error` is ErrorCode::too_large, or is ErrorCode::out_of_space and more than
+  // max_kept_after_refusal bytes are staged. Clients neither resume nor cancel after these errors, so the bytes would
+  // only take space from other uploads. Returns the error for the client.
   io::Task<Error> end_if_refused(Error error);
 
   // Deletes the staged data here and on the peer, and removes the session from the table.

@@ -21,8 +21,9 @@ class RecordRemover {
   io::Task<Result<std::optional<catalog::TaskLeadership>>> hold_leadership() { return leader().hold(); }
   void release_leadership() { leader_.release(); }
 
-  // Between these calls, this node leads a task of its own and so removes records beside the regular leader. That is
-  // safe, because every removal also compares the records on which it depends.
+  // Between these two calls, this node may remove records although another node leads the task "collect", because it
+  // takes the leadership of a temporary task instead. Two removers at once are safe, because every removal also
+  // compares the records on which it depends.
   void begin_extra_run();
   void end_extra_run() { extra_.reset(); }
 

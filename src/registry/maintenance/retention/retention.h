@@ -6,9 +6,11 @@
 //  - Count rules rank by the GC clock and then by revision, so the wall clock cannot expire anything (P10). Content
 //    that was never pulled ranks last, but is kept while its repository is new to this registry. The tags of one pulled
 //    manifest count as one.
-//  - If a push mirror has copied tags, their arrival may not be the order of their pushes. A count rule then also keeps
-//    the newest by the times of the pushes, so at most twice its count.
-//  - A pull that may have happened keeps what it would keep, but displaces nothing.
+//  - Tags that a push mirror has copied may arrive in another order than they were pushed. A rule that keeps N tags
+//    then keeps both the last N to arrive and the last N by their original push times, so at most 2N.
+//  - If a pull may have gone unrecorded, the content is kept as if it had been pulled, but uses none of the N places of
+//    a count rule. For example, a count of 3 keeps the three last pulled tags, and also a tag that may have been pulled
+//    after the third.
 //
 // Thread safety: the functions are pure, and the values may be shared between threads.
 #pragma once
@@ -67,12 +69,13 @@ struct KeepRules {
 struct RetentionPolicy {
   std::vector<oci::Glob> repositories;
   bool delete_referrers = false;
-  // Without `delete_referrers`: attachments go with a subject that was removed from the repository, and others stay.
+  // Applies only without `delete_referrers`. If true, a referrer such as a signature is removed if its subject was
+  // removed from this repository. Other referrers stay, even if their subject is absent.
   bool referrers_follow_subject = false;
   bool delete_untagged = true;
   std::vector<KeepRules> keep_tags;
   std::optional<KeepRules> keep_untagged;
-  bool only_mirrored = false;  // It leaves the tags that clients have pushed alone.
+  bool only_mirrored = false;  // If true, the policy never removes a tag that a client has pushed.
   bool applies_to(const oci::RepositoryName& name) const;
   const KeepRules* rules_of(std::string_view tag) const;  // Returns the first entry of `keep_tags` for it, or null.
 };
@@ -98,12 +101,14 @@ struct Candidate {
   catalog::Revision mod = 0;   // The revision of the push.
   bool is_child = false;       // True for a child of a deleted index, which count rules ignore.
   std::uint64_t rank = 0;      // See catalog::restored_rank().
-  // True for a mirrored tag that is a version. The order of arrival says little about these, so they exchange their
-  // ranks by push among themselves until the higher version is the newer one.
+  // True for a mirrored tag that is a version number. If K such tags are among the most recently pushed, the K highest
+  // versions are kept instead, because a mirror may copy them in any order. For example, a count of 1 keeps 2.0 even if
+  // 1.9 arrived later.
   bool is_version = false;
-  bool ranks_last = false;  // By push, whatever its age is.
+  bool ranks_last = false;  // If true, it counts as the oldest push, whatever `pushed_ago` says.
   oci::Digest manifest = {};
   // Lower bounds on the age of a pull that may have gone unrecorded, and of the last pull of a platform of this index.
+  // The maximum means that there is no such pull.
   io::Duration maybe_pulled_ago = io::Duration::max();
   io::Duration child_pulled_ago = io::Duration::max();
   catalog::PushTime push_time = {};  // Only of a tag.

@@ -54,7 +54,8 @@ class RetentionEnforcer {
   // `options` must outlive this object.
   RetentionEnforcer(Dependencies deps, const Options& options) : deps_(deps), options_(options) {}
 
-  // From now on, no tag is removed for a lack of pulls until the pulls before this call are committed.
+  // Marks the start of a cycle. A rule that depends on pulls then removes no tag until the pulls served before this
+  // call are committed (Counters::has_committed()), so that a tag that was just pulled does not look unused.
   void begin_cycle() { cycle_began_ = deps_.clock.monotonic(); }
 
   // Returns the tags that the repository's policy would remove now.

@@ -29,21 +29,25 @@ struct Expiring {
   bool depends_on_pulls = false;  // A pull could have kept it.
 };
 
-// Changes of tags that an evaluation takes as made. A record needs its digest and push order. Nullopt is a deletion.
+// Hypothetical changes that an evaluation applies on top of the stored tags. A record sets the tag, and needs only its
+// digest and the fields that order pushes. Nullopt deletes the tag.
 using TagEdits = std::map<oci::Tag, std::optional<catalog::TagRecord>>;
 
-// Returns the tags to remove now. The tag of an attachment (base/oci/attachment.h) is included only if the policy
-// removes referrers, the subject no longer exists and the tag is at least `grace` old. A tag that names its own
-// manifest is included only under an entry that names such tags, because a bundle may need the image.
+// Returns the tags to remove now. Two kinds of tags have stricter rules:
+// - The tag of an attachment (base/oci/attachment.h), such as sha256-<hex>.sig, is included only if the policy removes
+//   referrers, the subject no longer exists and the tag is at least `grace` old.
+// - A tag that spells out the digest of its own manifest is included only if KeepRules::names_digest_tag() is true for
+//   it. Tools such as imgpkg use these tags to keep the images of a bundle.
 Result<std::vector<Expiring>> expiring_tags(catalog::Catalog& catalog, const oci::RepositoryName& name,
                                             const RetentionPolicy& policy, io::Duration grace,
                                             const TagEdits& assumed = {});
 
-// Returns those of the `offered` tags that the repository lacks and that the policy would remove if a mirror copied
-// them in this order. A tag that retention has removed counts with its former age, and comes with its former digest, to
-// which the result is limited. A new tag that is no version has an unknown age, so it is listed only if no pattern
-// matches it.
+// Tags that a mirror should not copy. With a digest, this holds only while the upstream's tag has that digest. With
+// nullopt, it holds for any digest.
 using UnretainedTags = std::map<oci::Tag, std::optional<oci::Digest>>;
+// Returns those of the `offered` tags that the repository lacks and that the policy would remove if a mirror copied
+// them in this order. A tag that retention has removed before is judged by its former age. A new tag that is not a
+// version number has an unknown age, so it is listed only if no pattern of the policy matches it.
 Result<UnretainedTags> unretained_tags(catalog::Catalog& catalog, const oci::RepositoryName& name,
                                        const RetentionPolicy& policy, const std::vector<oci::Tag>& offered);
 

@@ -84,10 +84,12 @@ class Counters final : public catalog::PullCounter {
   // Folds the pending batches if this node is the leader. Returns false if there were none, or if some remain
   // after `max_folds` commits, so that the next call should come soon.
   io::Task<Result<bool>> fold();
-  // Returns true if this node has committed the first pulls that it served before `time` and is not minutes behind, and
-  // the other members have had the time to do the same.
+  // Returns true if retention can rely on the stored pulls up to `time`: this node has committed the first pull of each
+  // reference that it served before then, and its last complete flush is less than `fold_interval` old. In a cluster,
+  // that flush must be at least one flush pause later than `time`, so that the other members have probably flushed too.
   bool has_committed(io::MonotonicTime time) const;
-  // Waits for that until a few flushes after `time`, and returns the result. Fails only if it is cancelled.
+  // Waits until has_committed(time) is true. Returns false if it is still false five flush pauses after `time`. Fails
+  // only if it is cancelled.
   io::Task<Result<bool>> await_committed(io::MonotonicTime time) const;
   // Returns how many pulls this process has not counted because of `max_counted`.
   std::uint64_t not_counted() const { return not_counted_; }

@@ -23,7 +23,8 @@
 
 namespace hansa::maintenance {
 
-// While the disk hangs, this many bytes wait for it. Further pulls are only committed.
+// The most bytes of pulls that wait in memory for a slow disk. Further pulls are omitted from the journal, but Counters
+// still commits them.
 inline constexpr std::size_t max_unwritten_pull_bytes = 4 * MiB;
 
 // Returns the complete lines of a file that is only appended to. It blocks, and fails with the errors of the disk.

@@ -13,7 +13,9 @@ namespace hansa::maintenance {
 
 inline constexpr std::size_t max_orphans_per_scan = 100'000;
 
-// Returns the horizon for keys that are older than `lifetime` on the GC clock and two more ticks, or 0 if none is.
+// Returns the tick below which object keys are older than `lifetime` on the GC clock plus two ticks, or 0 if none is. A
+// key contains the tick at which its upload began. Once that tick is below the committed *horizon*, no commit may add a
+// record for the key, so an object without a record can be deleted (docs/design/bucket-gc.md).
 catalog::TickNumber horizon_for(const catalog::TickRecord& clock, io::Duration lifetime);
 
 // The garbage among one page of a store's records.

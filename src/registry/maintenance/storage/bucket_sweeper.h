@@ -38,7 +38,7 @@ class BucketSweeper final : public BlobSweeper {
   io::Task<Result<void>> require_collectable() override;
   io::Task<Result<void>> sweep(Cycle cycle) override;
   io::Task<Result<void>> dry_run(Cycle cycle, const PrintLine& print) override;
-  // An object goes to the trash only after the tombstones from which an undo restores, so there is nothing to take out.
+  // Restores nothing. An undo needs a manifest's tombstone, and objects stay out of the trash while that exists.
   io::Task<Result<std::size_t>> restore_trash() override { co_return std::size_t{0}; }
   std::uint64_t swept() const override { return swept_; }
 
