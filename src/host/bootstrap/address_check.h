@@ -1,4 +1,4 @@
-// AddressCheck refuses a start whose addresses would hurt the cluster, before the node writes anything to etcd (ADR
+// AddressCheck refuses a start with duplicate or unreachable addresses, before the node writes anything to etcd (ADR
 // 17). No live member may have this node's client URL or peer address. If the node is new or an address has changed,
 // the other members must also reach it at its peer address and, with a managed etcd, at both etcd ports.
 //

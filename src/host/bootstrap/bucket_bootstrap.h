@@ -18,7 +18,8 @@
 
 namespace hansa::bootstrap {
 
-// A shorter secret could be guessed from its fingerprint by anyone who can read the metadata.
+// The minimum length of the secret in cluster.secretFile. Anyone who can read the metadata could guess a shorter one
+// from its fingerprint.
 inline constexpr std::size_t min_secret_file_bytes = 16;
 
 class BucketBootstrap final : public MemberBootstrap {

@@ -20,10 +20,11 @@ class EtcdReserve {
   EtcdReserve(io::Disk& disk, io::Clock& clock, Logger& log, const std::string& directory)
       : disk_(disk), clock_(clock), log_(log), directory_(directory), reserve_(disk, directory, etcd_reserve_bytes) {}
 
-  // Completes the reserve if this machine has a voter, and that voter has not needed it lately.
+  // Creates or completes the reserve. Does nothing if this machine has no etcd data, or if before_start() has released
+  // space within the last ten minutes.
   Result<void> keep();
-  // Call it before each start of etcd. On a full disk it releases a little at first, because the program that filled
-  // the disk may take the rest, and twice as much at each further attempt.
+  // Call it before each start of etcd. On a full disk it releases 512 KiB, and twice as much at each further attempt.
+  // It does not release everything at once, because the program that filled the disk might take it.
   void before_start();
 
  private:

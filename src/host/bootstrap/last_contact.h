@@ -23,11 +23,10 @@ struct LastContact {
   std::uint64_t revision = 0;  // Of the view at that time. A power failure can leave the view with an earlier one.
 };
 
-// Returns nullopt if the directory has no sound record.
+// Returns nullopt if the record is missing, unreadable or malformed.
 std::optional<LastContact> read_last_contact(io::Disk& disk, const std::string& directory);
 Result<void> write_last_contact(io::Disk& disk, const std::string& directory, const LastContact& contact);
 
-// Keeps the record up to date.
 // Calls `record` on a pool thread, at most every few seconds, whenever `node` has passed a further barrier. Runs until
 // it is cancelled. `node` and `log` must outlive the task.
 io::Task<void> contact_loop(node::Node& node, Logger& log,

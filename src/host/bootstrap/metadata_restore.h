@@ -27,9 +27,12 @@ struct ViewSummary {
 Result<std::optional<ViewSummary>> summarize_view(io::Disk& disk, io::Clock& clock, Logger& log,
                                                   const std::string& root, std::uint64_t since_revision);
 
-// A snapshot of etcd can be changed only once etcd runs. The command therefore leaves a file, and the next start calls
-// `end` before it serves a request. Without the file, end_logins_of_restore() does nothing.
+// Records in a file that the next start must end the sessions in the restored metadata and, with `suspend`, suspend its
+// credentials. They may have been revoked after the snapshot was taken. The command cannot do this itself, because the
+// metadata can be changed only once etcd runs.
 Result<void> note_restored_logins(io::Disk& disk, const std::string& root, bool suspend);
+// Calls `end` with the recorded choice and then removes the file. Does nothing without the file. If `end` fails, the
+// file stays for the next start. The server calls this before it serves a request.
 Result<void> end_logins_of_restore(io::Disk& disk, const std::string& root,
                                    const std::function<Result<void>(bool suspend)>& end);
 

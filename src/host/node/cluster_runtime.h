@@ -6,7 +6,7 @@
 //
 // A node that starts without a quorum calls register_node() and run() once there is one.
 //
-// Thread safety: use it on the node's executor. collect_status() and operation() may be called from any executor.
+// Thread safety: use it on the node's executor. collect_status() and operate() may be called from any executor.
 #pragma once
 
 #include <atomic>
@@ -77,8 +77,9 @@ class ClusterRuntime {
   void serve(registry::RegistryService& registry, cluster::PeerDispatch verbs);  // Adds its own to `verbs`.
   // See Node::update_rules().
   void update_rules(const std::map<std::string, std::string>& changes);
-  // Start the tasks that pulls need, and those that need the registration.
+  // Starts the tasks that pulls need. They work before the node has registered.
   void run_for_pulls(io::TaskScope& scope);
+  // Starts the remaining tasks. Call it after register_node() has succeeded.
   void run(io::TaskScope& scope);
   // Returns this member's part of the health model. Call it once, after serve(). See MemberHealth::Ports::on_filled.
   MemberHealth& open_health(std::function<void()> on_filled);

@@ -16,8 +16,9 @@ namespace hansa::node {
 
 // Tests whether the directory `root` takes the writes of the metadata.
 cluster::HealthCheck view_check(io::Disk& disk, std::string root);
-// Does the same for a node on a bucket, where a full disk is a fault of its own that stops no push. If the changes of
-// the view no longer fit in memory, barrier_check() fails too.
+// Does the same for a node on a bucket, with two checks. A full disk fails only Ability::use_disk, because pushes
+// continue while the view's changes fit in memory. Any other write error fails Ability::write_view. Once the changes no
+// longer fit, barrier_check() fails too.
 std::vector<cluster::HealthCheck> stateless_view_checks(io::Disk& disk, const std::string& root);
 // Tests whether the blob store in `root` takes a small blob, while `headroom` and `further` bytes stay free.
 cluster::HealthCheck disk_blobs_check(io::Disk& disk, std::string root, std::uint64_t headroom,

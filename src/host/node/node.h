@@ -130,9 +130,9 @@ struct ClusterOptions {
   cluster::ExtraCopySettings extra_copies = {};
   std::uint64_t backfill_rate = 0;  // The backfill limit in bytes per second. 0 means no limit.
   std::size_t backfill_concurrency = cluster::default_backfill_concurrency;  // The number of concurrent backfills.
-  std::map<std::string, std::string> rules;        // Hashes of the settings that must match on all members, by name.
-  std::function<VoterSummary()> voters = nullptr;  // Null if etcd is managed externally.
-  std::function<OwnVoter()> own_voter = nullptr;   // Likewise.
+  std::map<std::string, std::string> rules;                                  // See host/server/shared_rules.h.
+  std::function<VoterSummary()> voters = nullptr;                            // Null if etcd is managed externally.
+  std::function<OwnVoter()> own_voter = nullptr;                             // Likewise.
   io::Duration stop_delay{};  // The least time for which a draining node stays a member while it reports not ready.
   // Optional. Runs once the metadata store responds and before the node writes to it. An error ends the start.
   std::function<io::Task<Result<void>>()> admit = nullptr;
@@ -215,7 +215,7 @@ struct Options {
   // Per user or address. 0 means no limit.
   std::size_t max_uploads_per_client = default_client_quota(registry::default_uploads);
   std::uint64_t max_upload_bytes = 0;                             // Bytes in open upload sessions. 0 means no limit.
-  std::uint64_t max_upload_bytes_per_client = 0;                  // Per user or address.
+  std::uint64_t max_upload_bytes_per_client = 0;                  // Per user or address. 0 means no limit.
   std::size_t open_blobs = 1024;                                  // Blob files that are kept open.
   std::size_t manifest_cache = registry::default_manifest_cache;  // Bytes of manifests cached in memory.
   std::size_t history_bytes = meta::default_history_bytes;        // Bytes of metadata changes kept for subscribers.
@@ -229,11 +229,11 @@ struct Options {
   bool restoring = false;
   // Runs the health checks of docs/design/health.md. Without them, a running member is ready unless it drains.
   bool check_health = false;
-  bool prompt_pull_counts = false;  // Commits pull counts early, because a part shows them.
+  bool prompt_pull_counts = false;  // Commits pull counts early, for an extension that shows them to users.
   // Each function creates one part (host/node/components.h) of the node that it is given.
   std::vector<std::function<std::unique_ptr<Part>(Node&)>> parts;
-  std::optional<ClusterOptions> cluster;
-  std::optional<BucketOptions> bucket;
+  std::optional<ClusterOptions> cluster;  // Unset on a single node with its own disk.
+  std::optional<BucketOptions> bucket;    // Unset if the blobs are on disks.
 };
 
 // A snapshot of the node's state for metrics. Counters are totals since the node started.
@@ -272,7 +272,7 @@ struct Status {
 struct HealthSummary {
   cluster::Health health = cluster::Health::down;
   std::uint64_t under_replicated_blobs = 0;
-  std::uint64_t replicas = 0;  // See catalog::ClusterLayout. The remaining fields need a number of replicas.
+  std::uint64_t replicas = 0;  // Per blob, or 0 for `replicas: all`. The next two fields need a number.
   std::uint64_t unavailable_blobs = 0;
   std::uint64_t assigned_bytes = 0;         // Of this node.
   std::map<std::string, bool> faults = {};  // Whether this node lacks each ability, by its name.

@@ -39,7 +39,8 @@ class ObservedStore final : public meta::MetadataStore, public meta::InheritedVi
 
   // Makes one attempt at a barrier. It counts towards an outage, so that the first request in one need not wait.
   io::Task<Result<void>> probe_barrier();
-  // While commits are held, they fail with ErrorCode::unavailable, or with out_of_space if that is the reason.
+  // While `held` is true, commits fail at once, because the node has not registered yet. The error is
+  // ErrorCode::out_of_space after set_disk_full(true) or if the store is full, and otherwise ErrorCode::unavailable.
   void hold_commits(bool held) { held_ = held; }
   void set_disk_full(bool full) { disk_full_ = full; }
   io::Outcomes barriers() const { return barriers_.totals(); }

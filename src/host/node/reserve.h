@@ -32,8 +32,9 @@ class Reserve {
   Result<void> keep();
   // Completes an existing reserve with whatever is free.
   void refill();
-  // Free up to `bytes`, or what the creation of one file needs. They return false if none are left.
+  // Frees up to `bytes` of the reserve. Returns false if nothing could be freed.
   bool release(std::uint64_t bytes);
+  // Frees one inode and, on a nearly full disk, the space to create a file. Returns false if it freed neither.
   bool release_for_new_file();
   // Returns true if less than the reserve's size is free, or if a test write fails for lack of space.
   bool is_needed();

@@ -20,8 +20,8 @@ class ConfigReport {
       : fixed_(started.key_values.fixed), reloaded_(started.key_values.reloaded), log_(log) {}
 
   void log_warnings(const config::Config& config) const;
-  // Logs the warnings of `fresh`, and every key whose value in `fresh` is not in effect. `held` lists the sections in
-  // which this reload has also left alone the keys that it usually changes.
+  // Logs the warnings of `fresh`, and every key whose new value needs a restart. `held` lists the sections that this
+  // reload did not apply. Their changed keys are reported too, even those that a reload can normally change.
   void log_reload(const config::Config& fresh, const std::vector<std::string_view>& held);
 
  private:

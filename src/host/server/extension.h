@@ -76,7 +76,7 @@ class Extension {
   virtual void stop() {}
 };
 
-// Every member is optional.
+// Describes an extension to the program. Each member may be null.
 struct ExtensionType {
   const config::Feature* feature = nullptr;  // Its keys.
   // Adds parts or settings to a node that is about to start. `server` is null for the node of a command.

@@ -11,13 +11,13 @@
 
 namespace hansa::server {
 
-// The result has the parts of the extensions. `server` is null for the node of a command.
+// Returns the node's options, including what the extensions add in ExtensionType::configure_node. `server` is null if
+// the node runs for a command and not in a server.
 Result<node::Options> node_options(const config::Config& config, const SystemPorts* server);
-
-// The settings of the listener for clients, on a store node and on a cache node.
 
 inline constexpr io::Duration abandoned_request_timeout = std::chrono::seconds(1);
 
+// Returns the settings of the listener for clients, on a store node and on a cache node.
 inline http::ServerOptions listener_options(const config::Http& http, const EffectiveLimits& limits) {
   http::ServerOptions options;
   // As in zot, "0.0.0.0" includes all IPv6 addresses.

@@ -14,6 +14,7 @@
 
 namespace hansa::server {
 
+// Maps the name of a setting to its value, or to a fingerprint of a long value. An entry is called a rule.
 using Rules = std::map<std::string, std::string>;
 
 inline constexpr const char* login_methods_rule = "http.auth";  // Lists the methods, or is `no_login_methods`.
@@ -22,14 +23,16 @@ inline constexpr const char* local_users_rule = "http.auth.htpasswd users";
 inline constexpr const char* local_passwords_rule = "http.auth.htpasswd lines";
 inline constexpr const char* directory_rule = "http.auth.ldap";
 
+// Returns the rules that apply to `config`, including those of the extensions. No value is empty.
 Rules rules_of(const config::Config& config);
-// Also has the rules that a reload can add but that do not apply now. Their values are empty.
+// Also returns, with empty values, the rules that do not apply now. Node::update_rules() removes those after a reload.
 Rules all_rules_of(const config::Config& config);
 
-// These make the value of a rule whose settings are long. Empty `values` yield empty text.
+// These return the first 16 hexadecimal digits of a SHA-256. Empty `values` yield empty text.
 std::string rule_fingerprint(const std::string& text);
 std::string fingerprint_of_values(const nlohmann::json& values);
-std::string content_of_file(const std::string& path);  // Returns empty text for an empty path.
+// Returns empty text for an empty path, and the word "unreadable" if the file cannot be read.
+std::string content_of_file(const std::string& path);
 
 // Reads a password file. Htpasswd::warnings() lists the lines that were skipped. Fails with ErrorCode::io if the file
 // is unreadable or larger than 16 MiB.

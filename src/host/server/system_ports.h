@@ -13,8 +13,7 @@ namespace hansa::server {
 cloud::DriverPorts system_driver_ports(io::HttpClient& http, io::Disk& disk, io::Clock& clock, io::Random& random,
                                        Logger& log);
 
-// Selects the driver of a bucket.
-// Sends no request.
+// Creates the driver for the bucket in `settings`. It sends no request, so success does not show that the bucket works.
 Result<std::unique_ptr<object_store::ObjectStore>> open_object_store(cloud::DriverPorts ports,
                                                                      const object_store::Settings& settings);
 

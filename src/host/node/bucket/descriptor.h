@@ -23,7 +23,8 @@ namespace hansa::node {
 
 inline constexpr std::string_view descriptor_key = "_hansa/cluster.json";
 inline constexpr std::string_view default_store = "default";
-// Without conditional writes, the time in which the writes of nodes that start together must have arrived.
+// If a store has no conditional writes, a node waits this long after writing the descriptor and then reads it again.
+// Nodes that start together thus all adopt the last write.
 inline constexpr io::Duration descriptor_settle_time = std::chrono::seconds(5);
 
 // Where the metadata is. Endpoints are not part of it, because they may differ between nodes and over time.
