@@ -65,7 +65,10 @@ io::Task<Result<RestoreReport>> GcRestore::restore(std::optional<oci::Repository
 io::Task<Result<void>> GcRestore::restore_repository(oci::RepositoryName name, const PrintLine& print,
                                                      RestoreReport& report) {
   RestoreReport foreseen;
-  HANSA_CO_RETURN_IF_ERROR(co_await foresee(name, print, foreseen));
+  // The restore goes on without the warning, because the content is recoverable only for a limited time.
+  const auto warned = co_await foresee(name, print, foreseen);
+  if (!warned && warned.error().code == ErrorCode::cancelled) co_return warned.error();
+  if (!warned) print("warning: failed to evaluate the retention of " + name.text() + ": " + warned.error().message);
   HANSA_CO_RETURN_IF_ERROR(co_await restore_manifests(name, print, report));
   std::string after;
   while (true) {

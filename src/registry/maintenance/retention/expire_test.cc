@@ -158,6 +158,19 @@ TEST(Expire, PullsThatAnInterruptedCycleLeftInAnEmptyRepositoryAreRemoved) {
   EXPECT_TRUE(pages().empty());
 }
 
+TEST(Expire, UndoRestoresEvenIfRetentionCannotBeEvaluated) {
+  TestNode node(with(keeping("**", pulled_within(3s))));
+  node.fixture.push_image("team/app", "v1", {"one"});
+  for (int i = 0; i < 30 && !node.tags().empty(); ++i) node.tick_and_collect(1);
+  const catalog::Planner damage = [](const catalog::Planning& p) -> Result<catalog::Plan> {
+    return catalog::Plan{meta::Commit{p.operation, {}, {{catalog::pull_pages_of(name("team/app")) + "~", "{", 0}}, {}},
+                         std::nullopt};
+  };
+  ASSERT_TRUE(node.fixture.run(node.fixture.node->catalog().submit(damage)));
+  EXPECT_EQ(node.undo().tags, 1u);
+  EXPECT_THAT(node.printed, ElementsAre(::testing::HasSubstr("failed to evaluate the retention")));
+}
+
 // The wall clock jumps ten years ahead, which must not age any tag (H17).
 TEST(Expire, WallClockJumpExpiresNothing) {
   TestNode node(with(keeping("**", pushed_within(20s))));
