@@ -85,8 +85,8 @@ Result<void> limit_bytes(catalog::Snapshot& view, const registry::ManifestWrite&
 
 // Relies on the compare of limit_bytes(). A restore is exempt, because it stores no new byte.
 Result<void> limit_pushed_bytes(catalog::Snapshot& view, const registry::ManifestWrite& write, std::uint64_t quota) {
-  if (write.is_restore || write.preview || quota > UINT64_MAX / pushed_bytes_per_quota) return {};
-  const std::uint64_t limit = std::max(quota * pushed_bytes_per_quota, min_pushed_limit);
+  if (write.is_restore || write.preview) return {};
+  const std::uint64_t limit = pushed_limit(quota);
   // The view has the sum of the namespace, which often saves reading the repository.
   const std::string_view name_space = catalog::namespace_of(write.repository.text());
   HANSA_TRY(const catalog::NamespaceUsage usage, catalog::Usage(view).of(name_space));
@@ -137,6 +137,11 @@ Result<void> limit_namespace(const catalog::Planning& planning, const registry::
 }
 
 }  // namespace
+
+std::uint64_t pushed_limit(std::uint64_t quota) {
+  if (quota > UINT64_MAX / pushed_bytes_per_quota) return UINT64_MAX;
+  return std::max(quota * pushed_bytes_per_quota, min_pushed_limit);
+}
 
 io::Task<Result<registry::Amendment>> Quotas::before_push(registry::ManifestWrite write) {
   HANSA_CO_TRY(const RepositorySettings settings, settings_.of(write.repository, write.who));

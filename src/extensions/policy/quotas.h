@@ -21,6 +21,7 @@ namespace hansa::policy {
 // which leaves space for the replaced builds that wait for collection.
 inline constexpr std::uint64_t pushed_bytes_per_quota = 10;
 inline constexpr std::uint64_t min_pushed_limit = 1 * MiB;
+std::uint64_t pushed_limit(std::uint64_t quota);
 
 // Returns the conflict key of the pushes that add manifests to a namespace with a quota.
 inline std::string namespace_quota_guard(std::string_view name) {

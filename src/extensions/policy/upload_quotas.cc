@@ -4,7 +4,10 @@
 #include <array>
 #include <string>
 
+#include "catalog/query/history.h"
+#include "catalog/query/reachability.h"
 #include "catalog/query/usage.h"
+#include "extensions/policy/quotas.h"
 #include "registry/hooks.h"
 
 namespace hansa::policy {
@@ -36,6 +39,32 @@ Result<void> check_repository_upload(catalog::Snapshot& view, const registry::Up
       "the unfinished pushes to repository " + name + " are too large for its quota (maxRepoBytes); " +
           space_advice(pending),
       {.current = pending.total(), .projected = pending.total() + growth.size, .limit = limit});
+}
+
+Result<bool> is_late_foreign_layer(catalog::Snapshot& view, const registry::UploadGrowth& growth) {
+  HANSA_TRY(const auto users, catalog::History(view).foreign_users_of(growth.repository, *growth.digest, 1));
+  if (users.empty()) return false;
+  HANSA_TRY(const auto present, view.blob(growth.repository, *growth.digest));
+  return !present;
+}
+
+// A foreign layer that follows its manifest must fit the limit on all images of the repository, because the manifest
+// has passed the quota without it and keeps it from now on.
+io::Task<Result<void>> check_late_foreign_layer(catalog::Catalog& catalog, const registry::UploadGrowth& growth,
+                                                std::uint64_t quota) {
+  if (quota == 0 || !growth.digest) co_return {};
+  HANSA_CO_TRY(const bool is_late, catalog.read(is_late_foreign_layer, growth));
+  if (!is_late) co_return {};
+  auto measure = [&growth](catalog::Snapshot& view) {
+    return catalog::Reachability(view).pushed_bytes(growth.repository);
+  };
+  HANSA_CO_TRY(const std::uint64_t current, co_await catalog.read_current(io::Pool::query, std::move(measure)));
+  const std::uint64_t limit = pushed_limit(quota);
+  if (current <= limit && growth.size <= limit - current) co_return {};
+  co_return registry::quota_refusal(fmt::format("with this foreign layer, repository {} would exceed {} times its "
+                                                "quota; delete images, or ask to raise maxRepoBytes",
+                                                growth.repository.text(), pushed_bytes_per_quota),
+                                    {.current = current, .projected = current + growth.size, .limit = limit});
 }
 
 }  // namespace
@@ -92,10 +121,13 @@ Result<void> check_upload(const registry::SpaceAccount& account, std::uint64_t q
 }
 
 io::Task<Result<void>> UploadQuotas::before_growth(registry::UploadGrowth growth) {
-  if (check(growth)) co_return {};
-  // The view may lack the deletion or the new quota that has made space (H9).
-  HANSA_CO_RETURN_IF_ERROR(co_await catalog_.barrier());
-  co_return check(growth);
+  if (!check(growth)) {
+    // The view may lack the deletion or the new quota that has made space (H9).
+    HANSA_CO_RETURN_IF_ERROR(co_await catalog_.barrier());
+    HANSA_CO_RETURN_IF_ERROR(check(growth));
+  }
+  HANSA_CO_TRY(const RepositorySettings settings, settings_.of(growth.repository));
+  co_return co_await check_late_foreign_layer(catalog_, growth, settings.file->max_bytes_of(growth.repository));
 }
 
 Result<void> UploadQuotas::check(const registry::UploadGrowth& growth) const {

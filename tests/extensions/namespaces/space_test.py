@@ -95,7 +95,8 @@ class OnABucket(AnyDeployment, ht.TestCase):
 
 
 class OneNode(AnyDeployment, ht.TestCase):
-    kind, settings = 'single', {'storage': {'subPaths': {route: {'maxRepoBytes': QUOTA} for route in ('/limited', '/digests')}}}
+    kind = 'single'
+    settings = {'storage': {'subPaths': {route: {'maxRepoBytes': QUOTA} for route in ('/limited', '/digests', '/late')}}}
 
     def remote(self, user, *words):
         login = {'auth': nt.password_of(user)['Authorization'].split()[1]}
@@ -182,6 +183,15 @@ class OneNode(AnyDeployment, ht.TestCase):
         self.assertRaisesRegex(AssertionError, '413.*`hansa space prune --untagged --namespace digests`', push)
         self.hansa('space', 'prune', '--untagged', '--force', '--namespace', 'digests')
         push()
+
+    def test_the_quota_of_a_repository_bounds_foreign_layers_that_follow_their_manifests(self):
+        client, layers = self.client('root'), [os.urandom(QUOTA) for _ in range(10)]
+        client.push_blob('late/app', b'{}')
+        for number, layer in enumerate(layers):
+            client.push_manifest('late/app', f'v{number}', foreign(ht.descriptor(FOREIGN, layer)))
+        for layer in (*layers[:-1], layers[0]):
+            client.push_blob('late/app', layer)
+        self.assertRaisesRegex(AssertionError, '413.*foreign layer', client.push_blob, 'late/app', layers[-1])
 
     def test_declared_lengths_block_no_other_upload_and_reserve_nothing(self):
         client, address = self.team('slow'), urllib.parse.urlsplit(self.url)
