@@ -208,6 +208,21 @@ TEST(PushMirrorDecisions, OverwriteSparesTheTargetIfThePushPrecedesTheRule) {
   EXPECT_EQ(decide(model.item, digest_of("foreign"), true), Action::report_conflict);
 }
 
+TEST(PushMirrorDecisions, OnlyAClientsRepeatedPushIsSentAgain) {
+  TagModel model;
+  model.set_source(digest_of("a"));
+  model.work(3);
+  model.set_source(digest_of("a"));
+  EXPECT_FALSE(is_repeated_push(model.item));  // It has an earlier place in the order, as after a restore.
+  model.item.local->order.revision = model.item.pushed();
+  EXPECT_TRUE(is_repeated_push(model.item));
+  Item copied = model.item;
+  copied.local->is_copied = true;
+  EXPECT_FALSE(is_repeated_push(copied));
+  model.work(3);
+  EXPECT_FALSE(is_repeated_push(model.item));
+}
+
 TEST(PushMirrorDecisions, IndexIsPendingAgainWhenItGetsAChild) {
   TagModel model;
   model.set_source(digest_of("a"));

@@ -418,6 +418,19 @@ class Faults(Case):
         ht.run(ht.BINARY, 'gc', self.west.config_file)
         self.assertEqual([tag for tag in tags if value(self.west, 'app', tag)], ['b1', 'b3'])
 
+    def test_an_unchanged_tag_that_is_pushed_again_is_the_newest_at_the_target_unless_that_refuses(self):
+        policy = {'repositories': ['**'], 'keepTags': [{'mostRecentlyPushedCount': 1}]}
+        self.start(self.server('west', config={'storage': {'gc': False, 'retention': {'policies': [policy]}}}))
+        images = {tag: push(self.east, 'app', tag) for tag in ('stable', 'build')}
+        self.arrive()
+        pm.put(self.east, 'app', 'stable', images['stable'])
+        self.arrive()
+        with self.proxy.failing(store_proxy.only(is_put('/build'), REFUSE)):
+            pm.put(self.east, 'app', 'build', images['build'])
+            self.assertEqual(self.settle(), {})
+        ht.run(ht.BINARY, 'gc', self.west.config_file)
+        self.assertEqual([tag for tag in images if value(self.west, 'app', tag)], ['stable'])
+
     def test_a_proxy_that_answers_404_to_everything_loses_no_delete(self):
         self.start(deletes=True)
         for tag in ('v1', 'v2'):

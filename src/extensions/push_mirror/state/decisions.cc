@@ -124,6 +124,13 @@ Action decide(const Item& item, const ItemValue& at_target, bool overwrite) {
   return was_pushed || (!at_target && has_changed) ? Action::write : Action::report_conflict;
 }
 
+bool is_repeated_push(const Item& item) {
+  if (!item.local || item.subject || item.local->from_site || item.local->is_copied) return false;
+  const ItemRecord& record = item.record;
+  return record.written_by_source && record.last_synced == item.value() && record.source_push != 0 &&
+         item.local->order.revision > record.source_push;
+}
+
 ItemRecord before_write(const Item& item, const ItemValue& at_target) {
   ItemRecord record = current_record(item);
   record.last_synced = at_target;

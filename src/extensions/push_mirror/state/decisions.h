@@ -26,6 +26,7 @@ struct Local {
   bool from_site = false;         // The push mirror of any site pushed it. Once the record has it, this may be false.
   catalog::PushOrder order = {};  // The place among the pushes. A restored item has its original place.
   std::int64_t origin_ms = 0;     // For a tag, when a client pushed it at any site (catalog::PushTime).
+  bool is_copied = false;         // Another site has stated `origin_ms`.
 };
 
 // Why this registry no longer has an item.
@@ -93,6 +94,10 @@ enum class Action : std::uint8_t {
 // Writes only over a value that this site knows: the last synced one, or one of its own unconfirmed writes. Any other
 // value is a conflict, unless the rule has `overwrite` and the item was pushed here since it was last synced.
 Action decide(const Item& item, const ItemValue& at_target, bool overwrite);
+// Returns true if a client has pushed a tag again with the value that this site sent earlier. The target then gets the
+// push too, because its retention would take the tag for an old one. A copy is never repeated, because two sites could
+// send it back and forth. Neither is a restore, which keeps the tag's place in the order.
+bool is_repeated_push(const Item& item);
 
 // The next functions return the record to store at one step of a transfer. before_write() must be stored before the
 // request is sent, and after_arrival() once the target has the value. Both require that this site has the item.

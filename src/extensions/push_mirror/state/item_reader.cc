@@ -150,7 +150,9 @@ Result<void> ItemReader::read_local(Item& item, bool& is_mirrored) {
     if (is_cosign_tag(*tag)) item.subject = oci::subject_of(tag->text(), target);
     if (visible && stored) {
       take(visible->manifest.digest, *stored);
-      item.local->origin_ms = catalog::push_time_of(stored->record).wall_ms;
+      const catalog::PushTime time = catalog::push_time_of(stored->record);
+      item.local->origin_ms = time.wall_ms;
+      item.local->is_copied = time.is_copied;
     }
     if (!item.local && item.record.source_push != 0) {
       HANSA_TRY(const auto expired, view_.expired_tag(repository, *tag));

@@ -5,6 +5,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/io/http_retry.h"
 #include "base/io/wait.h"
 #include "catalog/jobs/parallel.h"
 #include "extensions/push_mirror/state/item_reader.h"
@@ -53,6 +54,8 @@ io::Task<Result<void>> Copier::make_equal(Item& item) {
   if (action == Action::report_conflict) co_return co_await outcomes_.report_conflict(item, at_target);
   if (action == Action::write) {
     HANSA_CO_RETURN_IF_ERROR(co_await write(item, at_target, looked));
+  } else if (is_repeated_push(item)) {
+    HANSA_CO_RETURN_IF_ERROR(co_await repeat_push(item, looked));
   } else if (item.state != State::replicated) {
     HANSA_CO_RETURN_IF_ERROR(
         co_await sender_.send_references(item, item.local->digest));  // It may lack children or blobs.
@@ -75,6 +78,22 @@ io::Task<Result<void>> Copier::write(Item& item, const ItemValue& at_target, io:
   if (item.id.tag() == nullptr) co_return co_await rule_.target->put_manifest(item.destination, manifest);
   // Only an image sends attachments, at all depths. If attachments did so too, two copies could wait for each other.
   if (!item.subject) HANSA_CO_RETURN_IF_ERROR(co_await send_attachments(item, manifest));
+  co_return co_await write_tag(item, manifest, at_target, looked);
+}
+
+// A refusal is no failure, because the target has the value. For example, its tags may be immutable.
+io::Task<Result<void>> Copier::repeat_push(const Item& item, io::MonotonicTime looked) {
+  HANSA_CO_TRY(const Sender::Manifest manifest, co_await sender_.send_references(item, item.local->digest));
+  const auto written = co_await write_tag(item, manifest, item.value(), looked);
+  if (written) co_return {};
+  const ErrorCode code = written.error().code;
+  if (code == ErrorCode::cancelled || io::is_transient(code)) co_return written;
+  HANSA_CO_TRY(const ItemValue now, co_await value_at_target(rule_, item));
+  co_return now == item.value() ? Result<void>() : written;
+}
+
+io::Task<Result<void>> Copier::write_tag(const Item& item, const Sender::Manifest& manifest, ItemValue at_target,
+                                         io::MonotonicTime looked) {
   if (!item.subject) HANSA_CO_RETURN_IF_ERROR(co_await await_turn_(item.id));
   if (rule_.ports.clock.monotonic() - looked > max_lookup_age) {
     HANSA_CO_TRY(const ItemValue now, co_await value_at_target(rule_, item));

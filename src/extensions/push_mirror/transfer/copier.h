@@ -34,6 +34,9 @@ class Copier {
   io::Task<Result<void>> copy_alone(ItemId id, bool distrusts_record);
   io::Task<Result<void>> make_equal(Item& item);
   io::Task<Result<void>> write(Item& item, const ItemValue& at_target, io::MonotonicTime looked);
+  io::Task<Result<void>> repeat_push(const Item& item, io::MonotonicTime looked);
+  io::Task<Result<void>> write_tag(const Item& item, const Sender::Manifest& manifest, ItemValue at_target,
+                                   io::MonotonicTime looked);
   io::Task<Result<void>> send_attachments(const Item& image, const Sender::Manifest& manifest);
 
   const Rule& rule_;
