@@ -7,6 +7,7 @@
 #include <array>
 #include <chrono>
 #include <cstddef>
+#include <cstdint>
 #include <string>
 #include <utility>
 
@@ -27,11 +28,14 @@ class AdminLimits {
     io::Semaphore::Permit shared;
   };
 
-  // Waits for a turn in one of four queues. Administrators have their own, so that they can revoke a key that floods
-  // the others. Changes have their own, so that the status answers while commits hang. Fails like
+  // Each rank has its own queues, so that anonymous callers cannot lock users out, and an administrator can revoke a
+  // key that floods the others.
+  enum class Rank : std::uint8_t { anonymous, user, admin };
+
+  // Waits for a turn. Changes have their own queues, so that the status answers while commits hang. Fails like
   // io::Semaphore::take().
-  io::Task<Result<Turn>> take_turn(std::string caller, bool is_admin, bool is_change) {
-    Queue& queue = queues_[is_admin][is_change];
+  io::Task<Result<Turn>> take_turn(std::string caller, Rank rank, bool is_change) {
+    Queue& queue = queues_[std::to_underlying(rank)][is_change];
     HANSA_CO_TRY(auto own, co_await queue.callers.take(std::move(caller), max_admin_wait));
     HANSA_CO_TRY(auto shared, co_await queue.all.take(max_admin_wait));
     co_return Turn{std::move(own), std::move(shared)};
@@ -45,7 +49,7 @@ class AdminLimits {
     io::PerClientSemaphore callers{"admin requests of this caller", max_admin_requests_per_caller};
     io::Semaphore all{"admin requests", max_admin_requests};
   };
-  std::array<std::array<Queue, 2>, 2> queues_;
+  std::array<std::array<Queue, 2>, 3> queues_;
   ResourceBudget long_operations_{make_error(ErrorCode::too_many, Subject::request,
                                              "too many long operations are running; wait until one has ended"),
                                   max_long_operations};

@@ -77,6 +77,11 @@ AdminResponse on_first_loop(const AdminHandler& handler, AdminCall& call) {
   co_return co_await response;
 }
 
+AdminLimits::Rank rank_of_caller(const Call& call) {
+  if (call.caller.privileges.admin) return AdminLimits::Rank::admin;
+  return call.access.identity().anonymous() ? AdminLimits::Rank::anonymous : AdminLimits::Rank::user;
+}
+
 // The arguments before `call` live in the route table.
 AdminResponse serve_admin_route(const AdminRoute& options, const Route& route, const AdminHandler& handler,
                                 Call& call) {
@@ -91,8 +96,7 @@ AdminResponse serve_admin_route(const AdminRoute& options, const Route& route, c
   std::optional<AdminLimits::Turn> turn;
   if (!call.caller.privileges.local) {
     const std::string caller = call.credentials.client + " " + call.access.identity().user;
-    HANSA_CO_TRY(auto taken,
-                 co_await call.services.admin_limits->take_turn(caller, call.caller.privileges.admin, is_change));
+    HANSA_CO_TRY(auto taken, co_await call.services.admin_limits->take_turn(caller, rank_of_caller(call), is_change));
     turn.emplace(std::move(taken));
   }
   if (has_body && route.need != Need::nothing) {

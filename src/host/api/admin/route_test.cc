@@ -146,16 +146,19 @@ TEST_F(AdminRoutes, QueryOnTheFirstLoopEndsWithItsClient) {
   EXPECT_EQ(send().status, status_client_left);
 }
 
-TEST_F(AdminRoutes, FullQueueDelaysNeitherAdministratorsNorQueries) {
+TEST_F(AdminRoutes, FullQueueDelaysNeitherOtherRanksNorQueries) {
+  using Rank = AdminLimits::Rank;
   AdminLimits limits;
   std::vector<AdminLimits::Turn> turns;
   for (std::size_t i = 0; i < max_admin_requests; ++i) {
-    if (i == max_admin_requests_per_caller) EXPECT_FALSE(await(limits.take_turn("0", false, true)));
-    turns.push_back(await(limits.take_turn(std::to_string(i / max_admin_requests_per_caller), false, true)).value());
+    if (i == max_admin_requests_per_caller) EXPECT_FALSE(await(limits.take_turn("0", Rank::anonymous, true)));
+    turns.push_back(
+        await(limits.take_turn(std::to_string(i / max_admin_requests_per_caller), Rank::anonymous, true)).value());
   }
-  EXPECT_EQ(await(limits.take_turn("new", false, true)).error().code, ErrorCode::too_many);
-  EXPECT_TRUE(await(limits.take_turn("0", true, true)));
-  EXPECT_TRUE(await(limits.take_turn("0", false, false)));
+  EXPECT_EQ(await(limits.take_turn("new", Rank::anonymous, true)).error().code, ErrorCode::too_many);
+  EXPECT_TRUE(await(limits.take_turn("0", Rank::user, true)));
+  EXPECT_TRUE(await(limits.take_turn("0", Rank::admin, true)));
+  EXPECT_TRUE(await(limits.take_turn("0", Rank::anonymous, false)));
 }
 
 TEST_F(AdminRoutes, StreamHasProgressKeepAliveItemsAndResult) {
