@@ -92,6 +92,7 @@ class Generations(Case):
             file = server.root / bk.file_of(digest)
             self.assertTrue(file.exists())
         ht.wait_for(lambda: not file.exists(), bk.SECONDS, 'the blob is swept')
+        ht.wait_for(lambda: 'local/backup/snapshot' in server.log(), bk.SECONDS, 'the log names the read of all secrets')
 
     def test_copy_of_a_data_directory_is_restored_as_the_refusal_says(self):
         server = self.server()

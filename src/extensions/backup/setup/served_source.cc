@@ -6,6 +6,7 @@
 
 #include "base/io/wait.h"
 #include "host/api/admin/route.h"
+#include "host/api/api.h"
 #include "host/cli/client.h"
 
 namespace hansa::backup {
@@ -17,6 +18,9 @@ constexpr const char* blob_path = "/v2/_hansa/local/backup/blob";
 constexpr const char* blob_size_path = "/v2/_hansa/local/backup/blob-size";
 
 constexpr io::Duration hold_probe_interval = std::chrono::milliseconds(100);
+// The interval grows, because the command never reads the probes, and the server would end the hold a day after they
+// have filled the client's buffer of 128 KiB. With this step that takes three months instead of four hours.
+constexpr io::Duration hold_probe_step = std::chrono::milliseconds(1);
 
 // A body that never ends, and keeps the blobs from garbage collection until its client leaves. It consists of newlines,
 // because the server notices a closed connection only when it writes.
@@ -25,13 +29,15 @@ class HoldingBody final : public io::ByteSource {
   explicit HoldingBody(std::unique_ptr<jobs::TaskLeader> hold) : hold_(std::move(hold)) {}
 
   io::Task<Result<std::size_t>> read(Bytes out) override {
-    HANSA_CO_RETURN_IF_ERROR(co_await io::sleep_for(hold_probe_interval));
+    HANSA_CO_RETURN_IF_ERROR(co_await io::sleep_for(interval_));
+    interval_ += hold_probe_step;
     out.front() = std::byte{'\n'};
     co_return std::size_t{1};
   }
 
  private:
   const std::unique_ptr<jobs::TaskLeader> hold_;
+  io::Duration interval_ = hold_probe_interval;
 };
 
 Result<http::Response> stream_response(Result<Stream> opened) {
@@ -59,7 +65,9 @@ io::Task<Result<http::Response>> serve_hold(ServedSource served, api::AdminCall&
   co_return stream_response(Stream(std::make_shared<HoldingBody>(std::move(hold))));
 }
 
-io::Task<Result<http::Response>> serve_snapshot(ServedSource served, api::AdminCall& /*call*/) {
+io::Task<Result<http::Response>> serve_snapshot(ServedSource served, api::AdminCall& call) {
+  // The socket logs no other query. This one is logged, because it hands out all secrets.
+  call.services.log.info("received an admin command", {{"method", "GET"}, {"path", snapshot_path}});
   co_return stream_response(co_await served.source.open_snapshot());
 }
 
@@ -136,10 +144,7 @@ class ServerSource final : public Source {
 }  // namespace
 
 void add_source_routes(std::vector<api::Route>& routes, ServedSource served) {
-  // A backup makes a request for each blob, so only the request for its snapshot is logged.
-  const auto local = [](std::string path) {
-    return api::AdminRoute{.pattern = path, .need = api::Need::local, .logged = path == snapshot_path};
-  };
+  const auto local = [](const char* path) { return api::AdminRoute{.pattern = path, .need = api::Need::local}; };
   routes.push_back(api::response_route(local(hold_path), std::bind_front(serve_hold, served)));
   routes.push_back(api::response_route(local(snapshot_path), std::bind_front(serve_snapshot, served)));
   routes.push_back(api::response_route(local(blob_path), std::bind_front(serve_blob, served)));
