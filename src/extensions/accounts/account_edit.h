@@ -12,7 +12,8 @@
 
 namespace hansa::accounts {
 
-// The numbers of all users together. Each TotalsRecord admits its share.
+// The limits for all users together. Users are spread over totals_shards records, and each record admits an equal share
+// of a limit, such as 4,000 of the 64,000 sessions.
 inline constexpr std::size_t max_sessions = 64'000;
 inline constexpr std::size_t max_api_keys = 64'000;
 inline constexpr std::size_t max_bindings = 256'000;
@@ -21,16 +22,17 @@ inline constexpr std::size_t max_keys_per_edit = 16;        // Added or removed.
 
 class AccountEdit {
  public:
-  // `planning` must outlive the edit.
+  // Reads the user's record, which may be absent. Fails like check_user_name(). `planning` must outlive the edit. Use
+  // the edit only within that call of the planner.
   static Result<AccountEdit> begin(const catalog::Planning& planning, std::string user);
 
-  // These return the records as they were before the edit, oldest first.
+  // These return the user's stored records, oldest first, without those that this edit has added or removed.
   Result<std::vector<SessionRecord>> sessions() const;
   Result<std::vector<ApiKeyRecord>> api_keys() const;
   std::size_t api_key_count() const { return record_.api_keys.size(); }
   bool has_groups(const std::string& origin) const { return record_.groups.contains(origin); }
   const UserRecord& record() const { return record_; }  // With the changes so far.
-  // Fails with unauthenticated unless `subject` is empty or has the name at `origin`.
+  // Fails with unauthenticated unless `subject` is empty or is the Binding::subject of this name at `origin`.
   Result<void> check_subject(const std::string& origin, const std::string& subject) const;
   // Fails with unauthenticated unless the name is that of an enabled local user with this Binding::login_stamp.
   Result<void> check_login_stamp(const std::string& stamp) const;

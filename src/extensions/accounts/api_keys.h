@@ -25,10 +25,11 @@
 
 namespace hansa::accounts {
 
-// A use is ignored if the stored one is more recent than this.
+// A key's time of last use is updated only if the stored time is at least this old.
 inline constexpr io::Duration last_use_precision = std::chrono::hours(1);
 
-// KeyUsage collects the times at which API keys are used and stores them in batches, so that a use is no commit.
+// KeyUsage collects the times at which API keys are used and stores them in batches, so that a request with a key needs
+// no commit.
 //
 // Thread safety: all methods may be called concurrently. The catalog must outlive the object.
 class KeyUsage {
@@ -62,7 +63,7 @@ struct KeyRequest {
   auth::Identity creator;  // With the groups that its method reports, without accessControl.groups.
   std::string label = {};
   std::vector<std::string> scopes = {};
-  std::int64_t expires_ms = 0;  // 0 means never, or when the creating key expires.
+  std::int64_t expires_ms = 0;  // Since 1970. 0 means never, or when the creating key expires.
   std::string user_agent = {};
   std::string subject = {};               // Of a creator with an LDAP password. It must have the name (Binding).
   std::string password_fingerprint = {};  // Of the creator's line in the htpasswd file, if there is one.

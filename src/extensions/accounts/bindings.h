@@ -24,13 +24,14 @@ namespace hansa::accounts {
 inline constexpr io::Duration max_unconfirmed_time = std::chrono::days(30);
 inline constexpr std::size_t max_refresh_token_bytes = 16 * 1024;  // A longer one is not stored.
 
-// Returns from when a key of this origin is suspended unless its owner is confirmed again, or 0 for never.
+// Returns the time, in milliseconds since 1970, from which a key of this origin is suspended unless its owner is
+// confirmed again. Returns 0 for never.
 std::int64_t suspension_time(const UserRecord& owner, const std::string& origin);
 
 struct BindingChange {
   Binding binding;
   std::optional<std::vector<std::string>> groups = {};  // If set, they replace those of the origin.
-  bool ends_sessions = false;                           // Of the origin.
+  bool ends_sessions = false;                           // Also ends the user's sessions of that origin.
 };
 
 // Selects what Bindings::release() removes.
@@ -38,7 +39,7 @@ struct Release {
   std::string user;
   std::string origin;
   std::optional<std::string> subject = {};  // If set, nothing happens once another subject has the name.
-  std::int64_t created_before_ms = std::numeric_limits<std::int64_t>::max();
+  std::int64_t created_before_ms = std::numeric_limits<std::int64_t>::max();  // Later sessions and keys stay.
 };
 
 class Bindings {
@@ -56,14 +57,16 @@ class Bindings {
 
   // Adds or changes the binding of `origin` in one commit. Fails with too_many if the registry has too many.
   io::Task<Result<void>> change(std::string user, std::string origin, Decide decide);
-  // Revokes the sessions and keys of the origin, removes its binding, and returns the number of both that it revoked.
+  // Revokes the sessions and keys of the origin, removes its binding, and returns how many sessions and keys it
+  // revoked. It may take several commits, and removes the binding in the last one.
   io::Task<Result<std::size_t>> release(Release what);
   // Starts max_unconfirmed_time for the user's keys that have no binding, unless it is running.
   io::Task<Result<void>> note_unbound(std::string user);
 
-  // Encrypts a refresh token with the node's secret, so that a backup of the metadata does not reveal it.
+  // Encrypts a refresh token with the node's secret, so that a backup of the metadata does not reveal it. Returns an
+  // empty string if the token is empty or longer than max_refresh_token_bytes.
   std::string seal(const std::string& token) const;
-  // Returns an empty string if another secret has sealed it.
+  // Decrypts a result of seal(). Returns an empty string if none of the node's secrets fits.
   std::string unseal(const std::string& sealed) const;
 
  private:

@@ -27,7 +27,8 @@ class CacheCredentials {
     CacheCredentialRecord record;
     std::string credential;  // It cannot be recovered later.
   };
-  // Fails with ErrorCode::invalid for a bad site name, and with too_many.
+  // Creates a credential. See CacheCredentialRecord for `trusted`. Fails with ErrorCode::invalid unless `site` has 1 to
+  // max_site_name lower-case letters, digits and "-_.", and with too_many beyond max_cache_credentials.
   io::Task<Result<Created>> create(std::string site, bool trusted);
   // Returns all credentials in the order of their ids.
   io::Task<Result<std::vector<CacheCredentialRecord>>> list();
@@ -38,7 +39,7 @@ class CacheCredentials {
 
   using Checked = io::Task<Result<std::shared_ptr<const CacheCredentialRecord>>>;
   // Returns the record of a credential that `client` presents. An acknowledged revocation holds as it does for API keys
-  // (record_reader.h). Fails with ErrorCode::denied if the credential is malformed, wrong or revoked.
+  // (record_reader.h). Fails with ErrorCode::denied if the credential is malformed, wrong, revoked or suspended.
   Checked check(std::string credential, std::string client) {
     return find(std::move(credential), std::move(client), false);
   }

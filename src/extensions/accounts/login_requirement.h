@@ -1,5 +1,5 @@
-// The record that a cluster requires logins. It is set once all members have logins, and only a command clears it.
-// While it is set, a member without logins does not serve.
+// The record that a cluster requires logins. It is set once all members have logins, and only `hansa auth
+// allow-anonymous` clears it. While it is set, a member without logins does not serve.
 //
 // Thread safety: the functions keep no state. The coroutines fail like catalog::Catalog::submit().
 #pragma once
@@ -15,8 +15,10 @@ inline constexpr io::Duration login_waiver_time = std::chrono::hours(1);
 
 // Reads the local view.
 Result<bool> are_logins_required(catalog::Catalog& catalog);
-// Call it while all members have logins. It writes nothing if the record is set or was waived recently.
+// Sets the record. Call it while all members have logins. It writes nothing if the record is set or was waived
+// recently.
 io::Task<Result<void>> require_logins(catalog::Catalog& catalog);
+// Clears the record, and keeps require_logins() from setting it again for login_waiver_time.
 io::Task<Result<void>> waive_logins(catalog::Catalog& catalog);
 
 }  // namespace hansa::accounts

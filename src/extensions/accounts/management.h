@@ -38,8 +38,8 @@ class Management {
   // Returns {"sessions": [...]} or {"apiKeys": [...]}, with "next" if there is another page. The session with the id
   // `current` is marked.
   io::Task<Result<Json>> list(CredentialKind kind, ListQuery query, std::string current = {});
-  // Returns {"revoked": number}. All of a user's sessions include the tokens. Fails with invalid if the
-  // selection is empty.
+  // Returns {"revoked": number}. Revoking all sessions of a user also revokes the user's tokens. Fails with invalid if
+  // the selection is empty.
   io::Task<Result<Json>> revoke(CredentialKind kind, Selection selection, Actor actor);
   // Revokes all of a user's credentials and frees the name for any source. Returns {"released": [origins]}. Fails
   // with ErrorCode::wrong_state for a local user.

@@ -30,18 +30,19 @@
 
 namespace hansa::accounts {
 
-// Requests that may wait for the metadata store with a credential that the local view does not have. Anyone can send
-// them. One client may use a quarter.
+// The most requests that may wait for the metadata store with a credential that the local view lacks. They need a limit
+// because anyone can send them. One client may use a quarter of it.
 inline constexpr std::size_t max_unknown_credentials = 1024;
 inline constexpr std::size_t cached_records = 2048;
-// Beyond this, no credential is accepted from the view alone until the view has advanced.
+// The most deletions that this node remembers from its peers' answers during an outage. Beyond this, no credential is
+// accepted from the view alone until the view has advanced.
 inline constexpr std::size_t max_reported_deletions = 4096;
 // How long a cached record is used without a look at the view. Revisions alone do not suffice, because they recur after
 // a restore.
 inline constexpr io::Duration record_recheck_interval = std::chrono::seconds(1);
 
 struct ClusterPorts {
-  io::Duration max_staleness{};
+  io::Duration max_staleness{};      // How long the local view alone may be used in an outage.
   io::PeerNetwork* peers = nullptr;  // Null, like `members`, for a node that serves one command.
   const cluster::Membership* members = nullptr;
 };

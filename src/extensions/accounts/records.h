@@ -47,7 +47,9 @@ inline std::string openid_origin(std::string_view provider) {
   return std::string(openid_origin_prefix).append(provider);
 }
 
-// Says which subject of one source has a name. The htpasswd file needs none, because its names are reserved.
+// A binding assigns a user name to a *subject*, which is one account at one source. For example, it assigns "alice" to
+// one LDAP entry, so that a later entry of that name does not inherit her API keys. Names in the htpasswd file need no
+// binding, because they are reserved.
 struct Binding {
   // The id of the directory's entry or of a local user, or the issuer and "sub" of a provider. Empty if the name is the
   // subject.
@@ -58,10 +60,12 @@ struct Binding {
   std::string refresh_token = {};       // See Bindings::seal(). May be empty.
   std::int64_t refresh_expires_ms = 0;  // 0 if unknown.
   bool offline = false;                 // See auth::RefreshToken.
-  // Until then a node is using the token. A provider may end a token that is used twice.
+  // Until this time, one node has reserved the refresh token and no other may use it, because a provider may revoke a
+  // token that is used twice. 0 if it is not reserved.
   std::int64_t busy_until_ms = 0;
-  // These are used only for local users. A credential holds while it has the stamp that is here, so one commit can end
-  // any number of them. Stamps are random and never recur.
+  // These are used only for local users. A credential stores the stamp that was current at its creation, and is valid
+  // only while the two are equal. One commit can therefore end all credentials by changing a stamp. Stamps are random
+  // and never recur.
   bool disabled = false;
   std::string login_stamp = {};  // Of sessions, tokens and cached passwords.
   std::string key_stamp = {};    // Of API keys.
@@ -75,8 +79,11 @@ struct UserRecord : catalog::RecordBase {
   std::vector<std::string> sessions;                       // Ids, oldest first.
   std::vector<std::string> api_keys;                       // Ids, oldest first.
   std::map<std::string, Binding> bindings;                 // By origin.
-  std::string imported_origin;                             // Takes the place of zot_origin from the first login on.
-  std::int64_t unbound_since_ms = 0;                       // Counts as the confirmation of keys without a binding.
+  // The source that answers for the keys imported from zot: the first directory or identity provider that has bound the
+  // name. Empty until then.
+  std::string imported_origin;
+  // The start of max_unconfirmed_time (bindings.h) for keys whose source has no binding. 0 if it has not started.
+  std::int64_t unbound_since_ms = 0;
 
   // Returns null if there is none.
   const Binding* binding_of(const std::string& origin) const {
@@ -127,9 +134,9 @@ struct ApiKeyRecord : catalog::RecordBase {
   std::vector<std::string> scopes;
   std::shared_ptr<const ScopePolicy> policy;  // Compiled from `scopes` by the decoder. Null if there are none.
   std::vector<std::string> zot_scopes;        // Free text from zot, which is only shown.
-  // For an owner in the htpasswd file, the latest line that is known to be the owner's. After a node has found the file
-  // without the name, the key holds only with that line, because another one belongs to another person. For a local
-  // user it is Binding::key_stamp.
+  // For an owner in the htpasswd file, the fingerprint of the owner's latest known line. `owner_left` is set when a
+  // node finds the file without the name. The key is then valid only if that very line returns, because the same name
+  // with another password may be another person. For a local user it is Binding::key_stamp.
   std::string password_fingerprint;
   bool owner_left = false;
   bool imported = false;
@@ -142,7 +149,8 @@ struct ApiKeyRecord : catalog::RecordBase {
   bool expired_at(std::int64_t now_ms) const { return expires_ms != 0 && now_ms >= expires_ms; }
 };
 
-// Leads from the hash of a key to its id. That of an imported key outlives the key, so that no import restores it.
+// Leads from the hash of a key to its id. For an imported key, this record stays after a revocation, so that a repeated
+// import does not restore the key.
 struct KeyHashRecord : catalog::RecordBase {
   static const catalog::Codec<KeyHashRecord> codec;
   std::string id;
@@ -170,7 +178,7 @@ struct CacheCredentialRecord : catalog::RecordBase {
   std::int64_t created_ms = 0;
 };
 
-// The extension `namespaces` writes it.
+// An account for automation that belongs to a namespace. The extension `namespaces` writes it.
 struct RobotRecord : catalog::RecordBase {
   static const catalog::Codec<RobotRecord> codec;
   std::string id;  // NAMESPACE/NAME.

@@ -19,18 +19,19 @@ namespace hansa::accounts {
 
 inline constexpr std::chrono::seconds session_lifetime = std::chrono::hours(2);  // As in zot. Use does not extend it.
 inline constexpr std::size_t max_sessions_per_user = 32;                         // A further login ends the oldest one.
-// A session younger than this is not displaced, which limits the commits that one user can cause by logging in.
+// A login fails with too_many if it would displace a session younger than this. That limits the commits that one user
+// can cause by logging in.
 inline constexpr io::Duration min_session_age = std::chrono::minutes(1);
 
 // A user whose identity has just been proven.
 struct Login {
   std::string user;
-  std::vector<std::string> groups = {};  // Those that the origin reports, without accessControl.groups.
-  std::string origin = {};               // See records.h.
-  std::string password_fingerprint = {};
+  std::vector<std::string> groups = {};   // Those that the origin reports, without accessControl.groups.
+  std::string origin = {};                // See records.h.
+  std::string password_fingerprint = {};  // See SessionRecord, also for the fields below.
   std::string user_agent = {};
   std::string address = {};
-  std::string subject = {};  // If set, it must have the name at the origin (Binding).
+  std::string subject = {};  // If set, it must be the Binding::subject of the name.
   std::string provider_session = {};
 };
 
@@ -43,7 +44,8 @@ class Sessions {
       : catalog_(catalog), reader_(reader), random_(random) {}
 
   // Starts a session and returns its secret. The login's groups replace those of the user's other sessions and keys of
-  // the same origin. Fails with too_many if a limit is reached, and with too_large if there are too many groups.
+  // the same origin. Fails with too_many if a limit is reached, and with too_large if there are too many groups. Fails
+  // with unauthenticated if the name's binding or the local user has changed during the login.
   io::Task<Result<std::string>> start(Login login);
   // Looks up a session for a request from `client`. Fails like RecordReader.
   io::Task<Result<Credential<SessionRecord>>> find(std::string id, std::string client);

@@ -27,7 +27,8 @@ inline constexpr io::Duration signing_key_lifetime = std::chrono::days(7);
 inline constexpr io::Duration retired_key_lifetime = std::chrono::hours(2);
 inline constexpr std::size_t max_signing_keys = 16;  // Further rotations revoke the oldest keys early.
 
-// Of the names whose tokens were revoked lately. Beyond it, the tokens of all users are revoked instead.
+// The total length of the user names that revoke_tokens() remembers, each for retired_key_lifetime. A call that would
+// exceed it revokes the tokens of all users instead.
 inline constexpr std::size_t max_revoked_name_bytes = 8 * 1024;
 
 enum class Rotation : std::uint8_t {

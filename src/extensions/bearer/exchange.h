@@ -54,9 +54,12 @@ struct ExchangePlan {
   };
   Step step = Step::refuse;
   auth::UserPassword credential = {};  // The password is the token, for check_workload_token.
-  bool forward_if_refused = false;     // Unless the directory has an entry of that name.
+  // If the password is refused, the request goes to the upstream token server, unless this registry has a user of that
+  // name. A mistyped password is close to the real one, and must not reach another server.
+  bool forward_if_refused = false;
 };
 
+// Chooses at most one credential to check, so that a request cannot try many passwords.
 ExchangePlan plan_exchange(const ExchangeRequest& request, const ExchangeRules& rules);
 
 }  // namespace hansa::bearer

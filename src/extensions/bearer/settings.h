@@ -69,7 +69,8 @@ struct Settings {
   // The token server's keys come from at most one of these.
   std::string key_file = {};
   std::optional<SecretSettings> secret = {};
-  // What the token server's tokens must name. If empty, any issuer counts, and see TokenServerIssuer for the audience.
+  // What the token server's tokens must name. An empty `issuer` accepts any. See TokenServerIssuer for empty
+  // `audiences`.
   std::string issuer = {};
   std::vector<std::string> audiences = {};
 

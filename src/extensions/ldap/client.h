@@ -13,7 +13,7 @@
 
 namespace hansa::auth::ldap {
 
-// An older connection is not used again, because a firewall may have dropped it without notice.
+// A connection that has been idle for longer is not used again, because a firewall may have dropped it without notice.
 inline constexpr io::Duration max_idle_time = std::chrono::seconds(30);
 
 struct Query {
@@ -39,7 +39,8 @@ class Client {
  public:
   Client(LdapSettings settings, LdapAccount searcher, const io::Clock& clock, Logger& log);
 
-  // Blocks until `interruption` is triggered at the latest. An error describes the cause for the operator.
+  // Runs the query. Blocks until it has ended or `interruption` is triggered. An error describes the cause for the
+  // operator.
   Result<Answer> run(const Query& query, Interruption& interruption);
 
  private:

@@ -20,7 +20,8 @@ inline constexpr io::Duration time_limit = std::chrono::milliseconds(4500);
 inline constexpr io::Duration password_cache_ttl = std::chrono::minutes(1);
 inline constexpr std::size_t max_connections = 8;  // Also the number of threads.
 inline constexpr std::size_t max_logins = 128;     // Queued or running.
-// Also counts lookups, and logins that have timed out while every thread waits for DNS.
+// The most queries that may be queued or running. Unlike max_logins, it also counts lookups, and logins that have timed
+// out while every thread waits for DNS.
 inline constexpr std::size_t max_queries = 4 * max_logins;
 
 // The threads, which outlive the directories that reloads create. Destruction waits for them.

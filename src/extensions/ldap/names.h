@@ -23,8 +23,9 @@ std::string group_filter(const std::vector<std::string>& members, std::string_vi
 bool means_disabled(std::string_view attribute, std::string_view value);
 
 // Returns the value of the entry's user attribute that `sent` stands for: the same text, or else the only one that
-// differs in ASCII case alone. A directory also ignores spaces and some Unicode differences (RFC 4518), so the name as
-// sent would let one person appear under many names, including those that a policy grants to others.
+// differs in ASCII case alone. For example, "ALICE" yields the stored "alice", but "alice " yields nullopt. A directory
+// also ignores spaces and some Unicode differences (RFC 4518), so the name as sent would let one person appear under
+// many names, including those that a policy grants to others.
 std::optional<std::string> stored_name(std::string_view sent, const std::vector<std::string>& stored);
 
 }  // namespace hansa::auth::ldap

@@ -15,7 +15,7 @@
 
 namespace hansa::openid {
 
-// Leaves time for a second factor or a change of the password.
+// How long a person may take at the provider. It leaves time for a second factor or a change of the password.
 inline constexpr std::chrono::seconds login_lifetime = std::chrono::minutes(15);
 inline constexpr std::size_t max_sealed_bytes = 4096;  // Browsers keep no larger cookie (RFC 6265, section 6.1).
 

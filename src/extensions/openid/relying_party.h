@@ -29,8 +29,8 @@ inline constexpr std::string_view callback_path = "/zot/auth/callback";  // Foll
 inline constexpr std::string_view logout_path = "/zot/auth/backchannel-logout";  // Likewise.
 inline constexpr std::string_view login_page_path = "/login";
 
-// Anyone can make a node ask a provider about a code, so a node limits these requests for each provider. One
-// client may use a quarter.
+// The most callbacks that a node checks with one provider at a time. They need a limit because anyone can send one. One
+// client may use a quarter of it.
 inline constexpr std::size_t max_concurrent_callbacks = 64;
 inline constexpr io::Duration callback_queue_timeout = std::chrono::milliseconds(500);
 inline constexpr io::Duration callback_timeout = std::chrono::seconds(30);  // For all requests of one login.
@@ -69,7 +69,7 @@ class RelyingParty {
 
   // Begins a login. `return_to` is a result of return_url().
   io::Task<std::expected<Departure, Refusal>> begin(std::string provider, std::string return_to);
-  // Returns the login that this browser began, if the callback belongs to it. Await the task before `callback` ends.
+  // Returns the login that this browser began, if the callback belongs to it. `callback` must outlive the task.
   io::Task<std::expected<LoginState, Refusal>> resume(const Callback& callback);
   // Asks the provider who the person is. `login` is the result of resume() for `callback`.
   io::Task<std::expected<User, Refusal>> finish(const LoginState& login, const Callback& callback);

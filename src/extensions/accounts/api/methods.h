@@ -50,6 +50,7 @@ class ApiKeyLogin final : public auth::PasswordVerifier {
   const std::shared_ptr<Owners> owners_;
 };
 
+// Checks the session or API key whose id is in auth::Identity::credential, without needing its secret.
 class AccountResolver final : public auth::CredentialResolver {
  public:
   // `keys` is null if API keys are disabled.

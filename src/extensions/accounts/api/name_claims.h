@@ -30,8 +30,9 @@ class NameClaims final : public auth::NameRegistry {
  public:
   explicit NameClaims(std::shared_ptr<SourceChecks> checks) : checks_(std::move(checks)) {}
 
-  // Is called for each request, and causes a commit only for the first one with a name. While the metadata store is
-  // away, a name that the local view has not bound is admitted unbound, so that pulls go on (P6).
+  // Checks the name for each request, and commits a binding only if there is none yet. Fails with unauthenticated if
+  // the name is taken. If the binding cannot be stored, a name that is free in the local view is admitted without one,
+  // so that pulls continue during an outage (P6).
   io::Task<Result<void>> claim(const auth::Login& login) override;
   // Binds the name after a login at an identity provider. Fails with unauthenticated if it is taken.
   io::Task<Result<void>> claim_for_provider(NameClaim claim);

@@ -20,7 +20,7 @@
 
 namespace hansa::api {
 
-// A shorter UserSources::recheck_interval replaces it.
+// How long the LDAP directory's answer about a user is reused. A shorter UserSources::recheck_interval replaces it.
 inline constexpr io::Duration directory_recheck_interval = std::chrono::minutes(1);
 // An answer that refuses a request is used only this long, because the entry may just have been created.
 inline constexpr io::Duration directory_refusal_lifetime = std::chrono::seconds(2);
@@ -35,8 +35,8 @@ class Owners {
       : users_(users), sources_(std::move(sources)), clock_(clock), log_(log) {}
 
   // Both return the owner's groups at the source. They fail with unauthenticated and the reason if the credential has
-  // ended. A key also fails with unavailable if the directory must be asked and cannot answer. The argument must
-  // outlive the task.
+  // ended. They fail with unavailable if the directory must be asked and cannot answer, except for a session that is
+  // younger than the recheck interval. The argument must outlive the task.
   io::Task<Result<Groups>> groups_for(const accounts::Credential<accounts::SessionRecord>& session);
   io::Task<Result<Groups>> groups_for(const accounts::Credential<accounts::ApiKeyRecord>& key);
 

@@ -19,7 +19,8 @@
 
 namespace hansa::api {
 
-// If a provider cannot be asked, a key can be created for this long after a login.
+// Without a refresh token, a provider cannot be asked about a user. A session may then create a key only for this long
+// after the provider's last confirmation, such as the login.
 inline constexpr io::Duration fresh_login_time = std::chrono::minutes(10);
 // How long one node has a refresh token for itself. It covers all requests of one confirmation.
 inline constexpr io::Duration refresh_reservation = std::chrono::minutes(1);
@@ -56,7 +57,9 @@ class SourceChecks {
 
   // Asks the directory without a cache, and binds the name if it is not bound. It revokes nothing.
   io::Task<Result<Presence>> ask_directory(std::string user);
-  // Asks the provider, unless it has confirmed the subject since `since_ms`. Fails with unavailable if it is down.
+  // Asks the provider, unless it has confirmed the subject since `since_ms` (milliseconds since 1970) or there is no
+  // refresh token. Fails with unavailable if the provider is down, or if the token stays reserved by another call for
+  // max_wait_for_other_refresh.
   io::Task<Result<Presence>> ask_provider(std::string user, std::string origin, std::int64_t since_ms);
   // Fails with denied unless the source of the caller vouches for it now. `caller` must outlive the task.
   io::Task<Result<void>> check_before_new_key(const auth::Login& caller);

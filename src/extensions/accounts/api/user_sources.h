@@ -38,7 +38,8 @@ inline bool is_provider(std::string_view origin) {
   return origin.starts_with(accounts::openid_origin_prefix);
 }
 
-// Returns the origins whose bindings keep `subject` of `origin` from having the name.
+// Returns the origins whose bindings keep `subject` of `origin` from having the name. For example, a binding of "alice"
+// at "ldap" conflicts with "alice" from "openid:google", unless the two origins are linked.
 inline std::vector<std::string> conflicting_origins(const accounts::UserRecord& record, const std::string& origin,
                                                     const std::string& subject, const UserSources& sources) {
   std::vector<std::string> found;

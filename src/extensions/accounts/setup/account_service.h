@@ -34,7 +34,7 @@ class LoginRequirement {
   LoginRequirement(node::Node& node, Logger& log) : node_(node), log_(log) {}
 
   Result<void> refresh();  // Reads the local view.
-  // Keeps both up to date until the task is cancelled.
+  // Keeps is_set() and the stored record up to date until the task is cancelled.
   io::Task<void> run(const cluster::Membership& members);
   bool is_set() const { return set_; }
 
