@@ -11,7 +11,7 @@
 
 namespace hansa::backup {
 
-// A key that this version does not know belongs in a backup.
+// Returns true if a backup includes the record. That is also the case for a key that this version does not know.
 bool is_backed_up(std::string_view key);
 // Returns true if a restore writes the record itself, instead of omitting it or taking only its settings.
 bool is_restored(std::string_view key);
@@ -22,8 +22,10 @@ struct RestoredRecord {
   std::optional<std::uint64_t> replicas = std::nullopt;  // Set for a layout with a number of replicas.
 };
 
-// `rank_base` is the highest earlier rank of all records in the backup. Fails with ErrorCode::corrupt, or with
-// ErrorCode::unsupported if the record has or announces a newer format.
+// Returns the record as a restore writes it. Revisions mean nothing in the new store, so the order of pushes is kept as
+// ranks: a push at revision R gets the rank `rank_base` + R. `rank_base` must be the highest `earlier_rank` of all
+// records in the backup. Fails with ErrorCode::corrupt, or with ErrorCode::unsupported if the record has or announces a
+// newer format.
 Result<RestoredRecord> restored_record(const RecordEntry& record, std::uint64_t rank_base);
 
 }  // namespace hansa::backup

@@ -17,7 +17,8 @@ class Node;
 
 namespace hansa::backup {
 
-// The registration of a node that was killed needs up to 90 seconds to expire.
+// How long a restore on a bucket waits for other nodes to disappear. The registration of a node that was killed needs
+// up to 90 seconds to expire.
 inline constexpr io::Duration stopped_nodes_wait = std::chrono::minutes(3);
 
 struct RestorePorts {

@@ -12,7 +12,8 @@
 
 namespace hansa::backup {
 
-// The blobs without a link that unloaded manifests reference (H15), by the key of the manifest's record.
+// The blobs that the view does not show, by the key of the manifest that needs them. A large manifest keeps its
+// references in its body (H15). Until the view has loaded them, it knows only those of its blobs that have a link.
 using UnlinkedBlobs = std::map<std::string, std::vector<BlobEntry>>;
 
 // Writes all entries except the Contents, which it returns. Blocks. Fails with ErrorCode::cancelled soon after

@@ -17,9 +17,12 @@
 
 namespace hansa::events {
 
-// A larger body of a stored manifest is read from the blob plane at the time of delivery.
+// A record contains the body of a stored manifest up to this size. A larger one is read from the blob plane at the time
+// of delivery.
 inline constexpr std::size_t max_recorded_manifest = 16 * KiB;
-// A refused manifest is stored nowhere else. JSON escaping at most doubles it, so that it fits in one commit.
+// The body of a manifest whose push was refused is recorded up to this size, and omitted beyond it. The limit is
+// higher, because that body is stored nowhere else. JSON escaping at most doubles the size, so the record still fits in
+// one commit.
 inline constexpr std::size_t max_refused_manifest = 128 * KiB;
 inline constexpr std::size_t max_recorded_user_agent = 512;  // Bytes.
 

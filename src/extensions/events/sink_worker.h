@@ -16,7 +16,8 @@ namespace hansa::events {
 
 inline constexpr io::Duration first_retry_delay = std::chrono::milliseconds(250);  // Doubles with each attempt.
 inline constexpr io::Duration max_retry_delay = std::chrono::seconds(5);
-// A proxy may answer wrongly for a moment, so one refusal does not drop an event.
+// An event is dropped after the receiver has refused it this many times. One refusal is not enough, because a proxy may
+// answer wrongly for a moment.
 inline constexpr int max_refusals = 3;
 // After this many failures to read a large manifest, which take about a minute, its events are sent without it.
 inline constexpr int max_manifest_reads = 16;

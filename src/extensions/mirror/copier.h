@@ -30,7 +30,7 @@ struct CopyRequest {
   std::function<void(CopyProgress)> on_progress = nullptr;  // Is called on the caller's executor.
   // All tags of `remote`, sorted, if the caller has just listed them. Absent cosign tags then cost no request.
   std::shared_ptr<const std::vector<oci::Tag>> listed_tags = nullptr;
-  std::optional<oci::Digest> unless = {};  // Nothing is copied while the tag of the upstream points to this digest.
+  std::optional<oci::Digest> unless = {};  // Nothing is copied if the upstream's tag points to this digest.
 };
 
 enum class CopyResult : std::uint8_t {

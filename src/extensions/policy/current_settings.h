@@ -42,13 +42,15 @@ class CurrentSettings {
   Result<RepositorySettings> of(const oci::RepositoryName& name) const {
     return with_file(namespaces_ ? namespaces_->in_view(name) : nullptr);
   }
-  // The permissions of a request that was authenticated are current, and so it reads nothing.
+  // Uses the quick for_pull() if the caller's policy already has the namespace, because the settings are then as
+  // current as the request's permissions. Otherwise it reads the view.
   Result<RepositorySettings> of(const oci::RepositoryName& name, const auth::Access& who) const {
     return who.policy()->has_namespace(auth::namespace_of(name)) ? for_pull(name) : of(name);
   }
   Result<RepositorySettings> for_pull(const oci::RepositoryName& name) const {
     return with_file(namespaces_ ? namespaces_->for_pull(name) : nullptr);
   }
+  // Also returns true if the settings cannot be read, so that the tag is kept.
   bool is_immutable(const oci::RepositoryName& name, const oci::Tag& tag, const oci::Digest& target) const {
     const auto settings = of(name);
     return !settings || settings->is_immutable(name, tag, target);

@@ -21,12 +21,13 @@ inline constexpr std::size_t max_remembered_shapes = 20'000;
 
 struct Shape {
   std::vector<catalog::ReferenceItem> references;
-  bool runnable = false;        // A runtime may start a container from it.
-  bool only_documents = false;  // It has layers, and each is_document().
-  bool has_archive = false;     // A layer is_runnable_layer().
-  bool has_system_files = false;
-  bool has_chart = false;  // An archive has NAME/Chart.yaml.
-  // For an index, the children that it reveals, because their descriptors have the field `data`.
+  bool runnable = false;          // A runtime may start a container from it.
+  bool only_documents = false;    // It has layers, and each is_document().
+  bool has_archive = false;       // A layer is_runnable_layer().
+  bool has_system_files = false;  // An archive has a path that is_system_path(), or a layer is foreign.
+  bool has_chart = false;         // An archive has NAME/Chart.yaml.
+  // For an index, the children whose descriptors have the field `data`. A client that reads the index can read them
+  // too.
   std::vector<oci::Digest> embedded;
   bool lists_other_content = false;  // For an index, an entry that cannot be a manifest of this registry.
 };

@@ -54,6 +54,7 @@ struct Settings {
   std::vector<Rule> rules;
   std::string canonical;  // Equal for equal settings, and empty if they restrict nothing.
 
+  // Returns the repository's maxRepoBytes, or 0 if it has no limit.
   std::uint64_t max_bytes_of(const oci::RepositoryName& name) const;
   // `target` is the manifest of the tag. The tags of attachments, such as sha256-HEX.sig, are never immutable,
   // because each new signature or referrer moves them.
@@ -61,7 +62,7 @@ struct Settings {
 };
 
 // The settings that concern one repository. The rules of both sources apply, so a namespace cannot lift a restriction
-// of the file.
+// of the configuration file.
 struct RepositorySettings {
   std::shared_ptr<const Settings> file;
   std::shared_ptr<const Settings> of_namespace = nullptr;  // Null if it has none.

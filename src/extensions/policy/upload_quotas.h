@@ -18,14 +18,15 @@ namespace hansa::policy {
 
 // Pushes in progress may take as much again as the quota, and at least this much.
 inline constexpr std::uint64_t min_upload_allowance = 1 * MiB;
-// Deleted content takes space until it is collected. Without a bound, a deletion after each upload would evade a quota.
+// Uploads are refused while a namespace's deleted content that waits for collection would exceed this multiple of its
+// quota, or min_waiting_limit if that is more. Otherwise a deletion after each upload would evade the quota.
 inline constexpr std::uint64_t waiting_bytes_per_quota = 10;
 inline constexpr std::uint64_t min_waiting_limit = 256 * MiB;
 
 // Returns the images, the blobs without a manifest and the open uploads, which upload_limit() bounds together.
 std::uint64_t bytes_with_uploads(const registry::SpaceAccount& account);
-std::uint64_t upload_limit(std::uint64_t quota);
-std::uint64_t waiting_limit(std::uint64_t quota);
+std::uint64_t upload_limit(std::uint64_t quota);   // For example, 2 GiB for a quota of 1 GiB.
+std::uint64_t waiting_limit(std::uint64_t quota);  // For example, 10 GiB for a quota of 1 GiB.
 
 // Fails with a registry::quota_refusal() unless a blob fits in the namespace. `account` has its other uploads, and
 // `uses` says how it already uses that blob.

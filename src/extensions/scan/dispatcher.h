@@ -2,7 +2,7 @@
 // manifest needs a scan if its result record says so.
 //
 // New manifests come from the metadata feed and go first. All others come from a walk over the catalog, which is made
-// at the start and whenever the basis of the scans changes.
+// at the start and whenever the databases or another part of the Basis (schedule.h) change.
 #pragma once
 
 #include <cstdint>

@@ -16,14 +16,16 @@ namespace hansa::scan {
 struct Basis {
   std::string databases;  // Databases::fingerprint().
   std::string options;    // Trivy::fingerprint().
-  // The options are those at keys::options. Only such a node repeats scans that had other options, so that two nodes
-  // with different configurations do not replace each other's results for ever.
+  // True if this node's options are those at keys::options, which the most recently configured node has written. Only
+  // such a node repeats scans that had other options, so that two nodes with different configurations do not replace
+  // each other's results for ever.
   bool options_prevail = false;
   meta::Revision retry = 0;  // The last change of keys::retry.
   bool operator==(const Basis&) const = default;
 };
 
-// Returns the number of failed attempts that count against the next scan.
+// Returns the number of failed attempts that count against the next scan. It is 0 if the basis has changed or the
+// operator has asked for a retry since the last failure.
 std::uint32_t failed_attempts(const catalog::Stored<ResultRecord>& result, const Basis& basis);
 // Returns Failure::attempts for one more failure. Only the operator's request resets it, so a manifest that has used up
 // its attempts gets one for each new basis. Otherwise a few images that exceed the time limit could occupy the scanner.

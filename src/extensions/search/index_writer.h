@@ -27,8 +27,8 @@ namespace hansa::search {
 inline constexpr std::string_view pull_batch_keys = "pulls/";  // The prefix of catalog::keys::pulls().
 inline constexpr std::size_t max_unmerged_batches = 256;  // Further batches are counted once they have been merged.
 
-// PullLedger adds the batches of pull counts that nodes have committed to the statistics into which they are merged
-// only minutes later (catalog/plan/counter_plan.h).
+// PullLedger computes current pull counts. Nodes commit their counts in batches, which are merged into the stored
+// statistics only minutes later (catalog/plan/counter_plan.h), so the ledger adds the unmerged batches to them.
 //
 // Thread safety: not thread-safe.
 class PullLedger {
@@ -60,7 +60,8 @@ bool has_row(std::string_view key);
 // Also returns true for the keys of stars, pull counts and scan results, which only the table reflects.
 bool affects_index(std::string_view key);
 
-// Keeps a damaged view from being taken for a damaged index.
+// Turns every error of the catalog into ErrorCode::unavailable, so that a damaged view is not taken for a damaged
+// index.
 template <class T>
 Result<T> from_catalog(Result<T> result) {
   if (!result) return make_error(ErrorCode::unavailable, "failed to read the catalog: " + result.error().message);

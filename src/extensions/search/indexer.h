@@ -27,7 +27,8 @@ namespace hansa::search {
 inline constexpr io::Duration max_index_wait = std::chrono::seconds(3);
 // Queries wait for a build only during this time from its start, which is enough for a small registry.
 inline constexpr io::Duration max_awaited_build = std::chrono::seconds(3);
-// A slow read must not hold up later changes, so only a retry gets much time.
+// The time limits for reading content from the blob plane. The first attempt is short, because later changes wait
+// behind it.
 inline constexpr io::Duration first_read_timeout = std::chrono::seconds(2);
 inline constexpr io::Duration retry_read_timeout = std::chrono::seconds(60);
 

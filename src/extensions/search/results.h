@@ -28,7 +28,8 @@ struct Scan {
   bool partial = false;  // The state is not `scanned`, but some platforms have a result.
   std::string reason;    // Explains the state. With `scanned`, it is empty unless a later scan has failed.
   std::string warning;   // Why the findings may be incomplete.
-  // Of distinct vulnerabilities, without Counts::fixable. They are zero only with `scanned`, and otherwise nullopt.
+  // Of distinct vulnerabilities, without Counts::fixable. Unless the state is `scanned`, it is nullopt instead of all
+  // zero, so that an unscanned image does not look clean.
   std::optional<scan::Counts> counts;
   std::optional<io::WallTime> scanned;   // Of the oldest result, like the next one.
   std::optional<io::WallTime> database;  // When the vulnerability database was built.

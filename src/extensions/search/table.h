@@ -30,9 +30,9 @@ struct LeafEntry {
 
 // The scan of an image manifest (scan_table.h).
 struct ScanEntry {
-  Stamp stamp = 0;         // Of the result record.
-  Fingerprint report = 0;  // 0 without a result.
-  std::int64_t danger = 0;
+  Stamp stamp = 0;          // Of the result record.
+  Fingerprint report = 0;   // 0 without a result.
+  std::int64_t danger = 0;  // The sort key of Sort::severity. See danger_of().
   Instant built = unknown_time;
   bool incomplete = false;  // The result has a scan::Summary::warning.
 

@@ -15,7 +15,8 @@
 
 namespace hansa::trust {
 
-// A verdict lists so many signatures of an image, from as many of its newest referrers. A SearchCursor finds the rest.
+// A verdict lists at most this many signatures of an image, and takes them from at most this many of its newest
+// referrers. A SearchCursor finds the rest.
 inline constexpr std::size_t max_signatures = 100;
 inline constexpr std::size_t signatures_per_slice = 50;  // Of one manifest, which are examined together.
 

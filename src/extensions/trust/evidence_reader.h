@@ -18,8 +18,8 @@
 
 namespace hansa::trust {
 
-// Remembers what was learnt from each signature manifest, up to a size. The least recently used entry goes first.
-// Private to this module.
+// EvidenceCache remembers what was learnt from each signature manifest, up to a size in bytes. The least recently used
+// entry goes first.
 //
 // Thread safety: all methods may be called concurrently.
 

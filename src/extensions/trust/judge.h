@@ -16,7 +16,7 @@
 
 namespace hansa::trust {
 
-// The stored keys of one moment, parsed for verification. Private to this module.
+// KeyRing holds the stored keys of one moment, each parsed for verification as a RingKey.
 //
 // Thread safety: immutable.
 
@@ -61,6 +61,7 @@ const CertifiedSigner* unverified_signer(const Evidence& evidence, const Match& 
 
 // Returns true if update_match() would compute nothing, and there is no unverified_signer().
 bool is_settled(const Evidence& evidence, const Match& match, const KeyRing& ring);
+// Continues the search with the keys that were added since Match::tried. It does not run cosign.
 Match update_match(const Evidence& evidence, const Match& match, const KeyRing& ring);
 
 // Follows the strict level of notation's trust policy, with "verifyTimestamp": "afterCertExpiry" and without

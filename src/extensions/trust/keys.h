@@ -32,7 +32,7 @@ enum class Store : std::uint8_t {
   signing_authority,  // Signatures of the scheme notary.x509.signingAuthority.
   tsa,                // Timestamps.
   cosign_ca,          // Signatures of cosign whose certificate leads to it and is valid now.
-  sigstore_root,      // A trusted_root.json. It needs an identity too.
+  sigstore_root,      // A trusted_root.json. A keyless signature needs both a root and an identity.
   identity,           // Keyless signatures of an Identity that any such root vouches for.
 };
 // The names are "cosign", "ca", "signingAuthority", "tsa", "cosignCa", "sigstoreRoot" and "identity".

@@ -19,7 +19,7 @@ class SearchCursor {
   };
   // Returns the next slice to examine. That is the same until advance() is called, unless it is deleted.
   Result<Place> peek(catalog::Snapshot& view, const oci::RepositoryName& repository, const oci::Digest& subject);
-  // Passes what peek() has returned. `has_more` says that its manifest has a further slice.
+  // Moves past what peek() has returned. `has_more` says that its manifest has a further slice.
   void advance(bool has_more);
 
  private:

@@ -32,12 +32,13 @@ struct SignatureVerdict {
   std::string key_name = {};  // As given by the administrator. Several keys may have the same name.
   std::string key_id = {};    // The SHA-256 of the key or certificate, as 64 hexadecimal digits.
   std::string author = {};    // As in zot: the PEM text of a cosign key, or the name in the signing certificate.
-  std::vector<std::string> also = {};  // The names and ids of all stored identities that it has.
+  std::vector<std::string> also = {};  // For a keyless signature, the ids and names of all matching identities.
 };
 
 struct Verdict {
   std::vector<SignatureVerdict> signatures;  // Empty if the manifest is unsigned or absent.
-  bool truncated = false;  // The list is partial. If any signature is trusted, it has one, or a pending one.
+  // The list omits some signatures. If the image has a trusted one, the list still has a trusted or a pending one.
+  bool truncated = false;
 
   // Returns a trusted signature by one of the given keys, or null. An entry of `keys` is a name or an id. An empty list
   // accepts every stored key.

@@ -12,7 +12,8 @@
 
 namespace hansa::backup {
 
-// No node may serve until it has succeeded, because it takes a commit for each page of records.
+// Suspends all grants, with one commit for each page of records. No node may serve until it has succeeded, because some
+// grants are still valid before then.
 io::Task<Result<void>> suspend_grants(catalog::Catalog& catalog);
 
 // Ends all sessions and tokens of metadata that has gone back in time. With `suspend`, it also suspends all grants.

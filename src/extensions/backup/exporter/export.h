@@ -42,8 +42,8 @@ struct ExportReport {
 };
 
 // Fails with ErrorCode::wrong_state unless the directory is absent, empty or an earlier export that no registry has
-// used. Fails if the directory cannot be written or the source is gone. Content that the registry has lost is only a
-// problem.
+// used. Fails if the directory cannot be written or the source is gone. Content that the registry has lost does not
+// fail the export, and is listed in ExportReport::problems.
 io::Task<Result<ExportReport>> export_layouts(ExportPorts ports, ExportOptions options);
 
 }  // namespace hansa::exporter

@@ -61,7 +61,7 @@ Result<backup::Generation> find_generation(io::Executor& executor, backup::Desti
 void print_damage(const backup::VerifiedGeneration& verified);
 // Returns text such as "generation 7 of 2026-11-24T03:25:00Z: 12 repositories, 340 tags, 1.2 GiB".
 std::string describe_generation(const backup::Generation& generation);
-// Returns the same for --json.
+// Describes the generation for --json.
 Json generation_json(const backup::Generation& generation);
 
 }  // namespace hansa::cli

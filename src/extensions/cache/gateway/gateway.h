@@ -1,5 +1,5 @@
-// Gateway is the side of the cache protocol (extensions/cache/protocol.h) that runs on a store node. It stands before
-// the API, checks the credential of each request of a cache node, and issues and honours grants.
+// Gateway is the side of the cache protocol (extensions/cache/protocol.h) that runs on a store node. It sees each
+// request before the API does, checks the credential of each request of a cache node, and issues and honours grants.
 //
 // Thread safety: all methods may be called concurrently. The ports must outlive the gateway, and it the requests.
 #pragma once
@@ -39,7 +39,7 @@ class Gateway {
   void set_client_authority(std::string fingerprint);
 
   // Totals since the process started.
-  std::uint64_t sent_bytes() const { return sent_bytes_; }  // Of the blobs that grants have opened.
+  std::uint64_t sent_bytes() const { return sent_bytes_; }  // Of the blobs that were requested with a grant.
   std::uint64_t refused_credentials() const { return refused_credentials_; }
 
  private:

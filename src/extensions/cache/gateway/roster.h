@@ -15,7 +15,8 @@
 namespace hansa::cache {
 
 inline constexpr io::Duration report_lifetime = std::chrono::seconds(10);
-// How long after the first report of a site all its nodes have reported.
+// A site's list counts as complete (SiteView::complete) this long after its first report, because every live node has
+// sent a heartbeat by then.
 inline constexpr io::Duration roster_settle_time = 2 * heartbeat_interval;
 inline constexpr std::size_t max_cache_nodes = 4096;
 

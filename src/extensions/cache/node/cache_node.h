@@ -26,10 +26,10 @@ class CacheNode {
   };
   struct Options {
     JoinUrl join;
-    Server self;            // Where the other cache nodes reach this one.
-    std::string peer_name;  // See SourcePorts.
-    bool learn_stores = true;
-    std::string directory;  // An absolute path, which only this node uses.
+    Server self;               // Where the other cache nodes reach this one.
+    std::string peer_name;     // See SourcePorts.
+    bool learn_stores = true;  // Also uses the store nodes that heartbeat responses list.
+    std::string directory;     // An absolute path, which only this node uses.
     blob::CacheOptions cache;
     std::string metrics_path;  // Empty disables the metrics.
   };

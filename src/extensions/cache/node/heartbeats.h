@@ -29,7 +29,8 @@ class Heartbeats {
 
   // Sends one heartbeat. Fails like StoreClient::send().
   io::Task<Result<void>> beat();
-  // These two run until they are cancelled.
+  // These two run until they are cancelled. The first sends a heartbeat every heartbeat_interval, and the second probes
+  // the nodes of StoreList::next_to_probe().
   io::Task<void> keep_beating();
   io::Task<void> keep_probing();
 

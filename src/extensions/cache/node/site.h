@@ -24,7 +24,8 @@ class Site {
 
   // Ignores the nodes that differ from this one in their use of TLS. An incomplete view removes no node.
   void update(const SiteView& view);
-  // Returns the nodes that rank before this one for `digest`, best first. If there are none, this node owns the blob.
+  // Returns at most max_peer_attempts nodes that rank before this one in the rendezvous hashing of `digest`, best
+  // first. If there are none, this node owns the blob.
   std::vector<Server> owners(const oci::Digest& digest, io::MonotonicTime now) const;
   // Omits a node from owners() until the given time.
   void suspend(const Server& peer, io::MonotonicTime until);

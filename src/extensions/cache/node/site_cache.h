@@ -50,7 +50,8 @@ class SiteCache {
   const SourcePorts ports_;
   blob::Cache& disk_;
   blob::Fetcher fetcher_;
-  // Downloads from peers wait for those from store nodes, so the two must not share their permits (T8).
+  // Each kind of source has its own permits. A download from a peer waits for that peer's download from a store node,
+  // so shared permits could deadlock two nodes (T8).
   io::Semaphore store_fills_{"downloading blobs from the store nodes", max_fills};
   io::Semaphore peer_fills_{"downloading blobs from other cache nodes", max_fills};
   ResourceBudget pass_throughs_{"blobs that pass through without being stored", max_pass_throughs};

@@ -1,5 +1,6 @@
-// Inventory is one listing of zot's keys in a store. It takes the place of zot's dedupe cache, which may be lost: the
-// content of a placeholder is any non-empty object with the same digest. It needs about 200 bytes per distinct blob.
+// Inventory is one listing of zot's keys in a store. It takes the place of zot's dedupe cache, which may be lost: zot
+// stores a duplicate blob as an empty object, a *placeholder*, whose content is that of any non-empty object with the
+// same digest. It needs about 200 bytes per distinct blob.
 #pragma once
 
 #include <cstddef>

@@ -5,8 +5,9 @@
 
 namespace hansa::adoption {
 
-// Adds what it deleted and kept to `outcome`. REQUIRES: the store is released, so that no record can begin to name one
-// of zot's keys, and the view is at least as new as the release.
+// Adds what it deleted and kept to `outcome`. REQUIRES: the operator has released the store, which allows Hansa to
+// delete zot's objects, and the view is at least as new as that release. From then on, no record can begin to name one
+// of zot's keys.
 io::Task<Result<void>> delete_leftovers(const StoreWork& work, Outcome& outcome);
 
 }  // namespace hansa::adoption

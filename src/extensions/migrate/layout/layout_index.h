@@ -67,7 +67,8 @@ class LayoutAccess {
   // records.
   virtual Entries in_order_of_push(const LayoutIndex& index, const OciLayout& layout) = 0;
   // Announces the entries that are imported next, so that the work for some of them can be done in parallel. Returns
-  // for how many of the first entries, at least one, it need not be called again.
+  // how many of the first entries it has covered, at least one. The caller imports those, and then calls it with the
+  // rest.
   virtual io::Task<std::size_t> prepare(OciLayout, SomeEntries entries) { co_return entries.size(); }
   // Fails with ErrorCode::corrupt if the content does not match the digest.
   virtual io::Task<Result<std::string>> read_manifest(OciLayout layout, oci::Digest digest) = 0;

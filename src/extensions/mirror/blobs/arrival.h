@@ -1,5 +1,5 @@
 // Arrival is the state of one blob on its way into one repository, for any number of waiting callers. It advances to a
-// stage only when that repository is entitled to the bytes.
+// stage only when that repository may have the bytes by the rule in blob_loader.h.
 //
 // Thread safety: all methods are thread-safe. A waiter resumes on its own executor.
 #pragma once

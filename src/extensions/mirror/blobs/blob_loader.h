@@ -1,8 +1,8 @@
 // BlobLoader brings one blob into one repository: it reuses a stored copy or downloads the blob, and commits the link.
 //
-// A digest alone entitles a repository to nothing. The repository gets bytes that were downloaded for another one only
-// if they came from the same upstream with the same credentials, or if everyone may read the other repository, and in
-// both cases only if its own upstream repository has the blob too.
+// Knowing a digest must not give access to the blob of another repository. A repository therefore gets bytes that were
+// downloaded for another one only if they came from the same upstream with the same credentials, or if everyone may
+// read the other repository, and in both cases only if its own upstream repository has the blob too.
 //
 // Thread safety: load() must run on the executor of the scope that was given to run().
 #pragma once

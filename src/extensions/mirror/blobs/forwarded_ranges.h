@@ -1,4 +1,5 @@
-// Serves ranges of a blob straight from the upstream. Nothing can verify them, which is an exception to P4 (ADR 63).
+// Serves ranges of a blob straight from the upstream. A range cannot be checked against the digest, so this is an
+// exception to the rule that clients get only verified bytes (P4, ADR 63).
 //
 // Thread safety: the reader must be used on the executor that opened it, by one caller at a time.
 #pragma once
@@ -13,9 +14,11 @@
 
 namespace hansa::mirror {
 
-// The spans of one client's request are fetched one after another, so each costs a round trip.
+// The most spans that are fetched for one request of a client. They are fetched one after another, so each costs a
+// round trip.
 inline constexpr std::size_t max_forwarded_spans = 32;
-// Ranges are served in the client's order, and each step backwards takes another request.
+// A pull that needs more requests to the upstream waits for the whole blob instead. Ranges are served in the client's
+// order, and each step backwards takes another request.
 inline constexpr std::size_t max_forwarded_requests = max_forwarded_spans + 8;
 inline constexpr std::uint64_t free_gap_bytes = 16 * KiB;  // A gap up to this size costs less than a request.
 

@@ -1,4 +1,5 @@
-// Completer turns incomplete manifests into manifests, and removes those that have expired.
+// An *incomplete manifest* is a mirrored one that clients can already pull while some of its blobs have not arrived.
+// Completer fetches those blobs and then stores it as an ordinary manifest, or removes it when it has expired.
 //
 // The records are its only state. The node that adds one begins at once. In addition, every node regularly looks for
 // the records whose digest it owns (blobs/owners.h), which covers restarts, failures and lost nodes. Two nodes that
@@ -22,6 +23,7 @@ class Completer {
 
   // Scans the records until it is cancelled.
   io::Task<void> run();
+  // Queues an attempt to complete the manifest, and does not wait for it.
   void request(const std::string& upstream, catalog::IncompleteId id);
   // Makes one attempt without waiting in the queue. Only the catalog tells whether the manifest is stored afterwards.
   io::Task<Result<void>> complete(catalog::IncompleteId id);

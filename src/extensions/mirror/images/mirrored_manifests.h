@@ -1,7 +1,7 @@
 // MirroredManifests fetches single manifests and commits them. It checks no permissions.
 //
-// The methods fail with the errors of upstream::Client and of a push, and with ErrorCode::precondition if a claim to a
-// tag is lost (catalog::TagClaim).
+// The methods fail with the errors of upstream::Client and of a push, and with ErrorCode::precondition if the tag to
+// set was pushed by a client, or has changed since the upstream was asked (catalog::TagClaim).
 //
 // Thread safety: may be used from any executor.
 #pragma once
@@ -21,7 +21,8 @@ namespace hansa::mirror {
 
 // Per upstream, for fetched manifests that are too large for an incomplete record and so wait in memory.
 inline constexpr std::size_t max_held_manifest_bytes = 16 * MiB;
-// In all repositories. Concurrent commits may exceed it slightly.
+// The most incomplete manifests (completer.h) in all repositories. A further manifest is served only once its blobs
+// have arrived. Concurrent commits may exceed the limit slightly.
 inline constexpr std::size_t max_incomplete_in_total = 1024;
 
 // A manifest whose body matches its digest.
@@ -31,11 +32,12 @@ struct Document {
   std::shared_ptr<const oci::Manifest> manifest;
   ResourceBudget::Handle reservation = nullptr;
 };
+// Fails with ErrorCode::invalid if the body does not match the digest, and otherwise like oci::parse_manifest().
 io::Task<Result<Document>> parse_document(oci::Digest digest, std::string media_type, std::string body);
 
 class MirroredManifests {
  public:
-  using Claim = std::optional<catalog::TagClaim>;
+  using Claim = std::optional<catalog::TagClaim>;  // The tag to set, or nullopt for none.
   using Progress = std::function<void(CopyProgress)>;
 
   MirroredManifests(Context& context, MirroredBlobs& blobs) : context_(context), blobs_(blobs) {}
@@ -47,7 +49,8 @@ class MirroredManifests {
   // Returns a manifest that the repository contains.
   io::Task<Result<Document>> read(oci::RepositoryName repository, catalog::ManifestState state);
 
-  // Makes the manifest available to clients as early as possible. Returns true if it is incomplete.
+  // Makes the manifest available to clients as early as possible. Returns true if it was recorded as incomplete, so
+  // that its blobs must still be fetched. Returns false if it is stored with all its blobs.
   io::Task<Result<bool>> admit(MirroredRepository target, Document document, Claim claim);
   // Fetches the missing blobs and stores the manifest. `on_progress` may be null.
   io::Task<Result<void>> copy(MirroredRepository target, Document document, Progress on_progress);

@@ -17,9 +17,11 @@ class BlobPulls {
   BlobPulls(Context& context, MirroredBlobs& blobs)
       : context_(context), blobs_(blobs), noted_(context.ports.clock), notes_(context) {}
 
-  // A caller that may be pushing gets an answer only for stored bytes, because it will skip the upload. If an
-  // incomplete manifest needs the blob, the call waits for them. Another mirror always waits for them, because it takes
-  // the answer as permission to share its own copy. With forwardRanges, the upstream answers a pusher instead.
+  // Reports a blob to a caller that may_be_pushing() only once it is stored, because that caller will skip the upload.
+  // If an incomplete manifest needs the blob, the call waits for the download or, with forwardRanges, passes on the
+  // upstream's answer. A request of another mirror always waits for the download, because that mirror takes the answer
+  // as permission to share its own copy. Other readers get the size without a download, unless a pull rule must see the
+  // blob.
   io::Task<Result<registry::BlobHead>> head(auth::Access who, Route route, oci::Digest digest);
   io::Task<Result<registry::BlobContent>> get(auth::Access who, Route route, oci::Digest digest,
                                               registry::BlobPull pull);

@@ -27,7 +27,9 @@ class ManifestRefresher {
         retries_(context),
         checks_(context.ports.clock) {}
 
+  // Returns true if this node has asked for the tag within UpstreamSettings::manifest_check_interval.
   bool was_checked_recently(const Route& route, const oci::Tag& tag) const;
+  // Asks the upstreams in order, and records the manifest and its tag. A tag that a client has pushed is left alone.
   // Also succeeds if a client changed the tag in the meantime.
   io::Task<Result<void>> refresh(Route route, oci::Reference reference);
   io::Task<Result<void>> complete(catalog::IncompleteId id) { return completer_.complete(std::move(id)); }

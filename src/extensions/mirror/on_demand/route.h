@@ -13,9 +13,10 @@
 
 namespace hansa::mirror {
 
-// The prefix of the tags that keep apart the images of several upstreams with the same name. They are not listed.
+// If two upstreams mirror "app:1.0" into one repository, only one of them gets the local tag "1.0". A request that
+// selects the other with containerd's `?ns=` uses the *scoped tag* "_ns.<hash>.1.0". Such tags are not listed.
 inline constexpr std::string_view scoped_tag_prefix = "_ns.";
-inline constexpr std::size_t max_via_ids = 8;
+inline constexpr std::size_t max_via_ids = 8;  // Bounds the chain of mirrors that one request passes through.
 
 struct Route {
   oci::RepositoryName local;  // Differs from the requested name if `?ns=` selects an upstream with a destination.
@@ -24,7 +25,7 @@ struct Route {
   bool background = false;  // One of them has on_demand_in_background.
   // `?ns=` excludes some upstreams of the repository. `selected` names the others, including periodic ones.
   bool narrowed = false;
-  bool selects_first = true;
+  bool selects_first = true;  // `selected` includes the first upstream that mirrors the repository.
   std::set<std::string> selected = {};
 
   // Returns a key that is equal for requests that would ask the same upstreams in the same way.
@@ -38,14 +39,15 @@ struct Route {
 std::optional<Route> find_route(const Upstreams& upstreams, const oci::RepositoryName& requested,
                                 const auth::MirrorHints& hints, const std::string& self);
 
-// Returns true if the caller may skip an upload because of the answer to a HEAD.
+// Returns true if the caller may skip an upload because of the answer to a HEAD. That includes anonymous callers,
+// because some clients send credentials only when challenged, and excludes other mirrors.
 bool may_be_pushing(const auth::Access& who, const Route& route);
 
 struct LocalTag {
   oci::Tag name;
   catalog::MirrorTag state;
 };
-// Returns the local tag that stands for `tag` on this route.
+// Returns the local tag that stands for `tag` on this route: `tag` itself, or a scoped tag (see above).
 Result<LocalTag> locate_tag(catalog::Snapshot& view, const Route& route, const oci::Tag& tag);
 
 // Returns true if the error leaves open whether the upstream has the content.
@@ -55,8 +57,9 @@ bool is_outage(const Error& error);
 class Failures {
  public:
   void add(const MirroredRepository& target, const Error& error);
-  // One upstream's outage outranks another's "not found". A refusal is reported as not found, because public
-  // registries refuse unknown names, and because the client's own credentials are not at fault.
+  // Returns ErrorCode::unavailable if any failure is_outage(), and otherwise ErrorCode::not_found. A refusal is
+  // reported as not found, because public registries refuse unknown names, and because the client's own credentials are
+  // not at fault.
   Error for_client(Subject subject, const std::string& what) const;
 
  private:

@@ -28,7 +28,7 @@ class Signatures final : public registry::SignatureSource {
         checks_(context.ports.clock) {}
 
   io::Task<Result<void>> fetch_signatures(registry::ManifestRead read) override;
-  // Queues the same, and does not wait for it. A fetch that fails is repeated.
+  // Queues a fetch of the manifest's signatures, and does not wait for it. A fetch that fails is repeated.
   void request(MirroredRepository target, oci::Digest digest);
 
  private:

@@ -32,8 +32,8 @@ struct EvictionPlan {
   std::vector<Victim> victims;
 };
 
-// Takes victims until the bytes are within `limit`, unless that is 0, or until only kept manifests and what belongs to
-// them are left. An image counts as used when any of its parts is used.
+// Takes victims until at most `limit` bytes remain, or only kept manifests and their parts. A limit of 0 means no
+// limit, and the plan then has only the usage. An image counts as used when any of its parts is used.
 EvictionPlan choose_victims(const std::vector<Candidate>& candidates, std::uint64_t limit);
 
 }  // namespace hansa::mirror::periodic

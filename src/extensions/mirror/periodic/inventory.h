@@ -12,7 +12,7 @@
 
 namespace hansa::mirror::periodic {
 
-// Per upstream. It bounds the memory of a scan to about 2 KB for each of them.
+// The most manifests of one upstream that a scan counts. Each takes about 2 KB of memory.
 inline constexpr std::size_t max_inventory_manifests = 200'000;
 
 struct Inventory {

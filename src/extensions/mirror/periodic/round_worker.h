@@ -19,7 +19,7 @@
 namespace hansa::mirror::periodic {
 
 inline constexpr io::Duration check_interval = std::chrono::seconds(1);  // A check reads only the local view.
-// A node reports finished shards this often, which bounds the work that its loss repeats.
+// A node reports finished shards this often, which bounds the work that others must repeat if the node is lost.
 inline constexpr io::Duration report_interval = std::chrono::minutes(2);
 // If a round makes no progress for this long, idle nodes take the open shards of others. Their owner may respond to
 // heartbeats and yet have other settings.

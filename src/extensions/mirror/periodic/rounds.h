@@ -1,5 +1,6 @@
 // The decisions of periodic sync, as pure functions: when a round is due, which node does which part of it, and how
-// their reports add up in the record sync/<id>. See docs/design/periodic-sync.md.
+// their reports add up in the record sync/<id>. A *round* is one pass over all selected repositories of an upstream.
+// See docs/design/periodic-sync.md.
 #pragma once
 
 #include <bitset>
@@ -32,7 +33,7 @@ struct RoundRecord {
   std::optional<RoundSummary> running;  // Set by the first report of a round.
   std::optional<RoundSummary> last;
   std::uint64_t retries = 0;    // Consecutive rounds, up to `last`, that had a temporary failure.
-  std::int64_t expires_ms = 0;  // After this time, the record of any other upstream may delete it.
+  std::int64_t expires_ms = 0;  // After this time, a report for another upstream may delete this record.
 };
 
 // What one node has done in one round since its previous report.
@@ -58,7 +59,8 @@ io::Duration round_delay(const RoundRecord& record, io::Duration interval);
 // Returns true if round `record.number` has begun or should begin.
 bool is_due(const RoundRecord& record, io::Duration interval, std::int64_t now_ms);
 
-// Adds the shards that are not done yet, and ends the round with the last one. Returns nullopt if there are none.
+// Marks the report's shards as done and adds their tallies, ignoring those that were done before. The last shard ends
+// the round. Returns nullopt if the report belongs to another round or has no new shard.
 std::optional<RoundRecord> merge_report(RoundRecord record, const RoundReport& report, std::int64_t now_ms);
 
 // Returns the default value if the record is absent or malformed, because a repeated round does no harm.

@@ -23,7 +23,8 @@ namespace hansa::api::search {
 
 inline constexpr std::size_t request_memory = 32 * MiB;    // For all requests that are arriving, waiting or running.
 inline constexpr std::size_t response_memory = 128 * MiB;  // For all large responses that have not been sent.
-// The places of one user, or of one anonymous address, in the queue of turns, and how long a request waits for one.
+// A request needs a *turn* (Search::take_turn()) to run a query. One user, or one anonymous address, may hold or await
+// this many turns. A further request of that caller waits up to max_wait_for_own_turns for one of them to end.
 inline constexpr std::size_t max_turns_per_caller = 2;
 inline constexpr io::Duration max_wait_for_own_turns = std::chrono::seconds(10);
 

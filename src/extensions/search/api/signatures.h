@@ -15,7 +15,8 @@
 
 namespace hansa::api::search {
 
-// A query keeps its turn meanwhile. Signatures that it has not reached by then are reported as pending.
+// How long a request waits for verdicts, during which it keeps its turn (Search::take_turn()). Signatures that it has
+// not reached by then are reported as pending.
 inline constexpr io::Duration max_signature_wait = std::chrono::seconds(5);
 inline constexpr std::size_t parallel_verifications = 8;
 
