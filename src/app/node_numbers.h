@@ -10,8 +10,8 @@ namespace hansa::server {
 // Leaves the figures of the listener, the certificates and the managed etcd at their defaults.
 metrics::NodeNumbers node_numbers(node::Node& node);
 
-// The memory and the CPU time of this process, under the names that Prometheus's client libraries use.
-// Child processes, such as the managed etcd and trivy, are not counted.
+// Adds the memory and the CPU time of this process, under the names that Prometheus's client libraries use. Child
+// processes, such as the managed etcd and trivy, are not counted.
 void add_process_metrics(metrics::Registry& registry);
 
 }  // namespace hansa::server

@@ -47,7 +47,8 @@ struct Services {
   io::Clock& clock;
   // Checks for /livez, /readyz and /startupz. An empty function counts as success.
   std::function<bool()> live;
-  std::function<std::string()> unready_reason;  // Returns the end of a sentence that begins with "this node", or "".
+  // Returns "" if the node is ready, and otherwise the end of a sentence that begins with "this node".
+  std::function<std::string()> unready_reason;
   std::function<bool()> started;
   Options options;
   // Returns the JSON for GET /v2/_hansa/cluster (see cluster/status/status.h).
@@ -58,7 +59,7 @@ struct Services {
   std::shared_ptr<BodyMemory> responses = std::make_shared<BodyMemory>();
   // Returns the current hydrateBlobOnRead of the repository's store. An empty function counts as false.
   std::function<bool(const oci::RepositoryName&)> hydrate_blobs = nullptr;
-  // Returns what a caller whom a full disk has refused may know about the way out. Optional.
+  // Optional. Returns the advice to append to the error for a full disk, with only what this caller may know.
   std::function<std::string(const auth::Access&)> space_advice = nullptr;
   std::shared_ptr<AdminLimits> admin_limits = std::make_shared<AdminLimits>();
   FirstLoop* first_loop = nullptr;  // Required for long operations and AdminRoute::first_loop (host/api/admin/route.h).

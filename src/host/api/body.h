@@ -30,7 +30,8 @@ class BodyMemory : public ResourceBudget {
 };
 
 // Reads the whole body, which may be chunked. The buffer and `memory` grow as data arrives, so a large Content-Length
-// alone costs no memory. A body of more than `limit` bytes fails with ErrorCode::too_large and `subject`.
+// alone costs no memory. A body of more than `limit` bytes fails with ErrorCode::too_large and `subject`. Fails with
+// ErrorCode::too_many if `memory` cannot grow.
 io::Task<Result<std::string>> read_body(http::Request& request, std::size_t limit, Subject subject,
                                         BodyMemory::Reservation& memory);
 

@@ -15,7 +15,7 @@ struct Cors {
   bool credentials = false;     // Whether authentication is configured.
 };
 
-bool only_reads(http::Method method);
+bool only_reads(http::Method method);  // True for GET, HEAD and OPTIONS.
 
 // Returns a value for the Allow header, such as "GET, HEAD, OPTIONS".
 std::string method_list(const std::vector<http::Method>& methods);

@@ -3,8 +3,8 @@
 // A pattern consists of literal segments and parameters in braces, such as "/v2/{name}/manifests/{reference}". {name}
 // matches one or more segments. The segments after it are matched from the end of the path, so a repository name may
 // contain "blobs", "manifests" or "tags". Any other parameter matches exactly one non-empty segment, and
-// the values of several are joined by '/'. A last
-// segment {*} matches the rest of the path, which may be empty. The first route that matches wins.
+// Call::parameter has the values of several joined by '/'. A last segment {*} matches the rest of the path, which may
+// be empty. The first route that matches wins.
 #pragma once
 
 #include <cstdint>
@@ -24,7 +24,7 @@ namespace hansa::api {
 
 struct Services;
 
-inline constexpr std::uint64_t small_body = 64 * 1024;  // Size limit in bytes for requests whose body is ignored.
+inline constexpr std::uint64_t small_body = 64 * 1024;  // The default limit for a request's body, in bytes.
 
 // The permission that a client needs before the handler runs.
 enum class Need : std::uint8_t {
@@ -75,11 +75,13 @@ struct Route {
   Subject body_subject = Subject::request;  // The subject of that error.
   // Whether requests appear in the access log.
   bool logged = true;
-  bool implies_existence = true;  // Whether success implies that the repository exists.
-  bool audited = true;            // Whether a successful POST, PUT, PATCH or DELETE appears in the audit log.
-  bool rate_limited = true;       // Whether http.ratelimit applies.
-  bool mirrored = false;    // Whether the permission to read is needed for Registry::local_name() instead of the name.
-  bool own_account = true;  // For Need::user: whether the local operator is refused, because it has no account.
+  // Whether success implies that the repository exists. Only then does its name become a label of the metrics, so that
+  // made-up names cannot use up the labels.
+  bool implies_existence = true;
+  bool audited = true;       // Whether a successful POST, PUT, PATCH or DELETE appears in the audit log.
+  bool rate_limited = true;  // Whether http.ratelimit applies.
+  bool mirrored = false;     // Whether the permission to read is needed for Registry::local_name() instead of the name.
+  bool own_account = true;   // For Need::user: whether the local operator is refused, because it has no account.
 };
 
 // Thread safety: immutable after construction.

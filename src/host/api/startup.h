@@ -1,8 +1,8 @@
 // Startup lets the listener answer before the node exists. A start may wait for a quorum or import images for hours,
 // and a liveness probe must not kill the process meanwhile.
 //
-// Until finish() is called, /livez returns 200, and all other requests get 503 with the node's current activity. In the
-// first seconds, requests other than health checks wait instead, so that a quick start fails none of them.
+// Until finish() is called, /livez and / return 200, and all other requests get 503 with the node's current activity.
+// In the first seconds, requests other than health checks wait instead, so that a quick start fails none of them.
 //
 // Thread safety: all methods are thread-safe. The object must outlive the requests.
 #pragma once

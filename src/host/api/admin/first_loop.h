@@ -10,8 +10,8 @@
 
 namespace hansa::api {
 
-// The owner closes both scopes after the listeners have stopped. It cancels `operations` before, because a listener
-// waits for its running requests.
+// The owner closes both scopes after the listeners have stopped. It cancels `operations`, the scope of long operations
+// (progress.h), before it stops them, because a listener waits for its running requests.
 struct FirstLoop {
   explicit FirstLoop(io::Executor& executor) : handlers(executor), operations(executor) {}
   io::TaskScope handlers;

@@ -1,7 +1,7 @@
 // Limits how many admin requests from the network run at once. The local operator is exempt, so that no client can lock
 // the operator out.
 //
-// Thread safety: may be used from any executor. It must outlive its turns.
+// Thread safety: may be used from any executor. It must outlive each Turn, which lets one request run.
 #pragma once
 
 #include <array>

@@ -18,8 +18,8 @@ namespace hansa::api::distribution {
 // A cache node adds this field to a GET, and is then never redirected. The field grants nothing.
 inline constexpr std::string_view blob_header = "Hansa-Blob";
 inline constexpr std::string_view blob_inline = "inline";  // Asks for the content.
-// Asks only for the decision. If the request would succeed, the status is 204 and the response has the two fields
-// below and one of the two values after them. A manifest is still sent as content.
+// Asks only for the decision. If the request would succeed, the status is 204 and the response has blob_size_header,
+// blob_repository_header, and blob_stored or blob_arriving in blob_header. A manifest is still sent as content.
 inline constexpr std::string_view blob_check = "check";
 inline constexpr std::string_view blob_size_header = "Hansa-Blob-Size";
 inline constexpr std::string_view blob_repository_header = "Hansa-Blob-Repository";
