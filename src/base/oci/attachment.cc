@@ -25,9 +25,10 @@ std::vector<Tag> attachment_tags(const Digest& subject) {
 }
 
 std::optional<Digest> subject_in_tag(std::string_view tag) {
-  constexpr std::string_view prefix = "sha256-";
-  if (!tag.starts_with(prefix)) return std::nullopt;
-  const auto digest = Digest::parse("sha256:" + std::string(tag.substr(0, tag.find('.')).substr(prefix.size())));
+  const std::string_view stem = tag.substr(0, tag.find('.'));
+  const std::size_t dash = stem.find('-');
+  if (!stem.starts_with("sha") || dash == std::string_view::npos) return std::nullopt;
+  const auto digest = Digest::parse(std::string(stem).replace(dash, 1, ":"));
   return digest ? std::optional(*digest) : std::nullopt;
 }
 

@@ -31,8 +31,8 @@ bool is_signature_type(std::string_view artifact_type);
 std::optional<Tag> attachment_tag(const Digest& subject, std::string_view suffix);
 // Returns the subject's attachment_tag() without a suffix and with each of `cosign_suffixes`.
 std::vector<Tag> attachment_tags(const Digest& subject);
-// Returns the digest in a tag of the form "sha256-<hex>" or "sha256-<hex>.<anything>", and otherwise nullopt. Such a
-// name alone does not make an attachment; see subject_of().
+// Returns the digest in a tag of the form "<algorithm>-<hex>" or "<algorithm>-<hex>.<anything>", and otherwise nullopt.
+// Such a name alone does not make an attachment; see subject_of().
 std::optional<Digest> subject_in_tag(std::string_view tag);
 inline bool has_digest_form(const Tag& tag) {
   return subject_in_tag(tag.text()).has_value();

@@ -144,6 +144,8 @@ TEST(Retention, RecognizesTagsThatReferToASubject) {
   const std::string hex(64, 'a');
   EXPECT_EQ(oci::subject_in_tag("sha256-" + hex)->hex(), hex);
   EXPECT_EQ(oci::subject_in_tag("sha256-" + hex + ".sig")->hex(), hex);
+  const oci::Digest longer = oci::Digest::parse("sha384:" + std::string(96, 'a')).value();
+  EXPECT_TRUE(oci::subject_in_tag(oci::attachment_tag(longer, oci::signature_suffix)->text()) == longer);
   for (const std::string& other : {"sha256-" + hex + "0", "sha256-" + hex.substr(1), std::string("latest"),
                                    "sha256-" + std::string(64, 'z'), "v-sha256-" + hex}) {
     EXPECT_FALSE(oci::subject_in_tag(other)) << other;
