@@ -6,6 +6,7 @@
 #include "catalog/plan/plan_retention.h"
 #include "catalog/query/former_order.h"
 #include "catalog/query/history.h"
+#include "catalog/query/image_parts.h"
 #include "catalog/testing/fixture.h"
 
 namespace hansa::catalog {
@@ -137,6 +138,18 @@ TEST_F(TagHistoryTest, FloodOfAttachmentTagsNeitherHidesATagFromAPurgeNorStopsIt
   put("app", "bait", testing::index(children), {"v1"});
   EXPECT_FALSE(concerned("bait").parts.contains(digest("good")));
   EXPECT_TRUE(concerned("bait").spared.contains(digest("good")));
+}
+
+TEST_F(TagHistoryTest, SubjectsOfAManifestWithTooManyTagsAreRefusedRatherThanIncomplete) {
+  for (std::size_t count = 0; count < max_examined_tags;) {
+    std::vector<std::string> tags(max_tags_per_commit);
+    for (std::string& text : tags) text = "a" + std::to_string(count++);
+    put("app", "signature", image({}), tags);
+  }
+  Snapshot view = now();
+  const auto subjects = subjects_of(view, name("app"), digest("signature"));
+  ASSERT_FALSE(subjects.has_value());
+  EXPECT_EQ(subjects.error().code, ErrorCode::too_many);
 }
 
 TEST_F(TagHistoryTest, NewIndexDoesNotMakePurgedContentKeptAgain) {

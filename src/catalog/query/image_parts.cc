@@ -40,6 +40,11 @@ Result<std::vector<oci::Digest>> subjects_of(Snapshot& view, const oci::Reposito
   HANSA_TRY(const auto stored, view.manifest_record(name, digest));
   if (stored && stored->record.subject) subjects.push_back(*stored->record.subject);
   HANSA_TRY(const auto tags, view.tags_of(name, digest, max_examined_tags));
+  if (tags.size() == max_examined_tags) {
+    return make_error(ErrorCode::too_many, Subject::manifest,
+                      fmt::format("{}@{} has too many tags to examine; delete some, so that fewer than {} remain",
+                                  name.text(), digest.text(), max_examined_tags));
+  }
   for (const oci::Tag& tag : tags) {
     if (const auto subject = oci::subject_of(tag.text(), digest)) subjects.push_back(*subject);
   }
@@ -56,8 +61,10 @@ Result<std::optional<oci::Tag>> find_tag_above(Snapshot& view, const oci::Reposi
     if (const auto found = std::ranges::find_if(tags, wanted); found != tags.end()) return std::optional(*found);
     complete = complete && tags.size() < max_examined_tags;
     HANSA_TRY(auto owners, Reachability(view).indexes_of(name, reached[i], max_examined_owners));
-    HANSA_TRY(const auto subjects, subjects_of(view, name, reached[i]));
-    owners.insert(owners.end(), subjects.begin(), subjects.end());
+    if (tags.size() < max_examined_tags) {
+      HANSA_TRY(const auto subjects, subjects_of(view, name, reached[i]));
+      owners.insert(owners.end(), subjects.begin(), subjects.end());
+    }
     for (const oci::Digest& owner : owners) {
       if (std::ranges::count(reached, owner) == 0) reached.push_back(owner);
     }

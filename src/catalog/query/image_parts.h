@@ -29,8 +29,8 @@ struct AttachedManifest {
 Result<std::vector<AttachedManifest>> attachments_of(Snapshot& view, const oci::RepositoryName& name,
                                                      const oci::Digest& subject, std::size_t limit = max_attachments);
 
-// Returns the manifests to which `digest` is directly attached. They need not exist. It examines only the first
-// max_examined_tags tags.
+// Returns the manifests to which `digest` is directly attached. They need not exist. Fails with ErrorCode::too_many if
+// it has max_examined_tags tags or more.
 Result<std::vector<oci::Digest>> subjects_of(Snapshot& view, const oci::RepositoryName& name,
                                              const oci::Digest& digest);
 
