@@ -9,11 +9,17 @@
 #include "base/io/wait.h"
 
 namespace hansa::auth {
+namespace {
+
+// The key in removed_ that stands for all names that were forgotten. No user has an empty name.
+constexpr const char* forgotten_users = "";
+
+}  // namespace
 
 HtpasswdVerifier::HtpasswdVerifier(Htpasswd file, std::string key, io::WallTime now, const HtpasswdVerifier* previous,
                                    bool shares_names)
     : file_(std::move(file)), key_(std::move(key)), shares_names_(shares_names) {
-  if (previous != nullptr && previous->removed_.size() < max_removed_users) removed_ = previous->removed_;
+  if (previous != nullptr) removed_ = previous->removed_;
   constexpr std::size_t fingerprint_size = 9;  // In bytes. Guesses cannot be tested against it without the salt.
   for (const auto& [user, hash] : file_.hashes()) {
     Entry entry{.fingerprint = crypto::base64url_encode(crypto::sha256(hash).substr(0, fingerprint_size)),
@@ -22,12 +28,17 @@ HtpasswdVerifier::HtpasswdVerifier(Htpasswd file, std::string key, io::WallTime 
       // The same line returns after a mistake, or after a reload that saw the file half written.
       entry.reassigned = removed.mapped().fingerprint == entry.fingerprint ? removed.mapped().reassigned : now;
     } else if (previous != nullptr) {
-      entry.reassigned = previous->reassigned_at(user);
+      const bool may_have_left = removed_.contains(forgotten_users) && !previous->entries_.contains(user);
+      entry.reassigned = may_have_left ? now : previous->reassigned_at(user);
       if (previous->fingerprint(user) == entry.fingerprint) entry = previous->entries_.at(user);
     }
     entries_.emplace(user, std::move(entry));
   }
   if (previous == nullptr) return;
+  if (removed_.size() >= max_removed_users) {
+    removed_.clear();
+    removed_.emplace(forgotten_users, Entry{});
+  }
   for (const auto& [user, entry] : previous->entries_) {
     if (!entries_.contains(user)) removed_.emplace(user, entry);
   }

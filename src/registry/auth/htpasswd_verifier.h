@@ -16,6 +16,7 @@ namespace hansa::auth {
 
 inline constexpr std::size_t max_password_checks = 256;  // See CheckLimits::max_checks.
 // Names that left the file are remembered for reassigned_at(). A reload that finds this many forgets them all.
+// From then on, every unknown name that is added counts as reassigned, so that no former user's API key works again.
 inline constexpr std::size_t max_removed_users = 100'000;
 inline constexpr io::Duration password_cache_ttl = std::chrono::minutes(5);
 

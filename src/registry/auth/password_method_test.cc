@@ -7,6 +7,7 @@
 #include <string_view>
 
 #include "base/io/scope.h"
+#include "registry/auth/htpasswd_verifier.h"
 #include "registry/auth/testing/chain_fixture.h"
 
 namespace hansa::auth::testing {
@@ -88,6 +89,21 @@ TEST_F(PasswordTest, ANameIsReassignedOnlyIfItLeavesTheFileAndReturnsWithAnother
   EXPECT_FALSE(load(""));
   EXPECT_TRUE(load(alice_entry));
   EXPECT_TRUE(load(other));
+}
+
+TEST(RemovedUsers, AForgottenNameCountsAsReassigned) {
+  const io::WallTime now = io::WallTime() + std::chrono::hours(1);
+  const auto load = [now](const std::string& lines, const HtpasswdVerifier* previous) {
+    return HtpasswdVerifier(Htpasswd::parse("stays:$5$a\n" + lines), "key", now, previous, false);
+  };
+  std::string many;
+  for (std::size_t i = 0; i < max_removed_users; ++i) many += std::to_string(i) + ":$5$a\n";
+  const auto full = load(many, nullptr);
+  const auto emptied = load("", &full);
+  const auto forgotten = load("", &emptied);
+  const auto returned = load("7:$5$b\n", &forgotten);
+  EXPECT_TRUE(returned.reassigned_at("7") == now);
+  EXPECT_TRUE(returned.reassigned_at("stays") == io::WallTime());
 }
 
 TEST_F(PasswordTest, DeadDirectoryAffectsOnlyItsOwnUsers) {
