@@ -65,7 +65,6 @@ io::Task<Result<CacheCredentials::Created>> CacheCredentials::create(std::string
 }
 
 io::Task<Result<std::vector<CacheCredentialRecord>>> CacheCredentials::list() {
-  HANSA_CO_RETURN_IF_ERROR(co_await catalog_.barrier());
   auto read = [](catalog::Snapshot& view) -> Result<std::vector<CacheCredentialRecord>> {
     // Concurrent creations can exceed the limit slightly.
     HANSA_TRY(const auto stored, view.range(keys::cache_credential_prefix, "", 2 * max_cache_credentials));
@@ -75,7 +74,7 @@ io::Task<Result<std::vector<CacheCredentialRecord>>> CacheCredentials::list() {
     }
     return records;
   };
-  co_return co_await catalog_.read_view(io::Pool::query, std::move(read));
+  co_return co_await catalog_.read_current(io::Pool::query, std::move(read));
 }
 
 Result<bool> CacheCredentials::any() {
