@@ -31,6 +31,10 @@ class AdminSocket(ht.TestCase):
         self.assertIn('result', last_line(admin_socket.request(server.root, 'POST', UNDO).body))
         ht.wait_for(lambda: UNDO in audit.read_text(), 30, 'the change is audited')
         self.assertEqual(last_line(audit.read_text())['subject'], 'local operator')
+        admin_socket.request(server.root, 'POST', UNDO, json.dumps({'repository': 'app', 'dryRun': True}))
+        ht.wait_for(lambda: audit.read_text().count(UNDO) == 2, 30, 'the dry run is audited')
+        events = [json.loads(line) for line in audit.read_text().splitlines() if 'gc_undo_requested' in line]
+        self.assertEqual([(event['object'], event['detail']) for event in events], [('*', ''), ('app', 'dry run')])
 
     def test_a_cut_or_misspelt_request_is_not_run_for_all_repositories(self):
         server = self.server()

@@ -71,6 +71,7 @@ api::JsonAnswer scrub(node::Node& node, std::uint64_t rate, api::Progress& progr
 Result<api::LongOperation> prepare_collection(node::Node& node, api::AdminCall& call) {
   const bool dry_run = call.body.flag("dryRun");
   HANSA_RETURN_IF_ERROR(call.finish());
+  call.audit("gc_requested", "*", dry_run ? "dry run" : "");
   return api::LongOperation(std::bind_front(dry_run ? preview_collection : collect, std::ref(node)));
 }
 
@@ -78,6 +79,7 @@ Result<api::LongOperation> prepare_undo(node::Node& node, api::AdminCall& call) 
   const auto only = call.body.optional<oci::RepositoryName>("repository");
   const bool dry_run = call.body.flag("dryRun");
   HANSA_RETURN_IF_ERROR(call.finish());
+  call.audit("gc_undo_requested", only ? only->text() : "*", dry_run ? "dry run" : "");
   return api::LongOperation(std::bind_front(dry_run ? preview_undo : undo_collection, std::ref(node), only));
 }
 

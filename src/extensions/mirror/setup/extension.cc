@@ -38,6 +38,7 @@ api::JsonAnswer sync_now(mirror::periodic::Periodic& periodic, std::string targe
 Result<api::LongOperation> prepare_sync(mirror::periodic::Periodic& periodic, api::AdminCall& call) {
   std::string target = call.body.word("target");
   HANSA_RETURN_IF_ERROR(call.finish());
+  call.audit("sync_requested", target.empty() ? "*" : target);
   return api::LongOperation(std::bind_front(sync_now, std::ref(periodic), std::move(target)));
 }
 
