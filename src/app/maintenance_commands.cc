@@ -2,6 +2,7 @@
 #include <fmt/core.h>
 #include <unistd.h>
 
+#include <chrono>
 #include <filesystem>
 #include <string>
 #include <system_error>
@@ -23,7 +24,13 @@ constexpr std::uint64_t max_scrub_rate = std::uint64_t{1'000'000} * MiB;
 Result<void> run_gc(Call& call) {
   Json items = Json::array();
   std::uint64_t omitted = 0;
+  const auto clock = io::asio::real_clock();
+  const io::MonotonicTime start = clock->monotonic();
   const auto on_line = [&](const Json& line) {
+    if (line.empty()) {  // The server sends an empty object whenever it has worked for a while without a result.
+      const auto elapsed = std::chrono::floor<std::chrono::seconds>(clock->monotonic() - start);
+      print_note("still working after " + format_duration(elapsed));
+    }
     omitted += json_number(line, "omitted");
     if (const auto item = find_json_string(line, "item")) call.json() ? items.push_back(*item) : print_line(*item);
   };

@@ -47,7 +47,7 @@ class Generations(Case):
         new = client.push_image('other', 'new')
         server.stop()  # A single node need not run.
         self.assertIn('copied 4 new blobs', bt.hansa(server, 'backup', self.backup).stdout)
-        self.assertRegex(hansa('backup', '--list', self.backup).stdout, '^generation 1 .*\ngeneration 2 .*\ngeneration 3 ')
+        self.assertRegex(hansa('backup', '--list', self.backup).stdout, '^GENERATION .*\n1 .* complete\n2 .*\n3 ')
 
         first = bt.client(self.restored('--generation', '1', name='first'))
         bt.pull(first, 'team/app', 'old', old)
@@ -268,7 +268,7 @@ class BadInput(Case):
         (self.source.root / bk.file_of(blobs[1])).unlink()
         self.source.start()
         self.assertIn(f'{blobs[1]} in app', refusal('backup', '--keep', '1', self.backup, self.source.config_file))
-        self.assertRegex(hansa('backup', '--list', self.backup).stdout, '^generation 1 .*\ngeneration 2 .*INCOMPLETE')
+        self.assertRegex(hansa('backup', '--list', self.backup).stdout, '^GENERATION .*\n1 .*\n2 .*INCOMPLETE')
 
     def test_damage_in_the_middle_of_a_blob_does_not_end_the_backup(self):
         _, blobs = bt.client(self.source).push_image('app', 'v2', layer_size=3_000_000)

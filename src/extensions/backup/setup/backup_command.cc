@@ -61,6 +61,11 @@ Result<void> prune_generations(OfflineReport& out, OfflineNode& host, backup::De
   return {};
 }
 
+std::string generation_state_cell(const Json& missing_blobs) {
+  const auto count = missing_blobs.get<std::uint64_t>();
+  return count == 0 ? "complete" : "INCOMPLETE, without " + format_count(count, "blob", "blobs");
+}
+
 Result<void> list_generations(OfflineReport& out, io::Executor& executor, backup::Destination& destination) {
   HANSA_RETURN_IF_ERROR(run_interruptible(executor, destination.open()));
   HANSA_TRY(const auto numbers, run_interruptible(executor, destination.generations()));
@@ -74,10 +79,11 @@ Result<void> list_generations(OfflineReport& out, io::Executor& executor, backup
       result = make_error(ErrorCode::corrupt, "not all generations can be read");
       continue;
     }
-    const std::string missing = "; INCOMPLETE, without " + format_count(generation->missing, "blob", "blobs");
-    out.add(describe_generation(*generation) + (generation->missing == 0 ? "" : missing));
     out.answer["generations"].push_back(generation_json(*generation));
   }
+  const Columns columns{{"GENERATION", "generation"}, {"CREATED", "createdAt"}, {"REPOSITORIES", "repositories"},
+    {"TAGS", "tags"}, {"SIZE", "bytes", size_cell}, {"STATE", "missingBlobs", generation_state_cell}};
+  if (!out.call.json()) print_table(out.answer["generations"], columns);
   return result;
 }
 

@@ -1,4 +1,7 @@
 // `hansa sync` shows the state of the mirror, or syncs now.
+#include <unistd.h>
+
+#include <chrono>
 #include <cstdint>
 #include <ctime>
 #include <string>
@@ -13,6 +16,8 @@
 
 namespace hansa::cli {
 namespace {
+
+constexpr io::Duration plain_sync_progress_interval = std::chrono::seconds(10);  // Without a terminal.
 
 constexpr const char* sync_run_help =
     R"(The command prints a line for each tag that was copied, was skipped or failed. After a failure it exits with 1.
@@ -33,17 +38,26 @@ Result<Report> read_sync_report(const Json& json) {
 // Returns the counts of the run. With --json, the lines of the tags go to standard error.
 Result<Json> follow_sync(Call& call) {
   ProgressBar bar;
+  mirror::periodic::RunProgress now{};
+  const auto clock = io::asio::real_clock();
+  io::MonotonicTime printed_at = clock->monotonic();
   const auto print = call.json() ? print_note : print_line;
   return call.stream({.method = "POST", .path = api::sync_path, .body = call.fields()}, [&](const Json& line) {
     if (const Json& state = json_member(line, "progress"); state.is_object()) {
-      const mirror::periodic::RunProgress now{.fraction = static_cast<double>(json_number(state, "permille")) / 1000,
+      now = {.fraction = static_cast<double>(json_number(state, "permille")) / 1000,
                                               .tags = json_number(state, "tags"),
                                               .fetched_bytes = json_number(state, "fetchedBytes"),
                                               .current = json_string(state, "current")};
-      bar.show(now.fraction, format_sync_progress(now));
     } else if (const auto item = find_json_string(line, "item")) {
       bar.clear();
       print(*item);
+    }
+    // The bar paces its plain lines by counting updates, but the server sends those only when something has changed.
+    if (::isatty(STDERR_FILENO) == 1) {
+      bar.show(now.fraction, format_sync_progress(now));
+    } else if (clock->monotonic() - printed_at >= plain_sync_progress_interval) {
+      printed_at = clock->monotonic();
+      print_note(format_sync_progress(now));
     }
   });
 }
