@@ -693,7 +693,7 @@ paths:
         - {name: user, in: query, schema: {type: string}}
         - {name: action, in: query, schema: {type: string}}
         - {name: tag, in: query, schema: {type: string}}
-        - {name: digest, in: query, description: 'The old or the new digest of a tag, with at least 12 digits.', schema: {type: string}}
+        - {name: digest, in: query, description: 'The old or the new digest of a tag, with at least 12 digits. All matches are listed.', schema: {type: string}}
         - {name: since, in: query, schema: {type: string, format: date-time}}
         - {name: until, in: query, schema: {type: string, format: date-time}}
         - &historyPageSize {name: n, in: query, schema: {type: integer, default: 100, minimum: 1, maximum: 1000}}

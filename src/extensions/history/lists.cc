@@ -1,7 +1,6 @@
 #include "extensions/history/lists.h"
 
 #include <map>
-#include <set>
 #include <utility>
 
 #include "base/json_fields.h"
@@ -81,23 +80,6 @@ Result<Json> activity_page(const Manager& manager, catalog::Snapshot& view, cons
   }
 }
 
-// Refuses a short digest that matches different images on the page. Entries that the caller cannot see do not count.
-Result<void> require_unambiguous(const Json& page, const std::string& filter) {
-  if (filter.empty()) return {};
-  HANSA_TRY(const auto wanted, oci::ShortDigest::parse(filter));
-  std::set<oci::Digest> matching;
-  for (const Json& entry : json_member(page, "entries")) {
-    for (const Json& change : json_member(entry, "changes")) {
-      for (const char* side : {"from", "to"}) {
-        const auto digest = oci::Digest::parse(json_string(change, side));
-        if (digest && wanted.matches(*digest)) matching.insert(*digest);
-      }
-    }
-  }
-  if (matching.size() > 1) return wanted.choose(matching).error();
-  return {};
-}
-
 Result<Json> describe_untagged(catalog::Snapshot& view, const oci::RepositoryName& name, const oci::Digest& digest) {
   HANSA_TRY(const auto present, view.manifest_record(name, digest));
   HANSA_TRY(const auto deleted, view.tombstone(name, digest));
@@ -124,7 +106,6 @@ io::Task<Result<Json>> list_activity(const Manager& manager, const Caller& calle
   }
   auto read = [&](catalog::Snapshot& view) -> Result<Json> {
     HANSA_TRY(Json page, activity_page(manager, view, caller, query));
-    HANSA_RETURN_IF_ERROR(require_unambiguous(page, query.filter.digest));
     if (!repository) return page;
     HANSA_TRY(const io::Duration kept_for, manager.keep_time(view, *repository));
     HANSA_TRY(const bool may_purge, manages(manager, view, caller, repository->text()));
