@@ -21,16 +21,17 @@ namespace {
 constexpr std::uint64_t min_scrub_rate = 64 * KiB;
 constexpr std::uint64_t max_scrub_rate = std::uint64_t{1'000'000} * MiB;
 
+constexpr io::Duration gc_quiet_time = std::chrono::seconds(10);  // A shorter run prints no progress.
+
 Result<void> run_gc(Call& call) {
   Json items = Json::array();
   std::uint64_t omitted = 0;
   const auto clock = io::asio::real_clock();
   const io::MonotonicTime start = clock->monotonic();
   const auto on_line = [&](const Json& line) {
-    if (line.empty()) {  // The server sends an empty object whenever it has worked for a while without a result.
-      const auto elapsed = std::chrono::floor<std::chrono::seconds>(clock->monotonic() - start);
-      print_note("still working after " + format_duration(elapsed));
-    }
+    const auto elapsed = std::chrono::floor<std::chrono::seconds>(clock->monotonic() - start);
+    // The server sends an empty object whenever it has worked for a while without a result.
+    if (line.empty() && elapsed >= gc_quiet_time) print_note("still working after " + format_duration(elapsed));
     omitted += json_number(line, "omitted");
     if (const auto item = find_json_string(line, "item")) call.json() ? items.push_back(*item) : print_line(*item);
   };

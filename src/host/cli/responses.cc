@@ -59,12 +59,9 @@ io::Task<Result<std::string>> ProgressReader::read_line() {
 }
 
 io::Task<Result<Json>> ProgressReader::next() {
-  Json line;
-  while (line.empty()) {
-    HANSA_CO_TRY(const std::string text, co_await read_line());
-    line = parse_json(text);
-    if (!line.is_object()) co_return make_error(ErrorCode::corrupt, "a line of the response is not a JSON object");
-  }
+  HANSA_CO_TRY(const std::string text, co_await read_line());
+  Json line = parse_json(text);
+  if (!line.is_object()) co_return make_error(ErrorCode::corrupt, "a line of the response is not a JSON object");
   if (const Json& error = json_member(line, "error"); !error.is_null()) {
     co_return refusal_of(static_cast<int>(json_number(error, "status")), error);
   }

@@ -21,7 +21,7 @@ class ProgressReader {
  public:
   explicit ProgressReader(std::shared_ptr<io::ByteSource> body) : body_(std::move(body)) {}
 
-  // Returns the next line that is not empty, such as {"item": ...}. Do not call it again after {"result": ...}.
+  // Returns the next line, such as {"item": ...} or the keep-alive {}. Do not call it again after {"result": ...}.
   // Fails with the server's error if the operation failed, and with ErrorCode::disconnected if the stream ends early.
   io::Task<Result<Json>> next();
 

@@ -81,8 +81,9 @@ Result<void> list_generations(OfflineReport& out, io::Executor& executor, backup
     }
     out.answer["generations"].push_back(generation_json(*generation));
   }
-  const Columns columns{{"GENERATION", "generation"}, {"CREATED", "createdAt"}, {"REPOSITORIES", "repositories"},
-    {"TAGS", "tags"}, {"SIZE", "bytes", size_cell}, {"STATE", "missingBlobs", generation_state_cell}};
+  const Columns columns{{"GENERATION", "generation"},     {"CREATED", "createdAt"},
+                        {"REPOSITORIES", "repositories"}, {"TAGS", "tags"},
+                        {"SIZE", "bytes", size_cell},     {"STATE", "missingBlobs", generation_state_cell}};
   if (!out.call.json()) print_table(out.answer["generations"], columns);
   return result;
 }

@@ -45,9 +45,9 @@ Result<Json> follow_sync(Call& call) {
   return call.stream({.method = "POST", .path = api::sync_path, .body = call.fields()}, [&](const Json& line) {
     if (const Json& state = json_member(line, "progress"); state.is_object()) {
       now = {.fraction = static_cast<double>(json_number(state, "permille")) / 1000,
-                                              .tags = json_number(state, "tags"),
-                                              .fetched_bytes = json_number(state, "fetchedBytes"),
-                                              .current = json_string(state, "current")};
+             .tags = json_number(state, "tags"),
+             .fetched_bytes = json_number(state, "fetchedBytes"),
+             .current = json_string(state, "current")};
     } else if (const auto item = find_json_string(line, "item")) {
       bar.clear();
       print(*item);
