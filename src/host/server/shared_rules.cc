@@ -6,6 +6,7 @@
 #include "base/io/asio/posix_disk.h"
 #include "base/json.h"
 #include "base/oci/digest.h"
+#include "cluster/managed_etcd/supervisor.h"
 #include "cluster/placement/replicas_text.h"
 #include "host/config/units.h"
 #include "host/server/extension.h"
