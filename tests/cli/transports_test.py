@@ -37,8 +37,8 @@ def run_row(site, row, name, *options):
 def check_row(site, row):
     network = ['--registry', site.registry.name]
     socket = network if row.network_only else [site.registry.config_file]
-    runs = [run_row(site, row, 'runa', *socket), run_row(site, row, 'runb', *network),
-            run_row(site, row, 'runc', *socket, '--json'), run_row(site, row, 'rund', *network, '--json')]
+    runs = [run_row(site, row, 'runxa', *socket), run_row(site, row, 'runxb', *network),
+            run_row(site, row, 'runxc', *socket, '--json'), run_row(site, row, 'runxd', *network, '--json')]
     done, texts = zip(*runs)
     assert [one.returncode for one in done] == [row.code] * 4, '\n'.join(texts)
     for over_socket, over_tls in (texts[:2], texts[2:]):
