@@ -37,8 +37,8 @@ inline constexpr std::size_t max_tags_per_push = 100;
 // entry that exceeds the limit is the last of its page.
 inline constexpr std::size_t max_annotation_bytes = 4 * MiB;
 inline constexpr std::size_t max_page = 1000;  // The default and maximum page size.
-inline constexpr std::size_t max_mount_candidates =
-    64;                                               // The most source repositories tried by a mount without `from`.
+// The most source repositories tried by a mount without `from`.
+inline constexpr std::size_t max_mount_candidates = 64;
 inline constexpr std::size_t default_uploads = 1000;  // Open upload sessions per node.
 inline constexpr std::size_t default_manifest_cache = 16 * 1024 * 1024;  // In bytes.
 

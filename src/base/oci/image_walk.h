@@ -27,7 +27,7 @@
 namespace hansa::oci {
 
 inline constexpr std::size_t max_image_depth = 32;  // The levels of children and attachments below the root.
-// An image may have this many manifests, and its attachments as many again. They are counted apart, so that nobody can
+// An image may have this many manifests, and its attachments as many again. They count apart, so that no client can
 // hide a platform by attaching referrers. A manifest counts each time that it is listed.
 inline constexpr std::size_t max_image_manifests = 20'000;
 
@@ -56,14 +56,14 @@ class ImageWalk {
     return std::nullopt;
   }
 
-  // These three concern the part that next() has just returned. A part beyond a limit is left out.
+  // These three concern the part that next() has just returned. A part beyond a limit is omitted.
   void add_child(Part child) { add(children_, std::move(child), is_in_attachment()); }
   void add_attachment(Part attachment) { add(attachments_, std::move(attachment), true); }
   bool is_in_attachment() const { return current_->is_in_attachment; }
 
-  // Returns true if a part was left out.
+  // Returns true if a part was omitted.
   bool is_partial() const { return is_partial_; }
-  // Fails with ErrorCode::too_many if a part was left out.
+  // Fails with ErrorCode::too_many if a part was omitted.
   Result<void> require_complete() const {
     if (!is_partial_) return {};
     return make_error(ErrorCode::too_many, Subject::manifest,

@@ -30,8 +30,8 @@ class ShortDigest {
   bool is_whole() const { return first_ == last_; }
   bool matches(const Digest& digest) const { return first_ <= digest && digest <= last_; }
 
-  // Returns the one candidate that matches. Fails with ErrorCode::not_found if none does, and with ErrorCode::invalid if
-  // several do. That error names two of them, so pass only digests that the client may see.
+  // Returns the one candidate that matches. Fails with ErrorCode::not_found if none does, and with ErrorCode::invalid
+  // if several do. That error names two of them, so pass only digests that the client may see.
   Result<Digest> choose(const std::set<Digest>& candidates) const;
 
  private:

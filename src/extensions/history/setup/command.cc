@@ -25,7 +25,7 @@ Examples:
 
 constexpr const char* history_restore_help =
     R"(REPOSITORY:TAG alone undoes the last change of the tag. With the time of an entry of the log,
---to keeps that entry's change and undoes all later ones. The command exits with 1 if it could not restore everything.)";
+--to keeps that entry's change and undoes all later ones. The command exits with 1 if it could not restore all.)";
 
 constexpr const char* history_purge_help =
     "The command says how much it purged, and where the content may still be. It exits with 1 if nothing was kept.";
