@@ -29,7 +29,7 @@ def run_row(site, row, name, *options):
     done = ht.run(ht.BINARY, *shlex.split(row.line.format(**values)), *options, stdin=row.stdin, check=False)
     text = f'{done.stdout}\nstandard error: {done.stderr}'
     literals = sorted((re.escape(str(value)) for value in values.values()), key=len, reverse=True)
-    for pattern in (*row.varies, TIME, *literals):
+    for pattern in (*row.varies, TIME, *literals, 'runx[a-d]'):
         text = re.sub(pattern, '*', text)
     return done, re.sub(' +', ' ', text)  # The width of a column depends on the masked values.
 
