@@ -20,8 +20,8 @@ class RateLimit(ht.TestCase):
 
     def test_invalid_limits_are_named(self):
         file = self.directory / 'config.json'
-        for limits, key in (({'rate': 0}, 'rate'), ({'methods': [{'method': 'FETCH', 'rate': 1}]}, 'methods.method'),
-                            ({'methods': [{'method': 'GET'}]}, 'methods.rate'),
+        for limits, key in (({'rate': 0}, 'rate'), ({'methods': [{'method': 'FETCH', 'rate': 1}]}, 'methods[0].method'),
+                            ({'methods': [{'method': 'GET'}]}, 'methods[0].rate'),
                             ({'methods': [{'method': 'GET', 'rate': 1}] * 2}, 'methods')):
             file.write_text(json.dumps({'storage': {'rootDirectory': 'data'}, 'http': {'ratelimit': limits}}))
             self.assertIn(f'http.ratelimit.{key}: ', ht.run(ht.BINARY, 'verify', file, check=False).stderr)
