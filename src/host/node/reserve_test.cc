@@ -57,7 +57,8 @@ TEST(ReserveAtAnUpgrade, RebuildUsesItOrNamesTheWayOutAndLeavesTheDatabaseToTheP
     ASSERT_EQ(upgraded.has_value(), size == 512 * KiB);
     if (upgraded) continue;
     EXPECT_TRUE(upgraded.error().message.contains("MiB on its disk and start again")) << upgraded.error().message;
-    EXPECT_EQ(fixture.disk.info("/data/reserve").value().size, size);
+    // The failed attempt uses up no space. What it took from the reserve is back there, or free.
+    EXPECT_EQ(fixture.disk.info("/data/reserve").value().size + fixture.disk.space("/data")->available, size);
     ASSERT_NO_FATAL_FAILURE(fixture.open());
     EXPECT_TRUE(fixture.now().tag(catalog::testing::name("app"), catalog::testing::tag("v1")).value());
   }

@@ -351,7 +351,9 @@ TEST(Counters, FirstPullSurvivesAKillAndDisplacesNothingAfterALongStop) {
   for (const int stopped_minutes : {1, 90}) {
     CountersFixture fixture(8);
     ASSERT_TRUE(fixture.disk.make_directories("/data"));
-    fixture.start("n1", 0, &fixture.disk).pull("app", "m");
+    const NodeProcess& first = fixture.start("n1", 0, &fixture.disk);
+    fixture.world.run_for(std::chrono::seconds(1));  // A start commits whatever is in the journal, so let it finish.
+    first.pull("app", "m");
     fixture.world.run_for(std::chrono::seconds(1));
     fixture.processes.clear();
     ASSERT_EQ(fixture.waiting(), 0U);
