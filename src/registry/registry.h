@@ -39,7 +39,7 @@ inline constexpr std::size_t max_annotation_bytes = 4 * MiB;
 inline constexpr std::size_t max_page = 1000;  // The default and maximum page size.
 // The most source repositories tried by a mount without `from`.
 inline constexpr std::size_t max_mount_candidates = 64;
-inline constexpr std::size_t default_uploads = 1000;  // Open upload sessions per node.
+inline constexpr std::size_t default_uploads = 1000;                     // Open upload sessions per node.
 inline constexpr std::size_t default_manifest_cache = 16 * 1024 * 1024;  // In bytes.
 
 // ---- pull -------------------------------------------------------------------------------------------------------
