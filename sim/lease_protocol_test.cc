@@ -12,7 +12,7 @@
 #include "sim/sim_cluster.h"
 #include "sim/workloads/image.h"
 
-namespace hansa::sim {
+namespace hansa::sim::lease_protocol_test {
 namespace {
 
 using namespace std::chrono_literals;
@@ -300,4 +300,4 @@ TEST_F(ManyReaders, AnswerOnlyWithStableChanges) {
 }
 
 }  // namespace
-}  // namespace hansa::sim
+}  // namespace hansa::sim::lease_protocol_test

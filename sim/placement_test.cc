@@ -15,7 +15,7 @@
 #include "sim/workloads/fault_loop.h"
 #include "sim/workloads/image.h"
 
-namespace hansa::sim {
+namespace hansa::sim::placement_test {
 namespace {
 
 using Indexes = std::set<std::size_t>;
@@ -202,4 +202,4 @@ TEST_F(PlacedReplicas, OthersTakeOverFromAMemberThatStaysDownUntilItReturns) {
 }
 
 }  // namespace
-}  // namespace hansa::sim
+}  // namespace hansa::sim::placement_test

@@ -3,7 +3,7 @@
 
 #include <gtest/gtest.h>
 
-namespace hansa::sim {
+namespace hansa::sim::seed_run_test {
 namespace {
 
 TEST(SeedRunTest, MinimiseRemovesWhatTheFailureDoesNotNeed) {
@@ -26,4 +26,4 @@ TEST(SeedRunTest, MinimiseKeepsARunThatCannotBeReduced) {
 }
 
 }  // namespace
-}  // namespace hansa::sim
+}  // namespace hansa::sim::seed_run_test

@@ -11,7 +11,7 @@
 #include "sim/ports/disk_tree.h"
 #include "sim/workloads/image.h"
 
-namespace hansa::sim {
+namespace hansa::sim::sim_cluster_test {
 namespace {
 
 using namespace std::chrono_literals;
@@ -413,4 +413,4 @@ TEST_F(SimClusterTest, EveryMemberDetectsCommitsLostByAVoter) {
 }
 
 }  // namespace
-}  // namespace hansa::sim
+}  // namespace hansa::sim::sim_cluster_test

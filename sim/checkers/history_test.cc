@@ -2,7 +2,7 @@
 
 #include <gtest/gtest.h>
 
-namespace hansa::sim {
+namespace hansa::sim::history_test {
 namespace {
 
 using namespace std::chrono_literals;
@@ -104,4 +104,4 @@ TEST(History, AViolationShowsTheHistory) {
 }
 
 }  // namespace
-}  // namespace hansa::sim
+}  // namespace hansa::sim::history_test

@@ -6,7 +6,7 @@
 #include "sim/ports/world.h"
 #include "store/object_store/testing/object_store_contract.h"
 
-namespace hansa::object_store::testing {
+namespace hansa::object_store::testing::bucket_model_test {
 namespace {
 
 class ModelFixture final : public StoreFixture {
@@ -42,4 +42,4 @@ TEST(BucketModel, LateWriteTakesEffectAfterItsClientIsGone) {
 }
 
 }  // namespace
-}  // namespace hansa::object_store::testing
+}  // namespace hansa::object_store::testing::bucket_model_test

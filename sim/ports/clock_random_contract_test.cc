@@ -6,7 +6,7 @@
 
 #include "sim/ports/testing/harnesses.h"
 
-namespace hansa::sim {
+namespace hansa::sim::clock_random_contract_test {
 namespace {
 
 using Harnesses = testing::Types<RealHarness, SimHarness>;
@@ -151,4 +151,4 @@ TEST(SimRandom, TheSeedAndTheNameDecideTheStream) {
 }
 
 }  // namespace
-}  // namespace hansa::sim
+}  // namespace hansa::sim::clock_random_contract_test

@@ -10,7 +10,7 @@
 
 #include "sim/ports/testing/harnesses.h"
 
-namespace hansa::sim {
+namespace hansa::sim::disk_contract_test {
 namespace {
 
 using io::OpenMode;
@@ -309,4 +309,4 @@ TYPED_TEST(DiskContract, ThreadsMayShareADiskAndAFile) {
 }
 
 }  // namespace
-}  // namespace hansa::sim
+}  // namespace hansa::sim::disk_contract_test

@@ -11,7 +11,7 @@
 #include "sim/ports/disk.h"
 #include "sim/ports/disk_tree.h"
 
-namespace hansa::sim {
+namespace hansa::sim::disk_crash_test {
 namespace {
 
 using io::OpenMode;
@@ -414,4 +414,4 @@ TEST(SimDiskCrash, RollBackWithoutAnImageEmptiesTheDisk) {
 }
 
 }  // namespace
-}  // namespace hansa::sim
+}  // namespace hansa::sim::disk_crash_test

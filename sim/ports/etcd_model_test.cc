@@ -3,7 +3,7 @@
 
 #include <gtest/gtest.h>
 
-namespace hansa::sim {
+namespace hansa::sim::etcd_model_test {
 namespace {
 
 using namespace std::chrono_literals;
@@ -406,4 +406,4 @@ TEST_F(EtcdModelTest, TheSameSeedGivesTheSameEvents) {
 }
 
 }  // namespace
-}  // namespace hansa::sim
+}  // namespace hansa::sim::etcd_model_test

@@ -10,7 +10,7 @@
 
 #include "sim/ports/testing/harnesses.h"
 
-namespace hansa::sim {
+namespace hansa::sim::executor_contract_test {
 namespace {
 
 using namespace std::chrono_literals;
@@ -232,4 +232,4 @@ TEST(EventLoops, EveryLoopHasAThreadOfItsOwn) {
 }
 
 }  // namespace
-}  // namespace hansa::sim
+}  // namespace hansa::sim::executor_contract_test

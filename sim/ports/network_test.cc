@@ -8,7 +8,7 @@
 #include "sim/ports/http_client.h"
 #include "sim/ports/network.h"
 
-namespace hansa::sim {
+namespace hansa::sim::network_test {
 namespace {
 
 using namespace std::chrono_literals;
@@ -197,4 +197,4 @@ TEST(ScriptedHttpClient, AnswersInTheOrderOfTheScriptAndRemembersTheRequests) {
 }
 
 }  // namespace
-}  // namespace hansa::sim
+}  // namespace hansa::sim::network_test

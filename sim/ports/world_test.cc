@@ -6,7 +6,7 @@
 #include "base/io/wait.h"
 #include "sim/ports/world.h"
 
-namespace hansa::sim {
+namespace hansa::sim::world_test {
 namespace {
 
 using namespace std::chrono_literals;
@@ -208,4 +208,4 @@ TEST(World, PauseCanStartBetweenSimultaneousEvents) {
 }
 
 }  // namespace
-}  // namespace hansa::sim
+}  // namespace hansa::sim::world_test

@@ -25,7 +25,7 @@
 #include "host/config/key_table.h"
 #include "host/config/key_values.h"
 
-namespace hansa::config {
+namespace hansa::config::config_defaults_test {
 namespace {
 
 using Json = nlohmann::json;
@@ -242,4 +242,4 @@ TEST(Restart, EveryFlagThatChangesTheSettingsIsNoticed) {
 }
 
 }  // namespace
-}  // namespace hansa::config
+}  // namespace hansa::config::config_defaults_test

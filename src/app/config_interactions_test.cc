@@ -7,7 +7,7 @@
 #include "app/testing/all_extensions_installed.h"
 #include "host/config/config.h"
 
-namespace hansa::config {
+namespace hansa::config::config_interactions_test {
 namespace {
 
 // The keys of `parts` may use "::", and each part is the inside of an object.
@@ -132,4 +132,4 @@ TEST(Interactions, AnIssuersTokenIsNeverSentUnencrypted) {
 }
 
 }  // namespace
-}  // namespace hansa::config
+}  // namespace hansa::config::config_interactions_test

@@ -10,7 +10,7 @@
 #include "host/config/units.h"
 #include "host/config/value.h"
 
-namespace hansa::config {
+namespace hansa::config::config_test {
 namespace {
 
 using testing::HasSubstr;
@@ -400,4 +400,4 @@ TEST(KeyTable, SchemaIsJsonAndDescribesTheKeys) {
 }
 
 }  // namespace
-}  // namespace hansa::config
+}  // namespace hansa::config::config_test

@@ -5,7 +5,7 @@
 
 #include <set>
 
-namespace hansa::cli {
+namespace hansa::cli::mirrors_test {
 namespace {
 
 using testing::ElementsAre;
@@ -64,4 +64,4 @@ TEST(Mirrors, RejectsInvalidNamesAndFormats) {
 }
 
 }  // namespace
-}  // namespace hansa::cli
+}  // namespace hansa::cli::mirrors_test

@@ -2,7 +2,7 @@
 
 #include <gtest/gtest.h>
 
-namespace hansa {
+namespace hansa::bytes_test {
 namespace {
 
 TEST(Utf8, AcceptsOnlyWellFormedSequences) {
@@ -18,4 +18,4 @@ TEST(Utf8, AcceptsOnlyWellFormedSequences) {
 }
 
 }  // namespace
-}  // namespace hansa
+}  // namespace hansa::bytes_test

@@ -2,7 +2,7 @@
 
 #include <gtest/gtest.h>
 
-namespace hansa {
+namespace hansa::error_test {
 namespace {
 
 TEST(Errors, ContextKeepsTheCauseAndTheDetails) {
@@ -18,4 +18,4 @@ TEST(Errors, ContextKeepsTheCauseAndTheDetails) {
 }
 
 }  // namespace
-}  // namespace hansa
+}  // namespace hansa::error_test

@@ -4,7 +4,7 @@
 
 #include <map>
 
-namespace hansa {
+namespace hansa::json_fields_test {
 namespace {
 
 struct Point {
@@ -76,4 +76,4 @@ TEST(JsonAccessors, TreatAnotherTypeAsAbsent) {
 }
 
 }  // namespace
-}  // namespace hansa
+}  // namespace hansa::json_fields_test

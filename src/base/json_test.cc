@@ -5,7 +5,7 @@
 
 #include <string>
 
-namespace hansa {
+namespace hansa::json_test {
 namespace {
 
 std::string nested_lists(std::size_t depth) {
@@ -31,4 +31,4 @@ TEST(ParseJson, StringsNeitherAddNorHideStructure) {
 }
 
 }  // namespace
-}  // namespace hansa
+}  // namespace hansa::json_test

@@ -4,7 +4,7 @@
 
 #include <string>
 
-namespace hansa {
+namespace hansa::lru_test {
 namespace {
 
 TEST(Lru, OnlyUseAndPutChangeTheOrder) {
@@ -42,4 +42,4 @@ TEST(LruCache, KeepsAnOversizedEntryOnlyOnRequest) {
 }
 
 }  // namespace
-}  // namespace hansa
+}  // namespace hansa::lru_test

@@ -6,7 +6,7 @@
 
 #include "base/lru.h"
 
-namespace hansa {
+namespace hansa::memory_limit_test {
 namespace {
 
 std::uint64_t filled_cache_under(std::optional<std::uint64_t> limit) {
@@ -25,4 +25,4 @@ TEST(MemoryLimit, ShrinksCachesInProportionAndNeverEnlargesThem) {
 }
 
 }  // namespace
-}  // namespace hansa
+}  // namespace hansa::memory_limit_test

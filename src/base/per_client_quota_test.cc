@@ -2,7 +2,7 @@
 
 #include <gtest/gtest.h>
 
-namespace hansa {
+namespace hansa::per_client_quota_test {
 namespace {
 
 TEST(PerClientQuota, LimitsEachClientSeparately) {
@@ -108,4 +108,4 @@ TEST(PerClientQuota, DefaultQuotaIsThreeQuarters) {
 }
 
 }  // namespace
-}  // namespace hansa
+}  // namespace hansa::per_client_quota_test

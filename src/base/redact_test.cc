@@ -2,7 +2,7 @@
 
 #include <gtest/gtest.h>
 
-namespace hansa {
+namespace hansa::redact_test {
 namespace {
 
 TEST(Redact, ReplacesFilePathsAndKeepsUrls) {
@@ -15,4 +15,4 @@ TEST(Redact, ReplacesFilePathsAndKeepsUrls) {
 }
 
 }  // namespace
-}  // namespace hansa
+}  // namespace hansa::redact_test

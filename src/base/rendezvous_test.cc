@@ -5,7 +5,7 @@
 #include <map>
 #include <string>
 
-namespace hansa::rendezvous {
+namespace hansa::rendezvous::rendezvous_test {
 namespace {
 
 TEST(Rendezvous, SpreadsKeysEvenlyAndANewNodeMovesOnlyItsOwn) {
@@ -22,4 +22,4 @@ TEST(Rendezvous, SpreadsKeysEvenlyAndANewNodeMovesOnlyItsOwn) {
 }
 
 }  // namespace
-}  // namespace hansa::rendezvous
+}  // namespace hansa::rendezvous::rendezvous_test

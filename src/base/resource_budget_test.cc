@@ -2,7 +2,7 @@
 
 #include <gtest/gtest.h>
 
-namespace hansa {
+namespace hansa::resource_budget_test {
 namespace {
 
 TEST(ResourceBudget, ReservationIsReleasedWithItsHandle) {
@@ -27,4 +27,4 @@ TEST(ResourceBudget, LimitsEachClientSeparately) {
 }
 
 }  // namespace
-}  // namespace hansa
+}  // namespace hansa::resource_budget_test

@@ -4,7 +4,7 @@
 
 #include <cstdint>
 
-namespace hansa::strings {
+namespace hansa::strings::strings_test {
 namespace {
 
 using namespace std::string_view_literals;
@@ -43,4 +43,4 @@ TEST(Strings, NumberMustBeTheWholeText) {
 }
 
 }  // namespace
-}  // namespace hansa::strings
+}  // namespace hansa::strings::strings_test

@@ -3,7 +3,7 @@
 #include "bucket/testing/fixture.h"
 #include "bucket/verify.h"
 
-namespace hansa::bucket::testing {
+namespace hansa::bucket::testing::download_test {
 namespace {
 
 constexpr std::size_t layer_size = 2 * MiB + 123;
@@ -377,4 +377,4 @@ TEST_F(BucketDownload, CacheRecoversFromTheLossOfItsDirectories) {
 }
 
 }  // namespace
-}  // namespace hansa::bucket::testing
+}  // namespace hansa::bucket::testing::download_test

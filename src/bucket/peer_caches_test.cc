@@ -4,7 +4,7 @@
 #include "bucket/testing/fixture.h"
 #include "sim/ports/network.h"
 
-namespace hansa::bucket::testing {
+namespace hansa::bucket::testing::peer_caches_test {
 namespace {
 
 constexpr std::size_t shared_size = 8 * MiB + 5;
@@ -153,4 +153,4 @@ TEST_F(PeerCaches, RangeOutsideTheBlobIsRefused) {
 }
 
 }  // namespace
-}  // namespace hansa::bucket::testing
+}  // namespace hansa::bucket::testing::peer_caches_test

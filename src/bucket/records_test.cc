@@ -4,7 +4,7 @@
 
 #include "catalog/testing/fixture.h"
 
-namespace hansa::bucket {
+namespace hansa::bucket::records_test {
 namespace {
 
 class BucketRecords : public ::testing::Test, public catalog::testing::Fixture {
@@ -49,4 +49,4 @@ TEST_F(BucketRecords, ReportReturnsTheObjectOfAnotherStore) {
 }
 
 }  // namespace
-}  // namespace hansa::bucket
+}  // namespace hansa::bucket::records_test

@@ -4,7 +4,7 @@
 #include "bucket/records.h"
 #include "bucket/testing/fixture.h"
 
-namespace hansa::bucket::testing {
+namespace hansa::bucket::testing::upload_test {
 namespace {
 
 using Requests = std::map<std::string, std::size_t>;
@@ -266,4 +266,4 @@ TEST_F(BucketUpload, ResumesAfterTheDiskWasFullWithoutMemory) {
 }
 
 }  // namespace
-}  // namespace hansa::bucket::testing
+}  // namespace hansa::bucket::testing::upload_test

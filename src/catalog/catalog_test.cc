@@ -7,7 +7,7 @@
 
 #include "catalog/testing/fixture.h"
 
-namespace hansa::catalog {
+namespace hansa::catalog::catalog_test {
 namespace {
 
 using meta::CommitOutcome;
@@ -282,4 +282,4 @@ TEST(Catalog, AnAcknowledgedPushSurvivesAPowerCut) {
 }
 
 }  // namespace
-}  // namespace hansa::catalog
+}  // namespace hansa::catalog::catalog_test

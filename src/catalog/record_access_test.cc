@@ -5,7 +5,7 @@
 #include "catalog/catalog.h"
 #include "catalog/testing/fixture.h"
 
-namespace hansa::catalog {
+namespace hansa::catalog::record_access_test {
 namespace {
 
 class RecordAccess : public ::testing::Test, public testing::Fixture {
@@ -116,4 +116,4 @@ TEST_F(RecordAccess, OnlyACurrentReadPassesABarrierAndWaitsEvenForARefusal) {
 }
 
 }  // namespace
-}  // namespace hansa::catalog
+}  // namespace hansa::catalog::record_access_test

@@ -1,7 +1,7 @@
 // Tests blob pulls, mounts, deletions and permissions on a complete single node.
 #include "host/node/testing/fixture.h"
 
-namespace hansa::node::testing {
+namespace hansa::node::testing::blobs_test {
 namespace {
 
 class BlobRequestsTest : public PlaneTest {
@@ -152,4 +152,4 @@ TEST_P(BlobsTest, RepeatedPutFailsIfLinkedBlobHasNoData) {
 }
 
 }  // namespace
-}  // namespace hansa::node::testing
+}  // namespace hansa::node::testing::blobs_test

@@ -2,7 +2,7 @@
 
 #include <gtest/gtest.h>
 
-namespace hansa::registry {
+namespace hansa::registry::body_cache_test {
 namespace {
 
 oci::Digest digest(int n) {
@@ -54,4 +54,4 @@ TEST(BodyCache, CountsCapacityInsteadOfSize) {
 }
 
 }  // namespace
-}  // namespace hansa::registry
+}  // namespace hansa::registry::body_cache_test

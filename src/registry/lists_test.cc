@@ -1,7 +1,7 @@
 // Tests the listing of tags, repositories and referrers, with pagination and permissions, on a complete single node.
 #include "host/node/testing/fixture.h"
 
-namespace hansa::node::testing {
+namespace hansa::node::testing::lists_test {
 namespace {
 
 using Names = std::vector<std::string>;
@@ -215,4 +215,4 @@ TEST_P(ListsTest, LargeAnnotationsAreReturnedInFull) {
 }
 
 }  // namespace
-}  // namespace hansa::node::testing
+}  // namespace hansa::node::testing::lists_test

@@ -5,7 +5,7 @@
 
 #include "catalog/query/snapshot.h"
 
-namespace hansa::registry {
+namespace hansa::registry::lookup_cache_test {
 namespace {
 
 class LookupCacheTest : public ::testing::Test {
@@ -79,4 +79,4 @@ TEST_F(LookupCacheTest, EntryReadBeforeChangeIsNotServed) {
 }
 
 }  // namespace
-}  // namespace hansa::registry
+}  // namespace hansa::registry::lookup_cache_test

@@ -1,7 +1,7 @@
 // Tests manifest and tag pushes, pulls, deletions, preconditions and permissions on a complete single node.
 #include "host/node/testing/fixture.h"
 
-namespace hansa::node::testing {
+namespace hansa::node::testing::manifests_test {
 namespace {
 
 class ManifestsTest : public PlaneTest {
@@ -224,4 +224,4 @@ TEST_P(ManifestsTest, DeletedBlobIsMissingFromTheNextPush) {
 }
 
 }  // namespace
-}  // namespace hansa::node::testing
+}  // namespace hansa::node::testing::manifests_test

@@ -2,7 +2,7 @@
 
 #include <gtest/gtest.h>
 
-namespace hansa::registry {
+namespace hansa::registry::ticket_test {
 namespace {
 
 using namespace std::chrono_literals;
@@ -58,4 +58,4 @@ TEST(Ticket, AnyModificationIsDetected) {
 }
 
 }  // namespace
-}  // namespace hansa::registry
+}  // namespace hansa::registry::ticket_test

@@ -3,7 +3,7 @@
 
 #include "registry/testing/test_cluster.h"
 
-namespace hansa::registry::testing {
+namespace hansa::registry::testing::backfill_test {
 namespace {
 
 using namespace std::chrono_literals;
@@ -234,4 +234,4 @@ TEST_F(ClusterBackfill, WrongBytesFromSourceDoNotSpread) {
 }
 
 }  // namespace
-}  // namespace hansa::registry::testing
+}  // namespace hansa::registry::testing::backfill_test

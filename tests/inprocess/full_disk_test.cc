@@ -1,7 +1,7 @@
 // Tests pulls through a node whose disk is full, on a simulated cluster.
 #include "registry/testing/test_cluster.h"
 
-namespace hansa::registry::testing {
+namespace hansa::registry::testing::full_disk_test {
 namespace {
 
 const std::string small_layer(300'000, 's');
@@ -100,4 +100,4 @@ TEST_F(ClusterFullDisk, PassThroughMemoryIsLimited) {
 }
 
 }  // namespace
-}  // namespace hansa::registry::testing
+}  // namespace hansa::registry::testing::full_disk_test

@@ -1,7 +1,7 @@
 // Tests that an upload has one owner after a handover whose answer was lost.
 #include "registry/testing/takeover_fixture.h"
 
-namespace hansa::registry::testing {
+namespace hansa::registry::testing::handover_test {
 namespace {
 
 class UnansweredHandover : public ClusterTakeover {
@@ -53,4 +53,4 @@ TEST_F(UnansweredHandover, OwnerContinuesAtAConfirmedOffsetIfThePeerIsLost) {
 }
 
 }  // namespace
-}  // namespace hansa::registry::testing
+}  // namespace hansa::registry::testing::handover_test

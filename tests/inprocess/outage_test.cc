@@ -1,7 +1,7 @@
 // Tests reads and writes on nodes that cannot reach the metadata store (P6, H10).
 #include "registry/testing/test_cluster.h"
 
-namespace hansa::registry::testing {
+namespace hansa::registry::testing::outage_test {
 namespace {
 
 class ClusterOutage : public ::testing::Test {
@@ -134,4 +134,4 @@ TEST_F(ClusterOutage, PermissionsStillApply) {
 }
 
 }  // namespace
-}  // namespace hansa::registry::testing
+}  // namespace hansa::registry::testing::outage_test

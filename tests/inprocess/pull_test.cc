@@ -4,7 +4,7 @@
 #include "registry/testing/test_cluster.h"
 #include "registry/ticket.h"
 
-namespace hansa::registry::testing {
+namespace hansa::registry::testing::pull_test {
 namespace {
 
 const std::string layer(3'000'000, 'l');
@@ -216,4 +216,4 @@ TEST_F(ClusterPull, TlsClientIsNotRedirectedToPlainHttp) {
 }
 
 }  // namespace
-}  // namespace hansa::registry::testing
+}  // namespace hansa::registry::testing::pull_test

@@ -2,7 +2,7 @@
 #include "registry/testing/interruptible_body.h"
 #include "registry/testing/test_cluster.h"
 
-namespace hansa::registry::testing {
+namespace hansa::registry::testing::relay_test {
 namespace {
 
 using namespace std::chrono_literals;
@@ -274,4 +274,4 @@ TEST_F(ClusterRelay, RestartedOwnerRelaysFromStart) {
 }
 
 }  // namespace
-}  // namespace hansa::registry::testing
+}  // namespace hansa::registry::testing::relay_test

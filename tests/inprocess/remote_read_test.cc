@@ -6,7 +6,7 @@
 #include "catalog/placement/placement.h"
 #include "registry/testing/test_cluster.h"
 
-namespace hansa::registry::testing {
+namespace hansa::registry::testing::remote_read_test {
 namespace {
 
 constexpr std::uint64_t remote_layer_size = 3'000'000;
@@ -150,4 +150,4 @@ TEST_F(RemoteRead, RedirectsGoToReplicasUntilTheBlobIsHot) {
 }
 
 }  // namespace
-}  // namespace hansa::registry::testing
+}  // namespace hansa::registry::testing::remote_read_test

@@ -6,7 +6,7 @@
 #include "registry/testing/test_cluster.h"
 #include "store/blob/disk/sidecar.h"
 
-namespace hansa::registry::testing {
+namespace hansa::registry::testing::repair_test {
 namespace {
 
 using namespace std::chrono_literals;
@@ -315,4 +315,4 @@ TEST_F(ClusterStream, LostSourceIsReplacedDuringRead) {
 }
 
 }  // namespace
-}  // namespace hansa::registry::testing
+}  // namespace hansa::registry::testing::repair_test

@@ -1,7 +1,7 @@
 // Tests replication before a commit, fetches of missing blobs, and node failures on a simulated cluster.
 #include "registry/testing/test_cluster.h"
 
-namespace hansa::registry::testing {
+namespace hansa::registry::testing::replication_test {
 namespace {
 
 const std::string big(3'000'000, 'b');
@@ -249,4 +249,4 @@ TEST(ClusterReplication, StalledSourceIsReplaced) {
 }
 
 }  // namespace
-}  // namespace hansa::registry::testing
+}  // namespace hansa::registry::testing::replication_test

@@ -1,7 +1,7 @@
 // Tests that upload sessions survive node restarts. Requests wait for a restarting node and resume where the data is.
 #include "registry/testing/takeover_fixture.h"
 
-namespace hansa::registry::testing {
+namespace hansa::registry::testing::restart_test {
 namespace {
 
 TEST_F(ClusterTakeover, RequestWaitsForRestartingOwner) {
@@ -131,4 +131,4 @@ TEST_F(ClusterTakeover, RestartedPeerReceivesUploadFromStart) {
 }
 
 }  // namespace
-}  // namespace hansa::registry::testing
+}  // namespace hansa::registry::testing::restart_test

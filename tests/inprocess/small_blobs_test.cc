@@ -5,7 +5,7 @@
 #include "cluster/replication/small_blob_wire.h"
 #include "registry/testing/test_cluster.h"
 
-namespace hansa::registry::testing {
+namespace hansa::registry::testing::small_blobs_test {
 namespace {
 
 class SmallBlobs : public ::testing::Test {
@@ -155,4 +155,4 @@ TEST(SmallBlobWire, ListBeyondTheLimitsIsRefused) {
 }
 
 }  // namespace
-}  // namespace hansa::registry::testing
+}  // namespace hansa::registry::testing::small_blobs_test

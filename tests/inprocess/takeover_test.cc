@@ -2,7 +2,7 @@
 #include "registry/testing/interruptible_body.h"
 #include "registry/testing/takeover_fixture.h"
 
-namespace hansa::registry::testing {
+namespace hansa::registry::testing::takeover_test {
 namespace {
 
 TEST_F(ClusterTakeover, UploadResumesThroughAnyNodeAfterOwnerFails) {
@@ -489,4 +489,4 @@ TEST_F(ClusterTakeover, CancelRemovesTakenOverUpload) {
 }
 
 }  // namespace
-}  // namespace hansa::registry::testing
+}  // namespace hansa::registry::testing::takeover_test

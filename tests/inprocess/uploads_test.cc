@@ -1,7 +1,7 @@
 // Tests that any node of a cluster forwards upload requests to the session's owner.
 #include "registry/testing/test_cluster.h"
 
-namespace hansa::registry::testing {
+namespace hansa::registry::testing::uploads_test {
 namespace {
 
 class ClusterUploads : public ::testing::Test {
@@ -182,4 +182,4 @@ TEST_F(ClusterUploads, FilesBeingWrittenForPeersDoNotExpire) {
 }
 
 }  // namespace
-}  // namespace hansa::registry::testing
+}  // namespace hansa::registry::testing::uploads_test

@@ -25,7 +25,7 @@
 #include "host/node/testing/fixture.h"
 #include "tests/year/model.h"
 
-namespace hansa::year {
+namespace hansa::year::year_test {
 namespace {
 
 using namespace node::testing;
@@ -303,4 +303,4 @@ TEST_F(Year, TeamsKeepWhatTheyUseAndAreNeverRefused) {
 }
 
 }  // namespace
-}  // namespace hansa::year
+}  // namespace hansa::year::year_test

@@ -2,7 +2,7 @@
 
 #include <gtest/gtest.h>
 
-namespace hansa::crypto {
+namespace hansa::crypto::mac_test {
 namespace {
 
 TEST(Mac, MatchesRfcTestVectors) {
@@ -23,4 +23,4 @@ TEST(Mac, ConstantTimeComparisonDetectsDifferences) {
 }
 
 }  // namespace
-}  // namespace hansa::crypto
+}  // namespace hansa::crypto::mac_test

@@ -6,7 +6,7 @@
 
 #include "sim/ports/random.h"
 
-namespace hansa::io {
+namespace hansa::io::backoff_test {
 namespace {
 
 TEST(Backoff, DoublesUpToTheLimitWithoutOverflow) {
@@ -30,4 +30,4 @@ TEST(Backoff, JitterShortensADelayByAtMostAQuarter) {
 }
 
 }  // namespace
-}  // namespace hansa::io
+}  // namespace hansa::io::backoff_test

@@ -10,7 +10,7 @@
 #include "sim/ports/clock.h"
 #include "sim/ports/world.h"
 
-namespace hansa::io {
+namespace hansa::io::batcher_test {
 namespace {
 
 class BatcherTest : public ::testing::Test {
@@ -111,4 +111,4 @@ TEST_F(BatcherTest, CancelledFirstCallerFailsOnlyItsBatch) {
 }
 
 }  // namespace
-}  // namespace hansa::io
+}  // namespace hansa::io::batcher_test

@@ -11,7 +11,7 @@
 #include "sim/ports/clock.h"
 #include "sim/ports/world.h"
 
-namespace hansa::io {
+namespace hansa::io::coordination_test {
 namespace {
 
 class Coordination : public ::testing::Test {
@@ -144,4 +144,4 @@ TEST_F(Coordination, RefreshedValueOutlastsFailuresUntilItExpires) {
 }
 
 }  // namespace
-}  // namespace hansa::io
+}  // namespace hansa::io::coordination_test

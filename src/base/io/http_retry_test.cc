@@ -5,7 +5,7 @@
 #include "sim/ports/random.h"
 #include "sim/ports/world.h"
 
-namespace hansa::io {
+namespace hansa::io::http_retry_test {
 namespace {
 
 // Returns how often an operation that always fails with `code` is attempted.
@@ -33,4 +33,4 @@ TEST(HttpRetry, ASilentServerIsGivenUpBeforeAProxyGivesUpOnTheClient) {
 }
 
 }  // namespace
-}  // namespace hansa::io
+}  // namespace hansa::io::http_retry_test

@@ -2,7 +2,7 @@
 
 #include <gtest/gtest.h>
 
-namespace hansa::io {
+namespace hansa::io::log_rate_limiter_test {
 namespace {
 
 TEST(LogRateLimiter, LogsFirstEventImmediatelyAndBatchesTheRest) {
@@ -17,4 +17,4 @@ TEST(LogRateLimiter, LogsFirstEventImmediatelyAndBatchesTheRest) {
 }
 
 }  // namespace
-}  // namespace hansa::io
+}  // namespace hansa::io::log_rate_limiter_test

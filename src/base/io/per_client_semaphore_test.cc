@@ -7,7 +7,7 @@
 #include "base/io/scope.h"
 #include "sim/ports/world.h"
 
-namespace hansa::io {
+namespace hansa::io::per_client_semaphore_test {
 namespace {
 
 Task<void> work_in_turn(PerClientSemaphore& places, Semaphore& shared, char client, std::string& order) {
@@ -32,4 +32,4 @@ TEST(PerClientSemaphore, LetsAClientPassTheBacklogOfAnother) {
 }
 
 }  // namespace
-}  // namespace hansa::io
+}  // namespace hansa::io::per_client_semaphore_test

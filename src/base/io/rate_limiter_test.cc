@@ -2,7 +2,7 @@
 
 #include <gtest/gtest.h>
 
-namespace hansa::io {
+namespace hansa::io::rate_limiter_test {
 namespace {
 
 using namespace std::chrono_literals;
@@ -30,4 +30,4 @@ TEST(RateLimiter, ZeroRateNeverDelays) {
 }
 
 }  // namespace
-}  // namespace hansa::io
+}  // namespace hansa::io::rate_limiter_test

@@ -9,7 +9,7 @@
 #include "base/io/wait.h"
 #include "sim/ports/world.h"
 
-namespace hansa::io {
+namespace hansa::io::scope_test {
 namespace {
 
 class ScopeTest : public testing::Test {
@@ -173,4 +173,4 @@ TEST(ScopeOnLoops, RunAndWaitReturnsAfterTheTaskOnItsLoop) {
 }
 
 }  // namespace
-}  // namespace hansa::io
+}  // namespace hansa::io::scope_test

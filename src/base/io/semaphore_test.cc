@@ -7,7 +7,7 @@
 #include "base/io/stall_timeout.h"
 #include "sim/ports/world.h"
 
-namespace hansa::io {
+namespace hansa::io::semaphore_test {
 namespace {
 
 class SemaphoreTest : public ::testing::Test {
@@ -88,4 +88,4 @@ TEST_F(SemaphoreTest, StallTimeoutAllowsSlowTransferAndCancelsStalledOne) {
 }
 
 }  // namespace
-}  // namespace hansa::io
+}  // namespace hansa::io::semaphore_test

@@ -11,7 +11,7 @@
 #include "base/io/wait.h"
 #include "sim/ports/world.h"
 
-namespace hansa::io {
+namespace hansa::io::task_test {
 namespace {
 
 class TaskTest : public testing::Test {
@@ -163,4 +163,4 @@ TEST_F(TaskTest, MemorySourceReturnsBytesOnceInOrder) {
 }
 
 }  // namespace
-}  // namespace hansa::io
+}  // namespace hansa::io::task_test

@@ -14,7 +14,7 @@
 #include "sim/ports/testing/harnesses.h"
 #include "sim/ports/world.h"
 
-namespace hansa::io {
+namespace hansa::io::wait_test {
 namespace {
 
 class WaitTest : public testing::Test {
@@ -243,4 +243,4 @@ TEST(Wait, CancelledTaskDoesNotWaitForAbandonableWork) {
 }
 
 }  // namespace
-}  // namespace hansa::io
+}  // namespace hansa::io::wait_test

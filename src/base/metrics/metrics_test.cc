@@ -4,7 +4,7 @@
 
 #include "base/metrics/server_metrics.h"
 
-namespace hansa::metrics {
+namespace hansa::metrics::metrics_test {
 namespace {
 
 bool has_line(const std::string& text, const std::string& line) {
@@ -147,4 +147,4 @@ TEST(ServerMetrics, CountsConcurrentUpdates) {
 }
 
 }  // namespace
-}  // namespace hansa::metrics
+}  // namespace hansa::metrics::metrics_test

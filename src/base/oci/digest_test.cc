@@ -4,7 +4,7 @@
 
 #include <string>
 
-namespace hansa::oci {
+namespace hansa::oci::digest_test {
 namespace {
 
 std::string hash_of(Algorithm algorithm, std::string_view text) {
@@ -76,4 +76,4 @@ TEST(Hasher, AcceptsMoreDataAfterDigest) {
 }
 
 }  // namespace
-}  // namespace hansa::oci
+}  // namespace hansa::oci::digest_test

@@ -2,7 +2,7 @@
 
 #include <gtest/gtest.h>
 
-namespace hansa::oci {
+namespace hansa::oci::glob_test {
 namespace {
 
 struct Case {
@@ -74,4 +74,4 @@ TEST(Glob, RejectsMalformedAndOversizedPatterns) {
 }
 
 }  // namespace
-}  // namespace hansa::oci
+}  // namespace hansa::oci::glob_test

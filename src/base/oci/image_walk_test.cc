@@ -5,7 +5,7 @@
 #include <map>
 #include <string>
 
-namespace hansa::oci {
+namespace hansa::oci::image_walk_test {
 namespace {
 
 // Each manifest is a letter. Returns the letters in the order of the visits.
@@ -59,4 +59,4 @@ TEST(ImageWalk, AttachmentsAndTheirChildrenCannotHideAPlatform) {
 }
 
 }  // namespace
-}  // namespace hansa::oci
+}  // namespace hansa::oci::image_walk_test

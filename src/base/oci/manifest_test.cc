@@ -4,7 +4,7 @@
 
 #include <string>
 
-namespace hansa::oci {
+namespace hansa::oci::manifest_test {
 namespace {
 
 const std::string hex_a = "sha256:" + std::string(64, 'a');
@@ -264,4 +264,4 @@ TEST(Manifest, RefusesOtherTypesAndNamesTheAcceptedOnes) {
 }
 
 }  // namespace
-}  // namespace hansa::oci
+}  // namespace hansa::oci::manifest_test

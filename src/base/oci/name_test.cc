@@ -2,7 +2,7 @@
 
 #include <gtest/gtest.h>
 
-namespace hansa::oci {
+namespace hansa::oci::name_test {
 namespace {
 
 TEST(RepositoryName, AcceptsTheGrammarOfTheSpecification) {
@@ -68,4 +68,4 @@ TEST(Reference, TextWithColonIsParsedAsDigest) {
 }
 
 }  // namespace
-}  // namespace hansa::oci
+}  // namespace hansa::oci::name_test

@@ -4,7 +4,7 @@
 
 #include "base/oci/version.h"
 
-namespace hansa::oci {
+namespace hansa::oci::version_test {
 namespace {
 
 TEST(Versions, AreOrderedByPrecedence) {
@@ -18,4 +18,4 @@ TEST(Versions, AreOrderedByPrecedence) {
 
 }  // namespace
 
-}  // namespace hansa::oci
+}  // namespace hansa::oci::version_test

@@ -8,7 +8,7 @@
 #include <string>
 #include <vector>
 
-namespace hansa::tar {
+namespace hansa::tar::reader_test {
 namespace {
 
 // Returns an archive whose files ./0, ./1 and so on contain "data" and then `hole` zeros that are not stored.
@@ -88,4 +88,4 @@ TEST(TarReader, PassesOnTheErrorOfItsSource) {
 }
 
 }  // namespace
-}  // namespace hansa::tar
+}  // namespace hansa::tar::reader_test

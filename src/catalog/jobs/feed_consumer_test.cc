@@ -9,7 +9,7 @@
 #include "sim/ports/meta_store.h"
 #include "store/meta/feed.h"
 
-namespace hansa::jobs {
+namespace hansa::jobs::feed_consumer_test {
 namespace {
 
 using Keys = std::vector<std::string>;
@@ -109,4 +109,4 @@ TEST_F(FeedConsumerTest, AsksForARescanAfterAnOverflowAReloadOrARollback) {
 }
 
 }  // namespace
-}  // namespace hansa::jobs
+}  // namespace hansa::jobs::feed_consumer_test

@@ -13,7 +13,7 @@
 #include "catalog/plan/placement_plan.h"
 #include "catalog/testing/fixture.h"
 
-namespace hansa::catalog {
+namespace hansa::catalog::placement_test {
 namespace {
 
 using Ids = std::vector<std::string>;
@@ -221,4 +221,4 @@ TEST_F(PlacedLayouts, WriteQuorumStaysWhileALostMemberIsNotForgotten) {
 }
 
 }  // namespace
-}  // namespace hansa::catalog
+}  // namespace hansa::catalog::placement_test

@@ -7,7 +7,7 @@
 #include "catalog/records/format_record.h"
 #include "catalog/testing/fixture.h"
 
-namespace hansa::catalog {
+namespace hansa::catalog::counter_plan_test {
 namespace {
 
 using testing::digest;
@@ -289,4 +289,4 @@ TEST_F(PullPages, LargeImportTakesSeveralCommits) {
 }
 
 }  // namespace
-}  // namespace hansa::catalog
+}  // namespace hansa::catalog::counter_plan_test

@@ -11,7 +11,7 @@
 #include "catalog/plan/stateless_plan.h"
 #include "catalog/testing/fixture.h"
 
-namespace hansa::catalog {
+namespace hansa::catalog::format_plan_test {
 namespace {
 
 using ::testing::HasSubstr;
@@ -112,4 +112,4 @@ TEST_F(Formats, RaiseLosesAgainstAnEarlierStatelessNode) {
 }
 
 }  // namespace
-}  // namespace hansa::catalog
+}  // namespace hansa::catalog::format_plan_test

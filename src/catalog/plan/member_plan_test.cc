@@ -5,7 +5,7 @@
 
 #include "catalog/testing/fixture.h"
 
-namespace hansa::catalog {
+namespace hansa::catalog::member_plan_test {
 namespace {
 
 using testing::digest;
@@ -364,4 +364,4 @@ TEST(MemberRecords, WatermarkRoundTripsWithUnknownFields) {
 }
 
 }  // namespace
-}  // namespace hansa::catalog
+}  // namespace hansa::catalog::member_plan_test

@@ -9,7 +9,7 @@
 #include "catalog/query/image_parts.h"
 #include "catalog/testing/fixture.h"
 
-namespace hansa::catalog {
+namespace hansa::catalog::plan_history_test {
 namespace {
 
 using testing::digest;
@@ -262,4 +262,4 @@ TEST_F(TagHistoryTest, ManifestWithMoreTagsThanAnEntryHoldsIsDeletedOnlyWhereNot
 }
 
 }  // namespace
-}  // namespace hansa::catalog
+}  // namespace hansa::catalog::plan_history_test

@@ -6,7 +6,7 @@
 #include "catalog/plan/plan_retention.h"
 #include "catalog/testing/fixture.h"
 
-namespace hansa::catalog::testing {
+namespace hansa::catalog::testing::plan_objects_test {
 namespace {
 
 class ObjectPlans : public ::testing::Test {
@@ -187,4 +187,4 @@ TEST_F(ObjectPlans, ReadFallsBackToAnotherStore) {
 }
 
 }  // namespace
-}  // namespace hansa::catalog::testing
+}  // namespace hansa::catalog::testing::plan_objects_test

@@ -7,7 +7,7 @@
 #include "catalog/plan/plan_retention.h"
 #include "catalog/testing/fixture.h"
 
-namespace hansa::catalog {
+namespace hansa::catalog::plan_test {
 namespace {
 
 using testing::digest;
@@ -422,4 +422,4 @@ TEST(Plans, TickHistoryIsThinnedWithBoundedError) {
 }
 
 }  // namespace
-}  // namespace hansa::catalog
+}  // namespace hansa::catalog::plan_test

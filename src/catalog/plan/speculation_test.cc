@@ -5,7 +5,7 @@
 
 #include "catalog/testing/fixture.h"
 
-namespace hansa::catalog {
+namespace hansa::catalog::speculation_test {
 namespace {
 
 using testing::digest;
@@ -85,4 +85,4 @@ TEST_F(Speculations, OldReceiptIsRejectedDespiteStaleCache) {
 }
 
 }  // namespace
-}  // namespace hansa::catalog
+}  // namespace hansa::catalog::speculation_test

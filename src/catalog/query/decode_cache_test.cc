@@ -2,7 +2,7 @@
 
 #include <gtest/gtest.h>
 
-namespace hansa::catalog {
+namespace hansa::catalog::decode_cache_test {
 namespace {
 
 std::string text_of_tick(TickNumber number) {
@@ -46,4 +46,4 @@ TEST(DecodeCache, DecodesEachTextOnceUntilEvicted) {
 }
 
 }  // namespace
-}  // namespace hansa::catalog
+}  // namespace hansa::catalog::decode_cache_test

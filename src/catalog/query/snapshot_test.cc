@@ -8,7 +8,7 @@
 #include "catalog/query/image_parts.h"
 #include "catalog/testing/fixture.h"
 
-namespace hansa::catalog {
+namespace hansa::catalog::snapshot_test {
 namespace {
 
 using testing::blob;
@@ -461,4 +461,4 @@ TEST(Sweep, KeepsCandidateThatIsReferencedAgainAfterScan) {
 }
 
 }  // namespace
-}  // namespace hansa::catalog
+}  // namespace hansa::catalog::snapshot_test

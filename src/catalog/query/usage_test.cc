@@ -7,7 +7,7 @@
 #include "catalog/query/history.h"
 #include "catalog/testing/fixture.h"
 
-namespace hansa::catalog {
+namespace hansa::catalog::usage_test {
 namespace {
 
 std::uint64_t usage_of(testing::Fixture& fixture, std::string_view name) {
@@ -167,4 +167,4 @@ TEST(Usage, CountsAMirroredManifestOnlyOnceAClientHasPushedIt) {
 }
 
 }  // namespace
-}  // namespace hansa::catalog
+}  // namespace hansa::catalog::usage_test

@@ -4,7 +4,7 @@
 
 #include "catalog/testing/fixture.h"
 
-namespace hansa::catalog {
+namespace hansa::catalog::records_test {
 namespace {
 
 using testing::digest;
@@ -134,4 +134,4 @@ TEST(Records, WrittenByMatchesBothOperationsOfTombstone) {
 }
 
 }  // namespace
-}  // namespace hansa::catalog
+}  // namespace hansa::catalog::records_test

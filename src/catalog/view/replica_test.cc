@@ -6,7 +6,7 @@
 #include "catalog/testing/fixture.h"
 #include "catalog/testing/model.h"
 
-namespace hansa::catalog {
+namespace hansa::catalog::replica_test {
 namespace {
 
 using testing::digest;
@@ -158,4 +158,4 @@ TEST(CatalogCopy, ReloadRestartsManifestAges) {
 }
 
 }  // namespace
-}  // namespace hansa::catalog
+}  // namespace hansa::catalog::replica_test

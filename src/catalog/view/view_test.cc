@@ -6,7 +6,7 @@
 #include "catalog/testing/fixture.h"
 #include "catalog/testing/model.h"
 
-namespace hansa::catalog {
+namespace hansa::catalog::view_test {
 namespace {
 
 using testing::digest;
@@ -288,4 +288,4 @@ TEST(View, RandomOperationsAgreeWithThePlainModel) {
 }
 
 }  // namespace
-}  // namespace hansa::catalog
+}  // namespace hansa::catalog::view_test

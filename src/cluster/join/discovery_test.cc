@@ -3,7 +3,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-namespace hansa::cluster {
+namespace hansa::cluster::discovery_test {
 namespace {
 
 using StepKind = DiscoveryStep::Kind;
@@ -87,4 +87,4 @@ TEST(MemberList, UpdateMustKeepAllMembersAndBeginWithOneThatMayStop) {
 }
 
 }  // namespace
-}  // namespace hansa::cluster
+}  // namespace hansa::cluster::discovery_test

@@ -8,7 +8,7 @@
 #include "net/pki/files.h"
 #include "sim/ports/testing/harnesses.h"
 
-namespace hansa::cluster {
+namespace hansa::cluster::join_test {
 namespace {
 
 using namespace std::chrono_literals;
@@ -166,4 +166,4 @@ TEST_F(JoinTest, MalformedClusterFileIsCorruptNotAbsent) {
 }
 
 }  // namespace
-}  // namespace hansa::cluster
+}  // namespace hansa::cluster::join_test

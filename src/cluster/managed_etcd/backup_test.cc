@@ -12,7 +12,7 @@
 #include "store/meta/etcd/grpc_channel.h"
 #include "store/meta/etcd/testing/etcd_server.h"
 
-namespace hansa::managed_etcd {
+namespace hansa::managed_etcd::backup_test {
 namespace {
 
 using namespace std::chrono_literals;
@@ -233,4 +233,4 @@ INSTANTIATE_TEST_SUITE_P(Etcd, BackupTest,
                          [](const auto& info) { return std::string(info.param.name); });
 
 }  // namespace
-}  // namespace hansa::managed_etcd
+}  // namespace hansa::managed_etcd::backup_test

@@ -5,7 +5,7 @@
 #include "catalog/testing/fixture.h"
 #include "sim/ports/etcd_model.h"
 
-namespace hansa::managed_etcd {
+namespace hansa::managed_etcd::bootstrap_test {
 namespace {
 
 using catalog::testing::image;
@@ -60,4 +60,4 @@ TEST_F(BootstrapTest, TagOfDeletedManifestDoesNotReappear) {
 }
 
 }  // namespace
-}  // namespace hansa::managed_etcd
+}  // namespace hansa::managed_etcd::bootstrap_test

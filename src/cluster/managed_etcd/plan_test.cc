@@ -10,7 +10,7 @@
 
 #include "sim/ports/random.h"
 
-namespace hansa::managed_etcd {
+namespace hansa::managed_etcd::plan_test {
 namespace {
 
 using Kind = VoterStep::Kind;
@@ -415,4 +415,4 @@ TEST(VoterPlan, TwoNodesStayAtTwoVotersAndAreReportedDegraded) {
 }
 
 }  // namespace
-}  // namespace hansa::managed_etcd
+}  // namespace hansa::managed_etcd::plan_test

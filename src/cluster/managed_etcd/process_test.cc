@@ -14,7 +14,7 @@
 
 #include "sim/ports/testing/harnesses.h"
 
-namespace hansa::managed_etcd {
+namespace hansa::managed_etcd::process_test {
 namespace {
 
 const std::string panic =
@@ -178,4 +178,4 @@ TEST_F(EtcdProcessTest, LogSizeIsBounded) {
 }
 
 }  // namespace
-}  // namespace hansa::managed_etcd
+}  // namespace hansa::managed_etcd::process_test

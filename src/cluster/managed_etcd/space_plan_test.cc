@@ -2,7 +2,7 @@
 
 #include <gtest/gtest.h>
 
-namespace hansa::managed_etcd {
+namespace hansa::managed_etcd::space_plan_test {
 namespace {
 
 bool is_due_at(std::uint64_t percent, const LastReclaim& last) {
@@ -62,4 +62,4 @@ TEST(SpacePlan, DisarmsOnceMembersCanRegister) {
 }
 
 }  // namespace
-}  // namespace hansa::managed_etcd
+}  // namespace hansa::managed_etcd::space_plan_test

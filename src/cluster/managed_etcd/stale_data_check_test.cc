@@ -5,7 +5,7 @@
 #include "catalog/records/member_records.h"
 #include "catalog/records/records.h"
 
-namespace hansa::managed_etcd {
+namespace hansa::managed_etcd::stale_data_check_test {
 namespace {
 
 LocalIdentity own() {
@@ -68,4 +68,4 @@ TEST(StaleDataCheck, UnparsableRecordIsAnError) {
 }
 
 }  // namespace
-}  // namespace hansa::managed_etcd
+}  // namespace hansa::managed_etcd::stale_data_check_test

@@ -10,7 +10,7 @@
 #include "catalog/testing/fixture.h"
 #include "sim/ports/testing/harnesses.h"
 
-namespace hansa::managed_etcd {
+namespace hansa::managed_etcd::supervisor_test {
 namespace {
 
 using namespace std::chrono_literals;
@@ -173,4 +173,4 @@ TEST_F(SupervisorTest, SnapshotIsSkippedWithoutFreeSpace) {
 }
 
 }  // namespace
-}  // namespace hansa::managed_etcd
+}  // namespace hansa::managed_etcd::supervisor_test

@@ -2,7 +2,7 @@
 
 #include <gtest/gtest.h>
 
-namespace hansa::managed_etcd {
+namespace hansa::managed_etcd::voter_timers_test {
 namespace {
 
 using namespace std::chrono_literals;
@@ -67,4 +67,4 @@ TEST_F(VoterTimersTest, AStalledVoterGivesUpItsDataOnlyAfterARollbackAndBesideAQ
 }
 
 }  // namespace
-}  // namespace hansa::managed_etcd
+}  // namespace hansa::managed_etcd::voter_timers_test

@@ -12,7 +12,7 @@
 #include "sim/ports/clock.h"
 #include "sim/ports/network.h"
 
-namespace hansa::cluster {
+namespace hansa::cluster::heartbeat_monitor_test {
 namespace {
 
 using namespace std::chrono_literals;
@@ -175,4 +175,4 @@ TEST(Scaling, SomePeersAreAllOfASmallClusterAndReachAllOfALargeOneInTurn) {
 }
 
 }  // namespace
-}  // namespace hansa::cluster
+}  // namespace hansa::cluster::heartbeat_monitor_test

@@ -3,7 +3,7 @@
 
 #include "cluster/testing/members_fixture.h"
 
-namespace hansa::cluster {
+namespace hansa::cluster::member_driver_test {
 namespace {
 
 using catalog::testing::digest;
@@ -110,4 +110,4 @@ TEST_F(Cluster, MembershipShowsLivenessAndLoad) {
 }
 
 }  // namespace
-}  // namespace hansa::cluster
+}  // namespace hansa::cluster::member_driver_test

@@ -2,7 +2,7 @@
 
 #include <gtest/gtest.h>
 
-namespace hansa::cluster {
+namespace hansa::cluster::member_names_test {
 namespace {
 
 catalog::NodeRecord record_at(std::string url, std::string peer = "") {
@@ -72,4 +72,4 @@ TEST(MemberNames, DrainedNodeMatchesOnlyIfNoMemberDoes) {
 }
 
 }  // namespace
-}  // namespace hansa::cluster
+}  // namespace hansa::cluster::member_names_test

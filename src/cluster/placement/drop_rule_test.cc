@@ -9,7 +9,7 @@
 #include "cluster/placement/placement_service.h"
 #include "cluster/placement/surplus_replicas.h"
 
-namespace hansa::cluster {
+namespace hansa::cluster::drop_rule_test {
 namespace {
 
 oci::Digest digest_of_text(std::string_view text) {
@@ -141,4 +141,4 @@ TEST(FreeSpaceTest, ReserveDependsOnTheSizeOfTheDisk) {
 }
 
 }  // namespace
-}  // namespace hansa::cluster
+}  // namespace hansa::cluster::drop_rule_test

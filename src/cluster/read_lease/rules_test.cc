@@ -11,7 +11,7 @@
 #include "cluster/read_lease/ledger.h"
 #include "cluster/read_lease/registration.h"
 
-namespace hansa::read_lease {
+namespace hansa::read_lease::rules_test {
 namespace {
 
 using namespace std::chrono_literals;
@@ -205,4 +205,4 @@ TEST(Plans, LateRevocationOrRemovalSparesANewerRegistration) {
 }
 
 }  // namespace
-}  // namespace hansa::read_lease
+}  // namespace hansa::read_lease::rules_test

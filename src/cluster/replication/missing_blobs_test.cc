@@ -4,7 +4,7 @@
 
 #include "catalog/testing/fixture.h"
 
-namespace hansa::cluster {
+namespace hansa::cluster::missing_blobs_test {
 namespace {
 
 using namespace std::chrono_literals;
@@ -143,4 +143,4 @@ TEST(ThroughputEstimator, EstimatesRemainingTimeFromRecentThroughput) {
 }
 
 }  // namespace
-}  // namespace hansa::cluster
+}  // namespace hansa::cluster::missing_blobs_test

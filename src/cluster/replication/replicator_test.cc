@@ -3,7 +3,7 @@
 
 #include "cluster/testing/members_fixture.h"
 
-namespace hansa::cluster {
+namespace hansa::cluster::replicator_test {
 namespace {
 
 using catalog::testing::digest;
@@ -258,4 +258,4 @@ TEST_F(Cluster, VanishedFileIsFetchedOnceTheScrubberReportsIt) {
 }
 
 }  // namespace
-}  // namespace hansa::cluster
+}  // namespace hansa::cluster::replicator_test

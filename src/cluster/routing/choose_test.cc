@@ -7,7 +7,7 @@
 
 #include "sim/ports/random.h"
 
-namespace hansa::cluster {
+namespace hansa::cluster::choose_test {
 namespace {
 
 constexpr std::uint64_t layer = 64ULL * 1024 * 1024;
@@ -75,4 +75,4 @@ TEST(ChooseSource, RangesOfOneBlobSpreadOverMembers) {
 }
 
 }  // namespace
-}  // namespace hansa::cluster
+}  // namespace hansa::cluster::choose_test

@@ -4,7 +4,7 @@
 
 #include "cluster/routing/client_url_monitor.h"
 
-namespace hansa::cluster {
+namespace hansa::cluster::client_url_test {
 namespace {
 
 constexpr ClientTraits refusing_client{.secure = false, .follows_private = false};
@@ -75,4 +75,4 @@ TEST(JudgeProbe, MemberThatIsNotReadyHasNoWrongUrl) {
 }
 
 }  // namespace
-}  // namespace hansa::cluster
+}  // namespace hansa::cluster::client_url_test

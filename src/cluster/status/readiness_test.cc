@@ -7,7 +7,7 @@
 
 #include "cluster/status/ability_tracker.h"
 
-namespace hansa::cluster {
+namespace hansa::cluster::readiness_test {
 namespace {
 
 using namespace std::chrono_literals;
@@ -103,4 +103,4 @@ TEST(AbilityTracker, ProbeThatHangsBecomesAFault) {
 }
 
 }  // namespace
-}  // namespace hansa::cluster
+}  // namespace hansa::cluster::readiness_test

@@ -7,7 +7,7 @@
 
 #include "catalog/testing/fixture.h"
 
-namespace hansa::cluster {
+namespace hansa::cluster::status_test {
 namespace {
 
 using catalog::testing::digest;
@@ -449,4 +449,4 @@ TEST(ClusterStatus, OmitsDepartedMembersAndShowsThoseWithoutALeaseAsDown) {
 }
 
 }  // namespace
-}  // namespace hansa::cluster
+}  // namespace hansa::cluster::status_test

@@ -3,7 +3,7 @@
 
 #include <gtest/gtest.h>
 
-namespace hansa::cluster {
+namespace hansa::cluster::traffic_history_test {
 namespace {
 
 constexpr std::uint64_t kilo = 1000;
@@ -144,4 +144,4 @@ TEST(TrafficHistory, StepIsShownOnlyAfterLateReportsCanHaveArrived) {
 }
 
 }  // namespace
-}  // namespace hansa::cluster
+}  // namespace hansa::cluster::traffic_history_test

@@ -13,7 +13,7 @@
 #include "extensions/accounts/housekeeping.h"
 #include "extensions/accounts/times.h"
 
-namespace hansa::accounts {
+namespace hansa::accounts::accounts_test {
 namespace {
 
 using catalog::testing::name;
@@ -259,4 +259,4 @@ TEST(Times, DatesOutsideTheRangeOfTheClockKeepTheirOrder) {
 }
 
 }  // namespace
-}  // namespace hansa::accounts
+}  // namespace hansa::accounts::accounts_test

@@ -16,7 +16,7 @@
 #include "extensions/accounts/stored.h"
 #include "extensions/accounts/testing/one_peer.h"
 
-namespace hansa::accounts {
+namespace hansa::accounts::record_reader_test {
 namespace {
 
 class Outage : public ::testing::Test {
@@ -122,4 +122,4 @@ TEST_F(Outage, UnknownCredentialsAreLimitedAndDoNotHinderKnownOnes) {
 }
 
 }  // namespace
-}  // namespace hansa::accounts
+}  // namespace hansa::accounts::record_reader_test

@@ -10,7 +10,7 @@
 #include "host/node/testing/fixture.h"
 #include "store/object_store/testing/memory_store.h"
 
-namespace hansa::backup {
+namespace hansa::backup::backup_test {
 namespace {
 
 using namespace std::chrono_literals;
@@ -442,4 +442,4 @@ TEST(BackupEntryTest, EntryIsTakenOnlyWhenItIsWhole) {
 }
 
 }  // namespace
-}  // namespace hansa::backup
+}  // namespace hansa::backup::backup_test

@@ -18,7 +18,7 @@
 #include "net/jose/testing/signer.h"
 #include "store/object_store/testing/run_task.h"
 
-namespace hansa::bearer {
+namespace hansa::bearer::bearer_test {
 namespace {
 
 using namespace std::chrono_literals;
@@ -254,4 +254,4 @@ TEST(Form, IsDecodedInOrder) {
 }
 
 }  // namespace
-}  // namespace hansa::bearer
+}  // namespace hansa::bearer::bearer_test

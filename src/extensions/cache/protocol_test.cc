@@ -12,7 +12,7 @@
 
 #include "extensions/cache/join_url.h"
 
-namespace hansa::cache {
+namespace hansa::cache::protocol_test {
 namespace {
 
 using testing::HasSubstr;
@@ -47,4 +47,4 @@ TEST(Grant, HoldsOnlyForItsRegistryItsSiteAndItsLifetime) {
 }
 
 }  // namespace
-}  // namespace hansa::cache
+}  // namespace hansa::cache::protocol_test

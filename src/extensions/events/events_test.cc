@@ -13,7 +13,7 @@
 #include "extensions/events/dispatcher.h"
 #include "extensions/events/outbox.h"
 
-namespace hansa::events {
+namespace hansa::events::events_test {
 namespace {
 
 using namespace std::chrono_literals;
@@ -248,4 +248,4 @@ TEST(CloudEvent, TimeHasNoTrailingZeros) {
 }
 
 }  // namespace
-}  // namespace hansa::events
+}  // namespace hansa::events::events_test

@@ -8,7 +8,7 @@
 #include "extensions/history/purge.h"
 #include "extensions/history/restore_plan.h"
 
-namespace hansa::history {
+namespace hansa::history::manager_test {
 namespace {
 
 using catalog::testing::digest;
@@ -323,4 +323,4 @@ TEST(HistoryShortage, BeginsBeforeTheResourceIsFull) {
 }
 
 }  // namespace
-}  // namespace hansa::history
+}  // namespace hansa::history::manager_test

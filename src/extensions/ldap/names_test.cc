@@ -2,7 +2,7 @@
 
 #include <gtest/gtest.h>
 
-namespace hansa::auth::ldap {
+namespace hansa::auth::ldap::names_test {
 namespace {
 
 TEST(LdapNames, FilterEscapesTheNameAndAddsTheOperatorsFilter) {
@@ -32,4 +32,4 @@ TEST(LdapAccounts, AreDisabledByAnAdministratorButNotByWrongPasswords) {
 }
 
 }  // namespace
-}  // namespace hansa::auth::ldap
+}  // namespace hansa::auth::ldap::names_test

@@ -6,7 +6,7 @@
 #include <string>
 #include <vector>
 
-namespace hansa::mirror {
+namespace hansa::mirror::content_rules_test {
 namespace {
 
 oci::RepositoryName rule_name(const std::string& text) {
@@ -125,4 +125,4 @@ TEST(PlatformFilter, ResolvesAliases) {
 }
 
 }  // namespace
-}  // namespace hansa::mirror
+}  // namespace hansa::mirror::content_rules_test

@@ -6,7 +6,7 @@
 #include "extensions/mirror/shared_calls.h"
 #include "extensions/mirror/testing/mirror_fixture.h"
 
-namespace hansa::mirror::testing {
+namespace hansa::mirror::testing::limits_test {
 namespace {
 
 constexpr std::size_t download_permits = 256;
@@ -121,4 +121,4 @@ TEST(MirrorLimitsInACluster, AClientDoesNotWaitForTheDelaysOfABackgroundRequest)
 }
 
 }  // namespace
-}  // namespace hansa::mirror::testing
+}  // namespace hansa::mirror::testing::limits_test

@@ -13,7 +13,7 @@
 #include "extensions/accounts/testing/one_peer.h"
 #include "extensions/namespaces/plans.h"
 
-namespace hansa::namespaces {
+namespace hansa::namespaces::directory_test {
 namespace {
 
 class DirectoryTest : public ::testing::Test {
@@ -120,4 +120,4 @@ TEST_F(DirectoryTest, WithoutAPeerTheViewDecidesForALimitedTime) {
 }
 
 }  // namespace
-}  // namespace hansa::namespaces
+}  // namespace hansa::namespaces::directory_test

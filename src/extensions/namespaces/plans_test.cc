@@ -10,7 +10,7 @@
 #include "extensions/namespaces/caller.h"
 #include "extensions/namespaces/removal.h"
 
-namespace hansa::namespaces {
+namespace hansa::namespaces::plans_test {
 namespace {
 
 static_assert(!std::is_default_constructible_v<Caller>);
@@ -141,4 +141,4 @@ TEST_F(NamespacePlans, OnlyAnEmptyNamespaceIsRemovedAndItsBlobsAndRobotsGoWithIt
 }
 
 }  // namespace
-}  // namespace hansa::namespaces
+}  // namespace hansa::namespaces::plans_test

@@ -11,7 +11,7 @@
 #include "extensions/openid/provider.h"
 #include "extensions/openid/return_url.h"
 
-namespace hansa::openid {
+namespace hansa::openid::openid_test {
 namespace {
 
 using std::chrono::seconds;
@@ -139,4 +139,4 @@ TEST(Client, KeepsTheQueryOfAnEndpoint) {
 }
 
 }  // namespace
-}  // namespace hansa::openid
+}  // namespace hansa::openid::openid_test

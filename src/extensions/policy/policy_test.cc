@@ -7,7 +7,7 @@
 #include "extensions/policy/attachments.h"
 #include "extensions/policy/settings.h"
 
-namespace hansa::policy {
+namespace hansa::policy::policy_test {
 namespace {
 
 constexpr const char* image_config = "application/vnd.oci.image.config.v1+json";
@@ -70,4 +70,4 @@ TEST(Settings, AnExceptionConcernsOnlyItsOwnRule) {
 }
 
 }  // namespace
-}  // namespace hansa::policy
+}  // namespace hansa::policy::policy_test

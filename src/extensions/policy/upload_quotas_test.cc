@@ -5,7 +5,7 @@
 
 #include <limits>
 
-namespace hansa::policy {
+namespace hansa::policy::upload_quotas_test {
 namespace {
 
 constexpr std::uint64_t test_quota = 100 * MiB;
@@ -46,4 +46,4 @@ TEST(UploadQuotas, ALateForeignLayerMustFitTheQuotaItself) {
 }
 
 }  // namespace
-}  // namespace hansa::policy
+}  // namespace hansa::policy::upload_quotas_test

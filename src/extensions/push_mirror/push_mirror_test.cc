@@ -8,7 +8,7 @@
 #include "extensions/push_mirror/state/decisions.h"
 #include "extensions/push_mirror/transfer/schedule.h"
 
-namespace hansa::push_mirror {
+namespace hansa::push_mirror::push_mirror_test {
 namespace {
 
 oci::Digest digest_of(const std::string& text) {
@@ -291,4 +291,4 @@ TEST(PushMirrorSchedule, AFailedJobWaitsLongerEachTimeUnlessItsItemChanges) {
 }
 
 }  // namespace
-}  // namespace hansa::push_mirror
+}  // namespace hansa::push_mirror::push_mirror_test

@@ -7,7 +7,7 @@
 #include <string>
 #include <utility>
 
-namespace hansa::scan {
+namespace hansa::scan::schedule_test {
 namespace {
 
 constexpr std::int64_t hour_ms = 3'600'000;
@@ -120,4 +120,4 @@ TEST_F(DatabaseSchedule, ALocalSourceIsCheckedWhenItChangesOrOnRequest) {
 }
 
 }  // namespace
-}  // namespace hansa::scan
+}  // namespace hansa::scan::schedule_test

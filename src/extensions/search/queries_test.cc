@@ -11,7 +11,7 @@
 #include "extensions/search/query_pool.h"
 #include "extensions/search/testing/fixture.h"
 
-namespace hansa::search::testing {
+namespace hansa::search::testing::queries_test {
 namespace {
 
 using node::testing::index;
@@ -318,4 +318,4 @@ TEST_F(Queries, ReadableRepositoriesAreRememberedForEachKey) {
 }
 
 }  // namespace
-}  // namespace hansa::search::testing
+}  // namespace hansa::search::testing::queries_test

@@ -8,7 +8,7 @@
 #include "extensions/search/index_writer.h"
 #include "extensions/search/testing/fixture.h"
 
-namespace hansa::search::testing {
+namespace hansa::search::testing::recovery_test {
 namespace {
 
 using std::chrono::seconds;
@@ -183,4 +183,4 @@ TEST(BucketSearch, FindsPushesAndSurvivesARestart) {
 }
 
 }  // namespace
-}  // namespace hansa::search::testing
+}  // namespace hansa::search::testing::recovery_test

@@ -11,7 +11,7 @@
 #include "extensions/search/selection.h"
 #include "sim/ports/clock.h"
 
-namespace hansa::search {
+namespace hansa::search::rules_test {
 namespace {
 
 TEST(SearchContent, OnlyTheRecordNamesTheConfigurationToRead) {
@@ -132,4 +132,4 @@ TEST_F(LargeTable, QueryThatRunsOutOfTimeFailsInsteadOfOmittingRepositories) {
 }
 
 }  // namespace
-}  // namespace hansa::search
+}  // namespace hansa::search::rules_test

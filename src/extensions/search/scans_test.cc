@@ -13,7 +13,7 @@
 #include "extensions/search/testing/fixture.h"
 #include "host/node/components.h"
 
-namespace hansa::search::testing {
+namespace hansa::search::testing::scans_test {
 namespace {
 
 using scan::Severity;
@@ -243,4 +243,4 @@ TEST_F(Scans, SortingPutsUnscannedImagesBetweenVulnerableAndCleanOnes) {
 }
 
 }  // namespace
-}  // namespace hansa::search::testing
+}  // namespace hansa::search::testing::scans_test

@@ -10,7 +10,7 @@
 #include "extensions/trust/evidence_reader.h"
 #include "extensions/trust/verdict.h"
 
-namespace hansa::trust {
+namespace hansa::trust::trust_test {
 namespace {
 
 using namespace std::string_view_literals;
@@ -63,4 +63,4 @@ TEST(Verdict, SaysWhyNoAcceptedKeyHasSigned) {
 }
 
 }  // namespace
-}  // namespace hansa::trust
+}  // namespace hansa::trust::trust_test

@@ -8,7 +8,7 @@
 #include "host/api/testing/fixture.h"
 #include "host/api/testing/memory_registry.h"
 
-namespace hansa::api::ui {
+namespace hansa::api::ui::pages_test {
 namespace {
 
 using api::testing::header;
@@ -87,4 +87,4 @@ TEST_F(UiPages, WithoutTheExtensionOnlyTheClusterPageExistsAndNeedsThePermission
 }
 
 }  // namespace
-}  // namespace hansa::api::ui
+}  // namespace hansa::api::ui::pages_test

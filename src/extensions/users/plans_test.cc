@@ -8,7 +8,7 @@
 #include "catalog/testing/fixture.h"
 #include "extensions/users/password_file.h"
 
-namespace hansa::users {
+namespace hansa::users::plans_test {
 namespace {
 
 std::string test_hash(char filler, const std::string& cost = "05") {
@@ -104,4 +104,4 @@ TEST_F(UserPlans, ALockedLineDisablesEvenTheLastAdministrator) {
 }
 
 }  // namespace
-}  // namespace hansa::users
+}  // namespace hansa::users::plans_test

@@ -7,7 +7,7 @@
 #include "host/api/testing/memory_registry.h"
 #include "registry/auth/token_scope.h"
 
-namespace hansa::api {
+namespace hansa::api::api_test {
 namespace {
 
 using http::Method;
@@ -421,4 +421,4 @@ TEST(SpecError, TheBodyIsTheSpecificationsJson) {
 }
 
 }  // namespace
-}  // namespace hansa::api
+}  // namespace hansa::api::api_test

@@ -5,7 +5,7 @@
 
 #include <optional>
 
-namespace hansa::api {
+namespace hansa::api::body_memory_test {
 namespace {
 
 TEST(BodyMemory, EnforcesTotalAndPerClientLimits) {
@@ -28,4 +28,4 @@ TEST(BodyMemory, EnforcesTotalAndPerClientLimits) {
 }
 
 }  // namespace
-}  // namespace hansa::api
+}  // namespace hansa::api::body_memory_test

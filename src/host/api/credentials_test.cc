@@ -6,7 +6,7 @@
 #include <utility>
 #include <vector>
 
-namespace hansa::api {
+namespace hansa::api::credentials_test {
 namespace {
 
 using HeaderList = std::vector<std::pair<std::string, std::string>>;
@@ -44,4 +44,4 @@ TEST(RequestCookies, CountOnlyIfNoOtherSiteCanHaveCausedTheRequest) {
 }
 
 }  // namespace
-}  // namespace hansa::api
+}  // namespace hansa::api::credentials_test

@@ -5,7 +5,7 @@
 #include "host/api/testing/fixture.h"
 #include "host/api/testing/memory_registry.h"
 
-namespace hansa::api {
+namespace hansa::api::token_test {
 namespace {
 
 using testing::expect_error;
@@ -35,4 +35,4 @@ TEST_F(TokenTest, IsIssuedWithAndWithoutLogin) {
 }
 
 }  // namespace
-}  // namespace hansa::api
+}  // namespace hansa::api::token_test

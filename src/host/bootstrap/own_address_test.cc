@@ -2,7 +2,7 @@
 
 #include <gtest/gtest.h>
 
-namespace hansa::bootstrap {
+namespace hansa::bootstrap::own_address_test {
 namespace {
 
 class OwnAddressOfAPod : public ::testing::Test {
@@ -49,4 +49,4 @@ TEST_F(OwnAddressOfAPod, ConfiguredAddressesWin) {
 }
 
 }  // namespace
-}  // namespace hansa::bootstrap
+}  // namespace hansa::bootstrap::own_address_test

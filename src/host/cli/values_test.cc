@@ -6,7 +6,7 @@
 
 #include "host/cli/output.h"
 
-namespace hansa::cli {
+namespace hansa::cli::values_test {
 namespace {
 
 using std::chrono::days;
@@ -73,4 +73,4 @@ TEST(CommandOutput, ATableHasOneAlignedLineForEachItem) {
 }
 
 }  // namespace
-}  // namespace hansa::cli
+}  // namespace hansa::cli::values_test

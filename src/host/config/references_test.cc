@@ -7,7 +7,7 @@
 
 #include "host/config/config.h"
 
-namespace hansa::config {
+namespace hansa::config::references_test {
 namespace {
 
 // Parses a YAML configuration that ends with `rest`. Variables and files have the same contents.
@@ -89,4 +89,4 @@ TEST(ClusterDiscovery, RefusesUnsafeSettings) {
 }
 
 }  // namespace
-}  // namespace hansa::config
+}  // namespace hansa::config::references_test

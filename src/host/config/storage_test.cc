@@ -13,7 +13,7 @@
 #include "host/config/config.h"
 #include "host/config/units.h"
 
-namespace hansa::config {
+namespace hansa::config::storage_test {
 namespace {
 
 using nlohmann::json;
@@ -220,4 +220,4 @@ TEST(Units, SizesHaveBinaryOrDecimalUnits) {
 }
 
 }  // namespace
-}  // namespace hansa::config
+}  // namespace hansa::config::storage_test

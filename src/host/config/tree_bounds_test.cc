@@ -4,7 +4,7 @@
 
 #include <string>
 
-namespace hansa::config {
+namespace hansa::config::tree_bounds_test {
 namespace {
 
 std::string times(std::size_t count, const std::string& text) {
@@ -44,4 +44,4 @@ TEST(TreeBounds, TheTextOfAnAliasCountsWhereItIsUsed) {
 }
 
 }  // namespace
-}  // namespace hansa::config
+}  // namespace hansa::config::tree_bounds_test

@@ -2,7 +2,7 @@
 // acknowledged may be lost, no operation may be partly visible, and a retry must succeed.
 #include "host/node/testing/fixture.h"
 
-namespace hansa::node::testing {
+namespace hansa::node::testing::failures_test {
 namespace {
 
 const std::string app = "team/app";
@@ -212,4 +212,4 @@ TEST(FailedStart, DiskErrorDuringStartupLosesNothing) {
 }
 
 }  // namespace
-}  // namespace hansa::node::testing
+}  // namespace hansa::node::testing::failures_test

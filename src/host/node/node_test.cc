@@ -5,7 +5,7 @@
 #include "catalog/records/format_record.h"
 #include "host/node/testing/fixture.h"
 
-namespace hansa::node::testing {
+namespace hansa::node::testing::node_test {
 namespace {
 
 TEST(NodeTest, RestartKeepsEverything) {
@@ -302,4 +302,4 @@ TEST(NodeTest, CleanShutdownLeavesEmptyWal) {
 }
 
 }  // namespace
-}  // namespace hansa::node::testing
+}  // namespace hansa::node::testing::node_test

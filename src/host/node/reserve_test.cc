@@ -6,7 +6,7 @@
 #include "catalog/testing/fixture.h"
 #include "sim/ports/disk.h"
 
-namespace hansa::node {
+namespace hansa::node::reserve_test {
 namespace {
 
 constexpr std::uint64_t disk_bytes = 10 * MiB;
@@ -112,4 +112,4 @@ TEST_F(ReserveTest, IsCompletedAfterAFailedWrite) {
 }
 
 }  // namespace
-}  // namespace hansa::node
+}  // namespace hansa::node::reserve_test

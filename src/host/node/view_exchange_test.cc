@@ -6,7 +6,7 @@
 #include "sim/ports/disk.h"
 #include "sim/ports/world.h"
 
-namespace hansa::node {
+namespace hansa::node::view_exchange_test {
 namespace {
 
 using Sums = meta::ViewSums;
@@ -102,4 +102,4 @@ TEST(ViewExchange, RemovesOnlyLeftoverCopies) {
 }
 
 }  // namespace
-}  // namespace hansa::node
+}  // namespace hansa::node::view_exchange_test

@@ -6,7 +6,7 @@
 #include <filesystem>
 #include <fstream>
 
-namespace hansa::server {
+namespace hansa::server::data_directory_test {
 namespace {
 
 namespace fs = std::filesystem;
@@ -61,4 +61,4 @@ TEST_F(DataDirectory, ReservedNamesAreAcceptedAfterImport) {
 }
 
 }  // namespace
-}  // namespace hansa::server
+}  // namespace hansa::server::data_directory_test

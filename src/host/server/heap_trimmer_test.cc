@@ -9,7 +9,7 @@
 
 #include "base/bytes.h"
 
-namespace hansa::server {
+namespace hansa::server::heap_trimmer_test {
 namespace {
 
 std::size_t resident_bytes() {
@@ -39,4 +39,4 @@ TEST(HeapTrimmer, ReturnsFreePagesBetweenLiveAllocationsOncePerInterval) {
 }
 
 }  // namespace
-}  // namespace hansa::server
+}  // namespace hansa::server::heap_trimmer_test

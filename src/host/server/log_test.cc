@@ -14,7 +14,7 @@
 #include "sim/ports/clock.h"
 #include "sim/ports/world.h"
 
-namespace hansa::server {
+namespace hansa::server::log_test {
 namespace {
 
 class Log : public testing::Test {
@@ -174,4 +174,4 @@ TEST_F(Log, OpenErrorNamesTheFile) {
 }
 
 }  // namespace
-}  // namespace hansa::server
+}  // namespace hansa::server::log_test

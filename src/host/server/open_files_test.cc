@@ -3,7 +3,7 @@
 #include <gtest/gtest.h>
 #include <sys/resource.h>
 
-namespace hansa::server {
+namespace hansa::server::open_files_test {
 namespace {
 
 TEST(OpenFiles, LimitsAreUnchangedWithEnoughFiles) {
@@ -44,4 +44,4 @@ TEST(OpenFiles, SoftLimitIsRaisedToHardLimit) {
 }
 
 }  // namespace
-}  // namespace hansa::server
+}  // namespace hansa::server::open_files_test

@@ -12,7 +12,7 @@
 #include <filesystem>
 #include <string>
 
-namespace hansa::server {
+namespace hansa::server::service_manager_test {
 namespace {
 
 // Plays the service manager. `name` is the value of NOTIFY_SOCKET.
@@ -83,4 +83,4 @@ TEST_F(ServiceManager, FailsForMissingSocketOrInvalidAddress) {
 }
 
 }  // namespace
-}  // namespace hansa::server
+}  // namespace hansa::server::service_manager_test

@@ -6,7 +6,7 @@
 #include <filesystem>
 #include <fstream>
 
-namespace hansa::server {
+namespace hansa::server::watch_test {
 namespace {
 
 namespace fs = std::filesystem;
@@ -52,4 +52,4 @@ TEST_F(Watch, RecreatedDirectoryIsWatchedAfterAdd) {
 }
 
 }  // namespace
-}  // namespace hansa::server
+}  // namespace hansa::server::watch_test

@@ -12,7 +12,7 @@
 #include "net/cloud/timestamp.h"
 #include "store/object_store/testing/run_task.h"
 
-namespace hansa::aws {
+namespace hansa::aws::credentials_test {
 namespace {
 
 using namespace std::chrono_literals;
@@ -215,4 +215,4 @@ TEST(ServiceEndpoint, OwnSettingsComeBeforeTheEnvironment) {
 }
 
 }  // namespace
-}  // namespace hansa::aws
+}  // namespace hansa::aws::credentials_test

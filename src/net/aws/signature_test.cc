@@ -8,7 +8,7 @@
 
 #include "net/aws/testing/signature_vectors.h"
 
-namespace hansa::aws {
+namespace hansa::aws::signature_test {
 namespace {
 
 TEST(Signature, EqualsThatOfBotocore) {
@@ -32,4 +32,4 @@ TEST(Signature, EqualsThatOfBotocore) {
 }
 
 }  // namespace
-}  // namespace hansa::aws
+}  // namespace hansa::aws::signature_test

@@ -17,7 +17,7 @@
 #include "net/cloud/url.h"
 #include "store/object_store/testing/run_task.h"
 
-namespace hansa::cloud {
+namespace hansa::cloud::cloud_test {
 namespace {
 
 using namespace std::chrono_literals;
@@ -153,4 +153,4 @@ TEST_F(CredentialCacheTest, WaiterFetchesWhenTheFetchingCallerIsCancelled) {
 }
 
 }  // namespace
-}  // namespace hansa::cloud
+}  // namespace hansa::cloud::cloud_test

@@ -3,7 +3,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-namespace hansa::cloud {
+namespace hansa::cloud::guarded_client_test {
 namespace {
 
 using enum io::AddressClass;
@@ -46,4 +46,4 @@ TEST(OutgoingPolicy, CredentialsGoToAnotherHostOnlyOverVerifiedTlsOrIfItIsListed
 }
 
 }  // namespace
-}  // namespace hansa::cloud
+}  // namespace hansa::cloud::guarded_client_test

@@ -2,7 +2,7 @@
 
 #include <gtest/gtest.h>
 
-namespace hansa::cloud {
+namespace hansa::cloud::url_test {
 namespace {
 
 std::string text_or_refusal(const Result<Url>& url) {
@@ -48,4 +48,4 @@ TEST(Url, AddressHasThePortWrittenOut) {
 }
 
 }  // namespace
-}  // namespace hansa::cloud
+}  // namespace hansa::cloud::url_test

@@ -6,7 +6,7 @@
 
 #include "net/cloud/exchange.h"
 
-namespace hansa::cloud {
+namespace hansa::cloud::xml_test {
 namespace {
 
 TEST(ParseXml, RefusesADocumentJustBeyondALimit) {
@@ -22,4 +22,4 @@ TEST(ParseXml, ExpandsNoDeclaredEntity) {
 }
 
 }  // namespace
-}  // namespace hansa::cloud
+}  // namespace hansa::cloud::xml_test

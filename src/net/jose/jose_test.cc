@@ -16,7 +16,7 @@
 #include "net/jose/testing/signer.h"
 #include "store/object_store/testing/run_task.h"
 
-namespace hansa::jose {
+namespace hansa::jose::jose_test {
 namespace {
 
 using namespace std::chrono_literals;
@@ -319,4 +319,4 @@ TEST_F(IssuerTest, ConcurrentCallersShareOneFetch) {
 }
 
 }  // namespace
-}  // namespace hansa::jose
+}  // namespace hansa::jose::jose_test

@@ -6,7 +6,7 @@
 #include "net/http/testing/socket_client.h"
 #include "net/peer/testing/fixture.h"
 
-namespace hansa::peer {
+namespace hansa::peer::http_peers_test {
 namespace {
 
 using namespace std::chrono_literals;
@@ -123,4 +123,4 @@ TEST(HttpPeers, JoinNeedsOnlyCaFingerprint) {
 }
 
 }  // namespace
-}  // namespace hansa::peer
+}  // namespace hansa::peer::http_peers_test

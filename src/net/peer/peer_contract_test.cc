@@ -10,7 +10,7 @@
 #include "net/peer/testing/fixture.h"
 #include "sim/ports/network.h"
 
-namespace hansa::peer {
+namespace hansa::peer::peer_contract_test {
 namespace {
 
 using namespace std::chrono_literals;
@@ -80,4 +80,4 @@ TYPED_TEST(PeerContract, ACancelledCallEnds) {
 }
 
 }  // namespace
-}  // namespace hansa::peer
+}  // namespace hansa::peer::peer_contract_test

@@ -8,7 +8,7 @@
 #include "net/pki/files.h"
 #include "sim/ports/testing/harnesses.h"
 
-namespace hansa::pki {
+namespace hansa::pki::authority_test {
 namespace {
 
 using namespace std::chrono_literals;
@@ -111,4 +111,4 @@ TEST_F(AuthorityTest, RefusesNamesAndKeysThatCannotBeUsed) {
 }
 
 }  // namespace
-}  // namespace hansa::pki
+}  // namespace hansa::pki::authority_test

@@ -7,7 +7,7 @@
 #include "registry/auth/testing/chain_fixture.h"
 #include "registry/auth/token_scope.h"
 
-namespace hansa::auth::testing {
+namespace hansa::auth::testing::chain_test {
 namespace {
 
 using ChainTest = ChainFixture;
@@ -232,4 +232,4 @@ TEST(Cookies, AmbiguousCookieIsIgnoredAndValuesCannotAddAttributes) {
 }
 
 }  // namespace
-}  // namespace hansa::auth::testing
+}  // namespace hansa::auth::testing::chain_test

@@ -2,7 +2,7 @@
 
 #include <gtest/gtest.h>
 
-namespace hansa::auth {
+namespace hansa::auth::conditions_test {
 namespace {
 
 const Identity alice{.user = "alice", .groups = {"Dev"}};
@@ -156,4 +156,4 @@ TEST(ReadSet, HasAKeyUnlessAConditionReadsTheRepository) {
 }
 
 }  // namespace
-}  // namespace hansa::auth
+}  // namespace hansa::auth::conditions_test

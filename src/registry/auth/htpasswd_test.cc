@@ -4,7 +4,7 @@
 
 #include "registry/auth/basic.h"
 
-namespace hansa::auth {
+namespace hansa::auth::htpasswd_test {
 namespace {
 
 // alice:secret and bob:hunter2 use bcrypt, five:secret5 and six:secret6 use SHA-crypt. mallory uses MD5 and is ignored.
@@ -82,4 +82,4 @@ TEST(BasicField, IsParsedStrictly) {
 }
 
 }  // namespace
-}  // namespace hansa::auth
+}  // namespace hansa::auth::htpasswd_test

@@ -10,7 +10,7 @@
 #include "registry/auth/htpasswd_verifier.h"
 #include "registry/auth/testing/chain_fixture.h"
 
-namespace hansa::auth::testing {
+namespace hansa::auth::testing::password_method_test {
 namespace {
 
 class PasswordTest : public ChainFixture {
@@ -163,4 +163,4 @@ TEST_F(PasswordTest, IdenticalLoginsShareOneCheckEvenIfTheFirstIsCancelled) {
 }
 
 }  // namespace
-}  // namespace hansa::auth::testing
+}  // namespace hansa::auth::testing::password_method_test

@@ -2,7 +2,7 @@
 
 #include <gtest/gtest.h>
 
-namespace hansa::auth {
+namespace hansa::auth::policy_test {
 namespace {
 
 ActionSet actions(std::initializer_list<Action> list) {
@@ -121,4 +121,4 @@ TEST(Policy, AllowsEverythingWithoutAccessControl) {
 }
 
 }  // namespace
-}  // namespace hansa::auth
+}  // namespace hansa::auth::policy_test

@@ -5,7 +5,7 @@
 #include "registry/auth/testing/chain_fixture.h"
 #include "registry/auth/token_scope.h"
 
-namespace hansa::auth::testing {
+namespace hansa::auth::testing::token_test {
 namespace {
 
 const SigningKey first_key{.id = "k1", .secret = "first"};
@@ -156,4 +156,4 @@ TEST_F(OwnTokenTest, CarriesTheDirectorysGroupsThatThePolicyUses) {
 }
 
 }  // namespace
-}  // namespace hansa::auth::testing
+}  // namespace hansa::auth::testing::token_test

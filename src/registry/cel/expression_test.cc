@@ -7,7 +7,7 @@
 #include <fstream>
 #include <string>
 
-namespace hansa::cel {
+namespace hansa::cel::expression_test {
 namespace {
 
 using testing::ElementsAre;
@@ -147,4 +147,4 @@ TEST(Value, InvalidTextIsRepairedAndDeepJsonIsRefused) {
 }
 
 }  // namespace
-}  // namespace hansa::cel
+}  // namespace hansa::cel::expression_test

@@ -5,7 +5,7 @@
 
 #include "host/node/testing/fixture.h"
 
-namespace hansa::node::testing {
+namespace hansa::node::testing::maintenance_test {
 namespace {
 
 class MaintenanceTest : public ::testing::Test {
@@ -408,4 +408,4 @@ TEST_F(MaintenanceTest, ScrubReportsMissingBlobsUntilTheyArePushedAgain) {
 }
 
 }  // namespace
-}  // namespace hansa::node::testing
+}  // namespace hansa::node::testing::maintenance_test

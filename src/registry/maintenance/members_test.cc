@@ -3,7 +3,7 @@
 #include "registry/maintenance/maintenance.h"
 #include "registry/testing/test_cluster.h"
 
-namespace hansa::maintenance {
+namespace hansa::maintenance::members_test {
 namespace {
 
 using namespace registry::testing;
@@ -229,4 +229,4 @@ TEST_F(MembersTest, ReleasedLeadershipPassesToAnotherNode) {
 }
 
 }  // namespace
-}  // namespace hansa::maintenance
+}  // namespace hansa::maintenance::members_test

@@ -5,7 +5,7 @@
 
 #include "registry/testing/bucket_cluster.h"
 
-namespace hansa::registry::testing {
+namespace hansa::registry::testing::shared_bucket_test {
 namespace {
 
 using Requests = std::map<std::string, std::size_t>;
@@ -233,4 +233,4 @@ TEST_F(SharedBucketTest, OnlyLargeDownloadsAreRedirectedToTheBucket) {
 }
 
 }  // namespace
-}  // namespace hansa::registry::testing
+}  // namespace hansa::registry::testing::shared_bucket_test

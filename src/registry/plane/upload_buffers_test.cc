@@ -2,7 +2,7 @@
 
 #include <gtest/gtest.h>
 
-namespace hansa::registry {
+namespace hansa::registry::upload_buffers_test {
 namespace {
 
 TEST(UploadBuffersTest, AreSmallOnlyWhileManyAreInUse) {
@@ -19,4 +19,4 @@ TEST(UploadBuffersTest, AreSmallOnlyWhileManyAreInUse) {
 }
 
 }  // namespace
-}  // namespace hansa::registry
+}  // namespace hansa::registry::upload_buffers_test

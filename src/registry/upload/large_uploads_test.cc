@@ -4,7 +4,7 @@
 #include "registry/service.h"
 #include "registry/upload/staging_space.h"
 
-namespace hansa::node::testing {
+namespace hansa::node::testing::large_uploads_test {
 namespace {
 
 constexpr std::size_t write_size = registry::large_upload_buffer / 2;
@@ -104,4 +104,4 @@ TEST_F(LargeUploads, ResumeAfterLastWholePieceWhenWriteFails) {
 }
 
 }  // namespace
-}  // namespace hansa::node::testing
+}  // namespace hansa::node::testing::large_uploads_test

@@ -6,7 +6,7 @@
 #include "base/io/wait.h"
 #include "sim/ports/world.h"
 
-namespace hansa::registry {
+namespace hansa::registry::rewind_source_test {
 namespace {
 
 class RewindSourceTest : public ::testing::Test {
@@ -53,4 +53,4 @@ TEST_F(RewindSourceTest, CannotRewindBeyondLimit) {
 }
 
 }  // namespace
-}  // namespace hansa::registry
+}  // namespace hansa::registry::rewind_source_test

@@ -2,7 +2,7 @@
 
 #include <gtest/gtest.h>
 
-namespace hansa::registry {
+namespace hansa::registry::session_search_test {
 namespace {
 
 TEST(ChooseOwner, RanksByTermThenOpenThenSizeThenOpener) {
@@ -24,4 +24,4 @@ TEST(ChooseOwner, RanksByTermThenOpenThenSizeThenOpener) {
 }
 
 }  // namespace
-}  // namespace hansa::registry
+}  // namespace hansa::registry::session_search_test

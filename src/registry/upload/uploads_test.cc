@@ -3,7 +3,7 @@
 #include "host/node/testing/fixture.h"
 #include "registry/service.h"
 
-namespace hansa::node::testing {
+namespace hansa::node::testing::uploads_test {
 namespace {
 
 using registry::ChunkRange;
@@ -484,4 +484,4 @@ TEST_P(UploadsTest, BodyLargerThanBufferArrivesIntact) {
 }
 
 }  // namespace
-}  // namespace hansa::node::testing
+}  // namespace hansa::node::testing::uploads_test

@@ -4,7 +4,7 @@
 
 #include <string>
 
-namespace hansa::blob {
+namespace hansa::blob::crc32c_test {
 namespace {
 
 // Check values of RFC 3720, B.4.
@@ -35,4 +35,4 @@ TEST(Crc32c, IncrementalChecksumMatchesWhole) {
 }
 
 }  // namespace
-}  // namespace hansa::blob
+}  // namespace hansa::blob::crc32c_test

@@ -5,7 +5,7 @@
 
 #include "store/object_store/testing/run_task.h"
 
-namespace hansa::object_store {
+namespace hansa::object_store::http_ranges_test {
 namespace {
 
 using testing::outcome;
@@ -22,4 +22,4 @@ TEST(ObjectBody, OtherBytesThanTheRequestedOnesAreRejected) {
 }
 
 }  // namespace
-}  // namespace hansa::object_store
+}  // namespace hansa::object_store::http_ranges_test

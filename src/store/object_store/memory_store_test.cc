@@ -5,7 +5,7 @@
 
 #include "store/object_store/testing/object_store_contract.h"
 
-namespace hansa::object_store::testing {
+namespace hansa::object_store::testing::memory_store_test {
 namespace {
 
 class MemoryFixture final : public StoreFixture {
@@ -24,4 +24,4 @@ INSTANTIATE_TEST_SUITE_P(Memory, ObjectStoreContract,
                              .name = "memory", .variable = nullptr, .make = MemoryFixture::make}));
 
 }  // namespace
-}  // namespace hansa::object_store::testing
+}  // namespace hansa::object_store::testing::memory_store_test

@@ -9,7 +9,7 @@
 #include "host/node/components.h"
 #include "host/node/testing/fixture.h"
 
-namespace hansa {
+namespace hansa::pools_test {
 namespace {
 
 using namespace node::testing;
@@ -57,4 +57,4 @@ TEST(Pools, APushUnderAQuotaSharesNoneWithTheListsOfTheHistory) {
 }
 
 }  // namespace
-}  // namespace hansa
+}  // namespace hansa::pools_test

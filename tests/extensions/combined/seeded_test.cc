@@ -22,7 +22,7 @@
 #include "host/node/components.h"
 #include "host/node/testing/fixture.h"
 
-namespace hansa {
+namespace hansa::seeded_test {
 namespace {
 
 using namespace node::testing;
@@ -315,4 +315,4 @@ TEST(CombinedFeatures, KeepAttachmentsWithholdRefusedManifestsAndComeToRest) {
 }
 
 }  // namespace
-}  // namespace hansa
+}  // namespace hansa::seeded_test

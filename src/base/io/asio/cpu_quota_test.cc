@@ -4,7 +4,7 @@
 
 #include <map>
 
-namespace hansa::io::asio {
+namespace hansa::io::asio::cpu_quota_test {
 namespace {
 
 constexpr const char* unified_mount = "30 25 0:26 / /cg rw,nosuid shared:4 - cgroup2 cgroup2 rw,nsdelegate\n";
@@ -65,4 +65,4 @@ TEST(CpuQuota, ComesFromTheCpuControllerOfVersion1) {
 }
 
 }  // namespace
-}  // namespace hansa::io::asio
+}  // namespace hansa::io::asio::cpu_quota_test

@@ -10,7 +10,7 @@
 
 #include "base/io/asio/event_loops.h"
 
-namespace hansa::io::asio {
+namespace hansa::io::asio::posix_process_test {
 namespace {
 
 Task<void> run_into(Process* process, Command command, Result<Exit>* out) {
@@ -72,4 +72,4 @@ TEST(PosixProcess, ReportsAMissingProgram) {
 }
 
 }  // namespace
-}  // namespace hansa::io::asio
+}  // namespace hansa::io::asio::posix_process_test

@@ -14,7 +14,7 @@
 #include "sim/ports/clock.h"
 #include "sim/ports/world.h"
 
-namespace hansa::api {
+namespace hansa::api::owners_test {
 namespace {
 
 using ::testing::HasSubstr;
@@ -139,4 +139,4 @@ TEST(ProviderAnswers, StopKeysOnlyIfNeitherALogoutNorAnExpiryExplainsThem) {
 }
 
 }  // namespace
-}  // namespace hansa::api
+}  // namespace hansa::api::owners_test

@@ -9,7 +9,7 @@
 #include "extensions/cache/gateway/relayed_request.h"
 #include "extensions/cache/gateway/roster.h"
 
-namespace hansa::cache {
+namespace hansa::cache::gateway_test {
 namespace {
 
 using testing::ElementsAre;
@@ -60,4 +60,4 @@ TEST(RelayedRequest, BehindAProxyTheClientTakesThePlaceOfTheCacheNode) {
 }
 
 }  // namespace
-}  // namespace hansa::cache
+}  // namespace hansa::cache::gateway_test

@@ -9,7 +9,7 @@
 #include "catalog/testing/fixture.h"
 #include "store/object_store/testing/memory_store.h"
 
-namespace hansa::adoption {
+namespace hansa::adoption::adoption_test {
 namespace {
 
 using catalog::testing::digest;
@@ -331,4 +331,4 @@ TEST_F(Adoption, LaterPushesToZotMustBeImportedBeforeTheRemovalAndMoveNoPushedTa
 }
 
 }  // namespace
-}  // namespace hansa::adoption
+}  // namespace hansa::adoption::adoption_test

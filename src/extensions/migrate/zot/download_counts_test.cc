@@ -13,7 +13,7 @@
 #include "extensions/migrate/zot/bolt_file.h"
 #include "extensions/migrate/zot/repo_meta.h"
 
-namespace hansa::importer::zot {
+namespace hansa::importer::zot::download_counts_test {
 namespace {
 
 using catalog::testing::digest;
@@ -110,4 +110,4 @@ TEST_F(DownloadCounts, DamagedPageHeadersNeverCrashOrHang) {
 }
 
 }  // namespace
-}  // namespace hansa::importer::zot
+}  // namespace hansa::importer::zot::download_counts_test

@@ -10,7 +10,7 @@
 #include "catalog/testing/fixture.h"
 #include "catalog/testing/unreliable_store.h"
 
-namespace hansa::importer::zot {
+namespace hansa::importer::zot::user_data_test {
 namespace {
 
 const std::string api_key = "zak_0123456789abcdef0123456789abcdef";
@@ -67,4 +67,4 @@ TEST(UserData, AnUnreadableExpirationDateDoesNotMeanNever) {
 }
 
 }  // namespace
-}  // namespace hansa::importer::zot
+}  // namespace hansa::importer::zot::user_data_test

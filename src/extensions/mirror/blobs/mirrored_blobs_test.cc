@@ -4,7 +4,7 @@
 #include "cluster/routing/choose.h"
 #include "extensions/mirror/testing/mirror_fixture.h"
 
-namespace hansa::mirror::testing {
+namespace hansa::mirror::testing::mirrored_blobs_test {
 namespace {
 
 using std::chrono::milliseconds;
@@ -258,4 +258,4 @@ TEST(MirroredBlobsOnADisk, ALostFileIsFetchedAgain) {
 }
 
 }  // namespace
-}  // namespace hansa::mirror::testing
+}  // namespace hansa::mirror::testing::mirrored_blobs_test

@@ -3,7 +3,7 @@
 #include "catalog/plan/plan_mirror.h"
 #include "extensions/mirror/testing/mirror_fixture.h"
 
-namespace hansa::mirror::testing {
+namespace hansa::mirror::testing::on_demand_test {
 namespace {
 
 using std::chrono::milliseconds;
@@ -499,4 +499,4 @@ TEST_P(OnDemand, ACopyTakesTheSelectedPlatformsWithTheirSignatures) {
 }
 
 }  // namespace
-}  // namespace hansa::mirror::testing
+}  // namespace hansa::mirror::testing::on_demand_test

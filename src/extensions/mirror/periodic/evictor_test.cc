@@ -14,7 +14,7 @@
 #include "extensions/mirror/periodic/rounds.h"
 #include "extensions/mirror/testing/memory_upstream.h"
 
-namespace hansa::mirror::periodic {
+namespace hansa::mirror::periodic::evictor_test {
 namespace {
 
 using namespace std::chrono_literals;
@@ -161,4 +161,4 @@ TEST_F(Eviction, TakesAnIndexThatListsItsOwnSubject) {
 }
 
 }  // namespace
-}  // namespace hansa::mirror::periodic
+}  // namespace hansa::mirror::periodic::evictor_test

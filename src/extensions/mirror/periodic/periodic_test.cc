@@ -11,7 +11,7 @@
 
 #include "extensions/mirror/testing/mirror_fixture.h"
 
-namespace hansa::mirror::periodic {
+namespace hansa::mirror::periodic::periodic_test {
 namespace {
 
 using namespace std::chrono_literals;
@@ -111,4 +111,4 @@ TEST_P(PeriodicMirror, EvictedImageComesBackOnDemand) {
 INSTANTIATE_TEST_SUITE_P(, PeriodicMirror, PeriodicMirror::planes(), PeriodicMirror::name_of);
 
 }  // namespace
-}  // namespace hansa::mirror::periodic
+}  // namespace hansa::mirror::periodic::periodic_test

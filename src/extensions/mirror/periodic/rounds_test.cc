@@ -16,7 +16,7 @@
 #include "extensions/mirror/periodic/round_worker.h"
 #include "extensions/mirror/testing/memory_upstream.h"
 
-namespace hansa::mirror::periodic {
+namespace hansa::mirror::periodic::rounds_test {
 namespace {
 
 using namespace std::chrono_literals;
@@ -282,4 +282,4 @@ TEST(MergeReport, CountsEachShardOnceAndIgnoresOtherRounds) {
 }
 
 }  // namespace
-}  // namespace hansa::mirror::periodic
+}  // namespace hansa::mirror::periodic::rounds_test

@@ -6,7 +6,7 @@
 
 #include "host/cli/progress_bar.h"
 
-namespace hansa::cli {
+namespace hansa::cli::sync_output_test {
 namespace {
 
 TEST(SyncOutput, StatusShowsATableAndTheProblems) {
@@ -35,4 +35,4 @@ TEST(SyncOutput, BarFitsTheTerminal) {
 }
 
 }  // namespace
-}  // namespace hansa::cli
+}  // namespace hansa::cli::sync_output_test

@@ -2,7 +2,7 @@
 
 #include <gtest/gtest.h>
 
-namespace hansa::scan {
+namespace hansa::scan::report_test {
 namespace {
 
 constexpr std::string_view trivy_output = R"({"SchemaVersion": 2, "Results": [
@@ -44,4 +44,4 @@ TEST(ScanReport, UnexpectedInputIsNeverACleanReport) {
 }
 
 }  // namespace
-}  // namespace hansa::scan
+}  // namespace hansa::scan::report_test

@@ -4,7 +4,7 @@
 
 #include <string>
 
-namespace hansa::scan {
+namespace hansa::scan::settings_test {
 namespace {
 
 std::string parts_of(const std::string& text) {
@@ -32,4 +32,4 @@ TEST(DatabaseSource, MayNameASchemeOrThisRegistry) {
 }
 
 }  // namespace
-}  // namespace hansa::scan
+}  // namespace hansa::scan::settings_test

@@ -11,7 +11,7 @@
 #include "extensions/search/graphql/operation.h"
 #include "extensions/search/graphql/response.h"
 
-namespace hansa::graphql {
+namespace hansa::graphql::graphql_test {
 namespace {
 
 using ::testing::ElementsAre;
@@ -209,4 +209,4 @@ TEST(GraphQlSchemaTest, NamesWhatIsWrong) {
 }
 
 }  // namespace
-}  // namespace hansa::graphql
+}  // namespace hansa::graphql::graphql_test

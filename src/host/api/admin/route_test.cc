@@ -9,7 +9,7 @@
 #include "host/api/testing/fixture.h"
 #include "host/api/testing/memory_registry.h"
 
-namespace hansa::api {
+namespace hansa::api::route_test {
 namespace {
 
 class AdminRoutes : public ::testing::Test {
@@ -214,4 +214,4 @@ TEST_F(AdminRoutes, LongOperationsAreLimitedOnlyOnTheNetwork) {
 }
 
 }  // namespace
-}  // namespace hansa::api
+}  // namespace hansa::api::route_test

@@ -7,7 +7,7 @@
 #include "host/api/testing/memory_registry.h"
 #include "net/http/protocol/range.h"
 
-namespace hansa::api::distribution {
+namespace hansa::api::distribution::pull_test {
 namespace {
 
 using http::Method;
@@ -347,4 +347,4 @@ TEST(PullSpan, ReachesEndOnlyIfResponseEndsWithLastByte) {
 }
 
 }  // namespace
-}  // namespace hansa::api::distribution
+}  // namespace hansa::api::distribution::pull_test

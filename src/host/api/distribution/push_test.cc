@@ -5,7 +5,7 @@
 #include "host/api/testing/fixture.h"
 #include "host/api/testing/memory_registry.h"
 
-namespace hansa::api::distribution {
+namespace hansa::api::distribution::push_test {
 namespace {
 
 using http::Method;
@@ -224,4 +224,4 @@ TEST_F(PushTest, TheDigestAlgorithmOfASessionCanBeChosen) {
 }
 
 }  // namespace
-}  // namespace hansa::api::distribution
+}  // namespace hansa::api::distribution::push_test

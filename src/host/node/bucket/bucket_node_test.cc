@@ -9,7 +9,7 @@
 #include "store/meta/log/bucket_log.h"
 #include "store/object_store/testing/memory_store.h"
 
-namespace hansa::node::testing {
+namespace hansa::node::testing::bucket_node_test {
 namespace {
 
 using ::testing::HasSubstr;
@@ -243,4 +243,4 @@ TEST_F(StatelessNodes, CommandsWorkOrSayWhatToDo) {
 }
 
 }  // namespace
-}  // namespace hansa::node::testing
+}  // namespace hansa::node::testing::bucket_node_test

@@ -7,7 +7,7 @@
 #include "sim/ports/world.h"
 #include "store/object_store/testing/memory_store.h"
 
-namespace hansa::node {
+namespace hansa::node::descriptor_test {
 namespace {
 
 using ::testing::HasSubstr;
@@ -91,4 +91,4 @@ TEST_F(BucketDescriptor, AccessCheckFindsEachMissingPermissionAndLeavesNothing) 
 }
 
 }  // namespace
-}  // namespace hansa::node
+}  // namespace hansa::node::descriptor_test

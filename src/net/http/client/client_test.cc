@@ -6,7 +6,7 @@
 #include "net/http/testing/certificates.h"
 #include "net/http/testing/socket_client.h"
 
-namespace hansa::http::test {
+namespace hansa::http::test::client_test {
 namespace {
 
 using namespace std::chrono_literals;
@@ -252,4 +252,4 @@ TEST(ClientTls, PinnedCaFingerprintVerifiesServer) {
 }
 
 }  // namespace
-}  // namespace hansa::http::test
+}  // namespace hansa::http::test::client_test

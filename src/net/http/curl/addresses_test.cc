@@ -2,7 +2,7 @@
 
 #include <gtest/gtest.h>
 
-namespace hansa::http::curl {
+namespace hansa::http::curl::addresses_test {
 namespace {
 
 using enum io::AddressClass;
@@ -23,4 +23,4 @@ TEST(AddressClasses, FollowTheRegistryOfSpecialAddresses) {
 }
 
 }  // namespace
-}  // namespace hansa::http::curl
+}  // namespace hansa::http::curl::addresses_test

@@ -30,7 +30,7 @@ extern "C" int getaddrinfo(const char* name, const char* service, const addrinfo
   return reinterpret_cast<decltype(&getaddrinfo)>(::dlsym(RTLD_NEXT, "getaddrinfo"))(name, service, hints, result);
 }
 
-namespace hansa::http::curl::test {
+namespace hansa::http::curl::test::client_test {
 namespace {
 
 using namespace std::chrono_literals;
@@ -439,4 +439,4 @@ TEST(CurlProxyTest, ExceptionsFollowTheRulesOfGo) {
 }
 
 }  // namespace
-}  // namespace hansa::http::curl::test
+}  // namespace hansa::http::curl::test::client_test

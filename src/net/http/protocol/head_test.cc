@@ -4,7 +4,7 @@
 
 #include "net/http/server/response.h"
 
-namespace hansa::http {
+namespace hansa::http::head_test {
 namespace {
 
 struct Parsed {
@@ -209,4 +209,4 @@ TEST(ResponseHead, AHandlerCannotBreakTheFormat) {
 }
 
 }  // namespace
-}  // namespace hansa::http
+}  // namespace hansa::http::head_test

@@ -6,7 +6,7 @@
 #include "net/http/protocol/message.h"
 #include "net/http/protocol/range.h"
 
-namespace hansa::http {
+namespace hansa::http::text_test {
 namespace {
 
 using List = std::vector<ByteRange>;
@@ -156,4 +156,4 @@ TEST(Chunked, FramingMayNotOutweighTheData) {
 }
 
 }  // namespace
-}  // namespace hansa::http
+}  // namespace hansa::http::text_test

@@ -2,7 +2,7 @@
 
 #include <gtest/gtest.h>
 
-namespace hansa::http {
+namespace hansa::http::client_network_test {
 namespace {
 
 TEST(ClientNetwork, AnIPv4AddressIsOneClient) {
@@ -23,4 +23,4 @@ TEST(ClientNetwork, NonAddressIsReturnedUnchanged) {
 }
 
 }  // namespace
-}  // namespace hansa::http
+}  // namespace hansa::http::client_network_test

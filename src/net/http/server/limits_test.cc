@@ -9,7 +9,7 @@
 #include "base/io/wait.h"
 #include "net/http/testing/socket_client.h"
 
-namespace hansa::http::test {
+namespace hansa::http::test::limits_test {
 namespace {
 
 using namespace std::chrono_literals;
@@ -443,4 +443,4 @@ TEST(Drain, StopIsIdempotent) {
 }
 
 }  // namespace
-}  // namespace hansa::http::test
+}  // namespace hansa::http::test::limits_test

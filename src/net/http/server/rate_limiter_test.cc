@@ -4,7 +4,7 @@
 
 #include <string>
 
-namespace hansa::http {
+namespace hansa::http::rate_limiter_test {
 namespace {
 
 using std::chrono::milliseconds;
@@ -53,4 +53,4 @@ TEST(RateLimiter, FullTableStillLimitsAndLocksNoClientOut) {
 }
 
 }  // namespace
-}  // namespace hansa::http
+}  // namespace hansa::http::rate_limiter_test

@@ -7,7 +7,7 @@
 #include "base/io/wait.h"
 #include "net/http/testing/socket_client.h"
 
-namespace hansa::http::test {
+namespace hansa::http::test::server_test {
 namespace {
 
 TEST(Server, AnswersAndKeepsTheConnection) {
@@ -186,4 +186,4 @@ TEST(Listen, ConnectionsAreSpreadOverTheLoops) {
 }
 
 }  // namespace
-}  // namespace hansa::http::test
+}  // namespace hansa::http::test::server_test

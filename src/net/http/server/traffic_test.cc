@@ -9,7 +9,7 @@
 #include "net/http/testing/certificates.h"
 #include "net/http/testing/socket_client.h"
 
-namespace hansa::http::test {
+namespace hansa::http::test::traffic_test {
 namespace {
 
 constexpr std::size_t text_bytes = 1'000;
@@ -128,4 +128,4 @@ INSTANTIATE_TEST_SUITE_P(PlainAndTls, TrafficTest, testing::Bool(),
                          [](const auto& p) { return p.param ? "tls" : "plain"; });
 
 }  // namespace
-}  // namespace hansa::http::test
+}  // namespace hansa::http::test::traffic_test

@@ -7,7 +7,7 @@
 #include "base/io/wait.h"
 #include "net/http/testing/socket_client.h"
 
-namespace hansa::http::test {
+namespace hansa::http::test::body_test {
 namespace {
 
 const std::string put = "PUT /p HTTP/1.1\r\nHost: x\r\n";
@@ -342,4 +342,4 @@ TEST(ResponseBody, SharedTextIsSentWithoutBeingOwned) {
 }
 
 }  // namespace
-}  // namespace hansa::http::test
+}  // namespace hansa::http::test::body_test

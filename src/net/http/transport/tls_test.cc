@@ -10,7 +10,7 @@
 #include "net/http/testing/certificates.h"
 #include "net/http/testing/socket_client.h"
 
-namespace hansa::http::test {
+namespace hansa::http::test::tls_test {
 namespace {
 
 struct TlsClientOptions {
@@ -249,4 +249,4 @@ TEST(TlsReload, APlainListenerHasNothingToReload) {
 }
 
 }  // namespace
-}  // namespace hansa::http::test
+}  // namespace hansa::http::test::tls_test

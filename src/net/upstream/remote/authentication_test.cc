@@ -13,7 +13,7 @@
 #include "net/upstream/remote/challenge.h"
 #include "net/upstream/remote/testing/fixture.h"
 
-namespace hansa::upstream::remote::test {
+namespace hansa::upstream::remote::test::authentication_test {
 namespace {
 
 using namespace std::chrono_literals;
@@ -321,4 +321,4 @@ TEST(UpstreamSignature, SignsWithEveryAlgorithmAndRefusesAKeyOfAnotherKind) {
 }
 
 }  // namespace
-}  // namespace hansa::upstream::remote::test
+}  // namespace hansa::upstream::remote::test::authentication_test

@@ -14,7 +14,7 @@
 #include "net/upstream/remote/url.h"
 #include "store/meta/etcd/testing/etcd_server.h"
 
-namespace hansa::upstream::remote::test {
+namespace hansa::upstream::remote::test::client_test {
 namespace {
 
 using namespace std::chrono_literals;
@@ -446,4 +446,4 @@ TEST_F(UpstreamDistribution, ServesEveryOperation) {
 }
 
 }  // namespace
-}  // namespace hansa::upstream::remote::test
+}  // namespace hansa::upstream::remote::test::client_test

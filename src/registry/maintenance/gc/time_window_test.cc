@@ -2,7 +2,7 @@
 
 #include <gtest/gtest.h>
 
-namespace hansa::maintenance {
+namespace hansa::maintenance::time_window_test {
 namespace {
 
 io::Duration wait_for_window(std::string_view window, io::Duration time_of_day) {
@@ -30,4 +30,4 @@ TEST(TimeWindow, IsFormattedCanonically) {
 }
 
 }  // namespace
-}  // namespace hansa::maintenance
+}  // namespace hansa::maintenance::time_window_test

@@ -5,7 +5,7 @@
 #include "host/node/testing/fixture.h"
 #include "registry/maintenance/maintenance.h"
 
-namespace hansa::node::testing {
+namespace hansa::node::testing::expire_test {
 namespace {
 
 using namespace std::chrono_literals;
@@ -473,4 +473,4 @@ TEST(UndoCollection, RestoreInformationExpires) {
 }
 
 }  // namespace
-}  // namespace hansa::node::testing
+}  // namespace hansa::node::testing::expire_test

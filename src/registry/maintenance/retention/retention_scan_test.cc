@@ -11,7 +11,7 @@
 
 #include "catalog/testing/fixture.h"
 
-namespace hansa::maintenance {
+namespace hansa::maintenance::retention_scan_test {
 namespace {
 
 using catalog::testing::digest;
@@ -192,4 +192,4 @@ TEST_F(RetentionScanTest, UntaggedScanFailsWhileReferencesAreNotLoaded) {
 }
 
 }  // namespace
-}  // namespace hansa::maintenance
+}  // namespace hansa::maintenance::retention_scan_test

@@ -4,7 +4,7 @@
 #include "base/oci/attachment.h"
 #include "registry/maintenance/retention/retention.h"
 
-namespace hansa::maintenance {
+namespace hansa::maintenance::retention_test {
 namespace {
 
 using namespace std::chrono_literals;
@@ -158,4 +158,4 @@ TEST(Retention, InvalidOrOverlongPatternIsRejected) {
 }
 
 }  // namespace
-}  // namespace hansa::maintenance
+}  // namespace hansa::maintenance::retention_test

@@ -13,7 +13,7 @@
 #include "sim/ports/meta_store.h"
 #include "store/meta/sqlite/replica.h"
 
-namespace hansa::maintenance {
+namespace hansa::maintenance::counters_test {
 namespace {
 
 using catalog::testing::digest;
@@ -397,4 +397,4 @@ TEST(Counters, ConcurrentPullsAreAllCounted) {
 }
 
 }  // namespace
-}  // namespace hansa::maintenance
+}  // namespace hansa::maintenance::counters_test

@@ -7,7 +7,7 @@
 #include "registry/maintenance/maintenance.h"
 #include "store/object_store/testing/memory_store.h"
 
-namespace hansa::maintenance {
+namespace hansa::maintenance::bucket_test {
 namespace {
 
 using catalog::Planning;
@@ -332,4 +332,4 @@ TEST_F(BucketMaintenance, PeriodicScrubRunsOncePerClusterAndIntervalAcrossRestar
 }
 
 }  // namespace
-}  // namespace hansa::maintenance
+}  // namespace hansa::maintenance::bucket_test

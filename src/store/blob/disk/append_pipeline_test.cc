@@ -9,7 +9,7 @@
 #include "base/io/wait.h"
 #include "store/blob/disk/testing/fixture.h"
 
-namespace hansa::blob::disk {
+namespace hansa::blob::disk::append_pipeline_test {
 namespace {
 
 using namespace std::chrono_literals;
@@ -162,4 +162,4 @@ TEST(AppendPipeline, ResumesWithTheRightDigestAfterAFailedWrite) {
 }
 
 }  // namespace
-}  // namespace hansa::blob::disk
+}  // namespace hansa::blob::disk::append_pipeline_test

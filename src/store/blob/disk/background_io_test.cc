@@ -5,7 +5,7 @@
 
 #include "store/blob/disk/testing/fixture.h"
 
-namespace hansa::blob::disk {
+namespace hansa::blob::disk::background_io_test {
 namespace {
 
 TEST(BackgroundIo, ALargeUploadFlushesTheDeviceButSyncsItsFileOnlyAtTheEnd) {
@@ -45,4 +45,4 @@ TEST(BackgroundIo, FlushesOneAtATime) {
 }
 
 }  // namespace
-}  // namespace hansa::blob::disk
+}  // namespace hansa::blob::disk::background_io_test

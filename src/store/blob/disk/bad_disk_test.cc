@@ -5,7 +5,7 @@
 #include "store/blob/disk/sidecar.h"
 #include "store/blob/disk/testing/fixture.h"
 
-namespace hansa::blob::disk {
+namespace hansa::blob::disk::bad_disk_test {
 namespace {
 
 using Harness = StoreHarness<SimPorts>;
@@ -193,4 +193,4 @@ TEST(BadDisk, StatWaitsForConcurrentSweep) {
 }
 
 }  // namespace
-}  // namespace hansa::blob::disk
+}  // namespace hansa::blob::disk::bad_disk_test

@@ -1,7 +1,7 @@
 // Runs the BlobStore contract suite on the real disk and on the simulated one.
 #include "store/blob/disk/testing/fixture.h"
 
-namespace hansa::blob::disk {
+namespace hansa::blob::disk::contract_test {
 namespace {
 
 using RealStore = StoreHarness<sim::RealHarness>;
@@ -15,4 +15,4 @@ class SimStore : public StoreHarness<SimPorts> {
 INSTANTIATE_TYPED_TEST_SUITE_P(OnTheSimulatedDisk, BlobStoreContract, SimStore);
 
 }  // namespace
-}  // namespace hansa::blob::disk
+}  // namespace hansa::blob::disk::contract_test

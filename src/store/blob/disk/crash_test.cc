@@ -2,7 +2,7 @@
 // complete or absent, and a retry must succeed (P1).
 #include "store/blob/disk/testing/fixture.h"
 
-namespace hansa::blob::disk {
+namespace hansa::blob::disk::crash_test {
 namespace {
 
 using Harness = StoreHarness<SimPorts>;
@@ -304,4 +304,4 @@ TEST(Crash, StartupKeepsUnknownEntriesInStaging) {
 }
 
 }  // namespace
-}  // namespace hansa::blob::disk
+}  // namespace hansa::blob::disk::crash_test

@@ -3,7 +3,7 @@
 
 #include "store/blob/disk/testing/fixture.h"
 
-namespace hansa::blob::disk {
+namespace hansa::blob::disk::damage_test {
 namespace {
 
 using namespace std::chrono_literals;
@@ -424,4 +424,4 @@ TEST_F(Unchecked, NothingIsHashedAfterMarkAllVerified) {
 }
 
 }  // namespace
-}  // namespace hansa::blob::disk
+}  // namespace hansa::blob::disk::damage_test

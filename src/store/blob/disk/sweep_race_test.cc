@@ -5,7 +5,7 @@
 #include "base/mutex.h"
 #include "store/blob/disk/testing/fixture.h"
 
-namespace hansa::blob::disk {
+namespace hansa::blob::disk::sweep_race_test {
 namespace {
 
 using namespace std::chrono_literals;
@@ -137,4 +137,4 @@ TEST(SweepRace, ReferencedBlobSurvivesOnRealThreads) {
 }
 
 }  // namespace
-}  // namespace hansa::blob::disk
+}  // namespace hansa::blob::disk::sweep_race_test

@@ -7,7 +7,7 @@
 #include "sim/ports/world.h"
 #include "store/blob/fetch/partial_blob.h"
 
-namespace hansa::blob {
+namespace hansa::blob::pass_through_test {
 namespace {
 
 const std::string text(1'000'000, 'u');
@@ -59,4 +59,4 @@ TEST_F(PassThroughReaderTest, WithholdsTheTailIfDigestOrSizeDoNotMatch) {
 }
 
 }  // namespace
-}  // namespace hansa::blob
+}  // namespace hansa::blob::pass_through_test

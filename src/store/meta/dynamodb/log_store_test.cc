@@ -13,7 +13,7 @@
 #include "store/object_store/s3/s3_store.h"
 #include "store/object_store/testing/test_server.h"
 
-namespace hansa::meta::log {
+namespace hansa::meta::log::log_store_test {
 namespace {
 
 // The parameter is true if the log is in a table.
@@ -102,4 +102,4 @@ INSTANTIATE_TEST_SUITE_P(Logs, LogStoreOnServers, ::testing::Bool(),
                          [](const auto& kind) { return std::string(kind.param ? "DynamoDb" : "S3"); });
 
 }  // namespace
-}  // namespace hansa::meta::log
+}  // namespace hansa::meta::log::log_store_test

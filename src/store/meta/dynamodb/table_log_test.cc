@@ -13,7 +13,7 @@
 #include "store/meta/dynamodb/table.h"
 #include "store/meta/log/testing/commit_log_contract.h"
 
-namespace hansa::meta::log::testing {
+namespace hansa::meta::log::testing::table_log_test {
 namespace {
 
 using dynamodb::MissingTable;
@@ -143,4 +143,4 @@ TEST(TableRequests, ReadsAreConsistentAndRetriedButCreateIsSentOnce) {
 }
 
 }  // namespace
-}  // namespace hansa::meta::log::testing
+}  // namespace hansa::meta::log::testing::table_log_test

@@ -3,7 +3,7 @@
 #include "store/meta/etcd/testing/store_fixture.h"
 #include "store/meta/etcd/writers.h"
 
-namespace hansa::meta::etcd::testing {
+namespace hansa::meta::etcd::testing::alarm_test {
 namespace {
 
 TEST_F(EtcdStoreTest, RollbackIsDetectedAfterEtcdOvertookTheStoppedView) {
@@ -329,4 +329,4 @@ TEST_F(EtcdStoreTest, ForeignWriteRaisesAlarmAndIsAppliedToTheView) {
 }
 
 }  // namespace
-}  // namespace hansa::meta::etcd::testing
+}  // namespace hansa::meta::etcd::testing::alarm_test

@@ -8,7 +8,7 @@
 #include "base/io/scope.h"
 #include "store/meta/etcd/testing/store_fixture.h"
 
-namespace hansa::meta::etcd::testing {
+namespace hansa::meta::etcd::testing::commit_batcher_test {
 namespace {
 
 // Returns a commit that creates `key`, as a push does.
@@ -128,4 +128,4 @@ TEST_F(CommitBatchTest, UnknownOutcomeReachesEveryCallerAndIsAppliedAtMostOnce) 
 }
 
 }  // namespace
-}  // namespace hansa::meta::etcd::testing
+}  // namespace hansa::meta::etcd::testing::commit_batcher_test

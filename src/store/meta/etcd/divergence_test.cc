@@ -3,7 +3,7 @@
 
 #include "store/meta/etcd/testing/store_fixture.h"
 
-namespace hansa::meta::etcd::testing {
+namespace hansa::meta::etcd::testing::divergence_test {
 namespace {
 
 using ::testing::ElementsAre;
@@ -132,4 +132,4 @@ TEST_F(DivergenceTest, TheAlarmOfARunningMemberReturnsUntilTheEndpointIsReplaced
 }
 
 }  // namespace
-}  // namespace hansa::meta::etcd::testing
+}  // namespace hansa::meta::etcd::testing::divergence_test

@@ -8,7 +8,7 @@
 #include "sim/ports/etcd_model.h"
 #include "store/meta/etcd/store.h"
 
-namespace hansa::meta::etcd::testing {
+namespace hansa::meta::etcd::testing::endpoints_test {
 namespace {
 
 using namespace std::chrono_literals;
@@ -92,4 +92,4 @@ TEST(EtcdStoreEndpoints, StoreFailsOverToEndpointAddedAfterStart) {
 }
 
 }  // namespace
-}  // namespace hansa::meta::etcd::testing
+}  // namespace hansa::meta::etcd::testing::endpoints_test

@@ -11,7 +11,7 @@
 #include "sim/ports/testing/harnesses.h"
 #include "store/meta/etcd/testing/etcd_server.h"
 
-namespace hansa::meta::etcd::testing {
+namespace hansa::meta::etcd::testing::grpc_channel_test {
 namespace {
 
 using namespace std::chrono_literals;
@@ -444,4 +444,4 @@ TEST_P(GrpcChannelTest, ALearnerIsAddedRefusedAsVoterAndRemoved) {
 }
 
 }  // namespace
-}  // namespace hansa::meta::etcd::testing
+}  // namespace hansa::meta::etcd::testing::grpc_channel_test

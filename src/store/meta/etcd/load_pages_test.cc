@@ -6,7 +6,7 @@
 
 #include "sim/ports/random.h"
 
-namespace hansa::meta::etcd {
+namespace hansa::meta::etcd::load_pages_test {
 namespace {
 
 constexpr std::size_t limit = 100;
@@ -73,4 +73,4 @@ TEST(LoadPages, EtcdVisitsEachKeyOnlyAFewTimes) {
 }
 
 }  // namespace
-}  // namespace hansa::meta::etcd
+}  // namespace hansa::meta::etcd::load_pages_test

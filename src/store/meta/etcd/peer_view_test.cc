@@ -7,7 +7,7 @@
 #include "sim/ports/etcd_model.h"
 #include "store/meta/etcd/store.h"
 
-namespace hansa::meta::etcd::testing {
+namespace hansa::meta::etcd::testing::peer_view_test {
 namespace {
 
 using namespace std::chrono_literals;
@@ -140,4 +140,4 @@ TEST_F(PeerViewTest, ViewThatCanResumeDoesNotAskPeers) {
 }
 
 }  // namespace
-}  // namespace hansa::meta::etcd::testing
+}  // namespace hansa::meta::etcd::testing::peer_view_test

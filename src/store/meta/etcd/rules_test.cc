@@ -2,7 +2,7 @@
 
 #include <gtest/gtest.h>
 
-namespace hansa::meta::etcd {
+namespace hansa::meta::etcd::rules_test {
 namespace {
 
 TEST(EtcdRules, OnlyFixedVersionsHaveLinearizableReads) {
@@ -66,4 +66,4 @@ TEST(EtcdRules, StoreBehindTheViewCountsAsRolledBack) {
 }
 
 }  // namespace
-}  // namespace hansa::meta::etcd
+}  // namespace hansa::meta::etcd::rules_test

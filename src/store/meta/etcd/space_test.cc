@@ -6,7 +6,7 @@
 #include "store/meta/etcd/space_guard.h"
 #include "store/meta/etcd/testing/store_fixture.h"
 
-namespace hansa::meta::etcd::testing {
+namespace hansa::meta::etcd::testing::space_test {
 namespace {
 
 using KeyNames = std::vector<std::string>;
@@ -101,4 +101,4 @@ TEST_F(SpaceGuardTest, BurstOfDeletesStopsAtItsLimitAndWaitsForACompaction) {
 }
 
 }  // namespace
-}  // namespace hansa::meta::etcd::testing
+}  // namespace hansa::meta::etcd::testing::space_test

@@ -1,7 +1,7 @@
 // Tests etcd::Store against a simulated etcd with injected faults.
 #include "store/meta/etcd/testing/store_fixture.h"
 
-namespace hansa::meta::etcd::testing {
+namespace hansa::meta::etcd::testing::store_test {
 namespace {
 
 using sim::TxnFate;
@@ -390,4 +390,4 @@ TEST_P(EtcdStoreSeeds, AcknowledgedCommitsAreVisibleAfterBarrierUnderAllFaults) 
 }
 
 }  // namespace
-}  // namespace hansa::meta::etcd::testing
+}  // namespace hansa::meta::etcd::testing::store_test

@@ -3,7 +3,7 @@
 
 #include "store/meta/log/testing/log_cluster.h"
 
-namespace hansa::meta::log::testing {
+namespace hansa::meta::log::testing::rescue_test {
 namespace {
 
 using ::testing::HasSubstr;
@@ -326,4 +326,4 @@ INSTANTIATE_TEST_SUITE_P(Logs, LogRescueTest, ::testing::Bool(),
                          [](const auto& kind) { return std::string(kind.param ? "Bucket" : "Table"); });
 
 }  // namespace
-}  // namespace hansa::meta::log::testing
+}  // namespace hansa::meta::log::testing::rescue_test

@@ -9,7 +9,7 @@
 #include "store/meta/log/frame.h"
 #include "store/meta/log/store.h"
 
-namespace hansa::meta::log {
+namespace hansa::meta::log::state_machine_test {
 namespace {
 
 std::string batch_of(BatchId id, const Operation& operation) {
@@ -109,4 +109,4 @@ TEST(EntryEncoding, TheLargestLegalCommitFitsAnItem) {
 }
 
 }  // namespace
-}  // namespace hansa::meta::log
+}  // namespace hansa::meta::log::state_machine_test

@@ -3,7 +3,7 @@
 
 #include "store/meta/log/testing/log_cluster.h"
 
-namespace hansa::meta::sqlite::testing {
+namespace hansa::meta::sqlite::testing::store_contract_test {
 namespace {
 
 class LogFixture final : public WorldFixture {
@@ -39,4 +39,4 @@ INSTANTIATE_TEST_SUITE_P(Stores, MetaContract,
                          [](const auto& kind) { return std::string(kind.param.name); });
 
 }  // namespace
-}  // namespace hansa::meta::sqlite::testing
+}  // namespace hansa::meta::sqlite::testing::store_contract_test

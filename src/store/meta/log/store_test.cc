@@ -8,7 +8,7 @@
 #include "store/meta/log/frame.h"
 #include "store/meta/log/testing/log_cluster.h"
 
-namespace hansa::meta::log::testing {
+namespace hansa::meta::log::testing::store_test {
 namespace {
 
 using ::testing::HasSubstr;
@@ -403,4 +403,4 @@ TEST_F(LogCluster, AViewOfAnotherClusterIsReplaced) {
 }
 
 }  // namespace
-}  // namespace hansa::meta::log::testing
+}  // namespace hansa::meta::log::testing::store_test

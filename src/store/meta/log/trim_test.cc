@@ -3,7 +3,7 @@
 
 #include "store/meta/log/testing/log_cluster.h"
 
-namespace hansa::meta::log::testing {
+namespace hansa::meta::log::testing::trim_test {
 namespace {
 
 using ::testing::HasSubstr;
@@ -339,4 +339,4 @@ TEST_F(LogTrimTest, ARestoreThatLosesItsTrimPointRemovesItsCheckpoint) {
 }
 
 }  // namespace
-}  // namespace hansa::meta::log::testing
+}  // namespace hansa::meta::log::testing::trim_test

@@ -14,7 +14,7 @@
 #include "base/io/wait.h"
 #include "sim/ports/world.h"
 
-namespace hansa::meta {
+namespace hansa::meta::barrier_queue_test {
 namespace {
 
 using namespace std::chrono_literals;
@@ -189,4 +189,4 @@ TEST(BarrierQueueThreads, EveryWaitOfTwoLoopsEndsWhileAThirdThreadAnswersAndExpi
 }
 
 }  // namespace
-}  // namespace hansa::meta
+}  // namespace hansa::meta::barrier_queue_test

@@ -5,7 +5,7 @@
 
 #include "store/meta/sqlite/testing/fixtures.h"
 
-namespace hansa::meta::sqlite::testing {
+namespace hansa::meta::sqlite::testing::coalescing_file_test {
 namespace {
 
 class CoalescingFileTest : public ::testing::Test {
@@ -58,4 +58,4 @@ TEST_F(CoalescingFileTest, FailedWriteFailsSyncAndIsNotRetried) {
 }
 
 }  // namespace
-}  // namespace hansa::meta::sqlite::testing
+}  // namespace hansa::meta::sqlite::testing::coalescing_file_test

@@ -2,7 +2,7 @@
 // store.
 #include "store/meta/testing/store_contract.h"
 
-namespace hansa::meta::sqlite::testing {
+namespace hansa::meta::sqlite::testing::contract_test {
 namespace {
 
 template <class B>
@@ -17,4 +17,4 @@ INSTANTIATE_TEST_SUITE_P(Stores, MetaContract,
                          [](const auto& kind) { return std::string(kind.param.name); });
 
 }  // namespace
-}  // namespace hansa::meta::sqlite::testing
+}  // namespace hansa::meta::sqlite::testing::contract_test

@@ -7,7 +7,7 @@
 #include "store/meta/sqlite/database_impl.h"
 #include "store/meta/sqlite/record_tables.h"
 
-namespace hansa::meta::sqlite {
+namespace hansa::meta::sqlite::log_backlog_test {
 namespace {
 
 class LogBacklogTest : public ::testing::Test {
@@ -86,4 +86,4 @@ TEST_F(LogBacklogTest, OpensAnExistingLogThatCannotBeRewritten) {
 }
 
 }  // namespace
-}  // namespace hansa::meta::sqlite
+}  // namespace hansa::meta::sqlite::log_backlog_test

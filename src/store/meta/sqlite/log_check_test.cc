@@ -16,7 +16,7 @@
 #include "store/meta/sqlite/testing/fixtures.h"
 #include "store/meta/sqlite/vfs_state.h"
 
-namespace hansa::meta::sqlite::testing {
+namespace hansa::meta::sqlite::testing::log_check_test {
 namespace {
 
 constexpr int commits = 12;
@@ -296,4 +296,4 @@ TEST_F(LogCheck, TornHeaderIsCorruptionIfTheLogWasNotCheckpointed) {
 }
 
 }  // namespace
-}  // namespace hansa::meta::sqlite::testing
+}  // namespace hansa::meta::sqlite::testing::log_check_test

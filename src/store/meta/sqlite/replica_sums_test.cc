@@ -4,7 +4,7 @@
 #include "sim/ports/testing/harnesses.h"
 #include "store/meta/sqlite/replica.h"
 
-namespace hansa::meta::sqlite {
+namespace hansa::meta::sqlite::replica_sums_test {
 namespace {
 
 std::unique_ptr<Replica> replica_with(sim::SimHarness& harness, Logger& log, const std::string& name,
@@ -46,4 +46,4 @@ TEST(ReplicaSums, RangeExcludesLowerBoundAndIncludesUpperBound) {
 }
 
 }  // namespace
-}  // namespace hansa::meta::sqlite
+}  // namespace hansa::meta::sqlite::replica_sums_test

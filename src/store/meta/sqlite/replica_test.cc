@@ -9,7 +9,7 @@
 
 #include "sim/ports/testing/harnesses.h"
 
-namespace hansa::meta::sqlite {
+namespace hansa::meta::sqlite::replica_test {
 namespace {
 
 // A projection that copies the records and records calls of history_lost().
@@ -492,4 +492,4 @@ TEST_F(ReplicaFaultTest, ProjectionWithNewSchemaIsRebuilt) {
 }
 
 }  // namespace
-}  // namespace hansa::meta::sqlite
+}  // namespace hansa::meta::sqlite::replica_test

@@ -9,7 +9,7 @@
 #include "store/meta/sqlite/testing/fixtures.h"
 #include "store/meta/sqlite/vfs_state.h"
 
-namespace hansa::meta::sqlite::testing {
+namespace hansa::meta::sqlite::testing::vfs_test {
 namespace {
 
 // On a busy machine a writer can be descheduled while it changes the index. Meanwhile other readers take and release
@@ -40,4 +40,4 @@ TEST(VfsLocks, ReaderWaitsForStalledWriterDespiteOtherUnlocks) {
 }
 
 }  // namespace
-}  // namespace hansa::meta::sqlite::testing
+}  // namespace hansa::meta::sqlite::testing::vfs_test

@@ -6,7 +6,7 @@
 #include "sim/ports/testing/harnesses.h"
 #include "store/meta/sqlite/record_tables.h"
 
-namespace hansa::meta::sqlite {
+namespace hansa::meta::sqlite::view_file_test {
 namespace {
 
 // Most reads of a view are SQL queries on the tables of projections.
@@ -42,4 +42,4 @@ TEST(ViewFile, DetectsCorruptionFoundByAQueryAndQuarantinesTheFile) {
 }
 
 }  // namespace
-}  // namespace hansa::meta::sqlite
+}  // namespace hansa::meta::sqlite::view_file_test

@@ -11,7 +11,7 @@
 #include "store/object_store/azure/service.h"
 #include "store/object_store/testing/object_store_contract.h"
 
-namespace hansa::object_store::testing {
+namespace hansa::object_store::testing::azure_store_test {
 namespace {
 
 using namespace std::chrono_literals;
@@ -268,4 +268,4 @@ TEST_F(AzureCredentialsTest, UnusableSettingsAreRefusedAtOnce) {
 }
 
 }  // namespace
-}  // namespace hansa::object_store::testing
+}  // namespace hansa::object_store::testing::azure_store_test

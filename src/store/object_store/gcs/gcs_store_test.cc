@@ -14,7 +14,7 @@
 #include "net/gcp/signing.h"
 #include "store/object_store/testing/object_store_contract.h"
 
-namespace hansa::object_store::testing {
+namespace hansa::object_store::testing::gcs_store_test {
 namespace {
 
 using namespace std::chrono_literals;
@@ -285,4 +285,4 @@ TEST_F(GcsCredentialsTest, OnlyCreateIsNotRetriedAndForeignAnswersProveNothing) 
 }
 
 }  // namespace
-}  // namespace hansa::object_store::testing
+}  // namespace hansa::object_store::testing::gcs_store_test

@@ -13,7 +13,7 @@
 #include "store/object_store/s3/addressing.h"
 #include "store/object_store/testing/object_store_contract.h"
 
-namespace hansa::object_store::testing {
+namespace hansa::object_store::testing::s3_store_test {
 namespace {
 
 using ::testing::AllOf;
@@ -238,4 +238,4 @@ TEST(S3Addressing, SelectsTheEndpointAndThePlaceOfTheBucket) {
 }
 
 }  // namespace
-}  // namespace hansa::object_store::testing
+}  // namespace hansa::object_store::testing::s3_store_test
