@@ -12,6 +12,12 @@ need_go() { # what needs it
   go_is_new_enough || die "$1 need Go >= $GO_MINIMUM on PATH (Debian 12's is too old); found: $(go version 2>/dev/null || echo none)"
 }
 
+# Runs "go build" or "go install". All programs use the same options, so that they share compiled packages. Without
+# debug information, and with fewer garbage collections, the compiler needs less time.
+go_compile() { # build or install, further arguments
+  GOGC=400 go "$1" -trimpath -gcflags=all=-dwarf=false -ldflags "-s -w" "${@:2}"
+}
+
 go_programs() { # package@version...
   mkdir -p "$CLIENTS"
   local module name
@@ -20,7 +26,7 @@ go_programs() { # package@version...
     name=${name##*/}
     if [ -x "$CLIENTS/$name" ] && [ "$(cat "$CLIENTS/$name.version" 2>/dev/null)" = "$module" ]; then continue; fi
     say "building $module"
-    GOBIN=$CLIENTS GOFLAGS=-mod=mod go install "$module" || die "go install $module failed"
+    GOBIN=$CLIENTS GOFLAGS=-mod=mod go_compile install "$module" || die "go install $module failed"
     echo "$module" >"$CLIENTS/$name.version"
   done
 }
@@ -39,7 +45,7 @@ porcupine() {
   version=$(cat tests/porcupine/main.go tests/porcupine/go.sum | sha256sum)
   if [ -x "$CLIENTS/porcupine-check" ] && [ "$(cat "$CLIENTS/porcupine-check.version" 2>/dev/null)" = "$version" ]; then return; fi
   say "building porcupine-check"
-  (cd tests/porcupine && go build -trimpath -o "$CLIENTS/porcupine-check" .) || die "go build of tests/porcupine failed"
+  (cd tests/porcupine && go_compile build -o "$CLIENTS/porcupine-check" .) || die "go build of tests/porcupine failed"
   echo "$version" >"$CLIENTS/porcupine-check.version"
 }
 
@@ -66,7 +72,7 @@ module_program() { # name, the program's package, its module, version, optional 
   mkdir -p "$CLIENTS"
   work=$(mktemp -d)
   printf 'module hansa/%s\n\ngo %s\n\nrequire %s %s\n' "$name" "$GO_MINIMUM" "$module" "$version" >"$work/go.mod"
-  (cd "$work" && GOFLAGS=-mod=mod go build -tags "$tags" -trimpath -ldflags "-s -w" -o "$CLIENTS/$name.new" "$package") \
+  (cd "$work" && GOFLAGS=-mod=mod go_compile build -tags "$tags" -o "$CLIENTS/$name.new" "$package") \
     || die "go build $package@$version failed"
   mv "$CLIENTS/$name.new" "$CLIENTS/$name"
   rm -rf "$work"
