@@ -50,6 +50,7 @@ class ScaleOut:
     def test_profile_1_1(self):
         self.run_profile('1.1')
 
+    @pytest.mark.nightly
     def test_development_profile(self):
         self.run_profile('dev')
 

@@ -38,6 +38,7 @@ def disk_of(directory):
 
 @pytest.mark.slow
 class OldCopy(ct.TestCase):
+    @pytest.mark.nightly
     def test_disk_restored_from_an_offline_copy_gets_a_new_id_and_is_repaired(self):
         self.restores(self.copy_at_rest)
 

@@ -17,6 +17,7 @@ class WithoutExtensions(ht.TestCase):
         self.assertTrue(conformance.passes('1.1', server.port), server.log_warnings())
 
     @pytest.mark.slow
+    @pytest.mark.nightly
     def test_three_nodes_conform(self):
         conformance.require_program()
         cluster = ct.TestCluster(self.directory / 'cluster')

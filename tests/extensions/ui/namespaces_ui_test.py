@@ -58,6 +58,7 @@ class TeamOnThreeNodes(ht.TestCase):
     def test_on_disks(self):
         self.check('disks')
 
+    @pytest.mark.nightly
     def test_on_a_bucket(self):
         self.check('bucket')
 
