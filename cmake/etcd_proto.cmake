@@ -1,6 +1,12 @@
 # Generates the C++ client of etcd's v3 API from the .proto files of Debian's golang-etcd-server-dev. The generated code
 # is a separate library that is compiled without warnings. Include it as <etcd_proto/rpc.grpc.pb.h>.
-pkg_check_modules(GRPC REQUIRED IMPORTED_TARGET grpc++ protobuf)
+
+# The libraries are named here because pkg-config takes more than a minute to walk the dependencies of gRPC.
+set(grpc_libraries "")
+foreach(name grpc++ grpc gpr protobuf absl_synchronization absl_status absl_cord)
+  find_library(HANSA_LIBRARY_${name} ${name} REQUIRED)
+  list(APPEND grpc_libraries ${HANSA_LIBRARY_${name}})
+endforeach()
 find_program(PROTOC protoc REQUIRED)
 find_program(GRPC_CPP_PLUGIN grpc_cpp_plugin REQUIRED)
 find_package(Python3 REQUIRED COMPONENTS Interpreter)
@@ -23,9 +29,9 @@ add_custom_command(
   COMMENT "Generating the etcd client" VERBATIM)
 add_library(hansa_etcd_proto STATIC ${etcd_sources})
 target_include_directories(hansa_etcd_proto SYSTEM PUBLIC ${etcd_out})
-target_compile_options(hansa_etcd_proto PRIVATE -w $<$<CONFIG:Release>:-Oz>)
+target_compile_options(hansa_etcd_proto PRIVATE -w ${HANSA_OPTIMISE_warm})
 # The service stubs only forward to the gRPC library, and most of them are never called.
 set_source_files_properties(${etcd_out}/etcd_proto/rpc.grpc.pb.cc PROPERTIES COMPILE_OPTIONS -O0)
-target_link_libraries(hansa_etcd_proto PUBLIC PkgConfig::GRPC)
+target_link_libraries(hansa_etcd_proto PUBLIC ${grpc_libraries} PkgConfig::ABSL)
 set(HANSA_THIRD_etcd_proto hansa_etcd_proto)
 set(HANSA_THIRD_grpcpp hansa_etcd_proto)

@@ -11,7 +11,7 @@ function(hansa_fuzz_object source out)
                           nlohmann_json::nlohmann_json PkgConfig::RE2 PkgConfig::CRYPT PkgConfig::CBOR)
     # The linker drops code that a fuzz target never calls, so the dependencies of that code need not be listed.
     target_compile_options(${target} PRIVATE -ffunction-sections -fdata-sections)
-    target_precompile_headers(${target} REUSE_FROM hansa_base_headers_for_speed)
+    target_precompile_headers(${target} REUSE_FROM hansa_hot_headers)
   endif()
   set(${out} ${target} PARENT_SCOPE)
 endfunction()

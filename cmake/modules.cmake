@@ -1,6 +1,6 @@
-# Builds one static library per module of tools/modules.txt and links it against the imports that the list allows.
-# The module "store/blob/disk" becomes the target hansa_store_blob_disk. A module owns every file below its directory, except
-# subdirectories that are modules themselves. The directories extensions/*/setup form the module "extensions".
+# Adds each module of tools/modules.txt to the library of its unit, and links it against the imports that the list allows.
+# Other targets name the module "store/blob/disk" as hansa_store_blob_disk. A module owns every file below its directory,
+# except subdirectories that are modules themselves. The directories extensions/*/setup form the module "extensions".
 
 function(hansa_add_modules list_file)
   set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${list_file})
@@ -55,26 +55,36 @@ function(hansa_module_files module pattern out)
   set(${out} "${files}" PARENT_SCOPE)
 endfunction()
 
+function(hansa_add_library target level)
+  add_library(${target} STATIC)
+  target_include_directories(${target} PUBLIC ${CMAKE_SOURCE_DIR}/src ${CMAKE_SOURCE_DIR})
+  target_link_libraries(${target} PUBLIC Threads::Threads fmt::fmt PkgConfig::ABSL)  # Every module may use these.
+  target_compile_options(${target} PRIVATE ${HANSA_OPTIMISE_${level}})
+  target_precompile_headers(${target} REUSE_FROM hansa_${level}_headers)
+  set_target_properties(${target} PROPERTIES UNITY_BUILD ${HANSA_UNITY} UNITY_BUILD_BATCH_SIZE 0)
+endfunction()
+
 function(hansa_add_module module imports third_party)
-  hansa_module_target(${module} target)
+  hansa_library_of(${module} target)
+  if(NOT TARGET ${target})
+    hansa_unit_of(${module} unit)
+    hansa_add_library(${target} ${HANSA_UNIT_LEVEL_${unit}})
+  endif()
+  hansa_module_target(${module} alias)
+  add_library(${alias} ALIAS ${target})
   hansa_module_files(${module} "*.cc" files)
   list(FILTER files EXCLUDE REGEX "(_test|_fuzz|_main)\\.cc$")
   if(NOT files)  # A module of headers still passes on its imports, and a static library needs a source file.
     set(files ${CMAKE_BINARY_DIR}/no_sources.cc)
     file(CONFIGURE OUTPUT ${files} CONTENT "")
   endif()
-  add_library(${target} STATIC ${files})
-  target_include_directories(${target} PUBLIC ${CMAKE_SOURCE_DIR}/src ${CMAKE_SOURCE_DIR})
-  target_link_libraries(${target} PUBLIC Threads::Threads)
-  if(HANSA_UNITY)
-    # Most compile time goes into templates that every file of a module instantiates and optimises again. One
-    # translation unit per module does that once. File-local names must therefore be unique within a module.
-    set_target_properties(${target} PROPERTIES UNITY_BUILD ON UNITY_BUILD_BATCH_SIZE 0)
-  endif()
-  hansa_use_precompiled_header(${target} ${module} "${imports}")
+  target_sources(${target} PRIVATE ${files})
   foreach(import IN LISTS imports)
-    hansa_module_target(${import} library)
-    target_link_libraries(${target} PUBLIC ${library})
+    hansa_library_of(${import} library)
+    get_target_property(linked ${target} LINK_LIBRARIES)
+    if(NOT library STREQUAL target AND NOT library IN_LIST linked)
+      target_link_libraries(${target} PUBLIC ${library})
+    endif()
   endforeach()
   foreach(prefix IN LISTS third_party)
     string(REGEX REPLACE "/$" "" prefix "${prefix}")
@@ -90,5 +100,8 @@ function(hansa_add_module module imports third_party)
     string(REGEX REPLACE "_main$" "" name ${name})
     add_executable(${name} ${main})
     target_link_libraries(${name} PRIVATE ${target})
+    target_compile_options(${name} PRIVATE ${HANSA_OPTIMISE_cold})
+    target_precompile_headers(${name} REUSE_FROM hansa_cold_headers)
+    hansa_prefer_optimised_code(${name})
   endforeach()
 endfunction()

@@ -9,4 +9,5 @@ std::string_view hansa::api::search::schema_text() {
   return R"schema(@schema@)schema";
 }
 ]])
-target_sources(hansa_extensions_search_api PRIVATE ${CMAKE_BINARY_DIR}/generated/search_schema.cc)
+hansa_library_of(extensions/search/api library)
+target_sources(${library} PRIVATE ${CMAKE_BINARY_DIR}/generated/search_schema.cc)

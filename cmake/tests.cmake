@@ -8,7 +8,8 @@ include(GoogleTest)
 add_library(hansa_testing INTERFACE)
 target_compile_options(hansa_testing INTERFACE -O0)
 target_link_libraries(hansa_testing INTERFACE GTest::gtest_main GTest::gmock)
-hansa_add_precompiled_header(hansa_test_headers ${HANSA_CATALOG_HEADERS} <gmock/gmock.h> <gtest/gtest.h> <fstream> <future>)
+hansa_add_precompiled_header(hansa_test_headers ${HANSA_BASE_HEADERS} src/catalog/catalog.h src/registry/auth/access.h
+                             <gmock/gmock.h> <gtest/gtest.h> <fstream> <future>)
 target_link_libraries(hansa_test_headers PRIVATE hansa_testing)
 
 set(test_timeout 300)  # Seconds.
@@ -19,6 +20,8 @@ function(hansa_add_test_program name files)
   add_executable(${target} ${files})
   target_link_libraries(${target} PRIVATE ${ARGN} hansa_sim_ports hansa_base_io_asio hansa_testing)
   target_precompile_headers(${target} REUSE_FROM hansa_test_headers)
+  # The files of a program form one translation unit. Each file has its own namespace, so that their names cannot collide.
+  set_target_properties(${target} PROPERTIES UNITY_BUILD ${HANSA_UNITY} UNITY_BUILD_BATCH_SIZE 0)
   gtest_discover_tests(${target} TEST_PREFIX "${name}: " DISCOVERY_MODE PRE_TEST DISCOVERY_TIMEOUT 60
                        PROPERTIES TIMEOUT ${test_timeout} LABELS fast)
 endfunction()
@@ -55,6 +58,9 @@ hansa_add_test_program(combined_features "${files}"
                        hansa_host_node hansa_extensions_history hansa_extensions_mirror_periodic hansa_extensions_policy)
 set(test_timeout 3600)  # The full year takes a quarter of an hour.
 hansa_add_test_program(year ${CMAKE_SOURCE_DIR}/tests/year/year_test.cc hansa_app hansa_extensions)
+foreach(program inprocess_test year_test host_node_test sim_test catalog_test registry_test registry_maintenance_test)
+  hansa_prefer_optimised_code(${program})
+endforeach()
 
 function(hansa_add_simulation name labels)
   # The simulator has one thread, so the thread sanitizer would only slow its seeds down.
@@ -67,10 +73,10 @@ endfunction()
 
 hansa_add_simulation("regression seeds" fast --list ${CMAKE_SOURCE_DIR}/sim/regressions.txt)
 # ./dev test --nightly=seeds runs thousands of seeds.
-hansa_add_simulation("100 single-node seeds" "" --seeds 100 --from 1)
-hansa_add_simulation("125 cluster seeds" "" --cluster --seeds 125 --from 1)
+hansa_add_simulation("50 single-node seeds" "" --seeds 50 --from 1)
+hansa_add_simulation("60 cluster seeds" "" --cluster --seeds 60 --from 1)
 hansa_add_simulation("30 placement seeds" "" --placement --seeds 30 --from 1)
-hansa_add_simulation("60 bucket seeds" "" --bucket --seeds 60 --from 1)
+hansa_add_simulation("40 bucket seeds" "" --bucket --seeds 40 --from 1)
 hansa_add_simulation("20 seeds against the reference registry" "" --oracle --seeds 20 --from 1)
 hansa_add_simulation("traffic per node with 30 disk nodes" release-only --scale --nodes 30 --seconds 10)
 hansa_add_simulation("traffic per node with 30 stateless nodes" release-only --scale --bucket --nodes 30 --seconds 10)

@@ -9,4 +9,5 @@ add_custom_command(
   DEPENDS ${CMAKE_SOURCE_DIR}/tools/build_ui.py ${ui_files} ${ui}/index.html ${ui}/package-lock.json
           ${ui}/tsconfig.json ${ui}/vite.config.ts
   COMMENT "Building the web UI" VERBATIM)
-target_sources(hansa_extensions_ui PRIVATE ${ui_source})
+hansa_library_of(extensions/ui library)
+target_sources(${library} PRIVATE ${ui_source})

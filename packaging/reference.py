@@ -54,4 +54,4 @@ def updated(page, program):
 
 
 if __name__ == '__main__':
-    PAGE.write_text(updated(PAGE.read_text(), read_commands(os.environ.get('HANSA_BINARY') or ROOT / 'build/release/hansa')))
+    PAGE.write_text(updated(PAGE.read_text(), read_commands(os.environ.get('HANSA_BINARY') or ROOT / 'build/quick/hansa')))

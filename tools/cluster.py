@@ -48,7 +48,7 @@ def default_directory():
 
 
 def hansa_binary():
-    hansa = pathlib.Path(os.environ.get('HANSA_BINARY') or ROOT / 'build/release/hansa')
+    hansa = pathlib.Path(os.environ.get('HANSA_BINARY') or ROOT / 'build/quick/hansa')
     if not os.access(hansa, os.X_OK):
         raise ClusterError(f'{hansa} not found; run ./dev build or set HANSA_BINARY')
     return hansa.resolve()

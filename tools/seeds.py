@@ -12,7 +12,7 @@ import typing
 
 from parallel import add, workers
 
-PROGRAM = pathlib.Path(__file__).resolve().parent.parent / 'build' / 'release' / 'hansa_sim'
+PROGRAM = pathlib.Path(__file__).resolve().parent.parent / 'build' / 'quick' / 'hansa_sim'
 LIMITS = PROGRAM.parents[2] / 'docs' / 'design' / 'limits.md'
 MAX_BATCH = 100  # Seeds per process.
 SUMMARY = re.compile(r'^(\d+) seeds from \d+: (\d+) failed; (\d+) virtual minutes, (\d+) events, (\d+) acknowledged \w+, '

@@ -25,7 +25,7 @@ import uuid
 import cluster as cluster_tool
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
-BINARY = pathlib.Path(os.environ.get('HANSA_BINARY', ROOT / 'build/release/hansa'))
+BINARY = pathlib.Path(os.environ.get('HANSA_BINARY', ROOT / 'build/quick/hansa'))
 CLIENTS = pathlib.Path(os.environ.get('HANSA_CLIENTS', pathlib.Path.home() / '.cache/hansa/clients'))
 FULL = bool(os.environ.get('HANSA_FULL'))  # run with the full test volumes
 START_SECONDS = 30

@@ -4,6 +4,7 @@
 bench() {
   local at baseline program
   need "the comparison" "${BENCH_PACKAGES[@]}" python3 && build release hansa
+  export HANSA_BINARY=${HANSA_BINARY:-$ROOT/build/release/hansa}
   export PYTHONPATH=$ROOT/tests/lib:$ROOT/tools
   if [ -z "${ZOT_BIN:-}" ] && [ -x "$CLIENTS/zot" ]; then export ZOT_BIN=$CLIENTS/zot; fi
   if [ "${1:-}" = busy ]; then oha; fi

@@ -11,7 +11,7 @@ configure() {
   need "the build" "${BUILD_PACKAGES[@]}"
   case $1 in asan | tsan | fuzz) need "the sanitizers" "${SANITIZER_PACKAGES[@]}" ;; esac
   [ ! -f "build/$1/build.ninja" ] || return 0
-  say "configuring $1, which takes up to two minutes"
+  say "configuring $1"
   cmake --preset "$1" >"$(mkdir -p build; echo "build/configure-$1.log")" 2>&1 \
     || { tail -n 30 "build/configure-$1.log" >&2; die "cmake failed; the full log is build/configure-$1.log"; }
 }
@@ -57,7 +57,7 @@ build_command() {
 
 demo() {
   need "the demo" python3 etcd-server busybox skopeo
-  if [ -z "${HANSA_BINARY:-}" ]; then build release hansa; fi
+  if [ -z "${HANSA_BINARY:-}" ]; then build quick hansa; fi
   exec python3 tools/demo.py "$@"
 }
 
@@ -71,7 +71,7 @@ cluster() {
 }
 
 reference() {
-  if [ -z "${HANSA_BINARY:-}" ]; then build release hansa; fi
+  if [ -z "${HANSA_BINARY:-}" ]; then build quick hansa; fi
   python3 packaging/reference.py
 }
 
@@ -120,7 +120,7 @@ check() {
 # Runs clang-tidy on the sources that differ from a commit. A header is checked through the source file of the same name.
 tidy() { # commit
   need "clang-tidy" clang-tidy-19
-  build dev hansa_base_headers_for_speed hansa_catalog_headers_for_speed hansa_etcd_proto
+  build dev hansa_{hot,warm,cold}_headers hansa_etcd_proto
   local file files=()
   for file in $({ git diff --name-only "${1:-HEAD}" -- src sim; git ls-files --others --exclude-standard src sim; } \
     | sed -n 's/\.\(h\|cc\)$/.cc/p' | grep -vE '_(test|fuzz)\.cc$' | sort -u); do

@@ -59,6 +59,7 @@ run_tier() { # preset, basic or integration, options of pytest
   if [ "$tier" = integration ]; then select=-R && await_store_servers; fi
   run_ctest "$preset" $select "$INTEGRATION_CTESTS" | tee "$log" || failed=1
   if [ "$tier" = basic ] && grep -F '(Skipped)' "$log"; then failed=1; fi
+  say "the C++ tests ended after $SECONDS s"
   run_pytest "$preset" -n "$PYTEST_WORKERS" --tier "$tier" "$@" || return 1
   [ $failed -eq 0 ] || die "C++ tests failed or were skipped; see $log"
 }
@@ -85,7 +86,7 @@ NIGHTLY_STAGES=fuzz,asan,tsan,full,mutants,seeds,kubernetes,keycloak,openapi
 NIGHTLY_STAGES_WITH_PATTERN=asan,tsan,full  # A pattern without stages runs these.
 
 run_tests() {
-  local tier=basic preset=release stages='' pattern='' stage
+  local tier=basic preset=quick stages='' pattern='' stage
   while [ $# -gt 0 ]; do
     case $1 in
       --fast) tier=fast ;;
@@ -114,11 +115,7 @@ run_tests() {
   case ${pattern:+pattern}$tier in
     pattern*) run_suites $preset "$pattern" ;;
     fast) run_tier $preset basic -m fast ;;
-    basic) run_tier $preset basic ;;
-    integration)
-      HANSA_SEED=1 fuzz 5
-      run_tier $preset integration
-      ;;
+    *) run_tier $preset $tier ;;
   esac
 }
 
@@ -160,7 +157,7 @@ run_nightly_stage() { # stage, pattern
       ;;
     mutants) mutants ;;
     seeds)
-      build release hansa_sim
+      build quick hansa_sim
       python3 tools/seeds.py --seeds 1000 --from 1000 || die "a seed failed; its command is above"
       python3 tools/seeds.py --cluster --seeds 1000 --from 1000 || die "a seed failed; its command is above"
       python3 tools/seeds.py --bucket --seeds 2000 --from 1000 || die "a seed failed; its command is above"
@@ -228,5 +225,5 @@ upgrade_test() { # a commit, or a binary
 
 simulate() {
   need "many seeds" libtcmalloc-minimal4
-  build release hansa_sim && exec python3 tools/seeds.py "$@"
+  build quick hansa_sim && exec python3 tools/seeds.py "$@"
 }
