@@ -280,7 +280,9 @@ void Counters::run(io::TaskScope& scope) {
   committed_until_ = gathered_at_ = ports_.clock.monotonic();
   scope.spawn("put pulls", flush_loop());
   scope.spawn("fold pulls", fold_loop());
-  if (journal_) scope.spawn("journal pulls", journal_->run());
+  if (!journal_) return;
+  scope.spawn("journal pulls", journal_->run());
+  scope.spawn("sync pulls", journal_->run_syncs());
 }
 
 io::Task<void> Counters::flush_loop() {

@@ -9,6 +9,7 @@
 #include <thread>
 
 #include "base/io/wait.h"
+#include "catalog/records/pull_records.h"
 #include "catalog/testing/fixture.h"
 #include "sim/ports/meta_store.h"
 #include "store/meta/sqlite/replica.h"
@@ -365,6 +366,30 @@ TEST(Counters, FirstPullSurvivesAKillAndDisplacesNothingAfterALongStop) {
     EXPECT_EQ(pulls.contains(":v1"), stopped_minutes == 1);
     EXPECT_EQ(pulls.contains(std::string(catalog::any_reference)), stopped_minutes != 1);
     EXPECT_EQ(fixture.disk.info("/data/_pulled.0").value().size, 0U);
+  }
+}
+
+TEST(Counters, FirstPullsSurviveAPowerFailureAndShareSyncs) {
+  for (const int count : {1, 50, 200}) {
+    CountersFixture fixture(10);
+    ASSERT_TRUE(fixture.disk.make_directories("/data"));
+    const NodeProcess& first = fixture.start("n1", 0, &fixture.disk);
+    fixture.world.run_for(std::chrono::seconds(1));
+    for (int i = 0; i < count; ++i) {
+      first.pull("app", std::to_string(i));
+      fixture.world.run_for(5 * pull_sync_pause / count);
+    }
+    fixture.world.run_for(std::chrono::seconds(1));
+    EXPECT_LE(fixture.disk.calls(sim::Call::sync), 10U);
+    fixture.processes.clear();
+    fixture.disk.crash();
+    ASSERT_EQ(fixture.waiting(), 0U);
+    const NodeProcess& second = fixture.start("n1", 0, &fixture.disk);
+    fixture.world.run_for(std::chrono::minutes(1));
+    auto view = second.catalog->snapshot().value();
+    const auto pulls = catalog::committed_pulls(view, name("app")).value();
+    for (int i = 0; i < count; ++i)
+      EXPECT_TRUE(pulls.contains(catalog::pull_id(digest(std::to_string(i)).text()))) << i;
   }
 }
 

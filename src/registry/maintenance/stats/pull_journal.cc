@@ -63,14 +63,39 @@ io::Task<void> PullJournal::run() {
   while (co_await wakeup_.wait()) {
     const std::string lines = take_unwritten();
     if (lines.empty()) continue;
-    written_at_[current_] = clock_.monotonic();
-    auto append = [this, &lines, path = path_of(current_)]() -> Result<void> {
+    const std::size_t target = current_;
+    written_at_[target] = clock_.monotonic();
+    auto append = [this, &lines, path = path_of(target)]() -> Result<void> {
       HANSA_TRY(const auto file, disk_.open(path, io::OpenMode::create));
       HANSA_TRY(const std::uint64_t size, file->size());
       return file->write(size, as_bytes("\n" + lines));  // A failed write may have left an incomplete line.
     };
     report(co_await io::blocking(io::Pool::disk, std::move(append)));
+    request_sync(target);
   }
+}
+
+io::Task<void> PullJournal::run_syncs() {
+  std::array<bool, 2> has_durable_name{};
+  while (co_await sync_wakeup_.wait()) {
+    for (std::size_t target = 0; target < needs_sync_.size(); ++target) {
+      if (!std::exchange(needs_sync_[target], false)) continue;
+      auto sync = [&]() -> Result<void> {
+        HANSA_TRY(const auto file, disk_.open(path_of(target), io::OpenMode::write));
+        HANSA_RETURN_IF_ERROR(file->sync());
+        return has_durable_name[target] ? Result<void>() : disk_.sync_directory(directory_);
+      };
+      const auto synced = co_await io::blocking(io::Pool::sync, std::move(sync));
+      has_durable_name[target] = synced.has_value();
+      report(synced);
+    }
+    if (!co_await io::sleep_for(pull_sync_pause)) co_return;
+  }
+}
+
+void PullJournal::request_sync(std::size_t file) {
+  needs_sync_[file] = true;
+  sync_wakeup_.notify();
 }
 
 io::Task<std::vector<PullJournal::Pull>> PullJournal::load() {
@@ -102,6 +127,7 @@ io::Task<void> PullJournal::discard_before(io::MonotonicTime committed) {
       };
       report(co_await io::blocking(io::Pool::disk, std::move(empty)));
       written_at_[other].reset();
+      request_sync(other);  // Old pulls that came back would mark all images of their repositories as pulled.
     }
     current_ = other;
   }

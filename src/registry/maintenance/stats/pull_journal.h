@@ -1,11 +1,12 @@
 // PullJournal keeps the first pulls of references on the node's disk until Counters has committed them, so that
-// retention sees them after the process was killed (ADR 82). A task writes each one at once, without a sync, and no
-// pull waits for it. Two files take turns, so that one can be emptied while pulls keep arriving.
+// retention sees them after a crash or a power failure (ADR 82). One task writes each pull at once, another syncs
+// the files, and no pull waits for either. Two files take turns, so that one can be emptied while pulls keep arriving.
 //
 // Thread safety: note() is thread-safe. Call the others on one executor. The ports must outlive this object.
 #pragma once
 
 #include <array>
+#include <chrono>
 #include <cstdint>
 #include <optional>
 #include <string>
@@ -26,6 +27,8 @@ namespace hansa::maintenance {
 // The most bytes of pulls that wait in memory for a slow disk. Further pulls are omitted from the journal, but Counters
 // still commits them.
 inline constexpr std::size_t max_unwritten_pull_bytes = 4 * MiB;
+// The pause after a sync of the journal. Pushes sync the same disk, so a burst of first pulls must share few syncs.
+inline constexpr io::Duration pull_sync_pause = std::chrono::milliseconds(100);
 
 // Returns the complete lines of a file that is only appended to. It blocks, and fails with the errors of the disk.
 Result<std::vector<std::string>> read_complete_lines(io::Disk& disk, const std::string& path);
@@ -45,6 +48,8 @@ class PullJournal {
   void note(const Pull& pull);
   // Writes what is noted, until the task is cancelled.
   io::Task<void> run();
+  // Syncs the changed files, until the task is cancelled. It is a task of its own, so that a slow sync delays no write.
+  io::Task<void> run_syncs();
   // Returns the pulls that earlier processes have left, which count as noted now. It skips what is unreadable.
   io::Task<std::vector<Pull>> load();
   // Empties the files whose pulls were all noted before `committed`. REQUIRES: load() has returned.
@@ -53,6 +58,7 @@ class PullJournal {
  private:
   std::string path_of(std::size_t file) const;
   std::string take_unwritten();
+  void request_sync(std::size_t file);
   void report(const Result<void>& outcome);
 
   io::Disk& disk_;
@@ -64,6 +70,8 @@ class PullJournal {
   io::Wakeup wakeup_;
   std::array<std::optional<io::MonotonicTime>, 2> written_at_;  // Of each file. Unset while it is empty.
   std::size_t current_ = 0;                                     // The file that gets new pulls.
+  std::array<bool, 2> needs_sync_{};
+  io::Wakeup sync_wakeup_;
   bool has_warned_ = false;
 };
 
