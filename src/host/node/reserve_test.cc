@@ -3,6 +3,8 @@
 
 #include <gtest/gtest.h>
 
+#include <algorithm>
+
 #include "catalog/testing/fixture.h"
 #include "sim/ports/disk.h"
 
@@ -44,10 +46,12 @@ TEST(ReserveAtAnUpgrade, RebuildUsesItOrNamesTheWayOutAndLeavesTheDatabaseToTheP
     catalog::testing::Fixture fixture;
     fixture.put("app", "m", catalog::testing::image({}), {"v1"});
     fixture.close();
-    fixture.disk.set_capacity(64 * MiB);
+    fixture.disk.set_capacity(std::max<std::uint64_t>(4 * MiB, size * reserve_disk_fraction));
     Reserve reserve(fixture.disk, "/data", size);
     ASSERT_TRUE(reserve.keep());
-    fixture.disk.set_capacity(64 * MiB - fixture.disk.space("/data")->available);
+    // A file fills the disk, because a lower capacity would also lower the size of the reserve.
+    const std::string images(fixture.disk.space("/data")->available, 'i');
+    ASSERT_TRUE(fixture.disk.open("/data/images", io::OpenMode::create).value()->write(0, as_bytes(images)));
     const auto disk = with_reserve(fixture.disk, reserve, {"/data/hansa.db", "/data/hansa.db-wal"});
     meta::sqlite::StoreOptions options;
     options.database.path = "/data/hansa.db";
@@ -57,8 +61,8 @@ TEST(ReserveAtAnUpgrade, RebuildUsesItOrNamesTheWayOutAndLeavesTheDatabaseToTheP
     ASSERT_EQ(upgraded.has_value(), size == 512 * KiB);
     if (upgraded) continue;
     EXPECT_TRUE(upgraded.error().message.contains("MiB on its disk and start again")) << upgraded.error().message;
-    // The failed attempt uses up no space. What it took from the reserve is back there, or free.
-    EXPECT_EQ(fixture.disk.info("/data/reserve").value().size + fixture.disk.space("/data")->available, size);
+    EXPECT_EQ(fixture.disk.info("/data/reserve").value().size, size);
+    ASSERT_TRUE(reserve.release(size));  // A node takes what it needs, but the fixture opens the plain disk.
     ASSERT_NO_FATAL_FAILURE(fixture.open());
     EXPECT_TRUE(fixture.now().tag(catalog::testing::name("app"), catalog::testing::tag("v1")).value());
   }
