@@ -38,6 +38,11 @@ bool FileFollower::ends_password_of(const User& user) const {
   return line != pending_.end() && edit_for_line(user, line->second);
 }
 
+bool FileFollower::has_pending_line(const std::string& name) const {
+  const MutexLock lock(mutex_);
+  return pending_.contains(name);
+}
+
 PasswordHashes FileFollower::pending() const {
   const MutexLock lock(mutex_);
   return pending_;

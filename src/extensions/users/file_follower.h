@@ -5,7 +5,7 @@
 // pending lines in a file, so a crash or an outage of the metadata store loses none. That file has only fingerprints
 // of the hashes: if a new hash is no longer in the htpasswd file after a restart, its user is disabled.
 //
-// Thread safety: note() and ends_password_of() may be called on any thread, and the other methods on one executor. The
+// Thread safety: note() and the const methods may be called on any thread, and the other methods on one executor. The
 // arguments must outlive the object, and the object must outlive run().
 #pragma once
 
@@ -30,6 +30,7 @@ class FileFollower {
   void note(const auth::Htpasswd& file);
   // Returns true if a pending line will disable `user` or replace the password. A login must then be refused.
   bool ends_password_of(const User& user) const;
+  bool has_pending_line(const std::string& name) const;
 
   // Applies the pending lines at its start and after each wake(), with retries, until the task is cancelled.
   io::Task<void> run();

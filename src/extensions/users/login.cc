@@ -78,6 +78,15 @@ io::Task<auth::Verdict> LocalLogin::refresh(const auth::Login& proven) {
   co_return login;
 }
 
+// The edit for a pending line also ends the user's sessions, API keys and tokens, and the cached password.
+io::Task<Result<void>> LocalLogin::check_not_ended(const auth::Login& login) {
+  const std::string& name = login.identity.user;
+  if (login.origin != accounts::local_origin || !follower_.has_pending_line(name)) co_return {};
+  HANSA_CO_TRY(const auto user, co_await reader_.read_recent<User>(key_of(name)));
+  if (user != nullptr && !user->disabled && !follower_.ends_password_of(*user)) co_return {};
+  co_return auth::unauthenticated_error("the htpasswd file has locked the local user or replaced the password");
+}
+
 io::Task<Result<bool>> LocalLogin::has_user(std::string name, std::string client) {
   if (!is_user_name(name)) co_return false;
   const std::string key = key_of(name);

@@ -33,6 +33,7 @@ class LocalLogin final : public auth::PasswordVerifier, public auth::StoredUsers
   std::optional<auth::CheckLimits> limits() const override;
 
   io::Task<auth::Verdict> refresh(const auth::Login& proven) override;
+  io::Task<Result<void>> check_not_ended(const auth::Login& login) override;
   io::Task<Result<bool>> has_user(std::string name, std::string client) override;
   bool is_administrator(const auth::Login& login) const override;
 

@@ -144,6 +144,7 @@ class Chain::Methods {
     Proof proof;
     if (settings.has_methods()) {
       HANSA_CO_TRY(proof, co_await (has_own_token(credentials) ? by_own_token(credentials) : by_login(credentials)));
+      if (settings.stored_users) HANSA_CO_RETURN_IF_ERROR(co_await settings.stored_users->check_not_ended(proof.login));
     } else {
       HANSA_CO_RETURN_IF_ERROR(check_logins_not_required());
     }

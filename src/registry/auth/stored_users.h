@@ -19,6 +19,9 @@ class StoredUsers {
   // `proven` has the user, the subject and the password fingerprint of an earlier login. Returns that login as it is
   // now, or nullopt if the user is gone or disabled, or has another password. `proven` outlives the task.
   virtual io::Task<Verdict> refresh(const Login& proven) = 0;
+  // Fails with unauthenticated if `login`, which may be of any method, is that of a stored user whose credentials this
+  // node has ended without having stored that yet. `login` outlives the task.
+  virtual io::Task<Result<void>> check_not_ended(const Login& login) = 0;
   // Returns true if there is a user of this name, also a disabled one.
   virtual io::Task<Result<bool>> has_user(std::string name, std::string client) = 0;
   // Returns true if the login, which may be of any method, is that of a stored user who is an administrator.

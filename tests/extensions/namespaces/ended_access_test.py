@@ -138,6 +138,25 @@ class SlowCommits(Case, bt.TestCase):
         self.assertEqual([call(url, 'GET', '/v2/', None, who).status for who in (ANN, nt.password_of('bob'))], [401, 200])
         ht.wait_for(lambda: ok(url, 'GET', f'{USERS}/ann')['disabled'], 60, 'the lock is stored')
 
+    def test_a_lock_that_is_not_stored_yet_ends_every_credential_after_its_line_is_gone(self):
+        proxy = self.proxy()
+        url = self.start(self.store.config(proxy.url), users={'bob': 'bob-secret'})
+        ok(url, 'POST', USERS, {'name': 'ann', 'password': 'ann-secret'})
+        logins = [ANN, lt.start_session(url, ANN), lt.create_key(url, 'ann', ANN)[1]]
+        logins += [lt.fetch_token(url, login, 'repository:app:pull') for login in logins]
+        file, following = self.node.directory / 'htpasswd', self.directory / 'next'
+        line = file.read_text()
+
+        def statuses(*callers):
+            return [lt.request('GET', f'{url}/v2/', caller).status for caller in callers]
+        self.assertEqual(statuses(*logins), [200] * 6)
+        with proxy.failing(store_proxy.only(lambda request: request.kind == 'PUT', store_proxy.error(503, 'SlowDown'))):
+            for marker, lock in (('cy', 'ann:!\n'), ('dan', '')):
+                following.write_text(lock + line.replace('bob:', f'{marker}:'))
+                following.replace(file)
+                ht.wait_for(lambda: statuses(lt.basic(marker, 'bob-secret')) == [200], 60, 'the file is reloaded')
+            self.assertEqual(statuses(ROOT, *logins), [200] + [401] * 6)
+
     def test_a_change_is_audited_although_its_client_has_left(self):
         proxy, audit = self.proxy(), self.directory / 'audit.log'
         url = self.start(self.store.config(proxy.url) | {'log': {'audit': str(audit)}, 'extensions': {'trust': {'cosign': True}}})
