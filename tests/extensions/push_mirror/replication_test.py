@@ -362,6 +362,9 @@ class Selection(Case):
             self.assertEqual(remote('ci', 'wait', 'app:v1', '--timeout', '0s'),
                              (1, 'hansa: app:v1 has not arrived within 0s: west (pending)\n'))
         self.assertEqual(remote('ci', 'wait', 'app:v1'), (0, 'app:v1 has arrived\n'))
+        for query in ('digest=', f'digets={ht.sha256(b"")}'):
+            answer = pm.LoggedIn(self.east, 'ci', 'c').request('GET', f'/v2/app/_hansa/push-mirrors/v1?{query}')
+            self.assertEqual(answer.status, 400, query)
         for words in (['wait', 'secret:v1'], ['status'], ['compare', 'west'], ['reset', 'west']):
             self.assertEqual(remote('ci', *words)[0], 1, words)
         self.assertIn('[########################] 2 of 2 replicated', remote('root', 'status', '--watch')[1])

@@ -11,7 +11,6 @@
 #include "extensions/push_mirror/api/reports.h"
 #include "extensions/push_mirror/state/commits.h"
 #include "host/api/admin/route.h"
-#include "host/api/api.h"
 
 namespace hansa::push_mirror {
 namespace {
@@ -48,9 +47,13 @@ api::JsonAnswer get_status(RoutePorts ports, api::AdminCall& /*call*/) {
 
 // This route is limited by PushMirror::confirmations and takes no turn of the admin API. It waits for the target, so
 // the pipelines that poll during a target's outage would otherwise use up the turns of all users.
-io::Task<Result<http::Response>> get_arrival(RoutePorts ports, api::Call& call) {
+api::JsonAnswer get_arrival(RoutePorts ports, api::AdminCall& call) {
+  const auto expected = call.query.text("digest");
+  // A script with an unset variable must not be told that its image has arrived.
+  if (call.request.query.get("digest") == "") call.query.refuse("digest", "must not be empty");
+  HANSA_CO_RETURN_IF_ERROR(call.finish());
   ImageName image{call.repository};
-  if (const auto expected = call.request.query.get("digest")) {
+  if (expected) {
     HANSA_CO_TRY(image.digest, oci::ShortDigest::parse(*expected));
   }
   if (call.parameter.contains(':')) {
@@ -66,10 +69,7 @@ io::Task<Result<http::Response>> get_arrival(RoutePorts ports, api::Call& call) 
     HANSA_CO_TRY(digest, co_await ports.catalog.read_current(io::Pool::query, expand));
   }
   ItemId id{image.repository, image.tag ? oci::Reference(*image.tag) : oci::Reference(*digest)};
-  HANSA_CO_TRY(const Json arrival, co_await report_arrival(ports.mirrors, std::move(id), digest));
-  http::Response response = api::json_response(format_json(arrival));
-  response.headers.add("Cache-Control", "no-store");
-  co_return response;
+  co_return co_await report_arrival(ports.mirrors, std::move(id), digest);
 }
 
 api::JsonAnswer post_compare(RoutePorts ports, api::AdminCall& call) {
@@ -196,10 +196,9 @@ std::vector<api::Route> routes(const Mirrors& mirrors, catalog::Catalog& catalog
           post("/v2/_hansa/admin/push-mirrors/resolve", post_resolve),
           post("/v2/_hansa/admin/push-mirrors/confirm-deletes", post_confirm_deletes),
           post("/v2/_hansa/admin/push-mirrors/reset", post_reset),
-          {.pattern = "/v2/{name}/_hansa/push-mirrors/{reference}",
-           .need = api::Need::read,
-           .handler = std::bind_front(get_arrival, ports),
-           .implies_existence = false}};
+          api::json_route(
+              {.pattern = "/v2/{name}/_hansa/push-mirrors/{reference}", .need = api::Need::read, .takes_turn = false},
+              std::bind_front(get_arrival, ports))};
 }
 
 }  // namespace hansa::push_mirror

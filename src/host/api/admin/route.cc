@@ -94,7 +94,7 @@ AdminResponse serve_admin_route(const AdminRoute& options, const Route& route, c
     HANSA_CO_TRY(text, co_await read_body(call.request, options.body_limit, Subject::request, memory));
   }
   std::optional<AdminLimits::Turn> turn;
-  if (!call.caller.privileges.local) {
+  if (options.takes_turn && !call.caller.privileges.local) {
     const std::string caller = call.credentials.client + " " + call.access.identity().user;
     HANSA_CO_TRY(auto taken, co_await call.services.admin_limits->take_turn(caller, rank_of_caller(call), is_change));
     turn.emplace(std::move(taken));

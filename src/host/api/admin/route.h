@@ -43,6 +43,7 @@ struct AdminRoute {
   bool first_loop = false;              // The handler runs on the first event loop, like the node's background tasks.
   bool own_account = false;  // For Need::user: the route acts on the caller's account, which the local operator lacks.
   bool logged = true;        // Requests appear in the access log.
+  bool takes_turn = true;    // False only if the handler waits for another server, and limits those waits itself.
 };
 
 // The arguments of a handler, which are valid until it returns. `caller.privileges.local` marks the local operator.
