@@ -323,9 +323,12 @@ io::Task<Outcome> Judgement::limit_platforms(const Pulled& index, int depth) {
   for (const catalog::ReferenceItem& item : shape.references) {
     const bool embedded = is_among(shape.embedded, item.descriptor.digest);
     if (any_allowed && !embedded) continue;
+    // allowUnscanned does not apply here, because the manifests beyond the limit may be known to be vulnerable.
     if (std::cmp_greater_equal(depth, oci::max_image_depth) || ++judged_children_ > max_judged_children)
-      co_return odd(fmt::format("it has too many manifests or levels: the limits are {} and {}", max_judged_children,
-                                oci::max_image_depth));
+      co_return objection(
+          Ground::unscanned,
+          fmt::format("it has too many manifests or levels: the limits are {} and {}; pull a platform by its digest",
+                      max_judged_children, oci::max_image_depth));
     HANSA_CO_TRY(const auto child, co_await examine(item.descriptor.digest));
     if (child && child->is_attestation()) continue;
     Outcome outcome = std::nullopt;

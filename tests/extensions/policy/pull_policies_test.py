@@ -228,6 +228,16 @@ class Vulnerabilities(Case):
         self.limit(denySeverity='HIGH', **options)
         st.wait_databases(self.registry.config_file, st.push_databases(self.registry))
 
+    def test_an_index_that_is_too_deep_to_judge_is_refused_despite_allow_unscanned(self):
+        self.registry = self.server(config=st.config())
+        self.limit(denySeverity='high', allowUnscanned=True)
+        manifest = pt.stage(self.registry, 'prod/app', b'layer')
+        for depth in range(34):
+            self.assertEqual(pt.put(self.registry, 'prod/app', f'depth{depth}', manifest).status, 201)
+            manifest = pt.index_of(manifest)
+        self.assert_served('depth32')
+        self.assert_refused('depth33', 'too many manifests or levels')
+
     def test_no_label_lets_the_layers_of_an_image_pass(self):
         self.start(allowedArtifacts=['chart', 'model'], scanWait='4m')
         clean = st.push(self.registry, 'prod/app', 'clean', *st.image(tools.CLEAN))
