@@ -71,10 +71,13 @@ Result<void> check_need(const Call& call, const Route& route) {
   return make_error(ErrorCode::denied, Subject::request, "the admin socket has no account; log in over the network");
 }
 
+bool has_lost_rights(const auth::Privileges& before, const auth::Privileges& now) {
+  return (before.admin && !now.admin) || (before.account && !now.account);
+}
+
 io::Task<Result<void>> renew_caller(Call& call) {
   HANSA_CO_TRY(auth::Admission now, co_await call.services.authenticator.authenticate(call.credentials));
-  const auth::Privileges& before = call.caller.privileges;
-  if ((before.admin && !now.privileges.admin) || (before.account && !now.privileges.account)) {
+  if (has_lost_rights(call.caller.privileges, now.privileges)) {
     co_return make_error(ErrorCode::denied, Subject::request, "your rights ended during this request; log in again");
   }
   call.access = now.access;

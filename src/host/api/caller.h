@@ -9,6 +9,9 @@ namespace hansa::api {
 // the registry makes the precise one.
 Result<void> check_need(const Call& call, const Route& route);
 
+// Returns true if a caller has lost its account or is no longer an administrator.
+bool has_lost_rights(const auth::Privileges& before, const auth::Privileges& now);
+
 // Replaces Call::caller and Call::access with the rights that the credentials have now. Call it after
 // reading the body, because the client decides when that arrives, and may have lost its rights by then.
 //

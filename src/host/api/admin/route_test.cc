@@ -6,6 +6,7 @@
 
 #include "base/io/wait.h"
 #include "host/api/admin/first_loop.h"
+#include "host/api/admin/stream.h"
 #include "host/api/testing/fixture.h"
 #include "host/api/testing/memory_registry.h"
 
@@ -202,6 +203,30 @@ TEST_F(AdminRoutes, OperationEndsWithItsReader) {
   source.reset();
   ASSERT_TRUE(await(io::sleep_for(second)));
   EXPECT_EQ(first_loop.operations.running(), 0U);
+}
+
+TEST_F(AdminRoutes, OperationOutlastsAnOutageButEndsWithItsLoginWhileUnread) {
+  serve_stream([](Progress&) -> JsonAnswer {
+    HANSA_CO_RETURN_IF_ERROR(co_await io::sleep_for(3600 * second));
+    co_return Json(0);
+  });
+  const Result<auth::Admission> revoked = make_error(ErrorCode::unauthenticated, "revoked");
+  const Result<auth::Admission> demoted =
+      auth::Admission{.access = auth::Access({}, fixture.users.rights), .privileges = {.account = true}};
+  for (const auto& ended : {revoked, demoted}) {
+    fixture.users.answer.reset();
+    const auto source = source_of(send());
+    std::array<std::byte, 1> first{};
+    ASSERT_TRUE(await(source->read(first)));
+    fixture.users.answer.emplace(make_error(ErrorCode::unavailable, "outage"));
+    ASSERT_TRUE(await(io::sleep_for(3 * stream_login_interval)));
+    ASSERT_EQ(first_loop.operations.running(), 1U);
+    EXPECT_EQ(fixture.users.last.facts().peer_address, "192.0.2.1");
+    fixture.users.answer.emplace(ended);
+    ASSERT_TRUE(await(io::sleep_for(stream_login_interval + second)));
+    EXPECT_EQ(first_loop.operations.running(), 0U);
+    EXPECT_TRUE(await(io::read_to_end(source, MiB)).value().contains("lost its rights"));
+  }
 }
 
 TEST_F(AdminRoutes, LongOperationsAreLimitedOnlyOnTheNetwork) {

@@ -6,9 +6,11 @@
 #include <optional>
 #include <utility>
 
+#include "base/io/wait.h"
 #include "base/io/wakeup.h"
 #include "host/api/admin/first_loop.h"
 #include "host/api/api.h"
+#include "host/api/caller.h"
 #include "host/api/spec_error.h"
 
 namespace hansa::api {
@@ -72,18 +74,72 @@ class StreamQueue final : public Progress {
   bool closed_ HANSA_GUARDED_BY(mutex_) = false;
 };
 
+auth::RequestFacts facts_at(auth::RequestFacts facts, io::WallTime now) {
+  facts.time = now;
+  if (facts.relay) facts.relay = std::make_shared<const auth::RequestFacts>(facts_at(*facts.relay, now));
+  return facts;
+}
+
+// The login that started an operation. It refers to nothing of the request.
+class StreamLogin {
+ public:
+  explicit StreamLogin(const Call& call)
+      : authenticator_(call.services.authenticator), credentials_(call.credentials), granted_(call.caller.privileges) {
+    if (!credentials_.facts) return;
+    credentials_.facts = [facts = call.credentials.facts(), &clock = call.services.clock] {
+      return facts_at(facts, clock.wall());
+    };
+  }
+
+  // Cancels `operation` when the login ends. A check without an answer ends nothing, because a short outage of the
+  // metadata store or of LDAP would otherwise discard hours of work.
+  io::Task<void> watch(io::TaskContext& operation) {
+    while (!has_ended_) {
+      if (!co_await io::sleep_for(stream_login_interval)) co_return;
+      const auto now = co_await authenticator_.authenticate(credentials_);
+      has_ended_ = now ? has_lost_rights(granted_, now->privileges) : now.error().code == ErrorCode::unauthenticated;
+    }
+    operation.cancel();
+  }
+  bool has_ended() const { return has_ended_; }
+
+ private:
+  auth::Authenticator& authenticator_;
+  auth::Credentials credentials_;
+  auth::Privileges granted_;
+  bool has_ended_ = false;
+};
+
 // What an operation keeps after its request has ended.
 struct StreamJob {
   LongOperation operation;
   Logger& log;
   std::string path;
   bool is_local;
+  StreamLogin login;
   ResourceBudget::Handle place = nullptr;
 };
 
+io::Task<Result<Json>> run_while_logged_in(StreamJob& job, Progress& progress) {
+  io::TaskContext& outer = co_await io::current_context();
+  io::TaskContext inner(outer.executor(), &outer);
+  io::TaskScope watcher(outer.executor());
+  if (!job.is_local) watcher.spawn("check login", job.login.watch(inner));
+  auto operation = call_guarded(job.operation, progress);
+  Result<Json> result = co_await std::move(operation).in(inner);
+  const bool was_stopped = job.login.has_ended();
+  auto closing = watcher.close();
+  co_await std::move(closing).in(inner);  // `outer` cannot wait for anything else while `inner` exists.
+  if (!was_stopped) co_return result;
+  job.log.warn("stopped a long operation whose login has ended", {{"path", job.path}});
+  co_return make_error(ErrorCode::denied, Subject::request,
+                       "the operation was stopped, because your login has expired or lost its rights; repeat it with "
+                       "a login that lasts long enough, or on a node");
+}
+
 io::Task<void> run_stream_job(StreamJob job, std::shared_ptr<StreamQueue> queue) {
   const io::TaskContext& context = co_await io::current_context();
-  Result<Json> result = co_await call_guarded(job.operation, *queue);
+  Result<Json> result = co_await run_while_logged_in(job, *queue);
   job.place.reset();
   if (result) co_return queue->close(stream_line("result", *std::move(result)));
   // A client that still reads after a cancellation has not caused it.
@@ -144,7 +200,8 @@ Result<http::Response> stream_response(const Call& call, LongOperation operation
   StreamJob job{.operation = std::move(operation),
                 .log = services.log,
                 .path = std::string(call.request.path()),
-                .is_local = call.caller.privileges.local};
+                .is_local = call.caller.privileges.local,
+                .login = StreamLogin(call)};
   if (!job.is_local) {
     HANSA_TRY(job.place, services.admin_limits->admit_long_operation());
   }

@@ -3,6 +3,7 @@
 
 #include <gtest/gtest.h>
 
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -32,8 +33,10 @@ class FakeAuthenticator final : public auth::Authenticator {
   std::shared_ptr<FakePolicy> rights = std::make_shared<FakePolicy>();
   bool on = false;
   auth::Credentials last;
+  std::optional<Result<auth::Admission>> answer;  // If set, every caller gets it.
   io::Task<Result<auth::Admission>> authenticate(const auth::Credentials& credentials) override {
     last = credentials;
+    if (answer) co_return *answer;
     const std::string user = credentials.authorization.value_or("");
     if (!credentials.authorization && on && !rights->anonymous_reads) {
       co_return make_error(ErrorCode::unauthenticated, "no credentials were sent");
