@@ -107,6 +107,20 @@ class Import(ht.TestCase):
         self.assertEqual([r['digest'] for r in referrers['manifests']], [self.referrer])
         self.assertEqual(referrers['manifests'][0]['artifactType'], 'application/vnd.test.signature')
 
+    def test_indexes_beyond_the_depth_limit_are_reported_and_the_source_is_kept(self):
+        source = self.directory / 'source'
+        ht.make_layout(source / 'app', 'v1', seed=1)
+        index = json.loads((source / 'app/index.json').read_text()) | {'mediaType': ht.OCI_INDEX}
+        for _ in range(32):
+            data = json.dumps(index).encode()
+            store(source / 'app', data)
+            index['manifests'] = [ht.descriptor(ht.OCI_INDEX, data)]
+        (source / 'app/index.json').write_text(json.dumps(index))
+        before = snapshot(source)
+        done = self.hansa('import', source, '--root', self.directory / 'root')
+        self.assertIn('nested too deeply', done.stdout + done.stderr)
+        self.assertEqual((done.returncode, snapshot(source)), (1, before))
+
     def test_zot_directory_is_imported_by_hard_links_and_left_unchanged(self):
         source, root = self.directory / 'zot', self.directory / 'root'
         self.zot_root(source)
