@@ -26,7 +26,10 @@ def call(url, method, row, credential):
     query, body = row.query, row.body
     if path.startswith(rc.H) and method != 'GET' and not body:
         query, body = ('unknown=1', None) if method == 'DELETE' else ('', {'unknown': 1})
-    return lt.request(method, url + path + (query and '?' + query), credential, body and json.dumps(body))
+    target = url + path + (query and '?' + query)
+    if isinstance(body, str):
+        return lt.request(method, target, credential | op.FORM, body)
+    return lt.request(method, target, credential, body and json.dumps(body))
 
 
 class Routes(ht.TestCase):
@@ -78,13 +81,18 @@ class Routes(ht.TestCase):
     def walk(self, callers, except_below=()):
         mistakes = []
         for (method, path), row in rc.ROUTES.items():
-            if row.callers == rc.OWN_SECRET or path.startswith(except_below):
+            if path.startswith(except_below):
                 continue
             refusals = (401, 403, 404) if path.startswith(rc.TEAM) else (401, 403)  # A private namespace is hidden.
             for caller, credential in callers.items():
                 response = call(self.url, method, row, credential)
                 status = response.status
-                is_right = status == 404 if row.callers == rc.LOCAL else (status in refusals) != (caller in row.callers)
+                if row.callers == rc.LOCAL:
+                    is_right = status == 404
+                elif row.callers == rc.PROVIDER:
+                    is_right = status in (400, 401) and 'session=' not in str(response.headers)
+                else:
+                    is_right = (status in refusals) != (caller in row.callers)
                 if not is_right or status == 500:
                     mistakes.append(f'{method} {path}: the {caller} got {status} {response.body[:200]}')
         self.assertEqual(mistakes, [], '\n'.join(mistakes))

@@ -15,7 +15,7 @@ MEMBERS = WRITERS | {'reader', 'admin key'}
 PEOPLE = OWNERS | {'reader', 'writer', 'neighbour'}
 LOGGED_IN = PEOPLE | {'robot', 'pull key', 'admin key'}
 EVERYONE = LOGGED_IN | {'anonymous', 'revoked key', 'cache node'}
-OWN_SECRET = 'The handler checks a secret of its own, and the tests of its feature cover that.'
+PROVIDER = 'Only a message of the identity provider counts, so no login of the registry makes a forged one pass.'
 LOCAL = 'The route exists only on the admin socket.'
 
 # A row has a query or a body if the handler needs it to reach its own check of the caller.
@@ -51,9 +51,9 @@ ROWS = [
     *(Row('GET', path, LOGGED_IN) for path in ('/token', H + '/token', H + '/me', H + '/can-i')),
     Row('GET', '/zot/auth/login', EVERYONE),
     Row('POST', '/zot/auth/logout', EVERYONE),
-    Row('GET POST', '/zot/auth/token', OWN_SECRET),
-    Row('GET', '/zot/auth/callback/{provider}', OWN_SECRET),
-    Row('POST', '/zot/auth/backchannel-logout/{provider}', OWN_SECRET),
+    Row('GET POST', '/zot/auth/token', LOGGED_IN),
+    Row('GET', '/zot/auth/callback/{provider}', PROVIDER, 'code=forged&state=forged'),
+    Row('POST', '/zot/auth/backchannel-logout/{provider}', PROVIDER, body='logout_token=forged'),
     Row('GET DELETE', '/zot/auth/sessions', PEOPLE),
     Row('GET POST DELETE', '/zot/auth/apikey', PEOPLE),
     Row('PUT', H + '/me/password', PEOPLE),
