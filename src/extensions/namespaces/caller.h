@@ -8,6 +8,7 @@
 #include <string_view>
 
 #include "base/io/semaphore.h"
+#include "catalog/recent_pulls.h"
 #include "extensions/history/owners.h"
 #include "extensions/namespaces/directory.h"
 #include "extensions/namespaces/members.h"
@@ -46,6 +47,7 @@ struct Ports {
   io::Semaphore& previews;  // Limits the previews of retention, each of which evaluates all tags of a namespace.
   const SpaceReport& space;
   const registry::Hooks& hooks;
+  catalog::RecentPulls& recent_pulls;
 };
 
 // The sender of a request: an admitted client, or auth::local_operator() on the admin socket.

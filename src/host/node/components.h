@@ -42,6 +42,7 @@ struct Components {
   registry::Hooks& hooks;
   const registry::RegistryService& service;
   catalog::PullCounter& pulls;
+  catalog::RecentPulls& recent_pulls;
   std::optional<registry::ClusterDependencies> cluster;  // Absent without other nodes.
   const std::vector<std::unique_ptr<Part>>& parts;
   maintenance::Options maintenance;

@@ -175,6 +175,7 @@ void NodeBase::open_registry(const std::string& id, const std::string& boot,
                                  .hooks = hooks_,
                                  .service = *registry_,
                                  .pulls = *counters_,
+                                 .recent_pulls = recent_pulls_,
                                  .cluster = cluster,
                                  .parts = parts_,
                                  .maintenance = maintenance_options()});

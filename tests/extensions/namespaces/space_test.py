@@ -144,9 +144,18 @@ class OneNode(AnyDeployment, ht.TestCase):
         digests = [client.push_image('pinned/app', 'latest', seed=number, layers=1, layer_size=100)[0] for number in range(3)]
         client.expect(200, 'GET', f'/v2/pinned/app/manifests/{digests[0]}')
         prune = ('space', 'prune', '--untagged', '--json', '--namespace', 'pinned')
-        ht.wait_for(lambda: json.loads(self.hansa(*prune, '--dry-run'))['spared'], 60, 'the pull is recorded')
         done = json.loads(self.hansa(*prune))
         self.assertEqual((done['deleted'], [item['digest'] for item in done['spared']]), (1, digests[:1]))
+
+    def test_prune_spares_an_image_that_was_pulled_before_it_was_replaced(self):
+        client = self.team('deployed')
+        first = client.push_image('deployed/app', 'latest', seed=1, layers=1, layer_size=100)[0]
+        client.expect(200, 'GET', '/v2/deployed/app/manifests/latest')
+        client.push_image('deployed/app', 'latest', seed=2, layers=1, layer_size=100)
+        prune = ('space', 'prune', '--untagged', '--namespace', 'deployed')
+        ht.wait_for(lambda: 'spared' in self.hansa(*prune, '--dry-run'), 60, 'the pull is recorded')
+        self.assertIn(f'spared deployed/app@{first}: it was pulled recently', self.hansa(*prune))
+        self.assertIn(f'deleted deployed/app@{first}', self.hansa(*prune, '--force'))
 
     def test_a_foreign_layer_counts_only_once_it_is_stored(self):
         client = self.team('windows')

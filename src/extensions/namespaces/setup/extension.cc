@@ -87,7 +87,8 @@ class NamespaceService final : public Extension {
                .maintenance = host.node.components().maintenance,
                .previews = previews_,
                .space = space_.report(),
-               .hooks = host.node.components().hooks} {
+               .hooks = host.node.components().hooks,
+               .recent_pulls = host.node.components().recent_pulls} {
     node::part_of<RestrictionsPart>(host.node).restrictions->follow(directory_);
     if (ports_.history != nullptr) ports_.history->set_owners(owners_);
     host.services.set<auth::Namespaces*>(&directory_);

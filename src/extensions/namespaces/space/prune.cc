@@ -5,11 +5,11 @@
 #include <utility>
 
 #include "catalog/internal_repository.h"
-#include "catalog/query/history.h"
 #include "catalog/query/pulls.h"
 #include "catalog/query/usage.h"
 #include "extensions/namespaces/space/report.h"
 #include "registry/hooks.h"
+#include "registry/maintenance/stats/counters.h"
 
 namespace hansa::namespaces {
 namespace {
@@ -45,22 +45,21 @@ Error spared_because(std::string reason) {
   return make_error(ErrorCode::referenced, Subject::manifest, std::move(reason));
 }
 
-// Returns true if the manifest was pulled after it lost its last tag. The record does not show that for a young image,
-// because a pull renews only an older record. If the history has no such loss, any pull counts, except for a platform,
-// which follows its index.
-Result<bool> was_pulled_without_tag(catalog::Snapshot& view, const LooseItem& item) {
-  const auto& [name, digest] = item;
-  HANSA_TRY(const std::string tag, catalog::History(view).last_tag_of(name, digest));
-  HANSA_TRY(const auto loss, catalog::History(view).last_loss(name, tag, digest));
-  HANSA_TRY(const bool is_child, view.was_child(name, digest));
-  if (loss.empty() && is_child) return false;
-  HANSA_TRY(const catalog::PullCount last, catalog::committed_pulls_of(view, name, digest));
-  return loss.empty() ? last.pulls > 0 : last.last_ms > loss.front().time_ms;
+// Returns true if the manifest may have been pulled within `grace`. A pull from before it lost its tag counts too,
+// because a node reports further pulls up to max_report_delay late. For example, a deployment pins the digest of
+// `latest`, a build moves that tag, and the deployment goes on pulling the digest.
+Result<bool> may_be_pulled_within(catalog::Snapshot& view, const LooseItem& item, io::Duration grace) {
+  HANSA_TRY(const catalog::PullCount last, catalog::committed_pulls_of(view, item.first, item.second));
+  if (last.last_ms == 0) return false;
+  HANSA_TRY(const std::int64_t now_ms, view.measured_now());
+  return now_ms - last.measured_ms - io::milliseconds_in(maintenance::max_report_delay) <= io::milliseconds_in(grace);
 }
 
 // Fails with ErrorCode::referenced if an untagged manifest shows signs of use. For example, the platforms of an image
 // have no tag until their index arrives, and a pull by digest renews the record.
-Result<void> require_unused(catalog::Snapshot& view, const LooseItem& item, io::Duration grace) {
+Result<void> require_unused(catalog::Snapshot& view, const LooseItem& item, const Ports& ports) {
+  const maintenance::StoreOptions& store = ports.maintenance.of(item.first);
+  const io::Duration grace = std::max(store.grace, store.untagged_grace);
   HANSA_TRY(const auto stored, view.manifest_record(item.first, item.second));
   if (!stored) return {};
   HANSA_TRY(const bool left_over, catalog::Usage(view).is_left_over(item));
@@ -68,25 +67,24 @@ Result<void> require_unused(catalog::Snapshot& view, const LooseItem& item, io::
     HANSA_TRY(const auto present, view.manifest(item.first, *subject));
     HANSA_TRY(const bool deleted, view.subject_deleted_since(item.first, *stored));
     if (present || (stored->record.alone && !deleted)) return spared_because("it belongs to " + subject->text());
+  } else {
+    HANSA_TRY(const bool pulled, may_be_pulled_within(view, item, grace));
+    if (pulled || ports.recent_pulls.contains(item.first, item.second)) return spared_because("it was pulled recently");
   }
   HANSA_TRY(const std::int64_t age_ms, view.measured_age(stored->mod));
   const bool renewed = stored->record.pushed_mod != 0;
-  if (age_ms > io::milliseconds_in(grace)) return {};
-  if (left_over && !renewed) {
-    HANSA_TRY(const bool pulled, stored->record.subject ? false : was_pulled_without_tag(view, item));
-    if (!pulled) return {};
-  }
+  if (age_ms > io::milliseconds_in(grace) || (left_over && !renewed)) return {};
   return spared_because("it was pushed or pulled by its digest within the grace period");
 }
 
 // The commit compares the push guard, so a tag or a manifest that arrives meanwhile saves the item.
 Result<catalog::Plan> plan_prune(const catalog::Planning& planning, const Pruning& pruning, const LooseItem& item,
-                                 io::Duration grace) {
+                                 const Ports& ports) {
   if (pruning.kind == Loose::blob) return plan_delete_blob(planning, item.first, item.second);
   HANSA_TRY(catalog::Plan plan, plan_delete_manifest(planning, item.first, item.second));
   HANSA_TRY(const bool untagged, catalog::Usage(planning.view).is_untagged(item));
   if (!untagged) return spared_because("it has just been tagged");
-  if (!pruning.force) HANSA_RETURN_IF_ERROR(require_unused(planning.view, item, grace));
+  if (!pruning.force) HANSA_RETURN_IF_ERROR(require_unused(planning.view, item, ports));
   return plan;
 }
 
@@ -105,9 +103,8 @@ io::Task<Result<void>> prune_item(const Request& request, const Pruning& pruning
     deletion.who.set_client(caller.address());
     HANSA_CO_TRY(amendment, co_await request.ports.hooks.before_deletion(std::move(deletion)));
   }
-  const maintenance::StoreOptions& store = request.ports.maintenance.of(item.first);
   catalog::Planner planner = [&](const catalog::Planning& planning) -> Result<catalog::Plan> {
-    HANSA_TRY(catalog::Plan plan, plan_prune(planning, pruning, item, std::max(store.grace, store.untagged_grace)));
+    HANSA_TRY(catalog::Plan plan, plan_prune(planning, pruning, item, request.ports));
     plan.author = caller.author();
     if (amendment) HANSA_RETURN_IF_ERROR(amendment(planning, plan));
     return pruning.dry_run ? catalog::Plan{} : std::move(plan);
