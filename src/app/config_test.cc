@@ -310,6 +310,7 @@ TEST(Units, DurationsUseGoSyntax) {
   for (const char* text : {"", "h", "1x", "1h2", "1 h", "--1s", "1e3s", "9999999999h", "s1"}) {
     EXPECT_FALSE(parse_duration(text)) << text;
   }
+  EXPECT_EQ(parse_duration("14d12h"), io::Duration(348h));
   EXPECT_EQ(format_duration(90min), "1h30m");
   EXPECT_EQ(format_duration(-1500ms), "-1s500ms");
   EXPECT_EQ(format_duration(0s), "0s");

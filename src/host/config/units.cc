@@ -18,14 +18,15 @@ struct Unit {
   double nanoseconds;
 };
 // "ms" must precede its prefix "m".
-constexpr std::array<Unit, 8> units{{{"ns", 1},
+constexpr std::array<Unit, 9> units{{{"ns", 1},
                                      {"us", 1e3},
                                      {"\xC2\xB5s", 1e3},
                                      {"\xCE\xBCs", 1e3},
                                      {"ms", 1e6},
                                      {"s", 1e9},
                                      {"m", 60e9},
-                                     {"h", 3600e9}}};
+                                     {"h", 3600e9},
+                                     {"d", 86400e9}}};
 
 }  // namespace
 

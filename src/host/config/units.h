@@ -10,8 +10,9 @@
 
 namespace hansa::config {
 
-// Parses a Go duration such as "1h30m", "1.5s" or "-2m". The units are ns, us, µs, ms, s, m and h. A bare number means
-// nanoseconds. Returns nullopt if `text` is malformed or out of range.
+// Parses a Go duration such as "1h30m", "1.5s" or "-2m". The units are ns, us, µs, ms, s, m and h, and also d for 24
+// hours, which the commands print. A bare number means nanoseconds. Returns nullopt if `text` is malformed or out of
+// range.
 std::optional<io::Duration> parse_duration(std::string_view text);
 
 // Formats a duration like "1h30m", omitting units that are zero.

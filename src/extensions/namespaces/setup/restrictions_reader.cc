@@ -114,8 +114,8 @@ Value* find_for_rewrite(Value& tree, std::initializer_list<std::string_view> pat
   return value;
 }
 
-// Owners write durations as for history.keepContentFor. In a configuration file, a bare number means nanoseconds and
-// days are unknown. `value` is no deeper than a request may be.
+// Owners write durations as for history.keepContentFor. In a configuration file, a bare number means nanoseconds.
+// `value` is no deeper than a request may be.
 void rewrite_durations(Value& value, const std::string& path, Problems& problems) {
   for (std::size_t i = 0; i < value.items.size(); ++i) {
     rewrite_durations(value.items[i], fmt::format("{}[{}]", path, i), problems);
