@@ -1,4 +1,4 @@
-// Shows an account of space: its parts, the use of its limits, and what frees the largest part.
+// Shows an account of space: its parts, the use of its limits, and what frees the parts that matter.
 import type { LimitUse, Space, SpacePart } from '../api/space';
 import { numberText, sizeText } from '../lib/format';
 import { Fact } from './display';
@@ -39,13 +39,15 @@ export function Amount({ used, limit, text = sizeText }: AmountProps) {
 function Remedy({ text }: { text: string }) {
   return (
     <span class="detail">
-      To free it, {text.split('`').map((piece, index) => (index % 2 ? <code key={index}>{piece}</code> : piece))}.
+      To free it: {text.split('`').map((piece, index) => (index % 2 ? <code key={index}>{piece}</code> : piece))}.
     </span>
   );
 }
 
 export function SpaceFacts({ space: { bytes, remedies, limits, allUploads, metadata } }: { space: Space }) {
   const largest = parts.reduce((one, other) => (bytes[other] > bytes[one] ? other : one));
+  // Only images count for a quota, so freeing a larger part of another kind would not help.
+  const advised: SpacePart[] = isNear(limits.quota) ? [largest, 'tagged', 'untagged'] : [largest];
   const limitOf: Partial<Record<SpacePart, LimitUse>> = { kept: limits.history };
   if (isNear(limits.waiting)) limitOf.waiting = limits.waiting;
   return (
@@ -55,7 +57,7 @@ export function SpaceFacts({ space: { bytes, remedies, limits, allUploads, metad
         .map((part) => (
           <Fact key={part} name={labels[part] + (part === 'uploads' && !allUploads ? ' on this node' : '')}>
             <Amount used={bytes[part]} limit={limitOf[part]?.limit} />
-            {part === largest && remedies[part] && <Remedy text={remedies[part]} />}
+            {advised.includes(part) && remedies[part] && <Remedy text={remedies[part]} />}
           </Fact>
         ))}
       {isNear(limits.uploads) && (
