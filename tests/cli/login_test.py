@@ -66,6 +66,10 @@ class Logins(Case):
         self.assertIn('add --ca-file', self.hansa('gc', '--registry', self.closed.name, code=1))
         self.assertIn('needs a login', self.hansa('gc', '--registry', self.closed.name, '--ca-file', self.tls.ca, code=1))
 
+    def test_the_first_mistakes_are_answered_with_the_next_step(self):
+        self.assertIn('hansa login HOST', self.hansa('gc', code=1))
+        self.assertIn('without http://', self.hansa('login', f'http://{self.closed.name}', code=1))
+
     def test_a_wrong_password_stores_nothing(self):
         self.assertIn('refuses this user name and password', self.log_in('wrong', code=1))
         self.assertFalse(self.file.exists())

@@ -36,7 +36,7 @@ Result<void> edit_settings(const Edit& edit, const Editor& editor, Outcome& out)
     value = *wanted;
   };
   if (edit.quota && *edit.quota != record.quota && !editor.is_admin) {
-    return field_error(ErrorCode::denied, "quota", "only an administrator may change it");
+    return field_error(ErrorCode::denied, "quota", "only an administrator may change it; omit it to leave it as it is");
   }
   if (edit.is_public == true && !record.is_public && !editor.is_admin && !editor.may_publish) {
     return field_error(ErrorCode::denied, "visibility",

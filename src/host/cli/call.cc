@@ -185,6 +185,9 @@ Result<Client*> Call::client() {
   if (!local) {
     Error error = std::move(local).error();
     if (is_not_running(error)) error.message += "; this command needs a running server (hansa serve)";
+    if (is_not_running(error) && !has("CONFIG") && !has("--root")) {
+      error.message += "\nMost commands can also use a registry on another machine, after `hansa login HOST`";
+    }
     return error;
   }
   client_ = *std::move(local);

@@ -218,7 +218,13 @@ io::Task<Result<std::shared_ptr<io::ByteSource>>> Client::open(Request request) 
   if (!text && text.error().code == ErrorCode::cancelled) co_return text.error();
   const Json body = parse_json(text.value_or(""));
   const Json& errors = json_member(body, "errors");
-  co_return refusal_of(answer.status, errors.is_array() && !errors.empty() ? errors[0] : Json());
+  if (errors.is_array() && !errors.empty()) co_return refusal_of(answer.status, errors[0]);
+  Error error = refusal_of(answer.status, Json());
+  // A port with TLS answers plain HTTP in this way.
+  if (answer.status == 400 && transport.remote && transport.remote->endpoint.url().starts_with("http://")) {
+    error.message += "\nThe registry may require HTTPS; write its name without http://";
+  }
+  co_return error;
 }
 
 Result<Json> Client::send(const Request& request) {

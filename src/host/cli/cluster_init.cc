@@ -232,8 +232,8 @@ std::string restored_access_note(bool suspended) {
   return std::string(
              "Users must log in again. Local users, roles, public namespaces, robots, API keys, cache nodes and "
              "trusted keys ") +
-         (suspended ? "are suspended. Once a node runs, review them with `hansa suspended list`, repeat the later "
-                      "revocations, and run `hansa suspended resume --all`, or resume them in parts."
+         (suspended ? "are suspended. Once a node runs, review them with `hansa suspended list CONFIG`, repeat the "
+                      "later revocations, and run `hansa suspended resume --all CONFIG`, or resume them in parts."
                     : "that were revoked since are valid again, and so are old passwords.") +
          " Namespaces, rules and releases of names that were made since are lost; repeat them before clients connect.";
 }

@@ -121,6 +121,23 @@ class OneNode(AnyDeployment, ht.TestCase):
         build(3)
         self.assertEqual(self.layers_in('web'), {'tagged': 1, 'untagged': 1, 'kept': 1})
 
+    def test_an_owner_who_omits_the_namespace_is_told_to_name_it(self):
+        for words in (['space'], ['space', 'prune', '--untagged']):
+            self.assertIn('add --namespace NAME', self.remote('owner', *words).stderr)
+
+    def test_revoking_a_robot_as_a_user_fails_and_names_the_command_that_ends_its_secret(self):
+        self.team('leak')
+        self.hansa('robots', 'create', 'leak/ci', '--role', 'reader')
+        done = ht.run(ht.BINARY, 'auth', 'revoke', '--user', 'robot/leak/ci', self.registry.config_files[0], check=False)
+        self.assertEqual(done.returncode, 1)
+        self.assertIn('secret:', self.hansa(*re.search('`hansa (robots rotate .*?)`', done.stderr)[1].split()))
+
+    def test_apply_accepts_a_quota_and_a_date_as_the_options_do(self):
+        file = self.directory / 'teams.yaml'
+        file.write_text('namespaces: [{name: plain, quota: 1.5 MiB, robots: [{name: ci, role: reader, expiresAt: 2090-01-31}]}]')
+        self.hansa('apply', '-f', file)
+        self.assertRegex(self.hansa('namespaces', 'export', 'plain'), '(?s)maxBytes: 1572864.*2090-01-31T00:00:00Z')
+
     def test_prune_takes_whole_images_over_several_pages_and_spares_a_push_in_progress(self):
         client = self.team('multi')
         client.push_blob('multi/app', b'{}')

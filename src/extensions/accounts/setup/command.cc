@@ -5,6 +5,7 @@
 #include "extensions/accounts/api/routes.h"
 #include "extensions/accounts/setup/commands.h"
 #include "host/admin/paths.h"
+#include "registry/auth/namespaces.h"
 
 namespace hansa::cli {
 namespace {
@@ -53,6 +54,11 @@ Result<void> revoke_credentials(Call& call) {
   // Sessions end first, because one could create another key.
   HANSA_TRY(const std::uint64_t sessions, revoke_kind(call, "--session", api::all_sessions_path));
   HANSA_TRY(const std::uint64_t keys, revoke_kind(call, "--key", api::all_api_keys_path));
+  // The command must not succeed for a robot, because the caller would believe that a stolen secret has ended.
+  if (const std::string user = call.text("--user"); sessions + keys == 0 && user.starts_with(auth::robot_prefix)) {
+    return make_error(ErrorCode::invalid,
+                      "this command does not end the secret of a robot; run `hansa robots rotate " + user + "`");
+  }
   call.print({{"sessions", sessions}, {"apiKeys", keys}}, [&](const Json&) {
     if (sessions > 0) print_line("revoked " + format_count(sessions, "session", "sessions"));
     if (keys > 0) print_line("revoked " + format_count(keys, "API key", "API keys"));

@@ -32,6 +32,7 @@ Example of a file:
         - {name: ci, role: writer})";
 
 // Returns the JSON for a value of the file. Only counts and sizes become numbers, so "description: 2024" stays text.
+// A quota may be just a size, and an expiry just a date, as in the options of the commands.
 Json json_of_file_value(const config::Value& value, std::string_view key) {
   using Kind = config::Value::Kind;
   Json json = value.kind == Kind::map ? Json::object() : Json::array();
@@ -41,6 +42,8 @@ Json json_of_file_value(const config::Value& value, std::string_view key) {
     case Kind::number:
     case Kind::text: {
       const auto number = parse_size(value.text);
+      if (number && key == "quota") return Json{{"maxBytes", *number}};
+      if (key == "expiresAt" && !value.text.empty() && !value.text.contains(':')) return value.text + "T00:00:00Z";
       return number && (key.ends_with("Count") || key.ends_with("Bytes")) ? Json(*number) : Json(value.text);
     }
     case Kind::list:

@@ -64,9 +64,20 @@ void print_space_overview(const Json& space) {
   if (json_flag(space, "truncated")) print_line("Smaller namespaces are not listed; show one with --namespace NAME.");
 }
 
+// Tells a caller who may not act on the whole registry that a namespace needs only a role.
+Result<void> with_namespace_hint(const Call& call, Result<void> result) {
+  if (result || call.has("--namespace")) return result;
+  Error error = std::move(result).error();
+  // An untrusted certificate has the same code, but no status.
+  if (error.code == ErrorCode::denied && error.details && error.details->contains("status")) {
+    error.message += "\nFor a namespace in which you have a role, add --namespace NAME";
+  }
+  return error;
+}
+
 Result<void> show_space(Call& call) {
   const char* const path = call.has("--namespace") ? namespaces::namespace_space_path : namespaces::space_path;
-  return call.show({.path = path, .names = call.texts("--namespace")}, print_space_overview);
+  return with_namespace_hint(call, call.show({.path = path, .names = call.texts("--namespace")}, print_space_overview));
 }
 
 // Prunes one part of the account, and prints the deleted items page by page.
@@ -182,7 +193,7 @@ void add_space_command(Commands& commands) {
                        flag("--blobs", "The blobs without a manifest; a push in progress must then be repeated")})
       .with({flag("--force", "Also the images that may be in use by digest, or that retention may keep").field("force"),
              flag("--dry-run", "Change nothing").field("dryRun")})
-      .anywhere([](Call& call) { return PruneRun(call).run(); });
+      .anywhere([](Call& call) { return with_namespace_hint(call, PruneRun(call).run()); });
 }
 
 }  // namespace hansa::cli
