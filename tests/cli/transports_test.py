@@ -49,11 +49,11 @@ def check_row(site, row):
         assert isinstance(json.loads(done[2].stdout), dict)
 
 
-@pytest.mark.parametrize('name', TABLES)
+@pytest.mark.parametrize('name', [pytest.param(name, marks=table.get('MARKS', ())) for name, table in TABLES.items()])
 def test_a_command_has_the_same_output_over_the_socket_and_over_tls(name, tmp_path):
     table, failures = TABLES[name], []
     with ht.Server(tmp_path / 'other') as other:
-        site = Site(tmp_path, other)
+        site = table.get('SITE', Site)(tmp_path, other)
         if 'configure' in table:
             table['configure'](site.registry.config, site)
         with site.registry as registry:

@@ -1,7 +1,8 @@
 """Describes the commands that tests/cli/transports_test.py runs over the socket and over TLS.
 
 A file in tests/cli/rows has a list ROWS, and gets a Site of its own. It may define configure(config, site), which runs
-before the start, and prepare(site), which runs before the first row.
+before the start, and prepare(site), which runs before the first row. SITE names a subclass of Site to use, and
+MARKS lists marks of pytest.
 """
 import dataclasses
 import json as json_module

@@ -1,6 +1,6 @@
 """The commands that exist without extensions.
 
-A single node refuses the operations of a cluster. tests/cluster/admin_api_test.py runs some of them on a cluster.
+A single node refuses the operations of a cluster. They succeed in members.py and bucket.py.
 """
 from command_rows import Row
 
