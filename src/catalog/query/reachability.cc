@@ -64,6 +64,19 @@ class Reachability::SizeWalk {
     }
   }
 
+  Result<std::uint64_t> run_with_optional_parts() {
+    HANSA_TRY(auto list,
+              view_.read_->connection().prepare(
+                  "SELECT digest, size FROM catalog_link l WHERE repo=?1 AND gone=0 AND mirrored=0 AND "
+                  "EXISTS(SELECT 1 FROM catalog_ref r WHERE r.digest=l.digest AND r.repo=?1 AND r.kind>=2)"));
+    list.bind(1, repo_);
+    while (true) {
+      HANSA_TRY(const bool row, list.step());
+      if (!row) return run_over_all();
+      add_size(list.column_int(0), unsigned_of(list.column_int(1)));
+    }
+  }
+
  private:
   Result<std::uint64_t> sum_reached(Id pushed) {
     while (!pending_.empty()) {
@@ -95,9 +108,8 @@ class Reachability::SizeWalk {
   }
 
   Result<void> add_reference(Id digest, ReferenceKind kind, std::uint64_t size) {
-    if (kind == ReferenceKind::child) {
-      reach(digest);
-    } else if (kind == ReferenceKind::foreign) {
+    if (kind == ReferenceKind::child) reach(digest);
+    if (!is_required(kind)) {  // A client can also upload a child as a blob.
       HANSA_TRY(const Id stored,
                 view_.lookup("SELECT size FROM catalog_link WHERE digest=?1 AND repo=?2 AND gone=0", digest, repo_));
       add_size(digest, unsigned_of(stored));
@@ -262,6 +274,20 @@ Result<std::uint64_t> Reachability::tagged_bytes(const oci::RepositoryName& name
 Result<std::uint64_t> Reachability::pushed_bytes(const oci::RepositoryName& name, const Push* push) {
   HANSA_TRY(const Snapshot::Id repo, view_.repo_id(name));
   return SizeWalk(view_, name, repo, push).run_over_all();
+}
+
+Result<bool> Reachability::is_optional_part(const oci::RepositoryName& name, const oci::Digest& digest) {
+  HANSA_TRY(const Snapshot::Id repo, view_.repo_id(name));
+  HANSA_TRY(const Snapshot::Id id, view_.digest_id(digest));
+  if (repo == 0 || id == 0) return false;
+  HANSA_TRY(const Snapshot::Id found,
+            view_.lookup("SELECT 1 FROM catalog_ref WHERE digest=?1 AND repo=?2 AND kind>=2 LIMIT 1", id, repo));
+  return found != 0;
+}
+
+Result<std::uint64_t> Reachability::bytes_with_optional_parts(const oci::RepositoryName& name) {
+  HANSA_TRY(const Snapshot::Id repo, view_.repo_id(name));
+  return SizeWalk(view_, name, repo, nullptr).run_with_optional_parts();
 }
 
 Result<std::uint64_t> Reachability::repositories_with_manifests() {

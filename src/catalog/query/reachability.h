@@ -57,6 +57,12 @@ class Reachability {
   // Does the same for all manifests that clients have pushed, with or without a tag.
   Result<std::uint64_t> pushed_bytes(const oci::RepositoryName& name, const Push* push = nullptr);
 
+  // Returns true if a manifest or tombstone names the digest as a foreign layer or as a child. Both may be absent when
+  // the manifest is pushed, and a client can upload them as blobs afterwards.
+  Result<bool> is_optional_part(const oci::RepositoryName& name, const oci::Digest& digest);
+  // Like pushed_bytes(), but also counts the uploaded optional parts of deleted and of mirrored manifests.
+  Result<std::uint64_t> bytes_with_optional_parts(const oci::RepositoryName& name);
+
   // Counts the clients' repositories with a manifest that is not mirrored. It reads one row for each repository.
   Result<std::uint64_t> repositories_with_manifests();
 

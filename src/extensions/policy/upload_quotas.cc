@@ -4,7 +4,6 @@
 #include <array>
 #include <string>
 
-#include "catalog/query/history.h"
 #include "catalog/query/reachability.h"
 #include "catalog/query/usage.h"
 #include "extensions/policy/quotas.h"
@@ -41,30 +40,30 @@ Result<void> check_repository_upload(catalog::Snapshot& view, const registry::Up
       {.current = pending.total(), .projected = pending.total() + growth.size, .limit = limit});
 }
 
-Result<bool> is_late_foreign_layer(catalog::Snapshot& view, const registry::UploadGrowth& growth) {
-  HANSA_TRY(const auto users, catalog::History(view).foreign_users_of(growth.repository, *growth.digest, 1));
-  if (users.empty()) return false;
+Result<bool> is_late_part(catalog::Snapshot& view, const registry::UploadGrowth& growth) {
   HANSA_TRY(const auto present, view.blob(growth.repository, *growth.digest));
-  return !present;
+  if (present) return false;
+  return catalog::Reachability(view).is_optional_part(growth.repository, *growth.digest);
 }
 
-// A foreign layer that follows its manifest must fit the limit on all images of the repository, because the manifest
-// has passed the quota without it and keeps it from now on.
-io::Task<Result<void>> check_late_foreign_layer(catalog::Catalog& catalog, const registry::UploadGrowth& growth,
-                                                std::uint64_t quota) {
+// A foreign layer or a child that follows its manifest must fit the limit on all images of the repository. The manifest
+// has passed the quota without it, and the limit on unfinished pushes omits it, even after the manifest is deleted.
+io::Task<Result<void>> check_late_part(catalog::Catalog& catalog, const registry::UploadGrowth& growth,
+                                       std::uint64_t quota) {
   if (quota == 0 || !growth.digest) co_return {};
-  HANSA_CO_TRY(const bool is_late, catalog.read(is_late_foreign_layer, growth));
+  HANSA_CO_TRY(const bool is_late, catalog.read(is_late_part, growth));
   if (!is_late) co_return {};
   auto measure = [&growth](catalog::Snapshot& view) {
-    return catalog::Reachability(view).pushed_bytes(growth.repository);
+    return catalog::Reachability(view).bytes_with_optional_parts(growth.repository);
   };
   HANSA_CO_TRY(const std::uint64_t current, co_await catalog.read_current(io::Pool::query, std::move(measure)));
   const std::uint64_t limit = pushed_limit(quota);
   if (current <= limit && growth.size <= limit - current) co_return {};
-  co_return registry::quota_refusal(fmt::format("with this foreign layer, repository {} would exceed {} times its "
-                                                "quota; delete images, or ask to raise maxRepoBytes",
-                                                growth.repository.text(), pushed_bytes_per_quota),
-                                    {.current = current, .projected = current + growth.size, .limit = limit});
+  co_return registry::quota_refusal(
+      fmt::format("with this foreign layer or child of an index, repository {} would exceed {} times its "
+                  "quota; delete images, purge deleted ones and run `hansa gc`, or ask to raise maxRepoBytes",
+                  growth.repository.text(), pushed_bytes_per_quota),
+      {.current = current, .projected = current + growth.size, .limit = limit});
 }
 
 }  // namespace
@@ -127,7 +126,7 @@ io::Task<Result<void>> UploadQuotas::before_growth(registry::UploadGrowth growth
     HANSA_CO_RETURN_IF_ERROR(check(growth));
   }
   HANSA_CO_TRY(const RepositorySettings settings, settings_.of(growth.repository));
-  co_return co_await check_late_foreign_layer(catalog_, growth, settings.file->max_bytes_of(growth.repository));
+  co_return co_await check_late_part(catalog_, growth, settings.file->max_bytes_of(growth.repository));
 }
 
 Result<void> UploadQuotas::check(const registry::UploadGrowth& growth) const {

@@ -219,6 +219,20 @@ class OneNode(AnyDeployment, ht.TestCase):
             client.push_blob('late/app', layer)
         self.assertRaisesRegex(AssertionError, '413.*foreign layer', client.push_blob, 'late/app', layers[-1])
 
+    def test_the_quota_of_a_repository_bounds_late_parts_of_deleted_manifests_and_of_indexes(self):
+        client, parts = self.client('root'), [os.urandom(QUOTA) for _ in range(10)]
+        client.push_blob('late/parts', b'{}')
+        for layer in parts[:5]:
+            body = json.dumps(foreign(ht.descriptor(FOREIGN, layer))).encode()
+            client.push_manifest('late/parts', ht.sha256(body), body)
+            client.expect(202, 'DELETE', f'/v2/late/parts/manifests/{ht.sha256(body)}')
+        children = [ht.descriptor(ht.OCI_MANIFEST, child) for child in parts[5:]]
+        index = {'schemaVersion': 2, 'mediaType': ht.OCI_INDEX, 'manifests': children}
+        client.expect(201, 'PUT', '/v2/late/parts/manifests/sparse', json.dumps(index), {'Content-Type': ht.OCI_INDEX})
+        for part in parts[1:]:
+            client.push_blob('late/parts', part)
+        self.assertRaisesRegex(AssertionError, '413.*10 times', client.push_blob, 'late/parts', parts[0])
+
     def test_declared_lengths_block_no_other_upload_and_reserve_nothing(self):
         client, address = self.team('slow'), urllib.parse.urlsplit(self.url)
         stalled = [self.enterContext(socket.create_connection((address.hostname, address.port), 60)) for _ in range(2)]
