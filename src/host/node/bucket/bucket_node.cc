@@ -1,5 +1,7 @@
 #include "host/node/bucket/bucket_node.h"
 
+#include <fmt/core.h>
+
 #include <map>
 #include <optional>
 
@@ -132,6 +134,10 @@ Result<void> BucketNode::open_store() {
   options.view.path = options_.root + "/view.db";
   options.own_thread = options_.own_metadata_thread;
   options.joins_later = true;
+  options.on_load_progress = [this](std::uint64_t loaded, std::uint64_t total) {
+    if (running_) return;
+    set_activity(fmt::format("loading the metadata from the commit log ({} of {} records)", loaded, total));
+  };
   options.may_create = [this]() -> io::Task<Result<bool>> {
     HANSA_CO_TRY(const bool used, co_await has_content(ports_, cluster_id()));
     co_return !used;

@@ -9,6 +9,7 @@
 #include <tuple>
 #include <utility>
 
+#include "base/compression/compression.h"
 #include "base/io/http_retry.h"
 #include "store/meta/log/frame.h"
 #include "store/meta/log/tasks.h"
@@ -24,6 +25,8 @@ constexpr std::size_t max_checkpoint_object_bytes = max_checkpoint_part_bytes + 
 // One connection to a bucket is slow, so a larger object is read in several ranges at once.
 constexpr std::uint64_t min_checkpoint_range = 256 * KiB;
 constexpr std::uint64_t max_checkpoint_ranges = 16;
+constexpr std::uint32_t compressed_parts_format = 3;
+constexpr io::Duration checkpoint_progress_interval = std::chrono::seconds(10);
 
 // Makes the names in a listing of the bucket easier to read. No code depends on their order.
 std::string padded(std::uint64_t number) {
@@ -74,7 +77,14 @@ Result<EncodedPart> encode_part(sqlite::Replica& source, std::string& after, std
 Result<std::vector<KeyValue>> decode_part(std::string_view bytes, std::string_view cluster_id, std::string_view hash) {
   HANSA_TRY(const Frame frame, decode_frame(bytes, FrameKind::part, cluster_id));
   if (frame_hash(bytes) != hash) return make_error(ErrorCode::corrupt, "it differs from the manifest");
-  Decoder in(frame.payload);
+  const bool is_compressed = frame.format >= compressed_parts_format;
+  std::string plain;
+  if (is_compressed) {
+    auto expanded = compression::decompress(frame.payload, max_checkpoint_object_bytes);
+    if (!expanded) return malformed_error();
+    plain = *std::move(expanded);
+  }
+  Decoder in(is_compressed ? std::string_view(plain) : frame.payload);
   std::vector<KeyValue> records;
   while (in.has_more()) records.push_back({in.text(), in.text(), in.u64(), in.u64(), in.u64()});
   if (!in.finished()) return malformed_error();
@@ -132,6 +142,7 @@ io::Task<Result<std::vector<ListedCheckpoint>>> find_checkpoints(object_store::O
       ListedCheckpoint& listed = by_name.try_emplace(parsed->name, *parsed).first->second;
       listed.complete = listed.complete || path.substr(slash + 1) == manifest_name;
       listed.keys.push_back(object.key);
+      listed.bytes += object.size;
     }
     token = std::move(page.next);
   } while (!token.empty());
@@ -146,6 +157,18 @@ const ListedCheckpoint* find_saved_view(const std::vector<ListedCheckpoint>& lis
     return one.complete && one.entry == position.entry && one.view_hash == short_hash(position.hash);
   });
   return found == listed.end() ? nullptr : &*found;
+}
+
+std::uint64_t newest_checkpoint_bytes(const std::vector<ListedCheckpoint>& listed) {
+  const auto is_usable = [](const ListedCheckpoint& one) { return one.complete && !one.is_view(); };
+  const auto found = std::ranges::find_if(listed, is_usable);
+  return found == listed.end() ? 0 : found->bytes;
+}
+
+void Checkpoints::log_progress(std::string_view message, std::uint64_t records, io::MonotonicTime& logged_at) const {
+  if (ports_.clock.monotonic() - logged_at < checkpoint_progress_interval) return;
+  logged_at = ports_.clock.monotonic();
+  ports_.log.info(message, {{"count", records}});
 }
 
 std::string Checkpoints::manifest_key(const std::string& name) const {
@@ -181,11 +204,14 @@ io::Task<Result<void>> Checkpoints::write_objects(sqlite::Replica& source, Manif
                                                   std::vector<std::string>& keys) {
   CheckpointSummary& summary = manifest.summary;
   std::string after;
+  io::MonotonicTime logged_at = ports_.clock.monotonic();
   while (true) {
+    log_progress("wrote records to a checkpoint; continuing", summary.records, logged_at);
     auto encode_next = [&]() -> Result<std::string> {
-      HANSA_TRY(const EncodedPart part, encode_part(source, after, options_.checkpoint_part_bytes));
+      HANSA_TRY(EncodedPart part, encode_part(source, after, options_.checkpoint_part_bytes));
       if (part.records == 0) return std::string();
       summary.records += part.records;
+      if (summary.state.format >= compressed_parts_format) part.payload = compression::compress(part.payload);
       return encode_frame(FrameKind::part, summary.state.format, options_.cluster_id, part.payload);
     };
     HANSA_CO_TRY(std::string bytes, co_await io::blocking(io::Pool::maintenance, std::move(encode_next)));
@@ -247,7 +273,13 @@ io::Task<Result<Checkpoints::Manifest>> Checkpoints::read_manifest(CheckpointRef
   co_return manifest;
 }
 
+// Repeats a read that fails, because the caller would have to begin again with the first of hundreds of parts.
 io::Task<Result<std::vector<KeyValue>>> Checkpoints::read_part(const Manifest& manifest, std::size_t index) {
+  auto attempt = [&] { return read_part_once(manifest, index); };
+  co_return co_await io::with_retries(io::RetryPolicy{}, ports_.random, attempt);
+}
+
+io::Task<Result<std::vector<KeyValue>>> Checkpoints::read_part_once(const Manifest& manifest, std::size_t index) {
   const std::string key = part_key(manifest.summary.ref.name, index);
   HANSA_CO_TRY(const std::string bytes, co_await read(key));
   auto decode = [&] { return decode_part(bytes, options_.cluster_id, manifest.part_hashes[index]); };
@@ -260,11 +292,15 @@ io::Task<Result<CheckpointSummary>> Checkpoints::load(CheckpointRef ref, sqlite:
   HANSA_CO_TRY(Manifest manifest, co_await read_manifest(std::move(ref)));
   auto begin = [&target] { return target.begin_load(); };
   HANSA_CO_RETURN_IF_ERROR(co_await thread.run(std::move(begin)));
+  std::uint64_t loaded = 0;
+  io::MonotonicTime logged_at = ports_.clock.monotonic();
   for (std::size_t i = 0; i < manifest.part_hashes.size(); ++i) {
-    auto read_next = [&] { return read_part(manifest, i); };  // A failure would repeat all earlier parts.
-    HANSA_CO_TRY(const auto records, co_await io::with_retries(io::RetryPolicy{}, ports_.random, read_next));
+    HANSA_CO_TRY(const auto records, co_await read_part(manifest, i));
     auto add = [&] { return target.load(records); };
     HANSA_CO_RETURN_IF_ERROR(co_await thread.run(std::move(add)));
+    loaded += records.size();
+    log_progress("loaded records from a checkpoint; continuing", loaded, logged_at);
+    if (options_.on_load_progress) options_.on_load_progress(loaded, manifest.summary.records);
   }
   const State& state = manifest.summary.state;
   auto finish = [&] { return target.finish_load(state.revision, encode_state(options_.cluster_id, state)); };

@@ -1,6 +1,6 @@
 // Checkpoints stores copies of the state machine in the bucket. A checkpoint is a directory with the records in key
 // order, divided into parts, and a manifest with the State and the hashes of the parts. The manifest is written last.
-// Only one part is in memory at a time. Private to this module.
+// From format 3 on, each part is compressed. Only one part is in memory at a time. Private to this module.
 //
 // Thread safety: use it on one executor. Calls may overlap.
 #pragma once
@@ -27,11 +27,15 @@ struct ListedCheckpoint {
   bool complete = false;  // It has a manifest.
   std::vector<std::string> keys;
   std::string view_hash = {};  // The short_hash() of a saved view's position.
+  std::uint64_t bytes = 0;     // The size of its objects in the bucket.
   bool is_view() const { return trim_point == 0; }
 };
 
 // Returns the complete saved view of this position, or null.
 const ListedCheckpoint* find_saved_view(const std::vector<ListedCheckpoint>& listed, const Position& position);
+
+// Returns the size of the newest complete checkpoint that is not a saved view, or 0. `listed` has the newest first.
+std::uint64_t newest_checkpoint_bytes(const std::vector<ListedCheckpoint>& listed);
 
 std::string checkpoint_directory(const std::string& prefix);
 // Returns the checkpoints, including incomplete ones, newest first.
@@ -68,7 +72,9 @@ class Checkpoints {
   io::Task<Result<void>> verify(const Manifest& written);
   io::Task<Result<Manifest>> read_manifest(CheckpointRef ref);
   io::Task<Result<std::vector<KeyValue>>> read_part(const Manifest& manifest, std::size_t index);
+  io::Task<Result<std::vector<KeyValue>>> read_part_once(const Manifest& manifest, std::size_t index);
   io::Task<Result<std::string>> read(std::string key);
+  void log_progress(std::string_view message, std::uint64_t records, io::MonotonicTime& logged_at) const;
   std::string part_key(const std::string& name, std::size_t index) const;
   Error about(const std::string& key, Error error) const;
 

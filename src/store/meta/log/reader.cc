@@ -5,6 +5,8 @@
 #include <numeric>
 #include <utility>
 
+#include "store/meta/log/checkpoint_schedule.h"
+
 namespace hansa::meta::log {
 namespace {
 
@@ -14,7 +16,7 @@ constexpr int long_read_in_timeouts = 10;  // By default longer than a fetch of 
 constexpr std::uint64_t min_samples = 4;   // With these, a push on a quiet log stays within its budget of requests.
 constexpr std::uint64_t max_samples = 256;
 constexpr std::size_t max_suspects = 16;
-constexpr std::uint64_t max_look_ahead = 2000;  // In slots. Twice the usual distance between two checkpoints.
+constexpr std::uint64_t min_look_ahead = 2000;  // In slots. Twice the distance between two small checkpoints.
 
 // Returns the distance between the entries that are read again, out of `count` new ones.
 std::uint64_t sample_distance(std::uint64_t count) {
@@ -105,6 +107,7 @@ io::Task<Result<std::vector<ListedCheckpoint>>> Reader::survey() {
   const io::BootTime began = ports_.clock.boot();
   // The list precedes the reads, so the log must reach every entry that a listed checkpoint covers.
   HANSA_CO_TRY(auto listed, co_await find_checkpoints(ports_.bucket, prefix_));
+  checkpoint_bytes_ = newest_checkpoint_bytes(listed);
   for (const ListedCheckpoint& one : listed) {
     expect(one.entry);
     // The trim point in a checkpoint's name may be unpublished, but the one before it existed.
@@ -235,12 +238,13 @@ io::Task<Result<void>> Reader::apply(Chain chain) {
 // An empty slot is not the end if an entry follows it. The next advance() tells a gap from entries that are just new.
 io::Task<Result<void>> Reader::look_ahead() {
   const std::uint64_t end = view_.entry();
-  const auto listed = co_await client_.list_entries(end + 2, end + max_look_ahead);
+  const std::uint64_t reach = std::max(min_look_ahead, 2 * entries_per_checkpoint(checkpoint_bytes_));
+  const auto listed = co_await client_.list_entries(end + 2, end + reach);
   if (listed && !listed->empty()) expect(listed->back());
   if (listed) co_return {};
   if (listed.error().code != ErrorCode::unsupported) co_return listed.error();
   std::vector<std::uint64_t> numbers;
-  for (std::uint64_t step = 2; step <= max_look_ahead; step += step < gap_distance ? 1 : step / 4) {
+  for (std::uint64_t step = 2; step <= reach; step += step < gap_distance ? 1 : step / 4) {
     if (end + step > looked_ahead_) numbers.push_back(end + step);
   }
   const LogClient::Slots slots = co_await client_.get_entries(numbers);

@@ -41,6 +41,7 @@ class Reader {
   std::uint64_t expected() const { return expected_; }
   // Lists the checkpoints. Their names show which entries have existed, and lead past missing trim points.
   io::Task<Result<std::vector<ListedCheckpoint>>> survey();
+  std::uint64_t checkpoint_bytes() const { return checkpoint_bytes_; }  // Of the newest one in the last survey().
   // Returns how many trim points have existed after the newest that can be found.
   std::uint64_t missing_trim_points() const;
   // Reads the newest trim point and a sample of the view's latest entries again, and reports damage if one is missing
@@ -98,6 +99,7 @@ class Reader {
   std::uint64_t rounds_ = 0;  // The number of successful rounds.
   std::uint64_t expected_ = 0;
   std::uint64_t expected_trim_point_ = 0;
+  std::uint64_t checkpoint_bytes_ = 0;
   std::uint64_t looked_ahead_ = 0;             // The last slot that look_ahead() has read.
   std::uint64_t loaded_trim_point_ = 0;        // The trim point of the last load().
   std::optional<std::uint64_t> served_epoch_;  // Of the view, from the time at which it was first ready.

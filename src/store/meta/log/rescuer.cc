@@ -6,14 +6,18 @@
 #include <numeric>
 #include <utility>
 
+#include "store/meta/log/checkpoint_schedule.h"
+
 namespace hansa::meta::log {
 namespace {
 
-constexpr io::Duration max_wait_for_inspection = std::chrono::minutes(10);
+constexpr io::Duration max_wait_for_inspection = max_checkpoint_age;  // An inspection may write a checkpoint.
 constexpr io::Duration max_last_inspection = std::chrono::seconds(4);
 constexpr io::Duration max_last_repair = std::chrono::seconds(20);
-// Per inspection of a log that cannot be listed. Three idle nodes write fewer entries between two checkpoints.
+// Per inspection of a log that cannot be listed. Three idle nodes write fewer entries in an hour.
 constexpr std::uint64_t max_probed_entries = 256;
+// Per routine inspection. It exceeds what a busy log gains in a minute, so the inspections reach its end.
+constexpr std::uint64_t max_listed_entries = 5000;
 
 std::string entry_text(std::uint64_t number) {
   return fmt::format("entry {}", number);
@@ -33,9 +37,10 @@ io::Task<void> Rescuer::run() {
     const bool is_urgent = found_loss_ || parts_.health.damage();
     co_await wakeup_.wait(is_urgent ? parts_.timings.poll_interval : parts_.timings.verify_interval);
     const bool is_routine = parts_.trimmer.is_responsible() && parts_.health.admit(Health::Access::read);
-    if (!std::exchange(woken_, false) && !is_urgent && !is_routine) continue;
+    const bool has_cause = std::exchange(woken_, false) || is_urgent;
+    if (!has_cause && !is_routine) continue;
     if (context.cancelled() || parts_.health.stopped()) break;
-    const auto done = co_await inspect();
+    const auto done = co_await inspect(true, has_cause ? Extent::whole : Extent::part);
     if (done || !found_loss_ || parts_.health.damage() || done.error().code == ErrorCode::cancelled) continue;
     parts_.ports.log.warn("failed to repair the commit log; retrying", {{"error", done.error().message}});
   }
@@ -49,13 +54,13 @@ io::Task<void> Rescuer::inspect_before_stop() {
   if (!second) parts_.ports.log.error("failed to repair the commit log", {{"error", second.error().message}});
 }
 
-io::Task<Result<void>> Rescuer::inspect(bool may_save_view) {
+io::Task<Result<void>> Rescuer::inspect(bool may_save_view, Extent extent) {
   HANSA_CO_TRY(const auto permit, co_await inspecting_.take(max_wait_for_inspection));
   const bool was_damaged = parts_.health.damage().has_value();
-  auto done = co_await repair();
+  auto done = co_await repair(was_damaged ? Extent::whole : extent);
   // Damage that was reported meanwhile has not been examined. Rounds skip their checks from then on.
   if (parts_.health.damage() && !was_damaged && !parts_.health.stopped())
-    done = co_await repair();
+    done = co_await repair(Extent::whole);
   else if (!was_damaged)
     co_return done;
   if (done) {
@@ -68,7 +73,7 @@ io::Task<Result<void>> Rescuer::inspect(bool may_save_view) {
   co_return done.error().code == ErrorCode::corrupt ? parts_.health.damage().value_or(done.error()) : done.error();
 }
 
-io::Task<Result<void>> Rescuer::repair() {
+io::Task<Result<void>> Rescuer::repair(Extent extent) {
   const bool is_damaged = parts_.health.damage().has_value();
   const TrimPoint point = parts_.client.trim_point();
   HANSA_CO_TRY(const Listed listed, co_await parts_.reader.survey());
@@ -87,7 +92,7 @@ io::Task<Result<void>> Rescuer::repair() {
     if (parts_.reader.missing_trim_points() > 1) co_return parts_.health.damaged(Damage::loss, loss);
   }
   if (loss.empty()) {
-    HANSA_CO_TRY(loss, co_await find_lost_entry());
+    HANSA_CO_TRY(loss, co_await find_lost_entry(found_loss_ ? Extent::whole : extent));
   }
   if (loss.empty()) {
     HANSA_CO_TRY(loss, co_await find_lost_checkpoint(point, listed));
@@ -128,22 +133,29 @@ io::Task<Result<std::string>> Rescuer::find_lost_suspect() {
   co_return loss;
 }
 
+void Rescuer::select_part(std::uint64_t& first, std::uint64_t& last, std::uint64_t limit) const {
+  if (last - first >= limit && probed_ >= first && probed_ < last) first = probed_ + 1;
+  last = std::min(last, first + limit - 1);
+}
+
 // The entries that the newest checkpoint covers are not needed.
-io::Task<Result<std::string>> Rescuer::find_lost_entry() {
+io::Task<Result<std::string>> Rescuer::find_lost_entry(Extent extent) {
   std::uint64_t first = parts_.client.trim_point().checkpoint.entry + 1;
   std::uint64_t last = parts_.view.entry();
   if (first > last) co_return std::string();
+  if (extent == Extent::part) select_part(first, last, max_listed_entries);
   auto found = co_await parts_.client.list_entries(first, last);
   if (!found && found.error().code == ErrorCode::unsupported) {
-    if (last - first >= max_probed_entries && probed_ >= first && probed_ < last) first = probed_ + 1;
-    last = std::min(last, first + max_probed_entries - 1);
+    select_part(first, last, max_probed_entries);
     std::vector<std::uint64_t> numbers(last - first + 1);
     std::iota(numbers.begin(), numbers.end(), first);
     found = co_await parts_.client.probe_entries(std::move(numbers));
-    if (found && found->size() == last - first + 1) probed_ = last;
   }
   if (!found) co_return std::move(found).error();
-  if (found->size() == last - first + 1) co_return std::string();
+  if (found->size() == last - first + 1) {
+    probed_ = last;
+    co_return std::string();
+  }
   HANSA_CO_RETURN_IF_ERROR(co_await parts_.client.refresh_trim_point());
   for (std::uint64_t number = std::max(first, parts_.client.trim_point().checkpoint.entry + 1); number <= last;
        ++number) {

@@ -37,26 +37,31 @@ class Rescuer {
   io::Task<void> run();
   void wake();
 
+  // How many of the entries after the newest checkpoint an inspection looks for. With `part`, and in a log that cannot
+  // be listed, it looks for a limited number and the next inspection continues behind them.
+  enum class Extent : std::uint8_t { whole, part };
   // Succeeds if the log is sound or was repaired. Fails with Health::damage() if this node must not repair it.
-  io::Task<Result<void>> inspect(bool may_save_view = true);
+  io::Task<Result<void>> inspect(bool may_save_view = true, Extent extent = Extent::whole);
   // The same within a time limit, because the node's disk may not outlive it.
   io::Task<void> inspect_before_stop();
 
  private:
   using Listed = std::vector<ListedCheckpoint>;
-  io::Task<Result<void>> repair();
+  io::Task<Result<void>> repair(Extent extent);
   // These return a description of the first loss, or empty text.
-  io::Task<Result<std::string>> find_lost_entry();
+  io::Task<Result<std::string>> find_lost_entry(Extent extent);
   io::Task<Result<std::string>> find_lost_suspect();
   io::Task<Result<std::string>> find_lost_checkpoint(TrimPoint point, const Listed& listed);
   io::Task<Result<void>> review_saved_views(const Listed& listed, bool may_remove);
   io::Task<Result<void>> join_end(std::size_t answers);
   io::Task<Result<void>> save_view();
+  // Narrows [first, last] to at most `limit` entries, which follow those of the previous inspection if there are any.
+  void select_part(std::uint64_t& first, std::uint64_t& last, std::uint64_t limit) const;
 
   const Parts parts_;
   io::Semaphore inspecting_{"inspections of the commit log", 1};
   io::Wakeup wakeup_;
-  std::uint64_t probed_ = 0;  // In a log that cannot be listed, the next inspection reads the entries after this one.
+  std::uint64_t probed_ = 0;  // The last entry that the previous inspection has found.
   bool woken_ = false;
   bool found_loss_ = false;  // And it is not repaired yet.
 };

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <deque>
 #include <memory>
+#include <numeric>
 #include <optional>
 #include <string_view>
 #include <utility>
@@ -186,7 +187,7 @@ class Restorer {
     if (!remainder_) {
       // Nothing tells how many entries a later epoch had, of which no checkpoint is left.
       const std::uint64_t existed = epoch_of(existed_) == epoch_of(end) ? existed_ : end + (existed_ > end ? 1 : 0);
-      HANSA_CO_TRY(remainder_, co_await find_remainder(client_, end, existed));
+      HANSA_CO_TRY(remainder_, co_await find_remainder(client_, end, existed, checkpoint_bytes_));
     }
     losses.has_gap = remainder_->entries > 0;
     if (losses.has_gap) {
@@ -255,6 +256,7 @@ class Restorer {
   // Finds the highest trim point and epoch that have been used. The first trim points may be missing, so the search
   // also starts at the numbers in the names of the checkpoints.
   io::Task<Result<void>> survey(const std::vector<ListedCheckpoint>& listed) {
+    checkpoint_bytes_ = newest_checkpoint_bytes(listed);
     std::vector<std::uint64_t> starts = {0};
     for (const ListedCheckpoint& one : listed) {
       if (!one.is_view()) starts.push_back(one.trim_point - 1);
@@ -274,21 +276,40 @@ class Restorer {
     co_return {};
   }
 
+  // Returns the items of the consecutive entries from `first` on, and none only if that slot is empty. It reads more
+  // slots at once the more entries the caller has `found`, because a large checkpoint is followed by many.
+  io::Task<Result<std::deque<std::string>>> read_ahead(std::uint64_t first, std::uint64_t found) {
+    std::vector<std::uint64_t> numbers(std::clamp<std::size_t>(found, 1, max_parallel_requests));
+    std::iota(numbers.begin(), numbers.end(), first);
+    LogClient::Slots slots = co_await client_.get_entries(std::move(numbers));
+    if (slots.items.empty()) co_return std::move(slots.status).error();
+    std::deque<std::string> items;
+    for (auto& item : slots.items) {
+      if (!item) break;
+      items.push_back(*std::move(item));
+    }
+    co_return items;
+  }
+
   // Applies the entries that follow the source, up to a seal. With `seal`, one takes the first empty slot, so that a
   // node which still runs cannot commit after the last entry that was read.
   io::Task<Result<void>> replay(RestoreSource& source, bool seal) {
     State& state = source.state;
     if (is_trimmed(state.position.entry + 1)) co_return {};
+    std::deque<std::string> items;
     while (true) {
       const ItemName slot{Series::entry, state.position.entry + 1};
-      HANSA_CO_TRY(auto item, co_await client_.get(slot));
-      if (!item) {
+      if (items.empty()) {
+        HANSA_CO_TRY(items, co_await read_ahead(slot.number, source.replayed));
+      }
+      if (items.empty()) {
         if (!seal) break;
         HANSA_CO_TRY(const bool sealed, co_await client_.create_and_confirm(slot, make_seal(state.position).bytes));
         if (sealed) break;
         continue;
       }
-      const auto entry = client_.parse_entry(slot.number, *std::move(item));
+      const auto entry = client_.parse_entry(slot.number, std::move(items.front()));
+      items.pop_front();
       if (!entry && entry.error().code == ErrorCode::unsupported) co_return entry.error();
       if (!entry || entry->previous_hash != state.position.hash || is_seal(*entry)) break;
       const auto apply = [&](const sqlite::VersionLookup& lookup) {
@@ -422,6 +443,7 @@ class Restorer {
   std::vector<TrimPoint> trim_points_;  // The last of each consecutive range that the survey found.
   std::uint64_t last_trim_point_ = 0;
   std::uint64_t last_epoch_ = 0;
+  std::uint64_t checkpoint_bytes_ = 0;
 };
 
 }  // namespace

@@ -7,6 +7,8 @@
 #include <utility>
 #include <variant>
 
+#include "store/meta/log/checkpoint_schedule.h"
+
 namespace hansa::meta::log {
 namespace {
 
@@ -14,7 +16,7 @@ namespace {
 constexpr std::string_view tag_key_prefix = "tag/";
 constexpr std::size_t compared_records_per_read = 256;
 // In a log that cannot be listed, the search ends after this many empty slots. It is the usual distance between two
-// checkpoints.
+// small checkpoints. Large ones are further apart, and the search then goes as far.
 constexpr std::uint64_t max_probed_gap = 1000;
 
 // Calls `visit(record, twin)` for each record of `one`. `twin` is the record with that key in `other`, or null.
@@ -34,12 +36,12 @@ Result<void> visit_pairs(const RestoreSource& one, const RestoreSource& other, V
   }
 }
 
-io::Task<Result<std::vector<std::uint64_t>>> find_entries_after(LogClient& client, std::uint64_t after) {
+io::Task<Result<std::vector<std::uint64_t>>> find_entries_after(LogClient& client, std::uint64_t after, std::uint64_t gap) {
   auto listed = co_await client.list_entries(after + 1, ((epoch_of(after) + 1) << epoch_shift) - 1);
   if (listed || listed.error().code != ErrorCode::unsupported) co_return listed;
   std::vector<std::uint64_t> found;
-  for (std::uint64_t probed = after, last = after; probed < last + max_probed_gap;) {
-    std::vector<std::uint64_t> numbers(last + max_probed_gap - probed);
+  for (std::uint64_t probed = after, last = after; probed < last + gap;) {
+    std::vector<std::uint64_t> numbers(last + gap - probed);
     std::iota(numbers.begin(), numbers.end(), probed + 1);
     probed = numbers.back();
     HANSA_CO_TRY(const auto more, co_await client.probe_entries(std::move(numbers)));
@@ -100,8 +102,9 @@ bool leases_continue(const State& earlier, const State& later) {
   });
 }
 
-io::Task<Result<Remainder>> find_remainder(LogClient& client, std::uint64_t after, std::uint64_t existed) {
-  HANSA_CO_TRY(const auto numbers, co_await find_entries_after(client, after));
+io::Task<Result<Remainder>> find_remainder(LogClient& client, std::uint64_t after, std::uint64_t existed, std::uint64_t checkpoint_bytes) {
+  const std::uint64_t gap = std::max(max_probed_gap, entries_per_checkpoint(checkpoint_bytes));
+  HANSA_CO_TRY(const auto numbers, co_await find_entries_after(client, after, gap));
   std::uint64_t last = std::max(after, existed);
   std::set<std::string> tags;
   for (std::size_t first = 0; first < numbers.size(); first += max_parallel_requests) {

@@ -79,8 +79,8 @@ struct Timings {
   io::Duration barrier_deadline = std::chrono::seconds(5);
   io::Duration commit_deadline = std::chrono::seconds(20);
   io::Duration fast_fail = std::chrono::milliseconds(700);  // Calls fail at once when an outage has lasted this long.
-  // A checkpoint is written after this time or this number of entries, whichever comes first. A store with more than
-  // 100 keys per entry of that number waits for proportionally more entries.
+  // A checkpoint is written after this time or this number of entries, whichever comes first. A large store also waits
+  // until the log has grown in proportion to its size (checkpoint_schedule.h).
   io::Duration checkpoint_interval = std::chrono::hours(1);
   std::uint64_t checkpoint_entries = 1000;
   // The number of entries causes no checkpoint sooner than this after the last one, so that a node can load a
@@ -110,13 +110,15 @@ struct StoreOptions {
   // Called at most once, after ready() has succeeded, if this node must stop: the log was restored or has a newer
   // format. The error tells the operator what to do. All later calls of the store fail.
   std::function<void(const Error&)> on_stop = nullptr;
+  // Optional. Receives the number of records that have been loaded from a checkpoint, and the number that it has.
+  std::function<void(std::uint64_t loaded, std::uint64_t total)> on_load_progress = nullptr;
   // If true, ready() returns before the store has written anything, and writes fail until join() has succeeded.
   bool joins_later = false;
   // Set it if the bucket or table is known to be unreachable. ready() then returns at once if the view's file has at
   // least this revision, and the store behaves as in an outage until it has checked the view against the log.
   std::optional<EarlierBarrier> start_from_view = std::nullopt;
   Timings timings;
-  std::size_t checkpoint_part_bytes = 8 * MiB;  // The size at which a checkpoint continues in another object.
+  std::size_t checkpoint_part_bytes = 8 * MiB;  // The size of a part before it is compressed.
   std::size_t max_waiting = 2000;               // Further barriers or commits fail with ErrorCode::too_many.
 };
 

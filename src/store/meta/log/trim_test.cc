@@ -1,6 +1,7 @@
 // Tests checkpoints, trimming, the detection of a log that went back, and restores.
 #include <gmock/gmock.h>
 
+#include "store/meta/log/checkpoint_schedule.h"
 #include "store/meta/log/testing/log_cluster.h"
 
 namespace hansa::meta::log::testing::trim_test {
@@ -47,6 +48,17 @@ class LogTrimTest : public LogCluster {
     };
     EXPECT_FALSE(restore_from(name));
     bucket.before = nullptr;
+  }
+  std::size_t size_of(const std::string& checkpoint) const {
+    std::size_t bytes = 0;
+    for (const auto& [key, value] : bucket.objects) bytes += key.contains(checkpoint) ? value->size() : 0;
+    return bytes;
+  }
+  // Restarts `a` alone, after adding an object to the newest checkpoint that makes its listed size that much larger.
+  void restart_with_large_checkpoint(std::size_t bytes) {
+    b.stop();
+    bucket.objects[test_prefix + "checkpoints/" + a.checkpoint() + "/filler"] = io::share_bytes(std::string(bytes, 'x'));
+    ASSERT_TRUE(a.start());
   }
   void expect_no_commit(TestNode& node) {
     const auto late = node.run(node.store->commit(put_commit("k", "late")));
@@ -199,6 +211,72 @@ TEST_F(LogTrimTest, CheckpointsOfABusyLogKeepTheirSpacing) {
   EXPECT_EQ(count("log/trim/"), 1U);
   world.run_for(2min);
   EXPECT_EQ(count("log/trim/"), 2U);
+}
+
+TEST_F(LogTrimTest, CheckpointsAreCompressedFromFormat3AndEarlierOnesStayReadable) {
+  const std::string value(20 * KiB, 'x');
+  a.put("large", value);
+  ASSERT_TRUE(a.run(a.store->raise_format(2)));
+  EXPECT_GT(size_of(a.checkpoint()), value.size());
+  ASSERT_TRUE(a.run(a.store->raise_format(3)));
+  const std::string compressed = a.checkpoint();
+  EXPECT_LT(size_of(compressed), value.size() / 4);
+  std::uint64_t loaded = 0;
+  c.options.on_load_progress = [&loaded](std::uint64_t records, std::uint64_t) { loaded = records; };
+  ASSERT_TRUE(c.start());
+  EXPECT_EQ(loaded, c.store->health().loaded_keys);
+  EXPECT_TRUE(c.get("large").value == value);
+  c.stop();
+  flip_a_byte(test_prefix + "checkpoints/" + compressed + "/part-00000001");
+  TestNode d(world, bucket, "d");
+  ASSERT_TRUE(d.start());
+  EXPECT_TRUE(d.get("large").value == value);
+}
+
+TEST(CheckpointSchedule, TheSameChangesCauseTheSameBytesOfCheckpointsAtAnySize) {
+  const auto written = [](std::uint64_t size) {
+    std::uint64_t bytes = 0;
+    LogGrowth growth;
+    for (int second = 0; second < 32 * 1024; ++second) {
+      growth = {.entries = growth.entries + 1, .bytes = growth.bytes + 4 * KiB, .age = growth.age + 1s};
+      if (!needs_checkpoint(growth, size, {})) continue;
+      bytes += size;
+      growth = {};
+    }
+    return bytes;
+  };
+  EXPECT_EQ(written(16 * MiB), 512 * MiB);
+  EXPECT_EQ(written(256 * MiB), 512 * MiB);
+}
+
+TEST(CheckpointSchedule, NoSizeDelaysACheckpointBeyondTheLimits) {
+  const std::uint64_t size = std::uint64_t{1} << 40;
+  EXPECT_FALSE(needs_checkpoint({max_entries_per_checkpoint - 1, 0, max_checkpoint_age - 1s}, size, {}));
+  EXPECT_TRUE(needs_checkpoint({max_entries_per_checkpoint, 0, 5min}, size, {}));
+  EXPECT_TRUE(needs_checkpoint({1, 0, max_checkpoint_age}, size, {}));
+  EXPECT_FALSE(needs_checkpoint({0, 0, max_checkpoint_age}, size, {}));
+}
+
+TEST_F(LogTrimTest, ALargeCheckpointIsReplacedOnlyWhenTheLogHasGrownAlsoAfterARestart) {
+  a.options.timings.checkpoint_entries = 1;
+  restart_with_large_checkpoint(MiB);
+  const std::size_t before = count("log/trim/");
+  for (int i = 0; i < 10; ++i) a.put("k", "x");
+  world.run_for(2min);
+  EXPECT_EQ(count("log/trim/"), before);
+  for (int i = 0; i < 2; ++i) a.put("k", std::string(250 * KiB, 'x'));
+  world.run_for(10s);
+  EXPECT_EQ(count("log/trim/"), before + 1);
+}
+
+TEST_F(LogTrimTest, AStartingNodeLooksFurtherAheadAfterALargeCheckpoint) {
+  restart_with_large_checkpoint(16 * MiB);
+  const std::uint64_t end = a.store->status().entry;
+  a.stop();
+  bucket.objects[key_of(Series::entry, end + 3000)] = io::share_bytes("behind the gap");
+  const auto started = c.start();
+  ASSERT_FALSE(started);
+  expect_went_back(started.error());
 }
 
 TEST_F(LogTrimTest, ALoadRepeatsAFailedPartAndContinuesAfterAFailedLoad) {

@@ -5,13 +5,14 @@
 #include <utility>
 #include <vector>
 
+#include "store/meta/log/checkpoint_schedule.h"
+
 namespace hansa::meta::log {
 namespace {
 
-constexpr std::uint64_t records_per_entry = 100;  // Bounds the cost of checkpoints per entry in a large registry.
-constexpr io::Duration max_wait_for_checkpoint = std::chrono::minutes(10);
+// The checkpoint in progress takes as long as its size requires, and each of its requests has a limit of its own.
+constexpr io::Duration max_wait_for_checkpoint = max_checkpoint_age;
 constexpr int max_checkpoint_attempts = 3;  // Another node may publish an older checkpoint first.
-constexpr int spacings_per_retention = 12;
 constexpr int polls_after_failure = 12;
 
 }  // namespace
@@ -47,20 +48,23 @@ io::Task<Result<void>> Trimmer::work() {
   co_return co_await remove_obsolete_checkpoints();
 }
 
-bool Trimmer::is_older(const Observed& observed, io::Duration age) const {
-  return ports_.clock.monotonic() - observed.since >= age || ports_.clock.wall() - age >= observed.point.written_at;
+io::Duration Trimmer::age_of(const Observed& observed) const {
+  const io::Duration by_wall_clock = ports_.clock.wall() - observed.point.written_at;
+  return std::max(ports_.clock.monotonic() - observed.since, by_wall_clock);
 }
 
 bool Trimmer::is_checkpoint_due() {
   const TrimPoint& point = client_.trim_point();
   if (point.number == 0) return true;
-  if (point.number != newest_.point.number) newest_ = {.point = point, .since = ports_.clock.monotonic()};
+  if (point.number != newest_.point.number) {
+    newest_ = {.point = point, .since = ports_.clock.monotonic()};
+    applied_before_newest_ = view_.applied_bytes();
+  }
   if (view_.entry() <= point.checkpoint.entry) return false;
-  const std::uint64_t enough = std::max(options_.timings.checkpoint_entries, records_ / records_per_entry);
-  const Timings& timings = options_.timings;
-  const io::Duration spacing = std::min(timings.checkpoint_spacing, timings.retention / spacings_per_retention);
-  if (view_.entry() - point.checkpoint.entry >= enough && is_older(newest_, spacing)) return true;
-  return is_older(newest_, timings.checkpoint_interval);
+  const LogGrowth growth{.entries = view_.entry() - point.checkpoint.entry,
+                         .bytes = view_.applied_bytes() - applied_before_newest_,
+                         .age = age_of(newest_)};
+  return needs_checkpoint(growth, reader_.checkpoint_bytes(), options_.timings);
 }
 
 io::Task<Result<std::string>> Trimmer::checkpoint() {
@@ -97,7 +101,6 @@ io::Task<Result<std::string>> Trimmer::save_view() {
 io::Task<Result<void>> Trimmer::write_and_publish(bool is_rescue) {
   const TrimPoint last = client_.trim_point();
   HANSA_CO_TRY(const CheckpointSummary written, co_await write_from_copy(last.number + 1));
-  records_ = written.records;
   const bool advances = written.ref.entry > last.checkpoint.entry;
   if (!advances && (!is_rescue || written.ref.entry < last.checkpoint.entry)) co_return view_loading_error();
   if (!is_rescue) HANSA_CO_RETURN_IF_ERROR(co_await reader_.verify());
@@ -189,7 +192,7 @@ io::Task<Result<void>> Trimmer::delete_entries() {
         std::max({deleted_trim_point_, view_.state().deleted_trim_point, std::uint64_t{1}}) + 1;
     if (number > client_.trim_point().number) break;
     if (next_to_delete_.point.number != number) HANSA_CO_RETURN_IF_ERROR(co_await read_next_to_delete(number));
-    if (!is_older(next_to_delete_, options_.timings.retention)) break;
+    if (age_of(next_to_delete_) < options_.timings.retention) break;
     for (std::uint64_t entry = next_to_delete_.point.from; entry < next_to_delete_.point.through;) {
       std::vector<io::Task<Result<void>>> removals;
       while (removals.size() < max_parallel_requests && entry < next_to_delete_.point.through) {

@@ -45,7 +45,7 @@ class Trimmer {
     TrimPoint point;
     io::MonotonicTime since;
   };
-  bool is_older(const Observed& observed, io::Duration age) const;
+  io::Duration age_of(const Observed& observed) const;
   bool is_checkpoint_due();
   io::Task<Result<void>> work();
   io::Task<Result<void>> write_and_publish(bool is_rescue);
@@ -65,7 +65,7 @@ class Trimmer {
   io::Semaphore writing_{"checkpoints", 1};
   Observed newest_;
   Observed next_to_delete_;
-  std::uint64_t records_ = 0;  // In the last checkpoint that this process wrote.
+  std::uint64_t applied_before_newest_ = 0;  // View::applied_bytes() at `newest_.since`.
   std::uint64_t cleaned_trim_point_ = 0;
   std::uint64_t deleted_trim_point_ = 0;
 };

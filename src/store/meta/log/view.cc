@@ -119,6 +119,7 @@ io::Task<Result<void>> View::apply(std::vector<Entry> entries) {
 
 void View::remember(std::vector<Entry> entries) {
   for (Entry& one : entries) {
+    applied_bytes_ += one.bytes->size();
     recent_bytes_ += one.bytes->size();
     recent_.push_back(std::move(one));
   }

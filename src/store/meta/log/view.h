@@ -41,6 +41,7 @@ class View {
 
   const State& state() const { return state_; }
   std::uint64_t entry() const { return state_.position.entry; }
+  std::uint64_t applied_bytes() const { return applied_bytes_; }  // Of all entries that this process has applied.
   bool ready() const { return ready_; }
   bool needs_load() const { return needs_load_; }
   // Returns true if the content stems from an earlier process, so that it may include entries that the log has lost.
@@ -72,6 +73,7 @@ class View {
   State state_;
   std::deque<Entry> recent_;
   std::size_t recent_bytes_ = 0;
+  std::uint64_t applied_bytes_ = 0;
   std::uint64_t content_epoch_ = 0;  // Of the records in the file, including those of an unfinished load.
   bool needs_load_ = false;
   bool must_discard_ = false;
