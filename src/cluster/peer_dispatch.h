@@ -37,7 +37,8 @@
 //                   Reports what the peer has of the upload.
 //   upload.adopt    {session, client, algorithm, term, size, state} -> {}
 //                   The peer becomes the owner of an upload of a draining node (registry/upload/session_handover.h).
-//   view.copy       {} -> {revision} + a SQLite file
+//   view.size       {} -> {bytes}
+//   view.copy       {} -> {revision, bytes, salt} + a SQLite file (host/node/view_transfer.h)
 //   view.part       {after, to, head, revision, sums} -> {head, revision, sums}
 //                   See host/node/view_exchange.h.
 //

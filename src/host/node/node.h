@@ -185,6 +185,9 @@ struct BucketOptions {
   // The TTL of the node's registration in etcd. A commit log has one lease per node, whose TTL is in `log`.
   io::Duration etcd_lease = std::chrono::seconds(10);
   io::Duration cleanup_interval = std::chrono::minutes(1);  // How often the records of former nodes are removed.
+  // The members offer their views to new nodes from this size on. A smaller view is loaded from the bucket in less time
+  // than a call to a dead peer may take.
+  std::uint64_t min_copied_view_bytes = 16 * MiB;
   KeyRing secret_file;  // The contents of cluster.secretFile and cluster.acceptedSecretFile. Each may be empty.
   // Optional. Receives the cluster secret before the node's first peer call.
   std::function<void(const KeyRing& secret)> on_secret = nullptr;

@@ -9,6 +9,8 @@
 #include "base/io/every.h"
 #include "base/json.h"
 #include "cluster/membership/scaling.h"
+#include "host/node/view_fetch.h"
+#include "host/node/view_transfer.h"
 #include "store/meta/sqlite/replica.h"
 
 #include "base/strings.h"
@@ -16,29 +18,10 @@
 namespace hansa::node {
 namespace {
 
-constexpr std::size_t piece_bytes = 256 * KiB;
 constexpr std::string_view copy_prefix = "view-copy-";
 constexpr std::size_t copy_name_bytes = 8;
+constexpr std::size_t copy_salt_bytes = 16;
 constexpr std::size_t max_question_bytes = 16 * KiB;
-
-// Streams a file with reads on the disk pool. The file is already unlinked, so its space is freed even if the process
-// crashes.
-class FileSource final : public io::ByteSource {
- public:
-  FileSource(std::unique_ptr<io::File> file, std::atomic<std::size_t>& count) : file_(std::move(file)), count_(count) {}
-  ~FileSource() override { --count_; }
-  io::Task<Result<std::size_t>> read(Bytes out) override {
-    auto work = [this, out] { return file_->read(at_, out.first(std::min(out.size(), piece_bytes))); };
-    HANSA_CO_TRY(const std::size_t got, co_await io::blocking(io::Pool::disk, std::move(work)));
-    at_ += got;
-    co_return got;
-  }
-
- private:
-  std::unique_ptr<io::File> file_;
-  std::atomic<std::size_t>& count_;
-  std::uint64_t at_ = 0;
-};
 
 Json sums_json(const meta::ViewSums& sums) {
   Json json = {{"head", sums.head_version}, {"revision", sums.revision}, {"sums", Json::object()}};
@@ -164,7 +147,8 @@ void ViewExchange::remove_leftovers(io::Disk& disk, const std::string& directory
   const auto entries = disk.list(directory);
   if (!entries) return;
   for (const auto& entry : *entries) {
-    if (entry.name.starts_with(copy_prefix)) static_cast<void>(disk.remove(directory + "/" + entry.name).has_value());
+    if (!entry.name.starts_with(copy_prefix) && !entry.name.starts_with(fetched_view_name)) continue;
+    static_cast<void>(disk.remove(directory + "/" + entry.name).has_value());
   }
 }
 
@@ -178,33 +162,62 @@ ViewExchange::ViewExchange(io::Disk& disk, io::Random& random, Logger& log, io::
       store_(store),
       directory_(std::move(directory)) {}
 
-void ViewExchange::serve(cluster::PeerDispatch& dispatch) {
-  dispatch.on("view.copy", [this](io::NodeId, io::PeerRequest) { return answer_copy(); });
+void ViewExchange::serve(cluster::PeerDispatch& dispatch, std::string secret) {
+  dispatch.on("view.size", [this](io::NodeId, io::PeerRequest) { return answer_size(); });
+  dispatch.on("view.copy", [this, secret](io::NodeId, io::PeerRequest) { return answer_copy(secret); });
   dispatch.on("view.part", [this](io::NodeId, io::PeerRequest request) { return answer_part(std::move(request)); });
 }
 
-io::Task<Result<io::PeerResponse>> ViewExchange::answer_copy() {
-  if (copies_.fetch_add(1) >= max_view_copies) {
-    --copies_;
+io::Task<Result<std::uint64_t>> ViewExchange::view_bytes() {
+  auto measure = [this]() -> Result<std::uint64_t> {
+    HANSA_TRY(const auto view, store_.read());
+    std::uint64_t bytes = 1;
+    for (const char* factor : {"PRAGMA page_count", "PRAGMA page_size"}) {
+      HANSA_TRY(auto query, view->connection().prepare(factor));
+      HANSA_TRY(const bool row, query.step());
+      bytes *= row ? static_cast<std::uint64_t>(query.column_int(0)) : 0;
+    }
+    return bytes;
+  };
+  co_return co_await io::blocking(io::Pool::metadata, std::move(measure));
+}
+
+io::Task<Result<io::PeerResponse>> ViewExchange::answer_size() {
+  HANSA_CO_TRY(const std::uint64_t bytes, co_await view_bytes());
+  co_return io::PeerResponse{.result = format_json({{"bytes", bytes}}), .body = nullptr};
+}
+
+// The returned file is already unlinked, so its space is freed even if the process crashes.
+Result<std::unique_ptr<io::File>> ViewExchange::make_copy(const std::string& path, std::uint64_t bytes) {
+  HANSA_TRY(const io::DiskSpace space, disk_.space(directory_));
+  if (space.available < max_view_copies * bytes) {
+    return make_error(ErrorCode::unavailable, "this member has too little disk space to copy its view; try another");
+  }
+  const auto copied = store_.copy_view(path);
+  auto file = copied ? disk_.open(path, io::OpenMode::read) : Result<std::unique_ptr<io::File>>(copied.error());
+  meta::sqlite::Replica::remove_files(disk_, path);
+  return file;
+}
+
+io::Task<Result<io::PeerResponse>> ViewExchange::answer_copy(std::string secret) {
+  const bool is_admitted = copies_->fetch_add(1) < max_view_copies;
+  std::shared_ptr<void> slot(nullptr, [copies = copies_](void*) { --*copies; });
+  if (!is_admitted) {
     co_return make_error(ErrorCode::too_many,
                          "this member is already sending its view to other peers; try another member");
   }
+  HANSA_CO_TRY(std::uint64_t bytes, co_await view_bytes());
   const std::string path = directory_ + "/" + std::string(copy_prefix) + random_.hex(copy_name_bytes) + ".db";
-  auto copy = [this, &path]() -> Result<std::unique_ptr<io::File>> {
-    Result<std::unique_ptr<io::File>> file = make_error(ErrorCode::internal, "not copied");
-    const auto copied = store_.copy_view(path);
-    file = copied ? disk_.open(path, io::OpenMode::read) : Result<std::unique_ptr<io::File>>(copied.error());
-    meta::sqlite::Replica::remove_files(disk_, path);
-    return file;
+  std::unique_ptr<io::File> file;
+  auto copy = [&]() -> Result<std::uint64_t> {
+    HANSA_TRY(file, make_copy(path, bytes));
+    return file->size();
   };
-  auto file = co_await io::blocking(io::Pool::maintenance, std::move(copy));
-  if (!file) {
-    --copies_;
-    co_return std::move(file).error();
-  }
-  const meta::Revision revision = store_.health().applied;
-  co_return io::PeerResponse{.result = R"({"revision":)" + std::to_string(revision) + "}",
-                             .body = std::make_shared<FileSource>(std::move(*file), copies_)};
+  HANSA_CO_TRY(bytes, co_await io::blocking(io::Pool::maintenance, std::move(copy)));
+  const std::string salt = random_.hex(copy_salt_bytes);
+  const Json result = {{"revision", store_.health().applied}, {"bytes", bytes}, {"salt", salt}};
+  co_return io::PeerResponse{.result = format_json(result),
+                             .body = send_view(std::move(file), view_copy_key(secret, salt), std::move(slot))};
 }
 
 io::Task<Result<io::PeerResponse>> ViewExchange::answer_part(io::PeerRequest request) {

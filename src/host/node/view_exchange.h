@@ -8,13 +8,14 @@
 // invalidate the comparison. Each member moves through the keys independently, but jumps to a range in which a peer has
 // found a difference.
 //
-// It also serves copies of the view to members that were offline for too long (view_fetch.h). The peer verbs are
-// view.copy and view.part (cluster/peer_dispatch.h). Nothing here is on the path of a client request. All constructor
-// arguments must outlive the object.
+// It also serves copies of the view (view_fetch.h). The peer verbs are view.size, view.copy and view.part
+// (cluster/peer_dispatch.h). Nothing here is on the path of a client request. All constructor arguments must
+// outlive the object.
 #pragma once
 
 #include <atomic>
 #include <map>
+#include <memory>
 #include <string>
 
 #include "base/io/disk.h"
@@ -58,7 +59,9 @@ class ViewExchange {
   ViewExchange(io::Disk& disk, io::Random& random, Logger& log, io::PeerNetwork& peers,
                const cluster::Membership& members, meta::ReplicatedStore& store, std::string directory);
 
-  void serve(cluster::PeerDispatch& dispatch);
+  // If `secret` is not empty, the copies are encrypted with it (view_transfer.h).
+  void serve(cluster::PeerDispatch& dispatch, std::string secret = {});
+  io::Task<Result<std::uint64_t>> view_bytes();  // Returns the size of a copy.
   // Compares the view with the peers' periodically, until cancelled.
   io::Task<void> compare_loop();
   // Removes copies of the view that a previous run left behind. Blocks. Call before the node serves.
@@ -67,7 +70,9 @@ class ViewExchange {
   std::uint64_t differences() const { return differences_; }
 
  private:
-  io::Task<Result<io::PeerResponse>> answer_copy();
+  io::Task<Result<io::PeerResponse>> answer_size();
+  io::Task<Result<io::PeerResponse>> answer_copy(std::string secret);
+  Result<std::unique_ptr<io::File>> make_copy(const std::string& path, std::uint64_t bytes);
   io::Task<Result<io::PeerResponse>> answer_part(io::PeerRequest request);
   io::Task<Result<void>> compare();
   io::Task<Result<meta::ViewSums>> ask(io::NodeId peer, std::string question);
@@ -79,7 +84,8 @@ class ViewExchange {
   const cluster::Membership& members_;
   meta::ReplicatedStore& store_;
   std::string directory_;
-  std::atomic<std::size_t> copies_ = 0;
+  // The copies in progress. A response may outlive this object.
+  const std::shared_ptr<std::atomic<std::size_t>> copies_ = std::make_shared<std::atomic<std::size_t>>(0);
   std::atomic<std::uint64_t> differences_ = 0;
   ViewCursor cursor_;
   std::uint64_t comparisons_ = 0;

@@ -3,6 +3,7 @@
 
 #include <gtest/gtest.h>
 
+#include "host/node/view_transfer.h"
 #include "sim/ports/disk.h"
 #include "sim/ports/world.h"
 
@@ -86,6 +87,32 @@ TEST(ViewExchange, RequestsAreValidated) {
   EXPECT_FALSE(decode_part_request("{}"));
   EXPECT_FALSE(decode_part_request(R"({"head":1,"revision":1,"sums":{},"after":"6","to":""})"));
   EXPECT_FALSE(decode_part_request(R"({"head":1,"revision":1,"sums":{},"after":"6x","to":""})"));
+}
+
+TEST(ViewExchange, AnEncryptedCopyCannotBeReadAlteredOrReordered) {
+  sim::World world({.seed = 1});
+  sim::SimExecutor executor(world, "node");
+  sim::SimDisk disk(world, "node");
+  ASSERT_TRUE(disk.make_directories("/data"));
+  const std::string content = std::string(256 * KiB, 'a') + std::string(256 * KiB, 'b');
+  auto original = disk.open("/data/original", io::OpenMode::create).value();
+  ASSERT_TRUE(original->write(0, as_bytes(content)));
+  const std::string key = view_copy_key("secret", "salt");
+  std::string sent = sim::run(world, executor, io::read_to_end(send_view(std::move(original), key, {}), MiB)).value();
+  EXPECT_FALSE(sent.contains("aaaaaaaa"));
+  const auto copy = disk.open("/data/copy", io::OpenMode::create).value();
+  const auto receive = [&](const std::string& bytes, const KeyRing& keys) {
+    io::MemorySource body(as_bytes(bytes));
+    return sim::run(world, executor, receive_view(body, *copy, keys, [](std::uint64_t) {}));
+  };
+  EXPECT_EQ(receive(sent, key).value(), content.size());
+  std::vector<std::byte> stored(content.size());
+  ASSERT_TRUE(copy->read(0, stored));
+  EXPECT_TRUE(as_text(stored) == content);
+  EXPECT_FALSE(receive(sent, view_copy_key("secret", "another salt")));
+  EXPECT_FALSE(receive(sent.substr(sent.size() / 2) + sent.substr(0, sent.size() / 2), key));
+  sent[sent.size() / 4] ^= 1;
+  EXPECT_FALSE(receive(sent, key));
 }
 
 TEST(ViewExchange, RemovesOnlyLeftoverCopies) {

@@ -3,13 +3,13 @@
 #include <map>
 
 #include "base/io/wait.h"
+#include "base/json.h"
 #include "catalog/query/snapshot.h"
+#include "host/node/view_transfer.h"
 #include "store/meta/sqlite/replica.h"
 
 namespace hansa::node {
 namespace {
-
-constexpr std::size_t download_buffer_bytes = 256 * KiB;
 
 Error no_peer_error() {
   return make_error(ErrorCode::not_found, "no peer provided a copy of its view");
@@ -52,40 +52,60 @@ void ViewFetch::make_reachable(const std::vector<Peer>& peers) {
 }
 
 io::Task<Result<std::string>> ViewFetch::fetch(std::unique_ptr<meta::sqlite::ReadTransaction> stale) {
-  HANSA_CO_TRY(const auto peers, peers_of(std::move(stale)));
-  make_reachable(peers);
+  Request request;
+  HANSA_CO_TRY(request.peers, peers_of(std::move(stale)));
+  co_return co_await fetch_from(std::move(request));
+}
+
+io::Task<Result<std::string>> ViewFetch::fetch_from(Request request) {
+  make_reachable(request.peers);
   const std::string path = directory_ + "/" + std::string(fetched_view_name);
-  for (const auto& peer : peers) {
-    auto copied = co_await copy_from(peer.id, path);
+  for (const auto& peer : request.peers) {
+    auto copied = co_await copy_from(peer.id, path, request);
     if (copied) {
       log_.info("copied the view of the metadata from a peer", {{"peer", peer.id.value()}});
       co_return path;
     }
-    log_.debug("failed to copy the metadata view from a peer",
-               {{"peer", peer.id.value()}, {"error", copied.error().message}});
+    auto remove = [this, &path] { meta::sqlite::Replica::remove_files(disk_, path); };
+    co_await io::blocking(io::Pool::disk, std::move(remove));
     if (copied.error().code == ErrorCode::cancelled) co_return std::move(copied).error();
+    log_.info("failed to copy the metadata view from a peer",
+              {{"peer", peer.id.value()}, {"error", copied.error().message}});
   }
   co_return no_peer_error();
 }
 
-io::Task<Result<void>> ViewFetch::copy_from(io::NodeId peer, std::string path) {
+io::Task<Result<std::uint64_t>> ViewFetch::ask_size(io::NodeId peer) {
+  auto call = peers_.call(std::move(peer), {.verb = "view.size", .arguments = "{}", .body = nullptr});
+  HANSA_CO_TRY(const auto answer, co_await io::with_deadline(view_size_timeout, std::move(call)));
+  co_return find_json_number(parse_json(answer.result), "bytes").value_or(0);
+}
+
+io::Task<Result<void>> ViewFetch::copy_from(io::NodeId peer, std::string path, const Request& request) {
+  const auto size = co_await ask_size(peer);
+  // An older version lacks that verb. It can still send a copy, but cannot encrypt it.
+  if (!size && (size.error().code != ErrorCode::unsupported || !request.secret.current.empty())) co_return size.error();
+  if (request.on_progress) request.on_progress(0, size.value_or(0));
+  const std::chrono::seconds copying(static_cast<std::int64_t>(size.value_or(0) / min_view_copy_bytes_per_second));
   auto call = peers_.call(std::move(peer), {.verb = "view.copy", .arguments = "{}", .body = nullptr});
-  HANSA_CO_TRY(const auto answer, co_await io::with_deadline(view_copy_first_byte_timeout, std::move(call)));
+  HANSA_CO_TRY(const auto answer, co_await io::with_deadline(view_copy_first_byte_timeout + copying, std::move(call)));
   if (!answer.body) co_return make_error(ErrorCode::corrupt, "the peer's response has no body");
+  const Json result = parse_json(answer.result);
+  const auto announced = find_json_number(result, "bytes");
+  const std::string salt = find_json_string(result, "salt").value_or("");
+  const KeyRing keys =
+      request.secret.derive([&salt](const std::string& secret) { return view_copy_key(secret, salt); });
   auto make = [this, &path]() -> Result<std::unique_ptr<io::File>> {
     meta::sqlite::Replica::remove_files(disk_, path);  // A previous run may have left these files.
     return disk_.open(path, io::OpenMode::create_private);
   };
   HANSA_CO_TRY(const auto file, co_await io::blocking(io::Pool::disk, std::move(make)));
-  std::vector<std::byte> piece(download_buffer_bytes);
-  std::uint64_t at = 0;
-  while (true) {
-    HANSA_CO_TRY(const std::size_t got, co_await io::with_deadline(view_copy_stall_timeout, answer.body->read(piece)));
-    if (got == 0) co_return {};
-    auto write = [&] { return file->write(at, ConstBytes(piece).first(got)); };
-    HANSA_CO_RETURN_IF_ERROR(co_await io::blocking(io::Pool::disk, std::move(write)));
-    at += got;
-  }
+  const auto report = [&request, &announced](std::uint64_t bytes) {
+    if (request.on_progress) request.on_progress(bytes, announced.value_or(bytes));
+  };
+  HANSA_CO_TRY(const std::uint64_t received, co_await receive_view(*answer.body, *file, keys, report));
+  if (announced.value_or(received) == received) co_return {};
+  co_return make_error(ErrorCode::corrupt, "the copy of the view ended early");
 }
 
 }  // namespace hansa::node

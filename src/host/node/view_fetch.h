@@ -4,9 +4,13 @@
 // The members and their addresses come from the stale view. The copy is protected by its page checksums. Before it
 // serves any read, the store also compares its `head` with etcd's at the same revision.
 //
+// A new stateless node uses it too, but finds the members and checks the copy otherwise (bucket/view_seed.h).
+//
 // Thread safety: use it on the node's executor. All constructor arguments must outlive the object.
 #pragma once
 
+#include <cstdint>
+#include <functional>
 #include <memory>
 #include <string>
 #include <vector>
@@ -19,9 +23,11 @@
 
 namespace hansa::node {
 
-// The time to the first byte, during which the peer makes its copy.
+// A peer that does not tell the size of its view in this time is passed over.
+inline constexpr io::Duration view_size_timeout = std::chrono::seconds(2);
+// The time to the first byte, during which the peer makes its copy. The size of the view at the given rate is added.
 inline constexpr io::Duration view_copy_first_byte_timeout = std::chrono::seconds(30);
-inline constexpr io::Duration view_copy_stall_timeout = std::chrono::seconds(10);  // The longest pause between bytes.
+inline constexpr std::uint64_t min_view_copy_bytes_per_second = 10 * MiB;
 inline constexpr std::string_view fetched_view_name = "view-fetched.db";
 
 class ViewFetch {
@@ -34,14 +40,22 @@ class ViewFetch {
   // one.
   io::Task<Result<std::string>> fetch(std::unique_ptr<meta::sqlite::ReadTransaction> stale);
 
- private:
   struct Peer {
     io::NodeId id;
     std::string address;
   };
+  struct Request {
+    std::vector<Peer> peers;  // They are asked in this order.
+    KeyRing secret = {};      // If it is not empty, the copy must be encrypted with it.
+    std::function<void(std::uint64_t bytes, std::uint64_t total)> on_progress = nullptr;
+  };
+  io::Task<Result<std::string>> fetch_from(Request request);  // Like fetch().
+
+ private:
   Result<std::vector<Peer>> peers_of(std::unique_ptr<meta::sqlite::ReadTransaction> stale) const;
   void make_reachable(const std::vector<Peer>& peers);
-  io::Task<Result<void>> copy_from(io::NodeId peer, std::string path);
+  io::Task<Result<void>> copy_from(io::NodeId peer, std::string path, const Request& request);
+  io::Task<Result<std::uint64_t>> ask_size(io::NodeId peer);
 
   io::Disk& disk_;
   Logger& log_;

@@ -16,6 +16,7 @@
 #include "host/node/health_checks.h"
 #include "host/node/node.h"
 #include "registry/plane/shared_bucket.h"
+#include "store/meta/log/view_adoption.h"
 
 namespace hansa::node {
 namespace {
@@ -92,15 +93,11 @@ io::Task<Result<catalog::BucketClusterRecord>> open_cluster_record(const Ports& 
                                                advice);
 }
 
-// Returns the secret from which all keys are derived. `secret_file` is the content of that file, or empty.
-std::string cluster_secret(const catalog::BucketClusterRecord& record, const std::string& secret_file) {
-  return crypto::hmac_sha256_hex(record.secret, "hansa cluster secret\n" + secret_file);
-}
-
 // Returns the value of catalog::secret_file_rule, which does not reveal the secret.
 std::string secret_file_fingerprint(const catalog::BucketClusterRecord& record, const std::string& secret_file) {
   if (secret_file.empty()) return std::string(catalog::no_secret_file);
-  return crypto::hmac_sha256_hex(cluster_secret(record, secret_file), "fingerprint").substr(0, fingerprint_digits);
+  return crypto::hmac_sha256_hex(cluster_secret(record.secret, secret_file), "fingerprint")
+      .substr(0, fingerprint_digits);
 }
 
 constexpr io::Duration late_join_retry_delay = std::chrono::seconds(2);
@@ -113,21 +110,24 @@ void BucketNode::set_activity(std::string activity) const {
   if (bucket_options().on_activity) bucket_options().on_activity(std::move(activity));
 }
 
-Result<void> BucketNode::open_store() {
+Result<void> BucketNode::open_directory() {
   HANSA_RETURN_IF_ERROR(ports_.disk.make_directories(options_.root));
   HANSA_TRY(lock_, ports_.disk.lock(options_.root));
   ViewExchange::remove_leftovers(ports_.disk, options_.root);
-  if (ports_.commit_log == nullptr) {
-    meta::etcd::StoreOptions options = etcd_options();
-    // The view of an earlier cluster would look like a rollback of etcd.
-    options.view.path = options_.root + "/view-" + cluster_id() + ".db";
-    options.members = [this] { return members_known_.load(); };
-    HANSA_TRY(auto store, meta::etcd::Store::open(ports_.disk, ports_.clock, ports_.random, ports_.log, ports_.executor,
-                                                  ports_.channels, std::move(options), {&view_}));
-    etcd_store_ = store.get();
-    store_ = std::move(store);
-    return {};
-  }
+  return {};
+}
+
+meta::log::StorePorts BucketNode::log_ports() const {
+  return {.commit_log = *ports_.commit_log,
+          .bucket = *ports_.stores.at(std::string(default_store)),
+          .disk = ports_.disk,
+          .clock = ports_.clock,
+          .random = ports_.random,
+          .log = ports_.log,
+          .executor = ports_.executor};
+}
+
+meta::log::StoreOptions BucketNode::log_options() {
   meta::log::StoreOptions options = bucket_options().log;
   options.cluster_id = cluster_id();
   options.prefix = cluster_prefix(cluster_id());
@@ -142,14 +142,34 @@ Result<void> BucketNode::open_store() {
     HANSA_CO_TRY(const bool used, co_await has_content(ports_, cluster_id()));
     co_return !used;
   };
-  const meta::log::StorePorts ports{.commit_log = *ports_.commit_log,
-                                    .bucket = *ports_.stores.at(std::string(default_store)),
-                                    .disk = ports_.disk,
-                                    .clock = ports_.clock,
-                                    .random = ports_.random,
-                                    .log = ports_.log,
-                                    .executor = ports_.executor};
-  HANSA_TRY(auto store, meta::log::Store::open(ports, std::move(options), {&view_}));
+  return options;
+}
+
+// An existing view is never replaced, because it may be the only copy of entries that the log has lost.
+io::Task<Result<void>> BucketNode::copy_view_if_new() {
+  if (ports_.commit_log == nullptr || !bucket_options().member || bucket_options().log.start_from_view) co_return {};
+  const meta::log::StorePorts ports = log_ports();
+  const meta::log::StoreOptions options = log_options();
+  auto find = [this, &options] { return ports_.disk.info(options.view.path); };
+  const auto existing = co_await io::blocking(io::Pool::metadata, std::move(find));
+  if (existing || existing.error().code != ErrorCode::not_found) co_return {};
+  HANSA_CO_TRY(std::string copy, co_await fetch_contact_view(ports_, options_));
+  co_return co_await meta::log::adopt_view(ports, options, std::move(copy));
+}
+
+Result<void> BucketNode::open_store() {
+  if (ports_.commit_log == nullptr) {
+    meta::etcd::StoreOptions options = etcd_options();
+    // The view of an earlier cluster would look like a rollback of etcd.
+    options.view.path = options_.root + "/view-" + cluster_id() + ".db";
+    options.members = [this] { return members_known_.load(); };
+    HANSA_TRY(auto store, meta::etcd::Store::open(ports_.disk, ports_.clock, ports_.random, ports_.log, ports_.executor,
+                                                  ports_.channels, std::move(options), {&view_}));
+    etcd_store_ = store.get();
+    store_ = std::move(store);
+    return {};
+  }
+  HANSA_TRY(auto store, meta::log::Store::open(log_ports(), log_options(), {&view_}));
   log_store_ = store.get();
   store_ = std::move(store);
   return {};
@@ -162,8 +182,9 @@ io::Task<Result<void>> BucketNode::open_cluster() {
   if (!exists || !bucket.member) HANSA_CO_RETURN_IF_ERROR(co_await join_log());
   HANSA_CO_TRY(const auto cluster, co_await open_cluster_record(ports_, *catalog_, cluster_id(),
                                                                 maintenance::tick_length(maintenance_options())));
-  secret_ = bucket.secret_file.derive([&cluster](const std::string& file) { return cluster_secret(cluster, file); });
-  lasting_secret_ = cluster_secret(cluster, "");
+  secret_ =
+      bucket.secret_file.derive([&cluster](const std::string& file) { return cluster_secret(cluster.secret, file); });
+  lasting_secret_ = cluster_secret(cluster.secret, "");
   if (!bucket.member) co_return {};
   if (bucket.on_secret) bucket.on_secret(secret_);
   catalog::NodeRecord record = node_record();
@@ -178,7 +199,8 @@ io::Task<Result<void>> BucketNode::open_cluster() {
                                         .store = *store_,
                                         .log_store = log_store_,
                                         .catalog = *catalog_,
-                                        .members_known = members_known_},
+                                        .members_known = members_known_,
+                                        .stored_secret = cluster.secret},
                                        std::move(record)));
   co_return {};
 }
@@ -276,6 +298,13 @@ void BucketNode::create_maintenance() {
 
 io::Task<Result<void>> BucketNode::open() {
   HANSA_ASSERT(options_.cluster && !cluster_id().empty(), "a node on a bucket needs the id of its cluster");
+  auto lock_directory = [this] { return open_directory(); };
+  HANSA_CO_RETURN_IF_ERROR(co_await io::blocking(io::Pool::metadata, std::move(lock_directory)));
+  const auto copied = co_await copy_view_if_new();
+  if (!copied && copied.error().code == ErrorCode::cancelled) co_return copied;
+  if (!copied && copied.error().code != ErrorCode::not_found) {
+    ports_.log.warn("failed to use a peer's view; loading a checkpoint", {{"error", copied.error().message}});
+  }
   auto open_files = [this] { return open_store(); };
   HANSA_CO_RETURN_IF_ERROR(co_await io::blocking(io::Pool::metadata, std::move(open_files)));
   set_activity(log_store_ != nullptr ? "loading the metadata from the commit log" : "loading the metadata from etcd");

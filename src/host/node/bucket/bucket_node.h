@@ -43,6 +43,10 @@ class BucketNode final : public NodeBase {
   const BucketOptions& bucket_options() const { return *options_.bucket; }
   const std::string& cluster_id() const { return options_.cluster->cluster; }
   void set_activity(std::string activity) const;
+  Result<void> open_directory();
+  meta::log::StorePorts log_ports() const;
+  meta::log::StoreOptions log_options();
+  io::Task<Result<void>> copy_view_if_new();
   Result<void> open_store();
   io::Task<Result<void>> open_cluster();
   io::Task<Result<void>> join_log();

@@ -80,6 +80,7 @@ class StatelessNodes : public ::testing::Test {
     options.bucket->node = pod.id;
     options.bucket->stores["default"] = {};
     options.bucket->secret_file = secret_file;
+    if (copies_views) options.bucket->min_copied_view_bytes = 0;
     HANSA_TRY(pod.node, run(Node::start(ports, std::move(options))));
     return &pod;
   }
@@ -120,6 +121,7 @@ class StatelessNodes : public ::testing::Test {
   object_store::MemoryStore bucket;
   NullLogger log;
   std::shared_ptr<Rights> rights = std::make_shared<Rights>();
+  bool copies_views = false;
   std::list<Pod> pods;
   std::set<std::string> closed;
   const std::string config = "{}";
@@ -136,6 +138,32 @@ TEST_F(StatelessNodes, NewNodeWithAnEmptyDiskServesWhatAKilledOneAcknowledged) {
   EXPECT_EQ(second.node->secret(), secret);
   EXPECT_EQ(status(second)["members"].size(), 1U) << "the dead node at the same address is replaced at once";
   EXPECT_EQ(status(second)["health"], "healthy");
+}
+
+TEST_F(StatelessNodes, NewNodeCopiesAPeersViewAndReadsACheckpointOnlyWithoutAPeer) {
+  copies_views = true;
+  Pod& first = start("a", {"old", "new"});
+  push(first);
+  world.run_for(6s);
+  const auto parts = std::make_shared<int>(0);
+  const auto writes = std::make_shared<int>(0);
+  bucket.before = [parts, writes](std::string operation, std::string key) -> io::Task<Result<void>> {
+    if (key.contains("/part-")) ++*parts;
+    if (operation == "put" && key.ends_with("/contacts")) ++*writes;
+    co_return {};
+  };
+  ASSERT_TRUE(run(first.node->cluster_operation(parse_operation("checkpoint", "").value())));
+  *parts = 0;
+  Pod& second = start("b", {"new", "old"});
+  EXPECT_EQ(*parts, 0);
+  EXPECT_EQ(pull(second), body);
+  world.run_for(2min);
+  EXPECT_EQ(*writes, 1) << "only the new member has changed the contacts";
+  EXPECT_EQ(second.node->status().view_differences, 0U);
+  kill(first);
+  kill(second);
+  EXPECT_EQ(pull(start("c", {"new", "old"})), body);
+  EXPECT_GT(*parts, 0);
 }
 
 TEST_F(StatelessNodes, IdleNodesMakeAtMostThreeWritesAMinuteEach) {

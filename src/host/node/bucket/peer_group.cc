@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/io/every.h"
 #include "base/io/wakeup.h"
 
 namespace hansa::node {
@@ -85,7 +86,7 @@ void PeerGroup::serve(registry::RegistryService& registry, cluster::PeerDispatch
   }
   auto dispatch = std::make_shared<cluster::PeerDispatch>(std::move(verbs));
   heartbeats_.serve(*dispatch, members_->self().value());
-  exchange_.serve(*dispatch);
+  exchange_.serve(*dispatch, cluster_secret(parts_.stored_secret, parts_.options.bucket->secret_file.current));
   if (meta::log::Store* store = parts_.log_store) {
     for (const std::string_view verb : {meta::log::append_verb, meta::log::entries_verb, meta::log::position_verb}) {
       dispatch->on(std::string(verb),
@@ -123,6 +124,31 @@ io::Task<Result<void>> PeerGroup::register_node(io::TaskScope& scope) {
   HANSA_CO_RETURN_IF_ERROR(co_await member_.start());
   member_.run(scope);
   scope.spawn("compare views", exchange_.compare_loop());
+  if (parts_.log_store == nullptr) co_return {};
+  const io::Period period = io::now_and_after(parts_.options.bucket->log.timings.poll_interval);
+  scope.spawn("publish the contacts", io::every(period, [this] { return publish_contacts(); },
+                                                {parts_.ports.log, LogLevel::debug, "failed to publish the contacts"}));
+  co_return {};
+}
+
+// The member with the lowest id writes the object, and only after a change, so an idle cluster makes no request for it.
+io::Task<Result<void>> PeerGroup::publish_contacts() {
+  std::map<std::string, std::string> addresses;
+  for (const auto& member : members_->members()) {
+    if (member.id != members_->self() && (!is_up(member.id) || heartbeats_.leaving(member.id))) continue;
+    addresses.emplace(member.id.value(), member.record.addresses.peer);
+    if (addresses.size() > max_contacts) addresses.erase(std::prev(addresses.end()));
+  }
+  if (addresses.empty() || addresses.begin()->first != members_->self().value()) {
+    published_ = {};
+    co_return {};
+  }
+  const Contacts contacts{.secret = parts_.stored_secret, .addresses = std::move(addresses)};
+  if (contacts == published_) co_return {};
+  HANSA_CO_TRY(const std::uint64_t bytes, co_await exchange_.view_bytes());
+  if (bytes < parts_.options.bucket->min_copied_view_bytes) co_return {};
+  HANSA_CO_RETURN_IF_ERROR(co_await write_contacts(parts_.ports, parts_.options, contacts));
+  published_ = contacts;
   co_return {};
 }
 

@@ -21,6 +21,7 @@
 #include "cluster/peer_dispatch.h"
 #include "cluster/status/health.h"
 #include "cluster/status/health_monitor.h"
+#include "host/node/bucket/view_seed.h"
 #include "host/node/node.h"
 #include "host/node/node_base.h"
 #include "host/node/view_exchange.h"
@@ -38,6 +39,7 @@ class PeerGroup {
     meta::log::Store* log_store;  // The same store, or null if the metadata is in etcd.
     catalog::Catalog& catalog;
     std::atomic<std::size_t>& members_known;  // Updated by the group.
+    std::string stored_secret;                // catalog::BucketClusterRecord::secret
   };
   static Result<std::unique_ptr<PeerGroup>> open(Parts parts, catalog::NodeRecord record);
 
@@ -78,6 +80,7 @@ class PeerGroup {
   std::optional<std::string> address_of(const io::NodeId& id) const;
   std::vector<cluster::TrafficHistory::Sample> traffic_of_others() const;
   bool is_up(const io::NodeId& id) const;
+  io::Task<Result<void>> publish_contacts();
 
   const Parts parts_;
   const std::unique_ptr<cluster::Members> members_;
@@ -88,6 +91,7 @@ class PeerGroup {
   std::unique_ptr<TrafficWatch> traffic_;  // Null without Ports::traffic.
   const std::shared_ptr<RunningRequests> requests_;
   registry::RegistryService* registry_ = nullptr;
+  Contacts published_;  // What this node has written since it has had the lowest id.
 };
 
 }  // namespace hansa::node

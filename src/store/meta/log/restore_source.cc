@@ -36,7 +36,8 @@ Result<void> visit_pairs(const RestoreSource& one, const RestoreSource& other, V
   }
 }
 
-io::Task<Result<std::vector<std::uint64_t>>> find_entries_after(LogClient& client, std::uint64_t after, std::uint64_t gap) {
+io::Task<Result<std::vector<std::uint64_t>>> find_entries_after(LogClient& client, std::uint64_t after,
+                                                                std::uint64_t gap) {
   auto listed = co_await client.list_entries(after + 1, ((epoch_of(after) + 1) << epoch_shift) - 1);
   if (listed || listed.error().code != ErrorCode::unsupported) co_return listed;
   std::vector<std::uint64_t> found;
@@ -102,7 +103,8 @@ bool leases_continue(const State& earlier, const State& later) {
   });
 }
 
-io::Task<Result<Remainder>> find_remainder(LogClient& client, std::uint64_t after, std::uint64_t existed, std::uint64_t checkpoint_bytes) {
+io::Task<Result<Remainder>> find_remainder(LogClient& client, std::uint64_t after, std::uint64_t existed,
+                                           std::uint64_t checkpoint_bytes) {
   const std::uint64_t gap = std::max(max_probed_gap, entries_per_checkpoint(checkpoint_bytes));
   HANSA_CO_TRY(const auto numbers, co_await find_entries_after(client, after, gap));
   std::uint64_t last = std::max(after, existed);

@@ -47,6 +47,7 @@ struct Remainder {
 };
 // `existed` is an entry that is known to have existed, or 0. Seals do not count. In a log that cannot be listed, the
 // size of the newest checkpoint decides how long a gap may be.
-io::Task<Result<Remainder>> find_remainder(LogClient& client, std::uint64_t after, std::uint64_t existed, std::uint64_t checkpoint_bytes);
+io::Task<Result<Remainder>> find_remainder(LogClient& client, std::uint64_t after, std::uint64_t existed,
+                                           std::uint64_t checkpoint_bytes);
 
 }  // namespace hansa::meta::log

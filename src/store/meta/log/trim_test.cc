@@ -3,6 +3,7 @@
 
 #include "store/meta/log/checkpoint_schedule.h"
 #include "store/meta/log/testing/log_cluster.h"
+#include "store/meta/log/view_adoption.h"
 
 namespace hansa::meta::log::testing::trim_test {
 namespace {
@@ -57,7 +58,8 @@ class LogTrimTest : public LogCluster {
   // Restarts `a` alone, after adding an object to the newest checkpoint that makes its listed size that much larger.
   void restart_with_large_checkpoint(std::size_t bytes) {
     b.stop();
-    bucket.objects[test_prefix + "checkpoints/" + a.checkpoint() + "/filler"] = io::share_bytes(std::string(bytes, 'x'));
+    bucket.objects[test_prefix + "checkpoints/" + a.checkpoint() + "/filler"] =
+        io::share_bytes(std::string(bytes, 'x'));
     ASSERT_TRUE(a.start());
   }
   void expect_no_commit(TestNode& node) {
@@ -170,6 +172,25 @@ TEST_F(LogTrimTest, ARestartContinuesFromTheViewAndAResyncReplacesIt) {
   b.store->resync("a test");
   EXPECT_EQ(b.get("k").value, "2");
   EXPECT_GT(b.store->health().loaded_keys, 0U);
+}
+
+TEST_F(LogTrimTest, ACopiedViewIsAdoptedOnlyIfTheLogHasItsLastEntry) {
+  b.checkpoint();
+  for (const char* path : {"/data/first.db", "/data/second.db"}) ASSERT_TRUE(b.store->copy_view(path));
+  b.stop();
+  a.put("k", "2");
+  a.stop();
+  b.options.view.path = "/data/adopted.db";
+  const StorePorts ports = b.ports();
+  const auto intact = bucket.objects;
+  erase("log/entry/");
+  EXPECT_FALSE(b.run(adopt_view(ports, b.options, "/data/first.db")));
+  EXPECT_FALSE(b.disk.info("/data/first.db") || b.disk.info("/data/adopted.db"));
+  bucket.objects = intact;
+  ASSERT_TRUE(b.run(adopt_view(ports, b.options, "/data/second.db")));
+  ASSERT_TRUE(b.start());
+  EXPECT_EQ(b.store->health().loaded_keys, 0U);
+  EXPECT_EQ(b.get("k").value, "2");
 }
 
 TEST_F(LogTrimTest, VerifyNoticesAnyGapInAQuietLog) {
