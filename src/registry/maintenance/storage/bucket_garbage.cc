@@ -14,6 +14,7 @@ namespace hansa::maintenance {
 namespace {
 
 constexpr std::size_t record_page = 1000;  // Records that one read transaction examines, so that it stays short (T7).
+constexpr io::Duration pause_per_record_page = std::chrono::seconds(20);
 
 std::string trash_key_of(const catalog::TrashEntry& entry) {
   return catalog::keys::trash(entry.store, entry.record.object.key);
@@ -97,6 +98,11 @@ Result<GarbagePage<catalog::ObjectId>> find_unreferenced_objects(catalog::Snapsh
   }
   if (entries.size() == record_page) page.next = catalog::keys::object(store, entries.back().digest);
   return page;
+}
+
+io::Duration pause_after_object_scan(std::size_t pages, io::Duration limit) {
+  if (pages <= 1) return {};
+  return std::min<io::Duration>(static_cast<std::int64_t>(pages) * pause_per_record_page, limit);
 }
 
 Result<GarbagePage<DueTrash>> find_due_trash(catalog::Snapshot& view, const BucketPorts& buckets,

@@ -30,6 +30,10 @@ struct GarbagePage {
 Result<GarbagePage<catalog::ObjectId>> find_unreferenced_objects(catalog::Snapshot& view, const std::string& store,
                                                                  const std::string& after);
 
+// Returns how long periodic cycles omit that search after one that took this many pages, but at most `limit`. It reads
+// every record of the store, so a larger store is searched less often, and one with a single page in every cycle.
+io::Duration pause_after_object_scan(std::size_t pages, io::Duration limit);
+
 struct DueTrash {
   catalog::TrashEntry entry;
   bool delete_object = false;  // If false, only the record is left to remove.

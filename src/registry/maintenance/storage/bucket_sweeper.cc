@@ -58,7 +58,8 @@ Result<TrashRules> BucketSweeper::trash_rules(const std::string& store) {
 io::Task<Result<void>> BucketSweeper::sweep(Cycle cycle) {
   HANSA_CO_RETURN_IF_ERROR(co_await require_sound_metadata());
   HANSA_CO_TRY(const TrashRules rules, trash_rules(cycle.store));
-  HANSA_CO_RETURN_IF_ERROR(co_await trash_unreferenced(cycle.store));
+  const bool is_paused = paused_until_.contains(cycle.store) && deps_.clock.monotonic() < paused_until_.at(cycle.store);
+  if (cycle.manual || !is_paused) HANSA_CO_RETURN_IF_ERROR(co_await trash_unreferenced(cycle.store));
   HANSA_CO_RETURN_IF_ERROR(co_await empty_trash(cycle.store, rules));
   const auto scanned = scanned_at_.find(cycle.store);
   const bool due = cycle.manual || scanned == scanned_at_.end() ||
@@ -68,9 +69,11 @@ io::Task<Result<void>> BucketSweeper::sweep(Cycle cycle) {
 }
 
 io::Task<Result<std::vector<catalog::ObjectId>>> BucketSweeper::next_unreferenced(const std::string& store,
-                                                                                  std::string& after) {
+                                                                                  std::string& after,
+                                                                                  std::size_t& pages) {
   GarbagePage<catalog::ObjectId> page;
-  auto query = [this, &store, &after, &page]() -> Result<bool> {
+  auto query = [this, &store, &after, &page, &pages]() -> Result<bool> {
+    ++pages;
     HANSA_TRY(page, deps_.catalog.read(find_unreferenced_objects, store, after));
     after = page.next;
     return !page.items.empty() || after.empty();
@@ -93,8 +96,9 @@ io::Task<Result<std::vector<DueTrash>>> BucketSweeper::next_trash(const std::str
 
 io::Task<Result<void>> BucketSweeper::trash_unreferenced(std::string store) {
   std::string after;
+  std::size_t pages = 0;
   do {
-    HANSA_CO_TRY(const auto objects, co_await next_unreferenced(store, after));
+    HANSA_CO_TRY(const auto objects, co_await next_unreferenced(store, after, pages));
     for (std::size_t at = 0; at < objects.size(); at += catalog::max_sweep_records) {
       HANSA_CO_TRY(const auto leader, co_await leadership());
       catalog::Planner plan = [chunk = slice(objects, at, catalog::max_sweep_records),
@@ -105,6 +109,8 @@ io::Task<Result<void>> BucketSweeper::trash_unreferenced(std::string store) {
       swept_ += removed;
     }
   } while (!after.empty());
+  const io::Duration pause = pause_after_object_scan(pages, options_.orphan_scan_interval);
+  paused_until_.insert_or_assign(store, deps_.clock.monotonic() + pause);
   co_return {};
 }
 
@@ -190,8 +196,9 @@ io::Task<Result<void>> BucketSweeper::dry_run(Cycle cycle, const PrintLine& prin
   };
   HANSA_CO_TRY(const TrashRules rules, trash_rules(cycle.store));
   std::string after;
+  std::size_t pages = 0;
   do {
-    HANSA_CO_TRY(const auto unreferenced, co_await next_unreferenced(cycle.store, after));
+    HANSA_CO_TRY(const auto unreferenced, co_await next_unreferenced(cycle.store, after, pages));
     for (const catalog::ObjectId& id : unreferenced) report(id.key, "nothing references " + id.digest.text());
   } while (!after.empty());
   do {

@@ -44,8 +44,9 @@ class BucketSweeper final : public BlobSweeper {
 
  private:
   Result<TrashRules> trash_rules(const std::string& store);
-  // These advance `after`, which is empty before the first and after the last page.
-  io::Task<Result<std::vector<catalog::ObjectId>>> next_unreferenced(const std::string& store, std::string& after);
+  // These advance `after`, which is empty before the first and after the last page. `pages` counts the reads.
+  io::Task<Result<std::vector<catalog::ObjectId>>> next_unreferenced(const std::string& store, std::string& after,
+                                                                     std::size_t& pages);
   io::Task<Result<std::vector<DueTrash>>> next_trash(const std::string& store, TrashRules rules, std::string& after);
 
   io::Task<Result<void>> trash_unreferenced(std::string store);
@@ -62,7 +63,8 @@ class BucketSweeper final : public BlobSweeper {
 
   Dependencies deps_;
   const Options& options_;
-  std::map<std::string, io::MonotonicTime> scanned_at_;  // When each store was last listed completely.
+  std::map<std::string, io::MonotonicTime> scanned_at_;    // When each store was last listed completely.
+  std::map<std::string, io::MonotonicTime> paused_until_;  // By store. See pause_after_object_scan().
   std::atomic<std::uint64_t> swept_ = 0;
 };
 

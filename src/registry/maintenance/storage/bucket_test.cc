@@ -5,6 +5,7 @@
 #include "catalog/plan/plan_adoption.h"
 #include "catalog/testing/fixture.h"
 #include "registry/maintenance/maintenance.h"
+#include "registry/maintenance/storage/bucket_garbage.h"
 #include "store/object_store/testing/memory_store.h"
 
 namespace hansa::maintenance::bucket_test {
@@ -122,6 +123,13 @@ TEST_F(BucketMaintenance, UnreferencedObjectsStayInTheTrashForAGracePeriodAndLea
   EXPECT_EQ(records(catalog::keys::trashed), 0U);
   EXPECT_EQ(main.requests["remove"], deletes);
   EXPECT_EQ(main.objects, image);
+}
+
+TEST(ObjectScans, ReadTheSamePagesADayAtTwoSizesAndRunAtLeastDaily) {
+  const io::Duration day = std::chrono::hours(24);
+  EXPECT_EQ(360 * (day / pause_after_object_scan(360, day)), 4320 * (day / pause_after_object_scan(4320, day)));
+  EXPECT_EQ(pause_after_object_scan(1, day), io::Duration::zero());
+  EXPECT_EQ(pause_after_object_scan(100'000, day), day);
 }
 
 TEST_F(BucketMaintenance, OnlyOldOrphansOfAKnownFormAreDeleted) {
