@@ -198,6 +198,9 @@ Result<void> copy_database(Vfs& vfs, const DatabaseOptions& options, const std::
   target.path = path;
   HANSA_TRY(const auto from, RealConnection::open(vfs, options, RealConnection::Role::reader));
   HANSA_TRY(const auto to, RealConnection::open(vfs, target, RealConnection::Role::writer));
+  // The copy of a view is a temporary file. A write-ahead log would double its writes and its space, and would keep a
+  // checksum of every page in memory.
+  if (!options.full_sync) HANSA_RETURN_IF_ERROR(to->execute("PRAGMA journal_mode=OFF;PRAGMA synchronous=OFF;"));
   return from->copy_to(*to);
 }
 
