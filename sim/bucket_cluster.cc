@@ -135,6 +135,7 @@ void BucketCluster::configure(Machine& machine, node::Ports& ports, node::Option
   bucket.cleanup_interval = std::chrono::seconds(5);
   bucket.storage.cache.max_bytes = options_.cache_bytes;
   bucket.storage.upload.part_size = blob::chunk_size;  // The largest layers then have two parts.
+  if (options_.copies_views) bucket.min_copied_view_bytes = 0;
   bucket.log.timings = short_timings(options_);
   bucket.log.checkpoint_part_bytes = 16 * KiB;
   bucket.log.on_stop = [this, name = machine.name](const Error& error) {

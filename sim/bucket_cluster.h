@@ -34,6 +34,7 @@ struct BucketClusterOptions {
   std::uint64_t cache_bytes = 1 * MiB;
   std::uint64_t checkpoint_entries = 20;
   io::Duration retention = std::chrono::seconds(1);  // Of trimmed entries.
+  bool copies_views = false;                         // A node with an empty disk asks its peers for a view.
   bool verbose = false;
 };
 

@@ -161,6 +161,7 @@ Outcome run_bucket(const SeedRun& run, bool verbose) {
   auto draw = world.random("cluster");
   const bool oracle = run.seed % oracle_every == 0;
   BucketClusterOptions options = draw_bucket_cluster(draw);
+  options.copies_views = run.seed % 3 == 0;
   options.verbose = verbose;
   if (run.members != 0) options.nodes = run.members;
   if (oracle) {  // The reference registry has no garbage collection and only one store.
