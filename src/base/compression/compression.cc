@@ -10,6 +10,9 @@
 namespace hansa::compression {
 namespace {
 
+// The default level often misses the longest of a dictionary's similar passages.
+constexpr int level_with_dictionary = 5;
+
 // Compression into a buffer of ZSTD_compressBound() bytes fails only if memory runs out.
 std::size_t must_succeed(std::size_t status) {
   HANSA_ASSERT(ZSTD_isError(status) == 0, "zstd failed to compress");
@@ -26,6 +29,8 @@ std::string compress(std::string_view bytes, std::string_view dictionary) {
   const std::unique_ptr<ZSTD_CCtx, decltype(&ZSTD_freeCCtx)> context(ZSTD_createCCtx(), &ZSTD_freeCCtx);
   HANSA_ASSERT(context != nullptr, "zstd is out of memory");
   must_succeed(ZSTD_CCtx_setParameter(context.get(), ZSTD_c_checksumFlag, 1));
+  const int level = dictionary.empty() ? ZSTD_CLEVEL_DEFAULT : level_with_dictionary;
+  must_succeed(ZSTD_CCtx_setParameter(context.get(), ZSTD_c_compressionLevel, level));
   must_succeed(ZSTD_CCtx_refPrefix(context.get(), dictionary.data(), dictionary.size()));
   std::string frame(ZSTD_compressBound(bytes.size()), '\0');
   frame.resize(must_succeed(ZSTD_compress2(context.get(), frame.data(), frame.size(), bytes.data(), bytes.size())));
