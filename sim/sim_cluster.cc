@@ -6,6 +6,7 @@
 #include "host/node/identity.h"
 #include "sim/ports/disk_tree.h"
 #include "store/blob/disk/blob_paths.h"
+#include "store/meta/etcd/packed_values.h"
 
 namespace hansa::sim {
 
@@ -173,8 +174,8 @@ bool SimCluster::compare_view(std::size_t i, std::vector<std::string>& differenc
       continue;
     }
     const auto& record = known->second;
-    if (record.value != row.value || record.mod != row.mod || record.create != row.create ||
-        record.version != row.version) {
+    if (meta::etcd::unpack_value(row.key, record.value) != row.value || record.mod != row.mod ||
+        record.create != row.create || record.version != row.version) {
       differences.push_back(name + " differs from etcd in " + row.key);
     }
     left.erase(known);

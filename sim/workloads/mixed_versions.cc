@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "catalog/records/records.h"
+#include "store/meta/etcd/packed_values.h"
 
 namespace hansa::sim {
 namespace {
@@ -90,11 +91,13 @@ meta::etcd::ChannelFactory MixedVersions::channels(meta::etcd::ChannelFactory ba
 // Deterministic, so that a resubmitted request stays identical.
 void MixedVersions::add_field(TxnRequest& request) {
   for (auto& one : request.success) {
-    if (one.kind != TxnOperation::Kind::put) continue;
-    Json json = Json::parse(one.value, nullptr, false);
+    if (one.kind != TxnOperation::Kind::put || !one.key.starts_with(etcd_prefix)) continue;
+    const std::string key = one.key.substr(etcd_prefix.size());
+    const std::string text = meta::etcd::unpack_value(key, one.value);
+    Json json = Json::parse(text, nullptr, false);
     if (!is_record(json)) continue;
     json[newer_field] = {{"since", 2}};
-    one.value = json.dump();
+    one.value = text == one.value ? json.dump() : meta::etcd::pack_value(key, json.dump());
   }
 }
 

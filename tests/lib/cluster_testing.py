@@ -21,6 +21,7 @@ import urllib.parse
 
 import cluster as tool
 import hansa_testing as ht
+import packed_values
 
 NO_ANSWER = (OSError, http.client.HTTPException)  # raised when a node is down or does not respond
 LEASE_WAIT = 2.2  # seconds; how long a write waits for a silent reader with the default cluster.readLease
@@ -305,8 +306,9 @@ class TestCluster:
     def etcd_records(self):
         """Returns the records in etcd that every view must contain, as {key: (value, create, mod, version)}."""
         cut = len(PREFIX)
-        return {k[cut:]: (v, c, m, n) for k, c, m, n, v in self.etcd_range(PREFIX, keys_only=False)
-                if is_persistent(k[cut:])}
+        with contextlib.closing(packed_values.Unpacker()) as values:
+            return {k[cut:]: (values.unpack(v), c, m, n) for k, c, m, n, v in self.etcd_range(PREFIX, keys_only=False)
+                    if is_persistent(k[cut:])}
 
     def commits(self):
         """Returns the number of registry commits. Each commit writes the key `head` once."""

@@ -2,6 +2,7 @@
 import base64
 import contextlib
 import json
+import random
 import uuid
 
 import cluster_testing as ct
@@ -15,6 +16,7 @@ SETTINGS = {'storage': {'gcDelay': '4s'}, 'http': {'auth': {'localUsers': True}}
             'cluster': {'metadata': {'managed': {'quota': QUOTA}}}}
 TRANSIENT = 'wait a few minutes|wait for it|try again|unreachable|did not confirm'  # what an error says if waiting helps
 CONFIG = b'{}'
+NOISE_PER_LAYER = 88  # random bytes, which keep a record large although etcd stores it compressed
 
 
 def set_quota(node, kind, quota):
@@ -49,7 +51,8 @@ class Row(fr.Row):
         return cluster
 
     def push(self, client, number):
-        manifest = ct.manifest_of(CONFIG, self.layers, annotations={'build': str(number)})
+        noise = base64.b64encode(random.Random(number).randbytes(NOISE_PER_LAYER * len(self.layers))).decode()
+        manifest = ct.manifest_of(CONFIG, self.layers, annotations={'build': str(number), 'noise': noise})
         for blob in [CONFIG, *self.layers] if not self.pushed else []:
             client.push_blob(self.repository, blob)
         return client.push_manifest(self.repository, f'v{number}', manifest)

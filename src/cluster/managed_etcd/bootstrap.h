@@ -13,6 +13,7 @@ namespace hansa::managed_etcd {
 // Copies the records of `from` into an empty etcd under `prefix` and returns their number. `from` must not change
 // during the call. Each batch also writes the key `head`.
 //
+//  - Values are packed if the format of `from` allows it.
 //  - Tags are copied last, because a tag is visible only if its manifest is not newer than the tag.
 //  - The copy gives all records new revisions, so the order of pushes is stored in the records as ranks
 //    (catalog::with_ranks()). This includes deleted content that the history of tags can restore.

@@ -4,6 +4,7 @@
 #include "catalog/records/push_order.h"
 #include "catalog/testing/fixture.h"
 #include "sim/ports/etcd_model.h"
+#include "store/meta/etcd/packed_values.h"
 
 namespace hansa::managed_etcd::bootstrap_test {
 namespace {
@@ -40,11 +41,22 @@ TEST_F(BootstrapTest, TagsKeepTheirPushOrder) {
     for (const std::string& tag : pushed) {
       const auto& stored = etcd.state().keys.at("hansa/tag/" + repository + ":" + tag);
       EXPECT_GT(stored.mod, mod("manifest/" + repository + "@" + catalog::testing::digest("image " + tag).text()));
-      const auto now = catalog::push_order_of(catalog::decode<catalog::TagRecord>(stored.value).value(), stored.mod);
+      const std::string value = meta::etcd::unpack_value("tag/" + repository + ":" + tag, stored.value);
+      const auto now = catalog::push_order_of(catalog::decode<catalog::TagRecord>(value).value(), stored.mod);
       EXPECT_GT(now, last) << repository << ":" << tag;
       last = now;
     }
   }
+}
+
+TEST_F(BootstrapTest, RecordsOfFormatThreeArePacked) {
+  fixture.put("app", "m", image({}), {"v1"});
+  fixture.must([](const catalog::Planning& planning) -> Result<catalog::Plan> {
+    return catalog::Plan{meta::Commit{planning.operation, {}, {{"format", R"({"f":1,"number":3})"}}, {}}, std::nullopt};
+  });
+  copy();
+  const std::string& stored = etcd.state().keys.at("hansa/tag/app:v1").value;
+  EXPECT_LT(stored.size(), meta::etcd::unpack_value("tag/app:v1", stored).size());
 }
 
 TEST_F(BootstrapTest, TagOfDeletedManifestDoesNotReappear) {

@@ -15,7 +15,7 @@ constexpr std::size_t load_page = 1000;  // Keys per range request.
 constexpr io::Duration follow_pause = std::chrono::milliseconds(100);
 constexpr io::Duration load_attempt = std::chrono::seconds(10);  // The deadline for one page.
 
-// Adds the events of `reply` to `open`, grouped by revision, and strips `prefix` from their keys.
+// Adds the events of `reply` to `open`, grouped by revision, without `prefix` and with unpacked values.
 void collect(WatchReply& reply, std::string_view prefix, Revision applied, std::map<Revision, ChangeSet>& open) {
   for (auto& event : reply.events) {
     const Revision at = event.now.mod;
@@ -23,6 +23,7 @@ void collect(WatchReply& reply, std::string_view prefix, Revision applied, std::
     auto& set = open[at];
     set.revision = at;
     event.now.key.erase(0, prefix.size());
+    event.now.value = unpack_value(event.now.key, std::move(event.now.value));
     set.changes.push_back({.now = std::move(event.now), .deleted = event.deleted});
   }
 }
@@ -70,6 +71,7 @@ Result<void> EtcdStore::observe_view() {
   HANSA_TRY(const auto view, replica_->read());
   HANSA_TRY(const auto own, view->get(writer_.state().key));
   if (own != nullptr) writer_.observe(own->key, own->mod);
+  HANSA_TRY(packs_, allows_packing(*view));
   return alarms_.observe(*view);
 }
 
@@ -209,6 +211,7 @@ io::Task<Result<void>> EtcdStore::apply(std::vector<ChangeSet> sets) {
     heads_.add(applied_head_);
     for (const Change& change : set.changes) {
       alarms_.observe(change);
+      if (change.now.key == registry_format_key) packs_ = allows_packing(change.now.value);
       if (!change.deleted && change.now.key.starts_with(writer_prefix)) writer_.observe(change.now.key, set.revision);
     }
     if (sequence == Sequence::foreign) {
@@ -343,7 +346,10 @@ io::Task<Result<EtcdStore::Loaded>> EtcdStore::load_from_etcd() {
       health.loaded_keys += reply.values.size();
       health.target = std::max(health.target, reply.header.revision);
     });
-    auto work = [this, &reply] { return replica_->load(reply.values); };
+    auto work = [this, &reply] {
+      for (auto& record : reply.values) record.value = unpack_value(record.key, std::move(record.value));
+      return replica_->load(reply.values);
+    };
     HANSA_CO_RETURN_IF_ERROR(co_await feed_thread_.run(std::move(work)));
     if (!more) co_return loaded;
   }

@@ -14,6 +14,7 @@
 #include "store/meta/etcd/alarm.h"
 #include "store/meta/etcd/commit_batcher.h"
 #include "store/meta/etcd/endpoints.h"
+#include "store/meta/etcd/packed_values.h"
 #include "store/meta/etcd/rules.h"
 #include "store/meta/etcd/space_guard.h"
 #include "store/meta/etcd/store.h"
@@ -158,7 +159,7 @@ class EtcdStore final : public Store {
   void interrupt();                        // Cancels the current watch. Call only on the executor.
   void interrupt_older(io::Duration age);  // Cancels the current watch if it is at least `age` old.
   void publish_position();
-  Result<void> observe_view();  // Passes the records of a view that no watch has delivered to alarms_ and writer_.
+  Result<void> observe_view();  // Updates alarms_, writer_ and packs_ from records that no watch has delivered.
   Revision mod_in_view(const std::string& key);
 
   // divergence.cc
@@ -193,6 +194,7 @@ class EtcdStore final : public Store {
   OwnWriter writer_;
   CommitBatcher commits_;
   SpaceGuard space_;
+  std::atomic<bool> packs_ = false;  // The format in the view allows packed values.
 
   mutable Mutex health_mutex_;
   StoreHealth health_ HANSA_GUARDED_BY(health_mutex_);  // Without the alarm and the space.

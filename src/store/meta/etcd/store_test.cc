@@ -1,10 +1,85 @@
 // Tests etcd::Store against a simulated etcd with injected faults.
+#include "store/meta/etcd/packed_values.h"
 #include "store/meta/etcd/testing/store_fixture.h"
+#include "store/meta/sqlite/replica.h"
 
 namespace hansa::meta::etcd::testing::store_test {
 namespace {
 
 using sim::TxnFate;
+
+const std::string tag_json = R"({"d":"sha256:)" + std::string(64, 'a') + R"(","f":1,"unknown":[1.50, "ABCDEF0123"]})";
+
+TEST(PackedValues, RestoreEveryByte) {
+  sim::SimRandom random(1);
+  std::vector<std::string> values{"", "{}", tag_json + '\0', tag_json + '\1', tag_json + "\xf5"};
+  values.emplace_back(max_commit_bytes - 1, 'x');
+  values.emplace_back(max_commit_bytes, 'x');
+  for (std::size_t digits = 0; digits < 600; ++digits) values.push_back(tag_json + random.hex(300).substr(0, digits));
+  for (const std::string& value : values) EXPECT_EQ(unpack_value("tag/a:b", pack_value("tag/a:b", value)), value);
+  EXPECT_EQ(pack_value("node/a", tag_json), tag_json);
+}
+
+TEST(PackedValues, DamageNeverYieldsAnotherRecord) {
+  const std::string packed = pack_value("tag/a:b", tag_json);
+  for (std::size_t at = 0; at < packed.size(); ++at) {
+    std::string damaged = packed;
+    damaged[at] ^= 4;
+    const std::string read = unpack_value("tag/a:b", damaged);
+    EXPECT_TRUE(read == damaged || read == tag_json) << at;
+  }
+}
+
+// This value repeats the whole dictionary, so its checksum fails after a change that would make records unreadable.
+TEST(PackedValues, ValuesOfFormatThreeStayReadable) {
+  constexpr char stored[] =
+      "\xf5\x64\x63\x06\x9d\x00\x00\x20\x22\x61\x00\xab\x03\x00\xf8"
+      "\x38\x15\x99\x4a\x2b\xff\x01\x8c\x2f\x63\x01\xe7\x56\xe0\x4e";
+  const std::string json = unpack_value("tag/a:b", std::string(stored, sizeof stored - 1));
+  EXPECT_EQ(json.size(), 2346U);
+  EXPECT_TRUE(json.ends_with(R"("when":abababababab)"));
+}
+
+TEST_F(EtcdStoreTest, ValuesArePackedFromFormatThreeOnAndViewsShowBothForms) {
+  const auto stored = [this](const std::string& key) { return etcd_.state().keys.at("hansa/" + key).value; };
+  start();
+  committed("format", R"({"number":2})");
+  committed("tag/a:old", tag_json);
+  EXPECT_EQ(stored("tag/a:old"), tag_json);
+  committed("format", R"({"number":3})");
+  // The store follows the raise, then reopens its view, and then loads a new one.
+  for (const char* next_view : {"/data/view.db", "/data/other.db", "/data/other.db"}) {
+    committed("tag/a:new", tag_json);
+    EXPECT_LT(stored("tag/a:new").size(), tag_json.size());
+    stop();
+    view_ = next_view;
+    start();
+    EXPECT_EQ(get("tag/a:old"), tag_json);
+    EXPECT_EQ(get("tag/a:new"), tag_json);
+    EXPECT_EQ(store_->health().resyncs, 0U);
+  }
+}
+
+TEST_F(EtcdStoreTest, AViewThatAnOlderVersionFilledWithPackedValuesIsReloaded) {
+  start();
+  committed("tag/a:first", tag_json);
+  committed("format", R"({"number":3})");
+  const Revision revision = committed("tag/a:second", tag_json);
+  stop();
+  {
+    std::vector<KeyValue> records;
+    for (const auto& [key, record] : etcd_.state().keys) {
+      records.push_back(record);
+      records.back().key = key.substr(StoreOptions().prefix.size());
+    }
+    const auto view = sqlite::Replica::open(disk_, clock_, log_, {.path = view_}, {}).value();
+    const std::string origin = view->position().origin;
+    ASSERT_TRUE(view->begin_load() && view->load(records) && view->finish_load(revision, origin));
+  }
+  start();
+  EXPECT_EQ(get("tag/a:second"), tag_json);
+  EXPECT_EQ(store_->health().alarm, "");
+}
 
 TEST_F(EtcdStoreTest, AServerThatIsTooOldEndsReadyWithAClearError) {
   etcd_.version = "3.3.27";
