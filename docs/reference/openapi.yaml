@@ -216,6 +216,30 @@ paths:
                 required: [join]
                 properties: {join: {type: string}}
         default: {$ref: '#/components/responses/Error'}
+  /v2/_hansa/local/record:
+    get:
+      operationId: showRecord
+      tags: [administration]
+      summary: One record of the metadata, as this node's view has it.
+      x-local: true
+      parameters:
+        - {name: key, in: query, required: true, example: format, schema: {type: string}}
+      responses:
+        '200':
+          description: The record and its revisions.
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [key, createRevision, modRevision, version]
+                properties:
+                  key: {type: string}
+                  createRevision: {type: integer}
+                  modRevision: {type: integer}
+                  version: {type: integer, description: The number of writes since the record was created.}
+                  value: {description: The JSON of the record.}
+                  hex: {type: string, description: The bytes of a record that is not JSON.}
+        default: {$ref: '#/components/responses/Error'}
   /v2/_hansa/local/fixed-keys:
     get:
       operationId: fixedKeys

@@ -92,7 +92,7 @@ ROWS = [
     Row('GET DELETE', H + '/admin/cache-credentials', ADMINISTRATOR),
 
     *(Row('GET', f'{H}/local/{path}', LOCAL) for path in (
-        'fixed-keys', 'backup/hold', 'backup/snapshot', 'backup/blob', 'backup/blob-size')),
+        'fixed-keys', 'record', 'backup/hold', 'backup/snapshot', 'backup/blob', 'backup/blob-size')),
     *(Row('POST', f'{H}/local/{path}', LOCAL) for path in (
         'join-url', 'allow-anonymous', 'cache-credentials', 'suspended/resume', 'resume-robots')),
 ]

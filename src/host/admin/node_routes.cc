@@ -5,6 +5,7 @@
 #include <optional>
 #include <utility>
 
+#include "base/bytes.h"
 #include "host/admin/paths.h"
 #include "host/api/admin/route.h"
 #include "host/node/space_advice.h"
@@ -112,6 +113,26 @@ api::JsonAnswer issue_join_url(const MakeJoinUrl& join_url, api::AdminCall& call
   co_return Json{{"join", url}};
 }
 
+// Passes no barrier, so that the operator can also inspect a node during an outage.
+api::JsonAnswer show_stored_record(node::Node& node, api::AdminCall& call) {
+  const auto key = call.query.required<std::string>("key");
+  HANSA_CO_RETURN_IF_ERROR(call.finish());
+  HANSA_CO_TRY(const auto record, node.catalog().read(&catalog::Snapshot::get, key));
+  if (record == nullptr) {
+    co_return make_error(
+        ErrorCode::not_found,
+        "no record has the key " + key + " on this node; a key is like tag/team/app:v1, without etcd's prefix");
+  }
+  Json answer{
+      {"key", key}, {"createRevision", record->create}, {"modRevision", record->mod}, {"version", record->version}};
+  if (Json value = parse_json(record->value); !value.is_discarded()) {
+    answer["value"] = std::move(value);
+  } else {
+    answer["hex"] = hex_encode(as_bytes(record->value));
+  }
+  co_return answer;
+}
+
 }  // namespace
 
 Json scrub_json(const blob::ScrubReport& report, bool on_bucket) {
@@ -138,6 +159,7 @@ std::vector<api::Route> node_routes(node::Node& node, MakeJoinUrl join_url) {
           on_node(check_may_stop)),
       api::json_route({.method = post, .pattern = "/v2/_hansa/cluster/{operation}", .need = Need::admin},
                       on_node(change_cluster)),
+      api::json_route({.pattern = record_path, .need = Need::local}, on_node(show_stored_record)),
       api::json_route({.method = post, .pattern = join_url_path, .need = Need::local, .first_loop = true},
                       std::bind_front(issue_join_url, std::move(join_url))),
   };

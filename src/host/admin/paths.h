@@ -13,6 +13,7 @@ inline constexpr const char* gc_undo_path = "/v2/_hansa/admin/gc/undo";
 inline constexpr const char* scrub_path = "/v2/_hansa/admin/scrub";
 inline constexpr const char* routes_path = "/v2/_hansa/admin/routes";
 inline constexpr const char* join_url_path = "/v2/_hansa/local/join-url";
+inline constexpr const char* record_path = "/v2/_hansa/local/record";
 inline constexpr const char* fixed_keys_path = "/v2/_hansa/local/fixed-keys";
 
 }  // namespace hansa::admin

@@ -1,4 +1,4 @@
-// `hansa metadata` saves and restores the metadata alone, for a cluster whose blobs still exist.
+// `hansa metadata` prints records, and saves and restores the metadata alone, for a cluster whose blobs still exist.
 #include <sys/stat.h>
 
 #include <csignal>
@@ -7,11 +7,13 @@
 #include <utility>
 #include <vector>
 
+#include "base/strings.h"
 #include "extensions/accounts/node_part.h"
 #include "extensions/backup/access/review.h"
 #include "extensions/backup/setup/backup_parts.h"
 #include "extensions/backup/setup/commands.h"
 #include "extensions/backup/setup/credentials_choice.h"
+#include "host/admin/paths.h"
 #include "host/bootstrap/etcd_snapshot.h"
 #include "host/cli/offline_report.h"
 #include "host/server/data_directory.h"
@@ -31,6 +33,11 @@ Examples:
 constexpr const char* restore_log_help =
     R"(Stop all nodes first. The command starts from a checkpoint, or from a view that a node has saved, and applies the
 entries that still follow it. It discards pushes only with --discard-newer and --credentials.)";
+
+Result<void> print_stored_record(Call& call) {
+  return call.show({.path = admin::record_path, .query = call.fields()},
+                   [](const Json& record) { print_line(std::string(strings::trim_end(format_json_file(record)))); });
+}
 
 Result<void> save_snapshot(OfflineReport& out) {
   ::umask(owner_only_umask);
@@ -160,10 +167,13 @@ Result<void> run_log_restore(OfflineReport& out) {
 }  // namespace
 
 void add_metadata_command(Commands& commands) {
-  Command& command = commands.add(Topic::backup, "metadata", "Save or restore a cluster's metadata without the blobs");
+  Command& command = commands.add(Topic::backup, "metadata", "Show, save or restore metadata without the blobs");
   command.details(metadata_help);
   const Options consent = {CredentialsChoice::option(),
                            flag("--discard-newer", "Go on even if acknowledged changes would be lost")};
+  command.verb("show", "Print a record of a running node as JSON")
+      .with({argument("KEY", "Key of the record, such as tag/team/app:v1").field("key")})
+      .local("records contain the secrets of the registry", print_stored_record);
   command.verb("snapshot", "Write a snapshot of a member's etcd")
       .with({argument("FILE", "Where to write it; FILE.json describes it")})
       .local("a snapshot contains the secrets of the cluster", with_report(save_snapshot));
