@@ -38,7 +38,7 @@ struct Voter {  // A member of etcd: a voter or a learner.
   std::string client_url = {};  // Empty if the member has never started.
   bool learner = false;
   bool responding = false;  // Whether it responded to the latest status request and has neither stalled nor diverged.
-  bool unresponsive_too_long = false;  // Whether it has not responded for longer than the repair delay.
+  bool unresponsive_too_long = false;  // Whether it has been silent for the repair delay and copy_allowance().
   bool leader = false;                 // This and the following fields come from the member's own status.
   std::uint64_t applied = 0;           // The applied Raft index.
   std::uint64_t db_size = 0;           // The size of the database file in bytes.

@@ -13,6 +13,14 @@ constexpr io::Duration longest_expected_pause = std::chrono::minutes(2);
 
 }  // namespace
 
+io::Duration copy_allowance(std::uint64_t file) {
+  return std::chrono::seconds(file / min_copy_rate);
+}
+
+std::uint64_t snapshots_to_keep(std::uint64_t size) {
+  return std::clamp(kept_snapshot_bytes / std::max<std::uint64_t>(size, 1), min_kept_snapshots, max_kept_snapshots);
+}
+
 meta::etcd::DatabaseSize largest_size(std::span<const VoterSize> voters) {
   meta::etcd::DatabaseSize out;
   for (const VoterSize& voter : voters) {

@@ -11,6 +11,7 @@
 #include <string>
 #include <vector>
 
+#include "base/bytes.h"
 #include "base/io/clock.h"
 #include "store/meta/etcd/space.h"
 
@@ -27,6 +28,17 @@ inline constexpr io::Duration min_reclaim_pause = std::chrono::seconds(3);
 inline constexpr io::Duration max_reclaim_pause = std::chrono::minutes(2);
 // The pause between runs while the use stays above meta::etcd::warning_percent and a run is unlikely to free much.
 inline constexpr io::Duration idle_reclaim_pause = std::chrono::hours(1);
+
+// Returns the time that a deadline gains for work that copies a whole database file, such as a defragmentation or the
+// transfer to a new voter. For example, 8 GiB add 17 minutes.
+inline constexpr std::uint64_t min_copy_rate = 8 * MiB;  // Per second.
+io::Duration copy_allowance(std::uint64_t file);
+
+// Returns how many periodic snapshots of this size a member keeps on the disk that also has its blobs.
+inline constexpr std::uint64_t min_kept_snapshots = 2;
+inline constexpr std::uint64_t max_kept_snapshots = 24;
+inline constexpr std::uint64_t kept_snapshot_bytes = 16 * GiB;
+std::uint64_t snapshots_to_keep(std::uint64_t size);
 
 struct VoterSize {
   std::string endpoint;

@@ -61,5 +61,12 @@ TEST(SpacePlan, DisarmsOnceMembersCanRegister) {
   EXPECT_FALSE(may_disarm({.file = 10}, 100));
 }
 
+TEST(KeptSnapshots, AreFewerForALargeDatabase) {
+  EXPECT_EQ(snapshots_to_keep(0), 24U);
+  EXPECT_EQ(snapshots_to_keep(600 * MiB), 24U);
+  EXPECT_EQ(snapshots_to_keep(4 * GiB), 4U);
+  EXPECT_EQ(snapshots_to_keep(20 * GiB), 2U);
+}
+
 }  // namespace
 }  // namespace hansa::managed_etcd::space_plan_test

@@ -140,9 +140,9 @@ io::Task<Result<void>> SpaceReclaimer::compact() {
   const meta::Revision revision = size_.revision;
   HANSA_CO_RETURN_IF_ERROR(co_await io::sleep_for(catch_up_time));
   ports_.log.info("compacting etcd because space is short", {{"revision", revision}, {"bytes", size_.used}});
+  const io::Duration deadline = reclaim_deadline + copy_allowance(size_.file);
   for (const VoterSize& voter : std::vector(voters_)) {
-    if (voter.responding)
-      HANSA_CO_RETURN_IF_ERROR(co_await channels_.at(voter.endpoint)->compact(revision, reclaim_deadline));
+    if (voter.responding) HANSA_CO_RETURN_IF_ERROR(co_await channels_.at(voter.endpoint)->compact(revision, deadline));
   }
   co_await poll();
   co_return {};
@@ -156,7 +156,8 @@ io::Task<Result<void>> SpaceReclaimer::defragment() {
     if (voter != voters_.end() && voter->responding) {
       ports_.log.info("defragmenting the database of an etcd voter",
                       {{"endpoint", endpoint}, {"bytes", voter->size.file}, {"used_bytes", voter->size.used}});
-      HANSA_CO_RETURN_IF_ERROR(co_await channels_.at(endpoint)->defragment(reclaim_deadline));
+      const io::Duration deadline = reclaim_deadline + copy_allowance(size_.file);
+      HANSA_CO_RETURN_IF_ERROR(co_await channels_.at(endpoint)->defragment(deadline));
       co_await poll();
     }
     std::erase(to_defragment_, endpoint);

@@ -52,7 +52,6 @@ struct SupervisorOptions {
   std::size_t voters = 3;
   std::vector<std::string> endpoints;  // The last known client URLs of the voters.
   io::Duration snapshot_interval{};    // 0 disables periodic snapshots.
-  std::size_t snapshots_kept = 24;
   std::string snapshot_directory;
   // Fails if the snapshot disk lacks space for `bytes` more. If null, space is not checked. Called from any thread.
   std::function<Result<void>(std::uint64_t bytes)> check_space = nullptr;

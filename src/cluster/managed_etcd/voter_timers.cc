@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "cluster/managed_etcd/space_plan.h"
+
 namespace hansa::managed_etcd {
 namespace {
 
@@ -15,6 +17,9 @@ io::Duration measure(std::optional<io::MonotonicTime>& since, bool holds, io::Mo
 
 void VoterTimers::update(std::vector<Voter>& voters, io::MonotonicTime now) {
   const auto leader = std::ranges::find(voters, true, &Voter::leader);
+  // A new member is silent until it has received and indexed the database. Removing it earlier would start that again.
+  for (const Voter& voter : voters) largest_file_ = std::max(largest_file_, voter.db_size);
+  const io::Duration max_silence = repair_delay + copy_allowance(largest_file_);
   std::map<std::uint64_t, Timer> next;
   for (Voter& voter : voters) {
     Timer& timer = next[voter.id] = timers_[voter.id];
@@ -26,7 +31,7 @@ void VoterTimers::update(std::vector<Voter>& voters, io::MonotonicTime now) {
     timer.applied = voter.applied;
     const io::Duration silent = measure(timer.silent_since, !voter.responding, now);
     voter.unresponsive_for_a_while = silent > stuck_delay;
-    voter.unresponsive_too_long = silent > repair_delay;
+    voter.unresponsive_too_long = silent > max_silence;
   }
   timers_ = std::move(next);
 }

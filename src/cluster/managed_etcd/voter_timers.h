@@ -36,6 +36,7 @@ class VoterTimers {
     std::optional<io::MonotonicTime> silent_since;
   };
   std::map<std::uint64_t, Timer> timers_;  // By member id.
+  std::uint64_t largest_file_ = 0;         // In bytes, over all polls, because a busy voter may miss one.
 };
 
 }  // namespace hansa::managed_etcd

@@ -32,6 +32,16 @@ class VoterTimersTest : public ::testing::Test {
   std::uint64_t own_ = 100;
 };
 
+TEST_F(VoterTimersTest, ALearnerGetsTimeToReceiveALargeDatabase) {
+  std::vector<Voter> voters{voter(1, 100), {.id = 2, .name = "", .learner = true}};
+  voters[0].db_size = std::uint64_t{8} << 30U;
+  timers_.update(voters, now_);
+  timers_.update(voters, now_ + 25min);
+  EXPECT_FALSE(voters[1].unresponsive_too_long);
+  timers_.update(voters, now_ + 30min);
+  EXPECT_TRUE(voters[1].unresponsive_too_long);
+}
+
 TEST_F(VoterTimersTest, IdleAndSlowVotersAreHealthy) {
   poll(3 * stall_delay, 0, 0);
   EXPECT_TRUE(degraded(cluster_).empty());
