@@ -13,19 +13,43 @@ constexpr io::Duration throughput_sample_interval = std::chrono::seconds(1);  //
 
 }  // namespace
 
-MissingBlobs::Entry& MissingBlobs::add(const Blob& blob, io::MonotonicTime now) {
-  const auto [at, added] = entries_.try_emplace(blob.digest);
-  Entry& entry = at->second;
-  if (!added) {
+MissingBlobs::Entry* MissingBlobs::add(const Blob& blob, io::MonotonicTime now, std::size_t limit) {
+  if (const auto at = entries_.find(blob.digest); at != entries_.end()) {
     // An older revision also references the blob, so the watermark must stay below that one.
-    if (blob.since < entry.since) reschedule(blob.digest, entry, blob.since, entry.due);
-    return entry;
+    if (blob.since < at->second.since) reschedule(blob.digest, at->second, blob.since, at->second.due);
+    return &at->second;
   }
+  // The blob may be one of those that the pass looks for. Only the end of the pass proves that none is left.
+  if (awaited_.count > 1) --awaited_.count;
+  awaited_.bytes -= std::min(awaited_.bytes, blob.size);
+  if (since_.size() >= limit) {
+    omit(blob.since, blob.size);
+    return nullptr;
+  }
+  Entry& entry = entries_[blob.digest];
   entry = {.since = blob.since, .size = blob.size, .first_attempt = {}, .due = now};
   bytes_ += blob.size;
   since_.insert(blob.since);
   queue_.insert(due_of(blob.digest, entry));
-  return entry;
+  return &entry;
+}
+
+void MissingBlobs::omit(catalog::Revision since, std::uint64_t size) {
+  ++omitted_.count;
+  omitted_.bytes += size;
+  omitted_.since = std::min(omitted_.since, since);
+}
+
+void MissingBlobs::begin_pass() {
+  awaited_.count += omitted_.count;
+  awaited_.bytes += omitted_.bytes;
+  awaited_.since = std::min(awaited_.since, omitted_.since);
+  omitted_ = {};
+}
+
+bool MissingBlobs::needs_pass() const {
+  if (awaits_pass_end() || omitted_.count == 0) return false;
+  return omits_obtainable() ? has_space() : since_.empty();
 }
 
 // Changes the sort keys of an entry and updates the indexes.
@@ -48,14 +72,21 @@ void MissingBlobs::make_exception(const oci::Digest& digest, Entry& entry) {
   ++changes_;
 }
 
-void MissingBlobs::add_pending(const Blob& blob, io::MonotonicTime now) {
-  add(blob, now);
+void MissingBlobs::add_pending(const Blob& blob, io::MonotonicTime now, bool by_scan) {
+  add(blob, now, by_scan ? limit_ / 2 : limit_);
+}
+
+bool MissingBlobs::holds_back(const oci::Digest& digest, catalog::Revision revision) const {
+  const auto at = entries_.find(digest);
+  return at != entries_.end() && !at->second.is_exception && at->second.since <= revision;
 }
 
 void MissingBlobs::add_lost(const Blob& blob, io::MonotonicTime now) {
-  Entry& entry = add(blob, now);
-  reschedule(blob.digest, entry, entry.since, {});  // Queue it ahead of the backlog of a new member.
-  make_exception(blob.digest, entry);
+  const bool becomes_exception = exceptions_.size() < catalog::max_exceptions;
+  Entry* const entry = add(blob, now, becomes_exception ? limit_ + 1 : limit_);
+  if (entry == nullptr) return;
+  reschedule(blob.digest, *entry, entry->since, {});  // Queue it ahead of the backlog of a new member.
+  make_exception(blob.digest, *entry);
 }
 
 std::uint64_t MissingBlobs::remove(const oci::Digest& digest) {
@@ -87,7 +118,15 @@ bool MissingBlobs::fail(const oci::Digest& digest, io::MonotonicTime now) {
   const auto at = entries_.find(digest);
   if (at == entries_.end() || !at->second.in_flight) return false;
   Entry& entry = at->second;
-  if (now - entry.first_attempt.value_or(now) >= give_up_after) make_exception(digest, entry);
+  const bool is_overdue = now - entry.first_attempt.value_or(now) >= give_up_after;
+  if (is_overdue) make_exception(digest, entry);
+  // Blobs that keep failing give up their entries, because they would otherwise prevent the fetch of the omitted ones.
+  if (is_overdue && !entry.is_exception && !has_space() && omits_obtainable()) {
+    omit(entry.since, entry.size);
+    if (is_unobtainable(digest)) ++omitted_.unobtainable;
+    remove(digest);
+    return true;
+  }
   entry.in_flight = false;
   entry.due = now + (entry.is_exception ? exception_retry_delay : pending_retry_delay);
   queue_.insert(due_of(digest, entry));
@@ -98,7 +137,13 @@ void MissingBlobs::mark_unobtainable(const oci::Digest& digest) {
   if (entries_.contains(digest)) unobtainable_.insert(digest);
 }
 
+void MissingBlobs::forget_unobtainable() {
+  unobtainable_.clear();
+  omitted_.unobtainable = 0;
+}
+
 bool MissingBlobs::lacks_obtainable(catalog::Revision revision) const {
+  if (omits_obtainable() && std::min(omitted_.since, awaited_.since) <= revision) return true;
   if (unobtainable_.size() == entries_.size()) return false;
   return std::ranges::any_of(
       entries_, [&](const auto& entry) { return entry.second.since <= revision && !is_unobtainable(entry.first); });
@@ -119,8 +164,9 @@ std::optional<oci::Digest> MissingBlobs::next(io::MonotonicTime now) {
 }
 
 catalog::Revision MissingBlobs::covered(catalog::Revision limit) const {
-  if (since_.empty() || mutant(Mutant::watermark_before_backfill)) return limit;
-  const catalog::Revision oldest = *since_.begin();
+  if (pending_count() == 0 || mutant(Mutant::watermark_before_backfill)) return limit;
+  catalog::Revision oldest = std::min(omitted_.since, awaited_.since);
+  if (!since_.empty()) oldest = std::min(oldest, *since_.begin());
   return std::min(limit, oldest == 0 ? 0 : oldest - 1);
 }
 

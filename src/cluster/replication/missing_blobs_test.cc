@@ -142,5 +142,34 @@ TEST(ThroughputEstimator, EstimatesRemainingTimeFromRecentThroughput) {
   EXPECT_FALSE(estimator.time_for(500));
 }
 
+TEST(MissingBlobs, OmittedBlobsHoldTheWatermarkBackUntilAPassEnds) {
+  for (const std::uint64_t count : {10U, 1000U}) {
+    MissingBlobs missing(4);
+    for (std::uint64_t i = 1; i <= count; ++i) missing.add_pending(blob(std::to_string(i), i), start);
+    EXPECT_EQ(missing.pending_count(), count);
+    EXPECT_EQ(missing.bytes(), 10 * count);
+    EXPECT_FALSE(missing.needs_pass());
+    while (const auto next = missing.next(start)) missing.remove(*next);
+    EXPECT_EQ(missing.pending_count(), count - 4);
+    ASSERT_TRUE(missing.needs_pass());
+    missing.begin_pass();
+    EXPECT_EQ(missing.covered(5000), 4U);
+    EXPECT_TRUE(missing.lacks_obtainable(5000));
+    missing.end_pass();
+    EXPECT_EQ(missing.covered(5000), 5000U);
+  }
+}
+
+TEST(MissingBlobs, BlobsThatKeepFailingMakeSpaceForOmittedOnes) {
+  MissingBlobs missing(2);
+  for (const char* name : {"a", "b", "omitted"}) missing.add_pending(blob(name, 7), start);
+  for (std::size_t i = 0; i < catalog::max_exceptions; ++i) missing.add_lost(blob(std::to_string(i), 1), start);
+  EXPECT_EQ(missing.exception_count(), catalog::max_exceptions);
+  while (const auto next = missing.next(start)) missing.fail(*next, start + give_up_after);
+  EXPECT_TRUE(missing.needs_pass());
+  EXPECT_EQ(missing.pending_count(), 3U);
+  EXPECT_EQ(missing.covered(50), 6U);
+}
+
 }  // namespace
 }  // namespace hansa::cluster::missing_blobs_test

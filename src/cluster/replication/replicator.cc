@@ -145,6 +145,7 @@ io::Task<Result<void>> Replicator::round() {
   HANSA_CO_RETURN_IF_ERROR(co_await process_feed());
   HANSA_CO_RETURN_IF_ERROR(co_await process_unread());
   HANSA_CO_RETURN_IF_ERROR(co_await process_absent());
+  HANSA_CO_RETURN_IF_ERROR(co_await find_omitted());
   co_return co_await publish(verified);
 }
 
@@ -259,7 +260,7 @@ Result<void> Replicator::reload(catalog::Snapshot& view) {
     feed_content_revision_ = 0;
     lost_.insert(lost_.end(), known.begin(), known.end());
   }
-  missing_ = {};
+  missing_ = MissingBlobs(ports_.max_pending);
   unread_.clear();
   scanned_ = false;
   checked_revision_ = content_revision_ = published_content_revision_ = 0;
@@ -295,23 +296,48 @@ io::Task<Result<void>> Replicator::scan() {
     unloaded_since_ = now;
   }
   scan_again_ = false;
+  missing_.begin_pass();
   const std::uint64_t assignments = assignments_;
   std::optional<std::int64_t> after = 0;
   while (after && assignments == assignments_) {
     HANSA_CO_TRY(const auto page, ports_.catalog.read(&catalog::Snapshot::referenced_digests, *after, scan_page));
     after = page.next;
     for (const oci::Digest& digest : page.digests) {
-      HANSA_CO_RETURN_IF_ERROR(co_await check_blob(digest, began));
+      HANSA_CO_RETURN_IF_ERROR(co_await check_blob(digest, began, /*by_scan=*/true));
       HANSA_CO_RETURN_IF_ERROR(co_await do_mid_scan_work());
     }
     HANSA_CO_RETURN_IF_ERROR(co_await io::sleep_for(io::Duration::zero()));
   }
+  if (!after) missing_.end_pass();
   scanned_at_ = began;
   scanned_with_gaps_ = unloaded.empty() ? std::nullopt : std::optional(assignments);
   if (!unloaded.empty()) co_return not_yet(std::move(unloaded));
   if (assignments != assignments_) co_return {};  // The next round scans under the new placement.
   checked_revision_ = std::max(checked_revision_, began);
   scanned_ = !scan_again_;
+  co_return {};
+}
+
+// Continues a pass for as long as missing_ has space. The scan itself does not wait for space, because it must find the
+// losses that the watermark still claims, and the totals for the status.
+io::Task<Result<void>> Replicator::find_omitted() {
+  if (missing_.needs_pass()) {
+    missing_.begin_pass();
+    pass_after_ = 0;
+  }
+  const std::size_t rows = std::min(scan_page, ports_.max_pending / 2);
+  while (scanned_ && missing_.awaits_pass_end() && missing_.has_space()) {
+    HANSA_CO_TRY(const auto page, ports_.catalog.read(&catalog::Snapshot::referenced_digests, pass_after_, rows));
+    HANSA_CO_TRY(const catalog::Revision newest, ports_.catalog.read(&catalog::Snapshot::mod_of, meta::head_key));
+    for (const oci::Digest& digest : page.digests) {
+      HANSA_CO_RETURN_IF_ERROR(co_await check_blob(digest, newest));
+      HANSA_CO_RETURN_IF_ERROR(co_await do_mid_scan_work());
+    }
+    if (must_reload()) co_return {};  // A reloaded view has other positions.
+    pass_after_ = page.next.value_or(0);
+    if (!page.next) missing_.end_pass();
+    HANSA_CO_RETURN_IF_ERROR(co_await io::sleep_for(io::Duration::zero()));
+  }
   co_return {};
 }
 
@@ -352,8 +378,11 @@ io::Task<Result<void>> Replicator::process_change(RecordChange change) {
     request_rescan();  // The view may know the references of this record.
     co_return {};
   }
-  for (const oci::Digest& digest : references->digests)
+  for (const oci::Digest& digest : references->digests) {
+    // Each push names its base layers again, and the check of a missing one reads all manifests that have it.
+    if (missing_.holds_back(digest, change.revision)) continue;
     HANSA_CO_RETURN_IF_ERROR(co_await check_blob(digest, change.revision));
+  }
   if (!references->more_in_body) co_return {};
   const auto same = [&change](const RecordChange& other) { return other.key == change.key; };
   // The record was rewritten. Its first write already holds the watermark back.
@@ -399,7 +428,7 @@ catalog::Revision Replicator::covered(catalog::Revision limit) const {
 }
 
 // Adds the blob to missing_ unless it is on this disk. The blob has been referenced since `revision` or earlier.
-io::Task<Result<void>> Replicator::check_blob(oci::Digest digest, catalog::Revision revision) {
+io::Task<Result<void>> Replicator::check_blob(oci::Digest digest, catalog::Revision revision, bool by_scan) {
   if (!wants(digest)) co_return {};
   auto info = co_await ports_.blobs.stat(digest);
   if (info) co_return {};
@@ -421,7 +450,7 @@ io::Task<Result<void>> Replicator::check_blob(oci::Digest digest, catalog::Revis
                        published_.at.rbegin()->first >= placement_->layout().assigned_since &&
                        placement_->assigns(ports_.node, digest);
   if (!is_exception && !claimed) {
-    missing_.add_pending(blob, ports_.clock.monotonic());
+    missing_.add_pending(blob, ports_.clock.monotonic(), by_scan);
     co_return {};
   }
   if (!is_exception) {

@@ -106,6 +106,7 @@ class Replicator {
     // These two are optional. They return the other members that are alive, and whether one denies having a blob.
     std::function<std::set<std::string>()> live_peers = nullptr;
     std::function<io::Task<bool>(std::string member, oci::Digest)> member_lacks = nullptr;
+    std::size_t max_pending = max_pending_blobs;  // See MissingBlobs.
   };
   explicit Replicator(Ports ports) : ports_(std::move(ports)) {}
 
@@ -128,11 +129,12 @@ class Replicator {
   bool must_reload() const;
   Result<void> reload(catalog::Snapshot& view);
   io::Task<Result<void>> scan();
+  io::Task<Result<void>> find_omitted();
   io::Task<Result<void>> process_feed();
   io::Task<Result<void>> process_change(RecordChange change);
   io::Task<Result<void>> process_unread();
   catalog::Revision covered(catalog::Revision limit) const;
-  io::Task<Result<void>> check_blob(oci::Digest digest, catalog::Revision revision);
+  io::Task<Result<void>> check_blob(oci::Digest digest, catalog::Revision revision, bool by_scan = false);
   void process_lost();
   io::Task<Result<void>> process_absent();
   void request_rescan();
@@ -184,7 +186,8 @@ class Replicator {
   std::uint64_t assignments_ = 0;
 
   // The state of the backfill.
-  MissingBlobs missing_;
+  MissingBlobs missing_{ports_.max_pending};
+  std::int64_t pass_after_ = 0;  // The position of find_omitted() among the referenced digests.
   std::set<std::string> live_peers_;
   ThroughputEstimator throughput_;
   std::uint64_t backfilled_blobs_ = 0;

@@ -257,5 +257,20 @@ TEST_F(Cluster, VanishedFileIsFetchedOnceTheScrubberReportsIt) {
   EXPECT_TRUE(until([this] { return disks["n2"].here.contains(digest("x")); }, std::chrono::seconds(10)));
 }
 
+TEST_F(Cluster, BacklogBeyondTheLimitIsCountedAndFetchedAndNeverClaimedEarly) {
+  for (int i = 0; i < 60; ++i) push("x" + std::to_string(i), {"n1"});
+  max_pending = 8;
+  transfer = std::chrono::seconds(2);
+  start("n2");
+  ASSERT_TRUE(until([this] { return members["n2"]->replicator->progress().scanned; }));
+  const ReplicationProgress progress = members["n2"]->replicator->progress();
+  EXPECT_EQ(progress.pending + progress.backfilled_blobs, 60U);
+  ASSERT_TRUE(until([this] { return covers("n2", "x8"); }));  // It was omitted.
+  EXPECT_TRUE(disks["n2"].here.contains(digest("x8")));
+  ASSERT_TRUE(until([this] { return covers("n2", "x59"); }));
+  EXPECT_EQ(disks["n2"].here.size(), 60U);
+  EXPECT_LT(fetches, 70);  // A pass may find a blob just before its fetch ends.
+}
+
 }  // namespace
 }  // namespace hansa::cluster::replicator_test

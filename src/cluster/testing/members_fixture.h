@@ -154,6 +154,7 @@ class Cluster : public ::testing::Test {
   bool network = true;
   bool can_write_numbers = true;  // If false, members fail to store watermark numbers.
   std::uint64_t last_number = 0;
+  std::size_t max_pending = max_pending_blobs;
   io::Duration transfer{};  // The duration of each fetch.
   int fetches = 0;          // The number of attempted fetches.
   catalog::TaskLeadership task;
@@ -193,7 +194,8 @@ inline Member::Member(Cluster& cluster, const std::string& id, const std::string
                                                               .disk = id == "n1" ? "disk-1" : "disk-" + id,
                                                               .boot = boot,
                                                               .fetch = fetch,
-                                                              .next_watermark_number = next_watermark_number});
+                                                              .next_watermark_number = next_watermark_number,
+                                                              .max_pending = cluster.max_pending});
   scope = std::make_unique<io::TaskScope>(executor);
   const auto record = cluster.record_of(id, boot);
   EXPECT_TRUE(sim::run(world, executor, driver->start(record)));
