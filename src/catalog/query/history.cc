@@ -74,7 +74,8 @@ Result<bool> History::keeps_tombstone(std::int64_t repo, std::int64_t digest) {
   using Id = Snapshot::Id;
   HANSA_TRY(const Id possible, view_.lookup("SELECT 1 FROM catalog_holder h CROSS JOIN catalog_repo r ON r.id=h.repo "
                                             "WHERE h.digest=?1 AND h.repo=?2 AND h.manifest_create=0 AND EXISTS("
-                                            "SELECT 1 FROM catalog_change WHERE scope=r.name AND keeps=1)",
+                                            "SELECT 1 FROM catalog_change INDEXED BY catalog_change_keeps "
+                                            "WHERE scope=r.name AND keeps=1)",
                                             digest, repo));
   if (possible == 0) return false;
   HANSA_TRY(auto find, view_.read_->connection().prepare("SELECT name, unloaded FROM catalog_repo WHERE id=?1"));

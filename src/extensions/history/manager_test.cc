@@ -4,6 +4,7 @@
 
 #include "base/oci/image_walk.h"
 #include "catalog/testing/fixture.h"
+#include "catalog/testing/query_steps.h"
 #include "extensions/history/lists.h"
 #include "extensions/history/purge.h"
 #include "extensions/history/restore_plan.h"
@@ -320,6 +321,15 @@ TEST(HistoryShortage, BeginsBeforeTheResourceIsFull) {
   EXPECT_FALSE(shortage_of({.metadata_used = 89, .metadata_limit = 100}).metadata);
   EXPECT_TRUE(shortage_of({.metadata_used = 90, .metadata_limit = 100}).metadata);
   EXPECT_FALSE(shortage_of({.metadata_used = 90}).metadata);
+}
+
+TEST_F(HistoryLimitsTest, CheckOfATombstoneReadsNoChangesThatKeepNothing) {
+  start();
+  churn("web/app", 1);
+  const auto check = [this] { EXPECT_TRUE(is_kept("web/app", "0")); };
+  const auto few = catalog::testing::query_steps(*this, check);
+  for (int i = 0; i < 60; ++i) put("web/app", "tagged", image({}), {"v" + std::to_string(i)});
+  EXPECT_LT(catalog::testing::query_steps(*this, check), few + 60);
 }
 
 }  // namespace
