@@ -54,18 +54,22 @@ Result<std::map<std::string, std::uint64_t>> Holds::repositories_of(std::string_
   return weights_by_name(list.bind(1, group));
 }
 
-Result<std::vector<Hold>> Holds::of(const oci::RepositoryName& name) {
+// The rows come in the order of the index. Any other order, or DISTINCT, would make SQLite copy them all into memory.
+Result<void> Holds::visit(const oci::RepositoryName& name, const std::function<Result<void>(const Hold&)>& each) {
   HANSA_TRY(auto list,
             view_.read_->connection().prepare(
-                "SELECT DISTINCT c.key, a.created, c.old FROM catalog_change c INDEXED BY catalog_change_keeps "
-                "CROSS JOIN catalog_activity a ON a.key=c.key WHERE c.scope=?1 AND c.keeps=1 ORDER BY 2 DESC"));
+                "SELECT c.key, a.created, c.old FROM catalog_change c INDEXED BY catalog_change_keeps "
+                "CROSS JOIN catalog_activity a ON a.key=c.key WHERE c.scope=?1 AND c.keeps=1 ORDER BY c.old"));
   list.bind(1, name.text());
-  std::vector<Hold> holds;
+  oci::Digest previous;
+  std::set<std::string> entries;  // Those that hold `previous`. An entry has one row for each tag of the manifest.
   while (true) {
     HANSA_TRY(const bool more, list.step());
-    if (!more) return holds;
-    HANSA_TRY(oci::Digest digest, oci::Digest::parse(list.column_text(2)));
-    holds.push_back({std::string(list.column_text(0)), unsigned_of(list.column_int(1)), std::move(digest)});
+    if (!more) return {};
+    HANSA_TRY(const oci::Digest digest, oci::Digest::parse(list.column_text(2)));
+    if (std::exchange(previous, digest) != digest) entries.clear();
+    const Hold hold{std::string(list.column_text(0)), unsigned_of(list.column_int(1)), digest};
+    if (entries.insert(hold.key).second) HANSA_RETURN_IF_ERROR(each(hold));
   }
 }
 

@@ -4,6 +4,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <limits>
 #include <map>
 #include <set>
@@ -53,8 +54,9 @@ class Holds {
   // Return the weights of all groups that keep content, and of the repositories of one group.
   Result<std::map<std::string, std::uint64_t>> groups();
   Result<std::map<std::string, std::uint64_t>> repositories_of(std::string_view group);
-  // Returns all holds of a repository, the newest first.
-  Result<std::vector<Hold>> of(const oci::RepositoryName& name);
+  // Calls `each` once for every hold of a repository, in no specified order. Its first error ends the call. It may use
+  // the other methods.
+  Result<void> visit(const oci::RepositoryName& name, const std::function<Result<void>(const Hold&)>& each);
 
   // Adds a manifest to `counted`. count_image() also adds the parts that a hold on it keeps.
   Result<void> count_manifest(const oci::RepositoryName& name, const oci::Digest& digest, CountedContent& counted);

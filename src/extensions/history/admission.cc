@@ -114,10 +114,10 @@ Result<std::shared_ptr<const Admission::RecentBytes>> Admission::recent_bytes(ca
   catalog::CountedContent counted;
   for (auto& [repository, share] : recent.by_repository) {
     HANSA_TRY(const auto name, oci::RepositoryName::parse(repository));
-    HANSA_TRY(const auto all, holds.of(name));
-    for (const catalog::Hold& hold : all) {
-      if (hold.create >= since) HANSA_RETURN_IF_ERROR(holds.count_image(name, hold.digest, counted));
-    }
+    const auto count = [&](const catalog::Hold& hold) {
+      return hold.create >= since ? holds.count_image(name, hold.digest, counted) : Result<void>();
+    };
+    HANSA_RETURN_IF_ERROR(holds.visit(name, count));
     share = counted.bytes - std::exchange(recent.total, counted.bytes);
   }
   known = std::make_shared<const RecentBytes>(std::move(recent));

@@ -3,6 +3,7 @@
 #include <gtest/gtest.h>
 
 #include "base/oci/image_walk.h"
+#include "catalog/query/holds.h"
 #include "catalog/testing/fixture.h"
 #include "catalog/testing/query_steps.h"
 #include "extensions/history/lists.h"
@@ -330,6 +331,19 @@ TEST_F(HistoryLimitsTest, CheckOfATombstoneReadsNoChangesThatKeepNothing) {
   const auto few = catalog::testing::query_steps(*this, check);
   for (int i = 0; i < 60; ++i) put("web/app", "tagged", image({}), {"v" + std::to_string(i)});
   EXPECT_LT(catalog::testing::query_steps(*this, check), few + 60);
+}
+
+TEST_F(HistoryLimitsTest, FirstHoldIsVisitedBeforeTheOthersAreRead) {
+  start();
+  const auto visit_first = [this] {
+    catalog::Snapshot snapshot = now();
+    const auto stop = [](const catalog::Hold&) -> Result<void> { return make_error(ErrorCode::cancelled, "enough"); };
+    EXPECT_FALSE(catalog::Holds(snapshot).visit(name("web/app"), stop));
+  };
+  churn("web/app", 2);
+  const auto few = catalog::testing::query_steps(*this, visit_first);
+  churn("web/app", 40);
+  EXPECT_LT(catalog::testing::query_steps(*this, visit_first), few + 40);
 }
 
 }  // namespace

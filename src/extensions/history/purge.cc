@@ -129,17 +129,18 @@ class Selector {
   Result<Selection> select(const PurgeRequest& request, io::Duration minimum) {
     selection_.selected_at = view_.revision();
     HANSA_TRY(since_, holds_.first_within(minimum));
-    HANSA_TRY(const auto all, holds_.of(name_));
-    auto older = all.begin();
-    for (; older != all.end() && older->create >= since_; ++older) {
+    const auto count_protected = [this](const catalog::Hold& hold) -> Result<void> {
+      if (hold.create < since_) return {};
       ++selection_.protected_holds;
-      HANSA_RETURN_IF_ERROR(holds_.count_image(name_, older->digest, counted_));
-    }
+      return holds_.count_image(name_, hold.digest, counted_);
+    };
+    HANSA_RETURN_IF_ERROR(holds_.visit(name_, count_protected));
     // The purge is refused while references are loading, because a protected index may list any manifest.
-    if (older != all.begin()) HANSA_RETURN_IF_ERROR(catalog::require_loaded({.view = view_, .operation = {}}, name_));
+    if (selection_.protected_holds > 0)
+      HANSA_RETURN_IF_ERROR(catalog::require_loaded({.view = view_, .operation = {}}, name_));
     const std::uint64_t protected_manifests = counted_.manifests.size();
     counted_.bytes = 0;
-    HANSA_RETURN_IF_ERROR(request.digest ? select_digest(request) : select_all({older, all.end()}));
+    HANSA_RETURN_IF_ERROR(request.digest ? select_digest(request) : select_all());
     selection_.manifests = counted_.manifests.size() - protected_manifests;
     selection_.bytes = counted_.bytes;
     return std::move(selection_);
@@ -158,7 +159,7 @@ class Selector {
     return !kept;
   }
 
-  Result<void> select_all(std::span<const catalog::Hold> older) {
+  Result<void> select_all() {
     HANSA_TRY(const auto state, view_.repository_state(name_));
     HANSA_TRY(const auto tombstones, catalog::History(view_).unpurged_tombstones(name_, state ? state->tombstones : 0));
     for (const oci::Digest& digest : tombstones) {
@@ -166,10 +167,12 @@ class Selector {
       if (!is_protected) selection_.set.images.insert(digest);
     }
     std::set<std::string> entries;
-    for (const catalog::Hold& hold : older) {
+    const auto take_older = [&](const catalog::Hold& hold) -> Result<void> {
+      if (hold.create >= since_) return {};
       entries.insert(hold.key);
-      HANSA_RETURN_IF_ERROR(holds_.count_image(name_, hold.digest, counted_));
-    }
+      return holds_.count_image(name_, hold.digest, counted_);
+    };
+    HANSA_RETURN_IF_ERROR(holds_.visit(name_, take_older));
     selection_.entries.assign(entries.begin(), entries.end());
     return {};
   }
