@@ -167,12 +167,6 @@ Result<std::uint64_t> History::total_weight(EntryKind kind) {
   return unsigned_of(total);
 }
 
-Result<std::string> History::next_keeping_repository(std::string_view after) {
-  return first_text(view_.read_->connection().prepare(
-                        "SELECT scope FROM catalog_activity WHERE kind=2 AND scope>?1 ORDER BY scope LIMIT 1"),
-                    after);
-}
-
 Result<std::string> History::next_changed_repository(std::string_view after) {
   return first_text(
       view_.read_->connection().prepare("SELECT scope FROM catalog_change WHERE scope>?1 ORDER BY scope LIMIT 1"),

@@ -96,8 +96,7 @@ class History {
   // Returns the weight of all entries of a kind, reading a row for each. For EntryKind::keeping it returns 0; use
   // kept_weight() instead.
   Result<std::uint64_t> total_weight(EntryKind kind);
-  // Return the first repository after `after` with an entry that keeps content or with any change, or empty text.
-  Result<std::string> next_keeping_repository(std::string_view after);
+  // Returns the first repository after `after` with any change, or empty text.
   Result<std::string> next_changed_repository(std::string_view after);
 
   // Lists the changes of one ChangeRow::name, the newest first.

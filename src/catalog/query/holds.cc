@@ -54,6 +54,14 @@ Result<std::map<std::string, std::uint64_t>> Holds::repositories_of(std::string_
   return weights_by_name(list.bind(1, group));
 }
 
+Result<std::string> Holds::next_group(std::string_view after) {
+  // The rows of the repositories begin with '/', and precede those of the groups.
+  HANSA_TRY(auto find,
+            view_.read_->connection().prepare("SELECT min(name) FROM catalog_kept WHERE name>max(?1, '/~')"));
+  HANSA_RETURN_IF_ERROR(find.bind(1, after).step());
+  return std::string(find.column_text(0));
+}
+
 // The rows come in the order of the index. Any other order, or DISTINCT, would make SQLite copy them all into memory.
 Result<void> Holds::visit(const oci::RepositoryName& name, const std::function<Result<void>(const Hold&)>& each) {
   HANSA_TRY(auto list,

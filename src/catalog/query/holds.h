@@ -54,6 +54,8 @@ class Holds {
   // Return the weights of all groups that keep content, and of the repositories of one group.
   Result<std::map<std::string, std::uint64_t>> groups();
   Result<std::map<std::string, std::uint64_t>> repositories_of(std::string_view group);
+  // Returns the first group after `after` that keeps content, or empty text.
+  Result<std::string> next_group(std::string_view after);
   // Calls `each` once for every hold of a repository, in no specified order. Its first error ends the call. It may use
   // the other methods.
   Result<void> visit(const oci::RepositoryName& name, const std::function<Result<void>(const Hold&)>& each);

@@ -13,6 +13,25 @@ using catalog::EntryKind;
 using catalog::EntryRow;
 using catalog::Snapshot;
 
+namespace {
+
+// Returns the oldest entries with holds of a group that have reached the age `time`, up to about this weight.
+Result<std::vector<std::string>> entries_older_than(Snapshot& view, std::string_view group, io::Duration time,
+                                                    std::uint64_t weight) {
+  HANSA_TRY(auto oldest, catalog::Holds(view).oldest(group, catalog::after_all_revisions, weight));
+  std::vector<std::string> keys;
+  for (std::string& key : oldest.keys) {
+    HANSA_TRY(const auto entry, view.get(key));
+    if (!entry) return make_error(ErrorCode::corrupt, "the view lists the entry " + key + ", which has no record");
+    HANSA_TRY(const std::int64_t age_ms, view.measured_age(entry->create));
+    if (age_ms < io::milliseconds_in(time)) break;
+    keys.push_back(std::move(key));
+  }
+  return keys;
+}
+
+}  // namespace
+
 Manager::Manager(catalog::Catalog& catalog, const Settings& settings)
     : catalog_(catalog),
       settings_(settings),
@@ -106,23 +125,16 @@ io::Task<Result<void>> Manager::commit_until_none_selected(Select select, PlanFo
   }
 }
 
-// Returns the entries with expired holds of the first repository after `after` that has any. Advances `after` past the
-// repositories that have none.
+// Returns the entries with expired holds of the first group after `after` that has any. Advances `after` past the
+// groups that have none. All repositories of a group keep content for the same time, so its oldest entry decides.
 Result<std::vector<std::string>> Manager::expired_holds(Snapshot& view, std::string& after) const {
-  std::vector<std::string> keys;
   while (true) {
-    HANSA_TRY(std::string repository, catalog::History(view).next_keeping_repository(after));
-    if (repository.empty()) return keys;
-    HANSA_TRY(const auto name, oci::RepositoryName::parse(repository));
-    HANSA_TRY(const io::Duration time, keep_time(view, name));
-    HANSA_TRY(auto rows, catalog::History(view).oldest_keeping(repository, catalog::max_entries_per_commit));
-    for (EntryRow& row : rows) {
-      HANSA_TRY(const std::int64_t age_ms, view.measured_age(row.create));
-      if (age_ms < io::milliseconds_in(time)) break;
-      keys.push_back(std::move(row.key));
-    }
-    if (!keys.empty()) return keys;
-    after = std::move(repository);
+    HANSA_TRY(std::string group, catalog::Holds(view).next_group(after));
+    if (group.empty()) return std::vector<std::string>();
+    HANSA_TRY(const Terms terms, terms_of(view, group));
+    HANSA_TRY(const auto oldest, entries_older_than(view, group, terms.keep_for, 1));
+    if (!oldest.empty()) return entries_older_than(view, group, terms.keep_for, catalog::max_entries_per_commit);
+    after = std::move(group);
   }
 }
 
@@ -192,6 +204,9 @@ io::Task<Result<void>> Manager::trim(Shortage shortage) {
   HANSA_CO_RETURN_IF_ERROR(co_await shorten_at_limits(shortage));
   // Each kind has its own limit, so that pushes cannot flush the record of who changed a member or a rule.
   for (const EntryKind kind : {EntryKind::tags, EntryKind::administrative}) {
+    // The search for surplus entries reads all of them, so it runs less often the more there are.
+    auto& pause = trims_until_search_.at(std::to_underlying(kind));
+    if (pause-- > 0 && !shortage.metadata) continue;
     Select surplus = [this, kind](Snapshot& view) {
       return surplus_entries(view, kind, settings_, [&](const auto& name) { return keep_time(view, name); });
     };
@@ -199,6 +214,9 @@ io::Task<Result<void>> Manager::trim(Shortage shortage) {
       return plan_drop_entries(planning, keys, catalog::Dropping::old_entries);
     };
     HANSA_CO_RETURN_IF_ERROR(co_await commit_until_none_selected(std::move(surplus), std::move(drop)));
+    const auto weigh = [kind](Snapshot& view) { return catalog::History(view).total_weight(kind); };
+    HANSA_CO_TRY(const std::uint64_t weight, co_await catalog_.read_view(io::Pool::metadata, weigh));
+    pause = static_cast<std::int64_t>(weight / settings_.searched_changes_per_trim);
   }
   co_return {};
 }

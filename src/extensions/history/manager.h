@@ -5,6 +5,7 @@
 // be in progress when the object is destroyed.
 #pragma once
 
+#include <array>
 #include <atomic>
 #include <functional>
 #include <set>
@@ -76,6 +77,7 @@ class Manager final : public Service {
   std::atomic<const Owners*> owners_ = nullptr;
   std::atomic<Logger*> audit_ = nullptr;
   std::atomic<Logger*> log_ = nullptr;
+  std::array<std::atomic<std::int64_t>, 2> trims_until_search_{};  // By catalog::EntryKind, without `keeping`.
   std::atomic<std::uint64_t> ended_early_ = 0;
   Mutex mutex_;
   std::set<std::pair<std::string, LimitUse::Kind>> warned_ HANSA_GUARDED_BY(mutex_);

@@ -346,5 +346,27 @@ TEST_F(HistoryLimitsTest, FirstHoldIsVisitedBeforeTheOthersAreRead) {
   EXPECT_LT(catalog::testing::query_steps(*this, visit_first), few + 40);
 }
 
+TEST_F(HistoryLimitsTest, IdleTrimDoesNotVisitTheRepositoriesOfANamespace) {
+  start();
+  const auto steps_with = [this](int repositories) {
+    for (int i = 0; i < repositories; ++i) churn(("web/app" + std::to_string(i)).c_str(), 1);
+    return catalog::testing::query_steps(*this, [this] { trim(); });
+  };
+  const auto few = steps_with(2);
+  EXPECT_LT(steps_with(40), 2 * few);
+}
+
+TEST_F(HistoryLimitsTest, TrimsOfALongLogCostNoMoreOnAverage) {
+  start({.max_changes = 1, .searched_changes_per_trim = 5});
+  const auto steps_after = [this](int pushes) {
+    for (int i = 0; i < pushes; ++i) put("web/app", "image", image({}), {"v" + std::to_string(images_++)});
+    return catalog::testing::query_steps(*this, [this] {
+      for (int i = 0; i < 42; ++i) trim();
+    });
+  };
+  const auto few = steps_after(4);
+  EXPECT_LT(steps_after(96), 2 * few);
+}
+
 }  // namespace
 }  // namespace hansa::history::manager_test

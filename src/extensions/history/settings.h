@@ -17,6 +17,8 @@ struct Settings {
   std::uint64_t max_changes = 100'000;
   // The most changes that keep content, in one catalog::history_group_of().
   std::uint64_t max_kept_changes = 100'000;
+  // The average work of a trim. With five times as many changes, five trims skip the search for surplus entries.
+  std::uint64_t searched_changes_per_trim = 20'000;
   io::Duration minimum_time = std::chrono::days(3);
 
   // Returns the time within which only an administrator can end a hold, where content is kept for `keep_for`.
