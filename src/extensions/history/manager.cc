@@ -228,8 +228,15 @@ io::Task<Result<void>> Manager::forget(std::string name_space, Fence fence) {
     if (plan && plan->commit) HANSA_RETURN_IF_ERROR(fence(planning.view, *plan->commit));
     return plan;
   };
-  Select all = [&name_space](Snapshot& view) -> Result<std::vector<std::string>> {
-    HANSA_TRY(auto rows, catalog::History(view).entries({.name_space = name_space}, catalog::max_entries_per_commit));
+  // Each selection begins where the last one found its first entry, so that the entries of other namespaces are not
+  // read again for each commit. A last search from the start finds what was added meanwhile.
+  catalog::ActivityFilter filter{.name_space = name_space};
+  Select all = [&filter](Snapshot& view) -> Result<std::vector<std::string>> {
+    HANSA_TRY(auto rows, catalog::History(view).entries(filter, catalog::max_entries_per_commit));
+    if (rows.empty() && !std::exchange(filter.before_key, {}).empty()) {
+      HANSA_TRY(rows, catalog::History(view).entries(filter, catalog::max_entries_per_commit));
+    }
+    if (!rows.empty()) filter.before_key = rows.front().key + "0";  // The bound is exclusive.
     std::vector<std::string> keys;
     for (EntryRow& row : rows) keys.push_back(std::move(row.key));
     return keys;
