@@ -53,9 +53,21 @@ CREATE TABLE catalog_total(repositories INTEGER NOT NULL, manifests INTEGER NOT 
 INSERT INTO catalog_total VALUES(0, 0, 0, 0);
 )sql";
 
+// With secure_delete, which is the default of Debian's SQLite, DROP TABLE copies all pages of the table into a journal
+// in memory. A DELETE of all rows needs no such journal.
+Result<void> empty_catalog_tables(meta::sqlite::Connection& connection) {
+  HANSA_TRY(auto list, connection.prepare("SELECT group_concat('DELETE FROM '||name, ';') FROM sqlite_schema "
+                                          "WHERE type='table' AND name GLOB 'catalog_*'"));
+  HANSA_RETURN_IF_ERROR(list.step());
+  const std::string statements(list.column_text(0));
+  list.reset();
+  return connection.execute(statements);
+}
+
 }  // namespace
 
 Result<void> View::create(meta::sqlite::Connection& connection) {
+  HANSA_RETURN_IF_ERROR(empty_catalog_tables(connection));
   HANSA_RETURN_IF_ERROR(connection.execute(schema));
   HANSA_RETURN_IF_ERROR(create_activity_tables(connection));
   return connection.execute(usage_schema);
@@ -73,8 +85,9 @@ Result<void> View::apply(meta::sqlite::Connection& connection, const meta::Chang
 
 // A manifest may have been tagged and untagged during the missing history, also one that has a tombstone now.
 Result<void> View::history_lost(meta::sqlite::Connection& connection, meta::Revision revision) {
-  HANSA_TRY(auto update,
-            connection.prepare("UPDATE catalog_holder SET lost=CASE WHEN manifest_create>0 THEN ?1 ELSE 0 END"));
+  // Without OR FAIL, SQLite would keep a copy of the table in memory to undo this statement alone.
+  HANSA_TRY(auto update, connection.prepare(
+                             "UPDATE OR FAIL catalog_holder SET lost=CASE WHEN manifest_create>0 THEN ?1 ELSE 0 END"));
   return update.bind(1, static_cast<std::int64_t>(revision)).run();
 }
 
