@@ -69,6 +69,7 @@ class RealReplica final : public Replica {
   Result<void> split_load();
   void abandon_load();
   Result<void> merge(std::span<const KeyValue> page, bool last);
+  Result<void> write_differences(std::span<const KeyValue> page, const std::vector<KeyValue>& old);
   Result<std::vector<KeyValue>> existing(const std::string& to, bool last);
 
   Logger& log_;
@@ -265,8 +266,8 @@ Result<void> RealReplica::split_load() {
   return connection_->run("BEGIN IMMEDIATE");
 }
 
-// Returns the stored records in (load_after_, to], or all remaining ones if `last` is set. Values are replaced by their
-// fingerprints.
+// Returns the stored records in (load_after_, to], or all remaining ones if `last` is set, but at most
+// load_comparison_limit. Values are replaced by their fingerprints.
 Result<std::vector<KeyValue>> RealReplica::existing(const std::string& to, bool last) {
   std::vector<KeyValue> out;
   std::string after = load_after_;
@@ -275,15 +276,28 @@ Result<std::vector<KeyValue>> RealReplica::existing(const std::string& to, bool 
     if (page.empty()) return out;
     after = page.back().key;
     for (auto& record : page) {
-      if (!last && record.key > to) return out;
+      if ((!last && record.key > to) || out.size() == load_comparison_limit) return out;
       record.value = fingerprint(record.value);
       out.push_back(std::move(record));
     }
   }
 }
 
+// Millions of records may have been deleted between two keys of the page, so the comparison runs in parts.
 Result<void> RealReplica::merge(std::span<const KeyValue> page, bool last) {
-  HANSA_TRY(const auto old, existing(page.empty() ? std::string() : page.back().key, last));
+  const std::string to = page.empty() ? std::string() : page.back().key;
+  while (true) {
+    HANSA_TRY(const auto old, existing(to, last));
+    if (old.size() < load_comparison_limit) return write_differences(page, old);
+    const auto rest = std::ranges::upper_bound(page, old.back().key, {}, &KeyValue::key);
+    HANSA_RETURN_IF_ERROR(write_differences({page.begin(), rest}, old));
+    page = {rest, page.end()};
+    load_after_ = old.back().key;
+    if (load_records_ >= load_transaction_limit) HANSA_RETURN_IF_ERROR(split_load());
+  }
+}
+
+Result<void> RealReplica::write_differences(std::span<const KeyValue> page, const std::vector<KeyValue>& old) {
   std::map<std::string_view, const KeyValue*> before;
   for (const auto& record : old) before.emplace(record.key, &record);
   // The final revision is not known yet, so use one that is later than the old state.

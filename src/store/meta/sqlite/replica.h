@@ -56,6 +56,7 @@ struct ReplicaSums {
 // A load commits a transaction after this many changed records. It then no longer reports individual changes to
 // listeners.
 inline constexpr std::size_t load_transaction_limit = 50'000;
+inline constexpr std::size_t load_comparison_limit = 5'000;  // The stored records that a load compares at a time.
 
 // Because a replica is only a copy, a corrupt or unsupported file is renamed to <path>.damaged and replaced by an empty
 // one. This happens on open, or after a read or write finds corruption and the last reader has finished. The position

@@ -24,6 +24,7 @@ class Mirror final : public Projection {
   Result<void> apply(Connection& connection, const ChangeSet& changes) override {
     for (const auto& change : changes.changes) {
       ++applied;
+      largest_set = std::max(largest_set, changes.changes.size());
       lowest_revision = std::min(lowest_revision, changes.revision);
       if (change.now.key == "refused") return make_error(ErrorCode::internal, "the mirror refuses this key");
       HANSA_TRY(auto write, connection.prepare(change.deleted ? "DELETE FROM mirror WHERE k=?1"
@@ -39,6 +40,7 @@ class Mirror final : public Projection {
     return {};
   }
   int applied = 0;
+  std::size_t largest_set = 0;
   Revision lowest_revision = std::numeric_limits<Revision>::max();
   Revision lost_at = 0;
 
@@ -274,6 +276,13 @@ TYPED_TEST(ReplicaTest, LargeLoadIsSplitAndPartialFileHasNoOrigin) {
   ASSERT_TRUE(this->load_all(10'000));
   EXPECT_EQ(this->replica->position().origin, "origin");
   EXPECT_EQ(this->shown(*this->replica).size(), records.size());
+
+  // Long runs of records that have disappeared are removed in parts.
+  this->mirror.largest_set = 0;
+  std::erase_if(this->origin.records, [](const auto& one) { return one.first != "a" && one.first != "k1007000"; });
+  ASSERT_TRUE(this->load_all(10));
+  EXPECT_EQ(this->shown(*this->replica), this->origin.values());
+  EXPECT_LE(this->mirror.largest_set, load_comparison_limit);
 }
 
 TYPED_TEST(ReplicaTest, LargeLoadReportsIncompleteChangesEvenAfterAbandonment) {
