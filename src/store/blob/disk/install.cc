@@ -205,13 +205,12 @@ DurabilityReceipt Store::receipt_locked(const oci::Digest& digest) {
   if (options_.on_receipt) options_.on_receipt(digest);
   const MutexLock guard(mutex_);
   if (tick > pruned_at_) {
-    // Only receipts from the last two ticks delay a sweep.
-    std::erase_if(receipts_, [tick](const auto& entry) { return entry.second + 2 < tick; });
+    receipts_.prune(tick);
     pruned_at_ = tick;
   }
-  receipts_[digest] = tick;
+  receipts_.note(digest, tick);
   if (mutant(Mutant::sweep_by_wall_clock)) {
-    receipts_[digest] = static_cast<TickNumber>(clock_.wall().time_since_epoch().count());
+    receipts_.note(digest, static_cast<TickNumber>(clock_.wall().time_since_epoch().count()));
   }
   return DurabilityReceipt{.node = options_.node, .disk = options_.disk, .tick = tick};
 }

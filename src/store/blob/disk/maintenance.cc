@@ -216,17 +216,15 @@ Result<bool> Store::move_to_trash(const oci::Digest& digest,
   const TickNumber tick = options_.current_tick();
   if (mutant(Mutant::sweep_by_wall_clock)) {  // With this mutant, receipts_ contains wall-clock times.
     const MutexLock inner(mutex_);
-    const auto written = receipts_.find(digest);
+    const TickNumber written = receipts_.latest(digest, UINT64_MAX);
     const io::WallTime limit = clock_.wall() - std::chrono::seconds(1);
-    if (written != receipts_.end() && io::WallTime(io::Duration(written->second)) > limit) return false;
+    if (written != 0 && io::WallTime(io::Duration(written)) > limit) return false;
   } else {
     const MutexLock inner(mutex_);
     // The tick goes backwards when the metadata is restored from a backup.
     started_at_ = std::min(started_at_, tick);
     if (started_at_ + 2 > tick) return false;
-    const auto receipt = receipts_.find(digest);
-    if (receipt != receipts_.end()) receipt->second = std::min(receipt->second, tick);
-    if (receipt != receipts_.end() && receipt->second + 2 > tick) return false;
+    if (receipts_.latest(digest, tick) + 2 > tick) return false;
   }
   // Drop the cache entry first, so that any stat() served from the cache precedes the reference check.
   open_blobs_.drop(digest);

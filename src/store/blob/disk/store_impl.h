@@ -19,6 +19,7 @@
 #include "store/blob/disk/disk_store.h"
 #include "store/blob/disk/headroom.h"
 #include "store/blob/disk/open_blob.h"
+#include "store/blob/disk/recent_receipts.h"
 #include "store/blob/disk/staged.h"
 
 namespace hansa::blob::disk {
@@ -191,8 +192,7 @@ class Store final : public DiskBlobStore {
   std::set<Scrubbing*> scrubbing_ HANSA_GUARDED_BY(mutex_);
   // Blobs that are being hashed for a reader, so that other readers can wait for the result.
   io::SingleFlight<oci::Digest, void> hashes_;
-  // The tick of each blob's latest receipt, for recent ticks only.
-  std::map<oci::Digest, TickNumber> receipts_ HANSA_GUARDED_BY(mutex_);
+  RecentReceipts receipts_ HANSA_GUARDED_BY(mutex_);
   TickNumber pruned_at_ HANSA_GUARDED_BY(mutex_) = 0;
 };
 

@@ -3,6 +3,7 @@
 #include <thread>
 
 #include "base/mutex.h"
+#include "store/blob/disk/recent_receipts.h"
 #include "store/blob/disk/testing/fixture.h"
 
 namespace hansa::blob::disk::sweep_race_test {
@@ -134,6 +135,18 @@ TEST(SweepRace, ReferencedBlobSurvivesOnRealThreads) {
   race_on(ports, 1, 150, 4ms, view);
   EXPECT_EQ(view.lost, 0);
   EXPECT_EQ(view.commits, 150);
+}
+
+TEST(RecentReceipts, BeyondTheLimitNoneIsForgottenAndTheMemoryStaysTheSame) {
+  RecentReceipts receipts(4);
+  for (int i = 0; i < 10; ++i) receipts.note(digest_of(std::to_string(i)), 5);
+  const std::size_t stored = receipts.stored_ticks();
+  for (int i = 0; i < 1000; ++i) receipts.note(digest_of(std::to_string(i)), 7);
+  receipts.prune(8);
+  EXPECT_EQ(receipts.stored_ticks(), stored);
+  for (int i = 0; i < 1000; ++i) EXPECT_EQ(receipts.latest(digest_of(std::to_string(i)), 8), 7U);
+  receipts.prune(10);
+  EXPECT_EQ(receipts.stored_ticks(), 0U);
 }
 
 }  // namespace
