@@ -222,6 +222,15 @@ Result<std::vector<oci::Digest>> Reachability::indexes_of(const oci::RepositoryN
   }
 }
 
+Result<bool> Reachability::has_tag_record(const oci::RepositoryName& name, const oci::Digest& digest) {
+  HANSA_TRY(const Snapshot::Id repo, view_.repo_id(name));
+  HANSA_TRY(const Snapshot::Id id, view_.digest_id(digest));
+  HANSA_TRY(
+      const Snapshot::Id found,
+      view_.lookup("SELECT 1 FROM catalog_tag INDEXED BY catalog_tag_digest WHERE digest=?1 AND repo=?2", id, repo));
+  return found != 0;
+}
+
 Result<Revision> Reachability::last_parent_removal(const oci::RepositoryName& name, const oci::Digest& digest) {
   HANSA_TRY(const Snapshot::Id repo, view_.repo_id(name));
   HANSA_TRY(const Snapshot::Id id, view_.digest_id(digest));

@@ -38,6 +38,9 @@ class Reachability {
   Result<std::vector<oci::Digest>> indexes_of(const oci::RepositoryName& name, const oci::Digest& child,
                                               std::size_t limit, Order order = Order::newest_first);
 
+  // Returns true if the record of a tag names the manifest, even if the deletion of the manifest hides it (H13).
+  Result<bool> has_tag_record(const oci::RepositoryName& name, const oci::Digest& digest);
+
   // Returns the revision at which the latest manifest that references `digest` was removed, or 0 if none of them has a
   // tombstone.
   Result<Revision> last_parent_removal(const oci::RepositoryName& name, const oci::Digest& digest);

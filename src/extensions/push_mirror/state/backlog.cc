@@ -38,13 +38,35 @@ Result<void> add_changed_tag(catalog::Snapshot& view, ItemReader& reader, const 
   return {};
 }
 
-// Adds a manifest, which may be a referrer, and the images that have waited for it as a child. Fails with
-// ErrorCode::not_found if it was deleted, which hides its tags without a change of their keys (H13).
+// Adds the attachments of a deleted manifest and of its parts, which may no longer have a tag above them. Fails with
+// ErrorCode::not_found if its parts are unknown, or if the deletion hides tags without a change of their keys (H13).
+Result<void> add_former_attachments(catalog::Snapshot& view, ItemReader& reader, const oci::RepositoryName& repository,
+                                    const oci::Digest& digest, std::set<ItemId>& items) {
+  HANSA_TRY(const catalog::Revision tombstone, view.mod_of(catalog::keys::tombstone(repository, digest)));
+  HANSA_TRY(const auto references, view.references(repository, digest));
+  HANSA_TRY(const bool hides_tags, catalog::Reachability(view).has_tag_record(repository, digest));
+  if (tombstone == 0 || !references || hides_tags) {
+    return make_error(ErrorCode::not_found, "the items that depended on the deleted manifest are unknown");
+  }
+  std::vector<oci::Digest> parts = references->children;
+  HANSA_TRY(const auto attached, catalog::attachments_of(view, repository, digest));
+  for (const auto& [manifest, tag] : attached) {
+    items.insert({repository, tag ? oci::Reference(*tag) : oci::Reference(manifest)});
+    parts.push_back(manifest);
+  }
+  for (const oci::Digest& part : parts) {
+    HANSA_TRY(const auto further, reader.attachments_of(repository, part));
+    items.insert(further.begin(), further.end());
+  }
+  return {};
+}
+
+// Adds a manifest, which may be a referrer, and the images that have waited for it as a child.
 Result<void> add_changed_manifest(catalog::Snapshot& view, ItemReader& reader, const ItemId& id,
                                   std::set<ItemId>& items) {
   const auto& digest = std::get<oci::Digest>(id.reference);
   HANSA_TRY(const auto manifest, view.manifest(id.repository, digest));
-  if (!manifest) return make_error(ErrorCode::not_found, "the manifest was deleted");
+  if (!manifest) HANSA_RETURN_IF_ERROR(add_former_attachments(view, reader, id.repository, digest, items));
   items.insert(id);
   HANSA_TRY(const auto parents,
             catalog::Reachability(view).indexes_of(id.repository, digest, catalog::max_examined_owners));
@@ -93,6 +115,11 @@ Result<Backlog::Changes> Backlog::changes_of(catalog::Snapshot& view, const std:
     const ItemId id{*name, *reference};
     const auto add = id.tag() != nullptr ? add_changed_tag : add_changed_manifest;
     if (!add(view, reader, id, changes.items)) changes.repositories.insert(*name);
+    if (id.tag() != nullptr) continue;
+    const MutexLock lock(mutex_);
+    if (const auto found = deleted_referrers_.find(id); found != deleted_referrers_.end()) {
+      for (const oci::Reference& referrer : found->second) changes.items.insert({*name, referrer});
+    }
   }
   return changes;
 }
@@ -149,6 +176,18 @@ io::Task<Result<void>> Backlog::scan(const oci::RepositoryName& repository) {
   co_return {};
 }
 
+void Backlog::track_deleted_referrer(const Item& item) {
+  if (item.id.tag() != nullptr) return;
+  if (const auto known = subject_of_deleted_.extract(item.id)) {
+    const auto others = deleted_referrers_.find({item.id.repository, known.mapped()});
+    others->second.erase(item.id.reference);
+    if (others->second.empty()) deleted_referrers_.erase(others);
+  }
+  if (item.local || !item.subject || !item.subject_exists) return;
+  subject_of_deleted_.emplace(item.id, *item.subject);
+  deleted_referrers_[{item.id.repository, *item.subject}].insert(item.id.reference);
+}
+
 void Backlog::update(const Item& item, bool is_fresh) {
   Entry entry{
       .state = item.state, .pushed = item.pushed(), .last_synced = item.record.last_synced, .since_ms = rule_.now_ms()};
@@ -161,6 +200,7 @@ void Backlog::update(const Item& item, bool is_fresh) {
   bool needs_work = true;
   {
     const MutexLock lock(mutex_);
+    track_deleted_referrer(item);
     if (item.state == State::replicated) {
       replicated_[item.id.repository].insert(hash_of(item.id));
     } else if (const auto hashes = replicated_.find(item.id.repository); hashes != replicated_.end()) {

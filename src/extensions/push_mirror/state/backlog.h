@@ -65,6 +65,7 @@ class Backlog {
   Result<Changes> changes_of(catalog::Snapshot& view, const std::vector<std::string>& keys) const;
   io::Task<Result<void>> scan(const oci::RepositoryName& repository);
   void update(const Item& item, bool is_fresh);
+  void track_deleted_referrer(const Item& item) HANSA_REQUIRES(mutex_);
 
   const Rule& rule_;
   jobs::FeedConsumer feed_;
@@ -75,6 +76,10 @@ class Backlog {
   std::map<ItemId, Entry> entries_ HANSA_GUARDED_BY(mutex_);
   // The replicated items are only counted, so a hash of each reference suffices and saves memory.
   std::map<oci::RepositoryName, std::unordered_set<std::size_t>> replicated_ HANSA_GUARDED_BY(mutex_);
+  // The deleted referrers that still have a record, by their subject and the reverse. The deletion of the subject makes
+  // the record obsolete, and the view no longer connects the two.
+  std::map<ItemId, std::set<oci::Reference>> deleted_referrers_ HANSA_GUARDED_BY(mutex_);
+  std::map<ItemId, oci::Digest> subject_of_deleted_ HANSA_GUARDED_BY(mutex_);
 };
 
 inline bool is_held(const ItemId& /*id*/, const Backlog::Entry& entry) {
