@@ -84,14 +84,18 @@ struct Backlog::Changes {
   std::set<oci::RepositoryName> repositories;  // Those in which any item may have changed.
 };
 
-Backlog::Backlog(const Rule& rule) : rule_(rule), feed_(rule.ports.store, keys_of_rule(rule.settings.name)) {}
+Backlog::Backlog(const Rule& rule, std::size_t max_pending)
+    : rule_(rule), max_pending_(max_pending), feed_(rule.ports.store, keys_of_rule(rule.settings.name)) {}
 
 io::Task<void> Backlog::follow() {
   const io::OnFailure on_failure{rule_.ports.log, LogLevel::warn, "failed to read the backlog of a push mirror"};
   while (on_failure.report(feed_.start(std::nullopt))) {
     if (!co_await io::sleep_for(pause_after_failed_scan)) co_return;
   }
-  while (co_await feed_.wait(idle_feed_wait)) {
+  while (true) {
+    if (!next_to_scan()) {
+      if (!co_await feed_.wait(idle_feed_wait)) co_return;
+    }
     const auto processed = co_await process_changes();
     if (processed) continue;
     on_failure.report(processed);
@@ -133,6 +137,7 @@ io::Task<Result<void>> Backlog::process_changes() {
     HANSA_CO_TRY(changes.repositories, co_await list_repositories(rule_));
     const MutexLock lock(mutex_);
     for (const auto& [name, hashes] : replicated_) changes.repositories.insert(name);
+    for (const auto& [name, deferred] : deferred_) changes.repositories.insert(name);
     for (const auto& [id, entry] : entries_) changes.repositories.insert(id.repository);
   } else {
     const auto read = [&](catalog::Snapshot& view) { return changes_of(view, batch.keys); };
@@ -143,28 +148,51 @@ io::Task<Result<void>> Backlog::process_changes() {
         for (const Item& item : items) update(item, true);
         co_return {};
       }));
-  for (const oci::RepositoryName& repository : changes.repositories)
-    HANSA_CO_RETURN_IF_ERROR(co_await scan(repository));
+
   // The epoch is recorded last, so that a failure above makes the next call scan everything.
   epoch_.create = epoch.create;
   {
     const MutexLock lock(mutex_);
-    scanned_ = true;
+    unscanned_.merge(changes.repositories);
   }
   feed_.acknowledge(batch);
+  // The feed is read between two repositories. It would otherwise overflow during a long scan and ask for another one.
+  const std::optional<oci::RepositoryName> next = next_to_scan();
+  if (next && batch.keys.size() < keys_per_batch) HANSA_CO_RETURN_IF_ERROR(co_await scan(*next));
+  const MutexLock lock(mutex_);
+  scanned_ = scanned_ || unscanned_.empty();
   co_return {};
+}
+
+std::optional<oci::RepositoryName> Backlog::next_to_scan() const {
+  const MutexLock lock(mutex_);
+  if (!unscanned_.empty()) return *unscanned_.begin();
+  if (deferred_.empty() || pending_ >= max_pending_) return std::nullopt;
+  return deferred_.begin()->first;
 }
 
 io::Task<Result<void>> Backlog::scan(const oci::RepositoryName& repository) {
   HANSA_CO_TRY(std::set<ItemId> ids, co_await list_items(rule_, repository));
+  bool defers = false;
   {
     const MutexLock lock(mutex_);
     auto entry = entries_.lower_bound({repository, oci::Tag()});
+    defers = pending_ >= max_pending_;
     for (; entry != entries_.end() && entry->first.repository == repository; ++entry) ids.insert(entry->first);
   }
   std::unordered_set<std::size_t> replicated;
+  Deferred deferred;
+  const auto has_entry = [this](const ItemId& id) {
+    const MutexLock lock(mutex_);
+    return entries_.contains(id);
+  };
   HANSA_CO_RETURN_IF_ERROR(co_await read_items(rule_, ids, [&](std::vector<Item> items) -> io::Task<Result<void>> {
     for (const Item& item : items) {
+      if (defers && item.state == State::pending && !has_entry(item.id)) {
+        deferred.hashes.insert(hash_of(item.id));
+        deferred.since_ms = std::min(deferred.since_ms, entry_of(item).since_ms);
+        continue;
+      }
       update(item, false);
       if (item.state == State::replicated) replicated.insert(hash_of(item.id));
     }
@@ -173,6 +201,9 @@ io::Task<Result<void>> Backlog::scan(const oci::RepositoryName& repository) {
   const MutexLock lock(mutex_);
   replicated_.erase(repository);
   if (!replicated.empty()) replicated_.emplace(repository, std::move(replicated));
+  deferred_.erase(repository);
+  if (!deferred.hashes.empty()) deferred_.emplace(repository, std::move(deferred));
+  unscanned_.erase(repository);
   co_return {};
 }
 
@@ -188,7 +219,7 @@ void Backlog::track_deleted_referrer(const Item& item) {
   deleted_referrers_[{item.id.repository, *item.subject}].insert(item.id.reference);
 }
 
-void Backlog::update(const Item& item, bool is_fresh) {
+Backlog::Entry Backlog::entry_of(const Item& item) const {
   Entry entry{
       .state = item.state, .pushed = item.pushed(), .last_synced = item.record.last_synced, .since_ms = rule_.now_ms()};
   if (item.local) entry.order = item.local->order;
@@ -197,10 +228,26 @@ void Backlog::update(const Item& item, bool is_fresh) {
     entry.since_ms = std::max(item.local->pushed_ms, epoch_.record.started_ms);
   }
   if (item.record.since_ms != 0) entry.since_ms = std::min(entry.since_ms, item.record.since_ms);
+  return entry;
+}
+
+// Takes the item out of the counts of pending items.
+void Backlog::uncount(const ItemId& id) {
+  if (const auto old = entries_.find(id); old != entries_.end() && old->second.state == State::pending) --pending_;
+  const auto deferred = deferred_.find(id.repository);
+  if (deferred == deferred_.end()) return;
+  deferred->second.hashes.erase(hash_of(id));
+  if (deferred->second.hashes.empty()) deferred_.erase(deferred);
+}
+
+void Backlog::update(const Item& item, bool is_fresh) {
+  Entry entry = entry_of(item);
   bool needs_work = true;
   {
     const MutexLock lock(mutex_);
     track_deleted_referrer(item);
+    uncount(item.id);
+    if (item.state == State::pending) ++pending_;
     if (item.state == State::replicated) {
       replicated_[item.id.repository].insert(hash_of(item.id));
     } else if (const auto hashes = replicated_.find(item.id.repository); hashes != replicated_.end()) {
@@ -244,9 +291,10 @@ io::Task<Result<void>> Backlog::catch_up() {
   const io::MonotonicTime deadline = rule_.ports.clock.monotonic() + catch_up_timeout;
   const auto is_scanned = [this] {
     const MutexLock lock(mutex_);
-    return scanned_;
+    return scanned_ && unscanned_.empty();
   };
-  while (!is_scanned() || !feed_.has_processed(newest)) {
+  // The feed is asked first, because a change that it has processed may have left a repository to scan.
+  while (!feed_.has_processed(newest) || !is_scanned()) {
     if (rule_.ports.clock.monotonic() > deadline) {
       co_return make_error(ErrorCode::unavailable, "this node is still reading the tags of the push mirror " +
                                                        rule_.settings.name + "; try again later");
@@ -263,6 +311,11 @@ std::optional<Summary> Backlog::summary() const {
   Summary summary;
   for (const auto& [name, hashes] : replicated_) summary.local_items += hashes.size();
   summary.counts[State::replicated] = summary.local_items;
+  for (const auto& [name, deferred] : deferred_) {
+    summary.counts[State::pending] += deferred.hashes.size();
+    summary.local_items += deferred.hashes.size();
+    summary.lag_seconds = std::max({summary.lag_seconds, (now_ms - deferred.since_ms) / 1000, std::int64_t{1}});
+  }
   for (const auto& [id, entry] : entries_) {
     ++summary.counts[entry.state];
     if (entry.pushed != 0) ++summary.local_items;

@@ -17,6 +17,9 @@
 
 namespace hansa::push_mirror {
 
+// While this many pending items have an entry, a scan only counts those of further repositories.
+inline constexpr std::size_t max_pending_entries = 20'000;
+
 struct Summary {
   std::map<State, std::uint64_t> counts;
   std::uint64_t local_items = 0;  // Those that this site has.
@@ -41,7 +44,7 @@ class Backlog {
   // long backlog.
   using Listener = std::function<void(const ItemId& id, const Entry& entry, bool is_fresh)>;
 
-  explicit Backlog(const Rule& rule);  // `rule` must outlive it.
+  explicit Backlog(const Rule& rule, std::size_t max_pending = max_pending_entries);  // `rule` must outlive it.
 
   // Keeps the backlog up to date until the task is cancelled.
   io::Task<void> follow();
@@ -55,25 +58,39 @@ class Backlog {
   io::Task<Result<void>> catch_up();
   // Returns nullopt before the end of the first scan.
   std::optional<Summary> summary() const;
-  // Returns at most `limit` of the entries that `wanted` accepts, in their order.
+  // Returns at most `limit` of the entries that `wanted` accepts, in their order. Only a pending item may have no
+  // entry.
   std::vector<ItemId> find(const std::function<bool(const ItemId&, const Entry&)>& wanted,
                            std::size_t limit = SIZE_MAX) const;
 
  private:
   struct Changes;
+  // The pending items of a repository that have no entry yet. They get their entries together, so that the worker can
+  // send them in the order of their pushes.
+  struct Deferred {
+    std::unordered_set<std::size_t> hashes;
+    std::int64_t since_ms = INT64_MAX;  // That of the oldest.
+  };
   io::Task<Result<void>> process_changes();
   Result<Changes> changes_of(catalog::Snapshot& view, const std::vector<std::string>& keys) const;
   io::Task<Result<void>> scan(const oci::RepositoryName& repository);
+  std::optional<oci::RepositoryName> next_to_scan() const;
+  Entry entry_of(const Item& item) const;
+  void uncount(const ItemId& id) HANSA_REQUIRES(mutex_);
   void update(const Item& item, bool is_fresh);
   void track_deleted_referrer(const Item& item) HANSA_REQUIRES(mutex_);
 
   const Rule& rule_;
+  const std::size_t max_pending_;
   jobs::FeedConsumer feed_;
   Listener listener_;
   catalog::Stored<RuleRecord> epoch_;  // As of the last scan of everything.
   mutable Mutex mutex_;
   bool scanned_ HANSA_GUARDED_BY(mutex_) = false;
   std::map<ItemId, Entry> entries_ HANSA_GUARDED_BY(mutex_);
+  std::size_t pending_ HANSA_GUARDED_BY(mutex_) = 0;  // The number of entries in that state.
+  std::map<oci::RepositoryName, Deferred> deferred_ HANSA_GUARDED_BY(mutex_);
+  std::set<oci::RepositoryName> unscanned_ HANSA_GUARDED_BY(mutex_);  // Any of their items may have changed.
   // The replicated items are only counted, so a hash of each reference suffices and saves memory.
   std::map<oci::RepositoryName, std::unordered_set<std::size_t>> replicated_ HANSA_GUARDED_BY(mutex_);
   // The deleted referrers that still have a record, by their subject and the reverse. The deletion of the subject makes
