@@ -4,9 +4,13 @@
 #include <string>
 
 #include "base/oci/relay.h"
+#include "catalog/testing/query_steps.h"
 #include "extensions/push_mirror/api/routes.h"
+#include "extensions/push_mirror/state/backlog.h"
 #include "extensions/push_mirror/state/decisions.h"
 #include "extensions/push_mirror/transfer/schedule.h"
+#include "registry/plane/local_disk.h"
+#include "store/blob/disk/disk_store.h"
 
 namespace hansa::push_mirror::push_mirror_test {
 namespace {
@@ -288,6 +292,73 @@ TEST(PushMirrorSchedule, AFailedJobWaitsLongerEachTimeUnlessItsItemChanges) {
   schedule.add(job_for(1), true);
   schedule.finish(job_for(1), true, {2 * first_job_retry});
   EXPECT_EQ(schedule.start({2 * first_job_retry}), job_for(1));
+}
+
+// A backlog without a worker, so all items stay pending. It has space for two of them.
+class PushMirrorBacklog : public ::testing::Test, public catalog::testing::Fixture, public io::HttpClient {
+ protected:
+  io::Task<Result<io::HttpAnswer>> send(io::HttpExchange) override {
+    co_return make_error(ErrorCode::unavailable, "the test has no network");
+  }
+  void start() {
+    blob::disk::DiskStoreOptions options;
+    options.root = "/data";
+    options.current_tick = [] { return blob::TickNumber{0}; };
+    blobs_ = blob::disk::DiskBlobStore::open(disk, clock, random, log, std::move(options)).value();
+    plane_.emplace(*catalog, *blobs_);
+    RuleSettings settings{.name = "west"};
+    settings.connection.urls = {"https://west.example"};
+    const cloud::DriverPorts drivers{*this, disk, clock, random, log, [](const std::string&) { return std::string(); }};
+    rule_.emplace(Rule{{*store, *catalog, *plane_, clock, log, "n1", nullptr},
+                       settings,
+                       mirror::ContentRules::compile({{.prefix = "**"}}, {}).value(),
+                       upstream::remote::TargetRegistry::make(drivers, settings.connection).value()});
+    scope_.spawn("follow", backlog_.emplace(*rule_, 2U).follow());
+    settle();
+  }
+  void TearDown() override { sim::run(world, executor, scope_.close()); }
+  void settle() { world.run_for(std::chrono::seconds(5)); }
+  void add_images(const std::string& repository, int count) {
+    for (int i = 0; i < count; ++i)
+      put(repository, std::to_string(i), catalog::testing::image({}), {std::to_string(i)});
+  }
+  std::uint64_t pending() { return backlog_->summary().value().of(State::pending); }
+  std::vector<ItemId> listed() {
+    return backlog_->find([](const ItemId&, const Backlog::Entry&) { return true; });
+  }
+
+  std::unique_ptr<blob::disk::DiskBlobStore> blobs_;
+  std::optional<registry::LocalDisk> plane_;
+  std::optional<Rule> rule_;
+  std::optional<Backlog> backlog_;
+  io::TaskScope scope_{executor};
+};
+
+TEST_F(PushMirrorBacklog, ADeleteCostsTheSameInALargeRepository) {
+  add_images("large", 60);
+  add_images("small", 3);
+  start();
+  const auto steps_of_delete = [this](const char* repository) {
+    return catalog::testing::query_steps(*this, [&] {
+      must(deleting_manifest(repository, "0"));
+      settle();
+    });
+  };
+  const auto few = steps_of_delete("small");
+  EXPECT_LT(steps_of_delete("large"), 2 * few);
+  EXPECT_EQ(pending(), 61U);
+}
+
+TEST_F(PushMirrorBacklog, RepositoriesBeyondTheLimitAreCountedAndListedWhenThereIsSpace) {
+  for (const char* repository : {"a", "b", "c"}) add_images(repository, 2);
+  start();
+  EXPECT_EQ(pending(), 6U);
+  EXPECT_EQ(listed().size(), 2U);
+  for (const char* tag : {"0", "1"}) must(deleting_tag("a", tag));
+  settle();
+  EXPECT_EQ(pending(), 4U);
+  ASSERT_EQ(listed().size(), 2U);
+  EXPECT_EQ(listed().front().repository.text(), "b");
 }
 
 }  // namespace
