@@ -188,8 +188,13 @@ Result<std::size_t> Snapshot::scan_expired(const oci::RepositoryName& name, Swee
 
 Result<std::vector<Snapshot::SweepRow>> Snapshot::sweep_rows(Id repo, const SweepCursor& from, std::size_t limit) {
   std::string_view sql = "SELECT digest, digest FROM catalog_link WHERE repo=?1 AND digest>?2 ORDER BY digest LIMIT ?3";
-  if (from.kind != SweepKind::link) {
-    sql = "SELECT id, digest FROM catalog_holder WHERE repo=?1 AND id>?2 ORDER BY id LIMIT ?3";
+  // Nearly all rows are tagged manifests. They get the digest 0 here, which saves the lookups of a full check.
+  if (from.kind == SweepKind::manifest) {
+    sql =
+        "SELECT id, iif(manifest_create>0 AND NOT tagged, digest, 0) FROM catalog_holder "
+        "WHERE repo=?1 AND id>?2 ORDER BY id LIMIT ?3";
+  } else if (from.kind == SweepKind::tombstone) {
+    sql = "SELECT id, iif(grave_mod>0, digest, 0) FROM catalog_holder WHERE repo=?1 AND id>?2 ORDER BY id LIMIT ?3";
   }
   HANSA_TRY(auto list, read_->connection().prepare(sql));
   list.bind(1, repo).bind(2, from.after_id).bind(3, static_cast<std::int64_t>(limit));
@@ -206,6 +211,7 @@ Result<std::size_t> Snapshot::scan_rows(Id repo, SweepCursor& from, std::size_t 
   HANSA_TRY(const auto rows, sweep_rows(repo, from, limit));
   for (const SweepRow& row : rows) {
     from.after_id = row.cursor;
+    if (row.digest == 0) continue;
     HANSA_TRY(const bool eligible, sweepable_by_id(repo, from.kind, row.digest, rules));
     if (!eligible) continue;
     HANSA_TRY(const oci::Digest digest, digest_name(row.digest));

@@ -7,6 +7,7 @@
 
 #include "catalog/query/image_parts.h"
 #include "catalog/testing/fixture.h"
+#include "catalog/testing/query_steps.h"
 
 namespace hansa::catalog::snapshot_test {
 namespace {
@@ -458,6 +459,16 @@ TEST(Sweep, KeepsCandidateThatIsReferencedAgainAfterScan) {
   const auto done = fixture.submit(fixture.sweeping("app", items));
   ASSERT_TRUE(done);
   EXPECT_FALSE(done->changed);
+}
+
+TEST(SweepScan, PassesOverATaggedImageWithoutCheckingIt) {
+  Fixture fixture;
+  const auto steps_with = [&fixture](int images) {
+    for (int i = 0; i < images; ++i) fixture.put("app", std::to_string(i), image({}), {std::to_string(i)});
+    return testing::query_steps(fixture, [&fixture] { EXPECT_TRUE(fixture.candidates("app").empty()); });
+  };
+  const auto few = steps_with(5);
+  EXPECT_LT((steps_with(25) - few) / 20, 80);  // Enough to read the row of its tag, and its own row twice.
 }
 
 }  // namespace
