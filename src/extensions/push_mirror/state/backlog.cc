@@ -325,6 +325,16 @@ std::optional<Summary> Backlog::summary() const {
   return summary;
 }
 
+std::vector<ItemId> Backlog::find_in(const oci::RepositoryName& repository, bool (*wanted)(const Entry&)) const {
+  std::vector<ItemId> ids;
+  const MutexLock lock(mutex_);
+  auto entry = entries_.lower_bound({repository, oci::Tag()});
+  for (; entry != entries_.end() && entry->first.repository == repository; ++entry) {
+    if (wanted(entry->second)) ids.push_back(entry->first);
+  }
+  return ids;
+}
+
 std::vector<ItemId> Backlog::find(const std::function<bool(const ItemId&, const Entry&)>& wanted,
                                   std::size_t limit) const {
   std::vector<ItemId> ids;

@@ -62,6 +62,8 @@ class Backlog {
   // entry.
   std::vector<ItemId> find(const std::function<bool(const ItemId&, const Entry&)>& wanted,
                            std::size_t limit = SIZE_MAX) const;
+  // Like find(), but reads only the entries of one repository.
+  std::vector<ItemId> find_in(const oci::RepositoryName& repository, bool (*wanted)(const Entry&)) const;
 
  private:
   struct Changes;

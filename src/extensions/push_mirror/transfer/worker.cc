@@ -115,8 +115,7 @@ class WorkerTerm {
     if (job.reference) {
       ids.push_back({job.repository, *job.reference});
     } else {
-      ids = backlog_.find(
-          [&job](const ItemId& id, const auto& entry) { return id.repository == job.repository && is_removal(entry); });
+      ids = backlog_.find_in(job.repository, is_removal);
     }
     auto work = job.reference ? copier_.copy(ids.front(), false) : remover_.remove(ids);
     bool complete = (co_await std::move(work)).has_value();
