@@ -66,6 +66,7 @@ Result<void> EtcdStore::start() {
 io::Task<Result<void>> EtcdStore::ready() {
   constexpr io::Duration log_interval = std::chrono::seconds(5);
   std::optional<io::MonotonicTime> logged;
+  std::uint64_t reported_keys = 0;
   std::string endpoints;
   for (const auto& settings : options_.endpoints) strings::append_item(endpoints, ",", settings.endpoint);
   const auto is_compared = [this] {
@@ -84,7 +85,12 @@ io::Task<Result<void>> EtcdStore::ready() {
     const bool wait = code == ErrorCode::unavailable || code == ErrorCode::too_many || code == ErrorCode::timeout;
     if (!wait) co_return std::move(passed).error();
     if (!logged || clock_.monotonic() - *logged >= log_interval) {
-      log_.warn("waiting for the metadata store", {{"endpoint", endpoints}, {"error", passed.error().message}});
+      if (const StoreHealth now = health(); now.loading && now.loaded_keys > reported_keys) {
+        reported_keys = now.loaded_keys;
+        log_.info("loaded a part of this node's view of the metadata", {{"count", reported_keys}});
+      } else {
+        log_.warn("waiting for the metadata store", {{"endpoint", endpoints}, {"error", passed.error().message}});
+      }
       logged = clock_.monotonic();
     }
     HANSA_CO_RETURN_IF_ERROR(co_await io::sleep_for(options_.probe_interval));
