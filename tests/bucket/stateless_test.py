@@ -50,6 +50,32 @@ class LostNodes(bt.TestCase):
         self.destroy_nodes_during_pushes(self.store.config(cacheDriver=store_servers.dynamodb_driver(bt.server_url('dynamodb'))))
 
 
+@pytest.mark.nightly
+class LargeView(bt.TestCase):
+    def test_new_node_copies_the_view_of_a_peer_and_loads_a_checkpoint_without_one(self):
+        first = self.server('first', config=self.store.config())
+        client = bt.client(first)
+        body = json.dumps(ct.manifest_of(b'{}', [])).encode()
+        repository = 'a' * 250  # Long names fill the view with few pushes.
+        image = (ht.sha256(body), [client.push_blob(repository, b'{}')])
+        view = next(first.root.rglob('view.db'))
+        while view.stat().st_size < 16 * bt.MIB:
+            tags = [os.urandom(64).hex() for _ in range(100)]
+            client.push_manifest(repository, image[0] + '?' + '&'.join(f'tag={tag}' for tag in tags), body)
+        bt.hansa(first, 'cluster', 'checkpoint')
+        ht.wait_for(lambda: any(key.endswith('/contacts') for key in self.store.own('checkpoints')), 30, 'the contacts')
+
+        second = self.server('second', config=self.store.config())
+        self.assertIn('copied the view of the metadata from a peer', second.log())
+        self.assertNotIn('loading a checkpoint', second.log())
+        bt.pull(bt.client(second), repository, tags[0], image)
+        bt.pull(client, 'app', 'v1', bt.client(second).push_image('app', 'v1'))
+
+        first.stop()
+        second.stop()
+        bt.pull(bt.client(self.server('third', config=self.store.config())), repository, tags[0], image)
+
+
 class LostLog(bt.TestCase):
     def test_node_refuses_to_start_until_a_checkpoint_is_restored(self):
         server = self.server(config=self.store.config())
