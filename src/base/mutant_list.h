@@ -150,6 +150,14 @@ HANSA_MUTANT(sync_ignores_retention, "combined_features_test", 1000,
              "Periodic sync copies the tags that retention removes, so the two never come to rest.")
 HANSA_MUTANT(kept_content_collected, "sim", 1000,
              "P7: The sweep removes an old tombstone although the history keeps it, so its tag cannot be restored.")
+HANSA_MUTANT(young_covered_link_removed, "registry_maintenance_test --gtest_filter=RedundantRecords.*", 1000,
+             "P7 (H6): A covered link is removed although a HEAD has just renewed it, so the blob goes with its "
+             "untagged manifest.")
+HANSA_MUTANT(watermark_passes_unlinked_blob, "cluster_test --gtest_filter=Cluster.Watermark*", 1000,
+             "P5: A missing blob whose link was removed holds the watermark only below its manifest, so a drain that "
+             "began before that manifest ends without the replica.")
+HANSA_MUTANT(redundant_records_stay, "year_test", 1000,
+             "The collector removes no redundant record.")
 HANSA_MUTANT(last_pull_ignored, "year_test", 1000,
              "Retention does not see the last pull of an image, and removes one that is in use.")
 HANSA_MUTANT(restored_tag_is_newest, "year_test", 1000,

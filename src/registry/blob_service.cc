@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "base/mutant.h"
+#include "catalog/query/covered_links.h"
 #include "registry/permissions.h"
 #include "registry/ticket.h"
 
@@ -24,11 +25,17 @@ struct FoundBlob {
   bool stale = false;
 };
 
+// What a client does about a blob that is reported as absent. A wrong report harms only a client that fails.
+enum class IfBlobAbsent : std::uint8_t { fails, uploads };
+
 io::Task<Result<FoundBlob>> find_blob(ConsistentReader& reader, const auth::Access& who,
                                       const oci::RepositoryName& repository, const oci::Digest& digest,
-                                      Freshness freshness) {
-  const auto query = [&repository, &digest](ReadView& view) -> Result<FoundBlob> {
+                                      Freshness freshness, IfBlobAbsent client = IfBlobAbsent::fails) {
+  const auto query = [&repository, &digest, client](ReadView& view) -> Result<FoundBlob> {
     HANSA_TRY(auto state, view.snapshot.blob(repository, digest));
+    if (!state && client == IfBlobAbsent::fails) {
+      HANSA_RETURN_IF_ERROR(catalog::CoveredLinks(view.snapshot).require_known_absence(repository, digest));
+    }
     if (!state) return not_found_error(view, repository, no_blob(repository, digest));
     return FoundBlob{
         .state = *std::move(state), .revision = view.snapshot.revision(), .stale = view.outage.has_value()};
@@ -72,13 +79,14 @@ std::shared_ptr<blob::BlobReader> attach_handle(std::shared_ptr<blob::BlobReader
 io::Task<Result<BlobHead>> BlobService::head(auth::Access who, oci::RepositoryName repository, oci::Digest digest) {
   HANSA_CO_RETURN_IF_ERROR(require(who, auth::Action::read, repository));
   const bool may_push = who.may_push(repository);
+  const IfBlobAbsent client = may_push ? IfBlobAbsent::uploads : IfBlobAbsent::fails;
   // A push to a bucket asks for each new blob, and a lease may prove that it is absent.
   if (may_push && is_on_bucket() && view_lacks_blob(deps_.catalog, repository, digest)) {
-    HANSA_CO_RETURN_IF_ERROR(co_await find_blob(deps_.reader, who, repository, digest, Freshness::lease));
+    HANSA_CO_RETURN_IF_ERROR(co_await find_blob(deps_.reader, who, repository, digest, Freshness::lease, client));
   }
   // A renewal depends on the GC clock, which a lease does not keep current.
   const Freshness freshness = may_push ? Freshness::barrier_or_stale : Freshness::lease;
-  HANSA_CO_TRY(const FoundBlob found, co_await find_blob(deps_.reader, who, repository, digest, freshness));
+  HANSA_CO_TRY(const FoundBlob found, co_await find_blob(deps_.reader, who, repository, digest, freshness, client));
   const bool stale = found.stale;
   if (PullHook* hook = pull_hook(repository, found.state); hook != nullptr && !may_push) {
     HANSA_CO_RETURN_IF_ERROR(

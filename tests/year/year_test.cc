@@ -14,6 +14,7 @@
 #include <limits>
 
 #include "app/testing/all_extensions_installed.h"
+#include "catalog/records/record_kinds.h"
 #include "extensions/history/restorer.h"
 #include "extensions/namespaces/owners.h"
 #include "extensions/namespaces/records.h"
@@ -105,6 +106,7 @@ class Year : public ::testing::Test {
     if (errs) std::ranges::for_each(teams, std::bind_front(&Year::restore, this, before));
     collect_at(20h);
     check_images();
+    check_records();
     stored.push_back(bytes_in("/data/blobs"));
     const std::uint64_t allowed = model_.bytes_of([this](const Image& one) { return may_be_stored(one, day); });
     EXPECT_LE(stored.back(), allowed + allowed / bytes_per_checksum_byte) << "the stored bytes do not level off";
@@ -114,7 +116,8 @@ class Year : public ::testing::Test {
   history::Manager& manager() { return *node::part_of<Features>(*fixture_.node).manager; }
 
   int day = 0;
-  std::vector<std::uint64_t> stored;  // Bytes on each evening.
+  std::vector<std::uint64_t> stored;                               // Bytes on each evening.
+  std::map<std::string_view, std::vector<std::uint64_t>> records;  // The number of each kind on each evening.
 
  private:
   node::Options options() {
@@ -269,6 +272,20 @@ class Year : public ::testing::Test {
         ASSERT_TRUE(std::ranges::all_of(one.files, is_stored)) << "lost bytes: " << what;
       if (must_be_gone(one, day)) ASSERT_TRUE(std::ranges::none_of(one.manifests, exists)) << "not removed: " << what;
     }
+  }
+
+  std::uint64_t& records_today(std::string_view kind) {
+    return records.try_emplace(kind, static_cast<std::size_t>(days)).first->second.at(static_cast<std::size_t>(day));
+  }
+
+  void check_records() {
+    auto view = fixture_.node->catalog().snapshot().value();
+    ASSERT_TRUE(catalog::for_each_value(view, "", [this](const meta::KeyValue& record) -> Result<void> {
+      const catalog::RecordKind* const kind = catalog::kind_of_key(record.key);
+      ++records_today(kind != nullptr ? kind->key : "unknown");
+      return {};
+    }));
+    EXPECT_EQ(records_today("link/"), 0U) << "manifests have covered these links since the morning";
   }
 
   std::uint64_t bytes_in(const std::string& directory) {

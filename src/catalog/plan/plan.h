@@ -150,7 +150,7 @@ Result<Plan> plan_delete_tag(const Planning& planning, const oci::RepositoryName
 // the repository lists the manifest.
 Result<Plan> plan_delete_manifest(const Planning& planning, const oci::RepositoryName& name, const oci::Digest& digest);
 // Fails with ErrorCode::not_found, or with ErrorCode::referenced if the blob is a manifest in the repository or is
-// referenced by one.
+// referenced by one. An absent blob can be deleted while a tombstone lets pushes reference it.
 Result<Plan> plan_delete_blob(const Planning& planning, const oci::RepositoryName& name, const oci::Digest& digest);
 
 // Identifies the leadership of a background task. Every commit of the task compares it, so a former leader cannot

@@ -1,10 +1,12 @@
 #include <algorithm>
+#include <set>
 
 #include <fmt/core.h>
 
 #include "base/mutant.h"
 #include "base/oci/attachment.h"
 #include "catalog/plan/plan_parts.h"
+#include "catalog/query/covered_links.h"
 #include "catalog/query/former_order.h"
 #include "catalog/query/history.h"
 #include "catalog/query/reachability.h"
@@ -100,11 +102,13 @@ Result<Plan> plan_renew_blob(const Planning& planning, const oci::RepositoryName
     HANSA_TRY(const bool kept, Reachability(planning.view).tag_keeps_blob(name, digest));
     if (kept) return Plan{};
   }
-  // The link was collected with a manifest that has since been restored or pushed again.
-  if (!blob->linked) return plan_mount(planning, {.repository = name, .from = name, .digest = digest});
+  if (mutant(Mutant::head_without_renewal)) return Plan{};
+  if (!blob->linked) {  // The link was covered, or was collected with a manifest that has since returned.
+    HANSA_TRY(Plan linking, plan_mount(planning, {.repository = name, .from = name, .digest = digest}));
+    return repeatable(std::move(linking));
+  }
   HANSA_TRY(auto link, planning.view.link(name, digest));
   if (!link) return no_blob(name, digest);
-  if (mutant(Mutant::head_without_renewal)) return Plan{};
   HANSA_TRY(const std::uint64_t age, planning.view.age(link->mod));
   if (age < renew_age) return Plan{};
   Draft draft(planning.operation);
@@ -144,6 +148,7 @@ Result<void> check_references(const Planning& planning, const ManifestPut& put) 
     const oci::Digest& digest = item.descriptor.digest;
     HANSA_TRY(const bool present, planning.view.satisfies_push(put.repository, digest));
     if (present) continue;
+    HANSA_RETURN_IF_ERROR(CoveredLinks(planning.view).require_known_absence(put.repository, digest));
     return make_error(ErrorCode::missing_reference, Subject::manifest,
                       "the manifest refers to " + digest.text() + ", which is not in repository " +
                           put.repository.text() + "; push that first")
@@ -185,6 +190,36 @@ Result<void> check_sizes(const Planning& planning, const ManifestPut& put) {
           fmt::format("the manifest declares {} bytes for {}, which has {}; correct the size in the descriptor",
                       descriptor.size, descriptor.digest.text(), *size));
     }
+  }
+  return {};
+}
+
+// A non-distributable layer or the child of an index keeps only a linked blob. If another manifest has that blob as a
+// layer, its link is covered and may be removed at any time, so the push writes it.
+Result<void> draft_needed_links(const Planning& planning, const ManifestPut& put, std::size_t max_links, Draft& draft) {
+  std::set<oci::Digest> digests;
+  for (const oci::Descriptor& one : put.manifest->foreign) digests.insert(one.digest);
+  for (const oci::Descriptor& one : put.manifest->children) digests.insert(one.digest);
+  for (const oci::Digest& digest : digests) {
+    HANSA_TRY(const auto as_manifest, planning.view.manifest(put.repository, digest));
+    if (as_manifest) continue;
+    HANSA_TRY(const bool is_layer, CoveredLinks(planning.view).is_layer(put.repository, digest));
+    if (!is_layer) continue;
+    HANSA_TRY(const auto size, known_size(planning, put.repository, digest));
+    if (!size) continue;
+    const std::string key = keys::link(put.repository, digest);
+    HANSA_TRY(auto link, find_or_default<LinkRecord>(planning.view, key));
+    HANSA_TRY(const std::uint64_t age, planning.view.age(link.mod));
+    // A young link outlasts this commit, which compares the tick.
+    if (link.mod != 0 && (link.record.gone || !link.record.upstream.empty() || age < sweep_age)) continue;
+    if (max_links-- == 0) {
+      return make_error(ErrorCode::too_many, Subject::manifest,
+                        "too many non-distributable layers of the manifest are ordinary layers of other images; push "
+                        "it with fewer tags, or first upload them again, beginning with " +
+                            digest.text());
+    }
+    link.record.size = *size;
+    draft.replace(key, link.mod, link.record);
   }
   return {};
 }
@@ -312,6 +347,7 @@ Result<Plan> plan_put_manifest(const Planning& planning, const ManifestPut& put)
     HANSA_RETURN_IF_ERROR(count_receipts(planning, put.receipts, draft));
   }
   HANSA_RETURN_IF_ERROR(add_push_guards(planning, put.repository, draft));
+  if (mod == 0) HANSA_RETURN_IF_ERROR(draft_needed_links(planning, put, max_tags_per_commit - tags.size(), draft));
   ManifestRecord record = record_for_push(planning, put);
   if (record.subject) {
     HANSA_TRY(const auto subject, planning.view.manifest(put.repository, *record.subject));

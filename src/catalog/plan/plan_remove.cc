@@ -2,6 +2,7 @@
 
 #include "base/mutant.h"
 #include "catalog/plan/plan_parts.h"
+#include "catalog/query/covered_links.h"
 #include "catalog/query/history.h"
 
 namespace hansa::catalog {
@@ -96,12 +97,15 @@ Result<Plan> plan_delete_manifest(const Planning& planning, const oci::Repositor
 
 Result<Plan> plan_delete_blob(const Planning& planning, const oci::RepositoryName& name, const oci::Digest& digest) {
   HANSA_TRY(const auto blob, planning.view.blob(name, digest));
-  if (!blob) {
+  // A blob without a link is absent once its manifest is deleted, but a push could still bring it back (H14).
+  HANSA_TRY(const bool usable, planning.view.satisfies_push(name, digest));
+  if (!usable) {
+    HANSA_RETURN_IF_ERROR(CoveredLinks(planning.view).require_known_absence(name, digest));
     return make_error(ErrorCode::not_found, Subject::blob,
                       "blob " + digest.text() + " is not in repository " + name.text());
   }
   HANSA_RETURN_IF_ERROR(require_parents_loaded(planning, name, digest, false));
-  if (blob->referenced || blob->manifest) {
+  if (blob && (blob->referenced || blob->manifest)) {
     return make_error(ErrorCode::referenced, Subject::blob,
                       "blob " + digest.text() + " is needed by a manifest in repository " + name.text() +
                           "; delete the manifest first");
@@ -110,7 +114,11 @@ Result<Plan> plan_delete_blob(const Planning& planning, const oci::RepositoryNam
   Draft draft(planning.operation);
   if (!mutant(Mutant::blob_delete_unguarded)) HANSA_RETURN_IF_ERROR(add_delete_guards(planning, name, draft));
   LinkRecord record;
-  if (link) record = link->record;
+  if (link) {
+    record = link->record;
+  } else {
+    HANSA_TRY(record.size, planning.view.size_of(digest));
+  }
   record.gone = true;
   record.on.clear();
   draft.replace(keys::link(name, digest), link ? link->mod : 0, record);

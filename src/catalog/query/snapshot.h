@@ -244,7 +244,7 @@ class Snapshot final : public meta::Snapshot {
   Result<bool> is_visible(const oci::Digest& d);
   // Returns the revision since which the digest has been referenced, or 0 if it is unreferenced. This is the lowest
   // create revision of the manifests, and mod revision of the tombstones and links, that reference it. The result is
-  // valid only if no parent is unloaded.
+  // valid only if no parent is unloaded. It becomes later when a covered link is removed (covered_links.h).
   Result<Revision> referenced_since(const oci::Digest& d);
   // Like referenced_since(), but takes bounded time and may return a later revision.
   Result<Revision> referenced_since_estimate(const oci::Digest& d);
@@ -304,6 +304,7 @@ class Snapshot final : public meta::Snapshot {
 
  private:
   // These have more queries on the same transaction.
+  friend class CoveredLinks;
   friend class History;
   friend class MirroredLinks;
   friend class Holds;

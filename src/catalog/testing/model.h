@@ -82,7 +82,7 @@ class Model {
     return true;
   }
   bool delete_blob(const std::string& r, const std::string& b) {
-    if (!present(r, b) || referenced(r, b)) return false;
+    if (!satisfies(r, b) || referenced(r, b)) return false;
     at(r).links[b] = {++time_, tick_, true};
     return true;
   }

@@ -4,6 +4,7 @@
 
 #include "base/io/every.h"
 #include "base/mutant.h"
+#include "catalog/query/covered_links.h"
 
 namespace hansa::cluster {
 
@@ -32,8 +33,9 @@ Error not_yet(std::string message) {
 }
 
 MissingBlobs::Blob blob_of(catalog::Snapshot& view, const oci::Digest& digest) {
-  return {
-      .digest = digest, .since = view.referenced_since(digest).value_or(0), .size = view.size_of(digest).value_or(0)};
+  const bool may_be_older = catalog::CoveredLinks(view).has_unlinked_reference(digest).value_or(true);
+  const catalog::Revision since = may_be_older ? 0 : view.referenced_since(digest).value_or(0);
+  return {.digest = digest, .since = since, .size = view.size_of(digest).value_or(0)};
 }
 
 // The digests that a record references. The children of an index are replicated through their own records.
@@ -435,8 +437,10 @@ io::Task<Result<void>> Replicator::check_blob(oci::Digest digest, catalog::Revis
   // A file that cannot be examined counts as missing, so that it does not block the check of other blobs.
   const ErrorCode code = info.error().code;
   if (code != ErrorCode::not_found && code != ErrorCode::io) co_return info.error();
+  bool may_be_older = false;
   // The query visits every manifest that references the blob, which may be all of them, so it runs off the executor.
-  auto query = [&digest](catalog::Snapshot& view) -> Result<MissingBlobs::Blob> {
+  auto query = [&digest, &may_be_older](catalog::Snapshot& view) -> Result<MissingBlobs::Blob> {
+    HANSA_TRY(may_be_older, catalog::CoveredLinks(view).has_unlinked_reference(digest));
     HANSA_TRY(const auto first, view.referenced_since(digest));
     HANSA_TRY(const auto size, view.size_of(digest));
     return MissingBlobs::Blob{.digest = digest, .since = first, .size = size};
@@ -446,9 +450,14 @@ io::Task<Result<void>> Replicator::check_blob(oci::Digest digest, catalog::Revis
   const catalog::Revision since = blob.since == 0 ? revision : std::min(blob.since, revision);
   blob.since = since;
   const bool is_exception = std::ranges::binary_search(published_.exceptions, digest);
-  const bool claimed = !published_.at.empty() && since <= published_.at.rbegin()->second &&
-                       published_.at.rbegin()->first >= placement_->layout().assigned_since &&
-                       placement_->assigns(ports_.node, digest);
+  const bool applies = !published_.at.empty() && published_.at.rbegin()->first >= placement_->layout().assigned_since;
+  const catalog::Revision reached = applies ? published_.at.rbegin()->second : 0;
+  const bool claimed = applies && since <= reached && placement_->assigns(ports_.node, digest);
+  // A removed link may have referenced the blob before any present record did, for example before a drain began. So the
+  // watermark must not advance at all, and a loss that it cannot list withdraws all of it.
+  if (may_be_older && !mutant(Mutant::watermark_passes_unlinked_blob)) {
+    blob.since = is_exception || claimed ? 0 : std::min(since, reached + 1);
+  }
   if (!is_exception && !claimed) {
     missing_.add_pending(blob, ports_.clock.monotonic(), by_scan);
     co_return {};

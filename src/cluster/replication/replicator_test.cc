@@ -272,5 +272,25 @@ TEST_F(Cluster, BacklogBeyondTheLimitIsCountedAndFetchedAndNeverClaimedEarly) {
   EXPECT_LT(fetches, 70);  // A pass may find a blob just before its fetch ends.
 }
 
+// A drain that began between the link and the manifest would otherwise end without this member's replica.
+TEST_F(Cluster, WatermarkDoesNotPassAMissingBlobWhoseLinkWasRemoved) {
+  push("layer", {"n1"});
+  const catalog::Revision linked = fixture.now().revision();
+  catalog::ManifestPut put = fixture.push("app", "image", catalog::testing::image({"layer"}), {"v1"});
+  put.check_sizes = false;
+  for (const char* id : {"n1", "n2"}) disks[id].here.insert(digest("image"));
+  fixture.must([put](const catalog::Planning& p) { return plan_put_manifest(p, put); });
+  const std::string link = catalog::keys::link(put.repository, digest("layer"));
+  ASSERT_FALSE(fixture.conflicts({meta::Commit{"removal", {}, {}, {link}}, std::nullopt}));
+  network = false;
+  start("n2");
+  ASSERT_TRUE(until([this] { return fixture.now().watermark("n2").value().has_value(); }));
+  const auto watermark = fixture.now().watermark("n2").value()->record;
+  ASSERT_EQ(watermark.at.size(), 1U);
+  EXPECT_LT(watermark.at.begin()->second, linked);
+  network = true;
+  EXPECT_TRUE(until([this] { return covers("n2", "layer"); }));
+}
+
 }  // namespace
 }  // namespace hansa::cluster::replicator_test

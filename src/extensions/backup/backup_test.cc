@@ -159,6 +159,18 @@ TEST_P(BackupPlaneTest, ContentMovesToTheOtherKindOfStorageAndDeletedContentStay
   to->push_image("team/app", "new", {"one", "four"});
 }
 
+TEST_F(BackupTest, BlobsWhoseLinksWereRemovedAreListedOnceAndRestored) {
+  Fixture from(options_of("disk"));
+  for (const char* layer : {"one", "two", "three"}) from.push_image("app", layer, {"base", layer});
+  from.ticks(12);
+  from.collect();
+  ASSERT_EQ(value_of(from, catalog::keys::link(name("app"), digest("base"))), "absent");
+  ASSERT_TRUE(back_up_from(from));
+  EXPECT_EQ(verified(from)->generation.contents.blobs, 8U) << "three manifests, four layers and the config";
+  const auto to = restored("bucket");
+  for (const char* blob : {"{}", "base", "one", "two", "three"}) EXPECT_EQ(to->pull_blob("app", digest(blob)), blob);
+}
+
 // An import accepts wrong sizes, and a mount passes one on.
 TEST_P(BackupPlaneTest, WrongSizeInOneRepositorySpoilsNeitherTheBackupNorAnotherImage) {
   Fixture from(options_of(GetParam()));

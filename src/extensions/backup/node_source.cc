@@ -20,7 +20,7 @@ namespace {
 constexpr std::size_t snapshot_id_bytes = 8;
 constexpr std::size_t max_unloaded_manifests = 1'000'000;
 
-// Blocks. Returns the blobs without a link that the manifest with this body references.
+// Blocks. Returns the blobs of the manifest with this body that have no link, or may lose it because it is covered.
 Result<std::vector<BlobEntry>> unlinked_blobs_of(catalog::Catalog& catalog, const catalog::Snapshot::Unloaded& manifest,
                                                  const std::string& body) {
   std::vector<BlobEntry> unlinked;
@@ -30,7 +30,8 @@ Result<std::vector<BlobEntry>> unlinked_blobs_of(catalog::Catalog& catalog, cons
   for (const catalog::ReferenceItem& item : catalog::references_of(*parsed)) {
     if (!catalog::is_required(item.kind)) continue;
     HANSA_TRY(const auto blob, view.blob(manifest.repository, item.descriptor.digest));
-    if (!blob || !blob->linked) unlinked.push_back({manifest.repository, item.descriptor.digest, item.descriptor.size});
+    if (blob && blob->linked && !blob->referenced) continue;
+    unlinked.push_back({manifest.repository, item.descriptor.digest, item.descriptor.size});
   }
   return unlinked;
 }

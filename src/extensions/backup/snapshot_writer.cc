@@ -62,16 +62,21 @@ class EntryEncoder {
     return true;
   }
 
-  // A layer has no link if it was pushed as a manifest, and it outlives that manifest. A tombstone's lose theirs.
+  // Most layers of old images have no link. Of the manifests that share one, only Snapshot::parent_of() lists it.
   Result<void> add_unlinked_blobs(const oci::RepositoryName& name, const oci::Digest& manifest) {
     HANSA_TRY(const auto references, view_.references(name, manifest));
     if (!references) {
       const auto found = unlinked_.find(catalog::keys::manifest(name, manifest));
       if (found == unlinked_.end()) return {};
-      for (const BlobEntry& blob : found->second) add_blob(blob);
+      for (const BlobEntry& blob : found->second) {
+        HANSA_TRY(const auto listed_elsewhere, view_.blob(name, blob.digest));
+        if (!listed_elsewhere) add_blob(blob);
+      }
       return {};
     }
     for (const oci::Digest& digest : references->blobs) {
+      HANSA_TRY(const auto parent, view_.parent_of(name, digest));
+      if (parent && *parent != manifest) continue;
       HANSA_TRY(const auto blob, view_.blob(name, digest));
       HANSA_TRY(const std::uint64_t size, blob ? blob->size : view_.size_of(digest));
       if (!blob || !blob->linked) add_blob({name, digest, size});

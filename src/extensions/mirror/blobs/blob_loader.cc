@@ -25,9 +25,10 @@ Result<std::optional<catalog::Mount>> find_reusable(const Ports& ports, const Bl
   for (const oci::RepositoryName& source : sources) {
     if (catalog::is_internal(source)) continue;
     if (source == target.local || !ports.plane.shares_store(source, target.local)) continue;
+    HANSA_TRY(const auto blob, view.blob(source, request.digest));
+    if (!blob || request.size.value_or(blob->size) != blob->size) continue;
     HANSA_TRY(const auto link, view.link(source, request.digest));
-    if (!link || link->record.gone || request.size.value_or(link->record.size) != link->record.size) continue;
-    const bool same_upstream = link->record.upstream == target.client().identity();
+    const bool same_upstream = link && !link->record.gone && link->record.upstream == target.client().identity();
     if (!same_upstream) {
       // The configuration does not decide inside a namespace.
       HANSA_TRY(const auto name_space, view.mod_of("namespace/" + std::string(auth::namespace_of(source))));

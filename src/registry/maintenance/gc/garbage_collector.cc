@@ -7,6 +7,7 @@
 #include "catalog/plan/counter_plan.h"
 #include "catalog/records/pull_records.h"
 #include "catalog/records/route.h"
+#include "registry/maintenance/gc/redundant_records.h"
 
 namespace hansa::maintenance {
 namespace {
@@ -170,6 +171,7 @@ io::Task<Result<void>> GarbageCollector::sweep_store(Cycle cycle) {
   if (leader && *leader) {
     records = co_await for_each_repository_of(
         cycle.store, [this](oci::RepositoryName name) { return sweep_or_skip_repository(std::move(name)); });
+    if (records) records = co_await sweep_redundant_records(deps_.catalog, deps_.remover, options_, cycle.store);
   }
   // Periodic collection is off here, so this was a manual run. Let another node take over.
   if (options_.collected_stores().empty()) deps_.remover.release_leadership();

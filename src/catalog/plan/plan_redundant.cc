@@ -1,0 +1,60 @@
+#include "catalog/plan/plan_redundant.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "base/mutant.h"
+#include "catalog/plan/record_writes.h"
+#include "catalog/query/covered_links.h"
+
+namespace hansa::catalog {
+namespace {
+
+// No conflict key is needed. A push that has seen the link loses the blob only if the manifest is removed too, and that
+// removal writes the delete guard (H5).
+Result<void> add_covered_link(Snapshot& view, const oci::RepositoryName& name, const std::string& key,
+                              const SweepAge& grace, meta::Commit& commit) {
+  const auto blob = oci::Digest::parse(split_key(key).rest);
+  if (!blob) return {};
+  HANSA_TRY(const auto cover, CoveredLinks(view).cover_of(name, *blob, grace));
+  if (!cover) return {};
+  HANSA_TRY(const Revision mod, view.mod_of(key));
+  commit.compares.push_back({.key = key, .equals = mod});
+  commit.deletes.push_back(key);
+  std::string manifest = keys::manifest(name, cover->digest);
+  if (std::ranges::count(commit.compares, manifest, &meta::Compare::key) == 0) {
+    commit.compares.push_back({std::move(manifest), cover->create, meta::Compare::Field::create});
+  }
+  return {};
+}
+
+// The prefixes are stored names.
+constexpr RedundantKind all_redundant_kinds[] = {
+    {"link/", max_sweep_records, add_covered_link},
+};
+
+}  // namespace
+
+Result<oci::RepositoryName> RedundantKind::repository_of(std::string_view key) const {
+  key.remove_prefix(prefix.size());
+  return oci::RepositoryName::parse(key.substr(0, key.find('@')));
+}
+
+std::span<const RedundantKind> redundant_kinds() {
+  return all_redundant_kinds;
+}
+
+Result<Plan> plan_remove_redundant(const Planning& planning, const RedundantKind& kind,
+                                   std::span<const std::string> candidates, const SweepAge& grace,
+                                   const std::optional<TaskLeadership>& task) {
+  meta::Commit commit = empty_commit(planning);
+  for (const std::string& key : candidates) {
+    HANSA_TRY(const oci::RepositoryName name, kind.repository_of(key));
+    HANSA_RETURN_IF_ERROR(kind.add_removal(planning.view, name, key, grace, commit));
+  }
+  if (commit.deletes.empty() || mutant(Mutant::redundant_records_stay)) return Plan{};
+  if (task) commit.compares.push_back({task->key, task->create, meta::Compare::Field::create});
+  return plan_of(std::move(commit));
+}
+
+}  // namespace hansa::catalog

@@ -1,0 +1,35 @@
+// Queries about links that a manifest makes redundant, and about the blobs that have lost them
+// (docs/adr/0086-redundant-records.md). They read the transaction of a Snapshot, and have its errors and thread rule.
+#pragma once
+
+#include <optional>
+
+#include "catalog/query/snapshot.h"
+
+namespace hansa::catalog {
+
+class CoveredLinks {
+ public:
+  explicit CoveredLinks(Snapshot& view) : view_(view) {}
+
+  // Returns a manifest of the repository that states all that the link of the blob does, if both have reached `age`.
+  // Returns nullopt if the link must stay or is absent.
+  Result<std::optional<ManifestState>> cover_of(const oci::RepositoryName& name, const oci::Digest& blob,
+                                                const SweepAge& age);
+
+  // Returns true if a manifest or tombstone of the repository has the blob as its config or as a layer.
+  Result<bool> is_layer(const oci::RepositoryName& name, const oci::Digest& blob);
+
+  // Returns true if any repository has such a reference and no link. The blob may then have been referenced for longer
+  // than Snapshot::referenced_since() says.
+  Result<bool> has_unlinked_reference(const oci::Digest& blob);
+
+  // Fails with ErrorCode::unavailable if the view lacks the references of a pushed image of the repository (H15). That
+  // image may be all that makes a blob present, so call this before telling a client that `blob` is absent.
+  Result<void> require_known_absence(const oci::RepositoryName& name, const oci::Digest& blob);
+
+ private:
+  Snapshot& view_;
+};
+
+}  // namespace hansa::catalog
