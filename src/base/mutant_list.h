@@ -156,6 +156,9 @@ HANSA_MUTANT(young_covered_link_removed, "registry_maintenance_test --gtest_filt
 HANSA_MUTANT(watermark_passes_unlinked_blob, "cluster_test --gtest_filter=Cluster.Watermark*", 1000,
              "P5: A missing blob whose link was removed holds the watermark only below its manifest, so a drain that "
              "began before that manifest ends without the replica.")
+HANSA_MUTANT(repository_removed_despite_push, "registry_maintenance_test --gtest_filter=RedundantRecords.*", 1000,
+             "H5: The removal of an empty repository does not compare the push guard, so it takes the guards and the "
+             "description of a repository that has just received an image.")
 HANSA_MUTANT(redundant_records_stay, "year_test", 1000,
              "The collector removes no redundant record.")
 HANSA_MUTANT(last_pull_ignored, "year_test", 1000,

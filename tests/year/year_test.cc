@@ -3,7 +3,8 @@
 //
 //  - nothing in use has gone, and what has just gone can still be restored,
 //  - what the rules remove has gone,
-//  - no request was refused, since the teams stay within their quotas, and
+//  - no request was refused, since the teams stay within their quotas,
+//  - covered links and the records of emptied repositories have gone, so the records of each kind level off, and
 //  - the disk has no more than the images of the last weeks, so the stored bytes level off.
 //
 // Without HANSA_FULL, the test runs five weeks with fewer old images.
@@ -12,6 +13,7 @@
 
 #include <cstdlib>
 #include <limits>
+#include <set>
 
 #include "app/testing/all_extensions_installed.h"
 #include "catalog/records/record_kinds.h"
@@ -38,6 +40,7 @@ constexpr int days_per_week = 7;
 constexpr int days_per_month = 30;
 constexpr int day_of_the_mistake = 12;  // The first one hits build-8 to build-12, whose names sort in another order.
 constexpr int days_per_branch = 4;
+constexpr int empty_repository_days = 2;       // One day, and the wait for a collection.
 constexpr int bytes_per_checksum_byte = 1000;  // At least. A large blob has a file of checksums beside it.
 
 struct Team {
@@ -286,6 +289,11 @@ class Year : public ::testing::Test {
       return {};
     }));
     EXPECT_EQ(records_today("link/"), 0U) << "manifests have covered these links since the morning";
+    std::set<std::string> repositories;
+    for (const Image& one : model_.images()) {
+      if (may_be_stored(one, day - empty_repository_days)) repositories.insert(one.repository);
+    }
+    for (const char* kind : {"repo/", "in/", "stats/"}) EXPECT_LE(records_today(kind), repositories.size()) << kind;
   }
 
   std::uint64_t bytes_in(const std::string& directory) {
@@ -317,6 +325,13 @@ TEST_F(Year, TeamsKeepWhatTheyUseAndAreNeverRefused) {
   if (!full) return;
   const auto peak = [this](int from, int to) { return *std::max_element(stored.begin() + from, stored.begin() + to); };
   EXPECT_LE(peak(days * 3 / 4, days), peak(days / 4, days / 2) * 102 / 100) << "the stored bytes do not level off";
+  // The second quarter still has the activity of the first day. Steady growth would add a third to the last one.
+  for (const auto& [kind, counts] : records) {
+    const auto last_quarter = counts.begin() + days * 3 / 4;
+    const std::uint64_t before = *std::max_element(counts.begin() + days / 2, last_quarter);
+    EXPECT_LE(*std::max_element(last_quarter, counts.end()), before * 103 / 100 + teams.size())
+        << "the records of the kind " << kind << " do not level off";
+  }
 }
 
 }  // namespace

@@ -28,9 +28,52 @@ Result<void> add_covered_link(Snapshot& view, const oci::RepositoryName& name, c
   return {};
 }
 
+// Returns true if the repository has content, or any record of content that has gone or is arriving.
+Result<bool> has_content_records(Snapshot& view, const oci::RepositoryName& name) {
+  HANSA_TRY(const auto state, view.repository_state(name));
+  if (state && state->populated()) return true;
+  constexpr std::pair<const char*, char> stored_names[] = {{"manifest/", '@'},   {"grave/", '@'},  {"link/", '@'},
+                                                           {"incomplete/", '@'}, {"pulled/", '@'}, {"tag/", ':'},
+                                                           {"expired/", ':'},    {"pending/", ':'}};
+  for (const auto& [prefix, separator] : stored_names) {
+    HANSA_TRY(const bool found, has_records(view, prefix + name.text() + separator));
+    if (found) return true;
+  }
+  return false;
+}
+
+// Absent keys are compared too, because a concurrent push may be the first to write the push guard (H5).
+Result<void> add_empty_repository(Snapshot& view, const oci::RepositoryName& name, const std::string& /*key*/,
+                                  const SweepAge& grace, meta::Commit& commit) {
+  HANSA_TRY(const bool has_content, has_content_records(view, name));
+  if (has_content) return {};
+  meta::Compare records[] = {{.key = keys::delete_guard(name)},
+                             {.key = keys::push_guard(name)},
+                             {.key = keys::stats(name)},
+                             {.key = "description/" + name.text()}};
+  Revision changed = 0;
+  for (meta::Compare& record : records) {
+    HANSA_TRY(record.equals, view.mod_of(record.key));
+    changed = std::max(changed, record.equals);
+  }
+  HANSA_TRY(const std::uint64_t ticks, view.age(changed));
+  HANSA_TRY(const std::int64_t measured_ms, view.measured_age(changed));
+  if (ticks < grace.ticks || measured_ms < empty_repository_graces * grace.measured_ms) return {};
+  for (const meta::Compare& record : records) {
+    if (record.equals != 0) commit.deletes.push_back(record.key);
+    if (mutant(Mutant::repository_removed_despite_push) && record.key == keys::push_guard(name)) continue;
+    commit.compares.push_back(record);
+  }
+  return {};
+}
+
+constexpr std::size_t empty_repositories_per_commit = 25;  // Each takes four compares and up to four deletes.
+
 // The prefixes are stored names.
 constexpr RedundantKind all_redundant_kinds[] = {
     {"link/", max_sweep_records, add_covered_link},
+    {"repo/", empty_repositories_per_commit, add_empty_repository},
+    {"stats/", empty_repositories_per_commit, add_empty_repository},  // Pull counts can arrive after the removal.
 };
 
 }  // namespace

@@ -259,7 +259,7 @@ class Snapshot final : public meta::Snapshot {
   // Lists the populated repositories that `readable` accepts, or all of them if it is null.
   Result<RepositoryPage> list_repositories(std::string_view after, std::size_t limit,
                                            const std::function<bool(const oci::RepositoryName&)>& readable = nullptr);
-  // Lists every repository that has ever had a record, for sweeps.
+  // Lists every repository that has a record, also an empty one, for sweeps.
   Result<NamePage> all_repositories(std::string_view after, std::size_t limit);
   // Lists referrers whose artifact type is in `types`, or all referrers if `types` is empty. The page ends after
   // `limit` referrers, or once their annotations have reached `max_bytes`.

@@ -37,6 +37,14 @@ Result<Revision> unreferenced_since(meta::sqlite::Connection& connection, std::i
   return since;
 }
 
+// The row stays for the link of an upload that overlapped the removal of the repository's record.
+Result<void> drop_repository_if_empty(meta::sqlite::Connection& connection, std::int64_t repository) {
+  HANSA_TRY(auto remove, connection.prepare("DELETE FROM catalog_repo WHERE id=?1 AND tags=0 AND unloaded=0 "
+                                            "AND NOT EXISTS(SELECT 1 FROM catalog_holder WHERE repo=?1) "
+                                            "AND NOT EXISTS(SELECT 1 FROM catalog_link WHERE repo=?1)"));
+  return remove.bind(1, repository).run();
+}
+
 }  // namespace
 
 // Stops the sweep of the repository until the tables are rebuilt, because the record may protect any of its content.
@@ -62,7 +70,10 @@ Result<void> Applier::change(const meta::Change& change) {
   }
   HANSA_TRY(const std::int64_t repository, intern_repo(parts.repository));
   deltas_.try_emplace(repository);
-  if (parts.kind == KeyKind::delete_guard) return {};  // The row now exists, and finish() updates `touched`.
+  if (parts.kind == KeyKind::delete_guard) {  // The row now exists, and finish() updates `touched`.
+    deltas_[repository].lost_guard = change.deleted;
+    return {};
+  }
   if (parts.kind == KeyKind::tag) return tag(change, repository, parts.rest);
   const auto parsed = oci::Digest::parse(parts.rest);
   if (!parsed) return skip_unreadable(repository);
@@ -74,7 +85,10 @@ Result<void> Applier::change(const meta::Change& change) {
 
 Result<void> Applier::finish() {
   HANSA_RETURN_IF_ERROR(usage_.finish());
-  for (const auto& [repository, delta] : deltas_) HANSA_RETURN_IF_ERROR(flush(repository, delta));
+  for (const auto& [repository, delta] : deltas_) {
+    HANSA_RETURN_IF_ERROR(flush(repository, delta));
+    if (delta.lost_guard) HANSA_RETURN_IF_ERROR(drop_repository_if_empty(connection_, repository));
+  }
   for (const std::int64_t digest : maybe_free_) HANSA_RETURN_IF_ERROR(release(digest));
   return {};
 }

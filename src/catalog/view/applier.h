@@ -37,6 +37,7 @@ class Applier {
     std::int64_t unloaded = 0;
     std::int64_t mirrored = 0;
     std::int64_t imported = 0;
+    bool lost_guard = false;  // Its record was deleted.
     void count(Origin origin, std::int64_t change) {
       manifests += change;
       if (origin != Origin::pushed) (origin == Origin::mirrored ? mirrored : imported) += change;

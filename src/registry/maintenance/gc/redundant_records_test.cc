@@ -181,5 +181,59 @@ TEST_F(RedundantRecords, BlobIsNotReportedAbsentWhileAnUnreadImageMayHaveIt) {
   EXPECT_TRUE(fails_with(asked, ErrorCode::not_found)) << "a pusher must be able to upload it";
 }
 
+// ---- empty repositories -----------------------------------------------------------------------------------------
+
+constexpr int long_empty_ticks = 9 * catalog::empty_repository_graces;  // Old ages are underestimated.
+
+TEST_F(RedundantRecords, RepositoriesThatHaveLongBeenEmptyLeaveNoRecord) {
+  const std::string body = fixture.push_image("app", "v1", {});
+  std::vector<std::string> emptied;
+  for (int i = 0; i < 30; ++i) emptied.push_back("app/" + std::to_string(i));
+  for (const std::string& repository : emptied) {
+    fixture.push_image(repository, "v1", {});
+    ASSERT_EQ(fixture.pull(repository, "v1"), body);
+    write("description/" + repository, "{}");
+  }
+  write("stats/late", catalog::encode(catalog::StatsRecord{}));
+  fixture.ticks(30);
+  for (const std::string& repository : emptied) ASSERT_TRUE(fixture.remove(repository, digest(body).text()));
+  collect_after(12);
+  collect_after(long_empty_ticks / 2);
+  EXPECT_EQ(count("description/"), emptied.size());
+  collect_after(2 * long_empty_ticks);  // The pulls are added up minutes later, which counts as a change.
+  for (const char* kind : {"description/", "stats/", "pulled/"}) EXPECT_EQ(count(kind), 0U) << kind;
+  for (const char* kind : {"repo/", "in/"}) EXPECT_EQ(count(kind), 1U) << kind;
+  EXPECT_EQ(now().all_repositories("", 100)->names, std::vector<std::string>{"app"});
+  fixture.push_image("app/0", "v2", {});
+  EXPECT_EQ(fixture.pull("app/0", "v2"), body);
+  EXPECT_EQ(now().totals()->repositories, 2U);
+}
+
+TEST_F(RedundantRecords, RemovalOfARepositoryConflictsWithAPush) {
+  fixture.push_blob("app", "loose");
+  collect_after(12);
+  fixture.ticks(12);
+  const meta::Commit removal = removal_of("repo/app");
+  fixture.push_image("app", "v1", {});
+  EXPECT_FALSE(applies(removal));
+}
+
+TEST_F(RedundantRecords, UploadThatOverlapsTheRemovalOfItsRepositoryIsKeptAndLaterCollected) {
+  fixture.push_image("source", "v1", {"one"});
+  collect_after(12);
+  const meta::Commit creation = mount_of("one");
+  ASSERT_TRUE(applies(creation));
+  collect_after(12);
+  fixture.ticks(12);
+  const meta::Commit removal = removal_of("repo/app");
+  fixture.push_blob("app", "two");
+  ASSERT_TRUE(applies(removal));
+  EXPECT_FALSE(applies(creation)) << "the keys that it expects to be absent are absent again (H8)";
+  EXPECT_EQ(fixture.pull_blob("app", digest("two")), "two");
+  collect_after(12);
+  collect_after(long_empty_ticks);
+  EXPECT_EQ(now().all_repositories("", 100)->names, std::vector<std::string>{"source"});
+}
+
 }  // namespace
 }  // namespace hansa::node::testing
