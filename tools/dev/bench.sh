@@ -14,6 +14,10 @@ bench() {
   if [ "${1:-}" = large-push ] && [ ! -x "$CLIENTS/zb" ]; then zot && export ZOT_BIN=${ZOT_BIN:-$CLIENTS/zot}; fi
   if [[ ${1:-} =~ ^(mirror|auth|namespaces|cluster.*)$ ]]; then need "a cluster" etcd-server iproute2 curl; fi
   if [[ ${1:-} =~ ^(s3|mirror)$ ]]; then install_seaweedfs; fi
+  if [ "${1:-}" = etcd-size ]; then
+    need "etcd 3.4" etcd-server && need_go "etcd $ETCD_VERSION" && etcd_clients
+    set -- "$1" --etcd /usr/bin/etcd "$CLIENTS/etcd" "${@:2}"
+  fi
   if [ "${1:-}" = cluster ]; then
     shift
     python3 bench/cluster_pull.py --layer-mib 64 --both "$@"

@@ -254,6 +254,11 @@ const Voter* stuck_voter(const ClusterState& cluster, const std::string& node) {
   return cluster.rewound && own->unresponsive_for_a_while ? &*own : nullptr;
 }
 
+bool may_await_entry(const ClusterState& cluster, const std::string& peer_url) {
+  const auto own = std::ranges::find(cluster.voters, peer_url, &Voter::peer_url);
+  return own != cluster.voters.end() && !own->responding && has_quorum(cluster);
+}
+
 bool may_stop(const ClusterState& cluster, const std::string& node) {
   const auto own = [&](const Voter& voter) { return !voter.learner && owner_of(cluster, voter) == node; };
   const auto found = std::ranges::find_if(cluster.voters, own);

@@ -97,4 +97,8 @@ VoterDuty duty_of(const ClusterState& cluster, const std::string& node);
 // follow them (H3). Without the alarm the voter is left alone, because its failure may be the only sign of such a loss.
 const Voter* stuck_voter(const ClusterState& cluster, const std::string& node);
 
+// Returns true if the running member at `peer_url` is silent although the cluster has a quorum. Its node then causes a
+// Raft entry, because etcd 3.6.9 has hung at its start.
+bool may_await_entry(const ClusterState& cluster, const std::string& peer_url);
+
 }  // namespace hansa::managed_etcd

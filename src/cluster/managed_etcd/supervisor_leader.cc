@@ -72,6 +72,14 @@ io::Task<void> ManagedEtcd::lead_loop() {
 // Returns true if a step was due and this node executed it.
 io::Task<Result<bool>> ManagedEtcd::lead_once() {
   HANSA_CO_RETURN_IF_ERROR(co_await poll_voters());
+  const auto awaits_entry = [this] {
+    const MutexLock guard(mutex_);
+    return may_await_entry(cluster_, peer_url(options_.etcd));
+  };
+  if (const auto channel = last_responder_; channel && process_running_ && awaits_entry()) {
+    // Listing the alarms makes an entry and changes nothing. After a failure, the next round tries again.
+    static_cast<void>((co_await channel->alarms(poll_deadline)).has_value());
+  }
   if (due_step().kind == VoterStep::Kind::none) co_return false;
   HANSA_CO_TRY(const auto leader, co_await task_->hold());
   if (!leader) co_return false;

@@ -42,6 +42,17 @@ TEST_F(VoterTimersTest, ALearnerGetsTimeToReceiveALargeDatabase) {
   EXPECT_TRUE(voters[1].unresponsive_too_long);
 }
 
+TEST_F(VoterTimersTest, OnlyASilentMemberBesideAQuorumAsksForARaftEntry) {
+  poll(1s, 0, 0);
+  cluster_.voters[2].peer_url = "own";
+  EXPECT_FALSE(may_await_entry(cluster_, "own"));
+  cluster_.voters[2].responding = false;
+  EXPECT_TRUE(may_await_entry(cluster_, "own"));
+  EXPECT_FALSE(may_await_entry(cluster_, "other"));
+  cluster_.voters[1].responding = false;
+  EXPECT_FALSE(may_await_entry(cluster_, "own"));
+}
+
 TEST_F(VoterTimersTest, IdleAndSlowVotersAreHealthy) {
   poll(3 * stall_delay, 0, 0);
   EXPECT_TRUE(degraded(cluster_).empty());
