@@ -1,7 +1,6 @@
 #include "store/meta/etcd/commit_batcher.h"
 
 #include <algorithm>
-#include <iterator>
 #include <string_view>
 #include <utility>
 
@@ -14,10 +13,16 @@ bool expects_absent(const Commit& commit, std::string_view key) {
   return std::ranges::any_of(commit.compares, [key](const Compare& one) { return one.key == key && one.equals == 0; });
 }
 
+// Only the revision of a push guard matters, so one write stands for those of all pushes to the repository.
+bool is_push_guard(const Put& put) {
+  return put.key.starts_with("in/");
+}
+
 bool writes_key_of(const Commit& writer, const Commit& other) {
   return std::ranges::any_of(writer.puts, [&other](const Put& put) {
     const auto same_key = [&put](const auto& entry) { return entry.key == put.key; };
-    return std::ranges::any_of(other.compares, same_key) || std::ranges::any_of(other.puts, same_key);
+    return std::ranges::any_of(other.compares, same_key) ||
+           (!is_push_guard(put) && std::ranges::any_of(other.puts, same_key));
   });
 }
 
@@ -64,7 +69,10 @@ Commit combine_commits(std::vector<Commit> batch, std::string operation) {
       };
       if (std::ranges::none_of(combined.compares, same)) combined.compares.push_back(std::move(compare));
     }
-    std::ranges::move(commit.puts, std::back_inserter(combined.puts));
+    for (Put& put : commit.puts) {
+      if (is_push_guard(put) && std::ranges::count(combined.puts, put.key, &Put::key) > 0) continue;
+      combined.puts.push_back(std::move(put));
+    }
   }
   return combined;
 }

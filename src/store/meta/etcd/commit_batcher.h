@@ -2,7 +2,8 @@
 // fsyncs, a watch event and a transaction in the view of each member. See docs/adr/0049-batched-pushes.md.
 //
 // The transaction has all compares and all writes of its commits. Commits are combined only if none writes a key that
-// another compares or writes, so the result equals that of applying them one by one, in any order.
+// another compares or writes, so the result equals that of applying them one by one, in any order. Several may
+// write a push guard that none compares.
 // - If the transaction conflicts, it had no effect. Each commit is then sent alone and receives its own outcome.
 // - If its outcome is unknown, so is that of each commit. A compare of one commit that can never hold again also keeps
 //   the transaction from applying, so each caller can settle its own commit as usual (H8).

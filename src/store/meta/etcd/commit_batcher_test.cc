@@ -42,6 +42,9 @@ TEST(CommitBatchRules, DependentCommitsAreNotCombined) {
   Commit first = creation_of("manifest/app@1");
   Commit second = creation_of("manifest/app@2");
   for (Commit* push : {&first, &second}) push->puts.push_back({"in/app", "v"});
+  EXPECT_TRUE(fits_transaction({&first, 1}, second));
+  EXPECT_TRUE(check_limits(combine_commits({first, second}, "both"))) << "the push guard is written once";
+  second.compares.push_back({"in/app", 0});
   EXPECT_FALSE(fits_transaction({&first, 1}, second));
 }
 
